@@ -20,7 +20,7 @@ std::optional<IfAddr> parse_addr(nlmsghdr* answer) {
   const auto local = attributes.ip(IFA_LOCAL);
   const auto ip = local ? local : attributes.ip(IFA_ADDRESS);
   if (fixed->ifa_family != AF_INET || !ip) return std::nullopt;
-  const auto cidr = Cidr::make(*ip, fixed->ifa_prefixlen);
+  const auto cidr = Cidr::make(ip->last_32_bits(), fixed->ifa_prefixlen);
   if (!cidr) return std::nullopt;
   return IfAddr{.link = {static_cast<int>(fixed->ifa_index)}, .address = *cidr};
 }

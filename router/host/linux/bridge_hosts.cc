@@ -26,19 +26,17 @@ struct Entry {
 Result<std::vector<Entry>> entries(Netlink& nl, int family) {
   Request request(RTM_GETNEIGH, NLM_F_REQUEST | NLM_F_DUMP);
   request.fixed(ndmsg{.ndm_family = static_cast<std::uint8_t>(family)});
-  return collect<Entry>(nl, request, "cannot list neighbours",
-                        [&](nlmsghdr* answer) -> std::optional<Entry> {
-                          if (answer->nlmsg_type != RTM_NEWNEIGH) return std::nullopt;
-                          const auto* fixed = static_cast<const ndmsg*>(nlmsg_data(answer));
-                          const Attributes<NDA_MAX> attributes(answer, sizeof(ndmsg));
-                          if (fixed->ndm_family != family || !attributes.has(NDA_LLADDR))
-                            return std::nullopt;
-                          if (family == AF_INET && (fixed->ndm_state & kUnusable) != 0)
-                            return std::nullopt;
-                          return Entry{.link = fixed->ndm_ifindex,
-                                       .mac = attributes.mac(NDA_LLADDR),
-                                       .address = attributes.ip(NDA_DST).value_or(Ipv4Addr{})};
-                        });
+  return collect<Entry>(
+      nl, request, "cannot list neighbours", [&](nlmsghdr* answer) -> std::optional<Entry> {
+        if (answer->nlmsg_type != RTM_NEWNEIGH) return std::nullopt;
+        const auto* fixed = static_cast<const ndmsg*>(nlmsg_data(answer));
+        const Attributes<NDA_MAX> attributes(answer, sizeof(ndmsg));
+        if (fixed->ndm_family != family || !attributes.has(NDA_LLADDR)) return std::nullopt;
+        if (family == AF_INET && (fixed->ndm_state & kUnusable) != 0) return std::nullopt;
+        return Entry{.link = fixed->ndm_ifindex,
+                     .mac = attributes.mac(NDA_LLADDR),
+                     .address = attributes.ip(NDA_DST).value_or(IpAddr()).last_32_bits()};
+      });
 }
 
 }  // namespace

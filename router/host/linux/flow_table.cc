@@ -28,8 +28,8 @@ std::optional<Tuple> read_tuple(nlattr* nest) {
     return static_cast<std::uint16_t>(proto.be(attribute, 2));
   };
   return Tuple{.protocol = proto.u8(CTA_PROTO_NUM).value_or(0),
-               .from = {*from, port(CTA_PROTO_SRC_PORT)},
-               .to = {*to, port(CTA_PROTO_DST_PORT)}};
+               .from = {from->last_32_bits(), port(CTA_PROTO_SRC_PORT)},
+               .to = {to->last_32_bits(), port(CTA_PROTO_DST_PORT)}};
 }
 
 bool closed(nlattr* protocol_info) {

@@ -101,8 +101,8 @@ class BatchWriter {
 
 }  // namespace
 
-NftKey& NftKey::ip(Ipv4Addr address) {
-  Writer(bytes_).u32(address.value);
+NftKey& NftKey::ip(const IpAddr& address) {
+  append(bytes_, address.wire());
   return *this;
 }
 

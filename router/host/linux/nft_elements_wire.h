@@ -11,7 +11,7 @@
 #include <vector>
 
 #include "base/bytes.h"
-#include "base/ip.h"
+#include "base/ip_addr.h"
 #include "router/host/linux/nft.h"
 
 namespace weft::linux_net {
@@ -20,7 +20,7 @@ namespace weft::linux_net {
 // network order, each padded to four bytes.
 class NftKey {
  public:
-  NftKey& ip(Ipv4Addr address);
+  NftKey& ip(const IpAddr& address);
   NftKey& protocol(std::uint8_t number);
   NftKey& port(std::uint16_t number);
   NftKey& link(std::string_view name);  // 16 bytes

@@ -18,11 +18,11 @@ std::optional<Route> parse_route(nlmsghdr* answer) {
   const Attributes<RTA_MAX> attributes(answer, sizeof(rtmsg));
   if (fixed->rtm_family != AF_INET) return std::nullopt;
   if ((fixed->rtm_flags & RTM_F_CLONED) != 0) return std::nullopt;
-  const auto to =
-      Cidr::make(attributes.ip(RTA_DST).value_or(Ipv4Addr{}), unsigned{fixed->rtm_dst_len});
+  const auto to = Cidr::make(attributes.ip(RTA_DST).value_or(IpAddr()).last_32_bits(),
+                             unsigned{fixed->rtm_dst_len});
   if (!to) return std::nullopt;
   return Route{.to = *to,
-               .gateway = attributes.ip(RTA_GATEWAY),
+               .gateway = attributes.ip(RTA_GATEWAY).value_or(IpAddr()).ipv4(),
                .link = {attributes.i32(RTA_OIF)},
                .metric = attributes.u32(RTA_PRIORITY).value_or(0),
                .table = attributes.u32(RTA_TABLE).value_or(fixed->rtm_table),

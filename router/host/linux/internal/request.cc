@@ -12,13 +12,9 @@ Request::Request(int type, int flags, std::size_t size) : message_(nlmsg_alloc_s
 }
 
 Request& Request::be32(int attribute, std::uint32_t v) {
-  return ip(attribute, {v});
-}
-
-Request& Request::ip(int attribute, Ipv4Addr v) {
   std::array<std::byte, 4> wire{};
-  store_u32(wire, v.value);
-  return note(nla_put(message_, attribute, static_cast<int>(wire.size()), wire.data()));
+  store_u32(wire, v);
+  return bytes(attribute, wire);
 }
 
 Request& Request::mac(int attribute, MacAddr v) {
@@ -48,10 +44,6 @@ ByteView attribute_bytes(const nlattr* attribute) {
 std::string attribute_text(const nlattr* attribute) {
   const std::string_view all = as_text(attribute_bytes(attribute));
   return std::string(all.substr(0, all.find('\0')));
-}
-
-Ipv4Addr attribute_ip(const nlattr* attribute) {
-  return {Reader(attribute_bytes(attribute)).u32()};
 }
 
 MacAddr attribute_mac(const nlattr* attribute) {

@@ -14,7 +14,7 @@
 #include <netlink/msg.h>
 
 #include "base/bytes.h"
-#include "base/ip.h"
+#include "base/ip_addr.h"
 #include "base/mac.h"
 #include "router/host/linux/netlink.h"
 
@@ -47,7 +47,7 @@ class Request {
   Request& text(int attribute, std::string_view v) {
     return note(nla_put_string(message_, attribute, std::string(v).c_str()));
   }
-  Request& ip(int attribute, Ipv4Addr v);
+  Request& ip(int attribute, const IpAddr& v) { return bytes(attribute, v.wire()); }
   Request& mac(int attribute, MacAddr v);
 
   // Attributes added during `fill` become the content of `attribute`.
@@ -101,7 +101,7 @@ class Attributes {
     return v ? static_cast<int>(*v) : otherwise;
   }
   std::string text(int attribute) const;
-  std::optional<Ipv4Addr> ip(int attribute) const;
+  std::optional<IpAddr> ip(int attribute) const;
   MacAddr mac(int attribute) const;
 
  private:
@@ -118,7 +118,6 @@ ByteView view_of(const nlmsghdr* message);
 
 ByteView attribute_bytes(const nlattr* attribute);  // empty if it is null
 std::string attribute_text(const nlattr* attribute);
-Ipv4Addr attribute_ip(const nlattr* attribute);
 MacAddr attribute_mac(const nlattr* attribute);
 
 // A listing that changed while it was read is read again, this often at most.
@@ -152,9 +151,8 @@ std::string Attributes<Max>::text(int attribute) const {
   return attribute_text(find(attribute));
 }
 template <int Max>
-std::optional<Ipv4Addr> Attributes<Max>::ip(int attribute) const {
-  nlattr* a = sized(attribute, 4);
-  return a == nullptr ? std::nullopt : std::optional(attribute_ip(a));
+std::optional<IpAddr> Attributes<Max>::ip(int attribute) const {
+  return IpAddr::from_wire(attribute_bytes(find(attribute)));
 }
 template <int Max>
 MacAddr Attributes<Max>::mac(int attribute) const {

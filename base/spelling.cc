@@ -1,0 +1,92 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "base/spelling.h"
+
+#include <algorithm>
+
+#include "base/ensure.h"
+
+namespace weft {
+
+Result<Spelling> Spelling::both(const IpNet& prefix) {
+  const auto refuse = [](std::string_view why) {
+    return Error{.code = Errc::bad_value, .what = why};
+  };
+  if (prefix.family() == Family::ipv4) return refuse("is IPv4: that is --ipalloc-range");
+  if (prefix.prefix_len() > kPrefixLenMax) return refuse("is longer than /96");
+  if (!prefix.is_subnet()) return refuse("has bits after its length that are not zero");
+  // Below 100:: are loopback, mapped IPv4 and NAT64.
+  const IpAddr& first = prefix.addr();
+  if (first.octets()[0] == std::byte{0} || first.multicast() || first.link_local()) {
+    return refuse("is no prefix for pods");
+  }
+  Spelling out;
+  out.prefix_ = IpNet::make(first, kPrefixLenMax);
+  return out;
+}
+
+Result<Spelling> Spelling::ipv6_alone(const IpNet& prefix) {
+  auto out = both(prefix);
+  if (out) out->ipv4_ = false;
+  return out;
+}
+
+std::optional<Spelling> Spelling::shown_by(const std::vector<IpNet>& addresses) {
+  if (addresses.empty()) return std::nullopt;
+  Result<Spelling> found = Spelling();
+  if (const IpNet& last = addresses.back(); last.family() == Family::ipv6) {
+    const IpNet prefix = IpNet::make(last.addr(), kPrefixLenMax)->subnet();
+    found = addresses.size() == 1 ? ipv6_alone(prefix) : both(prefix);
+  }
+  const auto number = found ? found->number_of(addresses.front()) : std::nullopt;
+  return number && found->of(*number) == addresses ? std::optional(*found) : std::nullopt;
+}
+
+std::vector<IpNet> Spelling::of(Cidr number) const {
+  std::vector<IpNet> out;
+  for (const Family family : kFamilies)
+    if (has(family)) out.push_back(in(family, number));
+  return out;
+}
+
+std::vector<IpAddr> Spelling::of(Ipv4Addr number) const {
+  std::vector<IpAddr> out;
+  for (const Family family : kFamilies)
+    if (has(family)) out.push_back(in(family, number));
+  return out;
+}
+
+IpNet Spelling::in(Family family, Cidr number) const {
+  if (family == Family::ipv4) return number;
+  return *IpNet::make(in(family, number.addr()), kPrefixLenMax + number.prefix_len());
+}
+
+IpAddr Spelling::in(Family family, Ipv4Addr number) const {
+  if (family == Family::ipv4) return number;
+  ensure(prefix_.has_value(), "a number has no IPv6 spelling without a prefix");
+  IpAddr::Octets octets = prefix_->addr().octets();
+  store_u32(ByteSpan(octets).last(4), number.value);
+  return IpAddr(octets);
+}
+
+std::optional<Cidr> Spelling::number_of(const IpNet& address) const {
+  if (address.family() == Family::ipv4) return address.ipv4();
+  const auto number = number_of(address.addr());
+  if (!number || address.prefix_len() < kPrefixLenMax) return std::nullopt;
+  return Cidr::make(*number, address.prefix_len() - kPrefixLenMax);
+}
+
+std::optional<Ipv4Addr> Spelling::number_of(const IpAddr& address) const {
+  const bool spelt = address.is_ipv4() || (prefix_ && prefix_->contains(address));
+  return spelt ? std::optional(address.last_32_bits()) : std::nullopt;
+}
+
+std::vector<Cidr> Spelling::numbers_of(const std::vector<IpNet>& addresses) const {
+  std::vector<Cidr> out;
+  for (const IpNet& address : addresses) {
+    const auto number = number_of(address);
+    if (number && std::ranges::count(out, *number) == 0) out.push_back(*number);
+  }
+  return out;
+}
+
+}  // namespace weft

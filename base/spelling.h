@@ -1,0 +1,52 @@
+// SPDX-License-Identifier: Apache-2.0
+// Dual stack by embedding, as in RFC 6052: the ring gives out numbers of 32 bits. A number is spelt
+// as IPv4, and as IPv6 in the last 32 bits behind a prefix. With fd10:32::/64 the number
+// 10.32.0.5/12 is also fd10:32::a20:5/108. See docs/decisions/0013-one-number-two-spellings.md.
+#pragma once
+
+#include <optional>
+#include <vector>
+
+#include "base/ip_addr.h"
+#include "base/result.h"
+
+namespace weft {
+
+class Spelling {
+ public:
+  static constexpr unsigned kPrefixLenMax = 96;
+
+  Spelling() = default;  // IPv4 alone
+  // `prefix` as given to --ipalloc-range6. An error's text goes on a sentence that begins with it.
+  static Result<Spelling> both(const IpNet& prefix);
+  static Result<Spelling> ipv6_alone(const IpNet& prefix);
+  // The spelling by which one number became these addresses; nullopt if there is none.
+  static std::optional<Spelling> shown_by(const std::vector<IpNet>& addresses);
+
+  bool has(Family family) const { return family == Family::ipv4 ? ipv4_ : prefix_.has_value(); }
+  // Of length 96.
+  const std::optional<IpNet>& prefix() const { return prefix_; }
+
+  // In each family that pods have, IPv4 first.
+  std::vector<IpNet> of(Cidr number) const;
+  std::vector<IpAddr> of(Ipv4Addr number) const;
+  // In one family, which must be IPv4 or one that has() affirms.
+  IpNet in(Family family, Cidr number) const;
+  IpAddr in(Family family, Ipv4Addr number) const;
+  // The first of of(): for whoever takes one address only.
+  IpNet first_of(Cidr number) const { return in(ipv4_ ? Family::ipv4 : Family::ipv6, number); }
+
+  // IPv4 is the number itself. nullopt: IPv6 that is not behind the prefix.
+  std::optional<Cidr> number_of(const IpNet& address) const;
+  std::optional<Ipv4Addr> number_of(const IpAddr& address) const;
+  // Those that have one, each once, in the order given.
+  std::vector<Cidr> numbers_of(const std::vector<IpNet>& addresses) const;
+
+  friend bool operator==(const Spelling&, const Spelling&) = default;
+
+ private:
+  std::optional<IpNet> prefix_;
+  bool ipv4_ = true;
+};
+
+}  // namespace weft
