@@ -106,17 +106,4 @@ std::string Cidr::text() const {
   return addr_.text() + "/" + std::to_string(prefix_len_);
 }
 
-std::optional<Endpoint> Endpoint::parse(std::string_view text) {
-  std::size_t colon = text.rfind(':');
-  if (colon == std::string_view::npos) return std::nullopt;
-  auto ip = Ipv4Addr::parse(text.substr(0, colon));
-  auto port = parse_u64(text.substr(colon + 1));
-  if (!ip || !port || *port > 65535) return std::nullopt;
-  return Endpoint{.ip = *ip, .port = static_cast<std::uint16_t>(*port)};
-}
-
-std::string Endpoint::text() const {
-  return ip.text() + ":" + std::to_string(port);
-}
-
 }  // namespace weft

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// IPv4 addresses, half-open address ranges, CIDRs and UDP/TCP endpoints.
+// IPv4 addresses, half-open address ranges and CIDRs.
 #pragma once
 
 #include <compare>
@@ -76,16 +76,6 @@ class Cidr {
   constexpr Cidr(Ipv4Addr addr, std::uint8_t prefix_len) : addr_(addr), prefix_len_(prefix_len) {}
   Ipv4Addr addr_;
   std::uint8_t prefix_len_ = 32;
-};
-
-struct Endpoint {
-  Ipv4Addr ip;
-  std::uint16_t port = 0;
-
-  // "10.0.0.1:6783"; the port is required.
-  static std::optional<Endpoint> parse(std::string_view text);
-  std::string text() const;
-  friend constexpr auto operator<=>(Endpoint, Endpoint) = default;
 };
 
 }  // namespace weft

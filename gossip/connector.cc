@@ -46,7 +46,7 @@ Connector::Plan Connector::plan(TimePoint now, const Surroundings& around) {
   }
   for (auto& direct : directs_) {
     for (auto address : direct.addresses) {
-      if (dialled.contains(endpoint(direct, address))) direct.fresh = false;
+      if (dialled.contains(address)) direct.fresh = false;
     }
   }
   return plan;
@@ -101,12 +101,12 @@ bool Connector::add(TimePoint now, const std::vector<Target>& targets, bool repl
     if (same == directs_.end()) {
       directs_.push_back(Direct{.target = target});
       same = std::prev(directs_.end());
-      if (target.address) same->addresses = {*target.address};
+      if (target.address) same->addresses = {{*target.address, port_of(target)}};
     }
     same->retry = BackOff{.due = now};
     for (auto address : same->addresses) {
-      given_up_.erase(endpoint(*same, address));
-      auto candidate = candidates_.find(endpoint(*same, address));
+      given_up_.erase(address);
+      auto candidate = candidates_.find(address);
       if (candidate == candidates_.end()) continue;
       candidate->second.retry = BackOff{.due = now};
       candidate->second.never_retry = false;
@@ -128,7 +128,7 @@ bool Connector::forget(const std::vector<std::string>& texts) {
 
 bool Connector::give_up(const Direct& direct) {
   for (auto address : direct.addresses) {
-    if (given_up_.size() < kGivenUpMax) given_up_.insert(endpoint(direct, address));
+    if (given_up_.size() < kGivenUpMax) given_up_.insert(address);
   }
   return true;
 }
@@ -138,11 +138,8 @@ bool Connector::is_meant(const Direct& direct, const std::string& text) const {
   if (text == direct.target.text) return true;
   auto target = Target::parse(text);
   if (!target) return false;
-  auto port = [this](const Target& t) {
-    return t.port.value_or(config_.port);
-  };
-  if (port(*target) != port(direct.target)) return false;
-  if (target->address && direct.addresses == std::vector{*target->address}) return true;
+  if (port_of(*target) != port_of(direct.target)) return false;
+  if (direct.addresses.size() == 1 && target->address == direct.addresses.front().ip) return true;
   auto same = [](char a, char b) {
     return std::tolower(static_cast<unsigned char>(a)) ==
            std::tolower(static_cast<unsigned char>(b));
@@ -156,8 +153,8 @@ std::size_t Connector::active_count() const {
   std::size_t unresolved = 0;
   for (const auto& direct : directs_) {
     if (direct.addresses.empty()) ++unresolved;
-    for (auto address : direct.addresses) {
-      auto to = endpoint(direct, address);
+    for (auto to : direct.addresses) {
+      if (to.ip.family() != direct.addresses.front().ip.family()) continue;
       auto candidate = candidates_.find(to);
       if (candidate == candidates_.end() || !candidate->second.never_retry) active.insert(to);
     }
@@ -175,9 +172,10 @@ bool Connector::failed(Endpoint to) const {
   return candidate != candidates_.end() && !candidate->second.error.empty();
 }
 
-void Connector::on_resolved(TimePoint now, std::string_view host, std::vector<Ipv4Addr> addresses,
+void Connector::on_resolved(TimePoint now, std::string_view host, std::vector<Endpoint> addresses,
                             std::string_view error) {
-  std::sort(addresses.begin(), addresses.end());
+  std::ranges::sort(addresses, {},
+                    [](const Endpoint& at) { return std::pair(at.ip.family(), at); });
   addresses.erase(std::unique(addresses.begin(), addresses.end()), addresses.end());
   for (auto& direct : directs_) {
     if (direct.target.host != host || !direct.resolving) continue;
@@ -186,6 +184,8 @@ void Connector::on_resolved(TimePoint now, std::string_view host, std::vector<Ip
     ++direct.attempts;
     if (!addresses.empty()) {
       direct.addresses = addresses;
+      for (Endpoint& address : direct.addresses)
+        address.port = port_of(direct.target);
       direct.error.clear();
       direct.retry = BackOff{.due = now};
       continue;
@@ -247,26 +247,43 @@ void Connector::mark_direct() {
   for (const auto& direct : directs_) {
     texts_.push_back(direct.target.text);
     for (auto address : direct.addresses) {
-      auto candidate = candidates_.find(endpoint(direct, address));
+      auto candidate = candidates_.find(address);
       if (candidate != candidates_.end()) candidate->second.direct = true;
     }
   }
 }
 
-bool Connector::worthwhile(const Direct& direct, Endpoint to, const Surroundings& around) const {
-  if (around.remotes.contains(to)) return false;
+bool Connector::is_connected(const Direct& direct, Endpoint to, const Surroundings& around) const {
+  if (around.remotes.contains(to)) return true;
   // A peer that dialled us from this address is the target, unless a port says otherwise.
-  if (!direct.target.port && around.inbound_ips.contains(to.ip)) return false;
+  if (!direct.target.port && around.inbound_ips.contains(to.ip)) return true;
   auto candidate = candidates_.find(to);
-  if (candidate == candidates_.end() || !candidate->second.peer.known()) return true;
-  return !around.peers.contains(candidate->second.peer);
+  if (candidate == candidates_.end() || !candidate->second.peer.known()) return false;
+  return around.peers.contains(candidate->second.peer);
+}
+
+bool Connector::ipv4_may_do(const Direct& direct) const {
+  return std::ranges::any_of(direct.addresses, [this](const Endpoint& to) {
+    if (!to.ip.is_ipv4()) return false;
+    const auto found = candidates_.find(to);
+    return found == candidates_.end() ||
+           (found->second.failures == 0 && !found->second.never_retry);
+  });
+}
+
+// A name's addresses of IPv6 are most likely those of the same hosts as its addresses of IPv4, so
+// they are dialled only when these have failed.
+bool Connector::worthwhile(const Direct& direct, Endpoint to, const Surroundings& around) const {
+  const auto& all = direct.addresses;
+  const bool one_host = all.size() == 2 && all[0].ip.family() != all[1].ip.family();
+  if (one_host && is_connected(direct, to == all[0] ? all[1] : all[0], around)) return false;
+  return !is_connected(direct, to, around) && (to.ip.is_ipv4() || !ipv4_may_do(direct));
 }
 
 std::set<Endpoint> Connector::valid_targets(const Surroundings& around) const {
   std::set<Endpoint> valid;
   for (const auto& direct : directs_) {
-    for (auto address : direct.addresses) {
-      auto to = endpoint(direct, address);
+    for (auto to : direct.addresses) {
       if (worthwhile(direct, to, around)) valid.insert(to);
     }
   }
@@ -305,7 +322,7 @@ void Connector::plan_lookups(TimePoint now, Plan& plan) {
     if (direct.target.address || direct.resolving) continue;
     bool wanted = direct.addresses.empty() && direct.retry.due <= now;
     for (auto address : direct.addresses) {
-      auto candidate = candidates_.find(endpoint(direct, address));
+      auto candidate = candidates_.find(address);
       wanted = wanted ||
                (candidate != candidates_.end() && !direct.fresh && due(candidate->second, now));
     }
@@ -319,9 +336,7 @@ void Connector::plan_lookups(TimePoint now, Plan& plan) {
 // An address that came from a name waits until the name has been looked up again.
 bool Connector::awaits_lookup(Endpoint to) const {
   return std::any_of(directs_.begin(), directs_.end(), [&](const Direct& direct) {
-    return direct.resolving && to.port == endpoint(direct, to.ip).port &&
-           std::find(direct.addresses.begin(), direct.addresses.end(), to.ip) !=
-               direct.addresses.end();
+    return direct.resolving && std::ranges::find(direct.addresses, to) != direct.addresses.end();
   });
 }
 
@@ -338,7 +353,7 @@ void Connector::back_off(TimePoint now, BackOff& retry, bool quick) {
 std::string Connector::target_text(Endpoint to) const {
   for (const auto& direct : directs_) {
     for (auto address : direct.addresses) {
-      if (endpoint(direct, address) == to) return direct.target.text;
+      if (address == to) return direct.target.text;
     }
   }
   return {};
@@ -362,7 +377,7 @@ void Connector::report(std::vector<LinkStatus>& out) const {
   }
   for (const auto& direct : directs_) {
     if (!direct.addresses.empty()) continue;
-    LinkStatus status{.outbound = true, .address = {{}, direct.target.port.value_or(config_.port)}};
+    LinkStatus status{.outbound = true, .address = {.port = port_of(direct.target)}};
     status.error = direct.error;
     status.target = direct.target.text;
     status.attempts = direct.attempts;

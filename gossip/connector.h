@@ -12,6 +12,7 @@
 #include <string>
 #include <vector>
 
+#include "base/endpoint.h"
 #include "base/rng.h"
 #include "base/time_point.h"
 #include "gossip/status.h"
@@ -48,7 +49,7 @@ class Connector {
   struct Surroundings {
     std::set<PeerName> peers;
     std::set<Endpoint> remotes;
-    std::set<Ipv4Addr> inbound_ips;
+    std::set<IpAddr> inbound_ips;
     std::size_t connections = 0;
     const std::map<Endpoint, PeerName>* discovered = nullptr;  // null: nobody
     // Whether the peer at an address is reachable through others. The name, if known, is that of
@@ -70,7 +71,7 @@ class Connector {
   bool forget(const std::vector<std::string>& texts);
   const std::vector<std::string>& texts() const { return texts_; }
   // Number of direct targets that may still be reached; a name counts once for each of its
-  // addresses.
+  // addresses, of one family.
   std::size_t active_count() const;
   std::size_t candidate_count() const { return candidates_.size(); }
   bool is_direct(Endpoint to) const;
@@ -81,7 +82,7 @@ class Connector {
   // Whether the last attempt at this address failed.
   bool failed(Endpoint to) const;
 
-  void on_resolved(TimePoint now, std::string_view host, std::vector<Ipv4Addr> addresses,
+  void on_resolved(TimePoint now, std::string_view host, std::vector<Endpoint> addresses,
                    std::string_view error);
   // False: nobody named the address here, and it has failed so often that it is no news.
   bool on_dial_failed(TimePoint now, Endpoint to, std::string_view error);
@@ -107,7 +108,7 @@ class Connector {
   };
   struct Direct {
     Target target;
-    std::vector<Ipv4Addr> addresses;
+    std::vector<Endpoint> addresses;  // IPv4 first
     // For names only: whether the addresses are of this round, and whether an answer is due.
     bool fresh = false;
     bool resolving = false;
@@ -131,13 +132,13 @@ class Connector {
     RefusedSecret refused_secret = RefusedSecret::none;
   };
 
-  Endpoint endpoint(const Direct& direct, Ipv4Addr address) const {
-    return {address, direct.target.port.value_or(config_.port)};
-  }
+  std::uint16_t port_of(const Target& target) const { return target.port.value_or(config_.port); }
   bool give_up(const Direct& direct);  // always true
   bool is_meant(const Direct& direct, const std::string& text) const;
   void mark_direct();
   std::set<Endpoint> valid_targets(const Surroundings& around) const;
+  bool is_connected(const Direct& direct, Endpoint to, const Surroundings& around) const;
+  bool ipv4_may_do(const Direct& direct) const;
   bool worthwhile(const Direct& direct, Endpoint to, const Surroundings& around) const;
   void refresh_candidates(TimePoint now, const Surroundings& around);
   void plan_lookups(TimePoint now, Plan& plan);

@@ -126,7 +126,7 @@ ConnectionChange read_change(Reader& r) {
   if ((flags & kOddAddress) != 0) {
     change.connection.remote_address = read_text(r, kTextMax);
   } else {
-    Endpoint at{.ip = {r.u32()}, .port = r.u16()};
+    Endpoint at{.ip = Ipv4Addr{r.u32()}, .port = r.u16()};
     change.connection.remote_address = at;
   }
   return change;
@@ -192,7 +192,7 @@ void write_change(Writer& w, const ConnectionChange& change) {
     w.u8(kGone);
     return;
   }
-  auto at = connection.remote_address.endpoint();
+  auto at = connection.remote_address.number();
   unsigned flags = (connection.outbound ? kOutbound : 0U) |
                    (connection.established ? kEstablished : 0U) | (at ? 0U : kOddAddress);
   w.u8(static_cast<std::uint8_t>(flags));

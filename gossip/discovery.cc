@@ -2,6 +2,7 @@
 #include "gossip/discovery.h"
 
 #include <algorithm>
+#include <tuple>
 
 #include "base/mix.h"
 #include "gossip/internal/node_limits.h"
@@ -10,9 +11,16 @@ namespace weft::gossip {
 
 namespace {
 
-// Excludes 0.0.0.0/8, multicast and reserved addresses.
-bool is_dialable(Ipv4Addr address) {
-  return address.value >> 24 != 0 && address.value >> 28 < 0xe;
+// Excludes 0.0.0.0/8, multicast and reserved addresses. A link-local one of IPv6 is of the
+// reporter's link, and we do not know which of ours that is.
+bool is_dialable(const IpAddr& address) {
+  if (const auto ipv4 = address.ipv4()) return ipv4->value >> 24 != 0 && ipv4->value >> 28 < 0xe;
+  return !address.any() && !address.loopback() && !address.multicast() && !address.link_local();
+}
+
+// IPv4 has smaller headers, and the kernel path.
+auto rank_of(const std::pair<const Endpoint, std::size_t>& votes) {
+  return std::tuple(votes.second > kReportsMax, votes.first.ip.is_ipv4(), votes.second);
 }
 
 }  // namespace
@@ -69,8 +77,8 @@ void Discovery::find_some(const Mesh& mesh) {
 }
 
 // The peers connected to a peer report its address. An address that somebody dialled ranks above
-// one seen as the source of a connection, and more reports rank higher. If the best one failed, the
-// next is tried.
+// one seen as the source of a connection, then IPv4 above IPv6, and more reports rank higher. If
+// the best one failed, the next is tried.
 void Discovery::find(const Mesh& mesh, const PeerRecord& record) {
   const PeerName self = mesh.topology.self().name;
   std::map<Endpoint, std::size_t> votes;
@@ -79,7 +87,9 @@ void Discovery::find(const Mesh& mesh, const PeerRecord& record) {
     if (connection.peer == self) continue;
     const auto* report = mesh.topology.connection(connection.peer, record.name);
     auto address = report == nullptr ? std::nullopt : report->remote_address.endpoint();
-    if (!address || !is_dialable(address->ip)) continue;
+    if (!address || !is_dialable(address->ip) || !config_.families.has(address->ip.family())) {
+      continue;
+    }
     // A peer that dialled the reporter came from an ephemeral port; it listens on the usual one.
     if (!report->outbound) address->port = config_.port;
     votes[*address] += report->outbound ? kReportsMax + 1 : 1;
@@ -88,7 +98,7 @@ void Discovery::find(const Mesh& mesh, const PeerRecord& record) {
   while (!votes.empty() && found_.size() < kDiscoveredMax) {
     const auto best =
         std::max_element(votes.begin(), votes.end(),
-                         [](const auto& a, const auto& b) { return a.second < b.second; });
+                         [](const auto& a, const auto& b) { return rank_of(a) < rank_of(b); });
     found_.emplace(best->first, record.name);
     if (!mesh.connector.failed(best->first)) return;
     votes.erase(best);

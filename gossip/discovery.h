@@ -9,7 +9,7 @@
 #include <map>
 #include <optional>
 
-#include "base/ip.h"
+#include "base/endpoint.h"
 #include "base/peer_name.h"
 #include "base/time_point.h"
 #include "gossip/connector.h"
@@ -24,6 +24,7 @@ class Discovery {
     bool enabled = true;
     std::uint16_t port = 6783;
     std::size_t conn_limit = 0;  // 0: none
+    SocketFamilies families{};   // addresses of others are passed over
   };
   // The inputs of discovery; `table` has our connections.
   struct Mesh {

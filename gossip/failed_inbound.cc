@@ -31,7 +31,7 @@ void FailedInbound::add(TimePoint now, LinkStatus status) {
   if (failed_.size() > kFailedInboundMax) failed_.pop_front();
 }
 
-void FailedInbound::forget(Ipv4Addr from, PeerName peer) {
+void FailedInbound::forget(const IpAddr& from, PeerName peer) {
   // Several hosts may come from one address, behind NAT: one that got in says nothing of another.
   std::erase_if(failed_, [&](const Failed& failed) {
     const LinkStatus& refused = failed.status;

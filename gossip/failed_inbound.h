@@ -18,7 +18,7 @@ class FailedInbound {
  public:
   void add(TimePoint now, LinkStatus status);
   // A host has got in: forgets it, by its address if it had not come as far as telling its name.
-  void forget(Ipv4Addr from, PeerName peer);
+  void forget(const IpAddr& from, PeerName peer);
   void report(TimePoint now, std::vector<LinkStatus>& links) const;
   std::size_t size() const { return failed_.size(); }
 

@@ -16,6 +16,8 @@ constexpr std::string_view kDelta = "delta1";
 constexpr std::string_view kSignatures = "sign1";
 constexpr std::string_view kSums = "sums1";
 constexpr std::string_view kRings = "ring1";
+constexpr std::string_view kUdp6 = "udp6";
+constexpr std::string_view kPods6 = "pods6=";
 
 // Reads the values of a feature map one after the other; the first fault is kept.
 class FeatureReader {
@@ -71,6 +73,30 @@ void read_identity(FeatureReader& reader, Introduction& intro) {
   intro.conn_id = reader.number("ConnID");
 }
 
+void read_extensions(std::string_view text, Introduction& intro) {
+  for (auto extension : split(text, ' ')) {
+    intro.delta = intro.delta || extension == kDelta;
+    intro.signatures = intro.signatures || extension == kSignatures;
+    intro.sums = intro.sums || extension == kSums;
+    intro.rings = intro.rings || extension == kRings;
+    intro.udp6 = intro.udp6 || extension == kUdp6;
+    if (!extension.starts_with(kPods6)) continue;
+    const auto prefix = IpNet::parse(extension.substr(kPods6.size()));
+    if (prefix && prefix->family() == Family::ipv6 && prefix->is_subnet()) intro.pods6 = prefix;
+  }
+}
+
+std::vector<std::string> extensions_of(const Introduction& ours) {
+  std::vector<std::string> words;
+  if (ours.delta) words.emplace_back(kDelta);
+  if (ours.delta && ours.signatures) words.emplace_back(kSignatures);
+  if (ours.delta && ours.sums) words.emplace_back(kSums);
+  if (ours.delta && ours.rings) words.emplace_back(kRings);
+  if (ours.udp6) words.emplace_back(kUdp6);
+  if (ours.pods6) words.push_back(std::string(kPods6) + ours.pods6->text());
+  return words;
+}
+
 void read_options(FeatureReader& reader, Introduction& intro) {
   if (auto text = reader.optional("ShortID")) {
     auto value = parse_u64(*text);
@@ -82,14 +108,7 @@ void read_options(FeatureReader& reader, Introduction& intro) {
     if (!trusted) reader.bad("Trusted", *text);
     intro.trusted = trusted.value_or(false);
   }
-  if (auto text = reader.optional(kExtensions)) {
-    for (auto extension : split(*text, ' ')) {
-      intro.delta = intro.delta || extension == kDelta;
-      intro.signatures = intro.signatures || extension == kSignatures;
-      intro.sums = intro.sums || extension == kSums;
-      intro.rings = intro.rings || extension == kRings;
-    }
-  }
+  if (auto text = reader.optional(kExtensions)) read_extensions(*text, intro);
   if (auto text = reader.optional("Overlays")) {
     for (auto overlay : split(*text, ' ')) {
       if (!overlay.empty()) intro.overlays.emplace_back(overlay);
@@ -125,10 +144,9 @@ FeatureMap to_features(const Introduction& ours) {
       {"Trusted", ours.trusted ? "true" : "false"},
   };
   if (ours.short_id) features["ShortID"] = std::to_string(ours.short_id->value());
-  if (ours.delta) features[kExtensions] = kDelta;
-  if (ours.delta && ours.signatures) features[kExtensions] += " " + std::string(kSignatures);
-  if (ours.delta && ours.sums) features[kExtensions] += " " + std::string(kSums);
-  if (ours.delta && ours.rings) features[kExtensions] += " " + std::string(kRings);
+  if (const auto words = extensions_of(ours); !words.empty()) {
+    features[kExtensions] = join(words, " ");
+  }
   if (!ours.overlays.empty()) features["Overlays"] = join(ours.overlays, " ");
   return features;
 }
@@ -152,6 +170,11 @@ std::optional<Refusal> check_encounter(const Encounter& encounter) {
                              who(ours, local) + " (this host) and " + who(theirs, remote) + "; " +
                              kCollisionCure,
                    .collision = true};
+  }
+  if (!remote.ip.is_ipv4() && !theirs.udp6) {
+    return Refusal{.reason = who(theirs, remote) +
+                             " carries frames over IPv4 only, as Weave does: connect the two by "
+                             "IPv4, or through a Weft host that has both families"};
   }
   if (!share_overlay(ours, theirs)) {
     return Refusal{.reason = "no overlays in common with peer: ours are '" +

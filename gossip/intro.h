@@ -8,7 +8,7 @@
 #include <variant>
 #include <vector>
 
-#include "base/ip.h"
+#include "base/endpoint.h"
 #include "base/peer_name.h"
 #include "gossip/features_wire.h"
 
@@ -35,6 +35,8 @@ struct Introduction {
   bool signatures = false;            // and knows signed records in it
   bool sums = false;                  // compares statements by their sums (trust/messages.h)
   bool rings = false;                 // knows differences of address rings
+  bool udp6 = false;                  // carries frames over IPv6
+  std::optional<IpNet> pods6{};       // the prefix of its pods' IPv6 addresses
 };
 
 // Why a peer was refused, in words that name both sides if both matter.
@@ -57,7 +59,8 @@ struct Encounter {
   Endpoint local;
   Endpoint remote;
 };
-// Refuses ourselves, another host with our name, and a peer that shares no overlay with us.
+// Refuses ourselves, another host with our name, and a peer that shares no overlay with us or
+// has none for the family of the connection.
 std::optional<Refusal> check_encounter(const Encounter& encounter);
 
 }  // namespace weft::gossip

@@ -8,6 +8,7 @@
 #include <string>
 #include <vector>
 
+#include "base/endpoint.h"
 #include "base/log.h"
 #include "gossip/intro.h"
 #include "gossip/link.h"

@@ -43,14 +43,16 @@ Node::Node(NodeConfig config, Rng& rng, const ChannelStates& channels)
       rng_(rng),
       channels_(channels),
       surrogates_(rng),
-      discovery_(
-          {.enabled = config_.discovery, .port = config_.port, .conn_limit = config_.conn_limit}) {
+      discovery_({.enabled = config_.discovery,
+                  .port = config_.port,
+                  .conn_limit = config_.conn_limit,
+                  .families = config_.families}) {
   ensure(config_.secrets.empty() || config_.host_key, "a mesh with a password has host keys");
   config_.nickname.resize(std::min(config_.nickname.size(), kNicknameMax));
   routes_.recalculate(topology_.peers());
 }
 
-void Node::on_resolved(TimePoint now, std::string_view host, std::vector<Ipv4Addr> addresses,
+void Node::on_resolved(TimePoint now, std::string_view host, std::vector<Endpoint> addresses,
                        std::string_view error, Effects& out) {
   const EventScope event(*this, now, out);
   connector_.on_resolved(now, host, std::move(addresses), error);

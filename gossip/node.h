@@ -13,7 +13,7 @@
 #include <string_view>
 #include <vector>
 
-#include "base/ip.h"
+#include "base/endpoint.h"
 #include "base/rng.h"
 #include "base/time_point.h"
 #include "base/timers.h"
@@ -50,7 +50,7 @@ struct NodeConfig {
   std::uint16_t port = 6783;     // control port, and the default of targets
   std::size_t conn_limit = 200;  // in + out; 0: none
   bool discovery = true;
-  std::vector<Cidr> trusted_subnets;
+  std::vector<IpNet> trusted_subnets;
   std::vector<std::string> overlays{"sleeve"};  // ours, most preferred first
   // The ID by which other hosts know this one from an earlier run; else one is drawn.
   std::optional<ShortId> short_id{};
@@ -58,6 +58,9 @@ struct NodeConfig {
   bool pairs = false;          // there are packet workers that can seal what a relay passes on
   bool direct_paths = false;   // and that find direct paths beside relays
   trust::StoredTrust trust{};  // from an earlier run
+  SocketFamilies families{};   // by which this host can have links
+  std::optional<IpNet>
+      pods6{};  // the prefix of our pods' IPv6 addresses, for neighbours to compare
 };
 
 // Why a link ends.
@@ -84,7 +87,8 @@ class Node {
   // The kernel has taken everything sent on the link: more may be encoded.
   void on_drained(TimePoint now, LinkId id, Effects& out);
   void on_closed(TimePoint now, LinkId id, std::string_view reason, Effects& out);
-  void on_resolved(TimePoint now, std::string_view host, std::vector<Ipv4Addr> addresses,
+  // The ports of the addresses are not looked at.
+  void on_resolved(TimePoint now, std::string_view host, std::vector<Endpoint> addresses,
                    std::string_view error, Effects& out);
 
   void on_deadline(TimePoint now, Effects& out);

@@ -21,7 +21,7 @@ crypto::Secret<32> hash(const std::vector<ConnectionRecord>& connections) {
   Bytes text;
   Writer w(text);
   for (const ConnectionRecord& connection : connections) {
-    const auto at = connection.remote_address.endpoint();
+    const auto at = connection.remote_address.number();
     const unsigned flags = (connection.outbound ? kOutbound : 0U) |
                            (connection.established ? kEstablished : 0U) | (at ? 0U : kOddAddress);
     w.u48(connection.peer.value()).u8(static_cast<std::uint8_t>(flags));

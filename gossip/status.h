@@ -9,7 +9,7 @@
 #include <string_view>
 #include <vector>
 
-#include "base/ip.h"
+#include "base/endpoint.h"
 #include "base/peer_name.h"
 #include "base/time_point.h"
 #include "gossip/link_id.h"
@@ -82,6 +82,7 @@ struct LinkStatus {
   bool answered = false;
   bool greeted = false;  // likewise: something there speaks the protocol, even if it told no name
   RefusedSecret refused_secret = RefusedSecret::none;
+  std::optional<IpNet> pods6{};  // of a live connection: the prefix of the peer's pods, if any
 };
 
 // Sizes of everything in the node that can grow with peers or time.
@@ -133,7 +134,7 @@ struct MeshStatus {
   std::vector<LinkStatus> links;
   std::uint64_t termination_count = 0;
   std::vector<std::string> targets;
-  std::vector<Cidr> trusted_subnets;
+  std::vector<IpNet> trusted_subnets;
   // Two hosts share a name, ours or another peer's: their names and addresses, and the cure.
   std::optional<std::string> name_collision;
   PeerName colliding_name{};             // that name, while there is a collision

@@ -7,6 +7,7 @@ namespace weft::gossip {
 namespace {
 
 constexpr std::chrono::seconds kCountedFor{1};
+constexpr unsigned kSubnetOfOne = 64;  // prefix length, of IPv6
 
 template <class Events>
 void forget_old(TimePoint now, Events& events) {
@@ -15,14 +16,15 @@ void forget_old(TimePoint now, Events& events) {
 }
 
 template <class Events>
-std::size_t count_from(const Events& events, Ipv4Addr from) {
+std::size_t count_from(const Events& events, const IpAddr& from) {
+  const IpNet same = from.is_ipv4() ? IpNet::single(from) : *IpNet::make(from, kSubnetOfOne);
   return static_cast<std::size_t>(
-      std::ranges::count_if(events, [&](const auto& event) { return event.from == from; }));
+      std::ranges::count_if(events, [&](const auto& event) { return same.contains(event.from); }));
 }
 
 }  // namespace
 
-bool AcceptLimit::take(TimePoint now, Ipv4Addr from) {
+bool AcceptLimit::take(TimePoint now, const IpAddr& from) {
   forget_old(now, recent_);
   const bool busy = count_from(recent_, from) >= kBusyAccepts;
   if (!bucket_.take(now, busy ? kAcceptReserve : 0)) return false;
@@ -30,12 +32,12 @@ bool AcceptLimit::take(TimePoint now, Ipv4Addr from) {
   return true;
 }
 
-bool GuessLimit::allows(TimePoint now, Ipv4Addr from) {
+bool GuessLimit::allows(TimePoint now, const IpAddr& from) {
   forget_old(now, unproved_);
   return unproved_.size() < kUnprovedMax && count_from(unproved_, from) < kUnprovedFromOneMax;
 }
 
-void GuessLimit::on_answer(TimePoint now, LinkId link, Ipv4Addr from) {
+void GuessLimit::on_answer(TimePoint now, LinkId link, const IpAddr& from) {
   unproved_.push_back({.at = now, .link = link, .from = from});
 }
 

@@ -1,13 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 // Rate limits for strangers: accepted connections, and answers to guesses at our secrets. No single
-// address can use up a limit, so a flood from one keeps no other out.
+// address can use up a limit, so a flood from one keeps no other out. A /64 of IPv6 counts as one
+// address, since whoever has one of them has all.
 #pragma once
 
 #include <cstddef>
 #include <deque>
 #include <optional>
 
-#include "base/ip.h"
+#include "base/ip_addr.h"
 #include "gossip/link_id.h"
 #include "gossip/token_bucket.h"
 
@@ -22,12 +23,12 @@ inline constexpr std::uint32_t kAcceptReserve = kAcceptBurst / 2;
 
 class AcceptLimit {
  public:
-  bool take(TimePoint now, Ipv4Addr from);
+  bool take(TimePoint now, const IpAddr& from);
 
  private:
   struct Accepted {
     TimePoint at;
-    Ipv4Addr from;
+    IpAddr from;
   };
   TokenBucket bucket_{kAcceptBurst, kAcceptInterval};
   std::deque<Accepted> recent_;  // of the last second, oldest first
@@ -41,8 +42,8 @@ inline constexpr std::size_t kUnprovedFromOneMax = kUnprovedMax / 2;
 
 class GuessLimit {
  public:
-  bool allows(TimePoint now, Ipv4Addr from);
-  void on_answer(TimePoint now, LinkId link, Ipv4Addr from);
+  bool allows(TimePoint now, const IpAddr& from);
+  void on_answer(TimePoint now, LinkId link, const IpAddr& from);
   // Returns true if an answer to the link still counted: there is room for another one.
   bool on_proof(LinkId link);
   // When it is worth asking again.
@@ -52,7 +53,7 @@ class GuessLimit {
   struct Unproved {
     TimePoint at;
     LinkId link;
-    Ipv4Addr from;
+    IpAddr from;
   };
   std::deque<Unproved> unproved_;  // oldest first
 };

@@ -40,7 +40,7 @@ std::vector<ConnectionRecord> changed(const std::vector<ConnectionRecord>& store
 std::uint64_t fingerprint(const ConnectionRecord& connection) {
   std::uint64_t flags = (connection.outbound ? 1U : 0U) | (connection.established ? 2U : 0U);
   auto state = mix(connection.peer.value() << 2 | flags);
-  if (auto at = connection.remote_address.endpoint()) {
+  if (auto at = connection.remote_address.number()) {
     return mix(state ^ (std::uint64_t{at->ip.value} << 16 | at->port));
   }
   // No endpoint has as high a bit as the one set here.

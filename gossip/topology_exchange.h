@@ -15,6 +15,7 @@
 #include <variant>
 #include <vector>
 
+#include "base/endpoint.h"
 #include "base/rng.h"
 #include "base/time_point.h"
 #include "base/timers.h"

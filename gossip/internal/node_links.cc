@@ -148,8 +148,9 @@ void Node::close_link(LinkId id, LinkEnding ending) {
 
 void Node::open_stream(PeerLink& link) {
   link.conn_id = rng_.next();
-  link.we_trust = std::ranges::any_of(
-      config_.trusted_subnets, [&](const Cidr& subnet) { return subnet.contains(link.remote.ip); });
+  link.we_trust = std::ranges::any_of(config_.trusted_subnets, [&](const IpNet& subnet) {
+    return subnet.contains(link.remote.ip);
+  });
   LinkOptions options{.outbound = link.outbound,
                       .security = trust_.security(now_, link.outbound),
                       .features = to_features(introduction(link))};
@@ -357,7 +358,7 @@ void Node::add_to_table(PeerLink& link) {
   if (link.outbound) {
     connector_.on_connected(link.remote, theirs.name);
   } else {
-    connector_.on_came({link.remote.ip, config_.port});
+    connector_.on_came(link.remote.with_port(config_.port));
   }
   failed_inbound_.forget(link.remote.ip, theirs.name);
   if (collision_ && collision_->name == theirs.name) collision_.reset();  // the other one left
@@ -376,7 +377,7 @@ void Node::remove_from_table(const PeerLink& link, const LinkEnding& ending) {
   out_->emplace_back(LinkGone{.link = link.id, .peer = peer});
   if (!ending.duplicate) {
     // Who dialled us listens on the usual port.
-    const Endpoint at{link.remote.ip, link.outbound ? link.remote.port : config_.port};
+    const Endpoint at = link.outbound ? link.remote : link.remote.with_port(config_.port);
     discovery_.remember(now_, peer, at);
   }
   request_routes();
@@ -399,7 +400,9 @@ Introduction Node::introduction(const PeerLink& link) const {
           .delta = config_.delta_gossip,
           .signatures = signing_.active(),
           .sums = signing_.active(),
-          .rings = channels_.owns(Channel::ipam)};
+          .rings = channels_.owns(Channel::ipam),
+          .udp6 = config_.families.ipv6,
+          .pods6 = config_.pods6};
 }
 
 void Node::log(LogLevel level, const PeerLink& link, std::string text) const {

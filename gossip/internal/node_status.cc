@@ -26,7 +26,8 @@ LinkStatus status_of(const PeerLink& link, const TrustExchange& trust) {
           .nickname = link.theirs->nickname,
           .encrypted = link.overlay_encrypted,
           .trust = link_trust(link, trust.members()),
-          .older_secret = link.stream->key() && !trust.has_newest(link.theirs->name)};
+          .older_secret = link.stream->key() && !trust.has_newest(link.theirs->name),
+          .pods6 = link.theirs->pods6};
 }
 
 }  // namespace

@@ -24,7 +24,7 @@ constexpr Duration kMapTimeout = std::chrono::seconds(30);
 std::optional<std::uint16_t> local_port(const Context& context) {
   const auto address = io::HttpAddress::parse(context.http_addr);
   const auto* at = address ? std::get_if<Endpoint>(&address->where) : nullptr;
-  const bool here = at != nullptr && (at->ip.value == 0 || at->ip.value >> 24 == 127);
+  const bool here = at != nullptr && (at->ip.any() || at->ip.loopback());
   return here ? std::optional(at->port) : std::nullopt;
 }
 

@@ -311,7 +311,7 @@ std::optional<Failure> Daemon::start_packets() {
        .rekey_interval = options_.rekey_interval,
        .host_key = peer_->node().own_keys(),
        .direct_port = edges_.direct_port,
-       .pods = options_.ipam ? std::optional(options_.ipam->range) : std::nullopt},
+       .pods = options_.ipam ? std::vector<IpNet>{options_.ipam->range} : std::vector<IpNet>()},
       rng_);
   if (kernel_.path) {
     dataplane_->enable_kernel(
@@ -325,8 +325,8 @@ std::optional<Failure> Daemon::start_packets() {
 
 std::optional<Failure> Daemon::open_mesh() {
   const Endpoint at = listening_at(options_);
-  mesh_ = std::make_unique<MeshDriver>(loop_, *engine_, at.ip);
-  if (auto opened = mesh_->listen(at); !opened) {
+  mesh_ = std::make_unique<MeshDriver>(loop_, *engine_, at);
+  if (auto opened = mesh_->listen(); !opened) {
     return Failure{.error = opened.error(),
                    .subject = "TCP " + at.text(),
                    .hint = why_not_bound(opened.error(), "ss -tlpn")};

@@ -7,7 +7,7 @@
 #include <string>
 #include <vector>
 
-#include "base/ip.h"
+#include "base/endpoint.h"
 #include "router/names/table.h"
 
 namespace weft::daemon {

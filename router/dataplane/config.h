@@ -9,7 +9,7 @@
 #include <string>
 #include <vector>
 
-#include "base/ip.h"
+#include "base/endpoint.h"
 #include "base/peer_name.h"
 #include "base/time_point.h"
 #include "crypto/host_key.h"
@@ -49,7 +49,8 @@ struct SwiftConfig {
   const crypto::HostKeyPair* host_key = nullptr;
   // With host_key: where the workers also receive for direct paths. 0: there shall be none.
   std::uint16_t direct_port = 0;
-  std::optional<Cidr> pods{};  // whose addresses are no host's
+  std::vector<IpNet> pods{};  // whose addresses are no host's
+  SocketFamilies families{};  // of the workers' sockets
 };
 
 // The programs in the kernel that plain links can use.

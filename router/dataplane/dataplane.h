@@ -16,7 +16,7 @@
 #include <utility>
 #include <vector>
 
-#include "base/ip.h"
+#include "base/endpoint.h"
 #include "base/mac.h"
 #include "base/rng.h"
 #include "base/time_point.h"
@@ -57,6 +57,9 @@ class Dataplane {
   void on_link_gone(TimePoint now, gossip::LinkId id);
   void on_control(TimePoint now, gossip::LinkId id, ByteView payload, Output& out);
   void on_routes(Routes routes);
+  // The address from which this host sends to the IPv6 internet, if any. Direct paths try it, even
+  // if all links are of IPv4.
+  void on_global_address(const std::optional<IpAddr>& address) { global_address_ = address; }
   // The hosts that gossip::Node::pairing_hosts names.
   void on_pairing_hosts(std::map<PeerName, gossip::Signer> hosts,
                         const swift::Pairs::Membership& is_member = {});
@@ -234,7 +237,8 @@ class Dataplane {
   bool spec_changed_ = false;  // since the last Spec
   std::uint64_t spec_version_ = 0;
   std::optional<swift::Pairs> pairs_;  // with swift_
-  bool look_outside_ = false;          // the pairs want it
+  std::optional<IpAddr> global_address_;
+  bool look_outside_ = false;  // the pairs want it
   std::vector<Endpoint> seen_outside_;
   std::set<PeerName> outliving_;  // direct paths lead to them, and no route
 

@@ -32,7 +32,7 @@ fastdp::Tunnel KernelLinks::start(TimePoint now, const gossip::LinkReady& ready,
                          .mtu = mtu_,
                          .weft = weft});
   set_ids(tunnel, ready.peer);
-  maps_.watch(now, ready.peer, ready.remote.ip, ready.conn_uid);
+  maps_.watch(now, ready.peer, ready.remote.ip.last_32_bits(), ready.conn_uid);
   return tunnel;
 }
 

@@ -10,7 +10,7 @@
 #include <vector>
 
 #include "base/bytes.h"
-#include "base/ip.h"
+#include "base/endpoint.h"
 #include "base/log.h"
 #include "gossip/link_id.h"
 #include "router/dataplane/fastdp/core/maps.h"
@@ -26,7 +26,7 @@ namespace weft::dataplane {
 struct Datagram {
   gossip::LinkId link;
   Endpoint to;
-  Ipv4Addr local;
+  IpAddr local;
   bool df = false;
   std::size_t offset = 0;  // in Output::arena
   std::size_t size = 0;

@@ -28,7 +28,8 @@ void Dataplane::with_pairs(Output& out, Input input) {
 void Dataplane::look_outside(TimePoint now, Output& out) {
   if (std::exchange(look_outside_, false)) {
     std::size_t asked = 0;
-    std::vector<Ipv4Addr> local;
+    std::vector<IpAddr> local;
+    if (global_address_) local.push_back(*global_address_);
     for (const auto& link : links_) {
       if (std::ranges::find(local, link->local.ip) == local.end()) local.push_back(link->local.ip);
       if (!link->on_swift() || asked == swift::OwnAddresses::kNeighboursMax) continue;
@@ -177,10 +178,11 @@ void Dataplane::add_direct(RelayedPeer& host) const {
   const swift::Meeting* meeting = pairs_->meeting(host.peer);
   if (meeting == nullptr) return;
   if (meeting->up()) {
-    host.direct = DirectPath{.to = meeting->remote(),
-                             .mtu = meeting->mtu() - swift::kOverheadMax,
-                             .round_trip = meeting->round_trip(),
-                             .since = meeting->up_since()};
+    host.direct =
+        DirectPath{.to = meeting->remote(),
+                   .mtu = meeting->mtu() - swift::overhead_max(meeting->remote().ip.family()),
+                   .round_trip = meeting->round_trip(),
+                   .since = meeting->up_since()};
     return;
   }
   host.why_relayed = meeting->trouble();

@@ -7,7 +7,7 @@
 #include <optional>
 #include <string>
 
-#include "base/ip.h"
+#include "base/endpoint.h"
 #include "base/mac.h"
 #include "base/peer_name.h"
 #include "base/time_point.h"

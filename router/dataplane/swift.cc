@@ -27,7 +27,8 @@ std::optional<swift::Pairs::Direct> Dataplane::direct_paths() const {
   return swift::Pairs::Direct{.port = swift_->direct_port,
                               .stream_ports = swift_->stream_ports,
                               .mtu_ceiling = swift_->mtu_ceiling,
-                              .pods = swift_->pods};
+                              .pods = swift_->pods,
+                              .families = swift_->families};
 }
 
 Dataplane::Link* Dataplane::find_tunnel(std::uint32_t index) const {

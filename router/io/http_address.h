@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
-// The address that an HTTP API listens on: an IPv4 address and port, or a unix socket.
+// The address that an HTTP API listens on: an IP address and port, or a unix socket.
 #pragma once
 
 #include <string>
 #include <string_view>
 #include <variant>
 
-#include "base/ip.h"
+#include "base/endpoint.h"
 #include "base/result.h"
 
 namespace weft::io {
@@ -19,7 +19,8 @@ struct UnixPath {
 struct HttpAddress {
   std::variant<Endpoint, UnixPath> where;
 
-  // "127.0.0.1:6784", ":6784" (all addresses), "localhost:6784", "/run/weave.sock",
+  // "127.0.0.1:6784", ":6784" (all addresses of IPv4), "[::]:6784" (of both families),
+  // "localhost:6784", "/run/weave.sock",
   // "unix:///run/weave.sock".
   static Result<HttpAddress> parse(std::string_view text);
   std::string text() const;

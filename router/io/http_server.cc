@@ -113,7 +113,7 @@ Result<std::unique_ptr<HttpServer>> HttpServer::listen(EventLoop& loop, const Ht
     return server && server->has_room();
   };
   const auto on_accept = [weak, is_unix](OwnedFd connection) {
-    const bool local = is_unix || is_loopback(remote_endpoint(connection.value()).ip);
+    const bool local = is_unix || remote_endpoint(connection.value()).ip.loopback();
     if (const auto server = weak.lock()) server->add(std::move(connection), local);
   };
   sessions->acceptor = std::make_shared<Acceptor>(

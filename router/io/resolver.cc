@@ -3,6 +3,7 @@
 
 #include <algorithm>
 #include <cerrno>
+#include <cstring>
 #include <utility>
 
 #include <netdb.h>
@@ -15,14 +16,9 @@ namespace weft::io {
 namespace {
 
 StreamAddress to_stream_address(const addrinfo& found, std::uint16_t port) {
-  if (found.ai_family == AF_INET) {
-    const Ipv4Addr ip = to_endpoint(*reinterpret_cast<const sockaddr_in*>(found.ai_addr)).ip;
-    return Endpoint{.ip = ip, .port = port};
-  }
-  const auto& six = *reinterpret_cast<const sockaddr_in6*>(found.ai_addr);
-  Ipv6Endpoint out{.ip = {}, .scope = six.sin6_scope_id, .port = port};
-  std::copy(std::begin(six.sin6_addr.s6_addr), std::end(six.sin6_addr.s6_addr), out.ip.begin());
-  return out;
+  IpSocketAddress address;
+  std::memcpy(&address.six, found.ai_addr, std::min<std::size_t>(found.ai_addrlen, sizeof address));
+  return to_endpoint(address).with_port(port);
 }
 
 Result<std::vector<StreamAddress>> ask_system(const std::string& host, std::uint16_t port,
@@ -70,18 +66,19 @@ void Resolver::look_up(std::string host, std::uint16_t port, int family, OnAddre
   });
 }
 
-void Resolver::resolve(std::string host, OnDone done) {
-  if (const auto ip = Ipv4Addr::parse(host)) {
-    return helper_.follow([done = std::move(done), ip] { done(std::vector{*ip}); });
+void Resolver::resolve(std::string host, SocketFamilies families, OnDone done) {
+  OnAddresses as_endpoints =
+      [done = std::move(done)](const Result<std::vector<StreamAddress>>& found) {
+        if (!found) return done(found.error());
+        std::vector<Endpoint> out;
+        for (const StreamAddress& address : *found)
+          out.push_back(std::get<Endpoint>(address.where));
+        done(std::move(out));
+      };
+  if ((families.ipv4 && families.ipv6) || StreamAddress::literal(host, 0)) {
+    return resolve(std::move(host), 0, std::move(as_endpoints));
   }
-  look_up(std::move(host), 0, AF_INET,
-          [done = std::move(done)](const Result<std::vector<StreamAddress>>& found) {
-            if (!found) return done(found.error());
-            std::vector<Ipv4Addr> out;
-            for (const StreamAddress& address : *found)
-              out.push_back(std::get<Endpoint>(address.where).ip);
-            done(std::move(out));
-          });
+  look_up(std::move(host), 0, families.ipv4 ? AF_INET : AF_INET6, std::move(as_endpoints));
 }
 
 void Resolver::resolve(std::string host, std::uint16_t port, OnAddresses done) {

@@ -7,7 +7,7 @@
 #include <string>
 #include <vector>
 
-#include "base/ip.h"
+#include "base/endpoint.h"
 #include "router/io/helper_thread.h"
 #include "router/io/stream_address.h"
 
@@ -15,13 +15,13 @@ namespace weft::io {
 
 class Resolver {
  public:
-  using OnDone = std::function<void(Result<std::vector<Ipv4Addr>>)>;
+  using OnDone = std::function<void(Result<std::vector<Endpoint>>)>;
   // The destructor does not wait for a lookup under way, whose callback never comes.
   explicit Resolver(EventLoop& loop) : helper_(loop) {}
 
-  // Calls back on the loop's thread. A literal address needs no server.
-  // not_found: the name has no IPv4 address. Never called from inside resolve().
-  void resolve(std::string host, OnDone done);
+  // Calls back on the loop's thread. A literal address needs no server. The ports are 0.
+  // not_found: the name has no address of these families. Never called from inside resolve().
+  void resolve(std::string host, SocketFamilies families, OnDone done);
 
   // The same for IPv4 and IPv6, in the order in which they should be tried.
   using OnAddresses = std::function<void(Result<std::vector<StreamAddress>>)>;

@@ -268,7 +268,7 @@ struct TcpConnector::State : std::enable_shared_from_this<State> {
 Result<> TcpConnector::State::begin(const Attempt& attempt,
                                     const std::shared_ptr<Dialling>& dialling, OnDone done) {
   const int fd = dialling->socket.native_handle();
-  if (attempt.from != Endpoint{}) {
+  if (!attempt.from.ip.any() || attempt.from.port != 0) {
     // Delays the choice of the port until the destination is known: ports run out later.
     if (attempt.from.port == 0) set_option(fd, IPPROTO_IP, IP_BIND_ADDRESS_NO_PORT, 1);
     if (auto bound = bind_socket(fd, attempt.from); !bound) return bound;

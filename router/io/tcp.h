@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-// TCP: a listener (IPv4), a connector, and streams with a bounded write queue. The connector takes
-// IPv6 addresses and unix sockets as well.
+// TCP: a listener, a connector, and streams with a bounded write queue. The connector takes
+// unix sockets as well.
 // Callbacks come on the loop's thread, never from inside a call made here.
 #pragma once
 
@@ -9,7 +9,7 @@
 #include <optional>
 
 #include "base/bytes.h"
-#include "base/ip.h"
+#include "base/endpoint.h"
 #include "router/io/event_loop.h"
 #include "router/io/stream_address.h"
 
@@ -49,7 +49,7 @@ class TcpStream {
   // Resets at once, dropping what is queued. No more callbacks.
   void abort();
 
-  // Zeros if the stream is not IPv4.
+  // Zeros if the stream is not TCP.
   Endpoint local() const;
   Endpoint remote() const;
 
@@ -60,7 +60,7 @@ class TcpStream {
 class TcpListener {
  public:
   using OnAccept = std::function<void(std::unique_ptr<TcpStream>)>;
-  // 0.0.0.0 is every address; port 0 is any (see endpoint()).
+  // 0.0.0.0 is every address of IPv4, :: of both families; port 0 is any (see endpoint()).
   static Result<std::unique_ptr<TcpListener>> open(EventLoop& loop, Endpoint at,
                                                    OnAccept on_accept);
   ~TcpListener();
@@ -84,7 +84,7 @@ class TcpConnector {
 
   struct Attempt {
     StreamAddress to;
-    Endpoint from;  // of IPv4; zeros: the kernel chooses
+    Endpoint from;  // zeros: the kernel chooses
     Duration timeout = std::chrono::seconds(10);
   };
   // The error contains the errno: ECONNREFUSED, ETIMEDOUT, ENETUNREACH, …

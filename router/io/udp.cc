@@ -29,14 +29,38 @@ constexpr int kMeminfoDrops = SK_MEMINFO_DROPS;
 
 // Room for one control message with the source address.
 struct alignas(cmsghdr) SourceControl {
-  std::array<char, CMSG_SPACE(sizeof(in_pktinfo))> bytes;
+  std::array<char, CMSG_SPACE(sizeof(in6_pktinfo))> bytes;
 };
+
+// The other end may have moved to the other family: then the kernel chooses.
+bool is_source(const IpAddr& from, const Endpoint& to) {
+  return !from.any() && from.family() == to.ip.family();
+}
+
+// Sets "don't fragment", or clears it, for both families.
+void set_dont_fragment(int fd, Family family, bool on) {
+  set_option(fd, IPPROTO_IP, IP_MTU_DISCOVER, on ? IP_PMTUDISC_DO : IP_PMTUDISC_DONT);
+  if (family == Family::ipv4) return;
+  set_option(fd, IPPROTO_IPV6, IPV6_MTU_DISCOVER, on ? IPV6_PMTUDISC_DO : IPV6_PMTUDISC_DONT);
+}
+
+// The kernel tells the route's MTU and source for connected sockets only.
+std::optional<OwnedFd> connected_socket(const IpAddr& from, const Endpoint& to) {
+  const IpSocketAddress address = to_sockaddr(to);
+  auto fd = open_socket(SOCK_DGRAM, address.any.sa_family);
+  if (!fd) return std::nullopt;
+  if (is_source(from, to) && !bind_socket(fd->value(), {.ip = from, .scope = to.scope})) {
+    return std::nullopt;
+  }
+  if (::connect(fd->value(), &address.any, address.size()) != 0) return std::nullopt;
+  return std::move(*fd);
+}
 
 // One sendmmsg call's arguments.
 struct SendBatch {
   std::array<mmsghdr, kBatch> messages;
   std::array<iovec, kBatch> parts;
-  std::array<sockaddr_in, kBatch> to;
+  std::array<IpSocketAddress, kBatch> to;
   std::array<SourceControl, kBatch> control;
 
   void fill(std::size_t i, const OutgoingDatagram& datagram) {
@@ -44,23 +68,33 @@ struct SendBatch {
     parts[i] = {const_cast<std::byte*>(datagram.bytes.data()), datagram.bytes.size()};
     msghdr header{};
     header.msg_name = &to[i];
-    header.msg_namelen = sizeof to[i];
+    header.msg_namelen = to[i].size();
     header.msg_iov = &parts[i];
     header.msg_iovlen = 1;
-    if (datagram.from != Ipv4Addr{}) add_source(i, datagram.from, header);
+    if (is_source(datagram.from, datagram.to)) add_source(i, datagram.from, header);
     messages[i] = {.msg_hdr = header, .msg_len = 0};
   }
 
-  void add_source(std::size_t i, Ipv4Addr from, msghdr& header) {
+  void add_source(std::size_t i, const IpAddr& from, msghdr& header) {
     header.msg_control = control[i].bytes.data();
-    header.msg_controllen = control[i].bytes.size();
-    cmsghdr* cmsg = CMSG_FIRSTHDR(&header);
-    cmsg->cmsg_level = IPPROTO_IP;
-    cmsg->cmsg_type = IP_PKTINFO;
-    cmsg->cmsg_len = CMSG_LEN(sizeof(in_pktinfo));
-    in_pktinfo source{};
-    source.ipi_spec_dst.s_addr = htonl(from.value);
-    std::memcpy(CMSG_DATA(cmsg), &source, sizeof source);
+    if (const auto ipv4 = from.ipv4()) {
+      in_pktinfo source{};
+      source.ipi_spec_dst.s_addr = htonl(ipv4->value);
+      return put_control(header, IPPROTO_IP, IP_PKTINFO, source);
+    }
+    in6_pktinfo source{};
+    std::memcpy(&source.ipi6_addr, from.octets().data(), IpAddr::kSize);
+    put_control(header, IPPROTO_IPV6, IPV6_PKTINFO, source);
+  }
+
+  template <class Value>
+  static void put_control(msghdr& header, int level, int type, const Value& value) {
+    header.msg_controllen = CMSG_SPACE(sizeof value);
+    auto* cmsg = static_cast<cmsghdr*>(header.msg_control);
+    cmsg->cmsg_level = level;
+    cmsg->cmsg_type = type;
+    cmsg->cmsg_len = CMSG_LEN(sizeof value);
+    std::memcpy(CMSG_DATA(cmsg), &value, sizeof value);
   }
 };
 
@@ -83,7 +117,7 @@ std::size_t datagram_size(msghdr& header, std::size_t size) {
 struct ReceiveBatch {
   std::array<mmsghdr, kBatch> messages{};
   std::array<iovec, kBatch> parts{};
-  std::array<sockaddr_in, kBatch> from{};
+  std::array<IpSocketAddress, kBatch> from{};
   std::array<SizeControl, kBatch> control{};
   std::vector<ReceivedDatagram> datagrams;
   std::unique_ptr<std::byte[]> bytes{new std::byte[kBatch * kDatagramMax]};
@@ -166,7 +200,7 @@ struct UdpSocket::State : std::enable_shared_from_this<State> {
   void set_df(bool on) {
     if (df == on) return;
     df = on;
-    set_option(fd(), IPPROTO_IP, IP_MTU_DISCOVER, on ? IP_PMTUDISC_DO : IP_PMTUDISC_DONT);
+    set_dont_fragment(fd(), endpoint.ip.family(), on);
   }
 
   // Sends datagrams of one kind; returns how many of them were sent or dropped.
@@ -220,9 +254,9 @@ UdpSocket::~UdpSocket() {
 }
 
 Result<std::unique_ptr<UdpSocket>> UdpSocket::open(EventLoop& loop, Endpoint at) {
-  auto fd = open_socket(SOCK_DGRAM);
+  auto fd = open_socket_for(SOCK_DGRAM, at.ip);
   if (!fd) return fd.error();
-  set_option(fd->value(), IPPROTO_IP, IP_MTU_DISCOVER, IP_PMTUDISC_DONT);
+  set_dont_fragment(fd->value(), at.ip.family(), false);
   // Datagrams of a train then come in one piece; with older kernels they come singly.
   set_option(fd->value(), SOL_UDP, UDP_GRO, 1);
   enlarge_buffers(fd->value());
@@ -266,19 +300,26 @@ const UdpCounters& UdpSocket::counters() const {
   return state_->counters;
 }
 
-int path_mtu(Ipv4Addr from, Endpoint to) {
-  // The kernel reports it for connected sockets only.
-  const auto probe = open_socket(SOCK_DGRAM);
+int path_mtu(const IpAddr& from, Endpoint to) {
+  const auto probe = connected_socket(from, to);
   if (!probe) return 0;
-  if (from != Ipv4Addr{} && !bind_socket(probe->value(), {.ip = from, .port = 0})) return 0;
-  const sockaddr_in address = to_sockaddr(to);
+  const auto [level, name] = to.ip.is_ipv4() ? std::pair<int, int>(IPPROTO_IP, IP_MTU)
+                                             : std::pair<int, int>(IPPROTO_IPV6, IPV6_MTU);
   int mtu = 0;
   socklen_t size = sizeof mtu;
-  if (::connect(probe->value(), reinterpret_cast<const sockaddr*>(&address), sizeof address) != 0 ||
-      ::getsockopt(probe->value(), IPPROTO_IP, IP_MTU, &mtu, &size) != 0) {
-    return 0;
-  }
-  return mtu;
+  return ::getsockopt(probe->value(), level, name, &mtu, &size) == 0 ? mtu : 0;
+}
+
+std::optional<IpAddr> source_towards(const IpAddr& to) {
+  constexpr std::uint16_t kDiscardPort = 9;
+  const auto probe = connected_socket({}, {.ip = to, .port = kDiscardPort});
+  if (!probe) return std::nullopt;
+  return local_endpoint(probe->value()).ip;
+}
+
+bool kernel_has_ipv6() {
+  const auto fd = open_socket(SOCK_DGRAM, AF_INET6);
+  return fd || fd.error().sys_errno != EAFNOSUPPORT;
 }
 
 }  // namespace weft::io

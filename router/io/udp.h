@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// The overlays' UDP socket: one IPv4 port, read and written in batches. It sends datagrams with and
+// The overlays' UDP socket: one port, read and written in batches. It sends datagrams with and
 // without "don't fragment": the kernel reads the socket's setting at the moment of sending, and
 // only this thread sends. The kernel joins successive datagrams of equal size (UDP_GRO), which are
 // split here.
@@ -8,10 +8,11 @@
 #include <cstdint>
 #include <functional>
 #include <memory>
+#include <optional>
 #include <span>
 
 #include "base/bytes.h"
-#include "base/ip.h"
+#include "base/endpoint.h"
 #include "router/io/event_loop.h"
 
 namespace weft::io {
@@ -23,7 +24,7 @@ struct ReceivedDatagram {
 
 struct OutgoingDatagram {
   Endpoint to;
-  Ipv4Addr from;  // zeros: the kernel chooses
+  IpAddr from;  // zeros: the kernel chooses
   bool df = false;
   ByteView bytes;
 };
@@ -44,7 +45,7 @@ class UdpSocket {
   // and the path MTU (of the IP packet) that the kernel knows, 0 if it knows none.
   using OnTooBig = std::function<void(std::size_t index, int path_mtu)>;
 
-  // 0.0.0.0 is every address; port 0 is any.
+  // 0.0.0.0 is every address of IPv4, :: of both families; port 0 is any.
   static Result<std::unique_ptr<UdpSocket>> open(EventLoop& loop, Endpoint at);
   UdpSocket(const UdpSocket&) = delete;
   UdpSocket& operator=(const UdpSocket&) = delete;
@@ -66,6 +67,13 @@ class UdpSocket {
 };
 
 // The path MTU towards `to` that the kernel has learnt, or the route's; 0 if there is no route.
-int path_mtu(Ipv4Addr from, Endpoint to);
+int path_mtu(const IpAddr& from, Endpoint to);
+
+// The address from which the kernel would send to `to`; nothing if there is no route. Sends
+// nothing.
+std::optional<IpAddr> source_towards(const IpAddr& to);
+
+// False: the kernel was built or started without IPv6.
+bool kernel_has_ipv6();
 
 }  // namespace weft::io

@@ -62,14 +62,14 @@ void Listener::on_datagrams(std::span<const io::ReceivedDatagram> batch) {
   udp_->send(outgoing_, nullptr);
 }
 
-void Listener::pass_on(Ipv4Addr client, bool stream, ByteView message,
+void Listener::pass_on(IpAddr client, bool stream, ByteView message,
                        std::function<void(ByteView)> reply) {
   const auto refuse = [](ByteView question, names::Rcode why) {
     Bytes out;
     names::write_refusal(question, why, out);
     return out;
   };
-  if (clients_ && !clients_->contains(client)) {
+  if (clients_ && !IpNet(*clients_).contains(client)) {
     return reply(refuse(message, names::Rcode::refused));
   }
   const Bytes failure = refuse(message, names::Rcode::server_failure);
@@ -83,7 +83,7 @@ void Listener::pass_on(Ipv4Addr client, bool stream, ByteView message,
 }
 
 void Listener::on_connection(std::unique_ptr<io::TcpStream> stream) {
-  const Ipv4Addr address = stream->remote().ip;
+  const IpAddr address = stream->remote().ip;
   const auto of_client = std::count_if(connections_.begin(), connections_.end(),
                                        [&](const ClientPtr& c) { return c->address == address; });
   if (static_cast<std::size_t>(of_client) >= kConnectionsOfOneClientMax) return stream->abort();

@@ -4,6 +4,7 @@
 
 #include <list>
 
+#include "base/endpoint.h"
 #include "router/io/udp.h"
 #include "router/name_server/server.h"
 
@@ -23,7 +24,7 @@ class Listener : public std::enable_shared_from_this<Listener> {
   struct Client {
     std::unique_ptr<io::TcpStream> stream;
     MessageReader reader;
-    Ipv4Addr address;
+    IpAddr address;
     TimePoint heard;
   };
   using ClientPtr = std::shared_ptr<Client>;
@@ -35,7 +36,7 @@ class Listener : public std::enable_shared_from_this<Listener> {
   void close_idle();
 
   // Answers later by `reply`, or at once that nobody does.
-  void pass_on(Ipv4Addr client, bool stream, ByteView message, std::function<void(ByteView)> reply);
+  void pass_on(IpAddr client, bool stream, ByteView message, std::function<void(ByteView)> reply);
 
   Server::Parts parts_;
   Counters& counters_;

@@ -9,7 +9,7 @@
 #include <optional>
 #include <vector>
 
-#include "base/ip.h"
+#include "base/endpoint.h"
 #include "router/io/event_loop.h"
 #include "router/name_server/upstream.h"
 #include "router/names/zone.h"

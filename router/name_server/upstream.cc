@@ -17,10 +17,11 @@ Upstream::Upstream(Parts parts)
         carry_out(std::move(steps));
       }) {}
 
-bool Upstream::ask(Ipv4Addr client, bool stream, ByteView message, Done done) {
+bool Upstream::ask(IpAddr client, bool stream, ByteView message, Done done) {
   Servers servers = parts_.servers();
   names::Forwarding::Steps steps;
-  const auto question = forwarding_.on_question(parts_.loop.now(), client, servers.size(), steps);
+  const auto question =
+      forwarding_.on_question(parts_.loop.now(), client.last_32_bits(), servers.size(), steps);
   if (!question) return false;
   Pending& pending = pending_[*question];
   pending.message = to_bytes(message);

@@ -35,7 +35,7 @@ class Upstream {
 
   // `message` has a whole header. False: the client has too many questions open, or there is no
   // server, and `done` is never called. Else it is called once, maybe from inside this call.
-  bool ask(Ipv4Addr client, bool stream, ByteView message, Done done);
+  bool ask(IpAddr client, bool stream, ByteView message, Done done);
   std::size_t open() const { return forwarding_.open(); }
 
  private:

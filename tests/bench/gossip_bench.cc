@@ -30,7 +30,7 @@ std::vector<PeerRecord> full_mesh(std::uint64_t peers, std::uint64_t version) {
       record.connections.push_back(
           {.peer = name(j),
            .remote_address =
-               Endpoint{.ip = {0x0a630000U + static_cast<std::uint32_t>(j)}, .port = 6783},
+               Endpoint{.ip = Ipv4Addr{0x0a630000U + static_cast<std::uint32_t>(j)}, .port = 6783},
            .outbound = i < j,
            .established = true});
     }
@@ -101,7 +101,7 @@ PeerRecord long_record(std::uint64_t connections, std::uint64_t version) {
     record.connections.push_back(
         {.peer = name(10 + 2 * i + version % 2),
          .remote_address =
-             Endpoint{.ip = {0x0a630000U + static_cast<std::uint32_t>(i)}, .port = 6783},
+             Endpoint{.ip = Ipv4Addr{0x0a630000U + static_cast<std::uint32_t>(i)}, .port = 6783},
          .outbound = true,
          .established = true});
   }

@@ -68,7 +68,7 @@ class Play {
   // A new link from a stranger; `introduced`: it says hello properly first.
   void open(bool introduced) {
     auto number = 2 + choose_.byte() % 4U;
-    auto link = node_.on_accept(now_, {{10}, 6783}, {{20U + number}, 40'000}, out_);
+    auto link = node_.on_accept(now_, {Ipv4Addr{10}, 6783}, {Ipv4Addr{20U + number}, 40'000}, out_);
     if (!link) return;
     link_ = *link;
     if (!introduced) return;
@@ -98,7 +98,7 @@ class Play {
     auto link = dials_[how % dials_.size()];
     std::erase_if(dials_, [&](LinkId id) { return id == link; });
     if (how % 2 == 0) return node_.on_dial_failed(now_, link, "refused", out_);
-    node_.on_dialled(now_, link, {{10}, 50'000}, out_);
+    node_.on_dialled(now_, link, {Ipv4Addr{10}, 50'000}, out_);
     link_ = link;
   }
   void carry_out() {
@@ -107,7 +107,7 @@ class Play {
     for (auto& effect : effects) {
       if (const auto* dial = std::get_if<Dial>(&effect)) dials_.push_back(dial->link);
       if (const auto* resolve = std::get_if<Resolve>(&effect)) {
-        node_.on_resolved(now_, resolve->host, {{30}, {31}}, "", out_);
+        node_.on_resolved(now_, resolve->host, {{Ipv4Addr{30}}, {Ipv4Addr{31}}}, "", out_);
       }
       ensure(!std::holds_alternative<ChannelMessage>(effect), "nobody owns a channel here");
     }

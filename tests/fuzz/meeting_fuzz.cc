@@ -15,9 +15,10 @@ constexpr std::uint16_t kPort = 45000;
 const Cidr kPods = *Cidr::parse("10.32.0.0/12");
 
 bool may_be_host(Endpoint to) {
-  const std::uint32_t first = to.ip.value >> 24;
+  if (!to.ip.is_ipv4()) return false;  // these sockets have no IPv6
+  const std::uint32_t first = to.ip.last_32_bits().value >> 24;
   return to.port >= 1024 && first != 0 && first != 127 && first < 224 &&
-         to.ip.value >> 16 != 0xa9fe && !kPods.contains(to.ip);
+         to.ip.last_32_bits().value >> 16 != 0xa9fe && !IpNet(kPods).contains(to.ip);
 }
 
 }  // namespace
@@ -25,7 +26,7 @@ bool may_be_host(Endpoint to) {
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
   fuzz::Choices choices(fuzz::view(data, size));
   TimePoint now{1h};
-  OwnAddresses own(kPort, kPods);
+  OwnAddresses own(kPort, {kPods});
   Meeting meeting(choices.byte() % 2 == 0, {.port = kPort, .stream_ports = {1, 2}});
   std::size_t knocks = 0;
   std::size_t heard = 0;  // datagrams, each of which may be answered
@@ -33,7 +34,7 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   for (int steps = 0; steps < 300 && !choices.empty(); ++steps) {
     MeetingEffects out;
     const std::uint8_t what = choices.byte();
-    const Endpoint from{{0xc6336400U + choices.byte() % 4},
+    const Endpoint from{Ipv4Addr{0xc6336400U + choices.byte() % 4},
                         static_cast<std::uint16_t>(2000 + what)};
     if (what % 5 == 0) {
       const ByteView text = choices.take(choices.byte());
@@ -55,7 +56,7 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
     if (out.look) {
       ++attempts;
       own.on_asked(now, 1, {{0xc0a80102}});
-      own.on_seen({{0xc0000201}, kPort});
+      own.on_seen({Ipv4Addr{0xc0000201}, kPort});
       ensure(own.take_complete(now), "meeting: addresses are known");
       meeting.on_own_addresses(now, own, out);
     }

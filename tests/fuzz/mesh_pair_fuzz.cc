@@ -24,7 +24,7 @@ PeerName name(unsigned host) {
   return PeerName::from_u48(std::uint64_t{0x7a} << 40 | (host + 1));
 }
 Endpoint address(unsigned host) {
-  return {{10U << 24 | (host + 1)}, 6783};
+  return {Ipv4Addr{10U << 24 | (host + 1)}, 6783};
 }
 
 struct Stream {

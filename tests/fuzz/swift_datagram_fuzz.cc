@@ -23,14 +23,14 @@ swift::Spec make_spec() {
   spec.tunnels.push_back({.peer = kPlain,
                           .index = 1,
                           .peer_index = 11,
-                          .remote = {.ip = {0x0a000002}, .port = 6783},
+                          .remote = {.ip = Ipv4Addr{0x0a000002}, .port = 6783},
                           .path_mtu = 600,
                           .encrypted = false,
                           .carries_frames = true});
   spec.tunnels.push_back({.peer = kSealed,
                           .index = 2,
                           .peer_index = 12,
-                          .remote = {.ip = {0x0a000003}, .port = 6783},
+                          .remote = {.ip = Ipv4Addr{0x0a000003}, .port = 6783},
                           .epochs = {keys},
                           .send_epoch = 1,
                           .carries_frames = true});
@@ -94,7 +94,7 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
     }
     append(datagram, choices.take(length));
     buffers.push_back(std::move(datagram));
-    const Endpoint from{.ip = {0x0a000002}, .port = static_cast<std::uint16_t>(what)};
+    const Endpoint from{.ip = Ipv4Addr{0x0a000002}, .port = static_cast<std::uint16_t>(what)};
     forwarder.on_datagram(now, from, buffers.back(), out);
     if ((what & 0x40) != 0) {
       forwarder.flush(now, out);

@@ -24,7 +24,7 @@ swift::Spec make_spec(PeerName us, PeerName peer, int path_mtu) {
   spec.tunnels.push_back({.peer = peer,
                           .index = us == kA ? 1U : 2U,
                           .peer_index = us == kA ? 2U : 1U,
-                          .remote = {.ip = {0x0a000002}, .port = 6783},
+                          .remote = {.ip = Ipv4Addr{0x0a000002}, .port = 6783},
                           .path_mtu = path_mtu,
                           .encrypted = false,
                           .carries_frames = true});

@@ -165,7 +165,7 @@ TEST_CASE("golden: sleeve packets: overheads and the MTU they leave agree with W
     CHECK(o["packet_overhead"].get<std::size_t>() == packet_overhead);
     CHECK(o["frame_overhead"].get<std::size_t>() == sleeve::kFrameHeaderSize);
     CHECK(o["overhead_df_with_ip_udp_ethernet"].get<std::size_t>() ==
-          sleeve::kIpUdpOverhead + packet_overhead + sleeve::kFrameHeaderSize +
+          ip_udp_size(Family::ipv4) + packet_overhead + sleeve::kFrameHeaderSize +
               sleeve::kEthernetSize);
     sleeve::PathMtu path_mtu(packet_overhead);
     path_mtu.on_path_mtu(TimePoint{}, 1500);

@@ -22,7 +22,7 @@ PeerName name_of(int host) {
 }
 
 Endpoint address_of(int host, std::uint16_t port) {
-  return {{0xc0a84d0aU + static_cast<unsigned>(host)}, port};  // 192.168.77.11 and onwards
+  return {Ipv4Addr{0xc0a84d0aU + static_cast<unsigned>(host)}, port};  // 192.168.77.11 and onwards
 }
 
 void ScriptedRng::lay_bytes(ByteView bytes) {

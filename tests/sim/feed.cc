@@ -33,7 +33,7 @@ Feed::~Feed() {
 
 Result<> Feed::listen() {
   auto listener = io::TcpListener::open(
-      loop_, {.ip = {}, .port = kPort},
+      loop_, {.port = kPort},
       [this](std::unique_ptr<io::TcpStream> stream) { on_accepted(std::move(stream)); });
   if (!listener) return listener.error();
   listener_ = std::move(*listener);

@@ -72,7 +72,7 @@ void Network::dial(const LinkEnd& from, Endpoint to) {
 
 void Network::connect(const LinkEnd& from, Endpoint local, Endpoint to) {
   if (!alive(from)) return;
-  auto target = static_cast<HostId>(to.ip - Ipv4Addr{kFirstAddress});
+  auto target = static_cast<HostId>(to.ip.last_32_bits() - Ipv4Addr{kFirstAddress});
   bool exists = target < options_.hosts;
   if (exists && !can_dial(from.host, target)) {
     feel_stop(from.host, target);

@@ -16,7 +16,7 @@
 #include <vector>
 
 #include "base/bytes.h"
-#include "base/ip.h"
+#include "base/endpoint.h"
 #include "base/rng.h"
 #include "gossip/link_id.h"
 #include "tests/sim/timeline.h"

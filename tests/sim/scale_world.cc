@@ -101,7 +101,8 @@ Ipv4Addr ScaleWorld::address(std::size_t host) {
   return {kFirstAddress + static_cast<std::uint32_t>(host)};
 }
 
-std::size_t ScaleWorld::host_at(Ipv4Addr address) {
+std::size_t ScaleWorld::host_at(const IpAddr& ip) {
+  const Ipv4Addr address = ip.last_32_bits();
   return static_cast<std::size_t>(address.value) - kFirstAddress;
 }
 

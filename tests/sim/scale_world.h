@@ -71,7 +71,7 @@ class ScaleWorld {
   void call(std::size_t id, const PeerCall& what);
   static Ipv4Addr address(std::size_t host);
   // Of which host it is the address, whether there is such a host or not.
-  static std::size_t host_at(Ipv4Addr address);
+  static std::size_t host_at(const IpAddr& ip);
   std::optional<TimePoint> next_event() const;
 
  private:

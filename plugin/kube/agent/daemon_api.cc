@@ -20,7 +20,7 @@ io::HttpPlace place_of(const io::HttpAddress& at) {
   if (const auto* path = std::get_if<io::UnixPath>(&at.where)) return *path;
   const Endpoint endpoint = std::get<Endpoint>(at.where);
   // Call a daemon that listens on all addresses over loopback, where it accepts changes.
-  const bool everywhere = endpoint.ip == Ipv4Addr{};
+  const bool everywhere = endpoint.ip.any();
   return io::HostAndPort{.host = everywhere ? "127.0.0.1" : endpoint.ip.text(),
                          .port = endpoint.port};
 }

@@ -10,6 +10,7 @@
 #include <tuple>
 #include <vector>
 
+#include "base/endpoint.h"
 #include "base/time_point.h"
 #include "plugin/npc/core/node_policy.h"
 #include "router/host/linux/packet_log.h"

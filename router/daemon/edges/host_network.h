@@ -26,7 +26,7 @@ namespace weft::daemon {
 
 // The largest overhead of an overlay over IPv4: swift, relayed. Encrypted sleeve adds 86 bytes. All
 // pods have one MTU, so that it does not depend on who their peers are.
-inline constexpr int kOverlayOverheadMax = swift::kOverheadMax;
+inline constexpr int kOverlayOverheadMax = swift::overhead_max(Family::ipv4);
 // The MTU of Weave's bridge unless its WEAVE_MTU says otherwise.
 inline constexpr int kWeaveMtu = 1376;
 

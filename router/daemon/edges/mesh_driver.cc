@@ -18,13 +18,14 @@ std::string reason_of(const Error& error) {
 
 }  // namespace
 
-MeshDriver::MeshDriver(io::EventLoop& loop, Engine& engine, Ipv4Addr host)
+MeshDriver::MeshDriver(io::EventLoop& loop, Engine& engine, Endpoint host)
     : loop_(loop), engine_(engine), host_(host), connector_(loop), resolver_(loop) {}
 MeshDriver::~MeshDriver() = default;
 
-Result<> MeshDriver::listen(Endpoint at) {
+Result<> MeshDriver::listen() {
   auto listener = io::TcpListener::open(
-      loop_, at, [this](std::unique_ptr<io::TcpStream> stream) { on_accepted(std::move(stream)); });
+      loop_, host_,
+      [this](std::unique_ptr<io::TcpStream> stream) { on_accepted(std::move(stream)); });
   if (!listener) return listener.error();
   listener_ = std::move(*listener);
   return {};
@@ -49,7 +50,7 @@ void MeshDriver::close_all() {
 void MeshDriver::dial(const gossip::Dial& dial) {
   gossip::LinkId link = dial.link;
   dialling_[link] = dial.to;
-  connector_.connect({.to = dial.to, .from = {.ip = host_, .port = 0}},
+  connector_.connect({.to = dial.to, .from = host_.with_port(0)},
                      [this, link](Result<std::unique_ptr<io::TcpStream>> done) {
                        if (dialling_.erase(link) == 0) return;  // closed meanwhile
                        if (!done) {
@@ -63,11 +64,12 @@ void MeshDriver::dial(const gossip::Dial& dial) {
 }
 
 void MeshDriver::resolve(const std::string& host) {
-  resolver_.resolve(host, [this, host](Result<std::vector<Ipv4Addr>> found) {
-    std::vector<Ipv4Addr> addresses = found ? std::move(*found) : std::vector<Ipv4Addr>();
-    const std::string error = found ? "" : reason_of(found.error());
-    engine_.on_mesh(&Node::on_resolved, host, std::move(addresses), error);
-  });
+  resolver_.resolve(
+      host, SocketFamilies::bound_to(host_.ip), [this, host](Result<std::vector<Endpoint>> found) {
+        std::vector<Endpoint> addresses = found ? std::move(*found) : std::vector<Endpoint>();
+        const std::string error = found ? "" : reason_of(found.error());
+        engine_.on_mesh(&Node::on_resolved, host, std::move(addresses), error);
+      });
 }
 
 void MeshDriver::send(const gossip::Send& send) {

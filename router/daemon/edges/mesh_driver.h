@@ -6,6 +6,7 @@
 #include <map>
 #include <memory>
 
+#include "base/endpoint.h"
 #include "gossip/effects.h"
 #include "router/io/resolver.h"
 #include "router/io/tcp.h"
@@ -16,12 +17,13 @@ class Engine;
 
 class MeshDriver {
  public:
-  MeshDriver(io::EventLoop& loop, Engine& engine, Ipv4Addr host);
+  // Listens at `host`, and dials from its address.
+  MeshDriver(io::EventLoop& loop, Engine& engine, Endpoint host);
   MeshDriver(const MeshDriver&) = delete;
   MeshDriver& operator=(const MeshDriver&) = delete;
   ~MeshDriver();
 
-  Result<> listen(Endpoint at);
+  Result<> listen();
   // Handles Dial, Resolve, Send and Close, and ignores other effects.
   void carry_out(const gossip::Effect& effect);
   void close_all();
@@ -35,7 +37,7 @@ class MeshDriver {
 
   io::EventLoop& loop_;
   Engine& engine_;
-  Ipv4Addr host_;
+  Endpoint host_;
   std::map<gossip::LinkId, std::unique_ptr<io::TcpStream>> streams_;
   std::map<gossip::LinkId, Endpoint> dialling_;
   std::unique_ptr<io::TcpListener> listener_;

@@ -55,7 +55,7 @@ std::variant<PacketEdges, Failure> open_packet_edges(io::EventLoop& loop, const 
   if (options.capture == CaptureKind::pcap) return edges;
   edges.why_no_tap = open_tap(options, at, tap, edges);
   if (edges.tap && direct_paths) {
-    auto port = swift::open_direct_port(edges.sockets, at.ip);
+    auto port = swift::open_direct_port(edges.sockets, at);
     edges.direct_port = port ? *port : std::uint16_t{0};
     if (!port) edges.why_no_direct_port = to_string(port.error());
   }

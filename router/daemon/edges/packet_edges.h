@@ -10,6 +10,7 @@
 #include <variant>
 #include <vector>
 
+#include "base/endpoint.h"
 #include "router/daemon/options/options.h"
 #include "router/dataplane/swift/udp_group.h"
 #include "router/host/linux/tap.h"

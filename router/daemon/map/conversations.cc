@@ -29,10 +29,6 @@ struct Carried {
   std::optional<Duration> round_trip;
 };
 
-bool is_loopback(Ipv4Addr address) {
-  return address.value >> 24 == 127;
-}
-
 // The sockets of one namespace, earlier and now.
 class Container {
  public:
@@ -48,8 +44,9 @@ class Container {
 
   void add_to(std::map<Connection, Carried>& all) const {
     for (const TcpSocket& socket : now_.sockets) {
-      const bool ours = std::ranges::find(now_.addresses, socket.local.ip) != now_.addresses.end();
-      if (socket.listens || !ours || is_loopback(socket.remote.ip)) continue;
+      const bool ours =
+          std::ranges::find(now_.addresses, socket.local.ip.last_32_bits()) != now_.addresses.end();
+      if (socket.listens || !ours || socket.remote.ip.loopback()) continue;
       const bool serves = is_server(socket);
       const Connection connection{.client = serves ? socket.remote : socket.local,
                                   .server = serves ? socket.local : socket.remote};
@@ -109,11 +106,11 @@ std::vector<Conversation> compare(const std::vector<ContainerSockets>& before,
     const auto earlier = std::ranges::find(before, container.netns, &ContainerSockets::netns);
     Container(earlier == before.end() ? nullptr : &*earlier, container).add_to(connections);
   }
-  std::map<std::tuple<bool, Ipv4Addr, Endpoint>, Conversation> all;
+  std::map<std::tuple<bool, IpAddr, Endpoint>, Conversation> all;
   for (const auto& [ends, carried] : connections) {
     Conversation& one = all[{carried.unanswered, ends.client.ip, ends.server}];
     one.state = carried.unanswered ? Conversation::State::unanswered : Conversation::State::open;
-    one.from = ends.client.ip;
+    one.from = ends.client.ip.last_32_bits();
     one.to = ends.server;
     one.bits_per_second += static_cast<std::uint64_t>(carried.bits_per_second);
     one.sent += carried.sent;

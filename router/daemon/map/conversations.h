@@ -9,7 +9,7 @@
 #include <string>
 #include <vector>
 
-#include "base/ip.h"
+#include "base/endpoint.h"
 #include "base/time_point.h"
 #include "router/host/linux/tcp_sockets.h"
 

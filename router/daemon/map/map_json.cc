@@ -44,7 +44,7 @@ class Map {
     for (const auto& [address, name] : details.traffic->names)
       names_.try_emplace(address, std::set{printable(name)});
     for (const Conversation& one : details.traffic->conversations) {
-      const PeerName from = host_of(one.from), to = host_of(one.to.ip);
+      const PeerName from = host_of(one.from), to = host_of(one.to.ip.last_32_bits());
       talks_.push_back({.conversation = &one, .from = from, .to = to});
       if (from == to) continue;
       for (const PeerName end : {from, to}) {
@@ -204,7 +204,7 @@ class Map {
       out.push_back({{"from", name_of(one.from)},
                      {"fromAddress", one.from.text()},
                      {"fromHost", host_text(talk.from)},
-                     {"to", name_of(one.to.ip)},
+                     {"to", name_of(one.to.ip.last_32_bits())},
                      {"toAddress", one.to.ip.text()},
                      {"toHost", host_text(talk.to)},
                      {"port", one.to.port},

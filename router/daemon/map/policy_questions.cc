@@ -95,7 +95,7 @@ void add_names(const std::string& socket, const std::vector<ContainerSockets>& h
   }
   for (const Conversation& one : traffic.conversations) {
     if (addresses.size() + 2 > kNamesMax) break;
-    addresses.insert({one.from, one.to.ip});
+    addresses.insert({one.from, one.to.ip.last_32_bits()});
   }
   Parameters form;
   for (const Ipv4Addr address : addresses)

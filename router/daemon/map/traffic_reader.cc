@@ -46,7 +46,7 @@ void follow_services(std::vector<ContainerSockets>& containers, Cidr range) {
   std::size_t asked = 0;
   for (ContainerSockets& container : containers) {
     for (linux_net::TcpSocket& socket : container.sockets) {
-      if (socket.listens || range.contains(socket.remote.ip)) continue;
+      if (socket.listens || IpNet(range).contains(socket.remote.ip)) continue;
       if (++asked > kServicesMax) return;
       const auto server = flows->tcp_server(socket.local, socket.remote);
       if (server) socket.remote = *server;

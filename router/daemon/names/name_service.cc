@@ -231,7 +231,7 @@ std::optional<Endpoint> NameService::server() const {
   if (open.empty()) return std::nullopt;
   // That of the subnet in which most containers are.
   const auto usual = [&](Endpoint at) {
-    return control_.ipam_enabled() && control_.ipam_config().default_subnet.contains(at.ip);
+    return control_.ipam_enabled() && IpNet(control_.ipam_config().default_subnet).contains(at.ip);
   };
   const auto found = std::ranges::find_if(open, usual);
   return found == open.end() ? open.front() : *found;
@@ -318,7 +318,8 @@ void NameService::tend_host_resolver() {
   const auto at = server();
   if (!switch_.for_host || !at || resolver_asked_ || loop_.now() < resolver_at_) return;
   resolver_at_ = loop_.now() + kResolverInterval;
-  const HostResolver ought{.bridge = bridge_, .server = at->ip, .domain = options_.domain};
+  const HostResolver ought{
+      .bridge = bridge_, .server = at->ip.last_32_bits(), .domain = options_.domain};
   resolver_asked_ = helper_.run([this, ought]() -> io::HelperThread::Then {
     return [this, problem = keep_host_resolver(ought)] {
       resolver_asked_ = false;

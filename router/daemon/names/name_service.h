@@ -9,6 +9,7 @@
 #include <string>
 #include <vector>
 
+#include "base/endpoint.h"
 #include "router/daemon/control.h"
 #include "router/daemon/edges/host_network.h"
 #include "router/daemon/engine.h"

@@ -56,8 +56,8 @@ void take_domain(const std::string& text, DnsOptions& out) {
 void take_listen_address(const std::string& text, DnsOptions& out) {
   // Weave's form without a port means 53.
   const auto at = Endpoint::parse(text.find(':') == std::string::npos ? text + ":53" : text);
-  const bool anywhere = text.starts_with(":") || (at && at->ip == Ipv4Addr{});
-  if (at && !anywhere && at->port != 0) {
+  const bool anywhere = text.starts_with(":") || (at && at->ip.any());
+  if (at && at->ip.is_ipv4() && !anywhere && at->port != 0) {
     out.listen = at;
     return;
   }

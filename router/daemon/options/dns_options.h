@@ -9,7 +9,7 @@
 #include <string>
 #include <vector>
 
-#include "base/ip.h"
+#include "base/endpoint.h"
 
 namespace CLI {  // NOLINT(readability-identifier-naming): CLI11's
 class App;

@@ -127,10 +127,10 @@ Fault take_name(const std::string& text, std::optional<PeerName>& into) {
   return std::nullopt;
 }
 
-Fault take_trusted(const std::string& word, std::vector<Cidr>& into) {
-  const auto cidr = Cidr::parse(word);
+Fault take_trusted(const std::string& word, std::vector<IpNet>& into) {
+  const auto cidr = IpNet::parse(word);
   if (!cidr) return in_quotes(word) + " is not a CIDR, such as 10.0.0.0/8";
-  into.push_back(*Cidr::make(cidr->first(), cidr->prefix_len()));
+  into.push_back(cidr->subnet());
   return std::nullopt;
 }
 

@@ -9,7 +9,7 @@
 #include <variant>
 #include <vector>
 
-#include "base/ip.h"
+#include "base/ip_addr.h"
 #include "base/log.h"
 #include "base/peer_name.h"
 #include "crypto/packet_aead.h"
@@ -45,7 +45,7 @@ struct Options {
   std::optional<IpamOptions> ipam;
   DnsOptions dns;
   std::string docker_api = "/var/run/docker.sock";  // read only after `weave setup docker`
-  std::vector<Cidr> trusted_subnets;
+  std::vector<IpNet> trusted_subnets;
   std::string cni_state_dir{releases::kDefaultFolder};
   std::string db_prefix = "/weavedb/weave";
   std::string bridge = "weave";

@@ -13,7 +13,7 @@ using gossip::LinkState;
 // Returns advice for common failures to connect; nothing if the error itself names the port.
 std::string cure(const std::string& error, const gossip::LinkStatus& link) {
   const Endpoint to = link.address;
-  if (!link.outbound || to.ip == Ipv4Addr{}) return "";
+  if (!link.outbound || to.ip.any()) return "";
   if (error.find("TCP ") != error.npos || error.find("UDP ") != error.npos) return "";
   const std::string port = std::to_string(to.port);
   if (mentions(error, "refused")) {
@@ -97,7 +97,7 @@ void describe_live(const Snapshot& snapshot, const gossip::LinkStatus& link, Lin
 }  // namespace
 
 std::string address_text(const gossip::LinkStatus& link) {
-  const bool unresolved = link.address.ip == Ipv4Addr{} && !link.target.empty();
+  const bool unresolved = link.address.ip.any() && !link.target.empty();
   return unresolved ? printable(link.target) : link.address.text();
 }
 

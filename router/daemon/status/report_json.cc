@@ -146,7 +146,7 @@ Json macs(const Snapshot& snapshot) {
 
 Json trusted_subnets(const gossip::MeshStatus& mesh) {
   Json out = Json::array();
-  for (Cidr cidr : mesh.trusted_subnets)
+  for (const IpNet& cidr : mesh.trusted_subnets)
     out.push_back(cidr.text());
   return out;
 }

@@ -33,10 +33,10 @@ std::string labelled(std::string_view label, std::string_view value) {
   return out.append(label).append(": ").append(value).append("\n");
 }
 
-std::string cidr_list(const std::vector<Cidr>& cidrs) {
+std::string cidr_list(const std::vector<IpNet>& cidrs) {
   std::vector<std::string> texts;
   texts.reserve(cidrs.size());
-  for (Cidr cidr : cidrs)
+  for (const IpNet& cidr : cidrs)
     texts.push_back(cidr.text());
   return texts.empty() ? "none" : join(texts, ", ");
 }

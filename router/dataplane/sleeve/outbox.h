@@ -8,7 +8,7 @@
 #include <cstdint>
 #include <optional>
 
-#include "base/ip.h"
+#include "base/endpoint.h"
 #include "base/peer_name.h"
 #include "crypto/frame_box.h"
 #include "router/dataplane/sleeve/effects.h"

@@ -8,9 +8,10 @@
 
 namespace weft::sleeve {
 
-PathMtu::PathMtu(std::size_t packet_overhead)
-    : overhead_(
-          static_cast<int>(kIpUdpOverhead + packet_overhead + kFrameHeaderSize + kEthernetSize)),
+PathMtu::PathMtu(std::size_t packet_overhead, Family family)
+    : ip_udp_size_(ip_udp_size(family)),
+      overhead_(
+          static_cast<int>(ip_udp_size_ + packet_overhead + kFrameHeaderSize + kEthernetSize)),
       max_payload_(kUdpPayloadMax) {}
 
 void PathMtu::on_path_mtu(TimePoint now, int path_mtu) {
@@ -21,7 +22,7 @@ void PathMtu::on_path_mtu(TimePoint now, int path_mtu) {
   candidate_ = mtu;
   tests_ = 0;
   mtu_ = mtu;
-  max_payload_ = static_cast<std::size_t>(mtu + overhead_) - kIpUdpOverhead;
+  max_payload_ = static_cast<std::size_t>(mtu + overhead_) - ip_udp_size_;
   test(now);
 }
 
@@ -60,7 +61,7 @@ bool PathMtu::search(TimePoint now) {
     return false;
   }
   mtu_ = good_;
-  max_payload_ = static_cast<std::size_t>(good_ + overhead_) - kIpUdpOverhead;
+  max_payload_ = static_cast<std::size_t>(good_ + overhead_) - ip_udp_size_;
   candidate_ = 0;
   deadline_.reset();
   test_due_ = false;

@@ -12,6 +12,7 @@
 #include <cstdint>
 #include <optional>
 
+#include "base/endpoint.h"
 #include "base/time_point.h"
 
 namespace weft::sleeve {
@@ -28,7 +29,7 @@ class PathMtu {
   static constexpr std::chrono::milliseconds kFirstTimeout{10};
 
   // `packet_overhead`: the datagram's own header, 6 or 30 bytes.
-  explicit PathMtu(std::size_t packet_overhead);
+  explicit PathMtu(std::size_t packet_overhead, Family family = Family::ipv4);
 
   // The kernel refused a datagram: the path takes IP packets of `path_mtu` bytes.
   void on_path_mtu(TimePoint now, int path_mtu);
@@ -49,6 +50,7 @@ class PathMtu {
   void test(TimePoint now);
   bool search(TimePoint now);
 
+  std::size_t ip_udp_size_;
   int overhead_;  // IP, UDP, datagram, frame header, Ethernet
   int mtu_ = kUnknown;
   std::size_t max_payload_;

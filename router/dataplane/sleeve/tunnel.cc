@@ -28,7 +28,7 @@ Tunnel::Tunnel(TunnelConfig config)
     : config_(std::move(config)),
       opener_(make_box(config_)),
       outbox_(config_.us, make_box(config_)),
-      path_mtu_(outbox_.overhead()) {
+      path_mtu_(outbox_.overhead(), config_.tcp_remote.ip.family()) {
   config_.key.reset();
 }
 

@@ -16,7 +16,7 @@
 #include <optional>
 #include <string>
 
-#include "base/ip.h"
+#include "base/endpoint.h"
 #include "base/peer_name.h"
 #include "base/time_point.h"
 #include "base/timers.h"

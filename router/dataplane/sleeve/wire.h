@@ -25,7 +25,6 @@ inline constexpr std::size_t kPlainOverhead = kSenderSize;
 inline constexpr std::size_t kSealedOverhead = kSenderSize + kSequenceSize + kTagSize;
 inline constexpr std::size_t kFrameHeaderSize = 14;
 inline constexpr std::size_t kEthernetSize = 14;
-inline constexpr std::size_t kIpUdpOverhead = 28;
 // The largest UDP payload in an IPv4 packet.
 inline constexpr std::size_t kUdpPayloadMax = 65507;
 // The most frames that a sender puts into one datagram, even if there is room: Weave's limit.

@@ -74,8 +74,7 @@ const std::vector<DatagramSource::Datagram>& DatagramSource::fetch() {
 void DatagramSource::split(std::size_t message) {
   const std::size_t size = headers_[message].msg_len;
   const ByteSpan all(bytes_.get() + message * kMessageSize, size);
-  const Endpoint from{.ip = {ntohl(from_[message].sin_addr.s_addr)},
-                      .port = ntohs(from_[message].sin_port)};
+  const Endpoint from = from_[message].endpoint();
   const std::size_t each = datagram_size(headers_[message].msg_hdr, size);
   std::size_t at = 0;
   do {

@@ -13,6 +13,7 @@
 #include <sys/socket.h>
 
 #include "router/dataplane/swift/iovec.h"
+#include "router/dataplane/swift/socket_address.h"
 
 namespace weft::swift {
 namespace {
@@ -21,7 +22,7 @@ namespace {
 constexpr int kBufferWait = 1;
 
 constexpr std::size_t kControlSize =
-    CMSG_SPACE(sizeof(in_pktinfo)) + CMSG_SPACE(sizeof(std::uint16_t)) + CMSG_SPACE(sizeof(int));
+    CMSG_SPACE(sizeof(in6_pktinfo)) + CMSG_SPACE(sizeof(std::uint16_t)) + CMSG_SPACE(sizeof(int));
 
 // The control messages of one call: the source address, the size of each datagram, and its time to
 // live.
@@ -48,23 +49,30 @@ bool wait_for_room(int fd) {
 
 // The destination, source address and datagram size of one call.
 struct Envelope {
-  Envelope(const Train& train, std::uint16_t segment_size) {
-    to.sin_family = AF_INET;
-    to.sin_port = htons(train.to.port);
-    to.sin_addr.s_addr = htonl(train.to.ip.value);
-    if (train.local != Ipv4Addr{}) {
-      in_pktinfo source{};
-      source.ipi_spec_dst.s_addr = htonl(train.local.value);
-      control.add(IPPROTO_IP, IP_PKTINFO, source);
-    }
+  Envelope(const Train& train, std::uint16_t segment_size) : to(SocketAddress::of(train.to)) {
+    const bool ipv4 = train.to.ip.is_ipv4();
+    // The other end may have moved to the other family: then the kernel chooses.
+    if (!train.local.any() && train.local.is_ipv4() == ipv4) add_source(train.local);
     if (segment_size != 0) control.add(SOL_UDP, UDP_SEGMENT, segment_size);
-    if (train.time_to_live != 0) control.add(IPPROTO_IP, IP_TTL, int{train.time_to_live});
+    if (train.time_to_live == 0) return;
+    control.add(ipv4 ? SOL_IP : SOL_IPV6, ipv4 ? IP_TTL : IPV6_HOPLIMIT, int{train.time_to_live});
+  }
+
+  void add_source(const IpAddr& local) {
+    if (const auto ipv4 = local.ipv4()) {
+      in_pktinfo source{};
+      source.ipi_spec_dst.s_addr = htonl(ipv4->value);
+      return control.add(SOL_IP, IP_PKTINFO, source);
+    }
+    in6_pktinfo source{};
+    std::memcpy(&source.ipi6_addr, local.octets().data(), IpAddr::kSize);
+    control.add(SOL_IPV6, IPV6_PKTINFO, source);
   }
 
   msghdr around(iovec& part) {
     msghdr message{};
     message.msg_name = &to;
-    message.msg_namelen = sizeof to;
+    message.msg_namelen = to.size();
     message.msg_iov = &part;
     message.msg_iovlen = 1;
     if (control.used != 0) message.msg_control = control.bytes.data();
@@ -72,7 +80,7 @@ struct Envelope {
     return message;
   }
 
-  sockaddr_in to{};
+  SocketAddress to;
   Control control;
 };
 
@@ -104,13 +112,13 @@ Sent TrainSender::send(TimePoint now, const Train& train) {
   return singly;
 }
 
-bool TrainSender::refuses(TimePoint now, Ipv4Addr to) const {
+bool TrainSender::refuses(TimePoint now, const IpAddr& to) const {
   if (!first_refusal_) return false;
   return std::ranges::any_of(refusing_,
                              [&](const Refusing& r) { return r.to == to && now < r.until; });
 }
 
-void TrainSender::note_refusal(TimePoint now, Ipv4Addr to, int sys_errno) {
+void TrainSender::note_refusal(TimePoint now, const IpAddr& to, int sys_errno) {
   if (!first_refusal_) first_refusal_ = TrainRefusal{.to = to, .sys_errno = sys_errno};
   auto place = std::ranges::find(refusing_, to, &Refusing::to);
   if (place == refusing_.end()) {

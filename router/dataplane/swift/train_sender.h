@@ -23,7 +23,7 @@ struct SendCounters {
 
 // Trains to this host were refused with this errno.
 struct TrainRefusal {
-  Ipv4Addr to;
+  IpAddr to;
   int sys_errno = 0;
   friend bool operator==(const TrainRefusal&, const TrainRefusal&) = default;
 };
@@ -47,13 +47,13 @@ class TrainSender {
   // tried more often.
   static constexpr std::size_t kRefusingMax = 16;
   struct Refusing {
-    Ipv4Addr to;
+    IpAddr to;
     TimePoint until;
   };
 
   int socket_of(const Train& train) const;
-  bool refuses(TimePoint now, Ipv4Addr to) const;
-  void note_refusal(TimePoint now, Ipv4Addr to, int sys_errno);
+  bool refuses(TimePoint now, const IpAddr& to) const;
+  void note_refusal(TimePoint now, const IpAddr& to, int sys_errno);
   // Returns 0 or the errno.
   int send_whole(int fd, const Train& train);
   Sent send_singly(int fd, const Train& train);

@@ -12,6 +12,7 @@
 #include <sys/socket.h>
 
 #include "base/ensure.h"
+#include "router/dataplane/swift/socket_address.h"
 
 namespace weft::swift {
 namespace {
@@ -24,7 +25,7 @@ constexpr int kSocketBuffer = 8 * 1024 * 1024;
 // At least Linux's default, and another for each worker: see WorkerSockets::common.
 constexpr int kTimeToLive = 64 + kWorkersMax - 1;
 // Sets DF and ignores ICMP from routers: the tunnels find the path's MTU with probes of their own.
-// IP_PMTUDISC_PROBE, which libc's headers may lack.
+// IP_PMTUDISC_PROBE and IPV6_PMTUDISC_PROBE, which libc's headers may lack.
 constexpr int kProbeMtu = 3;
 
 Error failure(std::string_view what) {
@@ -50,14 +51,26 @@ void drop_all(int fd) {
   static_cast<void>(set(fd, SOL_SOCKET, SO_RCVBUF, 0));
 }
 
+// As sleeve's socket is, whose port these share: "::" takes IPv4, too, and another address may
+// still be tentative.
+bool prepare_ipv6(int fd, const IpAddr& ip) {
+  return set(fd, IPPROTO_IPV6, IPV6_V6ONLY, 0) &&
+         set(fd, IPPROTO_IPV6, IPV6_MTU_DISCOVER, kProbeMtu) &&
+         (ip.any() || set(fd, IPPROTO_IP, IP_FREEBIND, 1));
+}
+
 // `first`: the first of a port that the kernel chooses and others will share.
 enum class Use { common, sending, first };
 
 Result<UniqueFd> open_socket(Endpoint at, Use use) {
-  UniqueFd fd(::socket(AF_INET, SOCK_DGRAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0));
+  const SocketAddress address = SocketAddress::of(at);
+  UniqueFd fd(::socket(address.any.sa_family, SOCK_DGRAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0));
   if (!fd.valid()) return failure("cannot open a socket");
   if (!set(fd.value(), IPPROTO_IP, IP_MTU_DISCOVER, kProbeMtu)) {
     return failure("cannot have a socket set DF");
+  }
+  if (!at.ip.is_ipv4() && !prepare_ipv6(fd.value(), at.ip)) {
+    return failure("cannot prepare a socket for IPv6");
   }
   enlarge(fd.value(), SO_SNDBUFFORCE, SO_SNDBUF);
   if (use == Use::sending) {
@@ -68,11 +81,7 @@ Result<UniqueFd> open_socket(Endpoint at, Use use) {
   if (use == Use::common && !set(fd.value(), SOL_SOCKET, SO_REUSEPORT, 1)) {
     return failure("cannot share a port");
   }
-  sockaddr_in address{};
-  address.sin_family = AF_INET;
-  address.sin_port = htons(at.port);
-  address.sin_addr.s_addr = htonl(at.ip.value);
-  if (::bind(fd.value(), reinterpret_cast<const sockaddr*>(&address), sizeof address) != 0) {
+  if (::bind(fd.value(), &address.any, address.size()) != 0) {
     return failure("cannot bind a worker's socket");
   }
   // Not earlier, or the kernel could choose a port that another group of root's has.
@@ -105,7 +114,10 @@ Result<> steer(int socket, unsigned first, std::size_t workers) {
 // One of those by which a worker receives.
 Result<UniqueFd> open_receiving(Endpoint at, Use use, int worker) {
   auto opened = open_socket(at, use);
-  if (opened && !set(opened->value(), IPPROTO_IP, IP_TTL, kTimeToLive - worker)) {
+  if (!opened) return opened;
+  const int hops = kTimeToLive - worker;
+  if (!set(opened->value(), IPPROTO_IP, IP_TTL, hops) ||
+      (!at.ip.is_ipv4() && !set(opened->value(), IPPROTO_IPV6, IPV6_UNICAST_HOPS, hops))) {
     return failure("cannot set a socket's time to live");
   }
   return opened;
@@ -114,7 +126,7 @@ Result<UniqueFd> open_receiving(Endpoint at, Use use, int worker) {
 Result<WorkerSockets> open_worker(Endpoint at, int worker) {
   auto common = open_receiving(at, Use::common, worker);
   if (!common) return common.error();
-  auto own = open_socket({.ip = at.ip, .port = 0}, Use::sending);
+  auto own = open_socket(at.with_port(0), Use::sending);
   if (!own) return own.error();
   // Set on every socket of the port: the kernel joins no datagrams that it takes for a socket
   // without it.
@@ -128,11 +140,10 @@ Result<WorkerSockets> open_worker(Endpoint at, int worker) {
 }  // namespace
 
 std::uint16_t port_of(const UniqueFd& socket) {
-  sockaddr_in address{};
+  SocketAddress address;
   socklen_t size = sizeof address;
-  ensure(::getsockname(socket.value(), reinterpret_cast<sockaddr*>(&address), &size) == 0,
-         "a bound socket has an address");
-  return ntohs(address.sin_port);
+  ensure(::getsockname(socket.value(), &address.any, &size) == 0, "a bound socket has an address");
+  return address.endpoint().port;
 }
 
 Result<std::vector<WorkerSockets>> open_udp_group(int control, Endpoint at, int workers) {
@@ -151,8 +162,8 @@ Result<std::vector<WorkerSockets>> open_udp_group(int control, Endpoint at, int 
   return sockets;
 }
 
-Result<std::uint16_t> open_direct_port(std::vector<WorkerSockets>& sockets, Ipv4Addr at) {
-  Endpoint where{.ip = at, .port = 0};
+Result<std::uint16_t> open_direct_port(std::vector<WorkerSockets>& sockets, Endpoint at) {
+  Endpoint where = at.with_port(0);
   for (std::size_t worker = 0; worker < sockets.size(); ++worker) {
     auto opened =
         open_receiving(where, worker == 0 ? Use::first : Use::common, static_cast<int>(worker));

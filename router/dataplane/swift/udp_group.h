@@ -6,7 +6,7 @@
 
 #include <vector>
 
-#include "base/ip.h"
+#include "base/endpoint.h"
 #include "base/result.h"
 #include "router/host/linux/unique_fd.h"
 
@@ -35,8 +35,8 @@ Result<std::vector<WorkerSockets>> open_udp_group(int control, Endpoint at, int 
 // The port that a socket is bound to.
 std::uint16_t port_of(const linux_net::UniqueFd& socket);
 
-// Opens the workers' sockets for direct paths, steered alike, on one port of `at` that the kernel
-// chooses: behind one NAT each host needs a port of its own. Returns it.
-Result<std::uint16_t> open_direct_port(std::vector<WorkerSockets>& sockets, Ipv4Addr at);
+// Opens the workers' sockets for direct paths, steered alike, on one port of the address of `at`
+// that the kernel chooses: behind one NAT each host needs a port of its own. Returns it.
+Result<std::uint16_t> open_direct_port(std::vector<WorkerSockets>& sockets, Endpoint at);
 
 }  // namespace weft::swift

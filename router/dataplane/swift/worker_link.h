@@ -12,6 +12,7 @@
 #include <span>
 #include <type_traits>
 
+#include "base/endpoint.h"
 #include "router/dataplane/swift/byte_ring.h"
 #include "router/dataplane/swift/core/forwarder.h"
 #include "router/dataplane/swift/doorbell.h"
@@ -35,7 +36,7 @@ struct WorkerCounters {
 struct TooBig {
   std::uint32_t tunnel = 0;
   Endpoint to;
-  Ipv4Addr local;
+  IpAddr local;
 };
 // The kernel refused a worker's request, with this errno; the worker goes on as well as it can.
 struct TrainsRefused {

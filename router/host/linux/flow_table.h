@@ -8,7 +8,7 @@
 #include <optional>
 
 #include "base/bytes.h"
-#include "base/ip.h"
+#include "base/endpoint.h"
 #include "router/host/linux/netlink.h"
 
 namespace weft::linux_net {

@@ -34,8 +34,8 @@ bool read_ipv4(ByteView packet, LoggedPacket& into) {
   in.skip(1);
   into.protocol = in.u8();
   in.skip(2);
-  into.from.ip = {in.u32()};
-  into.to.ip = {in.u32()};
+  into.from.ip = Ipv4Addr{in.u32()};
+  into.to.ip = Ipv4Addr{in.u32()};
   const std::size_t header_size = (first & 15U) * 4U;
   if (in.failed() || first >> 4U != 4 || header_size < 20) return false;
   if (!has_ports(into.protocol) || later_fragment || packet.size() < header_size + 4) return true;

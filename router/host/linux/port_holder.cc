@@ -34,7 +34,7 @@ std::string hexadecimal(std::uint32_t value, std::size_t size) {
 // Sockets of every address are in the way, too: those of IPv6 also, for they take IPv4.
 std::set<std::string> inodes(Endpoint at) {
   const std::string port = ":" + hexadecimal(at.port, kPortDigits);
-  const std::string own = hexadecimal(htonl(at.ip.value), 8) + port;
+  const std::string own = hexadecimal(htonl(at.ip.last_32_bits().value), 8) + port;
   std::set<std::string> out;
   for (const char* table : {"udp", "udp6", "tcp", "tcp6"}) {
     std::ifstream in(std::string("/proc/net/") + table);

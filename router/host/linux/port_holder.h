@@ -4,7 +4,7 @@
 
 #include <string>
 
-#include "base/ip.h"
+#include "base/endpoint.h"
 
 namespace weft::linux_net {
 

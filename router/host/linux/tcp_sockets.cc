@@ -49,7 +49,7 @@ std::optional<TcpSocket> parse_tcp_socket(ByteView message) {
   const auto* fixed = static_cast<const inet_diag_msg*>(nlmsg_data(header));
   const inet_diag_sockid& id = fixed->id;
   TcpSocket out{.id = std::uint64_t{id.idiag_cookie[1]} << 32 | id.idiag_cookie[0],
-                .local = {{}, ntohs(id.idiag_sport)},
+                .local = {.port = ntohs(id.idiag_sport)},
                 .listens = fixed->idiag_state == TCP_LISTEN};
   if (out.listens) return out;  // often on all addresses of both families
   const auto local = address_in(fixed->idiag_family, id.idiag_src);

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "router/io/internal/socket.h"
 
-#include <algorithm>
 #include <cerrno>
 #include <cstring>
 
@@ -45,48 +44,56 @@ sockaddr_un unix_address(const std::string& path) {
   return address;
 }
 
-sockaddr_in6 ipv6_address(const Ipv6Endpoint& at) {
-  sockaddr_in6 address{};
-  address.sin6_family = AF_INET6;
-  address.sin6_port = htons(at.port);
-  address.sin6_scope_id = at.scope;
-  std::copy(at.ip.begin(), at.ip.end(), std::begin(address.sin6_addr.s6_addr));
-  return address;
-}
-
 }  // namespace
 
 SocketAddress to_socket_address(const StreamAddress& address) {
   if (const auto* path = std::get_if<UnixPath>(&address.where)) {
     return wrap(unix_address(path->path));
   }
-  if (const auto* six = std::get_if<Ipv6Endpoint>(&address.where)) return wrap(ipv6_address(*six));
-  return wrap(to_sockaddr(std::get<Endpoint>(address.where)));
+  const IpSocketAddress ip = to_sockaddr(std::get<Endpoint>(address.where));
+  return ip.any.sa_family == AF_INET ? wrap(ip.four) : wrap(ip.six);
 }
 
-sockaddr_in to_sockaddr(Endpoint endpoint) {
-  sockaddr_in address{};
-  address.sin_family = AF_INET;
-  address.sin_port = htons(endpoint.port);
-  address.sin_addr.s_addr = htonl(endpoint.ip.value);
+IpSocketAddress to_sockaddr(const Endpoint& endpoint) {
+  IpSocketAddress address;
+  if (const auto ipv4 = endpoint.ip.ipv4()) {
+    address.four = {.sin_family = AF_INET,
+                    .sin_port = htons(endpoint.port),
+                    .sin_addr = {htonl(ipv4->value)},
+                    .sin_zero = {}};
+    return address;
+  }
+  address.six.sin6_family = AF_INET6;
+  address.six.sin6_port = htons(endpoint.port);
+  address.six.sin6_scope_id = endpoint.scope;
+  std::memcpy(&address.six.sin6_addr, endpoint.ip.octets().data(), IpAddr::kSize);
   return address;
 }
 
-Endpoint to_endpoint(const sockaddr_in& address) {
-  return {.ip = {ntohl(address.sin_addr.s_addr)}, .port = ntohs(address.sin_port)};
+Endpoint to_endpoint(const IpSocketAddress& address) {
+  if (address.any.sa_family == AF_INET) {
+    return {.ip = Ipv4Addr{ntohl(address.four.sin_addr.s_addr)},
+            .port = ntohs(address.four.sin_port)};
+  }
+  if (address.any.sa_family != AF_INET6) return {};
+  IpAddr::Octets octets{};
+  std::memcpy(octets.data(), &address.six.sin6_addr, octets.size());
+  return {.ip = IpAddr(octets),
+          .port = ntohs(address.six.sin6_port),
+          .scope = address.six.sin6_scope_id};
 }
 
 Endpoint local_endpoint(int fd) {
-  sockaddr_in address{};
+  IpSocketAddress address;
   socklen_t size = sizeof address;
-  if (::getsockname(fd, reinterpret_cast<sockaddr*>(&address), &size) != 0) return {};
+  if (::getsockname(fd, &address.any, &size) != 0) return {};
   return to_endpoint(address);
 }
 
 Endpoint remote_endpoint(int fd) {
-  sockaddr_in address{};
+  IpSocketAddress address;
   socklen_t size = sizeof address;
-  if (::getpeername(fd, reinterpret_cast<sockaddr*>(&address), &size) != 0) return {};
+  if (::getpeername(fd, &address.any, &size) != 0) return {};
   return to_endpoint(address);
 }
 
@@ -100,21 +107,29 @@ Result<OwnedFd> open_socket(int type, int family) {
   return fd;
 }
 
+Result<OwnedFd> open_socket_for(int type, const IpAddr& ip) {
+  auto fd = open_socket(type, ip.is_ipv4() ? AF_INET : AF_INET6);
+  if (!fd || ip.is_ipv4()) return fd;
+  set_option(fd->value(), IPPROTO_IPV6, IPV6_V6ONLY, 0);  // whatever net.ipv6.bindv6only says
+  if (!ip.any()) set_option(fd->value(), IPPROTO_IP, IP_FREEBIND, 1);
+  return fd;
+}
+
 Result<> bind_socket(int fd, Endpoint at) {
-  const sockaddr_in address = to_sockaddr(at);
-  if (::bind(fd, reinterpret_cast<const sockaddr*>(&address), sizeof address) != 0) {
+  const IpSocketAddress address = to_sockaddr(at);
+  if (::bind(fd, &address.any, address.size()) != 0) {
     return socket_error(errno, "cannot bind to the address");
   }
   return {};
 }
 
 Result<OwnedFd> listen_tcp(Endpoint at) {
-  auto fd = open_socket(SOCK_STREAM);
+  auto fd = open_socket_for(SOCK_STREAM, at.ip);
   if (!fd) return fd;
   set_option(fd->value(), SOL_SOCKET, SO_REUSEADDR, 1);
   constexpr std::string_view kLoopback = "lo";
-  if (is_loopback(at.ip) && ::setsockopt(fd->value(), SOL_SOCKET, SO_BINDTODEVICE, kLoopback.data(),
-                                         kLoopback.size()) != 0) {
+  if (at.ip.loopback() && ::setsockopt(fd->value(), SOL_SOCKET, SO_BINDTODEVICE, kLoopback.data(),
+                                       kLoopback.size()) != 0) {
     return socket_error(errno, "cannot keep other hosts off an address of the loopback device");
   }
   if (auto bound = bind_socket(fd->value(), at); !bound) return bound.error();

@@ -8,7 +8,7 @@
 #include <netinet/in.h>
 #include <sys/socket.h>
 
-#include "base/ip.h"
+#include "base/endpoint.h"
 #include "base/result.h"
 #include "router/io/stream_address.h"
 
@@ -46,20 +46,27 @@ struct SocketAddress {
 };
 SocketAddress to_socket_address(const StreamAddress& address);
 
-sockaddr_in to_sockaddr(Endpoint endpoint);
-Endpoint to_endpoint(const sockaddr_in& address);
+// Has room for an address of either family. A socket of both families sends to either form.
+union IpSocketAddress {
+  sockaddr_in6 six{};
+  sockaddr_in four;
+  sockaddr any;
+  socklen_t size() const { return any.sa_family == AF_INET ? sizeof four : sizeof six; }
+};
+IpSocketAddress to_sockaddr(const Endpoint& endpoint);
+// Zeros if it is no IP address.
+Endpoint to_endpoint(const IpSocketAddress& address);
 Endpoint local_endpoint(int fd);
 Endpoint remote_endpoint(int fd);
 
 void set_option(int fd, int level, int name, int value);
 
 // A non-blocking, close-on-exec socket of this type (SOCK_STREAM, SOCK_DGRAM).
-Result<OwnedFd> open_socket(int type, int family = AF_INET);
+Result<OwnedFd> open_socket(int type, int family);
+// The same for binding it to `ip`. With "::" it takes IPv4, too. Another address of IPv6 need not
+// be usable yet: for its first seconds it is tentative.
+Result<OwnedFd> open_socket_for(int type, const IpAddr& ip);
 Result<> bind_socket(int fd, Endpoint at);
-
-inline bool is_loopback(Ipv4Addr ip) {
-  return ip.value >> 24 == 127;
-}
 
 // Connections that may wait before the kernel refuses more.
 inline constexpr int kBacklog = 1024;

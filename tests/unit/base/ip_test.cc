@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "base/ip.h"
-
 #include <doctest/doctest.h>
+
+#include "base/endpoint.h"
 
 using namespace weft;
 
@@ -41,4 +41,23 @@ TEST_CASE("ip: endpoint: the port is required and bounded") {
   CHECK(Endpoint::parse("1.2.3.4:6783")->text() == "1.2.3.4:6783");
   CHECK_FALSE(Endpoint::parse("1.2.3.4"));
   CHECK_FALSE(Endpoint::parse("1.2.3.4:70000"));
+}
+
+TEST_CASE("ip: endpoint: IPv6 stands in brackets, and only IPv6") {
+  CHECK(Endpoint::parse("[FD99:0::2]:6783")->text() == "[fd99::2]:6783");
+  CHECK(Endpoint::parse("[::ffff:1.2.3.4]:1") == Endpoint::parse("1.2.3.4:1"));
+  for (const char* bad : {"fd99::2:6783", "[fd99::2]", "[fd99::2:6783", "fd99::2]:1", "[]:1", "[:1",
+                          "[1.2.3.4]:1", "[fe80::1%eth0]:1", "[fd99::2]:"}) {
+    CHECK_FALSE(Endpoint::parse(bad));
+  }
+}
+
+TEST_CASE("ip: endpoint: only a socket at :: has both families") {
+  const auto has = [](const IpAddr& ip) {
+    const auto families = SocketFamilies::bound_to(ip);
+    return std::string(families.ipv4 ? "4" : "") + (families.ipv6 ? "6" : "");
+  };
+  CHECK(has(Endpoint{}.ip) == "4");
+  CHECK(has(*IpAddr::parse("::")) == "46");
+  CHECK(has(*IpAddr::parse("fd99::1")) == "6");
 }

@@ -20,7 +20,7 @@ TcpSocket connection(std::uint64_t id, const char* local, const char* remote,
 }
 
 TcpSocket listener(std::uint16_t port) {
-  return {.id = port, .local = {{}, port}, .listens = true};
+  return {.id = port, .local = {.port = port}, .listens = true};
 }
 
 ContainerSockets container(const char* netns, const char* address, int second,

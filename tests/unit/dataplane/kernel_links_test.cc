@@ -32,9 +32,10 @@ struct Bench {
     links.on_routes({.unicast = {{kNeighbour, kNeighbour}},
                      .broadcast_hops = {{kUs, {kNeighbour}}, {kNeighbour, {}}},
                      .short_ids = {{kUs, *ShortId::make(1)}, {kNeighbour, *ShortId::make(2)}}});
-    links.start(kNow,
-                {.peer = kNeighbour, .conn_uid = 99, .remote = {.ip = {0x0a630002}, .port = 6783}},
-                true);
+    links.start(
+        kNow,
+        {.peer = kNeighbour, .conn_uid = 99, .remote = {.ip = Ipv4Addr{0x0a630002}, .port = 6783}},
+        true);
     links.carry(kNeighbour, kMtu);
   }
   // Tells the kernel's programs. Returns true if the workers must be told, too.

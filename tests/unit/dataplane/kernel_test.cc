@@ -151,7 +151,7 @@ TEST_CASE("dataplane: kernel path: a plain link goes by the kernel, a sealed one
   CHECK(plain.a.overlay() == "fastdp");
   CHECK(plain.b.overlay() == "fastdp");
   CHECK(plain.a.plane.link_status(kLink).mtu == kMtu);
-  CHECK(plain.a.link(2) == weft_link(End::address(2).ip.value, kMtu));
+  CHECK(plain.a.link(2) == weft_link(End::address(2).ip.last_32_bits().value, kMtu));
 
   Pair sealed(true);
   sealed.run_for(3s);

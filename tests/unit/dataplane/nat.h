@@ -8,7 +8,7 @@
 #include <optional>
 #include <utility>
 
-#include "base/ip.h"
+#include "base/endpoint.h"
 #include "base/time_point.h"
 
 namespace weft::test {
@@ -17,9 +17,9 @@ class Nat {
  public:
   enum class Kind : std::uint8_t { drops, answers, random };
 
-  Nat(Kind kind, Ipv4Addr outside) : kind_(kind), outside_(outside) {}
+  Nat(Kind kind, IpAddr outside) : kind_(kind), outside_(outside) {}
 
-  Ipv4Addr outside() const { return outside_; }
+  IpAddr outside() const { return outside_; }
 
   // The source that a datagram from `inside` to `target` has outside.
   Endpoint translate(TimePoint now, Endpoint inside, Endpoint target) {
@@ -60,7 +60,7 @@ class Nat {
   }
 
   Kind kind_;
-  Ipv4Addr outside_;
+  IpAddr outside_;
   std::uint16_t next_ = 20000;
   std::map<std::pair<Endpoint, std::uint16_t>, Flow> flows_;  // target or source, and our port
 };

@@ -292,7 +292,7 @@ class SwiftWorld {
     if (news) h.plane.flush(now, h.out);
   }
 
-  Ipv4Addr outside_of(std::size_t i) {
+  IpAddr outside_of(std::size_t i) {
     return host(i).nat ? host(i).nat->outside() : host(i).address.ip;
   }
 

@@ -12,7 +12,7 @@ namespace {
 const TimePoint kStart{Duration(1h)};
 
 Endpoint at(std::uint32_t host, std::uint16_t port = 6783) {
-  return {{10U << 24 | host}, port};
+  return {Ipv4Addr{10U << 24 | host}, port};
 }
 PeerName name(std::uint64_t number) {
   return PeerName::from_u48(number);
@@ -191,8 +191,8 @@ TEST_CASE("connector: list: a target is forgotten by what status shows of it") {
   Fixture f;
   f.connector.add(kStart, targets({"10.0.0.1", "Host2", "peers", "10.0.0.4:7000"}), false);
   static_cast<void>(f.connector.plan(kStart, f.around));
-  f.connector.on_resolved(kStart, "Host2", {{10U << 24 | 2}}, "");
-  f.connector.on_resolved(kStart, "peers", {{10U << 24 | 3}, {10U << 24 | 4}}, "");
+  f.connector.on_resolved(kStart, "Host2", {at(2)}, "");
+  f.connector.on_resolved(kStart, "peers", {at(3), at(4)}, "");
   CHECK_FALSE(f.connector.forget({"10.0.0.3:6783"}));  // one of several that the name stands for
   CHECK_FALSE(f.connector.forget({"10.0.0.4", "10.0.0.1:7000", "http://peers"}));
   CHECK(f.connector.forget({"10.0.0.1:6783"}));
@@ -210,7 +210,7 @@ TEST_CASE("connector: names: are looked up before each attempt, and each address
   CHECK(f.connector.plan(kStart, f.around).resolve.empty());
   CHECK(f.only().state == LinkState::connecting);
   CHECK(f.only().target == "peers:7000");
-  f.connector.on_resolved(kStart, "peers", {at(2).ip, at(1).ip, at(2).ip}, "");
+  f.connector.on_resolved(kStart, "peers", {at(2), at(1), at(2)}, "");
   CHECK(f.dials(kStart) == std::vector{at(1, 7000), at(2, 7000)});
   f.connector.on_connected(at(1, 7000), name(1));
   f.connector.on_dial_failed(kStart, at(2, 7000), "refused");

@@ -116,3 +116,33 @@ TEST_CASE("intro: encounter: ourselves, our double and a peer without common ove
   foreign.overlays = {};
   CHECK_FALSE(meet(host(1), foreign).has_value());
 }
+
+TEST_CASE("intro: the prefix of pods is told only if there is one, and ignored if malformed") {
+  auto ours = host(1);
+  ours.delta = true;
+  CHECK(to_features(ours).at("WeftExtensions") == "delta1");
+  ours.pods6 = IpNet::parse("fd10:32::/64");
+  auto features = to_features(ours);
+  CHECK(features.at("WeftExtensions") == "delta1 pods6=fd10:32::/64");
+  CHECK(std::get<Introduction>(read_introduction(features)).pods6 == ours.pods6);
+  for (const char* bad : {"", "fd10::", "fd10::1/64", "10.0.0.0/8", "fd10::/129", "x"}) {
+    features["WeftExtensions"] = "pods6=" + std::string(bad) + " delta1";
+    const auto read = std::get<Introduction>(read_introduction(features));
+    CHECK_FALSE(read.pods6);
+    CHECK(read.delta);
+  }
+}
+
+TEST_CASE("intro: encounter: over IPv6 a peer must say that it carries frames there") {
+  const auto ours = host(1);
+  auto theirs = host(2);
+  const Encounter encounter{.ours = ours,
+                            .theirs = theirs,
+                            .local = *Endpoint::parse("[fd99::1]:6783"),
+                            .remote = *Endpoint::parse("[fd99::2]:40000")};
+  REQUIRE(check_encounter(encounter));
+  CHECK(check_encounter(encounter)->reason.find("over IPv4 only") != std::string::npos);
+  theirs.udp6 = true;
+  theirs = std::get<Introduction>(read_introduction(to_features(theirs)));
+  CHECK_FALSE(check_encounter(encounter));
+}

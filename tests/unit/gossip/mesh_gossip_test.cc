@@ -272,13 +272,13 @@ TEST_CASE("gossip: targets: a host name is looked up again for each attempt") {
   auto status = mesh.node(1).status(mesh.now());
   REQUIRE(status.links.size() == 1);
   CHECK(status.links[0].error == "cannot resolve 'peers.example': no such host");
-  mesh.names["peers.example"] = {weft::gossip::testing::address_of(2).ip};
+  mesh.names["peers.example"] = {weft::gossip::testing::address_of(2)};
   mesh.start(2, {.discovery = false});
   CHECK(mesh.run_until([&] { return mesh.linked(1, 2); }, 5s));
   // The peer moves to another address, and the name with it.
   mesh.kill(2);
   mesh.start(3, {.discovery = false});
-  mesh.names["peers.example"] = {weft::gossip::testing::address_of(3).ip};
+  mesh.names["peers.example"] = {weft::gossip::testing::address_of(3)};
   CHECK(mesh.run_until([&] { return mesh.linked(1, 3); }, 10s));
 }
 
@@ -286,7 +286,7 @@ TEST_CASE("gossip: targets: a name with several addresses leads to all of them")
   Mesh mesh;
   for (unsigned i = 2; i <= 4; ++i) {
     mesh.start(i, {.discovery = false});
-    mesh.names["headless"].push_back(weft::gossip::testing::address_of(i).ip);
+    mesh.names["headless"].push_back(weft::gossip::testing::address_of(i));
   }
   mesh.start(1, {.discovery = false}, {"headless:6783"});
   mesh.run_for(2s);

@@ -56,7 +56,7 @@ struct HostOptions {
   bool discovery = true;
   std::size_t conn_limit = 200;
   bool owns_ipam = true;
-  std::vector<Cidr> trusted{};
+  std::vector<IpNet> trusted{};
   std::optional<PeerName> name{};
   std::vector<std::string> overlays{"sleeve"};
   bool delta = true;
@@ -66,7 +66,7 @@ struct HostOptions {
 };
 
 inline Endpoint address_of(unsigned host, std::uint16_t port = 6783) {
-  return {{10U << 24 | 99U << 16 | host}, port};
+  return {Ipv4Addr{10U << 24 | 99U << 16 | host}, port};
 }
 inline PeerName name_of(unsigned host) {
   return PeerName::from_u48(std::uint64_t{0x7a} << 40 | host);
@@ -128,9 +128,9 @@ class Mesh {
   bool overlays_work = true;
   Duration latency = 1ms;
   std::function<void(ByteView)> on_send{};             // sees what any host sends
-  std::map<std::string, std::vector<Ipv4Addr>> names;  // the DNS
+  std::map<std::string, std::vector<Endpoint>> names;  // the DNS
   // Where nobody answers any more. A host has all addresses that end like its own.
-  std::set<Ipv4Addr> dead;
+  std::set<IpAddr> dead;
 
   Host& start(unsigned i, HostOptions options = {}, const std::vector<std::string>& targets = {}) {
     hosts_[i] = std::make_unique<Host>(i, options, rng_);
@@ -270,7 +270,7 @@ class Mesh {
   void carry_out(unsigned i, Resolve& resolve, Effects&) {
     at(latency, [this, i, name = resolve.host] {
       auto found = names.find(name);
-      auto addresses = found == names.end() ? std::vector<Ipv4Addr>{} : found->second;
+      auto addresses = found == names.end() ? std::vector<Endpoint>{} : found->second;
       act(i, [&](Node& node, Effects& out) {
         node.on_resolved(now_, name, addresses, addresses.empty() ? "no such host" : "", out);
       });
@@ -332,7 +332,7 @@ class Mesh {
   void carry_out(unsigned i, LogLine& line, Effects&) { host(i).log.push_back(std::move(line)); }
 
   void establish(unsigned from, LinkId link, Endpoint to) {
-    unsigned j = to.ip.value & 0xffff;
+    unsigned j = to.ip.last_32_bits().value & 0xffff;
     auto fail = [&](const char* reason) {
       act(from, [&](Node& node, Effects& out) { node.on_dial_failed(now_, link, reason, out); });
     };

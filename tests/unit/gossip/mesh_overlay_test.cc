@@ -14,8 +14,9 @@ TEST_CASE("links: trusted subnets: overlay traffic is in the clear only if both 
   for (bool both : {true, false}) {
     Mesh mesh;
     mesh.start(1, {.password = "x", .trusted = {subnet}});
-    mesh.start(2, {.password = "x", .trusted = both ? std::vector{subnet} : std::vector<Cidr>{}},
-               {"10.99.0.1"});
+    mesh.start(
+        2, {.password = "x", .trusted = both ? std::vector<IpNet>{subnet} : std::vector<IpNet>{}},
+        {"10.99.0.1"});
     REQUIRE(mesh.run_until([&] { return mesh.converged(); }, 5s));
     for (unsigned i = 1; i <= 2; ++i) {
       CHECK(mesh.host(i).ready.begin()->second.overlay_key.has_value() == !both);

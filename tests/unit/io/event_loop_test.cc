@@ -167,16 +167,17 @@ TEST_CASE("helper thread: a loop goes on while work blocks, and more than can wa
 TEST_CASE("resolver: literals and localhost: found; impossible names: an error") {
   EventLoop loop;
   Resolver resolver(loop);
-  std::vector<Ipv4Addr> literal;
-  std::vector<Ipv4Addr> localhost;
+  std::vector<Endpoint> literal;
+  std::vector<Endpoint> localhost;
   std::optional<Error> impossible;
-  resolver.resolve("192.0.2.7", [&](auto found) { literal = *found; });
-  resolver.resolve("localhost", [&](auto found) { localhost = *found; });
-  resolver.resolve("no such name", [&](auto found) { impossible = found.error(); });
+  resolver.resolve("192.0.2.7", SocketFamilies{}, [&](auto found) { literal = *found; });
+  resolver.resolve("localhost", SocketFamilies{}, [&](auto found) { localhost = *found; });
+  resolver.resolve("no such name", SocketFamilies{},
+                   [&](auto found) { impossible = found.error(); });
   CHECK(literal.empty());
   CHECK(run_until(loop, [&] { return impossible.has_value() && !localhost.empty(); }));
-  CHECK(literal == std::vector{*Ipv4Addr::parse("192.0.2.7")});
-  CHECK(localhost == std::vector{*Ipv4Addr::parse("127.0.0.1")});
+  CHECK(literal == std::vector{*Endpoint::parse("192.0.2.7:0")});
+  CHECK(localhost == std::vector{*Endpoint::parse("127.0.0.1:0")});
 }
 
 TEST_CASE("resolver: destruction: lookups under way are dropped without a callback") {
@@ -185,7 +186,7 @@ TEST_CASE("resolver: destruction: lookups under way are dropped without a callba
   {
     Resolver resolver(loop);
     for (int i = 0; i < 20; ++i)
-      resolver.resolve("localhost", [&](auto) { called = true; });
+      resolver.resolve("localhost", SocketFamilies{}, [&](auto) { called = true; });
   }
   loop.run_for(milliseconds(50));
   CHECK_FALSE(called);

@@ -65,7 +65,7 @@ class RawClient {
     sockaddr_in address{};
     address.sin_family = AF_INET;
     address.sin_port = htons(to.port);
-    address.sin_addr.s_addr = htonl(to.ip.value);
+    address.sin_addr.s_addr = htonl(to.ip.last_32_bits().value);
     connected_ = ::connect(fd_, reinterpret_cast<const sockaddr*>(&address), sizeof address) == 0;
     ::fcntl(fd_, F_SETFL, O_NONBLOCK);
   }

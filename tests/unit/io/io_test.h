@@ -8,13 +8,13 @@
 #include <doctest/doctest.h>
 
 #include "base/bytes.h"
-#include "base/ip.h"
+#include "base/endpoint.h"
 #include "router/io/event_loop.h"
 #include "tests/unit/result_text.h"
 
 namespace weft::io {
 
-inline constexpr Endpoint kAnyPort{.ip = {0x7f000001}, .port = 0};
+inline constexpr Endpoint kAnyPort{.ip = Ipv4Addr{0x7f000001}, .port = 0};
 
 // Runs the loop until `reached`, but no longer than a loaded machine may need.
 inline bool run_until(EventLoop& loop, const std::function<bool()>& reached) {

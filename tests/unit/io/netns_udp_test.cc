@@ -12,7 +12,7 @@ using namespace weft::linux_net;
 
 namespace {
 
-constexpr Endpoint kFar{.ip = {(10U << 24) | (97U << 16) | 2}, .port = 7000};
+constexpr Endpoint kFar{.ip = Ipv4Addr{(10U << 24) | (97U << 16) | 2}, .port = 7000};
 
 // host a (10.98.0.1) -- 1500 -- router -- 1300 -- host b (10.97.0.2)
 struct Path {
@@ -44,13 +44,11 @@ TEST_CASE("udp: path MTU: too big with DF is told with the path's MTU, without i
   if (!can_make_namespaces()) return;
   Path path;
   EventLoop loop;
-  auto at_b = run_in(path.b.open(), [&] {
-                return UdpSocket::open(loop, {.ip = {}, .port = 7000});
-              }).value();
+  auto at_b = run_in(path.b.open(), [&] { return UdpSocket::open(loop, {.port = 7000}); }).value();
   std::size_t arrived = 0;
   at_b->start([&](std::span<const ReceivedDatagram> batch) { arrived += batch.size(); });
   const auto done = run_in(path.a.open(), [&]() -> Result<> {
-    auto socket = UdpSocket::open(loop, {.ip = {}, .port = 7000}).value();
+    auto socket = UdpSocket::open(loop, {.port = 7000}).value();
     const Bytes big(1400);
     const Bytes small(1200);
     const OutgoingDatagram whole{.to = kFar, .from = {}, .df = true, .bytes = big};
@@ -78,12 +76,12 @@ TEST_CASE("udp: path MTU: too big with DF is told with the path's MTU, without i
     CHECK(arrived == before + 1);
     // Larger than our own link: refused at once with its MTU.
     const Bytes huge(2000);
-    socket->send(
-        std::vector{OutgoingDatagram{.to = {.ip = {(10U << 24) | (98U << 16) | 254}, .port = 1},
-                                     .from = {},
-                                     .df = true,
-                                     .bytes = huge}},
-        [&](std::size_t, int told) { mtu = told; });
+    socket->send(std::vector{OutgoingDatagram{
+                     .to = {.ip = Ipv4Addr{(10U << 24) | (98U << 16) | 254}, .port = 1},
+                     .from = {},
+                     .df = true,
+                     .bytes = huge}},
+                 [&](std::size_t, int told) { mtu = told; });
     CHECK(mtu == 1500);
     return {};
   });

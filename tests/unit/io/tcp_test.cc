@@ -71,7 +71,7 @@ TEST_CASE("tcp: connect: from an address of choice") {
   auto listener =
       TcpListener::open(loop, kAnyPort, [&](auto stream) { accepted = std::move(stream); }).value();
   TcpConnector connector(loop);
-  connector.connect({.to = listener->endpoint(), .from = {.ip = {0x7f000007}, .port = 0}},
+  connector.connect({.to = listener->endpoint(), .from = {.ip = Ipv4Addr{0x7f000007}, .port = 0}},
                     [&](auto done) { dialled = std::move(done.value()); });
   REQUIRE(run_until(loop, [&] { return accepted && dialled; }));
   CHECK(accepted->remote().ip.text() == "127.0.0.7");

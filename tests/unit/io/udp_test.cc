@@ -71,10 +71,10 @@ TEST_CASE("udp: train: datagrams that come joined are handed out singly, the las
 TEST_CASE("udp: source: a datagram leaves from the address asked for") {
   EventLoop loop;
   Receiver to(loop);
-  auto from = UdpSocket::open(loop, {.ip = {}, .port = 0}).value();
+  auto from = UdpSocket::open(loop, {.port = 0}).value();
   const Bytes data = pattern(10);
   const std::vector<OutgoingDatagram> batch{
-      {.to = to.socket->endpoint(), .from = {0x7f000009}, .df = true, .bytes = data}};
+      {.to = to.socket->endpoint(), .from = Ipv4Addr{0x7f000009}, .df = true, .bytes = data}};
   from->send(batch, {});
   CHECK(run_until(loop, [&] { return to.got.size() == 1; }));
   CHECK(to.got[0].first.ip.text() == "127.0.0.9");
@@ -109,5 +109,5 @@ TEST_CASE("udp: listen: a port in use is a conflict") {
 }
 
 TEST_CASE("udp: path MTU: of loopback it is what the kernel says") {
-  CHECK(path_mtu({}, {.ip = {0x7f000001}, .port = 9}) == 65536 - 1);
+  CHECK(path_mtu({}, {.ip = Ipv4Addr{0x7f000001}, .port = 9}) == 65536 - 1);
 }

@@ -76,7 +76,7 @@ TEST_CASE("deny log: memory is bounded, however many addresses try") {
   DenyLog log(Mode::enforce);
   auto attempt = packet("10.0.0.0:1", "10.32.0.11:80");
   for (std::size_t i = 0; i < 2 * kDenialsMax; ++i) {
-    attempt.from.ip = attempt.from.ip + 1;
+    attempt.from.ip = attempt.from.ip.last_32_bits() + 1;
     CHECK(log.on_packet(TimePoint() + std::chrono::nanoseconds(i), attempt, policy));
   }
   // The first was forgotten, so it is told again.

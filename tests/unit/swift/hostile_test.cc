@@ -103,7 +103,7 @@ TEST_CASE("swift: hostile: each kind of bad datagram is counted by its reason an
   // From anywhere: no state moves, so nobody is followed.
   bad = scene.good;
   bad.bytes[30] ^= Byte{1};
-  bad.from = {.ip = {0x01020304}, .port = 99};
+  bad.from = {.ip = Ipv4Addr{0x01020304}, .port = 99};
   scene.expect_dropped(bad, &Counters::dropped_tampered);
   CHECK(scene.taken(scene.good));
 }
@@ -194,7 +194,7 @@ TEST_CASE("swift: hostile: a peer with the key cannot do harm by what it seals")
 
 TEST_CASE("swift: hostile: an address is reported after an authenticated, newest datagram only") {
   Scene scene;
-  const Endpoint elsewhere{.ip = {0x0a000063}, .port = 4444};
+  const Endpoint elsewhere{.ip = Ipv4Addr{0x0a000063}, .port = 4444};
   const auto moves = [&](Datagram datagram, Endpoint from) {
     datagram.from = from;
     scene.b.receive(datagram);
@@ -209,7 +209,7 @@ TEST_CASE("swift: hostile: an address is reported after an authenticated, newest
   CHECK(moved[0].from == elsewhere);
   CHECK(moved[0].stream == 0);
   // Late, so it says nothing about now.
-  CHECK(moves(second, {.ip = {0x0a000064}, .port = 1}).empty());
+  CHECK(moves(second, {.ip = Ipv4Addr{0x0a000064}, .port = 1}).empty());
   CHECK(moves(fourth, elsewhere).empty());
 }
 

@@ -56,7 +56,7 @@ class Host {
  public:
   explicit Host(std::uint64_t number, swift::Forwarder::Config config = {})
       : name(peer_name(number)),
-        address{.ip = {0x0a000000U + static_cast<std::uint32_t>(number)}, .port = 6783},
+        address{.ip = Ipv4Addr{0x0a000000U + static_cast<std::uint32_t>(number)}, .port = 6783},
         forwarder(with_name(config, name)) {}
 
   swift::TunnelSpec& tunnel_to(const Host& other) {

@@ -65,7 +65,7 @@ TEST_CASE("swift: path size: a sender with DF is told, whose super-frame goes no
     CHECK(packet::destination_mac(answer) == kSourceMac);
     CHECK(packet::source_mac(answer) == kDestinationMac);
     // The MTU that the pods see: what also fits when relayed.
-    const std::size_t mtu = 1400 - static_cast<std::size_t>(swift::kOverheadMax);
+    const std::size_t mtu = 1400 - static_cast<std::size_t>(swift::overhead_max(Family::ipv4));
     if (v6) {
       CHECK(load_u32(ByteView(answer).subspan(14 + 40 + 4)) == mtu);
     } else {

@@ -58,7 +58,7 @@ TEST_CASE("swift: wire: a probe survives padding, and a short or unknown one is 
                     .main_port = true,
                     .number = 0x0102030405060708,
                     .packet_size = 1500,
-                    .seen = {.ip = {0x0a000001}, .port = 6783}};
+                    .seen = {.ip = Ipv4Addr{0x0a000001}, .port = 6783}};
   Bytes bytes(100, Byte{0xff});
   probe.write(bytes);
   CHECK(to_hex(ByteView(bytes).first(20)) == "01040100010203040506070805dc0a0000011a7f");

@@ -9,7 +9,7 @@
 #include <sys/socket.h>
 
 #include "base/bytes.h"
-#include "base/ip.h"
+#include "base/endpoint.h"
 #include "router/host/linux/unique_fd.h"
 
 namespace weft::test {
@@ -21,11 +21,11 @@ class ControlSocket {
       : fd_(::socket(AF_INET, SOCK_DGRAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0)) {
     const int on = 1;
     ::setsockopt(fd_.value(), SOL_UDP, UDP_GRO, &on, sizeof on);
-    sockaddr_in address = of({.ip = {ip}, .port = 0});
+    sockaddr_in address = of({.ip = Ipv4Addr{ip}, .port = 0});
     REQUIRE(::bind(fd_.value(), reinterpret_cast<sockaddr*>(&address), sizeof address) == 0);
     socklen_t size = sizeof address;
     REQUIRE(::getsockname(fd_.value(), reinterpret_cast<sockaddr*>(&address), &size) == 0);
-    at_ = {.ip = {ntohl(address.sin_addr.s_addr)}, .port = ntohs(address.sin_port)};
+    at_ = {.ip = Ipv4Addr{ntohl(address.sin_addr.s_addr)}, .port = ntohs(address.sin_port)};
   }
   int fd() const { return fd_.value(); }
   Endpoint at() const { return at_; }
@@ -41,7 +41,7 @@ class ControlSocket {
     sockaddr_in address{};
     address.sin_family = AF_INET;
     address.sin_port = htons(at.port);
-    address.sin_addr.s_addr = htonl(at.ip.value);
+    address.sin_addr.s_addr = htonl(at.ip.last_32_bits().value);
     return address;
   }
   linux_net::UniqueFd fd_;

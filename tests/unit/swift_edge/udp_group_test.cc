@@ -76,7 +76,7 @@ TEST_CASE("udp group: direct port: one for all workers, steered by stream, answe
   for (const int workers : {1, 3}) {
     ControlSocket control;
     auto group = open_udp_group(control.fd(), control.at(), workers).value();
-    const auto port = open_direct_port(group, control.at().ip);
+    const auto port = open_direct_port(group, control.at());
     REQUIRE(port.has_value());
     CHECK(*port != control.at().port);
     ControlSocket from;

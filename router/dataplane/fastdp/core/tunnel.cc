@@ -42,6 +42,7 @@ void Heartbeat::write(ByteSpan out) const {
 
 std::optional<std::string> refusal(const gossip::LinkReady& link, std::uint16_t port) {
   if (link.overlay_key) return "the kernel does not encrypt";
+  if (!link.remote.ip.is_ipv4()) return "it needs a link over IPv4";
   if (link.outbound && link.remote.port != port) {
     return "its port is " + std::to_string(link.remote.port) + " and ours " + std::to_string(port);
   }

@@ -11,9 +11,6 @@ namespace {
 
 constexpr std::uint8_t kAsk = 5;
 constexpr std::uint8_t kAnswer = 6;
-// IPv4 addresses as the kernel writes them among those of IPv6: ::ffff:a.b.c.d.
-constexpr std::uint64_t kMappedHigh = 0;
-constexpr std::uint32_t kMappedLow = 0xffff;
 
 }  // namespace
 
@@ -35,11 +32,11 @@ std::optional<Candidates> Candidates::parse(ByteView text) {
   const std::size_t local = r.u8();
   if (r.failed() || seen + local > kMax) return std::nullopt;
   for (std::size_t i = 0; i < seen + local; ++i) {
-    const std::uint64_t high = r.u64();
-    const std::uint32_t low = r.u32();
-    const Ipv4Addr ip{r.u32()};
-    const Endpoint address{ip, r.u16()};
-    if (high == kMappedHigh && low == kMappedLow && !r.failed()) out.add(address, i < seen);
+    IpAddr::Octets octets{};
+    for (std::byte& octet : octets)
+      octet = std::byte{r.u8()};
+    const Endpoint address{IpAddr(octets), r.u16()};
+    if (!r.failed()) out.add(address, i < seen);
   }
   if (r.failed()) return std::nullopt;
   return out;
@@ -51,7 +48,7 @@ Bytes Candidates::text() const {
   Writer w(text);
   w.u64(number).u8(seen).u8(static_cast<std::uint8_t>(count - seen));
   for (const Endpoint address : all())
-    w.u64(kMappedHigh).u32(kMappedLow).u32(address.ip.value).u16(address.port);
+    w.bytes(address.ip.octets()).u16(address.port);
   return text;
 }
 

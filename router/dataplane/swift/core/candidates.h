@@ -10,7 +10,7 @@
 #include <span>
 
 #include "base/bytes.h"
-#include "base/ip.h"
+#include "base/endpoint.h"
 
 namespace weft::swift {
 
@@ -34,8 +34,7 @@ struct Candidates {
   std::span<const Endpoint> outside() const { return std::span(addresses).first(seen); }
   std::span<const Endpoint> local() const { return all().subspan(seen); }
 
-  // `text` is the whole sealed text. nullopt: it names no candidates, or too many. Addresses of
-  // IPv6 are passed over.
+  // `text` is the whole sealed text. nullopt: it names no candidates, or too many.
   static std::optional<Candidates> parse(ByteView text);
   Bytes text() const;
   friend bool operator==(const Candidates&, const Candidates&) = default;

@@ -12,7 +12,6 @@ namespace {
 
 // RFC 791: every path carries this. Reports of a smaller MTU are ignored.
 constexpr int kPathMtuMin = 576;
-constexpr int kPathMtuMax = static_cast<int>(kDatagramMax + kIpUdpSize);
 
 }  // namespace
 
@@ -22,7 +21,8 @@ std::size_t Channel::reconcile(const TunnelSpec& spec) {
   encrypted_ = encrypted_ || spec.encrypted;
   carries_frames_ = spec.carries_frames;
   const int path_mtu = std::clamp(spec.path_mtu, kPathMtuMin, kPathMtuMax);
-  text_max_ = static_cast<std::size_t>(path_mtu) - kIpUdpSize - kOuterSize - tag_size();
+  text_max_ = static_cast<std::size_t>(path_mtu) - ip_udp_size(spec.remote.ip.family()) -
+              kOuterSize - tag_size();
   const SourcePort port = spec.one_source_port ? SourcePort::common : SourcePort::own;
   model_ = {.tunnel = index_,
             .to = spec.remote,
@@ -116,8 +116,9 @@ void Channel::write_datagram(ByteView text, ByteSpan box, Output& out) {
 Sealed Channel::seal_probe(const Probe& probe, const ProbeWay& way, Output& out) {
   const Sealed can = ready();
   if (can != Sealed::ok) return can;
-  const std::size_t around = kIpUdpSize + kOuterSize + tag_size();
-  std::size_t size = kInnerSize + Probe::kSize;
+  const Endpoint& to = way.to.port != 0 ? way.to : model_.to;
+  const std::size_t around = ip_udp_size(to.ip.family()) + kOuterSize + tag_size();
+  std::size_t size = kInnerSize + probe.size();
   const bool padded = probe.kind == ProbeKind::mtu_probe;
   if (padded) size = std::max(size, std::max<std::size_t>(probe.packet_size, around) - around);
   size = std::min(size, kDatagramMax - kOuterSize - tag_size());

@@ -12,7 +12,7 @@
 #include <vector>
 
 #include "base/bytes.h"
-#include "base/ip.h"
+#include "base/endpoint.h"
 #include "base/mac.h"
 #include "base/peer_name.h"
 #include "base/time_point.h"

@@ -15,6 +15,7 @@
 #include <string>
 #include <vector>
 
+#include "base/endpoint.h"
 #include "router/dataplane/swift/core/own_addresses.h"
 #include "router/dataplane/swift/core/path.h"
 

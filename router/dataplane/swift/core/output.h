@@ -11,7 +11,7 @@
 #include <vector>
 
 #include "base/bytes.h"
-#include "base/ip.h"
+#include "base/endpoint.h"
 #include "base/mac.h"
 #include "base/peer_name.h"
 #include "router/dataplane/forwarding/decision.h"
@@ -57,7 +57,7 @@ struct Train {
   std::uint16_t segments = 0;
   std::uint32_t tunnel = 0;  // our index of it
   Endpoint to;
-  Ipv4Addr local;
+  IpAddr local;
   SourcePort from = SourcePort::own;
   std::uint8_t time_to_live = 0;  // 0: as usual
   // Larger than the path is known to carry: EMSGSIZE is then a result, not a fault.

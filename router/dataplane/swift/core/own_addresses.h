@@ -5,9 +5,10 @@
 #pragma once
 
 #include <optional>
+#include <utility>
 #include <vector>
 
-#include "base/ip.h"
+#include "base/endpoint.h"
 #include "base/time_point.h"
 #include "router/dataplane/swift/core/candidates.h"
 
@@ -21,11 +22,12 @@ class OwnAddresses {
   static constexpr std::size_t kSeenMax = 3;
   static constexpr std::chrono::milliseconds kPatience{1000};
 
-  // `port`: ours for direct paths. `pods`: their addresses are no host's.
-  OwnAddresses(std::uint16_t port, std::optional<Cidr> pods) : port_(port), pods_(pods) {}
+  // `port`, `families`: of our sockets for direct paths. `pods`: their addresses are no host's.
+  OwnAddresses(std::uint16_t port, std::vector<IpNet> pods, SocketFamilies families = {})
+      : port_(port), pods_(std::move(pods)), families_(families) {}
 
-  // `asked` neighbours will tell. `local`: the addresses of our ends of the links.
-  void on_asked(TimePoint now, std::size_t asked, std::vector<Ipv4Addr> local);
+  // `asked` neighbours will tell. `local`: addresses of this host, the best first.
+  void on_asked(TimePoint now, std::size_t asked, std::vector<IpAddr> local);
   void on_seen(Endpoint seen);
   // True once, when all have told, or had the time to.
   bool take_complete(TimePoint now);
@@ -42,10 +44,11 @@ class OwnAddresses {
   bool same_outside(const Candidates& theirs) const;
 
   std::uint16_t port_;
-  std::optional<Cidr> pods_;
+  std::vector<IpNet> pods_;
+  SocketFamilies families_;
   std::optional<TimePoint> until_;
   std::size_t missing_ = 0;  // neighbours that have not told yet
-  std::vector<Ipv4Addr> local_;
+  std::vector<IpAddr> local_;
   std::vector<Endpoint> seen_;   // as neighbours told the last time
   std::vector<Endpoint> fresh_;  // of this time, until it is complete
 };

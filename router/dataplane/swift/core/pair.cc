@@ -342,17 +342,16 @@ void Pair::append_to(std::vector<TunnelSpec>& pairs) const {
     const KeyExchange& keys = (*run)->keys;
     const Meeting* path = run == &current_ ? meeting() : nullptr;
     if (path != nullptr && !path->up()) path = nullptr;
-    pairs.push_back(
-        {.link = {},
-         .peer = config_.them,
-         .index = keys.index(),
-         .peer_index = keys.peer_index(),
-         .remote = path != nullptr ? path->remote() : Endpoint{},
-         .local = {},
-         .path_mtu = path != nullptr ? path->mtu() : static_cast<int>(kDatagramMax + kIpUdpSize),
-         .epochs = keys.epochs(),
-         .send_epoch = keys.send_epoch(),
-         .carries_frames = run == &current_ && keys.ready()});
+    pairs.push_back({.link = {},
+                     .peer = config_.them,
+                     .index = keys.index(),
+                     .peer_index = keys.peer_index(),
+                     .remote = path != nullptr ? path->remote() : Endpoint{},
+                     .local = {},
+                     .path_mtu = path != nullptr ? path->mtu() : kPathMtuMax,
+                     .epochs = keys.epochs(),
+                     .send_epoch = keys.send_epoch(),
+                     .carries_frames = run == &current_ && keys.ready()});
   }
 }
 

@@ -10,7 +10,8 @@ Pairs::Pairs(Config config, Rng& rng)
     : config_(std::move(config)),
       rng_(rng),
       own_(config_.direct ? config_.direct->port : std::uint16_t{0},
-           config_.direct ? config_.direct->pods : std::nullopt) {}
+           config_.direct ? config_.direct->pods : std::vector<IpNet>(),
+           config_.direct ? config_.direct->families : SocketFamilies{}) {}
 
 template <class Input>
 void Pairs::with(TimePoint now, PeerName peer, Effects& out, Input input) {
@@ -164,7 +165,7 @@ void Pairs::on_event(TimePoint now, const Event& event, Effects& out) {
   }
 }
 
-void Pairs::on_asked(TimePoint now, std::size_t asked, std::vector<Ipv4Addr> local, Effects& out) {
+void Pairs::on_asked(TimePoint now, std::size_t asked, std::vector<IpAddr> local, Effects& out) {
   own_.on_asked(now, asked, std::move(local));
   name_addresses(now, out);
 }

@@ -10,6 +10,7 @@
 #include <map>
 #include <memory>
 
+#include "base/endpoint.h"
 #include "gossip/token_bucket.h"
 #include "gossip/topology_wire.h"
 #include "router/dataplane/swift/core/output.h"
@@ -39,7 +40,8 @@ class Pairs {
     std::uint16_t port = 0;                   // ours, on which we receive
     std::vector<std::uint16_t> stream_ports;  // one for each packet worker
     int mtu_ceiling = 1500;
-    std::optional<Cidr> pods;  // whose addresses are no host's
+    std::vector<IpNet> pods;  // whose addresses are no host's
+    SocketFamilies families{};
   };
 
   struct Config {
@@ -97,7 +99,7 @@ class Pairs {
   // Reports of the packet workers.
   void on_event(TimePoint now, const Event& event, Effects& out);
   // As in OwnAddresses.
-  void on_asked(TimePoint now, std::size_t asked, std::vector<Ipv4Addr> local, Effects& out);
+  void on_asked(TimePoint now, std::size_t asked, std::vector<IpAddr> local, Effects& out);
   void on_seen(TimePoint now, Endpoint seen, Effects& out);
   void on_path_mtu(TimePoint now, std::uint32_t index, int mtu, Effects& out);
   // Returns how many frames have waited too long.

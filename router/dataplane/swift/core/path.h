@@ -16,7 +16,7 @@
 #include <string>
 #include <vector>
 
-#include "base/ip.h"
+#include "base/endpoint.h"
 #include "base/time_point.h"
 #include "router/dataplane/forwarding/log_limiter.h"
 #include "router/dataplane/swift/core/mtu_search.h"
@@ -30,7 +30,7 @@ struct PathConfig {
   // comes.
   Endpoint remote;
   // A plain tunnel accepts no other address than that of the TCP connection.
-  std::optional<Ipv4Addr> only;
+  std::optional<IpAddr> only;
   std::uint16_t port = 0;                   // our UDP port, on which we receive
   std::vector<std::uint16_t> stream_ports;  // the source port of each packet worker
   int mtu_ceiling = 1500;                   // of our side of the path, in bytes of IP packet

@@ -11,7 +11,7 @@
 #include <optional>
 #include <vector>
 
-#include "base/ip.h"
+#include "base/endpoint.h"
 #include "base/peer_name.h"
 #include "crypto/packet_aead.h"
 #include "crypto/secret.h"
@@ -37,7 +37,7 @@ struct TunnelSpec {
   std::uint32_t index = 0;       // chosen by us, random: the peer writes it in datagrams to us
   std::uint32_t peer_index = 0;  // chosen by the peer: we write it
   Endpoint remote;               // port 0: not known yet, nothing can be sent
-  Ipv4Addr local;
+  IpAddr local;
   int path_mtu = 1500;  // the largest outer IP packet, in bytes
   // An encrypted tunnel never sends nor accepts a plain datagram, keys or no keys.
   bool encrypted = true;

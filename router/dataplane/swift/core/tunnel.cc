@@ -100,7 +100,7 @@ overlay::Condition Tunnel::condition() const {
 
 int Tunnel::mtu() const {
   const int tag = keys_.sealed() ? 0 : static_cast<int>(kTagSize);
-  return path_.mtu() - kOverheadMax + tag;
+  return path_.mtu() - overhead_max(path_.remote().ip.family()) + tag;
 }
 
 std::optional<TunnelSpec> Tunnel::spec() const {

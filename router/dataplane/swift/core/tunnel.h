@@ -9,6 +9,7 @@
 #include <string>
 #include <vector>
 
+#include "base/endpoint.h"
 #include "gossip/link_id.h"
 #include "router/dataplane/forwarding/tunnel.h"
 #include "router/dataplane/swift/core/key_exchange.h"
@@ -26,7 +27,7 @@ struct TunnelConfig {
   // The address of the TCP connection. If we dialled, datagrams go to the same address and port; if
   // not, the first heartbeat shows where to send.
   Endpoint tcp_remote;
-  Ipv4Addr local;
+  IpAddr local;
   std::uint16_t port = 0;                   // our UDP port
   std::optional<crypto::SessionKey> key;    // present: everything is sealed, both ways
   std::vector<crypto::AeadChoice> aeads;    // of this machine, fastest first
@@ -95,7 +96,7 @@ class Tunnel {
 
   gossip::LinkId link_;
   PeerName peer_;
-  Ipv4Addr local_;
+  IpAddr local_;
   bool dead_ = false;
   KeyExchange keys_;
   Path path_;

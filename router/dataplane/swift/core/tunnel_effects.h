@@ -7,7 +7,7 @@
 #include <string>
 #include <vector>
 
-#include "base/ip.h"
+#include "base/endpoint.h"
 #include "base/log.h"
 #include "router/dataplane/swift/core/tunnel_wire.h"
 #include "router/dataplane/swift/core/wire.h"

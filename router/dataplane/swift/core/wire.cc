@@ -85,14 +85,19 @@ std::optional<Probe> Probe::parse(ByteView text) {
               .main_port = inner->b == 1,
               .number = r.u64(),
               .packet_size = r.u16()};
-  probe.seen.ip.value = r.u32();
+  probe.seen.ip = Ipv4Addr{r.u32()};
   probe.seen.port = r.u16();
   if (r.failed()) return std::nullopt;
+  const ByteView rest = text.subspan(kInnerSize + kSize);
+  if (probe.seen.ip.any() && rest.size() >= IpAddr::kSize) {
+    const IpAddr ip = *IpAddr::from_wire(rest.first(IpAddr::kSize));
+    if (!ip.is_ipv4() && !ip.any()) probe.seen.ip = ip;  // zeros are padding
+  }
   return probe;
 }
 
 void Probe::write(ByteSpan out) const {
-  ensure(out.size() >= kInnerSize + kSize, "swift: no room for a probe");
+  ensure(out.size() >= kInnerSize + size(), "swift: no room for a probe");
   Inner{.type = InnerType::probe,
         .a = static_cast<std::uint8_t>(kind),
         .b = main_port ? std::uint8_t{1} : std::uint8_t{0}}
@@ -100,9 +105,10 @@ void Probe::write(ByteSpan out) const {
   ByteSpan body = out.subspan(kInnerSize);
   store_u64(body, number);
   store_u16(body.subspan(8), packet_size);
-  store_u32(body.subspan(10), seen.ip.value);
+  store_u32(body.subspan(10), seen.ip.ipv4().value_or(Ipv4Addr{}).value);
   store_u16(body.subspan(14), seen.port);
   std::ranges::fill(body.subspan(kSize), Byte{0});
+  if (!seen.ip.is_ipv4()) std::ranges::copy(seen.ip.octets(), body.subspan(kSize).begin());
 }
 
 }  // namespace weft::swift

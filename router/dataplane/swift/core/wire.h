@@ -12,7 +12,7 @@
 #include <optional>
 
 #include "base/bytes.h"
-#include "base/ip.h"
+#include "base/endpoint.h"
 
 namespace weft::swift {
 
@@ -22,13 +22,14 @@ inline constexpr std::size_t kNamesSize = 12;
 inline constexpr std::size_t kTagSize = 16;
 // The largest prefix between the outer header and the Ethernet frame.
 inline constexpr std::size_t kPrefixMax = kInnerSize + kNamesSize;
-inline constexpr std::size_t kIpUdpSize = 28;  // IPv4 without options, and UDP
 // The largest UDP payload in an IPv4 packet.
 inline constexpr std::size_t kDatagramMax = 65507;
+inline constexpr int kPathMtuMax = static_cast<int>(kDatagramMax + ip_udp_size(Family::ipv4));
 // Bytes of a path's MTU that one frame's Ethernet header and ours take: the pods' MTU must leave
 // them free, relays included.
-inline constexpr int kOverheadMax =
-    static_cast<int>(kIpUdpSize + kOuterSize + kPrefixMax + 14 + kTagSize);
+constexpr int overhead_max(Family family) {
+  return static_cast<int>(ip_udp_size(family) + kOuterSize + kPrefixMax + 14 + kTagSize);
+}
 
 // The first byte. Odd, unlike any sleeve datagram's: that begins with a peer's name.
 enum class Kind : std::uint8_t { sealed = 0x01, plain = 0x03 };
@@ -84,9 +85,12 @@ struct Probe {
   // echo and mtu_echo: the source of the answered datagram, as its receiver saw it.
   Endpoint seen;
 
+  // Of the body. An address of IPv6 follows the others' bytes, and leaves zeros in place of IPv4's.
+  std::size_t size() const { return kSize + (seen.ip.is_ipv4() ? 0 : IpAddr::kSize); }
+
   // `text` is the whole sealed text. nullopt: not a probe, too short, or an unknown kind.
   static std::optional<Probe> parse(ByteView text);
-  // Writes the inner header, the body and padding: all of `out`, at least kInnerSize + kSize bytes.
+  // Writes the inner header, the body and padding: all of `out`, at least kInnerSize + size().
   void write(ByteSpan out) const;
   friend bool operator==(const Probe&, const Probe&) = default;
 };

@@ -70,14 +70,14 @@ struct Host {
   }
 
   TimePoint now{1h};
-  OwnAddresses own{kPort, *Cidr::parse("10.32.0.0/12")};
+  OwnAddresses own{kPort, {*IpNet::parse("10.32.0.0/12")}};
   Meeting meeting;
   MeetingEffects out;
 };
 
 }  // namespace
 
-TEST_CASE("candidates: wire: come back as they were; IPv6 is passed over, other things refused") {
+TEST_CASE("candidates: wire: come back as they were; so does IPv6, other things refused") {
   Candidates all = named({"192.0.2.1:45000", "192.0.2.1:45001"}, {"192.168.1.2:45000"});
   all.answer = true;
   all.number = 7;
@@ -90,7 +90,8 @@ TEST_CASE("candidates: wire: come back as they were; IPv6 is passed over, other 
   Bytes six = text;
   six[14] = Byte{0x20};  // the first address
   REQUIRE(Candidates::parse(six));
-  CHECK(Candidates::parse(six)->outside().size() == 1);
+  CHECK(Candidates::parse(six)->outside().front() == at("[2000::ffff:c000:201]:45000"));
+  CHECK(Candidates::parse(six)->text() == six);
   text[12] = Byte{6};
   CHECK_FALSE(Candidates::parse(text));
 }

@@ -10,7 +10,7 @@
 #include <vector>
 
 #include "base/bytes.h"
-#include "base/ip.h"
+#include "base/endpoint.h"
 #include "base/peer_name.h"
 #include "router/dataplane/swift/core/internal/epoch.h"
 #include "router/dataplane/swift/core/internal/train_builder.h"
