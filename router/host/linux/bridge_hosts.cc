@@ -19,10 +19,11 @@ constexpr unsigned kUnusable = NUD_FAILED | NUD_INCOMPLETE;
 struct Entry {
   int link = 0;
   MacAddr mac;
-  Ipv4Addr address;  // from the neighbour table
+  IpAddr address;  // from the neighbour table
 };
 
-// Lists the entries of a family: AF_INET for neighbours, AF_BRIDGE for the bridges' FDBs.
+// Lists the entries of a family: AF_UNSPEC for neighbours of IPv4 and IPv6, AF_BRIDGE for the
+// bridges' FDBs.
 Result<std::vector<Entry>> entries(Netlink& nl, int family) {
   Request request(RTM_GETNEIGH, NLM_F_REQUEST | NLM_F_DUMP);
   request.fixed(ndmsg{.ndm_family = static_cast<std::uint8_t>(family)});
@@ -31,11 +32,13 @@ Result<std::vector<Entry>> entries(Netlink& nl, int family) {
         if (answer->nlmsg_type != RTM_NEWNEIGH) return std::nullopt;
         const auto* fixed = static_cast<const ndmsg*>(nlmsg_data(answer));
         const Attributes<NDA_MAX> attributes(answer, sizeof(ndmsg));
-        if (fixed->ndm_family != family || !attributes.has(NDA_LLADDR)) return std::nullopt;
-        if (family == AF_INET && (fixed->ndm_state & kUnusable) != 0) return std::nullopt;
+        const bool of_ip = fixed->ndm_family == AF_INET || fixed->ndm_family == AF_INET6;
+        const bool wanted = family == AF_BRIDGE ? fixed->ndm_family == AF_BRIDGE
+                                                : of_ip && (fixed->ndm_state & kUnusable) == 0;
+        if (!wanted || !attributes.has(NDA_LLADDR)) return std::nullopt;
         return Entry{.link = fixed->ndm_ifindex,
                      .mac = attributes.mac(NDA_LLADDR),
-                     .address = attributes.ip(NDA_DST).value_or(IpAddr()).last_32_bits()};
+                     .address = attributes.ip(NDA_DST).value_or(IpAddr())};
       });
 }
 
@@ -46,7 +49,7 @@ Result<std::vector<BridgeHost>> bridge_hosts(Netlink& nl, std::string_view bridg
   if (!link) return link.error();
   const auto ports = bridge_ports(nl, link->index);
   if (!ports) return ports.error();
-  const auto neighbours = entries(nl, AF_INET);
+  const auto neighbours = entries(nl, AF_UNSPEC);
   if (!neighbours) return neighbours.error();
   const auto stations = entries(nl, AF_BRIDGE);
   if (!stations) return stations.error();
@@ -63,6 +66,7 @@ Result<std::vector<BridgeHost>> bridge_hosts(Netlink& nl, std::string_view bridg
   for (const Entry& neighbour : *neighbours) {
     const auto port = port_of.find(neighbour.mac);
     if (neighbour.link != link->index.value || port == port_of.end()) continue;
+    if (!neighbour.address.is_ipv4() && neighbour.address.link_local()) continue;
     out.push_back({.port = port->second, .address = neighbour.address});
   }
   std::sort(out.begin(), out.end());

@@ -7,18 +7,18 @@
 #include <string_view>
 #include <vector>
 
-#include "base/ip.h"
+#include "base/ip_addr.h"
 #include "router/host/linux/netlink.h"
 
 namespace weft::linux_net {
 
 struct BridgeHost {
   std::string port;  // the interface's name
-  Ipv4Addr address;
+  IpAddr address;
   friend auto operator<=>(const BridgeHost&, const BridgeHost&) = default;
 };
 
-// By port and address. not_found: there is no such bridge.
+// By port and address, without the link-local ones of IPv6. not_found: there is no such bridge.
 Result<std::vector<BridgeHost>> bridge_hosts(Netlink& nl, std::string_view bridge);
 
 }  // namespace weft::linux_net

@@ -14,6 +14,7 @@ constexpr int kFlowMessage = netfilter_message(NFNL_SUBSYS_CTNETLINK, IPCTNL_MSG
 constexpr int kListMessage = netfilter_message(NFNL_SUBSYS_CTNETLINK, IPCTNL_MSG_CT_GET);
 
 struct Tuple {
+  Family family = Family::ipv4;
   std::uint8_t protocol = 0;
   Endpoint from, to;
 };
@@ -22,14 +23,21 @@ std::optional<Tuple> read_tuple(nlattr* nest) {
   const Attributes<CTA_TUPLE_MAX> tuple(nest);
   const Attributes<CTA_IP_MAX> ip(tuple.find(CTA_TUPLE_IP));
   const Attributes<CTA_PROTO_MAX> proto(tuple.find(CTA_TUPLE_PROTO));
-  const auto from = ip.ip(CTA_IP_V4_SRC), to = ip.ip(CTA_IP_V4_DST);
+  const bool ipv6 = ip.has(CTA_IP_V6_SRC);
+  const auto from = ip.ip(ipv6 ? CTA_IP_V6_SRC : CTA_IP_V4_SRC);
+  const auto to = ip.ip(ipv6 ? CTA_IP_V6_DST : CTA_IP_V4_DST);
   if (!from || !to) return std::nullopt;
   const auto port = [&](int attribute) {
     return static_cast<std::uint16_t>(proto.be(attribute, 2));
   };
-  return Tuple{.protocol = proto.u8(CTA_PROTO_NUM).value_or(0),
-               .from = {from->last_32_bits(), port(CTA_PROTO_SRC_PORT)},
-               .to = {to->last_32_bits(), port(CTA_PROTO_DST_PORT)}};
+  return Tuple{.family = ipv6 ? Family::ipv6 : Family::ipv4,
+               .protocol = proto.u8(CTA_PROTO_NUM).value_or(0),
+               .from = {*from, port(CTA_PROTO_SRC_PORT)},
+               .to = {*to, port(CTA_PROTO_DST_PORT)}};
+}
+
+nfgenmsg flow_header(Family family) {
+  return netfilter_header(family == Family::ipv4 ? NFPROTO_IPV4 : NFPROTO_IPV6);
 }
 
 bool closed(nlattr* protocol_info) {
@@ -49,7 +57,8 @@ std::optional<Flow> parse_flow(ByteView message) {
   const auto original = read_tuple(attributes.find(CTA_TUPLE_ORIG));
   const auto reply = read_tuple(attributes.find(CTA_TUPLE_REPLY));
   if (!original || !reply) return std::nullopt;
-  return Flow{.protocol = original->protocol,
+  return Flow{.family = original->family,
+              .protocol = original->protocol,
               .from = original->from,
               .to = original->to,
               .server = reply->from,
@@ -67,7 +76,7 @@ Result<FlowTable> FlowTable::open() {
 
 Result<> FlowTable::each(const std::function<void(Flow)>& visit) {
   Request request(kListMessage, NLM_F_REQUEST | NLM_F_DUMP);
-  request.fixed(netfilter_header(NFPROTO_IPV4));
+  request.fixed(netfilter_header(NFPROTO_UNSPEC));
   auto done = netlink_.query(request, "cannot list connections", [&](nlmsghdr* answer) {
     if (auto flow = parse_flow(view_of(answer))) visit(std::move(*flow));
   });
@@ -78,13 +87,16 @@ Result<> FlowTable::each(const std::function<void(Flow)>& visit) {
 
 Result<Endpoint> FlowTable::tcp_server(Endpoint from, Endpoint to) {
   Request request(kListMessage, NLM_F_REQUEST);
-  request.fixed(netfilter_header(NFPROTO_IPV4));
+  const bool ipv4 = from.ip.is_ipv4();
+  request.fixed(flow_header(from.ip.family()));
   const auto be16 = [&](int attribute, std::uint16_t port) {
     request.u16(attribute, htons(port));
   };
   request.nest(CTA_TUPLE_ORIG | NLA_F_NESTED, [&] {
-    request.nest(CTA_TUPLE_IP | NLA_F_NESTED,
-                 [&] { request.ip(CTA_IP_V4_SRC, from.ip).ip(CTA_IP_V4_DST, to.ip); });
+    request.nest(CTA_TUPLE_IP | NLA_F_NESTED, [&] {
+      request.ip(ipv4 ? CTA_IP_V4_SRC : CTA_IP_V6_SRC, from.ip)
+          .ip(ipv4 ? CTA_IP_V4_DST : CTA_IP_V6_DST, to.ip);
+    });
     request.nest(CTA_TUPLE_PROTO | NLA_F_NESTED, [&] {
       request.u8(CTA_PROTO_NUM, IPPROTO_TCP);
       be16(CTA_PROTO_SRC_PORT, from.port);
@@ -103,7 +115,7 @@ Result<Endpoint> FlowTable::tcp_server(Endpoint from, Endpoint to) {
 
 Result<bool> FlowTable::set_mark(const Flow& flow, std::uint32_t bits, std::uint32_t mask) {
   Request request(kFlowMessage, NLM_F_REQUEST);
-  request.fixed(netfilter_header(NFPROTO_IPV4)).bytes(CTA_TUPLE_ORIG | NLA_F_NESTED, flow.tuple);
+  request.fixed(flow_header(flow.family)).bytes(CTA_TUPLE_ORIG | NLA_F_NESTED, flow.tuple);
   if (flow.zone != 0) {
     const std::uint16_t zone = htons(flow.zone);
     request.bytes(CTA_ZONE, std::as_bytes(std::span(&zone, 1)));

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// The kernel's connection tracking table (linux/netfilter/nfnetlink_conntrack.h), IPv4: lists
+// The kernel's connection tracking table (linux/netfilter/nfnetlink_conntrack.h): lists
 // connections, and sets marks that rules can match.
 #pragma once
 
@@ -14,6 +14,7 @@
 namespace weft::linux_net {
 
 struct Flow {
+  Family family = Family::ipv4;
   std::uint8_t protocol = 0;
   Endpoint from, to;  // of its first packet; ports are 0 if the protocol has none
   Endpoint server;    // the responder: differs from `to` behind a Service
@@ -24,7 +25,7 @@ struct Flow {
   std::uint16_t zone = 0;
 };
 
-// Parses one connection; nothing if the message has none of IPv4. Pure.
+// Parses one connection; nothing if the message has none of IPv4 or IPv6. Pure.
 std::optional<Flow> parse_flow(ByteView message);
 
 class FlowTable {

@@ -13,7 +13,7 @@ namespace {
 
 constexpr int kPacketMessage = netfilter_message(NFNL_SUBSYS_ULOG, NFULNL_MSG_PACKET);
 constexpr int kConfigMessage = netfilter_message(NFNL_SUBSYS_ULOG, NFULNL_MSG_CONFIG);
-// Enough for both headers with any IPv4 options.
+// Enough for both headers with any IPv4 options, or 40 bytes of IPv6 extension headers.
 constexpr std::uint32_t kCopiedBytes = 96;
 // Time for which the kernel gathers packets before it wakes us, in hundredths of a second.
 constexpr std::uint32_t kGatherTime = 10;
@@ -24,6 +24,16 @@ constexpr std::uint8_t kSyn = 0x02, kAck = 0x10;
 
 bool has_ports(std::uint8_t protocol) {
   return protocol == IPPROTO_TCP || protocol == IPPROTO_UDP || protocol == IPPROTO_SCTP;
+}
+
+void read_ports(ByteView segment, LoggedPacket& into) {
+  if (!has_ports(into.protocol) || segment.size() < 4) return;
+  into.from.port = load_u16(segment);
+  into.to.port = load_u16(segment.subspan(2));
+  if (into.protocol == IPPROTO_TCP && segment.size() > kTcpFlags) {
+    const auto flags = std::to_integer<std::uint8_t>(segment[kTcpFlags]);
+    into.opens = (flags & (kSyn | kAck)) == kSyn;
+  }
 }
 
 bool read_ipv4(ByteView packet, LoggedPacket& into) {
@@ -38,13 +48,33 @@ bool read_ipv4(ByteView packet, LoggedPacket& into) {
   into.to.ip = Ipv4Addr{in.u32()};
   const std::size_t header_size = (first & 15U) * 4U;
   if (in.failed() || first >> 4U != 4 || header_size < 20) return false;
-  if (!has_ports(into.protocol) || later_fragment || packet.size() < header_size + 4) return true;
-  into.from.port = load_u16(packet.subspan(header_size));
-  into.to.port = load_u16(packet.subspan(header_size + 2));
-  if (into.protocol == IPPROTO_TCP && packet.size() > header_size + kTcpFlags) {
-    const auto flags = std::to_integer<std::uint8_t>(packet[header_size + kTcpFlags]);
-    into.opens = (flags & (kSyn | kAck)) == kSyn;
+  if (!later_fragment && header_size <= packet.size())
+    read_ports(packet.subspan(header_size), into);
+  return true;
+}
+
+bool is_extension(std::uint8_t header) {
+  return header == IPPROTO_HOPOPTS || header == IPPROTO_ROUTING || header == IPPROTO_FRAGMENT ||
+         header == IPPROTO_DSTOPTS;
+}
+
+// RFC 8200. An extension header begins with the next one's type, and its own length in units of 8
+// bytes after the first; that of a fragment has 8 bytes, and the offset in bits 16 to 28.
+bool read_ipv6(ByteView packet, LoggedPacket& into) {
+  constexpr std::size_t kHeaderSize = 40, kUnit = 8;
+  if (packet.size() < kHeaderSize || (packet[0] >> 4) != std::byte{6}) return false;
+  into.protocol = std::to_integer<std::uint8_t>(packet[6]);
+  into.from.ip = *IpAddr::from_wire(packet.subspan(8, IpAddr::kSize));
+  into.to.ip = *IpAddr::from_wire(packet.subspan(24, IpAddr::kSize));
+  ByteView rest = packet.subspan(kHeaderSize);
+  while (is_extension(into.protocol) && rest.size() >= kUnit) {
+    const bool fragment = into.protocol == IPPROTO_FRAGMENT;
+    const std::size_t size = kUnit * (fragment ? 1 : 1 + std::to_integer<std::size_t>(rest[1]));
+    into.protocol = std::to_integer<std::uint8_t>(rest[0]);
+    if (size > rest.size() || (fragment && load_u16(rest.subspan(2)) >> 3 != 0)) return true;
+    rest = rest.subspan(size);
   }
+  read_ports(rest, into);
   return true;
 }
 
@@ -67,7 +97,8 @@ std::optional<LoggedPacket> parse_logged_packet(ByteView message) {
   if (header == nullptr || header->nlmsg_type != kPacketMessage) return std::nullopt;
   const Attributes<NFULA_MAX> attributes(header, sizeof(nfgenmsg));
   LoggedPacket out{.prefix = attributes.text(NFULA_PREFIX)};
-  if (!read_ipv4(attribute_bytes(attributes.find(NFULA_PAYLOAD)), out)) return std::nullopt;
+  const ByteView packet = attribute_bytes(attributes.find(NFULA_PAYLOAD));
+  if (!read_ipv6(packet, out) && !read_ipv4(packet, out)) return std::nullopt;
   return out;
 }
 

@@ -18,11 +18,12 @@ namespace weft::linux_net {
 struct LoggedPacket {
   std::string prefix;  // of the rule
   std::uint8_t protocol = 0;
-  Endpoint from, to;  // ports are 0 in later fragments, and if the protocol has none
+  Endpoint from,
+      to;  // ports are 0 in later fragments, behind long headers, and if the protocol has none
   bool opens = true;  // for TCP: it requests a new connection
 };
 
-// Parses one packet; nothing if it is not IPv4. Pure.
+// Parses one packet; nothing if it is neither IPv4 nor IPv6. Pure.
 std::optional<LoggedPacket> parse_logged_packet(ByteView message);
 
 class PacketLog {

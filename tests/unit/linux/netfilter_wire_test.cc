@@ -123,7 +123,7 @@ TEST_CASE("packet log: message: says which rule, from where and to where") {
   CHECK(packet->to.text() == "10.32.0.11:80");
 }
 
-TEST_CASE("packet log: message: a later fragment has no ports, and IPv6 is not told") {
+TEST_CASE("packet log: message: a later fragment has no ports, and half a header is not told") {
   const std::string head = "30000000 0004 0000 00000000 00000000 02 00 0056 1c00 0900 ";
   const auto fragment =
       parse_logged_packet(hex(head + "45000028 00000010 40110000 0a20000a 0a20000b 04d2 0050"));
@@ -131,6 +131,29 @@ TEST_CASE("packet log: message: a later fragment has no ports, and IPv6 is not t
   CHECK(fragment->from.text() == "10.32.0.10:0");
   CHECK_FALSE(
       parse_logged_packet(hex(head + "65000028 00000000 40110000 0a20000a 0a20000b 04d2 0050")));
+}
+
+TEST_CASE("packet log: message: of IPv6 the ports are found behind extension headers") {
+  const auto read = [](const std::string& next, const std::string& sixteen_bytes) {
+    return parse_logged_packet(hex("50000000 0004 0000 00000000 00000000 0a 00 0056 3c00 0900"
+                                   "60000000 0010" +
+                                   next +
+                                   "40 fd100000 00000000 00000000 00000001"
+                                   "fd100000 00000000 00000000 00000002" +
+                                   sixteen_bytes))
+        .value();
+  };
+  const LoggedPacket plain = read("06", "04d2 0050 00000000 00000000 5012 0000");
+  CHECK(plain.from.text() == "[fd10::1]:1234");
+  CHECK(plain.to.text() == "[fd10::2]:80");
+  CHECK_FALSE(plain.opens);
+  const std::string udp = "04d2 0050 0008 0000";
+  CHECK(read("3c", "1100 0104 00000000" + udp).to.port == 80);
+  CHECK(read("2c", "11ff 0001 00000007" + udp).to.port == 80);
+  const LoggedPacket later = read("2c", "1100 0008 00000007" + udp);
+  CHECK(later.protocol == 17);
+  CHECK(later.to.port == 0);
+  CHECK(read("3c", "1102 0104 00000000" + udp).to.port == 0);  // longer than what was copied
 }
 
 TEST_CASE("flow table: message: behind a Service the server is another than the destination") {

@@ -251,5 +251,12 @@ TEST_CASE("bridge hosts: kernel: whoever has answered is behind the port that he
   shell("ping -c 1 -W 2 10.32.0.5");
   const std::vector<BridgeHost> expected{{"vethwepl1", *Ipv4Addr::parse("10.32.0.5")}};
   CHECK(bridge_hosts(nl, "weave").value() == expected);
+  shell("ip addr add fd10::1/64 dev weave nodad && ip addr add fe80::1/64 dev weave nodad");
+  for (const std::string address : {"fd10::5", "fe80::5"}) {
+    shell("ip -n " + pod.name() + " addr add " + address + "/64 dev eth0 nodad");
+    shell("ping -c 1 -w 20 -I weave " + address);
+  }
+  const std::vector<BridgeHost> both{expected[0], {"vethwepl1", *IpAddr::parse("fd10::5")}};
+  CHECK(bridge_hosts(nl, "weave").value() == both);
   CHECK(bridge_hosts(nl, "absent").error().code == Errc::not_found);
 }

@@ -57,7 +57,7 @@ std::optional<Bytes> mac(string_view text) {
   return out;
 }
 
-constexpr std::array<NftType, 15> kTypes{{
+constexpr std::array<NftType, 17> kTypes{{
     {"nf_proto", 2, 1},
     {"ipv4_addr", 7, 4, false, false, ipv4},
     {"ipv6_addr", 8, 16, false, false, ipv6},
@@ -67,12 +67,14 @@ constexpr std::array<NftType, 15> kTypes{{
     {"inet_service", 13, 2},
     {"tcp_flag", 15, 1, false, true},
     {"mark", 19, 4, true},
+    {"iface_index", 20, 4, true},
     {"uid", 24, 4, true},
     {"ct_state", 26, 4, true, true},
     {"icmpv6_type", 29, 1},
     {"fib_addrtype", 38, 4, true},
     {"ifname", 41, kLinkNameSize, true, false, link_name},
     {"vlan_id", 4, 2},
+    {"hop_limit", 4, 1},
 }};
 
 struct Word {
@@ -132,9 +134,10 @@ constexpr U32 kIp = 0x0800, kArp = 0x0806, kIp6 = 0x86dd;
 constexpr U32 kTcp = 6, kUdp = 17, kIcmp6 = 58, kSctp = 132;
 using enum NftSource;
 
-constexpr std::array<NftField, 30> kFields{{
+constexpr std::array<NftField, 32> kFields{{
     {"iifname", "ifname", meta, NFT_META_IIFNAME},
     {"oifname", "ifname", meta, NFT_META_OIFNAME},
+    {"meta oif", "iface_index", meta, NFT_META_OIF},
     {"meta mark", "mark", meta, NFT_META_MARK},
     {"meta skuid", "uid", meta, NFT_META_SKUID},
     {"meta protocol", "ether_type", meta, NFT_META_PROTOCOL},
@@ -151,6 +154,7 @@ constexpr std::array<NftField, 30> kFields{{
     {"arp saddr ip", "ipv4_addr", network_header, 14, kArp},
     {"ip saddr", "ipv4_addr", network_header, 12, kIp},
     {"ip daddr", "ipv4_addr", network_header, 16, kIp},
+    {"ip6 hoplimit", "hop_limit", network_header, 7, kIp6},
     {"ip6 saddr", "ipv6_addr", network_header, 8, kIp6},
     {"ip6 daddr", "ipv6_addr", network_header, 24, kIp6},
     {"icmpv6 type", "icmpv6_type", transport_header, 0, kIp6, kIcmp6},
