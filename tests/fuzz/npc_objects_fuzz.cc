@@ -7,6 +7,7 @@
 #include "plugin/kube/core/objects.h"
 #include "plugin/npc/core/node_policy.h"
 #include "plugin/npc/core/objects.h"
+#include "router/host/linux/nft_language.h"
 #include "tests/fuzz/input.h"
 
 using namespace weft;
@@ -29,9 +30,10 @@ bool ours(std::string_view commands) {
 void check_policy(Kind kind, const Json& object) {
   const TimePoint now{std::chrono::hours(1)};
   NodePolicy node({.node_name = "n1"});
-  const Json pod{{"metadata", {{"name", "a"}, {"namespace", "x"}, {"labels", {{"pod", "a"}}}}},
-                 {"spec", {{"nodeName", "n1"}}},
-                 {"status", {{"podIP", "10.32.0.1"}}}};
+  const Json pod{
+      {"metadata", {{"name", "a"}, {"namespace", "x"}, {"labels", {{"pod", "a"}}}}},
+      {"spec", {{"nodeName", "n1"}}},
+      {"status", {{"podIP", "10.32.0.1"}, {"podIPs", Json::array({{{"ip", "fd10::1"}}})}}}};
   ensure(node.on_object(now, Kind::pods, pod).has_value(), "a pod that is none");
   if (!node.on_object(now, kind, object)) return;
   for (Kind each : {Kind::pods, Kind::namespaces, Kind::nodes, Kind::network_policies,
@@ -40,9 +42,16 @@ void check_policy(Kind kind, const Json& object) {
   }
   node.update(*node.next_deadline());
   node.on_listed(now, {});
-  for (const Step& step : node.update(*node.next_deadline()).steps) {
-    const auto* text = std::get_if<RunNft>(&step);
-    ensure(text == nullptr || ours(text->commands), "a user's text in a command");
+  // The first update makes the base, the second the policy.
+  for (int update = 0; update < 2; ++update) {
+    for (const Step& step : node.update(*node.next_deadline()).steps) {
+      const auto* text = std::get_if<RunNft>(&step);
+      if (text == nullptr) continue;
+      ensure(ours(text->commands), "a user's text in a command");
+      std::string fault;
+      static_cast<void>(linux_net::compile_nft(text->commands, 1, fault));
+      ensure(fault.empty(), "a policy makes commands that cannot be sent");
+    }
   }
   NodePolicy next({.node_name = "n1"});
   ensure(next.restore(now, node.save()).has_value(), "what was saved cannot be read");

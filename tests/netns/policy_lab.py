@@ -4,8 +4,10 @@ server: what network policies need of a cluster. The overlay is a veth between t
 kube-proxy's rules are written here."""
 import contextlib
 import http.client
+import ipaddress
 import json
 import os
+import re
 import select
 import selectors
 import shutil
@@ -29,6 +31,17 @@ NODE_PORT = 30080       # likewise
 PATIENCE = 0.3
 
 
+def six(text):
+    """The IPv6 spelling of an IPv4 address or block of the lab."""
+    address, _, length = text.partition("/")
+    spelt = str(ipaddress.ip_address(f"fd10:32::{address}"))
+    return f"{spelt}/{96 + int(length)}" if length else spelt
+
+
+def family_of(address):
+    return socket.AF_INET6 if ":" in address else socket.AF_INET
+
+
 class Rights:
     """Everybody may do everything: what the roles grant is tested where weave-kube is."""
 
@@ -39,14 +52,15 @@ class Rights:
 class Servers:
     """Accepts whatever comes to listening sockets, and sends datagrams back."""
 
-    def __init__(self):
+    def __init__(self, family=socket.AF_INET):
+        self._family = family  # one of IPv6 serves both
         self._selector = selectors.DefaultSelector()
         self._lock = threading.Lock()
         threading.Thread(target=self._serve, daemon=True).start()
 
     def add(self, ns, port, kind=socket.SOCK_STREAM):
         def make():
-            made = socket.socket(socket.AF_INET, kind)
+            made = socket.socket(self._family, kind)
             made.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
             made.bind(("", port))
             if kind == socket.SOCK_STREAM:
@@ -136,13 +150,15 @@ class Npc:
 
 
 class Lab:
-    """Everything above; all of it goes away with the block."""
+    """Everything above; all of it goes away with the block. With `ipv6` whoever has an address
+    has six() of it, too."""
 
-    def __init__(self, folder="/tmp/weft-policy-lab"):
+    def __init__(self, folder="/tmp/weft-policy-lab", ipv6=False):
+        self.ipv6 = ipv6
         self.folder = f"{folder}-{PREFIX}{os.getpid()}"
         self.api = ApiServer()
         self.api.rights = Rights()
-        self.servers = Servers()
+        self.servers = Servers(socket.AF_INET6 if ipv6 else socket.AF_INET)
         self.pods = {}
 
     def __enter__(self):
@@ -179,10 +195,15 @@ class Lab:
         self.api.listen(netns.inside(PREFIX + "sw", lambda: socket.create_server(
             API, backlog=128)))
 
+    def _add_namespace(self, ns):
+        netns.add(ns)
+        if self.ipv6:
+            netns.sysctl(ns, net__ipv6__conf__default__accept_dad=0)
+
     def _wire(self):
         switch = PREFIX + "sw"
         for name in ("sw", "o", *NODES):
-            netns.add(PREFIX + name)
+            self._add_namespace(PREFIX + name)
         netns.ip(switch, "link add br0 type bridge", "link set br0 up",
                  f"addr add {API[0]}/24 dev br0")
         for name in ("o", *NODES):
@@ -202,12 +223,29 @@ class Lab:
         netns.ip(PREFIX + "n1", f"link add vethwe-tap type veth peer name vethwe-tap netns "
                  f"{PREFIX}n2", "link set vethwe-tap master weave up")
         netns.ip(PREFIX + "n2", "link set vethwe-tap master weave up")
+        if self.ipv6:
+            self._wire_ipv6()
+
+    def _wire_ipv6(self):
+        netns.ip(PREFIX + "o", f"addr add {six(OUTSIDE[0] + '/24')} dev eth0",
+                 f"route add {six('10.32.0.0/13')} via {six(NODES['n1'][0])}",
+                 f"route add {six('10.40.0.0/13')} via {six(NODES['n2'][0])}")
+        for name, (underlay, bridge) in NODES.items():
+            netns.ip(PREFIX + name, f"addr add {six(underlay + '/24')} dev eth0",
+                     f"addr add {six(bridge + '/12')} dev weave")
+            netns.sysctl(PREFIX + name, **{"net__ipv6__conf__all__forwarding": 1,
+                                           "net__bridge__bridge-nf-call-ip6tables": 0})
+            netns.sh(*netns.command(PREFIX + name, "nft", "-f", "-"),
+                     stdin=_for_ipv6(_proxy_rules(underlay)))
 
     def _fill_api(self):
         for name, (underlay, bridge) in NODES.items():
             self.api.add_node(name, underlay)
             node = self.api.store.get("nodes", name)
             node["metadata"]["annotations"] = {"weave.works/bridge-address": bridge}
+            if self.ipv6:
+                node["metadata"]["annotations"]["weave.works/bridge-address6"] = six(bridge)
+                node["status"]["addresses"].append({"type": "InternalIP", "address": six(underlay)})
             self.api.store.put("nodes", node)
         for name in ("x", "y"):
             self.namespace(name)
@@ -216,37 +254,42 @@ class Lab:
         self.api.store.put("namespaces", {"metadata": {"name": name, "labels": {
             "ns": name, "kubernetes.io/metadata.name": name, **labels}}})
 
-    def add_pod(self, key, node, address, ports=PORTS, **labels):
+    def add_pod(self, key, node, address, ports=PORTS, families="46", **labels):
         """As a scheduler, a kubelet and the CNI plugin do; what weave-npc answered."""
         name_space, name = key.split("/")
         ns = f"{PREFIX}p-{name_space}-{name}"
         link = f"vethwepl{name_space}{name}"
         self.pods[key] = {"ns": ns, "node": node, "address": address, "link": link,
+                          "families": families if self.ipv6 else "4",
                           "labels": {"pod": name, **labels}}
         self.put_pod(key, address="")
-        netns.add(ns)
+        self._add_namespace(ns)
         netns.ip(PREFIX + node, f"link add {link} type veth peer name eth0 netns {ns}",
                  f"link set {link} master weave",
                  f"link set {link} type bridge_slave hairpin on")
         answer = self.admit(key)
         netns.ip(PREFIX + node, f"link set {link} up")
-        netns.ip(ns, f"addr add {address}/12 dev eth0", "link set eth0 up",
-                 f"route add default via {NODES[node][1]}")
+        netns.ip(ns, *(f"addr add {one} dev eth0" for one in self._spell(key, f"{address}/12")),
+                 "link set eth0 up",
+                 *(f"route add default via {one}" for one in self._spell(key, NODES[node][1])))
         for port in ports:
             self.servers.add(ns, port)
             self.servers.add(ns, port, socket.SOCK_DGRAM)
         self.put_pod(key)
         return answer
 
+    def _spell(self, key, text):
+        return [text if family == "4" else six(text) for family in self.pods[key]["families"]]
+
     def admit(self, key, seconds=10):
         """Asks until the answer is yes, as a kubelet repeats ADD."""
         pod = self.pods[key]
         name_space, name = key.split("/")
+        addresses = "".join(f"&address={one}" for one in self._spell(key, pod["address"]))
         end = time.monotonic() + seconds
         while True:
             status, text = self.npc[pod["node"]].ask(
-                "POST", f"/pod?namespace={name_space}&name={name}&address={pod['address']}"
-                        f"&link={pod['link']}")
+                "POST", f"/pod?namespace={name_space}&name={name}{addresses}&link={pod['link']}")
             if status == 200 or time.monotonic() > end:
                 return status, text
             time.sleep(0.05)
@@ -257,11 +300,13 @@ class Lab:
         name_space, name = key.split("/")
         pod["labels"].update(labels)
         address = pod["address"] if address is None else address
+        named = self._spell(key, address) if address else []
+        status = {"podIP": named[0], "podIPs": [{"ip": one} for one in named]} if named else {}
         self.api.store.put("pods", {
             "metadata": {"name": name, "namespace": name_space, "labels": dict(pod["labels"])},
             "spec": {"nodeName": pod["node"], "containers": [{"name": "c", "ports": pod.get(
                 "ports", [{"name": "http", "containerPort": 80, "protocol": "TCP"}])}]},
-            "status": {"phase": "Running", **({"podIP": address} if address else {})}})
+            "status": {"phase": "Running", **status}})
 
     def delete_pod(self, key):
         pod = self.pods.pop(key)
@@ -313,6 +358,11 @@ table ip nat {{
 """
 
 
+def _for_ipv6(rules):
+    rules = re.sub(r"\d+(\.\d+){3}(/\d+)?", lambda found: six(found[0]), rules)
+    return re.sub(r"dnat to (\S+):80", r"dnat to [\1]:80", rules).replace("ip ", "ip6 ")
+
+
 class Attempt:
     """One TCP connection or datagram that is under way."""
 
@@ -320,12 +370,19 @@ class Attempt:
         self.key = (source, target, port)
         self.udp = protocol == "udp"
         kind = socket.SOCK_DGRAM if self.udp else socket.SOCK_STREAM
-        self.socket = netns.inside(lab.ns_of(source), lambda: socket.socket(socket.AF_INET, kind))
+        address = lab.address_of(target)
+        self.socket = netns.inside(lab.ns_of(source),
+                                   lambda: socket.socket(family_of(address), kind))
         self.socket.setblocking(False)
         if bind:
             self.socket.bind((bind, 0))
         with contextlib.suppress(BlockingIOError, OSError):
-            self.socket.connect((lab.address_of(target), port))
+            # The name of a link-local address's interface is one of that namespace.
+            if "%" in address:
+                netns.inside(lab.ns_of(source), lambda: self.socket.connect(
+                    socket.getaddrinfo(address, port)[0][4]))
+            else:
+                self.socket.connect((address, port))
             if self.udp:
                 self.socket.send(b"hello")
 

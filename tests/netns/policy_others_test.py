@@ -11,7 +11,7 @@ import time
 
 import released
 from harness import PREFIX, check, main, netns, wait_for
-from policy_lab import OUTSIDE, Lab
+from policy_lab import OUTSIDE, Lab, family_of
 from policy_test import POD_A, B, Stream, settles, web
 
 TRY = [("y/c", "x/b", 80)]
@@ -141,14 +141,15 @@ def _check_router(npc):
 class Flow:
     """One UDP connection between two pods, on which the server never stops talking."""
 
-    def __init__(self, lab, client, server):
+    def __init__(self, lab, client, server, address=None):
+        address = address or lab.address_of(server)
         self.heard, self._over = 0.0, threading.Event()
         self._server = netns.inside(lab.ns_of(server), lambda: socket.socket(
-            socket.AF_INET, socket.SOCK_DGRAM))
+            family_of(address), socket.SOCK_DGRAM))
         self._server.bind(("", 9000))
         self._client = netns.inside(lab.ns_of(client), lambda: socket.socket(
-            socket.AF_INET, socket.SOCK_DGRAM))
-        self._client.connect((lab.address_of(server), 9000))
+            family_of(address), socket.SOCK_DGRAM))
+        self._client.connect((address, 9000))
         self._client.send(b"x")
         self._server.settimeout(5)
         _, self._to = self._server.recvfrom(9)

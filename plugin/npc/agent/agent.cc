@@ -2,7 +2,6 @@
 #include "plugin/npc/agent/agent.h"
 
 #include "base/text.h"
-#include "plugin/kube/agent/host_addresses.h"
 #include "plugin/npc/agent/pod_ports.h"
 
 namespace weft::npc {
@@ -38,6 +37,7 @@ Agent::Agent(io::EventLoop& loop, Options options, KernelParts parts, kube::Log 
                  .on_announcement = [this](const Announcement& pod) { mesh_news_.announce(pod); },
                  .on_changed =
                      [this](bool taken) {
+                       if (enforcer_.policy().summary().ipv6) bridge_.need_ipv6();
                        cutter_.on_changed(taken);
                      }}),
       cutter_(loop, enforcer_.policy(), cut_bits(options_.policy),
@@ -113,7 +113,7 @@ void Agent::look_at_ports() {
   ports_problem_ = ports ? "" : "interfaces of pods: " + to_string(ports.error());
   if (!ports) return;
   enforcer_.tell([&](NodePolicy& policy, TimePoint now) {
-    policy.on_host_addresses(kube::host_addresses());
+    policy.on_host_addresses(find_node_addresses());
     policy.on_ports(now, *ports);
   });
 }

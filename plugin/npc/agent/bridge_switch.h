@@ -13,6 +13,8 @@ class BridgeSwitch {
  public:
   // `loop` outlives this. Checks at once and then each second.
   BridgeSwitch(io::EventLoop& loop, std::string bridge, kube::Log log);
+  // From now on frames of IPv6, too. Until a pod has IPv6, they are left as the host has them.
+  void need_ipv6();
   // Why frames between pods do not pass the firewall; empty: they do, or there is no bridge yet.
   const std::string& problem() const { return problem_; }
 
@@ -24,6 +26,7 @@ class BridgeSwitch {
   kube::Log log_;
   io::Timer timer_;
   std::string problem_, said_;
+  bool ipv6_ = false;
 };
 
 }  // namespace weft::npc

@@ -32,7 +32,7 @@ class DenyLog {
 
   // What was refused in the last minute; nothing in audit mode, which refuses nothing.
   struct Refused {
-    Ipv4Addr from;
+    IpAddr from;
     Endpoint to;
     std::string protocol;  // "tcp"
     std::string why;       // empty: the rule is gone
@@ -40,7 +40,7 @@ class DenyLog {
   std::vector<Refused> refused(TimePoint now) const;
 
  private:
-  using Attempt = std::tuple<Ipv4Addr, Endpoint, std::uint8_t>;
+  using Attempt = std::tuple<IpAddr, Endpoint, std::uint8_t>;
   struct Told {
     TimePoint at;
     TimePoint last{};         // attempt

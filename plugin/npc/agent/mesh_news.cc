@@ -29,7 +29,7 @@ MeshNews::MeshNews(io::EventLoop& loop, const std::string& socket, kube::Log log
 void MeshNews::announce(const Announcement& pod) {
   HttpCall call{.method = "POST", .target = "/pods"};
   call.form = {{"uid", pod.pod.uid}, {"namespace", pod.pod.name_space}, {"name", pod.pod.name}};
-  for (Ipv4Addr address : pod.addresses)
+  for (const IpAddr& address : pod.addresses)
     call.form.emplace_back("address", address.text());
   call.timeout = kAnnounceWithin;
   // A failure is noticed by ask(), too. A refusal means that another IPAM gave the address.
@@ -49,7 +49,7 @@ void MeshNews::announce(const Announcement& pod) {
 }
 
 void MeshNews::ask() {
-  HttpCall call{.target = since_.empty() ? "/pods" : "/pods?since=" + since_};
+  HttpCall call{.target = "/pods?family=all" + (since_.empty() ? "" : "&since=" + since_)};
   call.body_max = kAnnouncedPodsTextMax;
   call.timeout = std::nullopt;  // until there is news
   caller_.start({.what = std::move(call)},

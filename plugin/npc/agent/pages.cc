@@ -59,7 +59,7 @@ HttpResponse verdict_page(const Agent& agent, const HttpRequest& request) {
   const Cluster& cluster = agent.enforcer().policy().cluster();
   for (const char* end : {"from", "to"}) {
     const std::string who = value(request, end);
-    if (const auto address = address_meant(cluster, who); !address) {
+    if (const auto address = addresses_meant(cluster, who); !address) {
       return refuse(address.error(), who);
     }
   }
@@ -80,8 +80,8 @@ std::variant<Attachment, std::string> read_attachment(const HttpRequest& request
                  .router = parse_bool(value(request, "router")).value_or(false)};
   for (const auto& [name, text] : request.parameters) {
     if (name != "address") continue;
-    const auto address = Ipv4Addr::parse(text);
-    if (!address) return "address '" + text + "' is none of IPv4";
+    const auto address = IpAddr::parse(text);
+    if (!address) return "address '" + text + "' is no IP address";
     out.addresses.push_back(*address);
   }
   if (out.pod.name_space.empty() || out.pod.name.empty() || out.interface.empty() ||
@@ -134,7 +134,7 @@ HttpResponse refused_page(const Agent& agent) {
 HttpResponse names_page(const Agent& agent, const HttpRequest& request) {
   kube::Json out = kube::Json::object();
   for (const auto& [name, text] : request.parameters) {
-    const auto address = name == "address" ? Ipv4Addr::parse(text) : std::nullopt;
+    const auto address = name == "address" ? IpAddr::parse(text) : std::nullopt;
     if (!address) continue;
     const std::string pod = agent.enforcer().policy().pod_at(*address);
     if (!pod.empty()) out[text] = pod;

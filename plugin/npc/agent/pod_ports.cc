@@ -4,6 +4,10 @@
 #include <algorithm>
 #include <map>
 
+#include <ifaddrs.h>
+#include <netinet/in.h>
+
+#include "plugin/kube/agent/host_addresses.h"
 #include "router/host/linux/bridge_hosts.h"
 #include "router/host/linux/link.h"
 #include "router/host/linux/pod_guard.h"
@@ -28,9 +32,9 @@ Result<std::vector<PodPort>> find_pod_ports(linux_net::Nft& nft, const std::stri
     const linux_net::PodGuard* guard = table->find(link.name);
     if (guard == nullptr && !link.name.starts_with(kHostEnd)) continue;
     // Nobody holds an interface without a guard to its own addresses.
-    ports[link.name] = {.interface = link.name,
-                        .addresses = guard == nullptr ? std::vector<Ipv4Addr>() : guard->addresses,
-                        .router = guard == nullptr};
+    PodPort& port =
+        ports[link.name] = {.interface = link.name, .addresses = {}, .router = guard == nullptr};
+    if (guard != nullptr) port.addresses.assign(guard->addresses.begin(), guard->addresses.end());
   }
   const auto hosts = linux_net::bridge_hosts(*nl, bridge);
   if (!hosts && hosts.error().code != Errc::not_found) return hosts.error();
@@ -42,6 +46,20 @@ Result<std::vector<PodPort>> find_pod_ports(linux_net::Nft& nft, const std::stri
   out.reserve(ports.size());
   for (auto& [name, port] : ports)
     out.push_back(std::move(port));
+  return out;
+}
+
+std::set<IpAddr> find_node_addresses() {
+  const auto known = kube::host_addresses();
+  std::set<IpAddr> out(known.begin(), known.end());
+  ifaddrs* list = nullptr;
+  if (::getifaddrs(&list) != 0) return out;
+  for (const ifaddrs* at = list; at != nullptr; at = at->ifa_next) {
+    if (at->ifa_addr == nullptr || at->ifa_addr->sa_family != AF_INET6) continue;
+    const auto* address = reinterpret_cast<const sockaddr_in6*>(at->ifa_addr);
+    out.insert(*IpAddr::from_wire(std::as_bytes(std::span(&address->sin6_addr, 1))));
+  }
+  ::freeifaddrs(list);
   return out;
 }
 

@@ -21,8 +21,8 @@ Result<Announcement> parse_announced_pod(const kube::Json& object) {
     return Error{Errc::bad_value, 0, "an announcement names no pod or no address"};
   }
   for (const kube::Json& text : *addresses) {
-    const auto address = text.is_string() ? Ipv4Addr::parse(text.get<std::string>()) : std::nullopt;
-    if (!address) return Error{Errc::bad_value, 0, "an announced address is none of IPv4"};
+    const auto address = text.is_string() ? IpAddr::parse(text.get<std::string>()) : std::nullopt;
+    if (!address) return Error{Errc::bad_value, 0, "an announced address is no IP address"};
     out.addresses.push_back(*address);
   }
   return out;

@@ -24,13 +24,11 @@ struct BaseChain {
 };
 // ipvs takes packets at `input` 98 and 99, so ours comes after it. A chain of the bridge family at
 // priority 0 sees no IPv4 while br_netfilter is on.
-constexpr std::array<BaseChain, 13> kChains{{
+constexpr std::array<BaseChain, 11> kChains{{
     {"seen", Table::inet, "forward priority 10"},
     {"egress", Table::inet, "postrouting priority 90"},
     {"ingress", Table::inet, "postrouting priority 91"},
     {"own_node", Table::inet, "input priority 101"},
-    {"to_itself", Table::inet, ""},
-    {"from_itself", Table::inet, ""},
     {"unsure", Table::inet, ""},
     {"dropped", Table::inet, ""},
     {"frames", Table::bridge, "forward priority 100"},
@@ -40,9 +38,14 @@ constexpr std::array<BaseChain, 13> kChains{{
     {"from_closed", Table::bridge, ""},
 }};
 
+// Neighbour discovery (RFC 4861) is IPv6's ARP. What a router has passed on has a lower hop limit,
+// so this is no way out of the cluster.
 constexpr std::string_view kNeighbours =
-    "icmpv6 type { nd-router-solicit, nd-router-advert, nd-neighbor-solicit, nd-neighbor-advert, "
-    "nd-redirect } accept";
+    "ip6 hoplimit 255 icmpv6 type { nd-neighbor-solicit, nd-neighbor-advert } ";
+// Without MLD (RFC 3810) a bridge that snoops stops passing solicitations.
+constexpr std::string_view kListeners =
+    "ip6 daddr ff02::/16 icmpv6 type { mld-listener-query, mld-listener-report, "
+    "mld-listener-done, mld2-listener-report } ";
 
 std::string hex(std::uint32_t value) {
   char text[16];
@@ -69,10 +72,12 @@ class BaseWriter {
     inet_egress();
     inet_ingress();
     own_node();
-    itself();
     rule("unsure", end_);
     dropped();
-    bridge();
+    frames();
+    to_closed();
+    to_node();
+    from_closed();
     return std::move(out_);
   }
   // After text().
@@ -102,16 +107,18 @@ class BaseWriter {
       rule("egress", cut + " != 0 " + seen_ + "drop");
       rule("egress", cut + " != 0 oifname " + bridge_ + "drop");
       rule("egress", cut + " != 0 ip saddr @egress_closed drop");
+      rule("egress", cut + " != 0 ip6 saddr @egress_closed6 drop");
     } else {
       rule("egress", std::string(kEstablished));
     }
     rule("egress", std::string(kOwnSocket) + "accept");
-    rule("egress", "ip saddr . ip daddr @itself goto to_itself");
+    rule("egress", "ip saddr . ip daddr @itself accept");
     if (options_.multicast) rule("egress", "ip daddr 224.0.0.0/4 accept");
     rule("egress", "ip saddr vmap @egress_of");
     rule("egress", "ip saddr @egress_closed goto unsure");
+    rule("egress", std::string(kNeighbours) + "accept");
     rule("egress", "ip6 saddr . ip6 daddr @itself6 accept");
-    rule("egress", std::string(kNeighbours));
+    if (options_.multicast) rule("egress", "ip6 daddr ff00::/8 accept");
     rule("egress", "ip6 saddr vmap @egress_of6");
     rule("egress", "ip6 saddr @egress_closed6 goto unsure");
   }
@@ -121,13 +128,13 @@ class BaseWriter {
   void inet_ingress() {
     rule("ingress", std::string(kEstablished));
     rule("ingress", "oifname != " + bridge_ + std::string(kOwnSocket) + "accept");
-    rule("ingress", "ip saddr . ip daddr @itself goto from_itself");
+    rule("ingress", "ip saddr . ip daddr @itself accept");
     rule("ingress",
          "meta mark and " + hex(options_.packet_mark) + " == 0 fib saddr type local accept");
     rule("ingress", "ip daddr vmap @ingress_of");
     rule("ingress", "ip daddr @ingress_closed goto unsure");
+    rule("ingress", std::string(kNeighbours) + "accept");
     rule("ingress", "ip6 saddr . ip6 daddr @itself6 accept");
-    rule("ingress", std::string(kNeighbours));
     rule("ingress", "ip6 daddr vmap @ingress_of6");
     rule("ingress", "ip6 daddr @ingress_closed6 goto unsure");
   }
@@ -139,15 +146,8 @@ class BaseWriter {
     }
     rule("own_node", std::string(kEstablished));
     rule("own_node", "ip saddr vmap @node_of");
-  }
-
-  // What a pod sends to its own address never leaves it, so this came through a Service.
-  // ClusterNetworkPolicies apply to that, and NetworkPolicies do not.
-  void itself() {
-    rule("to_itself", "ip saddr vmap @egress_to_itself");
-    rule("to_itself", "accept");
-    rule("from_itself", "ip daddr vmap @ingress_from_itself");
-    rule("from_itself", "accept");
+    rule("own_node", std::string(kNeighbours) + "accept");
+    rule("own_node", "ip6 saddr vmap @egress_of6");
   }
 
   // Counts connections by protocol and port; TCP by the first packet.
@@ -159,23 +159,50 @@ class BaseWriter {
     rule("dropped", end_);
   }
 
-  // IPv4 passes here if its mark says that it has passed the IP hooks. So closed pods are
-  // unreachable instead of open if br_netfilter is switched off. ARP is the only other traffic that
-  // reaches them.
-  void bridge() {
+  // IP passes here if its mark says that it has passed the IP hooks. So closed pods are unreachable
+  // instead of open if br_netfilter is switched off. Those hooks know a pod by its addresses, and
+  // every pod has one more of IPv6, the link-local one: so the source must be one that they know.
+  void frames() {
     rule("frames", "ether type ip " + seen_ + "goto seen_frames");
+    rule("frames", "ether type ip6 " + seen_ + "iifname . ip6 saddr @own6 goto seen_frames");
+    rule("frames", "ip6 saddr != fe80::/10 " + seen_ + "iifname @routers6 goto seen_frames");
+    if (options_.multicast) rule("frames", "ip6 daddr ff00::/8 iifname @with6 goto seen_frames");
     rule("frames", "iifname @closed_out jump from_closed");
     rule("frames", "oifname @closed_in goto to_closed");
     rule("seen_frames", "oifname @closed_in goto to_closed");
+  }
+
+  // A closed pod that was given no IPv6 address gets no IPv6 at all.
+  void to_closed() {
     rule("to_closed", "ether type arp accept");
     rule("to_closed", "ether type ip " + seen_ + "oifname . ip daddr @own accept");
     rule("to_closed", "ether type ip " + seen_ + "oifname @routers accept");
     if (options_.multicast) rule("to_closed", "ether type ip ip daddr 224.0.0.0/4 accept");
+    rule("to_closed", "ether type ip6 " + seen_ + "oifname . ip6 daddr @own6 accept");
+    rule("to_closed", std::string(kNeighbours) + "oifname @with6 accept");
+    rule("to_closed", std::string(kListeners) + "oifname @with6 accept");
+    if (options_.multicast) rule("to_closed", "ip6 daddr ff00::/8 oifname @with6 accept");
+    rule("to_closed",
+         "ip6 daddr != fe80::/10 ip6 daddr != ff00::/8 " + seen_ + "oifname @routers6 accept");
     rule("to_closed", end_);
-    // own_node knows pods by their IPv4 addresses. By IPv6 each reaches the bridge's link-local
-    // one.
-    rule("to_node", "ether type ip6 iifname @closed_node jump from_closed");
+  }
+
+  // What goes to the node, or is routed by it, passes the IP hooks for sure. They judge the sources
+  // that they know. From a link-local one only what is for the link passes: ipvs would send the
+  // rest on.
+  void to_node() {
+    rule("to_node", "ether type != ip6 accept");
+    rule("to_node", "iifname . ip6 saddr @own6 accept");
+    for (const std::string link : {"fe80::/10", "ff02::/16"})
+      rule("to_node", "ip6 saddr fe80::/10 ip6 daddr " + link + " iifname != @closed_node accept");
+    rule("to_node", "ip6 saddr != fe80::/10 iifname @routers6 accept");
+    rule("to_node", "iifname @closed_out jump from_closed");
+  }
+
+  void from_closed() {
     rule("from_closed", "ether type arp return");
+    rule("from_closed", std::string(kNeighbours) + "iifname @with6 return");
+    rule("from_closed", std::string(kListeners) + "iifname @with6 return");
     rule("from_closed", end_);
   }
 
@@ -197,6 +224,10 @@ std::string render_clearing(const KernelTables& there) {
       if (set.table == table && names.contains(name)) {
         add_line(flush, {set.map ? "flush map" : "flush set", of, name});
       }
+    }
+    // Maps of an older base, which would keep chains from being deleted.
+    for (const char* name : {"egress_to_itself", "ingress_from_itself"}) {
+      if (names.contains(name)) add_line(flush, {"flush map", of, name});
     }
     if (!names.empty()) add_line(flush, {"flush table", of});
     for (const std::string& name : names) {
@@ -232,11 +263,12 @@ std::string render_frame(const std::string& marker) {
   return out;
 }
 
-std::string address_text(std::string_view key) {
+std::string address_text(const BaseSet& set, std::string_view key) {
+  const std::size_t size = set.type.starts_with("ipv4_addr") ? 4 : IpAddr::kSize;
   std::string out;
-  for (std::size_t at = 0; at + 4 <= key.size(); at += 4) {
+  for (std::size_t at = 0; at + size <= key.size(); at += size) {
     if (at != 0) out += " . ";
-    out += Ipv4Addr{load_u32(as_bytes(key.substr(at, 4)))}.text();
+    out += IpAddr::from_wire(as_bytes(key.substr(at, size)))->text();
   }
   return out;
 }
@@ -254,7 +286,7 @@ std::string base_name(const NodePolicyOptions& options) {
 }
 
 bool filled_with_base(const BaseSet& set) {
-  return set.table == Table::inet && !set.map && set.type.find("ipv4_addr") == 0;
+  return set.table == Table::inet && !set.map;
 }
 
 std::map<std::string, std::size_t> base_rule_counts(const NodePolicyOptions& options) {
@@ -279,7 +311,7 @@ std::string render_base(const NodePolicyOptions& options, const KernelTables& th
     if (set == nullptr || !filled_with_base(*set) || elements.empty()) continue;
     std::string list;
     for (const auto& [key, chain] : elements)
-      list += (list.empty() ? "" : ", ") + address_text(key);
+      list += (list.empty() ? "" : ", ") + address_text(*set, key);
     add_line(out, {"add element", of_table(set->table), name, " { ", list, " }"});
   }
   return out + BaseWriter(options).text();

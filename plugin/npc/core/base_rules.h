@@ -13,7 +13,9 @@
 
 namespace weft::npc {
 
-// Sets and maps of the base, by what they hold of this node's pods.
+// Sets and maps of the base, by what they hold of this node's pods. The name of one for IPv6 is
+// that of IPv4's with a 6. No map may be added: an older version that takes over empties the maps
+// that it knows, and cannot delete a chain to which another one leads.
 struct BaseSet {
   std::string_view name;
   Table table = Table::inet;
@@ -21,25 +23,28 @@ struct BaseSet {
   std::size_t key_size = 4;
   bool map = false;
 };
-inline constexpr std::array<BaseSet, 18> kBaseSets{{
+inline constexpr std::array<BaseSet, 21> kBaseSets{{
     {"egress_of", Table::inet, "ipv4_addr", 4, true},
     {"ingress_of", Table::inet, "ipv4_addr", 4, true},
     {"node_of", Table::inet, "ipv4_addr", 4, true},
     {"egress_closed", Table::inet, "ipv4_addr", 4, false},
     {"ingress_closed", Table::inet, "ipv4_addr", 4, false},
     {"itself", Table::inet, "ipv4_addr . ipv4_addr", 8, false},
-    {"egress_to_itself", Table::inet, "ipv4_addr", 4, true},
-    {"ingress_from_itself", Table::inet, "ipv4_addr", 4, true},
+    {"itself_judged", Table::inet, "ipv4_addr . ipv4_addr", 8, false},
     {"egress_of6", Table::inet, "ipv6_addr", 16, true},
     {"ingress_of6", Table::inet, "ipv6_addr", 16, true},
     {"egress_closed6", Table::inet, "ipv6_addr", 16, false},
     {"ingress_closed6", Table::inet, "ipv6_addr", 16, false},
     {"itself6", Table::inet, "ipv6_addr . ipv6_addr", 32, false},
+    {"itself_judged6", Table::inet, "ipv6_addr . ipv6_addr", 32, false},
     {"closed_in", Table::bridge, "ifname", 16, false},
     {"closed_out", Table::bridge, "ifname", 16, false},
     {"closed_node", Table::bridge, "ifname", 16, false},
     {"own", Table::bridge, "ifname . ipv4_addr", 20, false},
     {"routers", Table::bridge, "ifname", 16, false},
+    {"with6", Table::bridge, "ifname", 16, false},
+    {"own6", Table::bridge, "ifname . ipv6_addr", 32, false},
+    {"routers6", Table::bridge, "ifname", 16, false},
 }};
 const BaseSet* base_set(std::string_view name);
 

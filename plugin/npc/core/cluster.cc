@@ -36,8 +36,8 @@ bool replace(Map& map, const std::string& key, std::optional<Value> value) {
 
 }  // namespace
 
-const std::vector<Ipv4Addr>& KnownPod::claims() const {
-  static const std::vector<Ipv4Addr> kNone;
+const std::vector<IpAddr>& KnownPod::claims() const {
+  static const std::vector<IpAddr> kNone;
   if (pod.host_network || pod.ended || detached) return kNone;
   return source == Source::none ? pod.addresses : given;
 }
@@ -51,7 +51,7 @@ std::vector<std::string> Cluster::touched_by(const std::string& key, const Known
   std::vector<std::string> out{key};
   for (const KnownPod* pod : {find(key), next}) {
     if (pod == nullptr) continue;
-    for (Ipv4Addr address : pod->claims()) {
+    for (const IpAddr& address : pod->claims()) {
       auto rivals = claimants_.find(address);
       if (rivals == claimants_.end()) continue;
       for (const KnownPod* rival : rivals->second) {
@@ -66,7 +66,7 @@ std::vector<std::string> Cluster::touched_by(const std::string& key, const Known
 void Cluster::put(const std::string& key, const KnownPod* next) {
   if (auto at = pods_.find(key); at != pods_.end()) {
     if (at->second.source == Source::announced) --announced_count_;
-    for (Ipv4Addr address : at->second.claims()) {
+    for (const IpAddr& address : at->second.claims()) {
       auto claimants = claimants_.find(address);
       std::erase(claimants->second, &at->second);
       if (claimants->second.empty()) claimants_.erase(claimants);
@@ -77,12 +77,12 @@ void Cluster::put(const std::string& key, const KnownPod* next) {
   if (next == nullptr) return;
   KnownPod& known = pods_.insert_or_assign(key, *next).first->second;
   if (known.source == Source::announced) ++announced_count_;
-  for (Ipv4Addr address : known.claims())
+  for (const IpAddr& address : known.claims())
     claimants_[address].push_back(&known);
   if (local(known)) local_.insert(key);
 }
 
-const KnownPod* Cluster::owner(Ipv4Addr address) const {
+const KnownPod* Cluster::owner(const IpAddr& address) const {
   auto claimants = claimants_.find(address);
   if (claimants == claimants_.end()) return nullptr;
   return *std::max_element(
@@ -90,7 +90,7 @@ const KnownPod* Cluster::owner(Ipv4Addr address) const {
       [](const KnownPod* a, const KnownPod* b) { return claim_of(*a) < claim_of(*b); });
 }
 
-std::vector<std::string> Cluster::claimants(Ipv4Addr address) const {
+std::vector<std::string> Cluster::claimants(const IpAddr& address) const {
   std::vector<std::string> out;
   auto found = claimants_.find(address);
   if (found == claimants_.end()) return out;
@@ -99,9 +99,9 @@ std::vector<std::string> Cluster::claimants(Ipv4Addr address) const {
   return out;
 }
 
-std::vector<Ipv4Addr> Cluster::addresses_of(const KnownPod& pod) const {
-  std::vector<Ipv4Addr> out;
-  for (Ipv4Addr address : pod.claims())
+std::vector<IpAddr> Cluster::addresses_of(const KnownPod& pod) const {
+  std::vector<IpAddr> out;
+  for (const IpAddr& address : pod.claims())
     if (owner(address) == &pod) out.push_back(address);
   return out;
 }
@@ -137,7 +137,7 @@ bool Cluster::put_node(const std::string& name, std::optional<Node> node) {
   return replace(nodes_, name, std::move(node));
 }
 
-bool Cluster::is_address_of(const std::string& name, Ipv4Addr address) const {
+bool Cluster::is_address_of(const std::string& name, const IpAddr& address) const {
   const Node* known = node(name);
   return (known != nullptr && known->has(address)) ||
          (name == node_name_ && host_addresses_.contains(address));

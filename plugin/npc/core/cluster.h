@@ -19,16 +19,16 @@ struct KnownPod {
   // until the API server names new addresses itself.
   enum class Source : std::uint8_t { none, announced, attached };
   Source source = Source::none;
-  std::vector<Ipv4Addr> given;
+  std::vector<IpAddr> given;
   // Other pods have been given these since. They are not in `pod`, whatever the API server says.
-  std::vector<Ipv4Addr> lost;
+  std::vector<IpAddr> lost;
   bool detached = false;  // its interface is gone; the API server may not know yet
   // The API server has deleted it, and its interface is still there: its containers run on, after a
   // deletion by force, or its name was used before and that pod is meant.
   bool unlisted = false;
 
   // The addresses this pod claims. Two pods may claim one: see Cluster::owner.
-  const std::vector<Ipv4Addr>& claims() const;
+  const std::vector<IpAddr>& claims() const;
   friend bool operator==(const KnownPod&, const KnownPod&) = default;
 };
 
@@ -45,9 +45,9 @@ class Cluster {
 
   // The pod that owns an address. A pod whose node gave it just now comes before one that the API
   // server names; then one that is not being deleted, then the younger. Never a host-network pod.
-  const KnownPod* owner(Ipv4Addr address) const;
-  std::vector<std::string> claimants(Ipv4Addr address) const;  // keys of pods
-  std::vector<Ipv4Addr> addresses_of(const KnownPod& pod) const;
+  const KnownPod* owner(const IpAddr& address) const;
+  std::vector<std::string> claimants(const IpAddr& address) const;  // keys of pods
+  std::vector<IpAddr> addresses_of(const KnownPod& pod) const;
   // Pods on this node that have an interface of their own.
   const std::set<std::string>& local_pods() const { return local_; }
   bool local(const KnownPod& known) const;
@@ -64,9 +64,9 @@ class Cluster {
   const std::map<std::string, Node>& nodes() const { return nodes_; }
   const Node* node(const std::string& name) const;
   bool put_node(const std::string& name, std::optional<Node> node);
-  void put_host_addresses(std::set<Ipv4Addr> addresses) { host_addresses_ = std::move(addresses); }
+  void put_host_addresses(std::set<IpAddr> addresses) { host_addresses_ = std::move(addresses); }
   // Whether the node has the address; of this one, whether or not the API server knows.
-  bool is_address_of(const std::string& name, Ipv4Addr address) const;
+  bool is_address_of(const std::string& name, const IpAddr& address) const;
 
   // NetworkPolicies by "namespace/name"; ClusterNetworkPolicies in the order in which they apply:
   // by tier, priority and name.
@@ -104,12 +104,12 @@ class Cluster {
  private:
   std::string node_name_;
   std::map<std::string, KnownPod> pods_;  // by "namespace/name"
-  std::map<Ipv4Addr, std::vector<const KnownPod*>> claimants_;
+  std::map<IpAddr, std::vector<const KnownPod*>> claimants_;
   std::set<std::string> local_;
   std::size_t announced_count_ = 0;
   std::map<std::string, Labels> namespaces_;
   std::map<std::string, Node> nodes_;
-  std::set<Ipv4Addr> host_addresses_;  // of this node
+  std::set<IpAddr> host_addresses_;  // of this node
   std::map<std::string, Policy> network_policies_;
   std::vector<Policy> cluster_policies_;
 };

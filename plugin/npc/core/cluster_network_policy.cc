@@ -148,7 +148,7 @@ class ClusterPolicyReader {
       IpBlock block;
       const BlockKind kind = parse_block(&network, block.cidr);
       if (kind == BlockKind::invalid) return false;
-      if (kind == BlockKind::ipv4) out.blocks.push_back(std::move(block));
+      if (kind == BlockKind::addresses) out.blocks.push_back(std::move(block));
     }
     return true;
   }

@@ -23,6 +23,10 @@ DenyReason reason_of(const std::vector<const Policy*>& policies, Direction direc
   return reason;
 }
 
+std::string going_to(const std::string& chain) {
+  return chain.empty() ? "accept" : "goto " + chain;
+}
+
 void append_titles(const std::vector<const Policy*>& policies, std::string& key) {
   for (const Policy* policy : policies)
     key.append(policy->title()).push_back('\n');
@@ -36,13 +40,13 @@ void Compiler::forget() {
   classes_.clear();
 }
 
-std::shared_ptr<const PodClass> Compiler::class_of(const KnownPod& pod) {
+std::shared_ptr<const PodClass> Compiler::class_of(const KnownPod& pod, Family family) {
   const Labels labels = cluster_.labels_of(pod.pod.name_space);
   std::array<Applicable, 2> policies;
-  std::string key;
+  std::string key(to_string(family));
   for (Direction direction : {Direction::ingress, Direction::egress}) {
     Applicable& found = policies[static_cast<std::size_t>(direction)];
-    found = applicable(pod, labels, direction);
+    found = applicable(pod, labels, {direction, family});
     for (const Policies* tier : {&found.admin, &found.network, &found.baseline})
       append_titles(*tier, key);
   }
@@ -52,16 +56,16 @@ std::shared_ptr<const PodClass> Compiler::class_of(const KnownPod& pod) {
 }
 
 Compiler::Applicable Compiler::applicable(const KnownPod& pod, const Labels& labels,
-                                          Direction direction) const {
-  Applicable out;
+                                          Way way) const {
+  Applicable out{.way = way};
   const std::string& name_space = pod.pod.name_space;
   const auto& policies = cluster_.network_policies();
   const auto end = policies.lower_bound(name_space + "0");  // '0' follows '/'
   for (auto at = policies.lower_bound(name_space + "/"); at != end; ++at) {
-    if (concerns_pod(at->second, pod, labels, direction)) out.network.push_back(&at->second);
+    if (concerns_pod(at->second, pod, labels, way.direction)) out.network.push_back(&at->second);
   }
   for (const Policy& policy : cluster_.cluster_policies()) {
-    if (!concerns_pod(policy, pod, labels, direction)) continue;
+    if (!concerns_pod(policy, pod, labels, way.direction)) continue;
     // The baseline does not apply to pods that NetworkPolicies isolate.
     if (policy.tier == Tier::admin) out.admin.push_back(&policy);
     if (policy.tier == Tier::baseline && out.network.empty()) out.baseline.push_back(&policy);
@@ -75,53 +79,64 @@ std::shared_ptr<const PodClass> Compiler::compile(const std::array<Applicable, 2
   const Applicable& to = policies[1];
   out.isolated_ingress = !in.network.empty();
   out.isolated_egress = !to.network.empty();
-  out.ingress = class_chain(prefix::kIngress, in, Direction::ingress, false, out.definitions);
-  out.egress = class_chain(prefix::kEgress, to, Direction::egress, false, out.definitions);
   // Rules of ClusterNetworkPolicies apply to the pod's own node, too, even if that is open
   // otherwise.
-  const bool concerned = !to.admin.empty() || !to.baseline.empty() || !own_node_open_;
+  const bool concerned = to.cluster_wide() || !own_node_open_;
   if (concerned) {
-    out.own_node =
-        class_chain(prefix::kOwnNode, to, Direction::egress, own_node_open_, out.definitions);
+    out.own_node = class_chain(prefix::kOwnNode, to, own_node_open_, out.definitions);
   }
-  const auto itself = [&](const Applicable& found, Direction direction) {
-    const bool cluster_wide = !found.admin.empty() || !found.baseline.empty();
-    return cluster_wide ? class_chain(prefix::kItself, found, direction, true, out.definitions)
-                        : std::string();
-  };
-  out.from_itself = itself(in, Direction::ingress);
-  out.to_itself = itself(to, Direction::egress);
+  out.judges_itself = in.cluster_wide() || to.cluster_wide();
+  out.ingress = class_chain(prefix::kIngress, in, false, out.definitions, branches(in, out));
+  out.egress = class_chain(prefix::kEgress, to, false, out.definitions, branches(to, out));
   if (out.isolated_egress && !dns_allowed(to.network)) {
     out.without_dns = reason_of(to.network, Direction::egress).policies;
   }
   return std::make_shared<const PodClass>(std::move(out));
 }
 
-std::string Compiler::class_chain(char prefix, const Applicable& policies, Direction direction,
-                                  bool cluster_wide_only, Definitions& into) {
+// The base has no maps for these ways: see kBaseSets.
+Chain Compiler::branches(const Applicable& policies, PodClass& of) {
+  const bool ipv6 = policies.way.family == Family::ipv6;
+  Chain out;
+  // A packet has no output interface in the hook `input` alone.
+  if (ipv6 && policies.way.direction == Direction::egress) {
+    out.rules.push_back("meta oif 0 " + going_to(of.own_node));
+  }
+  if (!of.judges_itself) return out;
+  // What a pod sends to its own address never leaves it, so this came through a Service.
+  // ClusterNetworkPolicies apply to that, and NetworkPolicies do not.
+  const std::string chain =
+      policies.cluster_wide() ? class_chain(prefix::kItself, policies, true, of.definitions) : "";
+  out.rules.push_back(
+      (ipv6 ? "ip6 saddr . ip6 daddr @itself_judged6 " : "ip saddr . ip daddr @itself_judged ") +
+      going_to(chain));
+  return out;
+}
+
+std::string Compiler::class_chain(char prefix, const Applicable& policies, bool cluster_wide_only,
+                                  Definitions& into, Chain chain) {
   if (policies.admin.empty() && policies.network.empty() && policies.baseline.empty()) return "";
-  Chain chain;
+  const Way way = policies.way;
   if (!policies.admin.empty()) {
-    chain.rules.push_back("jump " + tier_chain(prefix::kAdmin, policies.admin, direction, into));
+    chain.rules.push_back("jump " + tier_chain(prefix::kAdmin, policies.admin, way, into));
   }
   if (!policies.baseline.empty()) {
-    chain.rules.push_back("jump " +
-                          tier_chain(prefix::kBaseline, policies.baseline, direction, into));
+    chain.rules.push_back("jump " + tier_chain(prefix::kBaseline, policies.baseline, way, into));
   }
   if (policies.network.empty() || cluster_wide_only) {
     chain.rules.push_back("accept");
   } else {
-    jump_to_policies(policies.network, direction, chain.rules, into);
-    chain.rules.push_back("goto " + define_deny(into, reason_of(policies.network, direction)));
+    jump_to_policies(policies.network, way, chain.rules, into);
+    chain.rules.push_back("goto " + define_deny(into, reason_of(policies.network, way.direction)));
   }
   return define(into, prefix, std::move(chain));
 }
 
-void Compiler::jump_to_policies(const Policies& policies, Direction direction,
-                                std::vector<std::string>& rules, Definitions& into) {
+void Compiler::jump_to_policies(const Policies& policies, Way way, std::vector<std::string>& rules,
+                                Definitions& into) {
   std::vector<std::string> jumps;
   for (const Policy* policy : policies) {
-    const Lines& lines = lines_of(*policy, direction);
+    const Lines& lines = lines_of(*policy, way);
     if (lines.rules.empty()) continue;  // it isolates, and allows nothing
     into.insert(lines.definitions.begin(), lines.definitions.end());
     jumps.push_back("jump " + define(into, prefix::kPolicy, Chain{.rules = lines.rules}));
@@ -133,24 +148,26 @@ void Compiler::jump_to_policies(const Policies& policies, Direction direction,
 }
 
 // All policies of a tier are in one chain, or a Pass rule could not leave the tier.
-std::string Compiler::tier_chain(char prefix, const Policies& policies, Direction direction,
+std::string Compiler::tier_chain(char prefix, const Policies& policies, Way way,
                                  Definitions& into) {
   Chain chain;
   for (const Policy* policy : policies) {
-    const Lines& lines = lines_of(*policy, direction);
+    const Lines& lines = lines_of(*policy, way);
     chain.rules.insert(chain.rules.end(), lines.rules.begin(), lines.rules.end());
     into.insert(lines.definitions.begin(), lines.definitions.end());
   }
   return define(into, prefix, std::move(chain));
 }
 
-const Compiler::Lines& Compiler::lines_of(const Policy& policy, Direction direction) {
-  std::string key = (direction == Direction::ingress ? "in " : "out ") +
-                    std::string(policy.tier == Tier::network_policy ? "ns " : "") + policy.title();
+const Compiler::Lines& Compiler::lines_of(const Policy& policy, Way way) {
+  const Direction direction = way.direction;
+  std::string key = std::string(to_string(way.family)) +
+                    (direction == Direction::ingress ? " in " : " out ") +
+                    (policy.tier == Tier::network_policy ? "ns " : "") + policy.title();
   auto known = lines_.find(key);
   if (known != lines_.end()) return known->second;
   Lines lines;
-  RuleWriter writer(cluster_, policy, direction, lines.rules, lines.definitions);
+  RuleWriter writer(cluster_, policy, direction, way.family, lines.rules, lines.definitions);
   std::size_t number = 0;
   for (const Rule& rule : *policy.rules(direction)) {
     ++number;

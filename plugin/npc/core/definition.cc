@@ -32,9 +32,8 @@ std::string set_text(const std::string& name, const Definition& definition) {
   }
   const auto* members = std::get_if<MemberSet>(&definition);
   if (members == nullptr) return "";
-  return command("add set", name) + (members->port
-                                         ? " { type ipv4_addr . inet_proto . inet_service; }\n"
-                                         : " { type ipv4_addr; }\n");
+  return command("add set", name) + " { type " + address_type(members->family) +
+         (members->port ? " . inet_proto . inet_service; }\n" : "; }\n");
 }
 
 }  // namespace
@@ -45,7 +44,7 @@ std::string MemberSet::text() const {
     parts.push_back(selection.text());
   for (const IpBlock& block : blocks) {
     std::string text = "block " + block.cidr.text();
-    for (Cidr cidr : block.except)
+    for (const IpNet& cidr : block.except)
       text += " except " + cidr.text();
     parts.push_back(std::move(text));
   }
@@ -54,7 +53,8 @@ std::string MemberSet::text() const {
   std::string out = join(parts, "\n");
   // The port comes last, since its name is a user's text.
   if (port) out += "\nport " + std::string(to_string(port->protocol)) + " " + port->name;
-  return (local_only ? "local\n" : "") + out;
+  if (local_only) out.insert(0, "local\n");
+  return (family == Family::ipv6 ? "ipv6\n" : "") + out;
 }
 
 std::string content_name(char prefix, std::string_view content) {

@@ -17,6 +17,11 @@
 
 namespace weft::npc {
 
+// nft's type for the addresses of a family.
+inline std::string address_type(Family family) {
+  return family == Family::ipv4 ? "ipv4_addr" : "ipv6_addr";
+}
+
 // Rules in nft's language, in order.
 struct Chain {
   std::vector<std::string> rules;
@@ -25,12 +30,13 @@ struct Chain {
 
 // Disjoint ranges of addresses or ports.
 struct IntervalSet {
-  std::string type;  // "ipv4_addr", "inet_service"
+  std::string type;  // "ipv4_addr", "ipv6_addr", "inet_service"
   std::vector<std::string> elements;
 };
 
 // Addresses of pods, or their ports of one name. The members change as pods come and go.
 struct MemberSet {
+  Family family = Family::ipv4;
   std::vector<PodSelection> pods;
   std::vector<IpBlock> blocks;    // pods with addresses inside these, too
   std::optional<PortMatch> port;  // (address, protocol, number) of this port; none: addresses

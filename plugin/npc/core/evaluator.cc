@@ -8,7 +8,6 @@ namespace weft::npc {
 namespace {
 
 using Why = Ruling::Why;
-const Cidr kMulticast = *Cidr::make(Ipv4Addr{224U << 24}, 4);
 
 // One connection, seen from one of its ends.
 class Evaluator {
@@ -28,7 +27,7 @@ class Evaluator {
 
   Ruling rule() const {
     if (subject_ == nullptr) return {.why = Why::no_pod};
-    const bool to_group = direction_ == Direction::egress && kMulticast.contains(peer_address_);
+    const bool to_group = direction_ == Direction::egress && peer_address_.multicast();
     if (to_group && options_.multicast) return {.why = Why::multicast};
     const bool own_node = from_own_node();
     if (own_node && direction_ == Direction::ingress) return {.why = Why::own_node};
@@ -97,14 +96,14 @@ class Evaluator {
   }
 
   bool match(const Peers& peers) const {
-    const std::vector<Ipv4Addr> addresses =
-        peers.blocks.empty() ? std::vector<Ipv4Addr>() : addresses_of_peer();
+    const std::vector<IpAddr> addresses =
+        peers.blocks.empty() ? std::vector<IpAddr>() : addresses_of_peer();
     auto selected = [&](const PodSelection& selection) {
       return peer_ != nullptr && selection.matches(peer_->pod, peer_labels_);
     };
     auto within = [&](const IpBlock& block) {
       return std::any_of(addresses.begin(), addresses.end(),
-                         [&](Ipv4Addr address) { return block.contains(address); });
+                         [&](const IpAddr& address) { return block.contains(address); });
     };
     auto node = [&](const Selector& selector) {
       return on_node(selector);
@@ -116,13 +115,15 @@ class Evaluator {
 
   // Processes of another node arrive from its bridge's address, but users write the node's.
   // Looked up once a rule, since a rule may have 80,000 blocks.
-  std::vector<Ipv4Addr> addresses_of_peer() const {
-    std::vector<Ipv4Addr> out{peer_address_};
+  std::vector<IpAddr> addresses_of_peer() const {
+    std::vector<IpAddr> out{peer_address_};
     if (direction_ == Direction::egress) return out;
     for (const auto& entry : cluster_.nodes()) {
       const Node& node = entry.second;
-      if (node.bridge != peer_address_) continue;
-      out.insert(out.end(), node.addresses.begin(), node.addresses.end());
+      const Family family = peer_address_.family();
+      if (node.bridge_in(family) != peer_address_) continue;
+      for (const IpAddr& address : node.addresses)
+        if (address.family() == family) out.push_back(address);
     }
     return out;
   }
@@ -160,7 +161,7 @@ class Evaluator {
   const EvaluatorOptions& options_;
   const Connection& connection_;
   const Direction direction_;
-  const Ipv4Addr peer_address_;
+  const IpAddr peer_address_;
   const KnownPod* subject_;
   const KnownPod* peer_;
   Labels subject_labels_, peer_labels_;  // of their namespaces

@@ -6,7 +6,7 @@
 #include <string>
 #include <vector>
 
-#include "base/ip.h"
+#include "base/ip_addr.h"
 #include "plugin/npc/core/kernel_step.h"
 
 namespace weft::npc {
@@ -34,7 +34,7 @@ struct PodRef {
 struct Attachment {
   PodRef pod;
   std::string interface;  // the host's end
-  std::vector<Ipv4Addr> addresses;
+  std::vector<IpAddr> addresses;
   bool router = false;  // other addresses may live behind it: it opted out of the guard
 };
 enum class Readiness : std::uint8_t {
@@ -46,7 +46,7 @@ enum class Readiness : std::uint8_t {
 // A pod's interface as found on this host, for pods that are older than this process.
 struct PodPort {
   std::string interface;
-  std::vector<Ipv4Addr> addresses;
+  std::vector<IpAddr> addresses;
   bool router = false;  // as in Attachment
   friend bool operator==(const PodPort&, const PodPort&) = default;
 };
@@ -55,12 +55,12 @@ struct PodPort {
 // later. Of another node's, weaver has checked that the sender owns the addresses.
 struct Announcement {
   PodRef pod;
-  std::vector<Ipv4Addr> addresses;
+  std::vector<IpAddr> addresses;
 };
 
 // A connection as policies see it: with the true client, and the backend behind a Service.
 struct Connection {
-  Ipv4Addr from, to;
+  IpAddr from, to;
   std::uint8_t protocol = 6;  // IP protocol number
   std::uint16_t port = 0;     // of the destination; 0 if the protocol has none
 };
@@ -100,6 +100,7 @@ struct Summary {
   std::size_t pods = 0, network_policies = 0, cluster_network_policies = 0;
   std::size_t announced = 0;  // pods of other nodes whose addresses only the mesh tells so far
   std::size_t isolated_ingress = 0, isolated_egress = 0;  // pods of this node
+  bool ipv6 = false;                                      // a pod of this node has an IPv6 address
   std::uint64_t unsupported = 0;  // parts of policies that were not understood, since the start
 };
 

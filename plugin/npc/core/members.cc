@@ -9,8 +9,7 @@ namespace weft::npc {
 
 namespace {
 
-constexpr std::size_t kAddressKey = 4;
-constexpr std::size_t kPortKey = 12;  // address, protocol and number, 4 bytes each
+constexpr std::size_t kPortKey = 8;  // behind the address: protocol and number, 4 bytes each
 
 const MemberSet& set_of(const Definition& definition) {
   const auto* set = std::get_if<MemberSet>(&definition);
@@ -44,7 +43,7 @@ std::string anchor_of(const PodSelection& selection) {
 struct Candidate {
   const KnownPod& known;
   const Labels& labels;  // of its namespace
-  std::vector<Ipv4Addr> addresses;
+  std::vector<IpAddr> addresses;
   bool local = false;
 };
 
@@ -53,7 +52,8 @@ void add_members(const MemberSet& set, const Candidate& pod, std::vector<Member>
   const bool selected = std::any_of(
       set.pods.begin(), set.pods.end(),
       [&](const PodSelection& selection) { return selection.matches(pod.known.pod, pod.labels); });
-  for (Ipv4Addr address : pod.addresses) {
+  for (const IpAddr& address : pod.addresses) {
+    if (address.family() != set.family) continue;
     const bool wanted =
         selected || std::any_of(set.blocks.begin(), set.blocks.end(),
                                 [&](const IpBlock& b) { return b.contains(address); });
@@ -68,35 +68,48 @@ void add_members(const MemberSet& set, const Candidate& pod, std::vector<Member>
   }
 }
 
-void flip(std::vector<Member>& in, const Member& member) {
-  auto place = std::lower_bound(in.begin(), in.end(), member);
-  if (place != in.end() && *place == member) {
-    in.erase(place);
-  } else {
-    in.insert(place, member);
-  }
+Elements no_keys(const MemberSet& set) {
+  return {.key_size = IpAddr::unspecified(set.family).wire().size() + (set.port ? kPortKey : 0)};
 }
 
+// Keys have the order of their members.
 void append_key(const Member& member, Bytes& out) {
   Writer writer(out);
-  writer.u32(member.address.value);
+  writer.bytes(member.address.wire());
   if (member.protocol == Protocol::any) return;
   writer.u8(static_cast<std::uint8_t>(member.protocol)).zeros(3).u16(member.number).zeros(2);
 }
 
-std::vector<Member> read_members(const Elements& elements) {
-  std::vector<Member> out;
-  for (std::size_t i = 0; i < elements.count(); ++i) {
-    Reader reader(elements.key(i));
-    Member member{.address = {reader.u32()}};
-    if (elements.key_size == kPortKey) {
-      member.protocol = static_cast<Protocol>(reader.u8());
-      reader.skip(3);
-      member.number = reader.u16();
+// A binary search: the offset at which the key is or belongs, and whether it is there.
+std::pair<std::ptrdiff_t, bool> locate(const Elements& sorted, ByteView key) {
+  std::size_t low = 0;
+  for (std::size_t high = sorted.count(); low < high;) {
+    const std::size_t middle = low + (high - low) / 2;
+    if (as_text(sorted.key(middle)) < as_text(key)) {
+      low = middle + 1;
+    } else {
+      high = middle;
     }
-    out.push_back(member);
   }
-  std::sort(out.begin(), out.end());
+  return {static_cast<std::ptrdiff_t>(low * sorted.key_size),
+          low < sorted.count() && as_text(sorted.key(low)) == as_text(key)};
+}
+
+void flip(Elements& sorted, ByteView key) {
+  const auto [offset, there] = locate(sorted, key);
+  const auto place = sorted.keys.begin() + offset;
+  if (there) {
+    sorted.keys.erase(place, place + std::ssize(key));
+  } else {
+    sorted.keys.insert(place, key.begin(), key.end());
+  }
+}
+
+std::vector<std::string_view> keys_in(const Elements& elements) {
+  std::vector<std::string_view> out;
+  out.reserve(elements.count());
+  for (std::size_t i = 0; i < elements.count(); ++i)
+    out.push_back(as_text(elements.key(i)));
   return out;
 }
 
@@ -116,11 +129,10 @@ void Members::keep(const Definitions& wanted, const Cluster& cluster) {
 void Members::add(const std::string& name, const std::shared_ptr<const Definition>& definition,
                   const Cluster& cluster) {
   const MemberSet& set = set_of(*definition);
-  Set made{.definition = definition};
+  std::vector<Member> members;
   auto take = [&](const KnownPod& known) {
     const Labels labels = cluster.labels_of(known.pod.name_space);
-    add_members(set, {known, labels, cluster.addresses_of(known), cluster.local(known)},
-                made.members);
+    add_members(set, {known, labels, cluster.addresses_of(known), cluster.local(known)}, members);
   };
   if (set.blocks.empty()) {
     for (const PodSelection& selection : set.pods)
@@ -128,8 +140,12 @@ void Members::add(const std::string& name, const std::shared_ptr<const Definitio
   } else {
     cluster.each_pod(take);
   }
-  std::sort(made.members.begin(), made.members.end());
-  made.members.erase(std::unique(made.members.begin(), made.members.end()), made.members.end());
+  std::sort(members.begin(), members.end());
+  members.erase(std::unique(members.begin(), members.end()), members.end());
+  Set made{.definition = definition, .members = no_keys(set)};
+  made.members.keys.reserve(members.size() * made.members.key_size);
+  for (const Member& member : members)
+    append_key(member, made.members.keys);
   made.differs = made.members;
   sets_.emplace(name, std::move(made));
 }
@@ -191,34 +207,47 @@ void Members::replace(const Share& before, const Share& after) {
   Share changed;
   std::set_symmetric_difference(before.begin(), before.end(), after.begin(), after.end(),
                                 std::back_inserter(changed));
+  Bytes key;
   for (const Entry& entry : changed) {
+    key.clear();
+    append_key(entry.member, key);
     Set& set = sets_.find(entry.set)->second;
-    flip(set.members, entry.member);
-    flip(set.differs, entry.member);
+    flip(set.members, key);
+    flip(set.differs, key);
   }
 }
 
 void Members::take_changes(const std::string& name, std::vector<ElementChange>& out) {
   Set& set = sets_.find(name)->second;
-  const std::size_t key_size = set_of(*set.definition).port ? kPortKey : kAddressKey;
+  const std::size_t key_size = set.members.key_size;
   for (auto verb : {ElementChange::Verb::remove, ElementChange::Verb::add}) {
     ElementChange change{.verb = verb, .set = name, .elements = {.key_size = key_size}};
-    for (const Member& member : set.differs) {
-      const bool wanted = std::binary_search(set.members.begin(), set.members.end(), member);
-      if (wanted == (verb == ElementChange::Verb::add)) append_key(member, change.elements.keys);
+    for (std::size_t i = 0; i < set.differs.count(); ++i) {
+      const ByteView key = set.differs.key(i);
+      const bool wanted = locate(set.members, key).second;
+      if (wanted == (verb == ElementChange::Verb::add)) append(change.elements.keys, key);
     }
     if (!change.elements.keys.empty()) out.push_back(std::move(change));
   }
-  set.differs.clear();
+  set.differs.keys.clear();
 }
 
 void Members::compare(const std::string& name, const Elements* kernel) {
   Set& set = sets_.find(name)->second;
-  const std::vector<Member> there =
-      kernel != nullptr ? read_members(*kernel) : std::vector<Member>();
-  set.differs.clear();
-  std::set_symmetric_difference(set.members.begin(), set.members.end(), there.begin(), there.end(),
-                                std::back_inserter(set.differs));
+  // With keys of another size it is somebody else's set, which will refuse ours.
+  if (kernel == nullptr || kernel->key_size != set.members.key_size) {
+    set.differs = set.members;
+    return;
+  }
+  const std::vector<std::string_view> wanted = keys_in(set.members);
+  std::vector<std::string_view> there = keys_in(*kernel);
+  std::sort(there.begin(), there.end());
+  std::vector<std::string_view> differs;
+  std::set_symmetric_difference(wanted.begin(), wanted.end(), there.begin(), there.end(),
+                                std::back_inserter(differs));
+  set.differs.keys.clear();
+  for (const std::string_view key : differs)
+    append(set.differs.keys, as_bytes(key));
 }
 
 void Members::compare(const std::map<std::string, Elements>& kernel) {
@@ -231,15 +260,7 @@ void Members::compare(const std::map<std::string, Elements>& kernel) {
 std::vector<std::string> Members::changed() const {
   std::vector<std::string> out;
   for (const auto& [name, set] : sets_)
-    if (!set.differs.empty()) out.push_back(name);
-  return out;
-}
-
-Elements Members::elements(const std::string& name) const {
-  const Set& set = sets_.find(name)->second;
-  Elements out{.key_size = set_of(*set.definition).port ? kPortKey : kAddressKey};
-  for (const Member& member : set.members)
-    append_key(member, out.keys);
+    if (!set.differs.keys.empty()) out.push_back(name);
   return out;
 }
 

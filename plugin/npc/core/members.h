@@ -14,7 +14,7 @@
 namespace weft::npc {
 
 struct Member {
-  Ipv4Addr address;
+  IpAddr address;
   Protocol protocol = Protocol::any;  // protocol and number of a port; none in sets of addresses
   std::uint16_t number = 0;
   friend auto operator<=>(const Member&, const Member&) = default;
@@ -44,14 +44,14 @@ class Members {
   void compare(const std::map<std::string, Elements>& kernel);
   std::vector<std::string> changed() const;
 
-  Elements elements(const std::string& name) const;
   std::size_t size() const { return sets_.size(); }
 
  private:
   struct Set {
     std::shared_ptr<const Definition> definition;
-    std::vector<Member> members;  // sorted
-    std::vector<Member> differs;  // sorted: members that the kernel lacks, and others that it has
+    // Sorted keys in the kernel's form: there may be millions, and one of IPv4 needs 4 bytes.
+    Elements members;
+    Elements differs;  // members that the kernel lacks, and others that it has
   };
   // Finds the sets that may hold a changed pod, by labels and namespaces.
   using Index = std::map<std::string, std::vector<std::string_view>, std::less<>>;

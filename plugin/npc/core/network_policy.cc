@@ -133,13 +133,15 @@ class NetworkPolicyReader {
       too_long_ = list_fault(*except, kPeersMax, "exceptions of an ipBlock");
       if (!too_long_.empty()) return false;
       for (const Json& entry : *except) {
-        Cidr cidr;
+        IpNet cidr;
         const BlockKind of = parse_block(&entry, cidr);
         if (of == BlockKind::invalid) return false;
-        if (of == BlockKind::ipv4) block.except.push_back(cidr);
+        if (of == BlockKind::addresses && cidr.family() == block.cidr.family()) {
+          block.except.push_back(cidr);
+        }
       }
     }
-    if (kind == BlockKind::ipv4) out.blocks.push_back(std::move(block));
+    if (kind == BlockKind::addresses) out.blocks.push_back(std::move(block));
     return kind != BlockKind::invalid;
   }
 

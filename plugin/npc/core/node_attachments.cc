@@ -16,17 +16,17 @@ using Source = KnownPod::Source;
 }  // namespace
 
 bool NodePolicy::State::lives_here(const KnownPod& known) const {
-  const std::vector<Ipv4Addr>& claims = known.claims();
-  return cluster.local(known) && std::any_of(claims.begin(), claims.end(), [&](Ipv4Addr address) {
-           return ports.contains(address);
-         });
+  const std::vector<IpAddr>& claims = known.claims();
+  return cluster.local(known) &&
+         std::any_of(claims.begin(), claims.end(),
+                     [&](const IpAddr& address) { return ports.contains(address); });
 }
 
 void NodePolicy::State::take_from(TimePoint now, const std::string& key,
-                                  const std::vector<Ipv4Addr>& addresses) {
+                                  const std::vector<IpAddr>& addresses) {
   KnownPod next = *cluster.find(key);
   if (next.source == Source::attached) {
-    std::erase_if(next.given, [&](Ipv4Addr given) {
+    std::erase_if(next.given, [&](const IpAddr& given) {
       return std::find(addresses.begin(), addresses.end(), given) != addresses.end();
     });
     if (!next.given.empty()) return change_pod(now, key, &next);
@@ -63,17 +63,38 @@ void NodePolicy::State::set_aside(TimePoint now, const std::string& key) {
 void NodePolicy::State::recall_given(KnownPod& next) {
   const auto before = given_before.find(next.pod.uid);
   if (before == given_before.end() || next.pod.node != options.node_name) return;
-  const auto had = [&](Ipv4Addr address) {
+  const auto had = [&](const IpAddr& address) {
     return std::any_of(before->second.begin(), before->second.end(),
                        [&](const Given& one) { return one.address == address; });
   };
-  // The API server names no address yet, or only the first interface's.
-  const std::vector<Ipv4Addr>& named = next.pod.addresses;
-  if (std::all_of(named.begin(), named.end(), had)) give(next, before->second);
+  // The API server names no address yet, or only the first interface's. Of those an older version
+  // has saved IPv4's alone.
+  const std::vector<IpAddr>& named = next.pod.addresses;
+  const bool some = std::any_of(named.begin(), named.end(), had);
+  const auto fits = [&](const IpAddr& address) {
+    return had(address) || (some && !address.is_ipv4());
+  };
+  if (std::all_of(named.begin(), named.end(), fits)) give(next, before->second);
+}
+
+void NodePolicy::State::give_ipv6(KnownPod& next) {
+  const std::vector<IpAddr>& named = next.pod.addresses;
+  const auto is_ipv4 = [](const IpAddr& address) {
+    return address.is_ipv4();
+  };
+  const bool lacks = std::all_of(next.given.begin(), next.given.end(), is_ipv4);
+  if (next.source != Source::attached || !lacks) return;
+  const auto both =
+      std::find_first_of(named.begin(), named.end(), next.given.begin(), next.given.end());
+  const auto ipv6 = std::find_if_not(named.begin(), named.end(), is_ipv4);
+  if (both == named.end() || ipv6 == named.end()) return;
+  if (const auto port = ports.find(*both); port != ports.end()) ports[*ipv6] = port->second;
+  next.given.push_back(*ipv6);
+  next.given = distinct_addresses(std::move(next.given));
 }
 
 void NodePolicy::State::give(KnownPod& next, const std::vector<Given>& given) {
-  std::vector<Ipv4Addr> addresses;
+  std::vector<IpAddr> addresses;
   for (const Given& one : given) {
     if (!one.interface.empty()) {
       const bool there = !interfaces || interfaces->contains(one.interface);
@@ -98,13 +119,13 @@ Readiness NodePolicy::on_attached(TimePoint now, const Attachment& attachment) {
   std::erase_if(s.ports,
                 [&](const auto& port) { return port.second.interface == attachment.interface; });
   // The pod keeps what it has behind other interfaces.
-  std::vector<Ipv4Addr> given = attachment.addresses;
-  for (Ipv4Addr address : known->claims())
+  std::vector<IpAddr> given = attachment.addresses;
+  for (const IpAddr& address : known->claims())
     if (s.ports.contains(address)) given.push_back(address);
   next.source = Source::attached;
   next.given = distinct_addresses(std::move(given));
   next.detached = false;
-  for (Ipv4Addr address : attachment.addresses) {
+  for (const IpAddr& address : attachment.addresses) {
     // The former owner here has left, and nobody has reported it.
     const KnownPod* former = s.cluster.owner(address);
     if (former != nullptr && former->pod.key() != key && s.cluster.local(*former)) {
@@ -120,7 +141,7 @@ Readiness NodePolicy::on_attached(TimePoint now, const Attachment& attachment) {
 
 void NodePolicy::on_detached(TimePoint now, std::string_view interface) {
   State& s = *state_;
-  std::map<std::string, std::vector<Ipv4Addr>> lost;  // by pod
+  std::map<std::string, std::vector<IpAddr>> lost;  // by pod
   for (auto at = s.ports.begin(); at != s.ports.end();) {
     if (at->second.interface != interface) {
       ++at;
@@ -152,7 +173,7 @@ void NodePolicy::on_ports(TimePoint now, const std::vector<PodPort>& found) {
     on_detached(now, interface);
   std::erase_if(s.ports, [](const auto& port) { return !port.second.attached; });
   for (const PodPort& port : found) {
-    for (Ipv4Addr address : port.addresses)
+    for (const IpAddr& address : port.addresses)
       s.ports.try_emplace(address, State::Port{port.interface, port.router, false});
   }
   s.stale = true;

@@ -15,12 +15,22 @@ using Source = KnownPod::Source;
 constexpr std::chrono::minutes kPendingTime{10};
 constexpr std::size_t kPendingMax = 65'536;
 
-bool contains(const std::vector<Ipv4Addr>& all, Ipv4Addr address) {
+bool contains(const std::vector<IpAddr>& all, const IpAddr& address) {
   return std::find(all.begin(), all.end(), address) != all.end();
 }
 
-void take_out(std::vector<Ipv4Addr>& from, const std::vector<Ipv4Addr>& what) {
-  std::erase_if(from, [&](Ipv4Addr address) { return contains(what, address); });
+void take_out(std::vector<IpAddr>& from, const std::vector<IpAddr>& what) {
+  std::erase_if(from, [&](const IpAddr& address) { return contains(what, address); });
+}
+
+// Whether the API server names all that was announced. Weaver spells each number in both families,
+// also for a pod that has one, so either spelling will do.
+bool is_told(const std::vector<IpAddr>& announced, const std::vector<IpAddr>& named) {
+  return std::all_of(announced.begin(), announced.end(), [&](const IpAddr& address) {
+    return std::any_of(named.begin(), named.end(), [&](const IpAddr& other) {
+      return other.last_32_bits() == address.last_32_bits() && contains(announced, other);
+    });
+  });
 }
 
 // Takes over what is known of a pod from other sources than its object. Of another node's pod it
@@ -51,7 +61,7 @@ std::string text_key(Kind kind, std::string_view key) {
 
 }  // namespace
 
-std::vector<Ipv4Addr> distinct_addresses(std::vector<Ipv4Addr> addresses) {
+std::vector<IpAddr> distinct_addresses(std::vector<IpAddr> addresses) {
   std::sort(addresses.begin(), addresses.end());
   addresses.erase(std::unique(addresses.begin(), addresses.end()), addresses.end());
   if (addresses.size() > kPodAddressesMax) addresses.resize(kPodAddressesMax);
@@ -98,7 +108,7 @@ void NodePolicy::State::put_pod(TimePoint now, Pod pod) {
     if (next.pod.created < known->pod.created) return;  // late news of the one before it
     // The object of a static pod is made anew while the pod runs on.
     same = std::any_of(next.pod.addresses.begin(), next.pod.addresses.end(),
-                       [&](Ipv4Addr address) { return contains(known->claims(), address); });
+                       [&](const IpAddr& address) { return contains(known->claims(), address); });
     if (!same) {
       set_aside(now, key);
       known = nullptr;
@@ -115,6 +125,7 @@ void NodePolicy::State::put_pod(TimePoint now, Pod pod) {
     }
     pending.erase(waiting);
   }
+  give_ipv6(next);
   if (known == nullptr || *known != next) change_pod(now, key, &next);
 }
 
@@ -137,7 +148,7 @@ void NodePolicy::State::change_pod(TimePoint now, const std::string& key, const 
   touch(now);
 }
 
-void NodePolicy::State::take_from_others(TimePoint now, Ipv4Addr address, const PodRef& to) {
+void NodePolicy::State::take_from_others(TimePoint now, const IpAddr& address, const PodRef& to) {
   const std::string key = to.key();
   std::vector<std::string> losers;
   for (const std::string& pod : cluster.claimants(address)) {
@@ -255,19 +266,19 @@ void NodePolicy::on_announced(TimePoint now, const Announcement& announcement) {
   if (s.deleted_uids.contains(announcement.pod.uid)) return;
   Announcement said{announcement.pod, distinct_addresses(announcement.addresses)};
   // Of pods that run here we know better.
-  std::erase_if(said.addresses, [&](Ipv4Addr address) {
+  std::erase_if(said.addresses, [&](const IpAddr& address) {
     const KnownPod* owner = s.cluster.owner(address);
     return owner != nullptr && s.cluster.local(*owner);
   });
   if (said.addresses.empty()) return;
-  for (Ipv4Addr address : said.addresses)
+  for (const IpAddr& address : said.addresses)
     s.take_from_others(now, address, said.pod);
   const std::string key = said.pod.key();
   std::erase_if(s.pending, [&](const auto& entry) {
-    const std::vector<Ipv4Addr>& theirs = entry.second.announcement.addresses;
+    const std::vector<IpAddr>& theirs = entry.second.announcement.addresses;
     return entry.first == key || entry.second.heard + kPendingTime < now ||
            std::any_of(theirs.begin(), theirs.end(),
-                       [&](Ipv4Addr address) { return contains(said.addresses, address); });
+                       [&](const IpAddr& address) { return contains(said.addresses, address); });
   });
   const KnownPod* known = s.cluster.find(key);
   if (known == nullptr || !same_pod(said.pod, known->pod)) {
@@ -278,11 +289,9 @@ void NodePolicy::on_announced(TimePoint now, const Announcement& announcement) {
   KnownPod next = *known;
   take_out(next.lost, said.addresses);
   // The API server may have been faster.
-  const bool told =
-      std::all_of(said.addresses.begin(), said.addresses.end(),
-                  [&](Ipv4Addr address) { return contains(next.pod.addresses, address); });
+  const bool told = is_told(said.addresses, next.pod.addresses);
   next.source = told ? Source::none : Source::announced;
-  next.given = told ? std::vector<Ipv4Addr>() : std::move(said.addresses);
+  next.given = told ? std::vector<IpAddr>() : std::move(said.addresses);
   next.detached = false;
   if (*known == next) return;
   s.change_pod(now, key, &next);

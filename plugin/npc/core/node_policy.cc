@@ -28,7 +28,7 @@ bool NodePolicy::forbids(const Connection& connection) const {
 
 bool NodePolicy::concerns(const Connection& connection) const {
   const Cluster& cluster = state_->cluster;
-  const auto here = [&](Ipv4Addr address) {
+  const auto here = [&](const IpAddr& address) {
     const KnownPod* pod = cluster.owner(address);
     return pod != nullptr && cluster.local(*pod);
   };
@@ -46,7 +46,7 @@ std::optional<DenyReason> NodePolicy::why(std::string_view name) const {
   return old == state_->retired.end() ? std::nullopt : std::optional(old->second.first);
 }
 
-void NodePolicy::on_host_addresses(std::set<Ipv4Addr> addresses) {
+void NodePolicy::on_host_addresses(std::set<IpAddr> addresses) {
   state_->cluster.put_host_addresses(std::move(addresses));
 }
 
@@ -54,7 +54,7 @@ bool NodePolicy::tables_intact() const {
   return state_->kernel.intact();
 }
 
-std::string NodePolicy::pod_at(Ipv4Addr address) const {
+std::string NodePolicy::pod_at(const IpAddr& address) const {
   const KnownPod* pod = state_->cluster.owner(address);
   return pod == nullptr ? "" : pod->pod.key();
 }

@@ -64,7 +64,7 @@ class NodePolicy {
   // All interfaces of pods.
   void on_ports(TimePoint now, const std::vector<PodPort>& found);
   // All addresses of this host, of which the API server knows only some.
-  void on_host_addresses(std::set<Ipv4Addr> addresses);
+  void on_host_addresses(std::set<IpAddr> addresses);
 
   // From the mesh.
   void on_announced(TimePoint now, const Announcement& announcement);
@@ -99,7 +99,7 @@ class NodePolicy {
   // The reason behind the chain with the log prefix "weft NAME", until a minute after its removal.
   std::optional<DenyReason> why(std::string_view name) const;
   // "namespace/name" of the pod that has the address, or nothing.
-  std::string pod_at(Ipv4Addr address) const;
+  std::string pod_at(const IpAddr& address) const;
   Summary summary() const;
   // For the evaluator and for answers to users.
   const Cluster& cluster() const;

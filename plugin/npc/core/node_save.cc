@@ -56,7 +56,7 @@ std::vector<Given> given_in(const Json& object) {
   if (list == nullptr || !list->is_array()) return out;
   const Json* interfaces = kube::member(object, kInterfacesField);
   for (const Json& text : *list) {
-    const auto address = text.is_string() ? Ipv4Addr::parse(text.get<std::string>()) : std::nullopt;
+    const auto address = text.is_string() ? IpAddr::parse(text.get<std::string>()) : std::nullopt;
     if (!address || out.size() >= kPodAddressesMax) continue;
     out.push_back({*address, interfaces == nullptr
                                  ? ""
@@ -86,7 +86,7 @@ std::string NodePolicy::save() const {
   s.cluster.each_pod([&](const KnownPod& known) {
     Json object = write(known.pod);
     if (known.source == KnownPod::Source::attached) {
-      for (Ipv4Addr address : known.given) {
+      for (const IpAddr& address : known.given) {
         object[kGivenField].push_back(address.text());
         const auto port = s.ports.find(address);
         if (port != s.ports.end()) {

@@ -26,12 +26,8 @@ constexpr std::chrono::seconds kMendingPauseMax{1};
 constexpr int kMendingFailuresToRemake = 1;
 constexpr std::chrono::minutes kReasonsKept{1};
 
-std::string key_of(std::initializer_list<Ipv4Addr> addresses) {
-  Bytes out;
-  Writer writer(out);
-  for (Ipv4Addr address : addresses)
-    writer.u32(address.value);
-  return std::string(as_text(out));
+std::string key_of(const IpAddr& address) {
+  return std::string(as_text(address.wire()));
 }
 
 std::string interface_key(const std::string& name) {
@@ -61,16 +57,33 @@ void NodePolicy::State::recompile(TimePoint now) {
   std::vector<std::shared_ptr<const PodClass>> classes;
   std::set<std::string> without_dns;
   counts.isolated_ingress = counts.isolated_egress = 0;
-  for (const std::string& key : cluster.local_pods()) {
-    const KnownPod& pod = *cluster.find(key);
-    auto rules = compiler.class_of(pod);
-    place(pod, *rules, next.local);
-    counts.isolated_ingress += rules->isolated_ingress;
-    counts.isolated_egress += rules->isolated_egress;
-    if (std::find(classes.begin(), classes.end(), rules) != classes.end()) continue;
+  counts.ipv6 = false;
+  const Unclaimed more = unclaimed();
+  const auto use = [&](std::shared_ptr<const PodClass> rules) {
+    if (std::find(classes.begin(), classes.end(), rules) != classes.end()) return;
     next.definitions.insert(rules->definitions.begin(), rules->definitions.end());
     without_dns.insert(rules->without_dns.begin(), rules->without_dns.end());
     classes.push_back(std::move(rules));
+  };
+  for (const std::string& key : cluster.local_pods()) {
+    const KnownPod& pod = *cluster.find(key);
+    const std::vector<IpAddr> ipv4 = addresses_here(pod, Family::ipv4, more);
+    const std::vector<IpAddr> ipv6 = addresses_here(pod, Family::ipv6, more);
+    std::shared_ptr<const PodClass> rules;
+    // The chains of a pod without addresses are made ahead, so that its start does not wait.
+    if (!ipv4.empty() || ipv6.empty()) {
+      rules = compiler.class_of(pod, Family::ipv4);
+      place(ipv4, *rules, next.local);
+      use(rules);
+    }
+    if (!ipv6.empty()) {
+      rules = compiler.class_of(pod, Family::ipv6);
+      place(ipv6, *rules, next.local);
+      use(rules);
+      counts.ipv6 = true;
+    }
+    counts.isolated_ingress += rules->isolated_ingress;
+    counts.isolated_egress += rules->isolated_egress;
   }
   members.keep(next.definitions, cluster);
   hint_dns(without_dns);
@@ -79,33 +92,68 @@ void NodePolicy::State::recompile(TimePoint now) {
   stale = false;
 }
 
-void NodePolicy::State::place(const KnownPod& pod, const PodClass& rules,
+// A cluster that is not dual-stack names a pod's IPv4 address alone, and so does what an older
+// version has saved. The pod has the other one all the same.
+NodePolicy::State::Unclaimed NodePolicy::State::unclaimed() const {
+  Unclaimed out;
+  for (const auto& [address, port] : ports) {
+    if (address.is_ipv4() || port.router) continue;
+    const KnownPod* owner = cluster.owner(address);
+    if (owner == nullptr || !cluster.local(*owner)) out.emplace(port.interface, address);
+  }
+  return out;
+}
+
+std::vector<IpAddr> NodePolicy::State::addresses_here(const KnownPod& pod, Family family,
+                                                      const Unclaimed& more) const {
+  std::vector<IpAddr> out;
+  for (const IpAddr& address : cluster.addresses_of(pod)) {
+    if (address.family() == family) out.push_back(address);
+    const auto port = ports.find(address);
+    if (family == Family::ipv4 || port == ports.end()) continue;
+    for (auto [at, end] = more.equal_range(port->second.interface); at != end; ++at)
+      out.push_back(at->second);
+  }
+  return out;
+}
+
+// `addresses` are of the family of `rules`.
+void NodePolicy::State::place(const std::vector<IpAddr>& addresses, const PodClass& rules,
                               LocalElements& into) const {
   if (rules.ingress.empty() && rules.egress.empty() && rules.own_node.empty()) return;
-  const std::vector<Ipv4Addr> addresses = cluster.addresses_of(pod);
-  for (Ipv4Addr address : addresses) {
-    const std::string key = key_of({address});
-    for (Ipv4Addr other : addresses)
-      into["itself"][key_of({address, other})];
-    if (!rules.own_node.empty()) into["node_of"][key] = rules.own_node;
-    if (!rules.from_itself.empty()) into["ingress_from_itself"][key] = rules.from_itself;
-    if (!rules.to_itself.empty()) into["egress_to_itself"][key] = rules.to_itself;
+  for (const IpAddr& address : addresses) {
+    const std::string key = key_of(address);
+    const std::string six = address.is_ipv4() ? "" : "6";
+    for (const IpAddr& other : addresses)
+      into[(rules.judges_itself ? "itself_judged" : "itself") + six][key + key_of(other)];
+    if (address.is_ipv4() && !rules.own_node.empty()) into["node_of"][key] = rules.own_node;
     if (!rules.ingress.empty()) {
-      into["ingress_of"][key] = rules.ingress;
-      into["ingress_closed"][key];
+      into["ingress_of" + six][key] = rules.ingress;
+      into["ingress_closed" + six][key];
     }
     if (!rules.egress.empty()) {
-      into["egress_of"][key] = rules.egress;
-      into["egress_closed"][key];
+      into["egress_of" + six][key] = rules.egress;
+      into["egress_closed" + six][key];
     }
-    const auto port = ports.find(address);
-    if (port == ports.end()) continue;
-    const std::string interface = interface_key(port->second.interface);
-    if (!rules.egress.empty()) into["closed_out"][interface];
-    if (!rules.own_node.empty()) into["closed_node"][interface];
-    if (rules.ingress.empty()) continue;
-    into["closed_in"][interface];
-    into["own"][interface + key];
+    place_port(address, rules, into);
+  }
+}
+
+void NodePolicy::State::place_port(const IpAddr& address, const PodClass& rules,
+                                   LocalElements& into) const {
+  const auto port = ports.find(address);
+  if (port == ports.end()) return;
+  const std::string interface = interface_key(port->second.interface);
+  if (!rules.egress.empty()) into["closed_out"][interface];
+  if (!rules.own_node.empty()) into["closed_node"][interface];
+  if (!rules.ingress.empty()) into["closed_in"][interface];
+  if (!address.is_ipv4()) {
+    // Rules of both directions look at these.
+    into["with6"][interface];
+    into["own6"][interface + key_of(address)];
+    if (port->second.router) into["routers6"][interface];
+  } else if (!rules.ingress.empty()) {
+    into["own"][interface + key_of(address)];
     if (port->second.router) into["routers"][interface];
   }
 }

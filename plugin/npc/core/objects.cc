@@ -12,6 +12,7 @@ namespace {
 
 // The UID that the kubelet gives a static pod. Its mirror pod in the API has another one.
 constexpr const char* kMirrorOf = "kubernetes.io/config.mirror";
+constexpr const char* kBridge6Annotation = "weave.works/bridge-address6";
 
 const Json& object_at(const Json& object, const char* name) {
   static const Json kNothing = Json::object();
@@ -29,10 +30,15 @@ std::string annotation_of(const Json& object, const char* name) {
   return kube::text_of(object_at(object_at(object, "metadata"), "annotations"), name);
 }
 
-void add_address(const std::string& text, std::size_t max, std::vector<Ipv4Addr>& out) {
-  const auto address = Ipv4Addr::parse(text);
+void add_address(const std::string& text, std::size_t max, std::vector<IpAddr>& out) {
+  const auto address = IpAddr::parse(text);
   if (!address || out.size() >= max) return;
   if (std::find(out.begin(), out.end(), *address) == out.end()) out.push_back(*address);
+}
+
+std::optional<IpAddr> address_in(Family family, const std::string& text) {
+  const auto address = IpAddr::parse(text);
+  return address && address->family() == family ? address : std::nullopt;
 }
 
 void add_ports(const Json& container, std::vector<NamedPort>& out) {
@@ -69,9 +75,9 @@ Json write_meta(const std::string& name, const Labels& labels) {
   return meta;
 }
 
-Json write_addresses(const std::vector<Ipv4Addr>& addresses, const char* field) {
+Json write_addresses(const std::vector<IpAddr>& addresses, const char* field) {
   Json list = Json::array();
-  for (Ipv4Addr address : addresses)
+  for (const IpAddr& address : addresses)
     list.push_back({{field, address.text()}});
   return list;
 }
@@ -164,12 +170,13 @@ Result<Node> parse_node(const Json& object) {
   for (const Json& entry : list_at(object_at(object, "status"), "addresses"))
     add_address(kube::text_of(entry, "address"), kNodeAddressesMax, node.addresses);
   std::sort(node.addresses.begin(), node.addresses.end());
-  node.bridge = Ipv4Addr::parse(annotation_of(object, kube::kBridgeAnnotation));
+  node.bridge = address_in(Family::ipv4, annotation_of(object, kube::kBridgeAnnotation));
+  node.bridge6 = address_in(Family::ipv6, annotation_of(object, kBridge6Annotation));
   return node;
 }
 
-bool Node::has(Ipv4Addr address) const {
-  return bridge == address ||
+bool Node::has(const IpAddr& address) const {
+  return bridge_in(address.family()) == address ||
          std::find(addresses.begin(), addresses.end(), address) != addresses.end();
 }
 
@@ -200,6 +207,7 @@ Json write(const Namespace& name_space) {
 Json write(const Node& node) {
   Json meta = write_meta(node.name, node.labels);
   if (node.bridge) meta["annotations"][kube::kBridgeAnnotation] = node.bridge->text();
+  if (node.bridge6) meta["annotations"][kBridge6Annotation] = node.bridge6->text();
   return {{"metadata", std::move(meta)},
           {"status", {{"addresses", write_addresses(node.addresses, "address")}}}};
 }

@@ -8,12 +8,12 @@
 #include <string>
 #include <vector>
 
-#include "base/ip.h"
+#include "base/ip_addr.h"
 #include "plugin/npc/core/labels.h"
 
 namespace weft::npc {
 
-inline constexpr std::size_t kPodAddressesMax = 16;
+inline constexpr std::size_t kPodAddressesMax = 32;  // 16 interfaces with both families
 inline constexpr std::size_t kPodPortsMax = 1000;
 inline constexpr std::size_t kNodeAddressesMax = 256;
 
@@ -33,7 +33,7 @@ struct NamedPort {
 struct Pod {
   std::string name_space, name, uid, node;
   Labels labels;
-  std::vector<Ipv4Addr> addresses;  // from its status
+  std::vector<IpAddr> addresses;  // from its status
   std::vector<NamedPort> ports;
   std::string created;  // as the API writes it: texts of later times are greater
   bool host_network = false;
@@ -57,11 +57,14 @@ Labels labels_of_unknown(const std::string& name_space);
 struct Node {
   std::string name;
   Labels labels;
-  std::vector<Ipv4Addr> addresses;  // of every type
-  // Source address of its own processes at other nodes' pods; its weave-kube reports it.
-  std::optional<Ipv4Addr> bridge;
+  std::vector<IpAddr> addresses;  // of every type
+  // Source addresses of its own processes at other nodes' pods; its weave-kube reports them.
+  std::optional<IpAddr> bridge, bridge6;
 
-  bool has(Ipv4Addr address) const;
+  const std::optional<IpAddr>& bridge_in(Family family) const {
+    return family == Family::ipv4 ? bridge : bridge6;
+  }
+  bool has(const IpAddr& address) const;
   friend bool operator==(const Node&, const Node&) = default;
 };
 Result<Node> parse_node(const Json& object);

@@ -21,9 +21,10 @@ std::string PodSelection::text() const {
   return where + " pods{" + pods.text() + "}";
 }
 
-bool IpBlock::contains(Ipv4Addr address) const {
-  return cidr.contains(address) &&
-         std::none_of(except.begin(), except.end(), [&](Cidr c) { return c.contains(address); });
+bool IpBlock::contains(const IpAddr& address) const {
+  return cidr.contains(address) && std::none_of(except.begin(), except.end(), [&](const IpNet& c) {
+           return c.contains(address);
+         });
 }
 
 std::string Policy::title() const {
@@ -45,15 +46,18 @@ std::string unknown_field(const Json& object, std::initializer_list<std::string_
   return "";
 }
 
-BlockKind parse_block(const Json* value, Cidr& out) {
+BlockKind parse_block(const Json* value, IpNet& out) {
   if (value == nullptr || !value->is_string()) return BlockKind::invalid;
   const auto text = value->get<std::string>();
-  if (auto cidr = Cidr::parse(text)) {
-    out = *cidr;
-    return BlockKind::ipv4;
+  if (const std::size_t slash = text.find('/');
+      slash != std::string::npos && text.find(':') < slash) {
+    const auto address = IpAddr::parse(std::string_view(text).substr(0, slash));
+    if (address && address->is_ipv4()) return BlockKind::mapped;
   }
-  const bool ipv6 = text.find(':') != std::string::npos && text.find('/') != std::string::npos;
-  return ipv6 ? BlockKind::ipv6 : BlockKind::invalid;
+  const auto cidr = IpNet::parse(text);
+  if (!cidr) return BlockKind::invalid;
+  out = *cidr;
+  return BlockKind::addresses;
 }
 
 std::optional<std::uint16_t> port_number(const Json* value) {

@@ -37,10 +37,10 @@ struct PodSelection {
 };
 
 struct IpBlock {
-  Cidr cidr;
-  std::vector<Cidr> except;
+  IpNet cidr;
+  std::vector<IpNet> except;  // of the same family
 
-  bool contains(Ipv4Addr address) const;
+  bool contains(const IpAddr& address) const;
   friend bool operator==(const IpBlock&, const IpBlock&) = default;
 };
 

@@ -26,7 +26,7 @@ std::string words_for(const PodSelection& selection) {
 
 std::string words_for(const IpBlock& block) {
   std::vector<std::string> except;
-  for (Cidr cidr : block.except)
+  for (const IpNet& cidr : block.except)
     except.push_back(cidr.text());
   return block.cidr.text() + (except.empty() ? "" : " except " + join(except, " and "));
 }
@@ -176,7 +176,7 @@ std::string reason_words(const Ruling& ruling) {
   return "";
 }
 
-void add_ruling(const Cluster& cluster, Ipv4Addr subject, const char* direction,
+void add_ruling(const Cluster& cluster, const IpAddr& subject, const char* direction,
                 const Ruling& ruling, Answer& out) {
   const KnownPod* known = cluster.owner(subject);
   const std::string who = known == nullptr ? subject.text() : known->pod.key();
@@ -188,14 +188,23 @@ void add_ruling(const Cluster& cluster, Ipv4Addr subject, const char* direction,
   if (ruling.rule != 0) out.json[direction]["rule"] = ruling.rule;
 }
 
+Answer judge(const Cluster& cluster, const EvaluatorOptions& options,
+             const Connection& connection) {
+  const Verdict verdict = evaluate(cluster, options, connection);
+  Answer out{.text = verdict.allowed() ? "allowed\n" : "denied\n",
+             .json = {{"allowed", verdict.allowed()}}};
+  add_ruling(cluster, connection.from, "egress", verdict.egress, out);
+  add_ruling(cluster, connection.to, "ingress", verdict.ingress, out);
+  return out;
+}
+
 }  // namespace
 
-Result<Ipv4Addr> address_meant(const Cluster& cluster, std::string_view text) {
-  if (auto address = Ipv4Addr::parse(text)) return *address;
+Result<std::vector<IpAddr>> addresses_meant(const Cluster& cluster, std::string_view text) {
+  if (auto address = IpAddr::parse(text)) return std::vector{*address};
   const KnownPod* known = cluster.find(std::string(text));
   if (known == nullptr) {
-    return Error{Errc::not_found, 0,
-                 "no such pod; write NAMESPACE/POD, or an IPv4 address of anybody"};
+    return Error{Errc::not_found, 0, "no such pod; write NAMESPACE/POD, or an address of anybody"};
   }
   if (known->pod.host_network) {
     return Error{Errc::unsupported, 0,
@@ -203,14 +212,14 @@ Result<Ipv4Addr> address_meant(const Cluster& cluster, std::string_view text) {
                  "address"};
   }
   if (known->claims().empty()) return Error{Errc::not_found, 0, "the pod has no address (yet)"};
-  return known->claims().front();
+  return known->claims();
 }
 
 Result<Answer> show_policies(const Cluster& cluster, std::string_view pod) {
   const KnownPod* known = cluster.find(std::string(pod));
   if (known == nullptr) return Error{Errc::not_found, 0, "no such pod; write NAMESPACE/POD"};
   std::vector<std::string> addresses;
-  for (Ipv4Addr address : cluster.addresses_of(*known))
+  for (const IpAddr& address : cluster.addresses_of(*known))
     addresses.push_back(address.text());
   Answer out{.json = {{"pod", known->pod.key()},
                       {"node", known->pod.node},
@@ -232,23 +241,36 @@ Result<Answer> show_policies(const Cluster& cluster, std::string_view pod) {
 
 Result<Answer> test_connection(const Cluster& cluster, const EvaluatorOptions& options,
                                std::string_view from, std::string_view to, std::string_view what) {
-  const auto source = address_meant(cluster, from);
+  const auto source = addresses_meant(cluster, from);
   if (!source) return source.error();
-  const auto target = address_meant(cluster, to);
+  const auto target = addresses_meant(cluster, to);
   if (!target) return target.error();
   const auto port = parse_what(what);
   if (!port) {
     return Error{Errc::bad_value, 0, "write what is to pass as tcp/80, udp/53, sctp/9003 or icmp"};
   }
-  const Verdict verdict = evaluate(cluster, options,
-                                   {.from = *source,
-                                    .to = *target,
-                                    .protocol = static_cast<std::uint8_t>(port->first),
-                                    .port = port->second});
-  Answer out{.text = verdict.allowed() ? "allowed\n" : "denied\n",
-             .json = {{"allowed", verdict.allowed()}}};
-  add_ruling(cluster, *source, "egress", verdict.egress, out);
-  add_ruling(cluster, *target, "ingress", verdict.ingress, out);
+  std::vector<Answer> answers;
+  for (const Family family : kFamilies) {
+    const auto fits = [&](const IpAddr& address) {
+      return address.family() == family;
+    };
+    const auto one = std::find_if(source->begin(), source->end(), fits);
+    const auto other = std::find_if(target->begin(), target->end(), fits);
+    if (one == source->end() || other == target->end()) continue;
+    answers.push_back(judge(cluster, options,
+                            {.from = *one,
+                             .to = *other,
+                             .protocol = static_cast<std::uint8_t>(port->first),
+                             .port = port->second}));
+  }
+  if (answers.empty()) {
+    return Error{Errc::bad_value, 0, "one end has IPv4 alone and the other IPv6: they cannot talk"};
+  }
+  Answer out = std::move(answers.front());
+  if (answers.size() == 1) return out;
+  Answer& ipv6 = answers.back();
+  if (ipv6.json["allowed"] != out.json["allowed"]) out.text += "but by IPv6: " + ipv6.text;
+  out.json["ipv6"] = std::move(ipv6.json);
   return out;
 }
 

@@ -18,11 +18,12 @@ struct Answer {
 // `pod` is "NAMESPACE/POD". An error says what to write instead.
 Result<Answer> show_policies(const Cluster& cluster, std::string_view pod);
 
-// Resolves "NAMESPACE/POD" or an IPv4 address. An error says what is wrong with it.
-Result<Ipv4Addr> address_meant(const Cluster& cluster, std::string_view text);
+// Resolves "NAMESPACE/POD" or an address. An error says what is wrong with it.
+Result<std::vector<IpAddr>> addresses_meant(const Cluster& cluster, std::string_view text);
 
-// `from` and `to` are as for address_meant; `what` is "tcp/80", "udp/53", "icmp". json["allowed"]
-// is the verdict.
+// `from` and `to` are as for addresses_meant; `what` is "tcp/80", "udp/53", "icmp". json["allowed"]
+// is the verdict. Between two pods that both have both families it is that of IPv4, and
+// json["ipv6"] is the answer for IPv6.
 Result<Answer> test_connection(const Cluster& cluster, const EvaluatorOptions& options,
                                std::string_view from, std::string_view to, std::string_view what);
 

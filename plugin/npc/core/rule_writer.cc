@@ -51,19 +51,21 @@ void RuleWriter::write(const Rule& rule, const std::string& verdict) {
 // An empty match for everybody; no match at all for nobody.
 std::vector<std::string> RuleWriter::peer_matches(const std::optional<Peers>& peers) {
   if (!peers) return {""};
-  const std::string side = direction_ == Direction::ingress ? "ip saddr " : "ip daddr ";
+  const std::string side = header() + (direction_ == Direction::ingress ? " saddr " : " daddr ");
   std::vector<std::string> out;
   if (!peers->pods.empty()) {
-    out.push_back(side + "@" + define(definitions_, prefix::kPods, MemberSet{.pods = peers->pods}));
+    MemberSet set{.family = family_, .pods = peers->pods};
+    out.push_back(side + "@" + define(definitions_, prefix::kPods, std::move(set)));
   }
   const std::vector<AddressRange> ranges = outside(*peers);
   if (ranges.size() == 1) {
-    const bool all = ranges[0] == AddressRange{{0}, {0xffffffff}};
-    out.push_back(all ? "meta nfproto ipv4" : side + ranges[0].text());
+    const bool all = ranges[0] == range_of(IpNet::all(family_));
+    const char* any = family_ == Family::ipv4 ? "meta nfproto ipv4" : "meta nfproto ipv6";
+    out.push_back(all ? any : side + ranges[0].text(family_));
   } else if (!ranges.empty()) {
-    IntervalSet set{.type = "ipv4_addr"};
+    IntervalSet set{.type = address_type(family_)};
     for (const AddressRange& range : ranges)
-      set.elements.push_back(range.text());
+      set.elements.push_back(range.text(family_));
     out.push_back(side + "@" + define(definitions_, prefix::kBlocks, std::move(set)));
   }
   return out;
@@ -72,20 +74,22 @@ std::vector<std::string> RuleWriter::peer_matches(const std::optional<Peers>& pe
 // Addresses of blocks and nodes. A node's address in a block means its processes, which reach pods
 // of other nodes from the address of their bridge.
 std::vector<AddressRange> RuleWriter::outside(const Peers& peers) const {
-  std::vector<AddressRange> out = ranges_of(peers.blocks);
+  std::vector<AddressRange> out = ranges_of(peers.blocks, family_);
   std::vector<AddressRange> more;
   for (const auto& entry : cluster_.nodes()) {
     const Node& node = entry.second;
-    const std::vector<Ipv4Addr>& addresses = node.addresses;
-    const bool meant = node.bridge && direction_ == Direction::ingress &&
+    std::vector<IpAddr> addresses = node.addresses;
+    std::erase_if(addresses, [&](const IpAddr& address) { return address.family() != family_; });
+    const std::optional<IpAddr>& bridge = node.bridge_in(family_);
+    const bool meant = bridge && direction_ == Direction::ingress &&
                        std::any_of(addresses.begin(), addresses.end(),
-                                   [&](Ipv4Addr address) { return contains(out, address); });
-    if (meant) more.push_back({*node.bridge, *node.bridge});
+                                   [&](const IpAddr& address) { return contains(out, address); });
+    if (meant) more.push_back({*bridge, *bridge});
     const bool selected =
         std::any_of(peers.nodes.begin(), peers.nodes.end(),
                     [&](const Selector& selector) { return selector.matches(node.labels); });
     if (!selected) continue;
-    for (Ipv4Addr address : addresses)
+    for (const IpAddr& address : addresses)
       more.push_back({address, address});
   }
   out.insert(out.end(), more.begin(), more.end());
@@ -119,17 +123,18 @@ std::vector<std::string> RuleWriter::number_matches(const std::vector<PortMatch>
 }
 
 std::string RuleWriter::named_match(const PortMatch& port, const std::optional<Peers>& peers) {
-  MemberSet set{.port = PortMatch{.protocol = port.protocol, .name = port.name}};
+  MemberSet set{.family = family_, .port = PortMatch{.protocol = port.protocol, .name = port.name}};
   if (direction_ == Direction::ingress) {
     set.pods = {*policy_.subject};
     set.local_only = true;
   } else if (peers) {
     set.pods = peers->pods;
-    set.blocks = peers->blocks;
+    for (const IpBlock& block : peers->blocks)
+      if (block.cidr.family() == family_) set.blocks.push_back(block);
   } else {
     set.pods = {PodSelection{}};
   }
-  return "ip daddr . meta l4proto . th dport @" +
+  return header() + " daddr . meta l4proto . th dport @" +
          define(definitions_, prefix::kPodPorts, std::move(set));
 }
 

@@ -14,7 +14,7 @@ namespace {
 
 const std::string kOnlyB = ingress(kAll, "[" + from(pods(pod_is("b"))) + "]");
 
-void announce(World& world, const PodRef& pod, Ipv4Addr address) {
+void announce(World& world, const PodRef& pod, const IpAddr& address) {
   for (auto& host : world.hosts())
     host.policy->on_announced(world.now(), {.pod = pod, .addresses = {address}});
 }
@@ -37,9 +37,9 @@ TEST_CASE(
   w.policy("x", "from-b", kOnlyB);
   PodSpec spec = remote_b("new");
   w.world.pod(spec);
-  const Ipv4Addr before = ip("10.32.7.1"), now = ip("10.32.7.2"), later = ip("10.32.7.3");
-  const Ipv4Addr target = w.world.address_of("x/a");
-  const auto reaches = [&](Ipv4Addr source) {
+  const IpAddr before = ip("10.32.7.1"), now = ip("10.32.7.2"), later = ip("10.32.7.3");
+  const IpAddr target = w.world.address_of("x/a");
+  const auto reaches = [&](const IpAddr& source) {
     w.world.settle();
     return w.world.connects({.from = source, .to = target, .port = 80});
   };
@@ -88,7 +88,7 @@ TEST_CASE("announced pods: used address: its old owner loses it for good, whoeve
 
 TEST_CASE("announced pods: deleted pod: what is told of it again takes no address from the next") {
   Letters w;
-  const Ipv4Addr address = ip("10.32.7.1");
+  const IpAddr address = ip("10.32.7.1");
   w.world.pod({.name_space = "x", .name = "old", .node = "n3", .uid = "5"});
   announce(w.world, {"x", "old", "5"}, address);
   CHECK(w.world.host(0).policy->pod_at(address) == "x/old");
@@ -112,7 +112,7 @@ TEST_CASE("announced pods: this node: its own pods keep their addresses, and are
   auto& host = w.world.host(0);
   w.world.pod({.name_space = "x", .name = "here", .node = "n1", .uid = "5"});
   w.world.settle();
-  const Ipv4Addr address = ip("10.32.7.1");
+  const IpAddr address = ip("10.32.7.1");
   REQUIRE(host.policy->on_attached(w.world.now(), {.pod = {"x", "here", ""},
                                                    .interface = "v1",
                                                    .addresses = {address}}) == Readiness::ready);
@@ -137,7 +137,7 @@ TEST_CASE("announced pods: weaver's words: they are read, and anything else is r
        {"", "{}", R"({"next":"x","pods":[]})", R"({"next":"1","pods":{}})",
         R"({"next":"1","pods":[{"uid":"","namespace":"x","name":"a","addresses":["10.0.0.1"]}]})",
         R"({"next":"1","pods":[{"uid":"u","namespace":"x","name":"a","addresses":[]}]})",
-        R"({"next":"1","pods":[{"uid":"u","namespace":"x","name":"a","addresses":["::1"]}]})"}) {
+        R"({"next":"1","pods":[{"uid":"u","namespace":"x","name":"a","addresses":["::1::"]}]})"}) {
     CHECK_FALSE(parse_announced_pods(bad).has_value());
   }
 }

@@ -17,7 +17,7 @@ std::string block(const std::string& cidr) {
   return "{'ipBlock':{'cidr':'" + cidr + "'}}";
 }
 
-bool may(World& w, Ipv4Addr from, Ipv4Addr to, Protocol protocol = Protocol::tcp) {
+bool may(World& w, const IpAddr& from, const IpAddr& to, Protocol protocol = Protocol::tcp) {
   w.settle();
   return w.connects(
       {.from = from, .to = to, .protocol = static_cast<std::uint8_t>(protocol), .port = 80});
@@ -28,7 +28,7 @@ bool may(World& w, Ipv4Addr from, Ipv4Addr to, Protocol protocol = Protocol::tcp
 TEST_CASE("doubtful: own node: it reaches its closed pods, other nodes do not") {
   Letters w;
   w.policy("x", "deny", ingress(kAll, "[]"));
-  const Ipv4Addr pod = w.world.address_of("x/a");  // on n1
+  const IpAddr pod = w.world.address_of("x/a");  // on n1
   CHECK(may(w.world, w.world.host(0).address, pod));
   CHECK(may(w.world, w.world.host(0).bridge, pod));
   CHECK_FALSE(may(w.world, w.world.host(1).bridge, pod));
@@ -37,7 +37,7 @@ TEST_CASE("doubtful: own node: it reaches its closed pods, other nodes do not") 
 TEST_CASE("doubtful: other node: a block with its address lets its processes in") {
   Letters w;
   w.policy("x", "from-n2", ingress(kAll, "[" + from(block("192.168.0.2/32")) + "]"));
-  const Ipv4Addr pod = w.world.address_of("x/a");
+  const IpAddr pod = w.world.address_of("x/a");
   CHECK(may(w.world, w.world.host(1).bridge, pod));
   CHECK_FALSE(may(w.world, w.world.host(2).bridge, pod));
 }
@@ -46,7 +46,7 @@ TEST_CASE("doubtful: own node: a pod closed for egress reaches it, unless that i
   for (bool open : {true, false}) {
     Letters w({.own_node_open = open});
     w.policy("x", "deny", egress(kAll, "[]"));
-    const Ipv4Addr pod = w.world.address_of("x/a");
+    const IpAddr pod = w.world.address_of("x/a");
     CHECK(may(w.world, pod, w.world.host(0).address) == open);
     CHECK_FALSE(may(w.world, pod, w.world.host(1).address));
     CHECK(may(w.world, w.world.address_of("y/a"), w.world.host(1).address));
@@ -78,7 +78,7 @@ TEST_CASE("doubtful: ICMP: passes by a rule without ports, and by no other") {
 TEST_CASE("doubtful: ended pods: their address is nobody's") {
   Letters w;
   w.policy("x", "from-b", ingress(pod_is("a"), "[" + from(pods(pod_is("b"))) + "]"));
-  const Ipv4Addr b = w.world.address_of("x/b"), a = w.world.address_of("x/a");
+  const IpAddr b = w.world.address_of("x/b"), a = w.world.address_of("x/a");
   CHECK(may(w.world, b, a));
   Json ended = pod_json(
       {.name_space = "x", .name = "b", .address = b.text(), .node = "n2", .labels = "{'pod':'b'}"});

@@ -49,6 +49,7 @@ std::string Generator::container_port() {
 }
 
 std::string Generator::peer() {
+  const bool ipv6 = by_ipv6();
   switch (rng_.below(5)) {
     case 0:
       return "{'podSelector':" + selector() + "}";
@@ -58,10 +59,12 @@ std::string Generator::peer() {
       return "{'podSelector':" + selector() + ",'namespaceSelector':" + selector() + "}";
     case 3:
       return "{'ipBlock':{'cidr':'" +
-             pick("0.0.0.0/0", "192.168.0.2/32", address() + "/29", "::/0") + "'}}";
+             pick("0.0.0.0/0", block("192.168.0.2/32", ipv6), block(address() + "/29", ipv6),
+                  "::/0") +
+             "'}}";
     default:
-      return "{'ipBlock':{'cidr':'" + address() + "/26','except':['" + address() + "/30','" +
-             address() + "/32']}}";
+      return "{'ipBlock':{'cidr':'" + block(address() + "/26", ipv6) + "','except':['" +
+             block(address() + "/30", ipv6) + "','" + block(address() + "/32", by_ipv6()) + "']}}";
   }
 }
 
@@ -95,7 +98,8 @@ std::string Generator::cluster_peer() {
 std::string Generator::cluster_outside() {
   if (chance(60)) return cluster_peer();
   if (chance(40)) return "{'nodes':" + selector() + "}";
-  return "{'networks':['" + address() + "/28','" + pick("192.168.0.0/24", "fd00::/8") + "']}";
+  return "{'networks':['" + block(address() + "/28", by_ipv6()) + "','" +
+         pick("192.168.0.0/24", "fd00::/8") + "']}";
 }
 
 std::string Generator::protocol() {
@@ -132,17 +136,21 @@ void Generator::tell_pod(World& world) {
   if (given) {
     // The API server says what it said before, or the truth.
     node = before->pod.node;
-    address = before->pod.addresses.empty() ? "" : before->pod.addresses.front().text();
+    address =
+        before->pod.addresses.empty() ? "" : before->pod.addresses.front().last_32_bits().text();
     if (chance(50)) address = given->text();
   }
   Json pod = pod_json({.name_space = home,
                        .name = name,
-                       .address = address,
                        .node = node,
                        .labels = labels(),
                        .ports = list(3, &Generator::container_port),
                        .uid = uid,
                        .more = chance(4) ? "{'hostNetwork':true}" : "{}"});
+  if (!address.empty()) {
+    for (const IpAddr& each : world.spell(ip(address.c_str())))
+      pod["status"]["podIPs"].push_back({{"ip", each.text()}});
+  }
   pod["metadata"]["creationTimestamp"] =
       "2026-01-01T00:00:0" + std::to_string(rng_.below(10)) + "Z";
   if (chance(4)) pod["status"]["phase"] = "Succeeded";
@@ -178,6 +186,7 @@ void Generator::tell_cluster_policy(World& world) {
 }
 
 void Generator::build(World& world) {
+  if (mixed_) world.mix_families();
   for (int i = 0; i < 3; ++i)
     tell_namespace(world);
   for (std::uint64_t i = 0; i < pods_; ++i)
@@ -208,7 +217,7 @@ void Generator::change(World& world) {
 }
 
 Connection Generator::connection(const World& world) {
-  auto anybody = [&]() -> Ipv4Addr {
+  auto anybody = [&]() -> IpAddr {
     const std::uint64_t kind = rng_.below(20);
     if (kind == 0) return ip("8.8.8.8");
     const auto& host = world.hosts()[rng_.below(world.hosts().size())];
@@ -218,7 +227,7 @@ Connection Generator::connection(const World& world) {
       const std::string range = host.name.substr(1);
       return ip(("10.33." + range + "." + std::to_string(1 + rng_.below(4))).c_str());
     }
-    return {ip("10.32.0.0").value + static_cast<std::uint32_t>(1 + rng_.below(pods_))};
+    return ip("10.32.0.0").last_32_bits() + static_cast<std::uint32_t>(1 + rng_.below(pods_));
   };
   const Protocol protocols[] = {Protocol::tcp, Protocol::tcp, Protocol::udp, Protocol::sctp,
                                 Protocol::icmp};
@@ -226,6 +235,10 @@ Connection Generator::connection(const World& world) {
   const Protocol protocol = protocols[rng_.below(5)];
   Connection out{
       .from = anybody(), .to = anybody(), .protocol = static_cast<std::uint8_t>(protocol)};
+  if (by_ipv6()) {
+    out.from = six(out.from);
+    out.to = six(out.to);
+  }
   if (protocol != Protocol::icmp) out.port = ports[rng_.below(10)];
   return out;
 }

@@ -33,6 +33,8 @@ class Generator {
   std::string requirement();
   std::string number();
   std::string address();
+  std::string block(const std::string& ipv4, bool ipv6) { return ipv6 ? six(ipv4) : ipv4; }
+  bool by_ipv6() { return mixed_ && chance(50); }
   std::string container_port();
   std::string peer();
   std::string port();
@@ -56,6 +58,7 @@ class Generator {
   std::uint64_t last_uid_ = 0;
   int nodes_ = 1 + static_cast<int>(rng_.below(3));
   std::uint64_t pods_ = 8 + rng_.below(rng_.below(10) == 0 ? 190 : 30);
+  bool mixed_ = chance(60);  // of families
 };
 
 }  // namespace weft::npc::test

@@ -30,9 +30,12 @@ std::string between(const std::string& text, const std::string& before, const st
   return std::string(trim(std::string_view(text).substr(from, text.find(after, from) - from)));
 }
 
-std::uint32_t number_of(std::string_view text) {
-  if (auto address = Ipv4Addr::parse(text)) return address->value;
-  return static_cast<std::uint32_t>(parse_u64(text).value_or(0));
+// A mapped address in a set of IPv6 has 16 bytes, too.
+std::string key_of_text(std::string_view text) {
+  const auto address = IpAddr::parse(text);
+  if (!address) return key_of_port(static_cast<std::uint16_t>(parse_u64(text).value_or(0)));
+  const bool ipv6 = text.find(':') != std::string_view::npos;
+  return ipv6 ? std::string(as_text(ByteView(address->octets()))) : key_of_address(*address);
 }
 
 }  // namespace
@@ -79,7 +82,7 @@ std::string KernelModel::add(std::vector<std::string> words, const std::string& 
     for (std::string_view element : split(elements, ',')) {
       if (elements.empty()) break;
       const auto ends = split(trim(element), '-');
-      set.ranges.emplace_back(number_of(ends.front()), number_of(ends.back()));
+      set.ranges.emplace_back(key_of_text(ends.front()), key_of_text(ends.back()));
     }
     const auto [there, made] =
         sets_.try_emplace(name[0] == 'v' && table == Table::bridge ? name + "/bridge" : name, set);
@@ -99,7 +102,8 @@ std::string KernelModel::add(std::vector<std::string> words, const std::string& 
     for (std::string_view element : split(list, ',')) {
       std::string key;
       for (const std::string& word : words_of(std::string(element)))
-        if (word != ".") key += key_of_address(*Ipv4Addr::parse(word));
+        if (word != ".") key += key_of_address(*IpAddr::parse(word));
+      if (key.size() != key_size(sets_.at(name).type)) return "keys of another size in " + name;
       sets_.at(name).elements[key];
     }
   }
@@ -179,11 +183,11 @@ bool KernelModel::in_set(const std::string& name, const std::string& key) const 
   return set != sets_.end() && set->second.elements.contains(key);
 }
 
-bool KernelModel::in_ranges(const std::string& name, std::uint32_t value) const {
+bool KernelModel::in_ranges(const std::string& name, const std::string& key) const {
   auto set = sets_.find(name);
   return set != sets_.end() &&
          std::any_of(set->second.ranges.begin(), set->second.ranges.end(),
-                     [&](auto range) { return range.first <= value && value <= range.second; });
+                     [&](const auto& range) { return range.first <= key && key <= range.second; });
 }
 
 KernelTables KernelModel::list(bool elements) const {
@@ -252,7 +256,7 @@ std::string KernelModel::text() const {
     for (const auto& [key, chain] : set.elements)
       out += " " + to_hex(as_bytes(key)) + chain;
     for (const auto& [first, last] : set.ranges)
-      out += " " + std::to_string(first) + "-" + std::to_string(last);
+      out += " " + to_hex(as_bytes(first)) + "-" + to_hex(as_bytes(last));
     out += "\n";
   }
   for (const auto& [name, chain] : chains_) {

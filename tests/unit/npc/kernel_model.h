@@ -10,15 +10,16 @@
 #include <string>
 #include <vector>
 
-#include "base/ip.h"
+#include "base/ip_addr.h"
 #include "plugin/npc/core/kernel_step.h"
 
 namespace weft::npc::test {
 
 struct Packet {
-  Ipv4Addr from, to;
+  IpAddr from, to;
   std::uint8_t protocol = 6;
   std::uint16_t port = 0;
+  std::uint8_t icmp6_type = 128, hop_limit = 64;
   bool forwarded = true;    // passed the forward hook, as all but the node's own
   bool from_local = false;  // the source is an address of the node
   bool cut = false;         // its connection carries the mark
@@ -61,8 +62,8 @@ class KernelModel {
     Table table = Table::inet;
     std::string type;
     bool map = false, interval = false;
-    std::map<std::string, std::string> elements;  // key → chain
-    std::vector<std::pair<std::uint32_t, std::uint32_t>> ranges;
+    std::map<std::string, std::string> elements;              // key → chain
+    std::vector<std::pair<std::string, std::string>> ranges;  // of keys
   };
   friend class RuleParser;
 
@@ -72,7 +73,7 @@ class KernelModel {
   std::string change(const ElementChange& change);
   std::string dangling() const;
   bool in_set(const std::string& name, const std::string& key) const;
-  bool in_ranges(const std::string& name, std::uint32_t value) const;
+  bool in_ranges(const std::string& name, const std::string& key) const;
 
   std::set<Table> tables_;
   std::map<std::string, Chain> chains_;

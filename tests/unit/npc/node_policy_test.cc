@@ -181,7 +181,7 @@ TEST_CASE("node policy: addresses: a new owner has none of the old one's permiss
   Letters w;
   w.policy("x", "from-b", kFromB);
   w.world.settle();
-  const Ipv4Addr reused = w.world.address_of("x/b");
+  const IpAddr reused = w.world.address_of("x/b");
   // The old pod is still known; the new one's node has announced it.
   w.world.pod({.name_space = "y", .name = "new", .node = "n3", .uid = "9"});
   for (auto& host : w.world.hosts())
@@ -195,7 +195,7 @@ TEST_CASE("node policy: announcements: one that comes before its pod is kept for
   Letters w;
   w.policy("x", "from-b", kFromB);
   auto& host = w.world.host(0);
-  const Ipv4Addr address = ip("10.32.7.7");
+  const IpAddr address = ip("10.32.7.7");
   for (auto& each : w.world.hosts())
     each.policy->on_announced(w.world.now(), {.pod = {"x", "early", "5"}, .addresses = {address}});
   w.world.pod(

@@ -9,19 +9,16 @@ namespace weft::npc::test {
 
 namespace {
 
-constexpr std::uint8_t kTcp = 6;
+constexpr std::uint8_t kTcp = 6, kIcmp6 = 58;
 
 std::uint8_t protocol_number(const std::string& name) {
   return name == "tcp" ? kTcp : name == "udp" ? 17 : name == "sctp" ? 132 : 0;
 }
 
-std::pair<std::uint32_t, std::uint32_t> address_range(const std::string& text) {
-  if (auto cidr = Cidr::parse(text)) {
-    return {cidr->first().value,
-            static_cast<std::uint32_t>(cidr->first().value + cidr->size() - 1)};
-  }
+std::pair<IpAddr, IpAddr> address_range(const std::string& text) {
+  if (auto cidr = IpNet::parse(text)) return {cidr->first(), cidr->last()};
   const auto parts = split(text, '-');
-  return {Ipv4Addr::parse(parts.front())->value, Ipv4Addr::parse(parts.back())->value};
+  return {*IpAddr::parse(parts.front()), *IpAddr::parse(parts.back())};
 }
 
 std::string port_key(const Packet& packet) {
@@ -48,9 +45,13 @@ std::vector<std::string> words_of(const std::string& text) {
   return out;
 }
 
-std::string key_of_address(Ipv4Addr address) {
+std::string key_of_address(const IpAddr& address) {
+  return std::string(as_text(address.wire()));
+}
+
+std::string key_of_port(std::uint16_t port) {
   Bytes out;
-  Writer(out).u32(address.value);
+  Writer(out).u16(port);
   return std::string(as_text(out));
 }
 
@@ -73,49 +74,76 @@ bool RuleParser::next(const std::string& pattern) {
   return true;
 }
 
-// What concerns IPv6 only: these packets are IPv4.
-void RuleParser::never() {
-  require([](const KernelModel&, const Packet&) { return false; });
+void RuleParser::require(Family family) {
+  require([family](const KernelModel&, const Packet& p) { return p.from.family() == family; });
 }
 
-bool RuleParser::addresses() {
-  if (next("ip saddr . ip daddr @*")) {
-    require([set = taken_[0]](const KernelModel& k, const Packet& p) {
-      return k.in_set(set, key_of_address(p.from) + key_of_address(p.to));
+// Each of these matches packets of one family only.
+bool RuleParser::addresses(Family family) {
+  const std::string ip = family == Family::ipv4 ? "ip" : "ip6";
+  const auto look_up = [&](std::string (*key)(const Packet&)) {
+    require([set = taken_[0], key](const KernelModel& k, const Packet& p) {
+      return k.in_set(set, key(p));
+    });
+  };
+  if (next(ip + " saddr . " + ip + " daddr @*")) {
+    look_up([](const Packet& p) { return key_of_address(p.from) + key_of_address(p.to); });
+  } else if (next(ip + " daddr . meta l4proto . th dport @*")) {
+    look_up(port_key);
+  } else if (next("oifname . " + ip + " daddr @*")) {
+    look_up([](const Packet& p) { return interface_key(p.out) + key_of_address(p.to); });
+  } else if (next("iifname . " + ip + " saddr @*")) {
+    look_up([](const Packet& p) { return interface_key(p.in) + key_of_address(p.from); });
+  } else if (!one_address(ip + " saddr ", true) && !one_address(ip + " daddr ", false) &&
+             !next("ether type " + ip) &&
+             !next(family == Family::ipv4 ? "meta nfproto ipv4" : "meta nfproto ipv6")) {
+    return false;
+  }
+  require(family);
+  return true;
+}
+
+bool RuleParser::one_address(const std::string& field, bool source) {
+  auto address = [source](const Packet& p) {
+    return source ? p.from : p.to;
+  };
+  if (next(field + "vmap @*")) {
+    rule_.verdict = "vmap";
+    rule_.target = taken_[0];
+    rule_.by_source = source;
+    return true;
+  }
+  if (next(field + "@*")) {
+    require([set = taken_[0], address](const KernelModel& k, const Packet& p) {
+      const std::string key = key_of_address(address(p));
+      return k.in_set(set, key) || k.in_ranges(set, key);
     });
     return true;
   }
-  if (next("ip daddr . meta l4proto . th dport @*")) {
-    require([set = taken_[0]](const KernelModel& k, const Packet& p) {
-      return k.in_set(set, port_key(p));
-    });
+  const bool differs = next(field + "!= *");
+  if (!differs && !next(field + "*")) return false;
+  require([range = address_range(taken_[0]), address, differs](auto&, const Packet& p) {
+    return (range.first <= address(p) && address(p) <= range.second) != differs;
+  });
+  return true;
+}
+
+bool RuleParser::icmp6() {
+  if (next("ip6 hoplimit 255")) {
+    require([](auto&, const Packet& p) { return !p.from.is_ipv4() && p.hop_limit == 255; });
     return true;
   }
-  for (bool source : {true, false}) {
-    const std::string side = source ? "ip saddr " : "ip daddr ";
-    auto address = [source](const Packet& p) {
-      return source ? p.from : p.to;
-    };
-    if (next(side + "vmap @*")) {
-      rule_.verdict = "vmap";
-      rule_.target = taken_[0];
-      rule_.by_source = source;
-      return true;
-    }
-    if (next(side + "@*")) {
-      require([set = taken_[0], address](const KernelModel& k, const Packet& p) {
-        return k.in_set(set, key_of_address(address(p))) || k.in_ranges(set, address(p).value);
-      });
-      return true;
-    }
-    if (next(side + "*")) {
-      require([range = address_range(taken_[0]), address](const KernelModel&, const Packet& p) {
-        return range.first <= address(p).value && address(p).value <= range.second;
-      });
-      return true;
-    }
-  }
-  return false;
+  if (!next("icmpv6 type {")) return false;
+  const std::map<std::string, int> known{
+      {"mld-listener-query", 130},  {"mld-listener-report", 131}, {"mld-listener-done", 132},
+      {"nd-neighbor-solicit", 135}, {"nd-neighbor-advert", 136},  {"mld2-listener-report", 143}};
+  std::set<int> types;
+  while (!next("}") && next("*"))
+    types.insert(known.at(taken_[0].substr(0, taken_[0].find(','))));
+  require([types](auto&, const Packet& p) {
+    return p.protocol == kIcmp6 && types.contains(p.icmp6_type);
+  });
+  return true;
 }
 
 bool RuleParser::ports() {
@@ -123,7 +151,7 @@ bool RuleParser::ports() {
     const std::uint8_t number = protocol_number(protocol);
     if (next(protocol + " dport @*")) {
       require([set = taken_[0], number](const KernelModel& k, const Packet& p) {
-        return p.protocol == number && k.in_ranges(set, p.port);
+        return p.protocol == number && k.in_ranges(set, key_of_port(p.port));
       });
       return true;
     }
@@ -148,8 +176,9 @@ bool RuleParser::metadata() {
     require(std::move(test));
     return true;
   };
-  if (next("meta nfproto ipv4") || next("ether type ip")) return true;
-  if (next("ct state established,related")) {
+  if (next("ether type != ip6"))
+    return add([](auto&, const Packet& p) { return p.from.is_ipv4(); });
+  if (next("ct state established,related") || next("ether type arp")) {
     return add([](const KernelModel&, const Packet&) { return false; });
   }
   if (next("ct mark and * != 0")) return add([](auto&, const Packet& p) { return p.cut; });
@@ -159,7 +188,13 @@ bool RuleParser::metadata() {
   }
   if (next("meta mark and * != 0")) return add([](auto&, const Packet& p) { return p.forwarded; });
   if (next("meta mark and * == 0")) return add([](auto&, const Packet& p) { return !p.forwarded; });
+  if (next("meta oif 0")) return add([](auto&, const Packet& p) { return p.out.empty(); });
   if (next("fib saddr type local")) return add([](auto&, const Packet& p) { return p.from_local; });
+  if (next("iifname != @*")) {
+    return add([set = taken_[0]](const KernelModel& k, const Packet& p) {
+      return !k.in_set(set, interface_key(p.in));
+    });
+  }
   if (next("iifname != *")) {
     return add([name = unquoted(taken_[0])](auto&, const Packet& p) { return p.in != name; });
   }
@@ -172,11 +207,6 @@ bool RuleParser::metadata() {
   if (next("iifname @*")) {
     return add([set = taken_[0]](const KernelModel& k, const Packet& p) {
       return k.in_set(set, interface_key(p.in));
-    });
-  }
-  if (next("oifname . ip daddr @*")) {
-    return add([set = taken_[0]](const KernelModel& k, const Packet& p) {
-      return k.in_set(set, interface_key(p.out) + key_of_address(p.to));
     });
   }
   if (next("oifname @*")) {
@@ -218,14 +248,9 @@ bool RuleParser::verdicts() {
 std::optional<KernelModel::Rule> RuleParser::parse() {
   const std::string marks = " meta mark set meta mark or *";
   if (next("iifname \"weave\"" + marks) || next("oifname \"weave\"" + marks)) return rule_;
-  const bool other = words_[0] == "ip6" || words_[0] == "icmpv6" || next("ether type arp") ||
-                     next("ether type ip6");
-  if (other) {
-    never();
-    return rule_;
-  }
   while (at_ < words_.size()) {
-    if (!statements() && !addresses() && !ports() && !metadata() && !verdicts()) {
+    if (!statements() && !addresses(Family::ipv4) && !addresses(Family::ipv6) && !icmp6() &&
+        !ports() && !metadata() && !verdicts()) {
       return std::nullopt;
     }
   }

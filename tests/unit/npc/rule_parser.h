@@ -9,7 +9,8 @@
 namespace weft::npc::test {
 
 std::vector<std::string> words_of(const std::string& text);
-std::string key_of_address(Ipv4Addr address);
+std::string key_of_address(const IpAddr& address);
+std::string key_of_port(std::uint16_t port);
 
 class RuleParser {
  public:
@@ -20,12 +21,14 @@ class RuleParser {
  private:
   // Whether the next words are these; if so, they are taken. "*" is any word, kept in taken_.
   bool next(const std::string& pattern);
-  bool addresses();
+  bool addresses(Family family);
+  bool one_address(const std::string& field, bool source);
+  bool icmp6();
   bool ports();
   bool metadata();
   bool statements();
   bool verdicts();
-  void never();
+  void require(Family family);
   void require(KernelModel::Match match) { rule_.matches.push_back(std::move(match)); }
 
   std::vector<std::string> words_;

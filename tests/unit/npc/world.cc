@@ -26,8 +26,17 @@ Json json(std::string text) {
   return out;
 }
 
-Ipv4Addr ip(const char* text) {
-  return *Ipv4Addr::parse(text);
+IpAddr ip(const char* text) {
+  return *IpAddr::parse(text);
+}
+
+IpAddr six(const IpAddr& address) {
+  return address.is_ipv4() ? *IpAddr::parse("fd10::" + address.text()) : address;
+}
+
+std::string six(const std::string& block) {
+  const IpNet net = *IpNet::parse(block);
+  return six(net.addr()).text() + "/" + std::to_string(96 + net.prefix_len());
 }
 
 Json pod_json(const PodSpec& spec) {
@@ -37,7 +46,8 @@ Json pod_json(const PodSpec& spec) {
   out["metadata"]["labels"] = json(spec.labels);
   out["spec"]["nodeName"] = spec.node;
   out["spec"]["containers"] = Json::array({{{"name", "c"}, {"ports", json(spec.ports)}}});
-  if (!spec.address.empty()) out["status"]["podIPs"] = Json::array({{{"ip", spec.address}}});
+  for (const std::string& address : {spec.address, spec.address6})
+    if (!address.empty()) out["status"]["podIPs"].push_back({{"ip", address}});
   return out;
 }
 
@@ -71,6 +81,9 @@ World::World(int nodes, NodePolicyOptions options) : options_(std::move(options)
   for (const Host& host : hosts_) {
     Json node = node_json(host.name, host.address.text(), "{'kubernetes.io/os': 'linux'}");
     node["metadata"]["annotations"]["weave.works/bridge-address"] = host.bridge.text();
+    node["metadata"]["annotations"]["weave.works/bridge-address6"] = six(host.bridge).text();
+    node["status"]["addresses"].push_back(
+        {{"type", "InternalIP"}, {"address", six(host.address).text()}});
     tell(Kind::nodes, node);
   }
   for (Host& host : hosts_)
@@ -111,17 +124,24 @@ void World::tell(Kind kind, const Json& object) {
   }
 }
 
+std::vector<IpAddr> World::spell(const IpAddr& number) const {
+  const std::uint32_t kind = number.last_32_bits().value % 7;
+  if (!mixed_ || kind == 0) return {number};
+  if (kind == 1) return {six(number)};
+  return {number, six(number)};
+}
+
 // Weaver passes on other nodes' announcements only.
-void World::give(Host& host, const std::string& pod, Ipv4Addr address) {
+void World::give(Host& host, const std::string& pod, const IpAddr& address) {
   const Pod& known = cluster().find(pod)->pod;
   const PodRef ref{known.name_space, known.name, known.uid};
-  if (known.node != host.name) return host.policy->on_announced(now_, {ref, {address}});
-  REQUIRE(host.policy->on_attached(now_,
-                                   {.pod = ref, .interface = "v" + pod, .addresses = {address}}) ==
+  if (known.node != host.name) return host.policy->on_announced(now_, {ref, spell(address)});
+  REQUIRE(host.policy->on_attached(
+              now_, {.pod = ref, .interface = "v" + pod, .addresses = spell(address)}) ==
           Readiness::ready);
 }
 
-void World::attach(const std::string& pod, Ipv4Addr address) {
+void World::attach(const std::string& pod, const IpAddr& address) {
   for (auto at = given_.begin(); at != given_.end();) {
     const bool loses = at->second == address && at->first != pod;
     if (loses) replaced_.insert(at->first);
@@ -132,7 +152,7 @@ void World::attach(const std::string& pod, Ipv4Addr address) {
     give(host, pod, address);
 }
 
-std::optional<Ipv4Addr> World::given(const std::string& pod) const {
+std::optional<IpAddr> World::given(const std::string& pod) const {
   auto at = given_.find(pod);
   return at == given_.end() ? std::nullopt : std::optional(at->second);
 }
@@ -193,11 +213,11 @@ std::size_t World::settle(Host& host) {
   return steps;
 }
 
-const World::Host* World::host_of(Ipv4Addr address) const {
+const World::Host* World::host_of(const IpAddr& address) const {
   const KnownPod* pod = cluster().owner(address);
   for (const Host& host : hosts_) {
     if (pod != nullptr ? pod->pod.node == host.name
-                       : host.address == address || host.bridge == address) {
+                       : six(host.address) == six(address) || six(host.bridge) == six(address)) {
       return &host;
     }
   }
@@ -217,6 +237,7 @@ bool World::connects(const Connection& connection) {
   if (from_pod) {
     // A packet to the own node passes `input` and never `postrouting`.
     const bool own_node = !to_pod && target == source;
+    if (own_node) packet.out.clear();
     out = source->kernel.pass(own_node ? "own_node" : "egress", packet).accepted;
   }
   if (to_pod) {
@@ -233,7 +254,7 @@ bool World::connects(const Connection& connection) {
   return out && in;
 }
 
-Ipv4Addr World::address_of(const std::string& pod) const {
+IpAddr World::address_of(const std::string& pod) const {
   const KnownPod* known = cluster().find(pod);
   REQUIRE_MESSAGE(known != nullptr, pod);
   REQUIRE(!known->claims().empty());

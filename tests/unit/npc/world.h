@@ -19,7 +19,10 @@ namespace weft::npc::test {
 
 // JSON with ' for ".
 Json json(std::string text);
-Ipv4Addr ip(const char* text);
+IpAddr ip(const char* text);
+// The IPv6 spelling of an IPv4 address or block, behind fd10::/96; an IPv6 one as it is.
+IpAddr six(const IpAddr& address);
+std::string six(const std::string& block);
 
 struct PodSpec {
   std::string name_space, name, address, node;
@@ -27,6 +30,7 @@ struct PodSpec {
   std::string ports = "[]";  // of its container
   std::string uid = "1";
   std::string more = "{}";  // spec.hostNetwork and the like
+  std::string address6{};
 };
 Json pod_json(const PodSpec& spec);
 Json namespace_json(const std::string& name, const std::string& labels);
@@ -36,8 +40,13 @@ Json policy_json(const std::string& name_space, const std::string& name, const s
 
 class World {
  public:
-  // Nodes n1, n2, … with addresses 192.168.0.1, … and bridges 10.47.0.1, …
+  // Nodes n1, n2, … with addresses 192.168.0.1, … and bridges 10.47.0.1, …, and six() of each.
   explicit World(int nodes, NodePolicyOptions options = {});
+
+  // From now on attach() gives both families to most pods, and IPv4 or IPv6 alone to some.
+  void mix_families() { mixed_ = true; }
+  // The addresses of a pod with this number.
+  std::vector<IpAddr> spell(const IpAddr& number) const;
 
   void tell(Kind kind, const Json& object);
   void forget(Kind kind, const std::string& key);
@@ -46,9 +55,9 @@ class World {
   void cluster_policy(const std::string& name, const std::string& spec);
   // The pod's own node gives it an address and announces that to the others. The API server does
   // not know yet; a pod that had the address before is gone, and still known.
-  void attach(const std::string& pod, Ipv4Addr address);
+  void attach(const std::string& pod, const IpAddr& address);
   // The address that a pod was given so; nothing if there is none, or it is another's by now.
-  std::optional<Ipv4Addr> given(const std::string& pod) const;
+  std::optional<IpAddr> given(const std::string& pod) const;
   bool replaced(const std::string& pod) const { return replaced_.contains(pod); }
   // The API server learns which pods are gone.
   void catch_up();
@@ -59,11 +68,11 @@ class World {
   bool connects(const Connection& connection);
   bool connects(const std::string& from, const std::string& to, std::uint16_t port = 80,
                 Protocol protocol = Protocol::tcp);
-  Ipv4Addr address_of(const std::string& pod) const;
+  IpAddr address_of(const std::string& pod) const;
 
   struct Host {
     std::string name;
-    Ipv4Addr address, bridge;
+    IpAddr address, bridge;
     std::unique_ptr<NodePolicy> policy;
     KernelModel kernel;
     std::vector<Notice> notices;
@@ -82,16 +91,17 @@ class World {
   KernelModel anew(const Host& host);
 
  private:
-  const Host* host_of(Ipv4Addr address) const;
+  const Host* host_of(const IpAddr& address) const;
 
   void introduce(Host& host) const;
-  void give(Host& host, const std::string& pod, Ipv4Addr address);
+  void give(Host& host, const std::string& pod, const IpAddr& address);
 
   NodePolicyOptions options_;
   std::map<std::pair<Kind, std::string>, Json> objects_;
   std::vector<Host> hosts_;
-  std::map<std::string, Ipv4Addr> given_;
+  std::map<std::string, IpAddr> given_;
   std::set<std::string> replaced_;
+  bool mixed_ = false;
   TimePoint now_{std::chrono::hours(1)};
 };
 

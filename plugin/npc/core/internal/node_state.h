@@ -22,12 +22,12 @@ inline bool same_pod(const PodRef& ref, const Pod& pod) {
 
 // An address that the CNI plugin gave to a pod here.
 struct Given {
-  Ipv4Addr address;
+  IpAddr address;
   std::string interface;  // behind which it is; empty: an older version did not save it
 };
 
 // Sorts the addresses, removes duplicates, and keeps no more than a pod may have.
-std::vector<Ipv4Addr> distinct_addresses(std::vector<Ipv4Addr> addresses);
+std::vector<IpAddr> distinct_addresses(std::vector<IpAddr> addresses);
 
 struct NodePolicy::State {
   explicit State(NodePolicyOptions given)
@@ -44,7 +44,7 @@ struct NodePolicy::State {
   // nullptr: it is gone.
   void change_pod(TimePoint now, const std::string& key, const KnownPod* next);
   // Another pod has been given the address: takes it from all that claim it, but for `to`.
-  void take_from_others(TimePoint now, Ipv4Addr address, const PodRef& to);
+  void take_from_others(TimePoint now, const IpAddr& address, const PodRef& to);
   void remember_gone(TimePoint now, const std::string& uid);
   void change_namespace(TimePoint now, const std::string& name, std::optional<Labels> labels);
   void change_node(TimePoint now, const std::string& name, std::optional<Node> node);
@@ -55,7 +55,7 @@ struct NodePolicy::State {
   // Whether an interface of the pod is there, whatever the API server says of it.
   bool lives_here(const KnownPod& known) const;
   // The pod has lost these addresses with their interface.
-  void take_from(TimePoint now, const std::string& key, const std::vector<Ipv4Addr>& addresses);
+  void take_from(TimePoint now, const std::string& key, const std::vector<IpAddr>& addresses);
   // The API server has deleted it.
   void erase_pod(TimePoint now, const std::string& key);
   void forget_pod(TimePoint now, const std::string& key);
@@ -64,10 +64,20 @@ struct NodePolicy::State {
   // What an earlier run gave to a pod, if its interface is still there.
   void recall_given(KnownPod& next);
   void give(KnownPod& next, const std::vector<Given>& given);
+  // Completes what an older version has saved: it knew no IPv6 addresses, and the API server does.
+  void give_ipv6(KnownPod& next);
 
   // node_update.cc: outputs.
   void recompile(TimePoint now);
-  void place(const KnownPod& pod, const PodClass& rules, LocalElements& into) const;
+  // IPv6 addresses that the guard allows an interface, and that no pod here claims; by interface.
+  using Unclaimed = std::multimap<std::string, IpAddr>;
+  Unclaimed unclaimed() const;
+  // The addresses of one family by which a pod of this node is closed.
+  std::vector<IpAddr> addresses_here(const KnownPod& pod, Family family,
+                                     const Unclaimed& more) const;
+  void place(const std::vector<IpAddr>& addresses, const PodClass& rules,
+             LocalElements& into) const;
+  void place_port(const IpAddr& address, const PodClass& rules, LocalElements& into) const;
   void hint_dns(const std::set<std::string>& without);
   void retire_reasons(TimePoint now, const Definitions& next);
   void due_by(TimePoint when);
@@ -96,7 +106,7 @@ struct NodePolicy::State {
   std::array<bool, kKinds> kind_synced{};
   std::array<std::set<std::string>, kKinds> unconfirmed;  // known from an earlier run only
   std::map<std::string, std::string> policy_texts;        // by kind and key, as save() writes them
-  std::map<Ipv4Addr, Port> ports;
+  std::map<IpAddr, Port> ports;
   // All interfaces of pods, and whether they are routers; none: nobody has looked yet.
   std::optional<std::map<std::string, bool>> interfaces;
   std::map<std::string, std::vector<Given>> given_before;  // by an earlier run, by UID

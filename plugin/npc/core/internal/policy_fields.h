@@ -16,9 +16,10 @@ std::string unknown_field(const Json& object, std::initializer_list<std::string_
 // What of a list is not supported: "a list of 60000 rules, more than 10000,"; "": nothing.
 std::string list_fault(const Json& list, std::size_t max, const std::string& what);
 
-// The kind of an IP block. IPv6 blocks are valid and match no address of ours.
-enum class BlockKind : std::uint8_t { ipv4, ipv6, invalid };
-BlockKind parse_block(const Json* value, Cidr& out);
+// The kind of an IP block. A mapped one (::ffff:10.0.0.0/104) is valid and matches nothing: it is
+// written as IPv6, and no packet of IPv6 has such an address.
+enum class BlockKind : std::uint8_t { addresses, mapped, invalid };
+BlockKind parse_block(const Json* value, IpNet& out);
 
 // A number of 1 to 65535, or nullopt.
 std::optional<std::uint16_t> port_number(const Json* value);
