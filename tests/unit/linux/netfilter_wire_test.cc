@@ -71,7 +71,7 @@ TEST_CASE("nft elements: key: every part of a concatenation begins at a multiple
 TEST_CASE("nft elements: batch: what does not fit into one message goes into several") {
   NftElementChange change{.where = {.table = "t", .set = "s"}};
   for (std::uint32_t i = 0; i < 10'000; ++i)
-    change.elements.push_back({.key = NftKey().ip({i}).bytes()});
+    change.elements.push_back({.key = NftKey().ip(Ipv4Addr{i}).bytes()});
   const auto batch = write_batch(std::span(&change, 1), 1);
   REQUIRE(batch);
   CHECK(batch->last == 4);

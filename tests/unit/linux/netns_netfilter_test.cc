@@ -27,7 +27,7 @@ struct FilterHost {
 };
 
 Bytes address(std::uint32_t low) {
-  return NftKey().ip({(10U << 24) + low}).bytes();
+  return NftKey().ip(Ipv4Addr{(10U << 24) + low}).bytes();
 }
 
 constexpr const char* kTable =
@@ -66,10 +66,10 @@ TEST_CASE("nft elements: kernel: one transaction fills sets and maps of several 
   const std::vector<NftElementChange> changes{
       {.where = kSet, .elements = {{.key = address(1)}, {.key = address(2)}}},
       {.where = {.table = "t", .set = "n"},
-       .elements = {{.key = NftKey().ip({1}).protocol(17).port(53).bytes()}}},
+       .elements = {{.key = NftKey().ip(Ipv4Addr{1}).protocol(17).port(53).bytes()}}},
       {.where = kMap, .elements = {{.key = address(1), .chain = "one"}}},
       {.where = {.family = NftFamily::bridge, .table = "t", .set = "p"},
-       .elements = {{.key = NftKey().link("vethwepl1").ip({0x0a000001}).bytes()}}}};
+       .elements = {{.key = NftKey().link("vethwepl1").ip(Ipv4Addr{0x0a000001}).bytes()}}}};
   REQUIRE(host.elements.apply(changes));
   REQUIRE(host.elements.apply(changes));  // what is there may come again
   const std::string shown = shell("nft list ruleset");
