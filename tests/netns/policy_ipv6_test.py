@@ -3,7 +3,6 @@
 """Network policies for pods with IPv6, as the kernel enforces them: each construct holds for both
 families, and what only IPv6 has is no way around them. With WEFT_RELEASED a version that knows no
 IPv6 takes turns with this one."""
-import contextlib
 import json
 import re
 import socket
@@ -219,12 +218,6 @@ def _names(npc):
     return set(re.findall(r"(?:chain|set) ([acnps]-\w{24})", npc.nft("list", "ruleset")))
 
 
-def _saved(npc):
-    with contextlib.suppress(FileNotFoundError), open(f"{npc.folder}/npc.state") as file:
-        return file.read()
-    return ""
-
-
 def test_versions():
     """The older version cannot open IPv6 to a closed pod, and must not."""
     if not released.FOLDER or not released.has("weave-npc"):
@@ -241,7 +234,7 @@ def test_versions():
         ours = _names(npc)
 
         wait_for("which is saved", PATIENCE,
-                 lambda: all(word in _saved(npc) for word in (B6, '"deny"', '"p"')))
+                 lambda: all(word in npc.saved() for word in (B6, '"deny"', '"p"')))
         lab.api.stop()
         npc.program = older
         restart(npc)
@@ -251,7 +244,7 @@ def test_versions():
               _names(npc) and _names(npc) < ours)
         lab.api_up()
         restart(npc)
-        wait_for("it saves what it knows", PATIENCE, lambda: B6 not in _saved(npc))
+        wait_for("it saves what it knows", PATIENCE, lambda: B6 not in npc.saved())
         npc.program = newer
         restart(npc)
         holds(lab, "this version takes over again", ipv4 + ipv6, refused)

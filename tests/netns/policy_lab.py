@@ -145,6 +145,12 @@ class Npc:
         with open(self.log, errors="replace") as file:
             return file.read()
 
+    def saved(self):
+        """npc.state. The lab has no guard, so after a restart only this tells pods' interfaces."""
+        with contextlib.suppress(FileNotFoundError), open(f"{self.folder}/npc.state") as file:
+            return file.read()
+        return ""
+
     def nft(self, *arguments):
         return netns.sh(*netns.command(self.ns, "nft", *arguments))
 

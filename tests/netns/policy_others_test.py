@@ -227,6 +227,7 @@ def test_own_node():
                                   capture_output=True).returncode == 0
         lab.policy("p", {"podSelector": POD_A["podSelector"], "policyTypes": ["Egress"]})
         wait_for("a pod that is closed for egress reaches its own node", 5, answers)
+        wait_for("its interface is saved", 20, lambda: "vethweplxa" in npc.saved())
         npc.stop()
         npc.start(WEFT_NPC_OWN_NODE="enforce")
         wait_for("with WEFT_NPC_OWN_NODE=enforce it does not, by IPv6 either", 15,

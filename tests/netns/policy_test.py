@@ -367,6 +367,7 @@ def test_troubles():
         attempts = [attempt for attempt in ALL if attempt[1] != "o"]
         closed &= set(attempts)
         settles(lab, "b is open to a alone", attempts, closed, 10)
+        wait_for("its interface is saved", 20, lambda: "vethweplxb" in npc.saved())
         _check_second(lab)
         _check_kills(lab, npc)
         _check_lonely(lab, npc, attempts, closed)
