@@ -4,6 +4,7 @@
 #include <algorithm>
 
 #include "base/ensure.h"
+#include "base/text.h"
 
 namespace weft {
 
@@ -30,6 +31,34 @@ Result<Spelling> Spelling::ipv6_alone(const IpNet& prefix) {
   return out;
 }
 
+std::variant<Spelling, std::string> Spelling::of_options(std::string_view range6,
+                                                         std::string_view families) {
+  std::string wanted(trim(families));
+  for (char& c : wanted)
+    if (c >= 'A' && c <= 'Z') c = static_cast<char>(c - 'A' + 'a');
+  if (!wanted.empty() && wanted != "ipv4" && wanted != "ipv6" && wanted != "both") {
+    return "--ipalloc-families '" + std::string(families) + "': write ipv4, ipv6 or both";
+  }
+  const std::string text(trim(range6));
+  if (text.empty()) {
+    if (wanted.empty() || wanted == "ipv4") return Spelling();
+    return "--ipalloc-families=" + wanted + " needs --ipalloc-range6";
+  }
+  const std::string subject = "--ipalloc-range6 '" + text + "'";
+  const auto prefix = IpNet::parse(text);
+  if (!prefix) {
+    return subject + (IpAddr::parse(text) ? ": its prefix length is missing" : " is no prefix") +
+           ", as in fd10:32::/64";
+  }
+  if (prefix->family() == Family::ipv6 && !prefix->is_subnet()) {
+    return subject + ": bits after network prefix are not all zero; the subnet it lies in is " +
+           prefix->subnet().text();
+  }
+  const auto spelling = wanted == "ipv6" ? ipv6_alone(*prefix) : both(*prefix);
+  if (!spelling) return subject + " " + std::string(spelling.error().what);
+  return wanted == "ipv4" ? Spelling() : *spelling;
+}
+
 std::optional<Spelling> Spelling::shown_by(const std::vector<IpNet>& addresses) {
   if (addresses.empty()) return std::nullopt;
   Result<Spelling> found = Spelling();
@@ -42,9 +71,15 @@ std::optional<Spelling> Spelling::shown_by(const std::vector<IpNet>& addresses) 
 }
 
 std::vector<IpNet> Spelling::of(Cidr number) const {
+  return of(std::vector{number});
+}
+
+std::vector<IpNet> Spelling::of(const std::vector<Cidr>& numbers) const {
   std::vector<IpNet> out;
-  for (const Family family : kFamilies)
-    if (has(family)) out.push_back(in(family, number));
+  for (const Family family : kFamilies) {
+    for (const Cidr number : numbers)
+      if (has(family)) out.push_back(in(family, number));
+  }
   return out;
 }
 
@@ -69,10 +104,7 @@ IpAddr Spelling::in(Family family, Ipv4Addr number) const {
 }
 
 std::optional<Cidr> Spelling::number_of(const IpNet& address) const {
-  if (address.family() == Family::ipv4) return address.ipv4();
-  const auto number = number_of(address.addr());
-  if (!number || address.prefix_len() < kPrefixLenMax) return std::nullopt;
-  return Cidr::make(*number, address.prefix_len() - kPrefixLenMax);
+  return number_of(address.addr()) ? number_in(address) : std::nullopt;
 }
 
 std::optional<Ipv4Addr> Spelling::number_of(const IpAddr& address) const {
@@ -80,10 +112,26 @@ std::optional<Ipv4Addr> Spelling::number_of(const IpAddr& address) const {
   return spelt ? std::optional(address.last_32_bits()) : std::nullopt;
 }
 
-std::vector<Cidr> Spelling::numbers_of(const std::vector<IpNet>& addresses) const {
+std::string Spelling::why_no_number(const IpNet& address) const {
+  return address.text() + (prefix_ ? " is not in " + prefix_->text()
+                                   : " is IPv6, and weaver runs without --ipalloc-range6");
+}
+
+std::optional<Cidr> number_in(const IpNet& address) {
+  if (address.family() == Family::ipv4) return address.ipv4();
+  if (address.prefix_len() < Spelling::kPrefixLenMax) return std::nullopt;
+  return Cidr::make(address.addr().last_32_bits(), address.prefix_len() - Spelling::kPrefixLenMax);
+}
+
+std::optional<IpAddr> of_family(const std::vector<IpAddr>& addresses, Family family) {
+  const auto at = std::ranges::find(addresses, family, &IpAddr::family);
+  return at == addresses.end() ? std::nullopt : std::optional(*at);
+}
+
+std::vector<Cidr> numbers_in(const std::vector<IpNet>& addresses) {
   std::vector<Cidr> out;
   for (const IpNet& address : addresses) {
-    const auto number = number_of(address);
+    const auto number = address.addr().loopback() ? std::nullopt : number_in(address);
     if (number && std::ranges::count(out, *number) == 0) out.push_back(*number);
   }
   return out;

@@ -5,6 +5,8 @@
 #pragma once
 
 #include <optional>
+#include <string>
+#include <variant>
 #include <vector>
 
 #include "base/ip_addr.h"
@@ -20,6 +22,10 @@ class Spelling {
   // `prefix` as given to --ipalloc-range6. An error's text goes on a sentence that begins with it.
   static Result<Spelling> both(const IpNet& prefix);
   static Result<Spelling> ipv6_alone(const IpNet& prefix);
+  // Of the values of --ipalloc-range6 and --ipalloc-families, each of which may be empty. A text
+  // says what is wrong with them.
+  static std::variant<Spelling, std::string> of_options(std::string_view range6,
+                                                        std::string_view families);
   // The spelling by which one number became these addresses; nullopt if there is none.
   static std::optional<Spelling> shown_by(const std::vector<IpNet>& addresses);
 
@@ -29,6 +35,7 @@ class Spelling {
 
   // In each family that pods have, IPv4 first.
   std::vector<IpNet> of(Cidr number) const;
+  std::vector<IpNet> of(const std::vector<Cidr>& numbers) const;
   std::vector<IpAddr> of(Ipv4Addr number) const;
   // In one family, which must be IPv4 or one that has() affirms.
   IpNet in(Family family, Cidr number) const;
@@ -39,8 +46,8 @@ class Spelling {
   // IPv4 is the number itself. nullopt: IPv6 that is not behind the prefix.
   std::optional<Cidr> number_of(const IpNet& address) const;
   std::optional<Ipv4Addr> number_of(const IpAddr& address) const;
-  // Those that have one, each once, in the order given.
-  std::vector<Cidr> numbers_of(const std::vector<IpNet>& addresses) const;
+  // "fd11::1/108 is not in fd10:32::/96"
+  std::string why_no_number(const IpNet& address) const;
 
   friend bool operator==(const Spelling&, const Spelling&) = default;
 
@@ -48,5 +55,14 @@ class Spelling {
   std::optional<IpNet> prefix_;
   bool ipv4_ = true;
 };
+
+// The number in an address, whatever its prefix: an interface keeps its addresses when the host
+// gets another one, or none. nullopt: IPv6 in a subnet that is larger than /96.
+std::optional<Cidr> number_in(const IpNet& address);
+// Of those that have one; each once, in the order given.
+std::vector<Cidr> numbers_in(const std::vector<IpNet>& addresses);
+
+// The first address of that family.
+std::optional<IpAddr> of_family(const std::vector<IpAddr>& addresses, Family family);
 
 }  // namespace weft

@@ -85,20 +85,36 @@ class AddOperation {
     auto ipam = delegated_ ? allocate_by_delegate() : allocate_built_in();
     if (!ipam) return ipam.fault();
     if (call_.role == Role::ipam) return ipam_result(call_.conf, *ipam);
+    std::vector<PodPlan> plans;
+    for (const Family family : kFamilies) {
+      const auto address = std::ranges::find(ipam->addresses, family, &IpNet::family);
+      if (address == ipam->addresses.end()) continue;
+      auto plan = plan_family(*ipam, *address);
+      if (!plan) return plan.fault();
+      plans.push_back(std::move(*plan));
+    }
+    return plug(*ipam, plans);
+  }
+
+  // `address` is the container's first of a family.
+  Outcome<PodPlan> plan_family(const IpamOutcome& ipam, const IpNet& address) {
+    const Family family = address.family();
     NetConf conf = call_.conf;
-    if (has_default_route_beside(call_.env.netns, interface_name(conf, call_.env))) {
+    if (has_default_route_beside(call_.env.netns, interface_name(conf, call_.env), family)) {
       conf.default_route = false;
     }
-    const bool needed = needs_bridge_gateway(conf, *ipam);
-    std::optional<Ipv4Addr> gateway;
-    if (needed || needs_bridge_gateway(call_.conf, *ipam)) {
-      auto found = bridge_gateway(*ipam);
+    const bool needed = needs_bridge_gateway(conf, ipam, family);
+    std::optional<IpAddr> gateway;
+    if (needed || needs_bridge_gateway(call_.conf, ipam, family)) {
+      auto found = bridge_gateway(address);
       if (!found && needed) return found.fault();
       if (found) gateway = *found;
     }
     // Kept for when the interface that now has the default route is gone.
-    record_.gateway = plan_pod(call_.conf, *ipam, gateway).gateway;
-    return plug(*ipam, plan_pod(conf, *ipam, needed ? gateway : std::nullopt));
+    if (const auto kept = plan_pod(call_.conf, ipam, family, gateway).gateway) {
+      record_.gateways.push_back(*kept);
+    }
+    return plan_pod(conf, ipam, family, needed ? gateway : std::nullopt);
   }
 
   void undo() {
@@ -162,7 +178,11 @@ class AddOperation {
   }
 
   Outcome<IpamOutcome> allocate_built_in() {
-    auto wanted = wanted_addresses();
+    // Only an allocation tells by itself how numbers are spelt.
+    const auto usual = call_.conf.ips.empty() ? SpeltNumber{} : client_.default_subnet();
+    if (!usual) return usual.fault();
+    const auto wanted = wanted_numbers(
+        call_.conf.ips, call_.conf.ipam.subnet.value_or(usual->number), usual->spelling);
     if (!wanted) return wanted.fault();
     const auto subnet = wanted->empty()
                             ? call_.conf.ipam.subnet
@@ -177,50 +197,34 @@ class AddOperation {
     if (wanted->empty()) {
       auto address = client_.allocate(ident_, subnet);
       if (!address) return address.fault();
-      return built_in_outcome(call_.conf, {*address});
+      return built_in_outcome(call_.conf, {address->number}, address->spelling);
     }
     for (const Cidr& address : *wanted) {
       if (auto ok = client_.claim(ident_, address); !ok) return ok.fault();
     }
-    return built_in_outcome(call_.conf, *wanted);
+    return built_in_outcome(call_.conf, *wanted, usual->spelling);
   }
 
-  // The addresses requested by the capability "ips"; one without a length belongs to our subnet.
-  Outcome<std::vector<Cidr>> wanted_addresses() const {
-    std::vector<Cidr> out;
-    std::optional<Cidr> subnet = call_.conf.ipam.subnet;
-    for (const WantedIp& wanted : call_.conf.ips) {
-      if (!wanted.cidr && !subnet) {
-        auto found = client_.default_subnet();
-        if (!found) return found.fault();
-        subnet = *found;
-      }
-      out.push_back(wanted.cidr ? *wanted.cidr : *Cidr::make(wanted.addr, subnet->prefix_len()));
-    }
-    return out;
-  }
-
-  // Returns an address of the bridge that the container can use as gateway, and creates one if
-  // there is none.
-  Outcome<Ipv4Addr> bridge_gateway(const IpamOutcome& ipam) {
+  // Returns an address of the bridge that a container with the address `pod` can use as gateway,
+  // and creates one if there is none. None: the daemon has no addresses of that family.
+  Outcome<std::optional<IpAddr>> bridge_gateway(const IpNet& pod) {
     auto addresses = bridge_addresses();
     if (!addresses) return addresses.fault();
-    const Cidr pod = ipam.addresses.front();
-    for (const Cidr& address : *addresses) {
-      if (pod.contains(address.addr())) return address.addr();
+    std::erase_if(*addresses, [&](const IpNet& own) { return own.family() != pod.family(); });
+    for (const IpNet& address : *addresses) {
+      if (pod.contains(address.addr())) return std::optional(address.addr());
     }
-    if (delegated_ && !addresses->empty()) return addresses->front().addr();
+    if (delegated_ && !addresses->empty()) return std::optional(addresses->front().addr());
     const bool in_default_subnet =
         delegated_ || (!call_.conf.ipam.subnet && call_.conf.ips.empty());
-    auto exposed = client_.allocate(
-        std::string(kExposeIdent),
-        in_default_subnet ? std::nullopt : Cidr::make(pod.first(), pod.prefix_len()));
+    auto exposed = client_.allocate(std::string(kExposeIdent),
+                                    in_default_subnet ? std::nullopt : number_in(pod.subnet()));
     if (!exposed) return exposed.fault();
-    if (auto ok = client_.expose(*exposed); !ok) return ok.fault();
-    return exposed->addr();
+    if (auto ok = client_.expose(exposed->number); !ok) return ok.fault();
+    return of_family(exposed->spelling.of(exposed->number.addr()), pod.family());
   }
 
-  Outcome<std::vector<Cidr>> bridge_addresses() const {
+  Outcome<std::vector<IpNet>> bridge_addresses() const {
     const std::string doing = "looking at the bridge " + call_.conf.bridge;
     auto nl = net::Netlink::open();
     if (!nl) return plumbing_fault(nl.error(), doing);
@@ -231,11 +235,11 @@ class AddOperation {
     return *addresses;
   }
 
-  Outcome<CniResult> plug(const IpamOutcome& ipam, const PodPlan& plan) {
+  Outcome<CniResult> plug(const IpamOutcome& ipam, const std::vector<PodPlan>& plans) {
     Outcome<> prepared;  // keeps the whole Fault, which attach_pod() cannot return
     const auto prepare = [&](const net::PodLink& link) -> Result<> {
-      prepared = guard(plan, link);
-      if (prepared) prepared = enforce_policies(plan, link);
+      prepared = guard(ipam, link);
+      if (prepared) prepared = enforce_policies(ipam, link);
       if (prepared) return {};
       return Error{Errc::system, 0, "the container is not ready for traffic"};
     };
@@ -245,14 +249,15 @@ class AddOperation {
                           .bridge = call_.conf.bridge,
                           .mtu = call_.conf.mtu,
                           .mac = call_.conf.mac,
-                          .addresses = plan.addresses,
-                          .gateway = plan.gateway,
+                          .addresses = ipam.addresses,
                           .routes = {},
                           .hairpin = call_.conf.hairpin,
                           .witness = {.named = [this](const std::string& name) { on_named(name); },
                                       .before_traffic = prepare}};
-    for (const ConfRoute& route : plan.routes)
-      spec.routes.push_back({route.dst, route.gw});
+    for (const PodPlan& plan : plans) {
+      for (const ConfRoute& route : plan.routes)
+        spec.routes.push_back({route.dst, route.gw});
+    }
     auto link = net::attach_pod(spec);
     if (!prepared) return prepared.fault();
     if (!link) {
@@ -263,8 +268,8 @@ class AddOperation {
         .host = {.name = link->host_name, .mac = link->host_mac.text(), .mtu = link->mtu},
         .pod = {
             .name = spec.ifname, .mac = link->mac.text(), .sandbox = spec.netns, .mtu = link->mtu}};
-    CniResult result = network_result(call_.conf, ipam, plan, links);
-    name_container(call_, client_, plan.addresses, result);
+    CniResult result = network_result(call_.conf, ipam, plans, links);
+    name_container(call_, client_, ipam.addresses, result);
     return result;
   }
 
@@ -275,12 +280,12 @@ class AddOperation {
     write_record();
   }
 
-  Outcome<> guard(const PodPlan& plan, const net::PodLink& link) {
+  Outcome<> guard(const IpamOutcome& ipam, const net::PodLink& link) {
     if (link.created) undo_.emplace_back([this](const Deadline&) { return unguard(); });
     record_.guard.reset();
     if (call_.conf.anti_spoofing) {
       record_.guard = net::PodGuard{.host_name = link.host_name, .mac = link.mac, .addresses = {}};
-      for (const Cidr& address : plan.addresses)
+      for (const IpNet& address : ipam.addresses)
         record_.guard->addresses.push_back(address.addr());
     }
     // weaver holds the interface to its record: better none than an earlier one.
@@ -301,7 +306,7 @@ class AddOperation {
 
   // Policies exist only for Kubernetes' pods. podman names its containers likewise, without a
   // namespace.
-  Outcome<> enforce_policies(const PodPlan& plan, const net::PodLink& link) {
+  Outcome<> enforce_policies(const IpamOutcome& ipam, const net::PodLink& link) {
     const auto policies = call_.policies();
     if (!policies || call_.env.pod_name.empty() || call_.env.pod_namespace.empty()) return {};
     if (link.created) {
@@ -316,7 +321,7 @@ class AddOperation {
                   .uid = call_.env.pod_uid,
                   .addresses = {},
                   .router = !call_.conf.anti_spoofing};
-    for (const Cidr& address : plan.addresses)
+    for (const IpNet& address : ipam.addresses)
       pod.addresses.push_back(address.addr());
     return policies->enforce(pod);
   }

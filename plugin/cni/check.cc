@@ -30,7 +30,7 @@ Fault cannot_look(const Error& error) {
 struct Expected {
   std::string ifname;
   std::string mac;
-  std::vector<Cidr> addresses;
+  std::vector<IpNet> addresses;
 };
 
 Outcome<Expected> expectation(const Call& call) {
@@ -55,7 +55,7 @@ Outcome<Expected> expectation(const Call& call) {
     out = {.ifname = interface.name, .mac = interface.mac, .addresses = {}};
   }
   for (const ResultIp& ip : result.ips) {
-    auto cidr = Cidr::parse(ip.address);
+    auto cidr = IpNet::parse(ip.address);
     if (cidr && (!index || ip.interface == index)) out.addresses.push_back(*cidr);
   }
   return out;
@@ -95,7 +95,7 @@ class Inspection {
   Outcome<> check_addresses(net::Netlink& inside, const net::Link& link) const {
     auto present = net::link_addrs(inside, link.index);
     if (!present) return cannot_look(present.error());
-    for (const Cidr& address : expected_.addresses) {
+    for (const IpNet& address : expected_.addresses) {
       if (std::find(present->begin(), present->end(), address) == present->end()) {
         return mismatch("the address " + address.text() + " is gone from " + link.name);
       }
@@ -106,12 +106,12 @@ class Inspection {
   // Checks the result's routes that can only be ours: those through a gateway that our addresses
   // cover.
   Outcome<> check_routes(net::Netlink& inside, const net::Link& link) const {
-    auto present = net::list_routes(inside);
-    if (!present) return cannot_look(present.error());
     for (const ResultRoute& route : call_.conf.prev_result->routes) {
-      auto dst = Cidr::parse(route.dst);
-      auto gw = Ipv4Addr::parse(route.gw);
+      auto dst = IpNet::parse(route.dst);
+      auto gw = IpAddr::parse(route.gw);
       if (!dst || !gw || !covers(*gw)) continue;
+      auto present = net::list_routes(inside, dst->family());
+      if (!present) return cannot_look(present.error());
       const bool found = std::any_of(present->begin(), present->end(), [&](const net::Route& have) {
         return have.to == *dst && have.gateway == gw && have.link == link.index;
       });
@@ -120,9 +120,9 @@ class Inspection {
     return {};
   }
 
-  bool covers(Ipv4Addr gateway) const {
+  bool covers(const IpAddr& gateway) const {
     return std::any_of(expected_.addresses.begin(), expected_.addresses.end(),
-                       [&](const Cidr& cidr) { return cidr.contains(gateway); });
+                       [&](const IpNet& cidr) { return cidr.contains(gateway); });
   }
 
   Outcome<> check_host() const {
@@ -148,7 +148,7 @@ class Inspection {
 
 // Checks that the daemon has these addresses registered for the container.
 Outcome<> check_allocation(const Call& call, const Expected& expected, const Deadline& deadline) {
-  for (const Cidr& address : expected.addresses) {
+  for (const Cidr& address : numbers_in(expected.addresses)) {
     const auto subnet = Cidr::make(address.first(), address.prefix_len());
     auto held = call.client(deadline).lookup(ident_of(call.attachment()), subnet);
     if (!held) return held.fault();

@@ -12,9 +12,11 @@ std::vector<std::string> names_of(const Call& call) {
   return out;
 }
 
-void give_names(const Call& call, const DaemonClient& client, const std::vector<Cidr>& addresses) {
+void give_names(const Call& call, const DaemonClient& client, const std::vector<IpNet>& addresses) {
   for (const std::string& name : names_of(call)) {
-    for (const Cidr& address : addresses) {
+    for (const IpNet& address : addresses) {
+      // Of IPv6 the daemon knows its own addresses alone.
+      if (address.family() == Family::ipv6 && call.conf.ipam.delegated()) continue;
       const auto added = client.add_name(call.env.container_id, address.addr(), name);
       if (added) continue;
       call.note("the container is not found by name: " + added.fault().msg);
@@ -26,7 +28,7 @@ void give_names(const Call& call, const DaemonClient& client, const std::vector<
 }  // namespace
 
 void name_container(const Call& call, const DaemonClient& client,
-                    const std::vector<Cidr>& addresses, CniResult& result) {
+                    const std::vector<IpNet>& addresses, CniResult& result) {
   if (!call.env.pod_namespace.empty()) return;
   give_names(call, client, addresses);
   if (!result.dns.empty()) return;

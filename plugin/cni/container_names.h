@@ -11,7 +11,7 @@ namespace weft::cni {
 
 // Gives names to `addresses`, and fills the result's `dns` if nobody else has.
 void name_container(const Call& call, const DaemonClient& client,
-                    const std::vector<Cidr>& addresses, CniResult& result);
+                    const std::vector<IpNet>& addresses, CniResult& result);
 // `addresses` of the interface that is gone; empty: nobody knows them any more.
 void unname_container(const Call& call, const DaemonClient& client,
                       const std::vector<Cidr>& addresses);

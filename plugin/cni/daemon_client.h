@@ -7,13 +7,19 @@
 #include <string>
 #include <vector>
 
-#include "base/ip.h"
+#include "base/spelling.h"
 #include "plugin/cni/core/fault.h"
 #include "plugin/cni/deadline.h"
 #include "router/io/http_address.h"
 #include "router/io/http_client.h"
 
 namespace weft::cni {
+
+// A number of the ring, or a subnet of them, and how the daemon spells it.
+struct SpeltNumber {
+  Cidr number;
+  Spelling spelling;
+};
 
 class DaemonClient {
  public:
@@ -22,16 +28,17 @@ class DaemonClient {
       : address_(std::move(address)), timeouts_(timeouts), deadline_(deadline) {}
 
   // Without a subnet it uses the default one.
-  Outcome<Cidr> allocate(const std::string& ident, std::optional<Cidr> subnet) const;
+  Outcome<SpeltNumber> allocate(const std::string& ident, std::optional<Cidr> subnet) const;
   Outcome<> claim(const std::string& ident, Cidr address) const;
   Outcome<std::vector<Cidr>> lookup(const std::string& ident, std::optional<Cidr> subnet) const;
   // Releases all addresses of the ident. False: the daemon knows of none.
   Outcome<bool> release(const std::string& ident) const;
   // Releases an address if the daemon has claimed it without knowing for whom.
   void release_unnamed(Ipv4Addr address) const;
-  Outcome<Cidr> default_subnet() const;
+  Outcome<SpeltNumber> default_subnet() const;
   Outcome<> expose(Cidr address) const;
-  Outcome<> add_name(const std::string& container, Ipv4Addr address, const std::string& name) const;
+  Outcome<> add_name(const std::string& container, const IpAddr& address,
+                     const std::string& name) const;
   // All of the container, or those of one address.
   void remove_names(const std::string& container, std::optional<Ipv4Addr> address) const;
   struct NameServer {

@@ -52,14 +52,14 @@ bool is_anothers(const Call& call, const Attachment& ours, const std::string& ho
   return false;
 }
 
-// The addresses of the interface that is about to go.
+// The numbers in the addresses of the interface that is about to go.
 std::vector<Cidr> addresses_of(const Call& call, const std::optional<AttachmentRecord>& record) {
   if (!is_container(call.env.netns)) return {};
   const std::string guest = record ? record->guest_link : interface_name(call.conf, call.env);
   auto interfaces = net::pod_interfaces(call.env.netns, call.conf.bridge);
   if (!interfaces) return {};
   for (net::PodInterface& interface : *interfaces)
-    if (interface.name == guest) return std::move(interface.addresses);
+    if (interface.name == guest) return numbers_in(interface.addresses);
   return {};
 }
 

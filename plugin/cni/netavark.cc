@@ -56,7 +56,7 @@ std::optional<Ipv4Addr> bridge_address_in(Cidr subnet, const std::string& bridge
   if (!link) return std::nullopt;
   const auto addresses = linux_net::link_addrs(*nl, link->index);
   if (!addresses) return std::nullopt;
-  for (const Cidr& address : *addresses)
+  for (const Cidr& address : numbers_in(*addresses))
     if (subnet.contains(address.addr())) return address.addr();
   return std::nullopt;
 }
@@ -85,7 +85,7 @@ Outcome<std::string> create_network(const Invocation& invocation, std::string& l
     const Deadline deadline(invocation.timeouts.call);
     const auto usual = call->client(deadline).default_subnet();
     if (!usual) return explain_fault(usual.fault(), *call);
-    subnet = *usual;
+    subnet = usual->number;
   }
   const auto gateway =
       conf->default_route ? bridge_address_in(*subnet, conf->bridge) : std::nullopt;

@@ -37,7 +37,7 @@ Outcome<> PolicyClient::enforce(const PolicyPod& pod) const {
   call.target = "/pod";
   call.form = {
       {"namespace", pod.name_space}, {"name", pod.name}, {"uid", pod.uid}, {"link", pod.host_link}};
-  for (Ipv4Addr address : pod.addresses)
+  for (const IpAddr& address : pod.addresses)
     call.form.emplace_back("address", address.text());
   if (pod.router) call.form.emplace_back("router", "true");
   const Deadline deadline(timeouts_.policy);

@@ -11,7 +11,7 @@
 #include <string>
 #include <vector>
 
-#include "base/ip.h"
+#include "base/ip_addr.h"
 #include "plugin/cni/core/fault.h"
 #include "plugin/cni/deadline.h"
 #include "router/io/http_address.h"
@@ -22,7 +22,7 @@ namespace weft::cni {
 struct PolicyPod {
   std::string host_link;              // the host's end of its interface
   std::string name_space, name, uid;  // as the runtime gives them; the uid may be empty
-  std::vector<Ipv4Addr> addresses;
+  std::vector<IpAddr> addresses;
   bool router = false;  // frames for other addresses than its own reach it, too
 };
 

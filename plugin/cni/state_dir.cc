@@ -87,11 +87,16 @@ std::vector<std::string> names_in(const std::string& folder) {
   return out;
 }
 
+// IPv6 has fields of its own, since versions that know none take such a record for damaged.
+std::string field_of(const char* name, const IpAddr& address) {
+  return std::string(name) + (address.is_ipv4() ? "" : "6");
+}
+
 Json guard_json(const net::PodGuard& guard) {
-  Json addresses = Json::array();
-  for (Ipv4Addr address : guard.addresses)
-    addresses.push_back(address.text());
-  return {{"hostLink", guard.host_name}, {"mac", guard.mac.text()}, {"addresses", addresses}};
+  Json out{{"hostLink", guard.host_name}, {"mac", guard.mac.text()}, {"addresses", Json::array()}};
+  for (const IpAddr& address : guard.addresses)
+    out[field_of("addresses", address)].push_back(address.text());
+  return out;
 }
 
 std::optional<net::PodGuard> read_guard(const Json& json, std::optional<Fault>& fault) {
@@ -100,8 +105,9 @@ std::optional<net::PodGuard> read_guard(const Json& json, std::optional<Fault>& 
   auto mac = MacAddr::parse(f.text("mac"));
   if (!mac) return std::nullopt;
   guard.mac = *mac;
-  for (const std::string& text : f.texts("addresses")) {
-    if (auto address = Ipv4Addr::parse(text)) guard.addresses.push_back(*address);
+  for (const char* field : {"addresses", "addresses6"}) {
+    for (const std::string& text : f.texts(field))
+      if (auto address = IpAddr::parse(text)) guard.addresses.push_back(*address);
   }
   return guard;
 }
@@ -118,7 +124,8 @@ std::optional<AttachmentRecord> parse_record(const std::string& text) {
                           .guest_link = f.text("guestLink"),
                           .host_link = f.text("hostLink")};
   if (const Json* guard = f.object("guard")) record.guard = read_guard(*guard, fault);
-  record.gateway = Ipv4Addr::parse(f.text("gateway"));
+  for (const char* field : {"gateway", "gateway6"})
+    if (const auto gateway = IpAddr::parse(f.text(field))) record.gateways.push_back(*gateway);
   if (fault || record.attachment.first.empty()) return std::nullopt;
   return record;
 }
@@ -133,7 +140,8 @@ bool StateDir::remember(const AttachmentRecord& record) const {
             {"guestLink", record.guest_link},
             {"hostLink", record.host_link}};
   if (record.guard) json["guard"] = guard_json(*record.guard);
-  if (record.gateway) json["gateway"] = record.gateway->text();
+  for (const IpAddr& gateway : record.gateways)
+    json[field_of("gateway", gateway)] = gateway.text();
   return write_file(path_ + std::string(kAttached), file_name_of(record.attachment), print(json));
 }
 

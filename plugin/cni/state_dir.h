@@ -25,9 +25,9 @@ struct AttachmentRecord {
   std::string host_link;
   // The source addresses that it may use, to restore the rules if somebody flushes them. None: any.
   std::optional<linux_net::PodGuard> guard{};
-  // Gateway of the default route that the interface has, or would have if no other had one. None:
-  // it never gets one.
-  std::optional<Ipv4Addr> gateway{};
+  // Gateways of the default routes that the interface has, or would have if no other had one: one
+  // for each family at most.
+  std::vector<IpAddr> gateways{};
 };
 
 class StateDir {

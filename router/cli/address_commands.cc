@@ -53,7 +53,7 @@ ExitCode expose(const Context& context, const ExposeOptions& options) {
   auto acquired = Acquired::acquire(api, std::string(kExposeIdent), wishes);
   if (auto* complaint = std::get_if<Complaint>(&acquired)) return context.fail(complaint->text);
   const auto& held = std::get<Acquired>(acquired);
-  for (const Cidr& address : held.addresses()) {
+  for (const Cidr& address : held.numbers()) {
     auto answer = api.send(daemon_client::expose(address, options.without_masquerade));
     if (auto* complaint = std::get_if<Complaint>(&answer)) {
       held.undo(api);
@@ -62,7 +62,7 @@ ExitCode expose(const Context& context, const ExposeOptions& options) {
   }
   name_container(context, api, std::string(kExposeIdent), held.addresses(), options.dns_name, "");
   print_addresses(context, held.addresses());
-  tell_if_not_forwarding(context);
+  if (held.addresses().front().family() == Family::ipv4) tell_if_not_forwarding(context);
   return ExitCode::done;
 }
 
@@ -88,8 +88,10 @@ Answer<std::vector<Cidr>> exposed(const Api& api) {
 }
 
 // The addresses that a word means. A subnet, or an address without its length, is looked up.
-Answer<std::vector<Cidr>> meant(const Api& api, const std::string& word) {
-  if (auto bare = parse_bare_address(word)) {
+Answer<std::vector<Cidr>> meant(const Api& api, const Spelling& spelling, const std::string& word) {
+  if (const auto spelt = parse_bare_address(word)) {
+    const auto bare = spelling.number_of(*spelt);
+    if (!bare) return Complaint{spelling.why_no_number(IpNet::single(*spelt))};
     auto there = exposed(api);
     if (auto* complaint = std::get_if<Complaint>(&there)) return *complaint;
     auto& addresses = std::get<std::vector<Cidr>>(there);
@@ -99,15 +101,20 @@ Answer<std::vector<Cidr>> meant(const Api& api, const std::string& word) {
     return addresses;
   }
   const auto wish = parse_wish(word);
-  if (const auto* fixed = std::get_if<FixedAddress>(&*wish)) return std::vector{fixed->cidr};
-  return api.lookup(std::string(kExposeIdent), std::get<AnyAddress>(*wish).subnet);
+  const auto* fixed = std::get_if<FixedAddress>(&*wish);
+  const auto given = fixed != nullptr ? fixed->cidr : std::get<AnyAddress>(*wish).subnet;
+  const auto number = given ? spelling.number_of(*given) : std::nullopt;
+  if (given && !number) return Complaint{spelling.why_no_number(*given)};
+  if (fixed != nullptr) return std::vector{*number};
+  return api.lookup(std::string(kExposeIdent), number);
 }
 
-Answer<std::vector<Cidr>> to_hide(const Api& api, const std::vector<std::string>& words) {
+Answer<std::vector<Cidr>> to_hide(const Api& api, const Spelling& spelling,
+                                  const std::vector<std::string>& words) {
   if (words.empty()) return exposed(api);
   std::vector<Cidr> out;
   for (const std::string& word : words) {
-    auto more = meant(api, word);
+    auto more = meant(api, spelling, word);
     if (auto* complaint = std::get_if<Complaint>(&more)) return *complaint;
     const auto& addresses = std::get<std::vector<Cidr>>(more);
     out.insert(out.end(), addresses.begin(), addresses.end());
@@ -119,7 +126,10 @@ ExitCode hide(const Context& context, const std::vector<std::string>& words) {
   for (const std::string& word : words)
     if (!parse_wish(word) && !parse_bare_address(word)) return no_address(context, word);
   const Api api(context);
-  auto addresses = to_hide(api, words);
+  const auto asked = api.spelling();
+  if (const auto* complaint = std::get_if<Complaint>(&asked)) return context.fail(complaint->text);
+  const auto& spelling = std::get<Spelling>(asked);
+  auto addresses = to_hide(api, spelling, words);
   if (auto* complaint = std::get_if<Complaint>(&addresses)) return context.fail(complaint->text);
   const auto& list = std::get<std::vector<Cidr>>(addresses);
   for (const Cidr& address : list) {
@@ -132,7 +142,7 @@ ExitCode hide(const Context& context, const std::vector<std::string>& words) {
       return context.fail(complaint->text);
     }
   }
-  print_addresses(context, list);
+  print_addresses(context, spelling.of(list));
   return ExitCode::done;
 }
 

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // Weave's notation for addresses on a command line: "10.2.1.1/24" and "ip:10.2.1.1/24" are that
 // address, "net:10.2.1.0/24" is any address of that subnet, "net:default" or nothing any of the
-// default subnet.
+// default subnet. Each may be written as IPv6, and means the number in it (base/spelling.h).
 #pragma once
 
 #include <optional>
@@ -16,10 +16,10 @@
 namespace weft::cli {
 
 struct FixedAddress {
-  Cidr cidr;
+  IpNet cidr;
 };
 struct AnyAddress {
-  std::optional<Cidr> subnet;  // none: the default one
+  std::optional<IpNet> subnet;  // none: the default one
 };
 using AddressWish = std::variant<FixedAddress, AnyAddress>;
 
@@ -28,9 +28,9 @@ std::optional<AddressWish> parse_wish(std::string_view text);
 
 // An address alone, as expose and attach print it: enough to find an existing one, but not to claim
 // one, since the subnet is missing.
-std::optional<Ipv4Addr> parse_bare_address(std::string_view text);
+std::optional<IpAddr> parse_bare_address(std::string_view text);
 // "10.32.0.7 lacks its prefix length: write 10.32.0.7/12", with the default subnet's length.
-std::string lacks_length(const Api& api, Ipv4Addr address);
+std::string lacks_length(const Api& api, const IpAddr& address);
 
 // Addresses held for an owner. undo() releases those that were not held before.
 class Acquired {
@@ -38,18 +38,21 @@ class Acquired {
   // Without any wish it asks for one address of any kind. On a Complaint nothing is kept.
   static Answer<Acquired> acquire(const Api& api, const std::string& ident,
                                   const std::vector<AddressWish>& wishes);
-  const std::vector<Cidr>& addresses() const { return addresses_; }
+  const std::vector<Cidr>& numbers() const { return numbers_; }
+  std::vector<IpNet> addresses() const { return spelling_.of(numbers_); }
   void undo(const Api& api) const;
 
  private:
   std::optional<Complaint> take(const Api& api, const AddressWish& wish);
 
   std::string ident_;
-  std::vector<Cidr> addresses_;
+  Spelling spelling_;
+  std::vector<Cidr> numbers_;
   std::vector<Cidr> fresh_;
 };
 
-// Prints "10.32.0.1 10.32.0.2", as Weave does, or a JSON object with the key "addresses".
-void print_addresses(const Context& context, const std::vector<Cidr>& addresses);
+// Prints "10.32.0.1 10.32.0.2", as Weave does, or a JSON object with the key "addresses". Scripts
+// take the line for one address a wish, so IPv6 is in it only if there is no IPv4.
+void print_addresses(const Context& context, const std::vector<IpNet>& addresses);
 
 }  // namespace weft::cli

@@ -152,6 +152,16 @@ Answer<std::vector<Cidr>> Api::lookup(const std::string& ident, std::optional<Ci
   return std::move(*addresses);
 }
 
+Answer<Spelling> Api::spelling() const {
+  auto answer = send(daemon_client::default_subnet());
+  if (without_ipam(answer)) return Spelling();
+  if (auto* complaint = std::get_if<Complaint>(&answer)) return *complaint;
+  const std::string& body = std::get<std::string>(answer);
+  const auto spelling = daemon_client::parse_spelling(body);
+  if (!spelling) return senseless(body);
+  return *spelling;
+}
+
 Answer<Cidr> Api::allocate(const std::string& ident, std::optional<Cidr> subnet) const {
   const HttpCall call = daemon_client::allocate(ident, subnet);
   auto answer = await({.method = call.method,
@@ -198,7 +208,7 @@ Answer<std::vector<Api::Owned>> Api::owned() const {
     }
     Owned owner{.ident = entry["containerid"].get<std::string>(), .addresses = {}};
     for (const auto& text : entry["addrs"]) {
-      auto cidr = Cidr::parse(text.is_string() ? text.get<std::string>() : "");
+      auto cidr = daemon_client::parse_address(text.is_string() ? text.get<std::string>() : "");
       if (cidr) owner.addresses.push_back(*cidr);
     }
     out.push_back(std::move(owner));

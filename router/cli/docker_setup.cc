@@ -278,6 +278,12 @@ ExitCode DockerPreparation::run() {
 }  // namespace
 
 ExitCode set_up_docker(const Context& context, const DockerOptions& options) {
+  const auto asked = Api(context).spelling();
+  if (const auto* spelling = std::get_if<Spelling>(&asked);
+      spelling != nullptr && !spelling->has(Family::ipv4)) {
+    return context.fail(
+        "Docker's network needs IPv4, and weaver runs with --ipalloc-families=ipv6");
+  }
   auto place = docker_place(Api(context));
   if (const auto* complaint = std::get_if<Complaint>(&place)) return context.fail(complaint->text);
   auto file = read_docker_file();

@@ -96,7 +96,9 @@ std::optional<std::vector<Cidr>> parse_addresses(const Context& context,
   std::vector<Cidr> out;
   for (const std::string& word : words) {
     const std::string text = word.starts_with("ip:") ? word.substr(3) : word;
-    const auto address = Cidr::parse(text.find('/') == text.npos ? text + "/32" : text);
+    const auto bare = IpAddr::parse(text);
+    const auto spelt = bare ? IpNet::single(*bare) : IpNet::parse(text);
+    const auto address = spelt ? number_in(*spelt) : std::nullopt;
     if (!address) {
       context.err << "weave: \"" << word << "\" is no address: write 10.32.0.9\n";
       return std::nullopt;

@@ -32,7 +32,7 @@ struct NameOptions {
 };
 
 struct NameCommand {
-  std::vector<Cidr> addresses;
+  std::vector<IpNet> addresses;
   std::optional<PodTarget> container;
 };
 
@@ -42,7 +42,7 @@ std::variant<NameCommand, ExitCode> parse_names(const Context& context,
   std::vector<std::string> others;
   for (const std::string& word : options.words) {
     const auto bare = parse_bare_address(word);
-    const auto address = bare ? Cidr::make(*bare, 32) : Cidr::parse(word);
+    const auto address = bare ? IpNet::single(*bare) : IpNet::parse(word);
     if (address) {
       out.addresses.push_back(*address);
     } else {
@@ -65,12 +65,13 @@ std::variant<NameCommand, ExitCode> parse_names(const Context& context,
 }
 
 // Those of all interfaces that are on the bridge.
-Answer<std::vector<Cidr>> addresses_of(const PodTarget& target, const std::string& bridge) {
+Answer<std::vector<IpNet>> addresses_of(const PodTarget& target, const std::string& bridge) {
   const auto interfaces = linux_net::pod_interfaces(target.netns, bridge);
   if (!interfaces) return Complaint{target.netns + ": " + to_string(interfaces.error())};
-  std::vector<Cidr> out;
+  std::vector<IpNet> out;
   for (const linux_net::PodInterface& interface : *interfaces)
     out.insert(out.end(), interface.addresses.begin(), interface.addresses.end());
+  std::erase_if(out, [](const IpNet& address) { return !number_in(address); });
   if (out.empty()) return Complaint{target.netns + " has no address on the network"};
   return out;
 }
@@ -92,7 +93,7 @@ ExitCode add_names(const Context& context, const NameOptions& options) {
   if (command.addresses.empty()) {
     auto found = addresses_of(*command.container, options.bridge);
     if (auto* complaint = std::get_if<Complaint>(&found)) return context.fail(complaint->text);
-    command.addresses = std::get<std::vector<Cidr>>(std::move(found));
+    command.addresses = std::get<std::vector<IpNet>>(std::move(found));
   }
   const std::string container = command.container ? command.container->ident : std::string(kNobody);
   const auto wrong = names.add(container, command.addresses, std::get<std::string>(name));
@@ -114,8 +115,8 @@ ExitCode remove_names(const Context& context, const NameOptions& options) {
   }
   std::vector<std::string> containers{std::string(kWhoever)};
   if (command.container) containers = owners_of(*command.container);
-  std::vector<std::optional<Ipv4Addr>> addresses;
-  for (const Cidr& address : command.addresses)
+  std::vector<std::optional<IpAddr>> addresses;
+  for (const IpNet& address : command.addresses)
     addresses.emplace_back(address.addr());
   if (addresses.empty()) addresses.emplace_back();  // all
   for (const std::string& container : containers) {

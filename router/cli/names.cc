@@ -36,9 +36,9 @@ std::string Names::of_container(const std::string& name) const {
 }
 
 std::optional<Complaint> Names::add(const std::string& container,
-                                    const std::vector<Cidr>& addresses,
+                                    const std::vector<IpNet>& addresses,
                                     const std::string& name) const {
-  for (const Cidr& address : addresses) {
+  for (const IpNet& address : addresses) {
     auto answer = api_->send(daemon_client::add_name(container, address.addr(), name));
     if (auto* complaint = std::get_if<Complaint>(&answer)) return std::move(*complaint);
   }
@@ -46,7 +46,7 @@ std::optional<Complaint> Names::add(const std::string& container,
 }
 
 void name_container(const Context& context, const Api& api, const std::string& container,
-                    const std::vector<Cidr>& addresses, const std::string& wanted,
+                    const std::vector<IpNet>& addresses, const std::string& wanted,
                     const std::string& own) {
   if (wanted.empty() && own.empty()) return;
   const auto tell = [&](const Complaint& complaint) {

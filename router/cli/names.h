@@ -21,7 +21,7 @@ class Names {
   std::string of_container(const std::string& name) const;
 
   // `name` is whole.
-  std::optional<Complaint> add(const std::string& container, const std::vector<Cidr>& addresses,
+  std::optional<Complaint> add(const std::string& container, const std::vector<IpNet>& addresses,
                                const std::string& name) const;
 
  private:
@@ -34,7 +34,7 @@ class Names {
 // For commands that do something else, too: registers the name that was asked for, else `own`, that
 // of the container itself. What goes wrong is told, unless nobody has asked for a name.
 void name_container(const Context& context, const Api& api, const std::string& container,
-                    const std::vector<Cidr>& addresses, const std::string& wanted,
+                    const std::vector<IpNet>& addresses, const std::string& wanted,
                     const std::string& own);
 
 }  // namespace weft::cli

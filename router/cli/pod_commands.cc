@@ -42,7 +42,7 @@ struct PodOptions {
 struct PodCommand {
   PodTarget target;
   std::vector<AddressWish> wishes;
-  std::vector<Ipv4Addr> bare;  // without prefix length
+  std::vector<IpAddr> bare;  // without prefix length
 };
 
 // Separates the container from the addresses. Weave's script took the container last, ours takes it
@@ -88,7 +88,7 @@ std::vector<net::PodInterface> others_of(const PodTarget& target, const std::str
 // Linux answers by the first interface in a subnet. If that is guarded against spoofing, it may use
 // its own addresses alone. Returns its name; empty: there is no such one.
 std::string silencer(const std::vector<net::PodInterface>& others,
-                     const std::vector<Cidr>& addresses) {
+                     const std::vector<IpNet>& addresses) {
   auto nft = net::Nft::open();
   const auto guards = nft ? net::list_guards(*nft) : Result<net::GuardTable>(nft.error());
   if (!guards) return "";
@@ -96,10 +96,10 @@ std::string silencer(const std::vector<net::PodInterface>& others,
     const bool guarded =
         std::any_of(guards->guards.begin(), guards->guards.end(),
                     [&](const net::PodGuard& guard) { return guard.mac == other.mac; });
-    for (const Cidr& theirs : other.addresses) {
+    for (const IpNet& theirs : other.addresses) {
       const bool same_subnet =
           std::any_of(addresses.begin(), addresses.end(),
-                      [&](const Cidr& ours) { return theirs.contains(ours.addr()); });
+                      [&](const IpNet& ours) { return theirs.contains(ours.addr()); });
       if (guarded && same_subnet) return other.name;
     }
   }
@@ -132,7 +132,8 @@ ExitCode attach(const Context& context, const PodOptions& options) {
                         .bridge = options.bridge,
                         .addresses = held.addresses(),
                         .routes = {}};
-  if (!options.no_multicast_route) {
+  // IPv6 has such a route on every interface.
+  if (!options.no_multicast_route && spec.addresses.front().family() == Family::ipv4) {
     spec.routes.push_back({.to = *Cidr::parse("224.0.0.0/4"), .gateway = {}});
   }
   auto link = net::attach_pod(spec);
@@ -172,20 +173,25 @@ Action declare_attach(CLI::App& app) {
 }
 
 // The interface's addresses to detach: all of them, or those that match a wish.
-std::vector<Cidr> chosen(const std::vector<Cidr>& present, const PodCommand& command) {
+// An address goes with its other spelling.
+std::vector<IpNet> chosen(const std::vector<IpNet>& present, const PodCommand& command) {
   const std::vector<AddressWish>& wishes = command.wishes;
   if (wishes.empty() && command.bare.empty()) return present;
-  std::vector<Cidr> out;
-  for (const Cidr& address : present) {
-    const auto& bare = command.bare;
-    bool wanted = std::find(bare.begin(), bare.end(), address.addr()) != bare.end();
-    wanted = wanted || std::any_of(wishes.begin(), wishes.end(), [&](const AddressWish& wish) {
-               if (const auto* fixed = std::get_if<FixedAddress>(&wish))
-                 return fixed->cidr == address;
-               const auto& subnet = std::get<AnyAddress>(wish).subnet;
-               return !subnet || subnet->contains(address.addr());
-             });
-    if (wanted) out.push_back(address);
+  std::vector<IpNet> named;
+  for (const IpNet& address : present) {
+    const auto matches = [&](const AddressWish& wish) {
+      if (const auto* fixed = std::get_if<FixedAddress>(&wish)) return fixed->cidr == address;
+      const auto& subnet = std::get<AnyAddress>(wish).subnet;
+      return !subnet || subnet->contains(address.addr());
+    };
+    const bool bare = std::ranges::count(command.bare, address.addr()) != 0;
+    if (bare || std::ranges::any_of(wishes, matches)) named.push_back(address);
+  }
+  const std::vector<Cidr> numbers = numbers_in(named);
+  std::vector<IpNet> out;
+  for (const IpNet& address : present) {
+    const bool twin = std::ranges::count(numbers, number_in(address)) != 0;
+    if (twin || std::ranges::count(named, address) != 0) out.push_back(address);
   }
   return out;
 }
@@ -223,7 +229,7 @@ ExitCode detach(const Context& context, const PodOptions& options) {
   auto at = std::find_if(interfaces->begin(), interfaces->end(),
                          [](const auto& i) { return i.name == kInterface; });
   if (at == interfaces->end()) return context.fail(target.netns + " is not attached");
-  const std::vector<Cidr> addresses = chosen(at->addresses, command);
+  const std::vector<IpNet> addresses = chosen(at->addresses, command);
   const bool all = command.wishes.empty() && command.bare.empty();
   if (addresses.empty() && !all) {
     return context.fail(target.netns + " does not have that address");
@@ -235,16 +241,17 @@ ExitCode detach(const Context& context, const PodOptions& options) {
   // Links are removed first: an address must not be free while a container still uses it.
   Result<bool> gone = true;
   if (all) gone = net::detach_pod(target.netns, kInterface);
-  for (const Cidr& address : addresses) {
+  for (const IpNet& address : addresses) {
     if (gone && !all) {
       gone = net::detach_pod_address(target.netns, kInterface, address);
     }
   }
   if (!gone) return context.fail(plumbing_failed(target, gone.error(), options.bridge));
-  if (auto complaint = release_all(api, std::get<std::vector<Api::Owned>>(owned), addresses)) {
+  const std::vector<Cidr> numbers = numbers_in(addresses);
+  if (auto complaint = release_all(api, std::get<std::vector<Api::Owned>>(owned), numbers)) {
     return context.fail(complaint->text);
   }
-  end_names(api, target, addresses);
+  end_names(api, target, numbers);
   print_addresses(context, addresses);
   return ExitCode::done;
 }

@@ -39,6 +39,12 @@ std::string file_name(const std::string& path) {
   return path.substr(path.rfind('/') + 1);
 }
 
+// Of IPv6 those that weaver may have given.
+std::vector<IpNet> numbered(std::vector<IpNet> addresses) {
+  std::erase_if(addresses, [](const IpNet& address) { return !number_in(address); });
+  return addresses;
+}
+
 // The row of the bridge itself, which comes first, as in Weave's list.
 std::optional<PodRow> bridge_row(const std::string& bridge) {
   auto nl = net::Netlink::open();
@@ -48,7 +54,7 @@ std::optional<PodRow> bridge_row(const std::string& bridge) {
   auto addresses = net::link_addrs(*nl, link->index);
   return PodRow{.ident = std::string(kExposeIdent),
                 .mac = link->mac,
-                .addresses = addresses ? *addresses : std::vector<Cidr>(),
+                .addresses = addresses ? numbered(*addresses) : std::vector<IpNet>(),
                 .interface = bridge,
                 .netns = {}};
 }
@@ -78,10 +84,10 @@ void add_interfaces(const std::string& netns, const std::string& bridge, const H
   for (const net::PodInterface& interface : *interfaces) {
     PodRow row{.ident = file_name(netns),
                .mac = interface.mac,
-               .addresses = interface.addresses,
+               .addresses = numbered(interface.addresses),
                .interface = interface.name,
                .netns = netns};
-    for (const Cidr& address : interface.addresses) {
+    for (const Cidr& address : numbers_in(interface.addresses)) {
       auto owner = owners.find(address);
       if (owner != owners.end()) row.ident = owner->second;
       unclaimed.erase(address);
@@ -120,7 +126,7 @@ Answer<std::vector<PodRow>> list_pods(const Context& context, const std::string&
   Holders unclaimed = owners;
   std::vector<PodRow> rows;
   if (auto row = bridge_row(bridge)) {
-    for (const Cidr& address : row->addresses)
+    for (const Cidr& address : numbers_in(row->addresses))
       unclaimed.erase(address);
     rows.push_back(std::move(*row));
   }
@@ -133,18 +139,18 @@ Answer<std::vector<PodRow>> list_pods(const Context& context, const std::string&
   });
   const DockersOwn docker = may_be_dockers ? dockers_own(Api(context)) : DockersOwn();
   for (PodRow& row : rows) {
-    for (const Cidr& address : row.addresses) {
+    for (const Cidr& address : numbers_in(row.addresses)) {
       const auto container = docker.containers.find(address.addr());
       if (container != docker.containers.end()) row.ident = container->second;
     }
   }
-  std::map<std::string, std::vector<Cidr>> without_interface;
+  std::map<std::string, std::vector<IpNet>> without_interface;
   for (const auto& [address, ident] : unclaimed) {
     if (!docker.block || !docker.block->contains(address.addr())) {
-      without_interface[ident].push_back(address);
+      without_interface[ident].emplace_back(address);
     }
   }
-  if (docker.block) without_interface[std::string(kDockerIdent)].push_back(*docker.block);
+  if (docker.block) without_interface[std::string(kDockerIdent)].emplace_back(*docker.block);
   for (const auto& [ident, addresses] : without_interface) {
     rows.push_back(
         {.ident = ident, .mac = {}, .addresses = addresses, .interface = {}, .netns = {}});
@@ -170,7 +176,7 @@ std::string pods_text(const std::vector<PodRow>& rows) {
   for (const PodRow& row : rows) {
     out += row.ident.starts_with(kOwnIdents) ? row.ident : row.ident.substr(0, kIdSize);
     out += " " + (row.mac ? row.mac->text() : "-");
-    for (const Cidr& address : row.addresses)
+    for (const IpNet& address : row.addresses)
       out += " " + address.text();
     out += "\n";
   }
@@ -181,7 +187,7 @@ std::string pods_json(const std::vector<PodRow>& rows) {
   nlohmann::json out = nlohmann::json::array();
   for (const PodRow& row : rows) {
     nlohmann::json addresses = nlohmann::json::array();
-    for (const Cidr& address : row.addresses)
+    for (const IpNet& address : row.addresses)
       addresses.push_back(address.text());
     out.push_back({{"ContainerID", row.ident},
                    {"MAC", row.mac ? nlohmann::json(row.mac->text()) : nlohmann::json()},

@@ -14,7 +14,7 @@ namespace weft::cli {
 struct PodRow {
   std::string ident;           // owner of the addresses; the namespace's file name if nobody is
   std::optional<MacAddr> mac;  // none: allocated, and no interface found
-  std::vector<Cidr> addresses;
+  std::vector<IpNet> addresses;
   std::string interface;
   std::string netns;
 };

@@ -7,6 +7,20 @@
 namespace weft::daemon_client {
 namespace {
 
+// Versions that know no IPv6, and Weave, ignore it.
+constexpr const char* kAllFamilies = "?family=all";
+
+std::optional<std::vector<IpNet>> parse_spelt(std::string_view body) {
+  std::vector<IpNet> out;
+  for (std::string_view text : split(trim(body), ' ')) {
+    if (text.empty()) continue;
+    const auto address = IpNet::parse(text);
+    if (!address) return std::nullopt;
+    out.push_back(*address);
+  }
+  return out;
+}
+
 HttpCall call(std::string method, std::string target) {
   HttpCall out;
   out.method = std::move(method);
@@ -18,7 +32,7 @@ std::string ip_path(std::string_view ident, std::optional<Cidr> subnet) {
   return "/ip/" + percent_encode(ident) + (subnet ? "/" + subnet->text() : "");
 }
 
-std::string name_path(std::string_view container, std::optional<Ipv4Addr> address) {
+std::string name_path(std::string_view container, const std::optional<IpAddr>& address) {
   return "/name/" + percent_encode(container) + (address ? "/" + address->text() : "");
 }
 
@@ -35,7 +49,7 @@ HttpCall lookup(std::string_view ident, std::optional<Cidr> subnet) {
 }
 
 HttpCall allocate(std::string_view ident, std::optional<Cidr> subnet) {
-  return call("POST", ip_path(ident, subnet));
+  return call("POST", ip_path(ident, subnet) + kAllFamilies);
 }
 
 HttpCall claim(std::string_view ident, Cidr address) {
@@ -47,7 +61,7 @@ HttpCall release(std::string_view ident, std::optional<Ipv4Addr> address) {
 }
 
 HttpCall default_subnet() {
-  return call("GET", "/ipinfo/defaultsubnet");
+  return call("GET", std::string("/ipinfo/defaultsubnet") + kAllFamilies);
 }
 
 HttpCall expose(Cidr address, bool skip_nat) {
@@ -62,13 +76,13 @@ HttpCall attached(std::string_view ident) {
   return call("PUT", "/attached/" + percent_encode(ident));
 }
 
-HttpCall add_name(std::string_view container, Ipv4Addr address, std::string_view name) {
+HttpCall add_name(std::string_view container, const IpAddr& address, std::string_view name) {
   HttpCall out = call("PUT", name_path(container, address));
   out.form.emplace_back("fqdn", name);
   return out;
 }
 
-HttpCall remove_names(std::string_view container, std::optional<Ipv4Addr> address,
+HttpCall remove_names(std::string_view container, const std::optional<IpAddr>& address,
                       std::string_view name) {
   return call("DELETE", name_path(container, address) +
                             (name.empty() ? "" : "?fqdn=" + percent_encode(name)));
@@ -97,16 +111,23 @@ HttpCall take_over(std::string_view peer, bool force) {
 }
 
 std::optional<Cidr> parse_address(std::string_view body) {
-  return Cidr::parse(trim(body));
+  const auto spelt = parse_spelt(body);
+  return spelt && Spelling::shown_by(*spelt) ? number_in(spelt->front()) : std::nullopt;
+}
+
+std::optional<Spelling> parse_spelling(std::string_view body) {
+  const auto spelt = parse_spelt(body);
+  return spelt ? Spelling::shown_by(*spelt) : std::nullopt;
 }
 
 std::optional<std::vector<Cidr>> parse_addresses(std::string_view body) {
+  const auto spelt = parse_spelt(body);
+  if (!spelt) return std::nullopt;
   std::vector<Cidr> out;
-  for (std::string_view text : split(trim(body), ' ')) {
-    if (text.empty()) continue;
-    const auto cidr = Cidr::parse(text);
-    if (!cidr) return std::nullopt;
-    out.push_back(*cidr);
+  for (const IpNet& address : *spelt) {
+    const auto number = number_in(address);
+    if (!number) return std::nullopt;
+    out.push_back(*number);
   }
   return out;
 }

@@ -9,11 +9,11 @@
 #include <vector>
 
 #include "base/http/http.h"
-#include "base/ip.h"
+#include "base/spelling.h"
 
 namespace weft::daemon_client {
 
-// Addresses of an owner. The default subnet is used if none is given.
+// Addresses of an owner, as numbers (base/spelling.h). The default subnet is used if none is given.
 HttpCall lookup(std::string_view ident, std::optional<Cidr> subnet);
 HttpCall allocate(std::string_view ident, std::optional<Cidr> subnet);
 HttpCall claim(std::string_view ident, Cidr address);
@@ -29,9 +29,9 @@ HttpCall hide(Cidr address);
 HttpCall attached(std::string_view ident);
 
 // Names of containers; `name` is whole, or one of the mesh's domain.
-HttpCall add_name(std::string_view container, Ipv4Addr address, std::string_view name);
+HttpCall add_name(std::string_view container, const IpAddr& address, std::string_view name);
 // Removes what all given parts match.
-HttpCall remove_names(std::string_view container, std::optional<Ipv4Addr> address = {},
+HttpCall remove_names(std::string_view container, const std::optional<IpAddr>& address = {},
                       std::string_view name = {});
 
 // Answered with "10.32.0.1" and "weave.local.".
@@ -44,6 +44,8 @@ HttpCall take_over(std::string_view peer, bool force);
 
 // Parses the answer to allocate() or default_subnet(); nothing: it is not an address.
 std::optional<Cidr> parse_address(std::string_view body);
+// The same answers tell how weaver spells numbers.
+std::optional<Spelling> parse_spelling(std::string_view body);
 // Parses the answer to lookup().
 std::optional<std::vector<Cidr>> parse_addresses(std::string_view body);
 // True if allocate() or claim() was answered with status 200 because weaver is shutting down.

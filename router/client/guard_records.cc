@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "base/json/json.h"
+#include "base/spelling.h"
 
 namespace weft::attachments {
 namespace {
@@ -24,13 +25,16 @@ std::string text_of(const json& object, const char* field) {
 
 std::optional<linux_net::PodGuard> read_guard(const json& object) {
   const auto mac = MacAddr::parse(text_of(object, "mac"));
-  const auto addresses = object.find("addresses");
-  if (!mac || addresses == object.end() || !addresses->is_array()) return std::nullopt;
+  if (!mac || !object.contains("addresses")) return std::nullopt;
   linux_net::PodGuard guard{.host_name = text_of(object, "hostLink"), .mac = *mac, .addresses = {}};
-  for (const json& text : *addresses) {
-    const auto address = text.is_string() ? Ipv4Addr::parse(text.get<std::string>()) : std::nullopt;
-    if (!address) return std::nullopt;
-    guard.addresses.push_back(*address);
+  for (const char* field : {"addresses", "addresses6"}) {
+    const json addresses = object.value(field, json::array());
+    if (!addresses.is_array()) return std::nullopt;
+    for (const json& text : addresses) {
+      const auto address = text.is_string() ? IpAddr::parse(text.get<std::string>()) : std::nullopt;
+      if (!address) return std::nullopt;
+      guard.addresses.push_back(*address);
+    }
   }
   return guard;
 }
@@ -49,13 +53,16 @@ std::vector<GuardRecord> effective_guards(std::vector<GuardRecord> records) {
   const std::vector<GuardRecord> own = records;
   for (GuardRecord& record : records) {
     if (!record.guard) continue;
-    std::vector<Ipv4Addr>& addresses = record.guard->addresses;
+    std::vector<IpAddr>& addresses = record.guard->addresses;
+    // An interface that was given no IPv6 is not held to another's.
+    const bool ipv6 = of_family(addresses, Family::ipv6).has_value();
     addresses.clear();
     for (const GuardRecord& other : own) {
       if (other.container != record.container || !other.guard) continue;
       addresses.insert(addresses.end(), other.guard->addresses.begin(),
                        other.guard->addresses.end());
     }
+    std::erase_if(addresses, [&](const IpAddr& address) { return !ipv6 && !address.is_ipv4(); });
     std::sort(addresses.begin(), addresses.end());
     addresses.erase(std::unique(addresses.begin(), addresses.end()), addresses.end());
   }

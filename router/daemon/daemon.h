@@ -122,10 +122,8 @@ class Daemon final : public Control {
   Api api_{*this, api_options()};
   LocalApi local_api_{
       {.announce = [this](const peer::AnnouncedPod& pod) { return announce_pod(pod); },
-       .news =
-           [this](std::uint64_t since) {
-             return peer_->pod_news(loop_.now(), since);
-           }},
+       .news = [this](std::uint64_t since) { return peer_->pod_news(loop_.now(), since); },
+       .spelling = spelling_of(options_)},
       map_token_};
   std::unique_ptr<Membership> membership_;
   std::unique_ptr<TrustApi> trust_api_;

@@ -26,7 +26,8 @@ TrafficReader::Place Daemon::traffic_place() const {
   const std::string folder = options_.db_prefix.substr(0, options_.db_prefix.rfind('/') + 1);
   return {.bridge = options_.bridge,
           .range = options_.ipam ? std::optional(options_.ipam->range) : std::nullopt,
-          .policy_socket = folder + "npc.sock"};
+          .policy_socket = folder + "npc.sock",
+          .spelling = spelling_of(options_)};
 }
 
 // Another one after each start: a browser that has it is of somebody who was root then.
@@ -44,9 +45,8 @@ ApiOptions Daemon::api_options() {
           .host_name = host_name.data(),
           .any_host = at && at->is_unix(),
           .map_token = map_token_,
-          .ask_traffic = [this](TrafficWatch::Answer answer) {
-            traffic_.ask(std::move(answer));
-          }};
+          .ask_traffic = [this](TrafficWatch::Answer answer) { traffic_.ask(std::move(answer)); },
+          .spelling = spelling_of(options_)};
 }
 
 void Daemon::forget(const std::vector<std::string>& targets) {

@@ -26,8 +26,8 @@ class NameControl {
 
   // `done` comes once, when the change is on disk. A name of another domain changes nothing.
   // Refused if there are too many names.
-  virtual Result<> add_name(const std::string& container, Ipv4Addr address, const std::string& name,
-                            std::function<void()> done) = 0;
+  virtual Result<> add_name(const std::string& container, const IpAddr& address,
+                            const std::string& name, std::function<void()> done) = 0;
   virtual void remove_names(const names::Selection& which, std::function<void()> done) = 0;
 
   // Opens the name server, now and after restarts; `for_host`: this host asks it, too. `done` gets

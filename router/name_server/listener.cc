@@ -69,7 +69,7 @@ void Listener::pass_on(IpAddr client, bool stream, ByteView message,
     names::write_refusal(question, why, out);
     return out;
   };
-  if (clients_ && !IpNet(*clients_).contains(client)) {
+  if (clients_ && !clients_->contains(client)) {
     return reply(refuse(message, names::Rcode::refused));
   }
   const Bytes failure = refuse(message, names::Rcode::server_failure);

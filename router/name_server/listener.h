@@ -12,7 +12,7 @@ namespace weft::name_server {
 
 class Listener : public std::enable_shared_from_this<Listener> {
  public:
-  Listener(const Server::Parts& parts, Counters& counters, std::optional<Cidr> clients)
+  Listener(const Server::Parts& parts, Counters& counters, std::optional<IpNet> clients)
       : parts_(parts),
         counters_(counters),
         clients_(clients),
@@ -40,7 +40,7 @@ class Listener : public std::enable_shared_from_this<Listener> {
 
   Server::Parts parts_;
   Counters& counters_;
-  std::optional<Cidr> clients_;
+  std::optional<IpNet> clients_;
   std::unique_ptr<io::UdpSocket> udp_;
   std::unique_ptr<io::TcpListener> tcp_;
   std::list<ClientPtr> connections_;  // silent longest first

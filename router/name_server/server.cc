@@ -8,7 +8,7 @@ namespace weft::name_server {
 Server::Server(Parts parts) : parts_(parts) {}
 Server::~Server() = default;
 
-Result<> Server::open(Endpoint at, std::optional<Cidr> clients) {
+Result<> Server::open(Endpoint at, std::optional<IpNet> clients) {
   auto listener = std::make_shared<Listener>(parts_, counters_, clients);
   if (auto opened = listener->open(at); !opened) return opened;
   listeners_[at] = std::move(listener);

@@ -43,7 +43,7 @@ class Server {
 
   // `clients`: who may ask for names that are not ours; none: everybody. An open resolver helps
   // whoever forges the source of questions.
-  Result<> open(Endpoint at, std::optional<Cidr> clients);
+  Result<> open(Endpoint at, std::optional<IpNet> clients);
   void close(Endpoint at);
   std::vector<Endpoint> endpoints() const;
   const Counters& counters() const { return counters_; }

@@ -12,7 +12,7 @@ constexpr const char* kNotListed = "names: the directory lacks what the table ho
 
 }  // namespace
 
-void Directory::add(std::string_view name, Ipv4Addr address) {
+void Directory::add(std::string_view name, const IpAddr& address) {
   auto found = names_.find(name);
   if (found == names_.end()) found = names_.emplace(name, Name()).first;
   Name& entry = found->second;
@@ -27,7 +27,7 @@ void Directory::add(std::string_view name, Ipv4Addr address) {
   ++by_address_[address][std::string(name)];
 }
 
-void Directory::remove(std::string_view name, Ipv4Addr address) {
+void Directory::remove(std::string_view name, const IpAddr& address) {
   const auto found = names_.find(name);
   ensure(found != names_.end(), kNotListed);
   Name& entry = found->second;
@@ -47,12 +47,12 @@ void Directory::remove(std::string_view name, Ipv4Addr address) {
   if (entry.addresses.empty()) names_.erase(found);
 }
 
-const std::vector<Ipv4Addr>* Directory::addresses(std::string_view name) const {
+const std::vector<IpAddr>* Directory::addresses(std::string_view name) const {
   const auto found = names_.find(name);
   return found == names_.end() ? nullptr : &found->second.addresses;
 }
 
-const std::string* Directory::name_of(Ipv4Addr address) const {
+const std::string* Directory::name_of(const IpAddr& address) const {
   const auto found = by_address_.find(address);
   return found == by_address_.end() ? nullptr : &found->second.begin()->first;
 }

@@ -9,20 +9,20 @@
 #include <string_view>
 #include <vector>
 
-#include "base/ip.h"
+#include "base/ip_addr.h"
 
 namespace weft::names {
 
 class Directory {
  public:
   // `name` is in lower case.
-  void add(std::string_view name, Ipv4Addr address);
-  void remove(std::string_view name, Ipv4Addr address);
+  void add(std::string_view name, const IpAddr& address);
+  void remove(std::string_view name, const IpAddr& address);
 
   // Without repetitions; null: there is no such name.
-  const std::vector<Ipv4Addr>* addresses(std::string_view name) const;
+  const std::vector<IpAddr>* addresses(std::string_view name) const;
   // The first name of an address by the alphabet; null: it has none.
-  const std::string* name_of(Ipv4Addr address) const;
+  const std::string* name_of(const IpAddr& address) const;
   // Whether there are names below this one, so that it exists, too (RFC 8020).
   bool has_below(std::string_view name) const;
 
@@ -35,13 +35,13 @@ class Directory {
     }
   };
   struct Name {
-    std::vector<Ipv4Addr> addresses;  // sorted
-    std::vector<unsigned> holders;    // of each
+    std::vector<IpAddr> addresses;  // sorted
+    std::vector<unsigned> holders;  // of each
   };
   using Counts = std::map<std::string, unsigned, std::less<>>;
 
   std::map<std::string, Name, FromTheEnd> names_;
-  std::map<Ipv4Addr, Counts> by_address_;
+  std::map<IpAddr, Counts> by_address_;
 };
 
 }  // namespace weft::names

@@ -20,7 +20,7 @@ constexpr std::uint8_t kPointerBits = 0xc0;
 constexpr std::uint16_t kPointer = 0xc000;
 constexpr std::size_t kWireNameMax = 255;
 constexpr std::size_t kEdnsSize = 11;
-constexpr std::size_t kAddressSize = 16;  // with a pointer for its name
+constexpr std::size_t kBeforeAddress = 12;  // of a record with a pointer for its name
 constexpr std::uint16_t kFlagsAt = 2, kAnswersAt = 6, kAuthoritiesAt = 8;
 
 constexpr Error kMalformed{Errc::bad_value, 0, "dns: a malformed question"};
@@ -155,10 +155,14 @@ void write_answer(const Question& question, const Records& records, std::size_t 
   Writer w(out);
   w.u16(question.id).u16(flags).u16(1).u16(0).u16(0).u16(question.edns ? 1 : 0);
   w.bytes(question.section);
-  const std::size_t fitting = std::min(records.addresses.size(), room() / kAddressSize);
-  for (std::size_t i = 0; i < fitting; ++i) {
-    write_record_head(w, kPointer | kHeaderSize, kTypeA, records.ttl);
-    w.u16(4).u32(records.addresses[i].value);
+  std::size_t fitting = 0;
+  for (const IpAddr& address : records.addresses) {
+    const ByteView wire = address.wire();
+    if (room() < kBeforeAddress + wire.size()) break;
+    write_record_head(w, kPointer | kHeaderSize, address.is_ipv4() ? kTypeA : kTypeAaaa,
+                      records.ttl);
+    w.u16(static_cast<std::uint16_t>(wire.size())).bytes(wire);
+    ++fitting;
   }
   count_record(out, start, kAnswersAt, fitting);
   if (fitting < records.addresses.size()) {

@@ -11,7 +11,7 @@
 #include <vector>
 
 #include "base/bytes.h"
-#include "base/ip.h"
+#include "base/ip_addr.h"
 #include "base/result.h"
 
 namespace weft::names {
@@ -61,9 +61,9 @@ Result<Question> parse_question(ByteView message);
 struct Records {
   Rcode rcode = Rcode::ok;
   bool authoritative = true;
-  std::vector<Ipv4Addr> addresses;  // A
-  std::string pointer;              // PTR; empty: none
-  std::string zone;                 // whose SOA record tells for how long "no" holds; empty: none
+  std::vector<IpAddr> addresses;  // A or AAAA, all of one family
+  std::string pointer;            // PTR; empty: none
+  std::string zone;               // whose SOA record tells for how long "no" holds; empty: none
   std::uint32_t ttl = 0;
 };
 

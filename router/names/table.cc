@@ -53,7 +53,7 @@ bool Table::is_newer(const State& a, const State& b) {
          std::tie(b.version, b.tombstone, b.as_written);
 }
 
-Result<std::optional<Entry>> Table::add(const std::string& container, Ipv4Addr address,
+Result<std::optional<Entry>> Table::add(const std::string& container, const IpAddr& address,
                                         const std::string& name) {
   const Key key{
       .name = lower_case(name), .origin = self_, .container = container, .address = address};
@@ -88,7 +88,7 @@ std::vector<Entry> Table::remove(UnixTime now, const Selection& which) {
     const auto& [key, held] = *at;
     const bool chosen = key.origin == self_ && held.tombstone == 0 &&
                         key.container == which.container.value_or(key.container) &&
-                        key.address == which.address.value_or(key.address);
+                        (!which.address || key.address.last_32_bits() == which.address);
     if (!chosen) continue;
     State state = held;
     state.tombstone = now;
@@ -235,7 +235,8 @@ Table::Entries::iterator Table::erase(Entries::iterator at) {
 // The sum of the entries' hashes does not depend on their order.
 std::uint64_t Table::hash_of(const Key& key, const State& state) {
   std::uint64_t hash = mix(text_hash(key.name) ^ key.origin.value() << 8);
-  hash = mix(hash ^ text_hash(key.container) ^ key.address.value);
+  hash = mix(hash ^ text_hash(key.container) ^ key.address.last_32_bits().value);
+  if (!key.address.is_ipv4()) hash = mix(hash ^ text_hash(as_text(key.address.wire())));
   hash = mix(hash ^ static_cast<std::uint64_t>(state.version));
   return mix(hash ^ text_hash(state.as_written));
 }
@@ -245,7 +246,7 @@ void Table::count_in(const Key& key, const State& state) {
   hash_ += hash_of(key, state);
   ++living_count_;
   living_.add(key.name, key.address);
-  if (key.origin == self_) ++own_addresses_[key.address];
+  if (key.origin == self_) ++own_addresses_[key.address.last_32_bits()];
 }
 
 void Table::count_out(const Key& key, const State& state) {
@@ -253,7 +254,7 @@ void Table::count_out(const Key& key, const State& state) {
   hash_ -= hash_of(key, state);
   --living_count_;
   living_.remove(key.name, key.address);
-  if (key.origin == self_) count_down(own_addresses_, key.address);
+  if (key.origin == self_) count_down(own_addresses_, key.address.last_32_bits());
 }
 
 }  // namespace weft::names

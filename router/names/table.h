@@ -14,7 +14,7 @@
 #include <utility>
 #include <vector>
 
-#include "base/ip.h"
+#include "base/ip_addr.h"
 #include "base/peer_name.h"
 #include "base/result.h"
 #include "router/names/directory.h"
@@ -36,8 +36,8 @@ using UnixTime = std::int64_t;
 struct Entry {
   std::string container;  // its id, "weave:extern" or "weave:expose"
   PeerName origin;        // the host that has registered it: nobody else changes it
-  Ipv4Addr address;
-  std::string name;  // "web.weave.local.", in the letters of its origin
+  IpAddr address;         // a container with both families has two entries
+  std::string name;       // "web.weave.local.", in the letters of its origin
   std::int64_t version = 0;
   UnixTime tombstone = 0;  // when it was removed; 0: it lives
 
@@ -48,7 +48,7 @@ struct Entry {
 // Chooses entries; a part that is not given matches all.
 struct Selection {
   std::optional<std::string> container;
-  std::optional<Ipv4Addr> address;
+  std::optional<Ipv4Addr> address;  // a number: it matches both its spellings
   std::optional<std::string> name;  // with a dot at the end
 };
 
@@ -58,7 +58,7 @@ class Table {
 
   // Registers a name of this host; `name` is a domain name. Returns the entry to be told and
   // stored; nothing: it was there. too_large: a limit is reached.
-  Result<std::optional<Entry>> add(const std::string& container, Ipv4Addr address,
+  Result<std::optional<Entry>> add(const std::string& container, const IpAddr& address,
                                    const std::string& name);
   // Removes living names of this host. Returns the entries to be told and stored.
   std::vector<Entry> remove(UnixTime now, const Selection& which);
@@ -82,7 +82,7 @@ class Table {
   std::vector<Entry> entries() const;
   // Those for which this host has registered a living name.
   std::set<std::string> containers_here() const;
-  // Whether this host has registered a living name for the address.
+  // Whether this host has registered a living name for the number, in either spelling.
   bool names_here(Ipv4Addr address) const { return own_addresses_.contains(address); }
   // Whether there are names of any other host.
   bool knows_others() const { return by_origin_.size() > by_origin_.count(self_); }
@@ -98,7 +98,7 @@ class Table {
     std::string name;  // in lower case
     PeerName origin;
     std::string container;
-    Ipv4Addr address;
+    IpAddr address;
     friend auto operator<=>(const Key&, const Key&) = default;
   };
   struct State {

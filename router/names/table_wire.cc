@@ -20,8 +20,20 @@ constexpr gob::Type kEntries = gob::slice_of("Entries", kEntry);
 constexpr gob::Field kDataFields[] = {{"Timestamp", &gob::kInt}, {"Entries", &kEntries}};
 constexpr gob::Type kData = gob::struct_of("GossipData", kDataFields);
 
-Entry read_entry(gob::Decoder& d) {
+// IPv6 has a list of its own, which Go's decoder skips. Its type is sent only with such entries.
+constexpr gob::Field kEntry6Fields[] = {{"ContainerID", &gob::kString}, {"Origin", &gob::kUint},
+                                        {"Addr", &gob::kBytes},         {"Hostname", &gob::kString},
+                                        {"Version", &gob::kInt},        {"Tombstone", &gob::kInt}};
+constexpr gob::Type kEntry6 = gob::struct_of("Entry6", kEntry6Fields);
+constexpr gob::Type kEntries6 = gob::slice_of("Entries6", kEntry6);
+constexpr gob::Field kData6Fields[] = {
+    {"Timestamp", &gob::kInt}, {"Entries", &kEntries}, {"Entries6", &kEntries6}};
+constexpr gob::Type kData6 = gob::struct_of("GossipData", kData6Fields);
+
+// An address of the wrong size leaves the entry without one, and so unusable.
+Entry read_entry(gob::Decoder& d, Family family) {
   Entry entry;
+  entry.address = IpAddr::unspecified(family);
   for (d.enter(); auto field = d.next_field();) {
     switch (*field) {
       case 0:
@@ -34,7 +46,8 @@ Entry read_entry(gob::Decoder& d) {
         break;
       }
       case 2:
-        entry.address = {d.u32()};
+        entry.address = family == Family::ipv4 ? IpAddr(Ipv4Addr{d.u32()})
+                                               : IpAddr::from_wire(d.bytes()).value_or(IpAddr());
         break;
       case 3:
         entry.name = d.string();
@@ -50,7 +63,8 @@ Entry read_entry(gob::Decoder& d) {
   return entry;
 }
 
-bool is_usable(const Entry& entry) {
+bool is_usable(const Entry& entry, Family family) {
+  if (entry.address.family() != family || entry.address == IpAddr()) return false;
   return entry.container.size() <= kContainerIdMax && is_domain_name(entry.name) &&
          entry.version >= 0 && entry.version <= kVersionMax && entry.tombstone >= 0 &&
          entry.tombstone <= kVersionMax;
@@ -58,6 +72,25 @@ bool is_usable(const Entry& entry) {
 
 auto place(const Entry& e) {
   return std::tie(e.name, e.origin, e.container, e.address);
+}
+
+void write_entries(const std::vector<Entry>& entries, Family family, gob::Encoder& e) {
+  const auto is_meant = [family](const Entry& entry) {
+    return entry.address.family() == family;
+  };
+  e.open(static_cast<std::size_t>(std::ranges::count_if(entries, is_meant)));
+  for (const Entry& entry : entries) {
+    if (!is_meant(entry)) continue;
+    e.open().field(0).string(entry.container).field(1).uint(entry.origin.value());
+    if (family == Family::ipv4) {
+      e.field(2).uint(entry.address.last_32_bits().value);
+    } else {
+      e.field(2).bytes(entry.address.wire());
+    }
+    e.field(3).string(entry.name);
+    e.field(4).sint(entry.version).field(5).sint(entry.tombstone).close();
+  }
+  e.close();
 }
 
 // Of entries that differ in case alone the newest stays.
@@ -84,14 +117,18 @@ void drop_doubles(std::vector<Entry>& entries) {
 Result<TableMessage> parse_table(ByteView in) {
   gob::Decoder d(in);
   TableMessage out;
-  for (d.expect(kData); auto field = d.next_field();) {
+  for (d.expect(kData6); auto field = d.next_field();) {
     if (*field == 0) {
       out.sent = d.sint();
       continue;
     }
-    if (d.enter() > kEntriesMax) d.fail({Errc::too_large, 0, "names: too many entries"});
+    const Family family = *field == 1 ? Family::ipv4 : Family::ipv6;
+    if (d.enter() > kEntriesMax - out.entries.size()) {
+      d.fail({Errc::too_large, 0, "names: too many entries"});
+    }
     while (d.next_element()) {
-      if (Entry entry = read_entry(d); is_usable(entry)) out.entries.push_back(std::move(entry));
+      Entry entry = read_entry(d, family);
+      if (is_usable(entry, family)) out.entries.push_back(std::move(entry));
     }
   }
   if (auto ok = d.finish(); !ok) return ok.error();
@@ -105,14 +142,12 @@ Bytes write_table(TableMessage message) {
             [](const Entry& a, const Entry& b) { return place(a) < place(b); });
   Bytes out;
   gob::Encoder e(out);
-  e.begin(kData).field(0).sint(message.sent);
-  e.field(1).open(entries.size());
-  for (const Entry& entry : entries) {
-    e.open().field(0).string(entry.container).field(1).uint(entry.origin.value());
-    e.field(2).uint(entry.address.value).field(3).string(entry.name);
-    e.field(4).sint(entry.version).field(5).sint(entry.tombstone).close();
-  }
-  e.close().close();
+  const bool ipv6 =
+      std::ranges::any_of(entries, [](const Entry& x) { return !x.address.is_ipv4(); });
+  e.begin(ipv6 ? kData6 : kData).field(0).sint(message.sent);
+  write_entries(entries, Family::ipv4, e.field(1));
+  if (ipv6) write_entries(entries, Family::ipv6, e.field(2));
+  e.close();
   return out;
 }
 

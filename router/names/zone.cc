@@ -12,21 +12,35 @@ namespace {
 
 constexpr std::string_view kReverse = ".in-addr.arpa.";
 
-// "9.9.32.10.in-addr.arpa." is the question for the name of 10.32.9.9.
-std::optional<Ipv4Addr> address_in(std::string_view name) {
-  if (!name.ends_with(kReverse)) return std::nullopt;
-  name.remove_suffix(kReverse.size());
+constexpr std::string_view kReverse6 = ".ip6.arpa.";
+
+// "9.9.32.10.in-addr.arpa." is the question for the name of 10.32.9.9. IPv6 has a label for each
+// hexadecimal digit (RFC 3596).
+std::optional<IpAddr> address_in(std::string_view name) {
+  const bool ipv4 = name.ends_with(kReverse);
+  name.remove_suffix(ipv4 ? kReverse.size() : kReverse6.size());
   std::string text;
-  for (std::string_view octet : split(name, '.'))
-    text = std::string(octet) + (text.empty() ? "" : ".") + text;
-  return Ipv4Addr::parse(text);
+  for (std::string_view label : split(name, '.')) {
+    if (!ipv4 && label.size() != 1) return std::nullopt;
+    text.insert(0, std::string(label) + (ipv4 && !text.empty() ? "." : ""));
+  }
+  if (ipv4) return Ipv4Addr::parse(text);
+  const auto bytes = text.size() == 2 * IpAddr::kSize ? from_hex(text) : std::nullopt;
+  const auto address = bytes ? IpAddr::from_wire(*bytes) : std::nullopt;
+  return address && !address->is_ipv4() ? address : std::nullopt;
 }
 
-// The zone of whole octets around a range: "10.in-addr.arpa." of 10.32.0.0/12.
-std::string reverse_zone(Cidr range) {
-  std::string out(kReverse.substr(1));
-  for (unsigned octet = 0; octet < range.prefix_len() / 8U; ++octet)
-    out = std::to_string(range.first().value >> (24 - 8 * octet) & 0xff) + "." + out;
+// The zone of whole labels around a range: "10.in-addr.arpa." of 10.32.0.0/12.
+std::string reverse_zone(const IpNet& range) {
+  const IpAddr first = range.first();
+  std::string out((first.is_ipv4() ? kReverse : kReverse6).substr(1));
+  if (first.is_ipv4()) {
+    for (const std::byte octet : first.wire().first(range.prefix_len() / 8U))
+      out.insert(0, std::to_string(std::to_integer<unsigned>(octet)) + ".");
+  } else {
+    for (const char digit : to_hex(first.wire()).substr(0, range.prefix_len() / 4U))
+      out.insert(0, {digit, '.'});
+  }
   return out;
 }
 
@@ -45,25 +59,26 @@ Records Zone::nothing(Rcode rcode, std::string zone) const {
 std::optional<Records> Zone::answer(const Question& question) const {
   if (question.of_class != kClassIn) return std::nullopt;
   const std::string& name = question.name;
-  if (name.ends_with(kReverse)) return reverse(question);
+  if (name.ends_with(kReverse) || name.ends_with(kReverse6)) return reverse(question);
   // Engines' resolvers ask for "web" as it was typed, and some clients for nothing else.
   const bool short_name = has_one_label(name) && name != config_.domain;
   const std::string full = short_name ? name + config_.domain : name;
   const bool apex = full == config_.domain;
   if (!apex && !is_below(full, config_.domain)) return std::nullopt;
-  const std::vector<Ipv4Addr>* addresses = names_.addresses(full);
+  const bool for_address = question.type == kTypeA || question.type == kTypeAaaa;
+  const std::vector<IpAddr>* addresses = names_.addresses(full);
   const std::string zone = short_name ? "." : config_.domain;
   if (addresses == nullptr) {
     // The root's own servers know who "com." is.
-    const bool for_address = question.type == kTypeA || question.type == kTypeAaaa;
     if (short_name && !for_address) return std::nullopt;
     const bool exists = apex || names_.has_below(full);
     return nothing(exists ? Rcode::ok : Rcode::no_such_name, zone);
   }
-  if (question.type != kTypeA) return nothing(Rcode::ok, zone);
+  auto found = shuffled(*addresses, question.type == kTypeA ? Family::ipv4 : Family::ipv6);
+  if (!for_address || found.empty()) return nothing(Rcode::ok, zone);
   return Records{.rcode = Rcode::ok,
                  .authoritative = true,
-                 .addresses = shuffled(*addresses),
+                 .addresses = std::move(found),
                  .pointer = {},
                  .zone = {},
                  .ttl = config_.ttl};
@@ -72,18 +87,22 @@ std::optional<Records> Zone::answer(const Question& question) const {
 std::optional<Records> Zone::reverse(const Question& question) const {
   const auto address = address_in(question.name);
   if (!address) return std::nullopt;
-  const bool in_range = config_.range && config_.range->contains(*address);
+  const auto number = config_.spelling.number_of(*address);
+  const bool in_range = config_.range && number && config_.range->contains(*number);
   const std::string* name = names_.name_of(*address);
   if (name == nullptr && !in_range) return std::nullopt;
-  const std::string zone = reverse_zone(in_range ? *config_.range : *Cidr::make(*address, 24));
+  const std::string zone =
+      reverse_zone(in_range ? config_.spelling.in(address->family(), *config_.range)
+                            : *IpNet::make(*address, address->is_ipv4() ? 24 : 120));
   if (name == nullptr) return nothing(Rcode::no_such_name, zone);
   Records out = nothing(Rcode::ok, question.type == kTypePtr ? "" : zone);
   if (question.type == kTypePtr) out.pointer = *name;
   return out;
 }
 
-std::vector<Ipv4Addr> Zone::shuffled(const std::vector<Ipv4Addr>& addresses) const {
-  std::vector<Ipv4Addr> out = addresses;
+std::vector<IpAddr> Zone::shuffled(const std::vector<IpAddr>& addresses, Family family) const {
+  std::vector<IpAddr> out = addresses;
+  std::erase_if(out, [family](const IpAddr& address) { return address.family() != family; });
   for (std::size_t left = out.size(); left > 1; --left)
     std::swap(out[left - 1], out[rng_.below(left)]);
   return out;

@@ -6,8 +6,8 @@
 #include <optional>
 #include <string>
 
-#include "base/ip.h"
 #include "base/rng.h"
+#include "base/spelling.h"
 #include "router/names/directory.h"
 #include "router/names/message.h"
 
@@ -17,6 +17,7 @@ struct ZoneConfig {
   std::string domain = "weave.local.";  // in lower case
   std::uint32_t ttl = 1;                // seconds
   std::optional<Cidr> range;            // whose addresses have names from us, or none
+  Spelling spelling{};
 };
 
 class Zone {
@@ -41,7 +42,7 @@ class Zone {
  private:
   std::optional<Records> reverse(const Question& question) const;
   Records nothing(Rcode rcode, std::string zone) const;
-  std::vector<Ipv4Addr> shuffled(const std::vector<Ipv4Addr>& addresses) const;
+  std::vector<IpAddr> shuffled(const std::vector<IpAddr>& addresses, Family family) const;
 
   ZoneConfig config_;
   const Directory& names_;

@@ -24,17 +24,19 @@ NameNews::Entries NameNews::restore(TimePoint now, const std::vector<StoreName>&
   table_.restore(entries, unix_time(now));
   for (const auto& [entry, before] : stored) {
     // A name may be older than the lease of its address.
-    const std::string& held = before.empty() ? holder(entry.address) : before;
-    if (!held.empty()) leased_.emplace(entry.address, held);
+    const Ipv4Addr number = entry.address.last_32_bits();
+    const std::string& held = before.empty() ? holder(number) : before;
+    if (!held.empty()) leased_.emplace(number, held);
   }
   return on_leases(now, {}, holder);
 }
 
-Result<NameNews::Entries> NameNews::add(const std::string& container, Ipv4Addr address,
+Result<NameNews::Entries> NameNews::add(const std::string& container, const IpAddr& address,
                                         const std::string& name, const Holder& holder) {
   auto added = table_.add(container, address, name);
   if (!added) return added.error();
-  if (std::string held = holder(address); !held.empty()) leased_[address] = std::move(held);
+  const Ipv4Addr number = address.last_32_bits();
+  if (std::string held = holder(number); !held.empty()) leased_[number] = std::move(held);
   return *added ? Entries{std::move(**added)} : Entries();
 }
 

@@ -52,7 +52,7 @@ class NameNews {
   // Names of an earlier run. Versions that know no names may have run since: those whose address
   // has passed to another holder end.
   Entries restore(TimePoint now, const std::vector<StoreName>& stored, const Holder& holder);
-  Result<Entries> add(const std::string& container, Ipv4Addr address, const std::string& name,
+  Result<Entries> add(const std::string& container, const IpAddr& address, const std::string& name,
                       const Holder& holder);
   Entries remove(TimePoint now, const names::Selection& which);
   // The addresses of somebody on this host have changed, and are now `held`: removes names whose

@@ -90,7 +90,7 @@ PodNews::News Peer::pod_news(TimePoint now, std::uint64_t since) const {
   return pod_news_ ? pod_news_->news(now, since, range_owner()) : PodNews::News{};
 }
 
-Result<> Peer::add_name(TimePoint now, const std::string& container, Ipv4Addr address,
+Result<> Peer::add_name(TimePoint now, const std::string& container, const IpAddr& address,
                         const std::string& name, PeerEffects& out) {
   ensure(name_news_.has_value(), "a name while names are off");
   auto changed = name_news_->add(container, address, name, holder());
@@ -291,7 +291,7 @@ void Peer::tell_own_names(TimePoint now, NameNews::Entries changed, gossip::Effe
                           PeerEffects& out) {
   if (changed.empty()) return;
   for (const names::Entry& entry : changed)
-    out.store.emplace_back(StoreName{entry, holder()(entry.address)});
+    out.store.emplace_back(StoreName{entry, holder()(entry.address.last_32_bits())});
   node_.broadcast_message(now, gossip::Channel::nameserver, node_.name(),
                           name_news_->message(now, std::move(changed)), raised);
 }

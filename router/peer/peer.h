@@ -105,7 +105,7 @@ class Peer final : private gossip::ChannelStates, private ipam::MeshView {
 
   // Names of containers on this host; only while names are on. `name` is a domain name. Refused
   // beyond a limit.
-  Result<> add_name(TimePoint now, const std::string& container, Ipv4Addr address,
+  Result<> add_name(TimePoint now, const std::string& container, const IpAddr& address,
                     const std::string& name, PeerEffects& out);
   void remove_names(TimePoint now, const names::Selection& which, PeerEffects& out);
   // Call it now and then: somebody may set the clock.

@@ -28,9 +28,14 @@ void check_conf(const NetConf& conf, const Environment& env) {
   ensure(valid_interface_name(conf.bridge), "a bridge that cannot exist");
   ensure(valid_interface_name(interface_name(conf, env)), "an interface that cannot exist");
   if (conf.prev_result) check_result(*conf.prev_result);
-  const IpamOutcome ipam = built_in_outcome(conf, {*Cidr::parse("10.32.0.5/12")});
-  const PodPlan plan = plan_pod(conf, ipam, Ipv4Addr::parse("10.32.0.1"));
-  check_result(network_result(conf, ipam, plan, {}));
+  const Cidr number = *Cidr::parse("10.32.0.5/12");
+  const Spelling both = *Spelling::both(*IpNet::parse("fd10:32::/64"));
+  static_cast<void>(wanted_numbers(conf.ips, number, both));
+  const IpamOutcome ipam = built_in_outcome(conf, {number}, both);
+  std::vector<PodPlan> plans;
+  for (const IpAddr& gateway : both.of(number.first() + 1))
+    plans.push_back(plan_pod(conf, ipam, gateway.family(), gateway));
+  check_result(network_result(conf, ipam, plans, {}));
   check_result(ipam_result(conf, ipam));
   if (conf.prev_result) static_cast<void>(delegated_outcome(*conf.prev_result, "x"));
 }

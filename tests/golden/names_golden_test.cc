@@ -134,7 +134,7 @@ TEST_CASE("golden: names: questions get the answers that Weave gave") {
     const std::string differs = ours_differs(one.question);
     CHECK(text_of(records->rcode) == (differs.empty() ? one.status : differs));
     std::vector<std::string> data;
-    for (const Ipv4Addr address : records->addresses)
+    for (const IpAddr& address : records->addresses)
       data.push_back(address.text());
     if (!records->pointer.empty()) data.push_back(records->pointer);
     std::sort(data.begin(), data.end());

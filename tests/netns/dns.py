@@ -53,6 +53,8 @@ class Answer:
                 value = message[at:at + size].hex()
                 if kind == TYPES["A"]:
                     value = socket.inet_ntoa(message[at:at + 4])
+                elif kind == TYPES["AAAA"]:
+                    value = socket.inet_ntop(socket.AF_INET6, message[at:at + 16])
                 elif kind == TYPES["PTR"]:
                     value = _read_name(message, at)[0]
                 self.records.append((section, owner, NAMES.get(kind, kind), ttl, value))
@@ -73,7 +75,8 @@ def question(name, kind="A"):
 def ask(ns, server, name, kind="A", tcp=False, seconds=3):
     """Asks from within a namespace; None: nobody has answered in time."""
     def work():
-        made = socket.socket(socket.AF_INET, socket.SOCK_STREAM if tcp else socket.SOCK_DGRAM)
+        family = socket.AF_INET6 if ":" in server else socket.AF_INET
+        made = socket.socket(family, socket.SOCK_STREAM if tcp else socket.SOCK_DGRAM)
         with made, contextlib.suppress(TimeoutError, ConnectionError):
             made.settimeout(seconds)
             made.connect((server, 53))

@@ -70,29 +70,33 @@ class ConfReader {
     // A delegate checks its own fields.
     if (conf_.ipam.delegated()) return;
     if (auto subnet = fields.text("subnet"); !subnet.empty()) {
-      auto cidr = Cidr::parse_subnet(subnet);
+      const auto spelt = IpNet::parse(subnet);
+      const auto number = spelt ? number_in(*spelt) : std::nullopt;
+      auto cidr = Cidr::parse_subnet(number ? number->text() : subnet);
       if (cidr) {
         conf_.ipam.subnet = *cidr;
       } else {
         fields.refuse("subnet", "\"" + subnet + "\": " + std::string(cidr.error().what));
       }
     }
-    conf_.ipam.gateway = ip(fields, "gateway");
+    if (const auto gateway = ip(fields, "gateway")) conf_.ipam.gateway = gateway->last_32_bits();
     const Json* routes = fields.array("routes");
     if (routes == nullptr) return;
     for (const Json& route : *routes) {
       if (!route.is_object()) return fields.refuse("routes", "must be a list of objects");
       Fields inner(route, "ipam.routes.", fault_);
-      auto dst = Cidr::parse(inner.text("dst"));
-      if (!dst || !dst->is_subnet()) return inner.refuse("dst", "must be an IPv4 subnet");
-      conf_.ipam.routes.push_back({*dst, ip(inner, "gw")});
+      const auto dst = IpNet::parse(inner.text("dst"));
+      if (!dst || !dst->is_subnet()) return inner.refuse("dst", "must be a subnet");
+      const auto gw = ip(inner, "gw");
+      if (gw && gw->family() != dst->family()) return inner.refuse("gw", "must be of dst's family");
+      conf_.ipam.routes.push_back({*dst, gw});
     }
   }
 
-  std::optional<Ipv4Addr> ip(Fields& fields, const char* name) {
+  std::optional<IpAddr> ip(Fields& fields, const char* name) {
     const std::string text = fields.text(name);
-    auto addr = Ipv4Addr::parse(text);
-    if (!addr && !text.empty()) fields.refuse(name, "must be an IPv4 address");
+    auto addr = IpAddr::parse(text);
+    if (!addr && !text.empty()) fields.refuse(name, "must be an IP address");
     return addr;
   }
 
@@ -157,9 +161,9 @@ class ConfReader {
   void want_ips(const std::vector<std::string>& texts, const std::string& where) {
     conf_.ips.clear();
     for (const std::string& text : texts) {
-      auto cidr = Cidr::parse(text);
-      auto addr = cidr ? std::optional(cidr->addr()) : Ipv4Addr::parse(text);
-      if (!addr) return top_.refuse(where, "\"" + text + "\" is no IPv4 address");
+      auto cidr = IpNet::parse(text);
+      auto addr = cidr ? std::optional(cidr->addr()) : IpAddr::parse(text);
+      if (!addr) return top_.refuse(where, "\"" + text + "\" is no IP address");
       conf_.ips.push_back({*addr, cidr});
     }
   }

@@ -9,8 +9,8 @@
 #include <utility>
 #include <vector>
 
-#include "base/ip.h"
 #include "base/mac.h"
+#include "base/spelling.h"
 #include "plugin/cni/core/environment.h"
 #include "plugin/cni/core/result.h"
 
@@ -20,13 +20,14 @@ namespace weft::cni {
 inline constexpr int kMtuMax = 65535;
 
 struct ConfRoute {
-  Cidr dst;
-  std::optional<Ipv4Addr> gw;
+  IpNet dst;
+  std::optional<IpAddr> gw;  // of the same family
   friend bool operator==(const ConfRoute&, const ConfRoute&) = default;
 };
 
 struct IpamConf {
   std::string type;  // empty: built in
+  // Numbers, in whichever family they were written (base/spelling.h).
   std::optional<Cidr> subnet;
   std::optional<Ipv4Addr> gateway;
   std::vector<ConfRoute> routes;
@@ -37,8 +38,8 @@ struct IpamConf {
 
 // A requested address; without a length it belongs to the default subnet.
 struct WantedIp {
-  Ipv4Addr addr;
-  std::optional<Cidr> cidr;
+  IpAddr addr;
+  std::optional<IpNet> cidr;
 };
 
 // {container id, interface name}
@@ -51,7 +52,7 @@ struct NetConf {
   int mtu = 0;  // 0: the bridge's
   bool hairpin = true;
   bool default_route = true;  // false: never set it, and need no gateway
-  // The container may only send with its own MAC and IPv4 addresses.
+  // The container may only send with its own MAC and IP addresses.
   bool anti_spoofing = true;
   // The interface's name if CNI_IFNAME belongs to a plugin before us in the chain.
   std::string second_ifname = "ethwe";

@@ -93,7 +93,7 @@ void read_network_subnet(Fields& network, std::optional<Fault>& fault, NetConf& 
     into.ipam.subnet = *subnet;
   } else {
     fields.refuse("subnet", "\"" + text + "\": " + std::string(subnet.error().what) +
-                                "; weaver gives out IPv4 addresses");
+                                "; name it by its IPv4 addresses");
   }
   const Json* range = fields.object("lease_range");
   if (range != nullptr && !range->empty()) {
@@ -137,7 +137,8 @@ NetConf read_network(const Json& json, const std::string& where, std::optional<F
     network.refuse("network_interface", "is no valid interface name");
   }
   if (network.boolean("ipv6_enabled").value_or(false)) {
-    network.refuse("ipv6_enabled", "must be false: weaver gives out IPv4 addresses");
+    network.refuse("ipv6_enabled",
+                   "must be false: leave --ipv6 away, and give weaver --ipalloc-range6");
   }
   read_options(network, fault, conf);
   read_network_subnet(network, fault, conf);
@@ -172,13 +173,9 @@ void read_port_mapping(Fields& mapping, std::vector<PublishedPort>& into) {
   if (protocols.empty()) return mapping.refuse("protocol", "must be tcp, udp or sctp");
   std::string host_ip = mapping.text("host_ip");
   if (!host_ip.empty()) {
-    const auto address = Ipv4Addr::parse(host_ip);
-    if (!address) {
-      return mapping.refuse("host_ip", "\"" + host_ip +
-                                           "\" is no IPv4 address, and the container "
-                                           "has no other");
-    }
-    if (address->value == 0) host_ip.clear();
+    const auto address = IpAddr::parse(host_ip);
+    if (!address) return mapping.refuse("host_ip", "\"" + host_ip + "\" is no IP address");
+    if (*address == IpAddr::unspecified(Family::ipv4)) host_ip.clear();
   }
   if (into.size() + protocols.size() * static_cast<std::size_t>(range) > kPublishedPortsMax) {
     return mapping.refuse(
@@ -209,8 +206,8 @@ std::vector<PublishedPort> read_port_mappings(Fields& top, std::optional<Fault>&
 void read_container_wishes(Fields& options, std::optional<Fault>& fault, NetConf& into) {
   read_options(options, fault, into);
   for (const std::string& text : options.texts("static_ips")) {
-    const auto address = Ipv4Addr::parse(text);
-    if (!address) return options.refuse("static_ips", "\"" + text + "\" is no IPv4 address");
+    const auto address = IpAddr::parse(text);
+    if (!address) return options.refuse("static_ips", "\"" + text + "\" is no IP address");
     // `podman network reload` adds the present addresses to those that were wished for.
     const bool is_new = std::none_of(into.ips.begin(), into.ips.end(),
                                      [&](const auto& known) { return known.addr == *address; });

@@ -12,13 +12,17 @@ bool is_default(const ConfRoute& route) {
 }
 
 // We set the default route if no routes are configured, unless told not to or another has it.
-bool takes_default_route(const NetConf& conf, const IpamOutcome& ipam) {
+bool takes_default_route(const NetConf& conf, const IpamOutcome& ipam, Family family) {
   return ipam.routes.empty() && conf.default_route &&
-         !(conf.prev_result && has_default_route(*conf.prev_result));
+         !(conf.prev_result && has_default_route(*conf.prev_result, family));
+}
+
+std::string text_or_none(const std::optional<IpAddr>& address) {
+  return address ? address->text() : "";
 }
 
 ResultRoute result_route(const ConfRoute& route) {
-  return {.dst = route.dst.text(), .gw = route.gw ? route.gw->text() : ""};
+  return {.dst = route.dst.text(), .gw = text_or_none(route.gw)};
 }
 
 Fault delegate_fault(const std::string& plugin, const std::string& what) {
@@ -27,27 +31,54 @@ Fault delegate_fault(const std::string& plugin, const std::string& what) {
 
 }  // namespace
 
-IpamOutcome built_in_outcome(const NetConf& conf, std::vector<Cidr> addresses) {
-  return {.addresses = std::move(addresses),
-          .gateway = conf.ipam.gateway,
-          .routes = conf.ipam.routes,
-          .dns = {}};
+Outcome<std::vector<Cidr>> wanted_numbers(const std::vector<WantedIp>& wanted, Cidr subnet,
+                                          const Spelling& spelling) {
+  const auto refuse = [](const std::string& why) {
+    return Fault{FaultCode::bad_config, "the wanted address " + why, ""};
+  };
+  std::vector<Cidr> out;
+  std::optional<Cidr> first_ipv4;
+  for (const Family family : kFamilies) {
+    for (const WantedIp& ip : wanted) {
+      if (ip.addr.family() != family) continue;
+      const auto bare = spelling.number_of(ip.addr);
+      auto number = bare ? Cidr::make(*bare, subnet.prefix_len()) : std::nullopt;
+      if (ip.cidr) number = spelling.number_of(*ip.cidr);
+      if (!number) return refuse(spelling.why_no_number(ip.cidr.value_or(IpNet::single(ip.addr))));
+      if (std::ranges::count(out, number->addr(), &Cidr::addr) != 0) continue;
+      if (family == Family::ipv6 && first_ipv4) {
+        return refuse(ip.addr.text() + " does not go with " + first_ipv4->addr().text() + ": " +
+                      spelling.in(family, first_ipv4->addr()).text() + " would fit");
+      }
+      if (family == Family::ipv4 && !first_ipv4) first_ipv4 = number;
+      out.push_back(*number);
+    }
+  }
+  return out;
+}
+
+IpamOutcome built_in_outcome(const NetConf& conf, const std::vector<Cidr>& numbers,
+                             const Spelling& spelling) {
+  IpamOutcome out{
+      .addresses = spelling.of(numbers), .gateways = {}, .routes = conf.ipam.routes, .dns = {}};
+  if (conf.ipam.gateway) out.gateways = spelling.of(*conf.ipam.gateway);
+  return out;
 }
 
 Outcome<IpamOutcome> delegated_outcome(const CniResult& result, const std::string& plugin) {
-  IpamOutcome out{.addresses = {}, .gateway = {}, .routes = {}, .dns = result.dns};
+  IpamOutcome out{.addresses = {}, .gateways = {}, .routes = {}, .dns = result.dns};
   for (const ResultIp& ip : result.ips) {
-    auto cidr = Cidr::parse(ip.address);
-    if (!cidr) return delegate_fault(plugin, "\"" + ip.address + "\" is no IPv4 address");
+    auto cidr = IpNet::parse(ip.address);
+    if (!cidr) return delegate_fault(plugin, "\"" + ip.address + "\" is no IP address");
     out.addresses.push_back(*cidr);
-    if (!out.gateway) out.gateway = Ipv4Addr::parse(ip.gateway);
+    if (const auto gateway = IpAddr::parse(ip.gateway)) out.gateways.push_back(*gateway);
   }
   if (out.addresses.empty()) return delegate_fault(plugin, "its result holds no address");
   for (const ResultRoute& route : result.routes) {
-    auto dst = Cidr::parse(route.dst);
-    auto gw = Ipv4Addr::parse(route.gw);
-    if (!dst || !dst->is_subnet() || (!gw && !route.gw.empty())) {
-      return delegate_fault(plugin, "the route to \"" + route.dst + "\" is not IPv4");
+    auto dst = IpNet::parse(route.dst);
+    auto gw = IpAddr::parse(route.gw);
+    if (!dst || !dst->is_subnet() || (gw ? gw->family() != dst->family() : !route.gw.empty())) {
+      return delegate_fault(plugin, "the route to \"" + route.dst + "\" makes no sense");
     }
     out.routes.push_back({*dst, gw});
   }
@@ -59,43 +90,49 @@ std::string interface_name(const NetConf& conf, const Environment& env) {
   return taken ? conf.second_ifname : env.ifname;
 }
 
-bool needs_bridge_gateway(const NetConf& conf, const IpamOutcome& ipam) {
-  if (ipam.gateway) return false;
-  return takes_default_route(conf, ipam) ||
-         std::any_of(ipam.routes.begin(), ipam.routes.end(),
-                     [](const ConfRoute& route) { return !route.gw; });
+bool needs_bridge_gateway(const NetConf& conf, const IpamOutcome& ipam, Family family) {
+  if (of_family(ipam.gateways, family)) return false;
+  return takes_default_route(conf, ipam, family) ||
+         std::any_of(ipam.routes.begin(), ipam.routes.end(), [&](const ConfRoute& route) {
+           return route.dst.family() == family && !route.gw;
+         });
 }
 
-PodPlan plan_pod(const NetConf& conf, const IpamOutcome& ipam,
-                 std::optional<Ipv4Addr> bridge_gateway) {
-  PodPlan plan{.addresses = ipam.addresses, .gateway = {}, .stated_gateway = {}, .routes = {}};
-  const auto fallback = ipam.gateway ? ipam.gateway : bridge_gateway;
-  plan.stated_gateway = fallback;
-  if (takes_default_route(conf, ipam)) plan.gateway = fallback;
+PodPlan plan_pod(const NetConf& conf, const IpamOutcome& ipam, Family family,
+                 const std::optional<IpAddr>& bridge_gateway) {
+  PodPlan plan;
+  for (const IpNet& address : ipam.addresses)
+    if (address.family() == family) plan.addresses.push_back(address);
+  const auto given = of_family(ipam.gateways, family);
+  plan.stated_gateway = given ? given : bridge_gateway;
+  if (takes_default_route(conf, ipam, family)) plan.gateway = plan.stated_gateway;
   for (ConfRoute route : ipam.routes) {
-    if (!route.gw) route.gw = fallback;
+    if (route.dst.family() != family) continue;
+    if (!route.gw) route.gw = plan.stated_gateway;
     if (is_default(route) && route.gw) {
       plan.gateway = route.gw;
       continue;
     }
     plan.routes.push_back(route);
   }
+  if (plan.gateway) plan.routes.insert(plan.routes.begin(), {IpNet::all(family), plan.gateway});
   return plan;
 }
 
-CniResult network_result(const NetConf& conf, const IpamOutcome& ipam, const PodPlan& plan,
-                         const PluggedLinks& links) {
+CniResult network_result(const NetConf& conf, const IpamOutcome& ipam,
+                         const std::vector<PodPlan>& plans, const PluggedLinks& links) {
   CniResult out = conf.prev_result.value_or(CniResult{});
   out.interfaces.insert(out.interfaces.end(), {links.bridge, links.host, links.pod});
   const int index = static_cast<int>(out.interfaces.size()) - 1;
-  for (const Cidr& address : plan.addresses) {
-    out.ips.push_back({.address = address.text(),
-                       .gateway = plan.stated_gateway ? plan.stated_gateway->text() : "",
-                       .interface = index});
+  for (const PodPlan& plan : plans) {
+    for (const IpNet& address : plan.addresses) {
+      out.ips.push_back({.address = address.text(),
+                         .gateway = text_or_none(plan.stated_gateway),
+                         .interface = index});
+    }
+    for (const ConfRoute& route : plan.routes)
+      out.routes.push_back(result_route(route));
   }
-  if (plan.gateway) out.routes.push_back({.dst = "0.0.0.0/0", .gw = plan.gateway->text()});
-  for (const ConfRoute& route : plan.routes)
-    out.routes.push_back(result_route(route));
   if (!conf.dns.empty()) {
     out.dns = conf.dns;
   } else if (!ipam.dns.empty()) {
@@ -106,9 +143,9 @@ CniResult network_result(const NetConf& conf, const IpamOutcome& ipam, const Pod
 
 CniResult ipam_result(const NetConf& conf, const IpamOutcome& ipam) {
   CniResult out;
-  for (const Cidr& address : ipam.addresses) {
+  for (const IpNet& address : ipam.addresses) {
     out.ips.push_back({.address = address.text(),
-                       .gateway = ipam.gateway ? ipam.gateway->text() : "",
+                       .gateway = text_or_none(of_family(ipam.gateways, address.family())),
                        .interface = {}});
   }
   for (const ConfRoute& route : ipam.routes)

@@ -205,9 +205,10 @@ std::optional<int> find_in_sandbox(const CniResult& result, const std::string& i
   return std::nullopt;
 }
 
-bool has_default_route(const CniResult& result) {
-  return std::any_of(result.routes.begin(), result.routes.end(),
-                     [](const ResultRoute& route) { return route.dst == "0.0.0.0/0"; });
+bool has_default_route(const CniResult& result, Family family) {
+  return std::any_of(result.routes.begin(), result.routes.end(), [&](const ResultRoute& route) {
+    return IpNet::parse(route.dst) == IpNet::all(family);
+  });
 }
 
 }  // namespace weft::cni

@@ -1,13 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 // The result of ADD, as one value for all versions of the specification, and its two JSON shapes.
-// Addresses stay texts: a result of another plugin in the chain may hold IPv6, which we pass on
-// unchanged.
+// Addresses stay texts: we pass on unchanged what another plugin in the chain has written.
 #pragma once
 
 #include <optional>
 #include <string>
 #include <vector>
 
+#include "base/ip_addr.h"
 #include "plugin/cni/core/json_text.h"
 #include "plugin/cni/core/version.h"
 
@@ -72,6 +72,6 @@ std::string print(const Json& value);
 
 // Index of the interface of that name in the container (sandbox set), or nullopt.
 std::optional<int> find_in_sandbox(const CniResult& result, const std::string& ifname);
-bool has_default_route(const CniResult& result);
+bool has_default_route(const CniResult& result, Family family);
 
 }  // namespace weft::cni

@@ -212,19 +212,6 @@ class BaseWriter {
   std::map<std::string, std::size_t> counts_;
 };
 
-std::string render_flushes(Table table, const std::set<std::string>& names) {
-  std::string out;
-  for (const BaseSet& set : kBaseSets) {
-    if (set.table != table || !names.contains(std::string(set.name))) continue;
-    add_line(out, {set.map ? "flush map" : "flush set", of_table(table), set.name});
-  }
-  // Maps of an older base, which would keep chains from being deleted.
-  for (const char* name : {"egress_to_itself", "ingress_from_itself"}) {
-    if (names.contains(name)) add_line(out, {"flush map", of_table(table), name});
-  }
-  return out;
-}
-
 // Empties the tables without deleting them: packets may slip past hooks that are being created
 // anew.
 std::string render_clearing(const KernelTables& there) {
@@ -232,7 +219,16 @@ std::string render_clearing(const KernelTables& there) {
   for (Table table : {Table::inet, Table::bridge}) {
     const auto& names = table == Table::inet ? there.inet_names : there.bridge_names;
     const std::string of = of_table(table);
-    flush += render_flushes(table, names);
+    for (const BaseSet& set : kBaseSets) {
+      const std::string name(set.name);
+      if (set.table == table && names.contains(name)) {
+        add_line(flush, {set.map ? "flush map" : "flush set", of, name});
+      }
+    }
+    // Maps of an older base, which would keep chains from being deleted.
+    for (const char* name : {"egress_to_itself", "ingress_from_itself"}) {
+      if (names.contains(name)) add_line(flush, {"flush map", of, name});
+    }
     if (!names.empty()) add_line(flush, {"flush table", of});
     for (const std::string& name : names) {
       if (content_named(name, prefix::kChains)) add_line(remove, {"delete chain", of, name});

@@ -56,12 +56,8 @@ void take_notices(const ApiCall& call) {
 
 // The bridge address in the path, or nothing after an answer was sent.
 std::optional<Cidr> parse_address(const ApiCall& call) {
-  const std::string text = call.path[0] + "/" + call.path[1];
-  const auto address = Cidr::parse(text);
-  if (!address) {
-    call.reply(error_reply(400, "unable to parse ip addr: invalid CIDR address: " + text));
-  }
-  return address;
+  return parse_number(call, call.path[0] + "/" + call.path[1],
+                      "unable to parse ip addr: invalid CIDR address: ");
 }
 
 void expose(const ApiCall& call) {

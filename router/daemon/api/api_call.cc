@@ -37,6 +37,36 @@ HttpResponse not_found_reply() {
   return error_reply(404, "404 page not found");
 }
 
+std::optional<Cidr> parse_number(const ApiCall& call, const std::string& text,
+                                 const std::string& unreadable, const std::string& doing) {
+  const Spelling& spelling = call.options.spelling;
+  const auto address = IpNet::parse(text);
+  if (const auto number = address ? spelling.number_of(*address) : std::nullopt) return number;
+  const bool told = address && spelling.has(Family::ipv6);
+  call.reply(error_reply(400, told ? doing + spelling.why_no_number(*address) : unreadable + text));
+  return std::nullopt;
+}
+
+std::optional<IpAddr> parse_spelt(const ApiCall& call, const std::string& text) {
+  const Spelling& spelling = call.options.spelling;
+  const auto address = IpAddr::parse(text);
+  if (address && spelling.number_of(*address)) return address;
+  const bool told = address && spelling.has(Family::ipv6);
+  call.reply(error_reply(
+      400, told ? spelling.why_no_number(IpNet::single(*address)) : "invalid IP Address: " + text));
+  return std::nullopt;
+}
+
+std::vector<std::string> spelt_for(const ApiCall& call, const std::vector<Cidr>& numbers) {
+  std::vector<IpNet> spelt = call.options.spelling.of(numbers);
+  if (call.request().parameter("family") != "all") spelt.resize(numbers.size());
+  std::vector<std::string> out;
+  out.reserve(spelt.size());
+  for (const IpNet& address : spelt)
+    out.push_back(address.text());
+  return out;
+}
+
 void ask_allocator(const ApiCall& call, ipam::Request request,
                    std::function<HttpResponse(const ipam::Outcome&)> word) {
   auto answered = std::make_shared<bool>(false);

@@ -11,6 +11,7 @@
 #include <string_view>
 #include <vector>
 
+#include "base/spelling.h"
 #include "router/daemon/control.h"
 #include "router/daemon/status/process_stats.h"
 #include "router/io/http.h"
@@ -31,6 +32,7 @@ struct ApiOptions {
   std::string map_token;
   // Answers now or later.
   std::function<void(std::function<void(const Traffic&)>)> ask_traffic;
+  Spelling spelling{};
 };
 
 struct ApiCall {
@@ -68,6 +70,15 @@ HttpResponse error_reply(unsigned status, std::string_view message);
 // Without a body, and so without a content type.
 HttpResponse empty_reply(unsigned status);
 HttpResponse not_found_reply();
+
+// The number that a client means by an address of either spelling. Nothing after an answer was
+// sent, which begins with `doing`; if it is no address at all, with `unreadable`.
+std::optional<Cidr> parse_number(const ApiCall& call, const std::string& text,
+                                 const std::string& unreadable, const std::string& doing = "");
+// The same of an address without a length; it is returned as it was spelt.
+std::optional<IpAddr> parse_spelt(const ApiCall& call, const std::string& text);
+// A number in the one family that older clients expect, or in all for whoever asks `family=all`.
+std::vector<std::string> spelt_for(const ApiCall& call, const std::vector<Cidr>& numbers);
 
 // Sends a request to the allocator; `word` turns its outcome into an answer. The request is
 // cancelled if the client leaves first.

@@ -34,7 +34,9 @@ std::optional<Cidr> parse_subnet(const ApiCall& call) {
   const ipam::AllocatorConfig& config = call.control.ipam_config();
   if (call.path.size() < 3) return config.default_subnet;
   const std::string text = call.path[1] + "/" + call.path[2];
-  const auto subnet = Cidr::parse_subnet(text);
+  const auto number = parse_number(call, text, "invalid CIDR address: ");
+  if (!number) return std::nullopt;
+  const auto subnet = Cidr::parse_subnet(number->text());
   if (!subnet) {
     call.reply(error_reply(400, std::string(subnet.error().what) + ": " + text));
     return std::nullopt;
@@ -54,15 +56,14 @@ HttpResponse cancelled_reply() {
 // The answer to a request; `prefix` stands before the reason of a refusal.
 std::function<HttpResponse(const ipam::Outcome&)> answer(unsigned done, std::string prefix = "") {
   return [done, prefix = std::move(prefix)](const ipam::Outcome& outcome) {
-    return std::visit(
-        Overloaded{
-            [](const ipam::effect::Allocated& a) { return text_reply(200, a.address.text()); },
-            [](const ipam::effect::Cancelled&) { return cancelled_reply(); },
-            [&](const ipam::effect::Refused& r) { return error_reply(400, prefix + r.reason); },
-            [&](const auto&) {
-              return empty_reply(done);
-            }},
-        outcome);
+    return std::visit(Overloaded{[](const ipam::effect::Cancelled&) { return cancelled_reply(); },
+                                 [&](const ipam::effect::Refused& r) {
+                                   return error_reply(400, prefix + r.reason);
+                                 },
+                                 [&](const auto&) {
+                                   return empty_reply(done);
+                                 }},
+                      outcome);
   };
 }
 
@@ -72,18 +73,20 @@ void allocate(const ApiCall& call) {
   if (!ident) return;
   const auto subnet = parse_subnet(call);
   if (!subnet) return;
-  ask_allocator(call, ipam::Allocate{.owner = *ident, .subnet = *subnet}, answer(200));
+  ask_allocator(call, ipam::Allocate{.owner = *ident, .subnet = *subnet},
+                [call](const ipam::Outcome& outcome) {
+                  const auto* given = std::get_if<ipam::effect::Allocated>(&outcome);
+                  if (given == nullptr) return answer(200)(outcome);
+                  return text_reply(200, join(spelt_for(call, {given->address}), " "));
+                });
 }
 
 void claim(const ApiCall& call) {
   const auto ident = parse_ident(call);
   if (!ident) return;
   const std::string text = call.path[1] + "/" + call.path[2];
-  const auto address = Cidr::parse(text);
-  if (!address) {
-    call.reply(error_reply(400, "invalid CIDR address: " + text));
-    return;
-  }
+  const auto address = parse_number(call, text, "invalid CIDR address: ", "Unable to claim: ");
+  if (!address) return;
   ask_allocator(call,
                 ipam::Claim{.owner = *ident,
                             .address = *address,
@@ -94,19 +97,14 @@ void claim(const ApiCall& call) {
 void lookup(const ApiCall& call) {
   const auto subnet = parse_subnet(call);
   if (!subnet) return;
-  std::vector<std::string> texts;
-  for (Cidr address : ipam::held_in(call.control.owned(), call.path[0], *subnet))
-    texts.push_back(address.text());
-  call.reply(text_reply(200, join(texts, " ")));
+  const auto held = ipam::held_in(call.control.owned(), call.path[0], *subnet);
+  call.reply(text_reply(200, join(spelt_for(call, held), " ")));
 }
 
 void list_owned(const ApiCall& call) {
   nlohmann::ordered_json owned;  // null when nobody owns anything, as in Weave
   for (const auto& [owner, held] : call.control.owned()) {
-    nlohmann::ordered_json addresses = nlohmann::ordered_json::array();
-    for (Cidr address : held)
-      addresses.push_back(address.text());
-    owned.push_back({{"containerid", owner}, {"addrs", std::move(addresses)}});
+    owned.push_back({{"containerid", owner}, {"addrs", spelt_for(call, held)}});
   }
   const nlohmann::ordered_json body = {{"owned", std::move(owned)}};
   call.reply(json_reply(compact_json_text(body) + "\n"));
@@ -117,12 +115,9 @@ void release_all(const ApiCall& call) {
 }
 
 void release_one(const ApiCall& call) {
-  const auto address = Ipv4Addr::parse(call.path[1]);
-  if (!address) {
-    call.reply(error_reply(400, "invalid IP Address: " + call.path[1]));
-    return;
-  }
-  ask_allocator(call, ipam::Release{.owner = call.path[0], .address = *address},
+  const auto address = parse_spelt(call, call.path[1]);
+  if (!address) return;
+  ask_allocator(call, ipam::Release{.owner = call.path[0], .address = address->last_32_bits()},
                 answer(204, "Unable to free: "));
 }
 
@@ -131,7 +126,8 @@ void wait_for_ring(const ApiCall& call) {
 }
 
 void serve_default_subnet(const ApiCall& call) {
-  call.reply(text_reply(200, call.control.ipam_config().default_subnet.text()));
+  call.reply(
+      text_reply(200, join(spelt_for(call, {call.control.ipam_config().default_subnet}), " ")));
 }
 
 void serve_tracker(const ApiCall& call) {

@@ -21,13 +21,6 @@ std::string parse_name(const ApiCall& call) {
   return names::has_one_label(name) ? name + call.control.names()->domain() : name;
 }
 
-// The container's address, or nothing after an answer was sent.
-std::optional<Ipv4Addr> parse_container_address(const ApiCall& call) {
-  const auto address = Ipv4Addr::parse(call.path[1]);
-  if (!address) call.reply(error_reply(400, "invalid IP Address: " + call.path[1]));
-  return address;
-}
-
 std::function<void()> then_done(const ApiCall& call) {
   return [exchange = call.exchange] {
     exchange->reply(empty_reply(204));
@@ -36,7 +29,7 @@ std::function<void()> then_done(const ApiCall& call) {
 
 // Weave's parameter check-alive is accepted and ignored: names end with their addresses.
 void add_name(const ApiCall& call) {
-  const auto address = parse_container_address(call);
+  const auto address = parse_spelt(call, call.path[1]);
   if (!address) return;
   const std::string& container = call.path[0];
   if (container.size() > names::kContainerIdMax) {
@@ -55,8 +48,9 @@ void remove_names(const ApiCall& call) {
   names::Selection which;
   if (!call.path.empty() && call.path[0] != "_") which.container = call.path[0];
   if (call.path.size() > 1) {
-    which.address = parse_container_address(call);
-    if (!which.address) return;
+    const auto address = parse_spelt(call, call.path[1]);
+    if (!address) return;
+    which.address = address->last_32_bits();
   }
   if (const std::string name = parse_name(call); !name.empty()) which.name = name;
   call.control.names()->remove_names(which, then_done(call));

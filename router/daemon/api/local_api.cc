@@ -15,18 +15,24 @@ using Json = nlohmann::json;
 
 constexpr unsigned kNotGivenHere = 409;
 
-HttpResponse pods_reply(const peer::PodNews::News& news) {
+// A weave-npc that does not ask for all families refuses a list with IPv6 in it.
+void reply_with_pods(io::HttpExchange& exchange, const peer::PodNews::News& news,
+                     const Spelling& spelling) {
+  const bool ipv6 = exchange.request().parameter("family") == "all" && spelling.has(Family::ipv6);
   Json pods = Json::array();
   for (const peer::AnnouncedPod& pod : news.pods) {
     Json addresses = Json::array();
-    for (Ipv4Addr address : pod.addresses)
-      addresses.push_back(address.text());
+    for (Ipv4Addr number : pod.addresses) {
+      addresses.push_back(number.text());
+      if (ipv6) addresses.push_back(spelling.in(Family::ipv6, number).text());
+    }
     pods.push_back({{"uid", pod.uid},
                     {"namespace", pod.name_space},
                     {"name", pod.name},
                     {"addresses", std::move(addresses)}});
   }
-  return json_reply(Json{{"next", std::to_string(news.next)}, {"pods", std::move(pods)}}.dump());
+  exchange.reply(
+      json_reply(Json{{"next", std::to_string(news.next)}, {"pods", std::move(pods)}}.dump()));
 }
 
 }  // namespace
@@ -59,9 +65,13 @@ void LocalApi::announce_pod(io::HttpExchange& exchange) const {
                          .addresses = {}};
   for (const auto& [name, text] : request.parameters) {
     if (name != "address") continue;
-    const auto address = Ipv4Addr::parse(text);
-    if (!address) return exchange.reply(error_reply(400, "address '" + text + "' is none of IPv4"));
-    pod.addresses.push_back(*address);
+    const auto address = IpAddr::parse(text);
+    if (!address) return exchange.reply(error_reply(400, "'" + text + "' is no address"));
+    const auto number = pods_.spelling.number_of(*address);
+    if (number && std::ranges::count(pod.addresses, *number) == 0) pod.addresses.push_back(*number);
+  }
+  if (pod.addresses.empty() && request.parameter("address")) {
+    return exchange.reply(error_reply(kNotGivenHere, "no address is of this host's prefix"));
   }
   const Result<> done = pods_.announce(pod);
   if (done) return exchange.reply(empty_reply(204));
@@ -75,7 +85,7 @@ void LocalApi::tell_pods(const std::shared_ptr<io::HttpExchange>& exchange) {
   const auto since = text ? parse_u64(*text) : std::optional<std::uint64_t>(0);
   if (!since) return exchange->reply(error_reply(400, "'since' is the 'next' of an answer"));
   const auto news = pods_.news(*since);
-  if (!text || !news.pods.empty()) return exchange->reply(pods_reply(news));
+  if (!text || !news.pods.empty()) return reply_with_pods(*exchange, news, pods_.spelling);
   const std::uint64_t id = ++last_id_;
   waiting_.push_back({id, *since, exchange});
   exchange->on_abort(
@@ -88,7 +98,7 @@ void LocalApi::on_pod_news() {
     if (news.pods.empty()) {
       waiting_.push_back(std::move(one));
     } else {
-      one.exchange->reply(pods_reply(news));
+      reply_with_pods(*one.exchange, news, pods_.spelling);
     }
   }
 }

@@ -10,6 +10,7 @@
 #include <string>
 #include <vector>
 
+#include "base/spelling.h"
 #include "router/io/http.h"
 #include "router/peer/pod_news.h"
 
@@ -20,6 +21,7 @@ class LocalApi {
   struct Pods {
     std::function<Result<>(const peer::AnnouncedPod&)> announce;
     std::function<peer::PodNews::News(std::uint64_t since)> news;
+    Spelling spelling{};
   };
   // This outlives its handler. `map_token` opens who talks to whom to a browser.
   explicit LocalApi(Pods pods, std::string map_token = {})

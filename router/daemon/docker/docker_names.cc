@@ -93,7 +93,7 @@ void DockerNames::recall() {
   for (const names::Entry& entry : names_.entries()) {
     if (entry.origin != self_ || !entry.alive() || !entry.container.ends_with(kOfDocker)) continue;
     const std::string id = entry.container.substr(0, entry.container.size() - kOfDocker.size());
-    given_[id].emplace(entry.address, entry.name);
+    given_[id].emplace(entry.address.last_32_bits(), entry.name);
   }
 }
 

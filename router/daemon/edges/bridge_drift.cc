@@ -52,7 +52,7 @@ BridgeDrift compare_bridge(const BridgeOught& ought, const std::vector<net::Link
   for (std::string& fault : faults_of_port(ought, find(links, ought.overlay_port), index))
     out.texts.push_back(std::move(fault));
   out.plumbing = !out.texts.empty();
-  for (const Cidr address : ought.addresses) {
+  for (const IpNet& address : ought.addresses) {
     const bool there = std::any_of(addresses.begin(), addresses.end(), [&](const net::IfAddr& a) {
       return a.link == index && a.address == address;
     });

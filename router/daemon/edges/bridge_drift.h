@@ -18,12 +18,12 @@ struct BridgeOught {
   MacAddr mac;
   int mtu = 0;
   std::string_view overlay_port;  // kTapEnd or kBridgeEnd
-  std::vector<Cidr> addresses;
+  std::vector<IpNet> addresses;
 };
 
 struct BridgeDrift {
   bool plumbing = false;                       // the bridge itself or its overlay port differs
-  std::vector<Cidr> addresses;                 // missing on the bridge
+  std::vector<IpNet> addresses;                // missing on the bridge
   std::vector<linux_net::Link> pod_ends;       // unplugged, or set down
   std::vector<std::string> texts;              // everything that is wrong, a few words each
   std::map<linux_net::IfIndex, bool> hairpin;  // of containers' ends that are in the bridge

@@ -97,9 +97,11 @@ GuardMending GuardDrift::look(const net::GuardEntryListing& table,
   known_ = std::move(known);
   const GuardEntries surplus = without(is, ought);
   const GuardEntries missing = without(ought, is);
-  GuardMending out{.rules = !table.intact && !ought.empty(),
+  const bool rules6 = !table.intact6 && net::needs_ipv6(ought);
+  GuardMending out{.rules = (!table.intact && !ought.empty()) || rules6,
+                   .rules6 = rules6,
                    .remove = in_both(surplus, removable_),
-                   .add = table.intact ? in_both(missing, addable_) : missing,
+                   .add = table.intact && !rules6 ? in_both(missing, addable_) : missing,
                    .stale = in_both(stale, stale_)};
   removable_ = without(surplus, out.remove);
   addable_ = without(missing, out.add);

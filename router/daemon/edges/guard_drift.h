@@ -15,7 +15,8 @@
 namespace weft::daemon {
 
 struct GuardMending {
-  bool rules = false;  // chains and sets, too
+  bool rules = false;   // chains and sets, too
+  bool rules6 = false;  // and those of IPv6
   linux_net::GuardEntries remove;
   linux_net::GuardEntries add;
   linux_net::GuardEntries stale;  // of interfaces that are gone: to remove without a word

@@ -5,6 +5,7 @@
 
 #include "base/text.h"
 #include "router/daemon/log.h"
+#include "router/dataplane/packet/icmp.h"
 #include "router/host/linux/addr.h"
 #include "router/host/linux/route.h"
 #include "router/host/linux/sysctl.h"
@@ -17,6 +18,8 @@ namespace {
 namespace net = linux_net;
 
 constexpr int kMtuFloor = 576;
+// A link with less loses IPv6 altogether. What does not fit the underlay travels in fragments.
+constexpr int kMtuFloor6 = packet::kIpv6MtuMin;
 
 int mtu_below(net::Netlink& nl, net::IfIndex bridge) {
   auto underlay = net::underlay_mtu(nl, bridge);
@@ -30,8 +33,8 @@ std::optional<int> bridge_mtu(int asked, net::CapturePort capture) {
   return capture == net::CapturePort::tap ? std::min(asked, net::kTapMtuMax) : asked;
 }
 
-// An address that this host has in the range, on another interface than the bridge.
-std::optional<Cidr> address_within(Cidr range, const std::string& bridge) {
+// An address that this host has in one of the ranges, on another interface than the bridge.
+std::optional<IpNet> address_within(const std::vector<IpNet>& ranges, const std::string& bridge) {
   auto nl = net::Netlink::open();
   if (!nl) return std::nullopt;
   const auto link = net::find_link(*nl, bridge);
@@ -39,9 +42,34 @@ std::optional<Cidr> address_within(Cidr range, const std::string& bridge) {
   if (!addresses) return std::nullopt;
   for (const net::IfAddr& a : *addresses) {
     if (link && a.link == link->index) continue;
-    if (range.contains(a.address.addr())) return a.address;
+    for (const IpNet& range : ranges)
+      if (range.contains(a.address.addr())) return a.address;
   }
   return std::nullopt;
+}
+
+std::string flag_of(const IpNet& range) {
+  return range.family() == Family::ipv4 ? "--ipalloc-range " + range.text()
+                                        : "--ipalloc-range6, as " + range.text() + ",";
+}
+
+// Forwarding makes the kernel deaf to routers on links with accept_ra=1, and takes at once the
+// default route that they gave. So weaver does not turn it on.
+std::string how_to_forward_ipv6() {
+  std::string first;
+  auto nl = net::Netlink::open();
+  const auto routes = nl ? net::list_routes(*nl, Family::ipv6) : std::vector<net::Route>();
+  for (const net::Route& route : routes ? *routes : std::vector<net::Route>()) {
+    if (!route.is_default() || route.protocol != net::kAdvertised) continue;
+    const auto link = net::find_link(*nl, route.link);
+    if (!link) continue;
+    const std::string path = "net/ipv6/conf/" + link->name + "/accept_ra";
+    const auto accepts = net::read_sysctl(path);
+    // With slashes sysctl takes a name with a dot in it, too.
+    if (accepts && *accepts == "1" && first.find(path) == std::string::npos) first += path + "=2 ";
+  }
+  return "sysctl -w " + first + "net.ipv6.conf.all.forwarding=1" +
+         (first.empty() ? "" : ", in this order");
 }
 
 }  // namespace
@@ -69,9 +97,10 @@ std::optional<Failure> HostNetwork::prepare(PeerName name, const StoredState& st
   }
   name_ = name;
   capture_ = capture;
+  const int floor = spelling_.has(Family::ipv6) ? kMtuFloor6 : kMtuFloor;
   net::BridgeSpec spec{.bridge = options_.bridge,
                        .name = name,
-                       .mtu_if_new = std::max(kMtuFloor, mtu_below(*nl, {}) - kOverlayOverheadMax),
+                       .mtu_if_new = std::max(floor, mtu_below(*nl, {}) - kOverlayOverheadMax),
                        .mtu = bridge_mtu(options_.mtu, capture),
                        .capture = capture};
   auto state = net::ensure_bridge(spec);
@@ -87,25 +116,32 @@ std::optional<Failure> HostNetwork::prepare(PeerName name, const StoredState& st
   log(LogLevel::info, "bridge",
       std::string(state->created ? "made " : "adopted ") + options_.bridge + ", MTU " +
           std::to_string(mtu_));
-  return settle_addresses(state->addresses, sort_addresses(state->addresses, stored,
-                                                           state->bridge.alias == net::kOurAlias));
+  if (spelling_.has(Family::ipv6) && mtu_ < kMtuFloor6) {
+    return Failure{.error = {.code = Errc::conflict, .what = "IPv6 needs an MTU of 1280"},
+                   .subject = "bridge " + options_.bridge,
+                   .hint = "it has " + std::to_string(mtu_) + ": give --mtu=1280"};
+  }
+  return settle_addresses(*state, stored);
 }
 
-std::optional<Failure> HostNetwork::settle_addresses(const std::vector<Cidr>& present,
-                                                     const BridgeAddresses& addresses) {
-  for (const Exposed& e : addresses.exposed) {
-    const bool there = std::ranges::count(present, e.address) != 0;
-    const auto added =
-        there ? Result<bool>(false) : net::add_bridge_address(options_.bridge, e.address);
-    if (added) {
-      exposed_.push_back(e);
-    } else {
-      log(LogLevel::warning, "bridge",
-          "cannot give " + e.address.text() + " back to " + options_.bridge + ": " +
-              to_string(added.error()) + "; 'weave expose' gives another");
-    }
+// Without IPv6 the bridge keeps what it has of that, and so do the containers of before.
+std::optional<Failure> HostNetwork::settle_addresses(const net::BridgeState& bridge,
+                                                     const StoredState& stored) {
+  std::vector<IpNet> ours;
+  for (const IpNet& address : bridge.addresses) {
+    if (const auto ipv4 = address.ipv4()) ipv4_at_start_.push_back(*ipv4);
+    if (spelling_.number_of(address)) ours.push_back(address);
   }
+  const BridgeAddresses addresses =
+      sort_addresses(numbers_in(ours), stored, bridge.bridge.alias == net::kOurAlias);
+  for (const Exposed& e : addresses.exposed)
+    give_back(e, bridge.addresses);
   foreign_ = addresses.foreign;
+  const auto of_another_prefix = [this](const IpNet& address) {
+    return !spelling_.number_of(address) &&
+           std::ranges::count(exposed_, number_in(address), &Exposed::address) != 0;
+  };
+  if (spelling_.has(Family::ipv6)) static_cast<void>(remove_addresses(of_another_prefix));
   if (auto wrong = apply_rules()) {
     return Failure{.error = {.code = Errc::system, .what = "the nftables rules were refused"},
                    .subject = *wrong,
@@ -114,11 +150,40 @@ std::optional<Failure> HostNetwork::settle_addresses(const std::vector<Cidr>& pr
   return std::nullopt;
 }
 
+// One that lacks its second family is exposed all the same: the watcher goes on, and says so.
+void HostNetwork::give_back(const Exposed& exposed, const std::vector<IpNet>& present) {
+  for (const IpNet& address : spelling_.of(exposed.address)) {
+    if (std::ranges::count(present, address) != 0) continue;
+    const auto added = net::add_bridge_address(options_.bridge, address);
+    if (added || address != spelling_.first_of(exposed.address)) continue;
+    log(LogLevel::warning, "bridge",
+        "cannot give " + address.text() + " back to " + options_.bridge + ": " +
+            to_string(added.error()) + "; 'weave expose' gives another");
+    return;
+  }
+  exposed_.push_back(exposed);
+}
+
+Result<> HostNetwork::remove_addresses(const std::function<bool(const IpNet&)>& unwanted) const {
+  auto nl = net::Netlink::open();
+  if (!nl) return nl.error();
+  const auto link = net::find_link(*nl, options_.bridge);
+  if (!link) return link.error();
+  const auto addresses = net::link_addrs(*nl, link->index);
+  if (!addresses) return addresses.error();
+  for (const IpNet& address : *addresses) {
+    if (!unwanted(address)) continue;
+    if (const auto gone = net::delete_addr(*nl, link->index, address); !gone) return gone.error();
+  }
+  return {};
+}
+
 std::optional<Failure> HostNetwork::check_range(Cidr range) const {
-  const auto covered = address_within(range, options_.bridge);
+  const auto covered = address_within(spelling_.of(range), options_.bridge);
   if (!covered) return std::nullopt;
+  const bool ipv4 = covered->family() == Family::ipv4;
   return Failure{.error = {.code = Errc::conflict, .what = "the range covers this host's address"},
-                 .subject = "--ipalloc-range " + range.text(),
+                 .subject = ipv4 ? flag_of(range) : "--ipalloc-range6",
                  .hint = covered->text() + " is on this host: choose another range"};
 }
 
@@ -128,31 +193,48 @@ std::vector<std::string> HostNetwork::range_overlaps(Cidr range) const {
   if (!nl) return out;
   net::IfIndex bridge{};
   if (auto link = net::find_link(*nl, options_.bridge)) bridge = link->index;
-  if (auto routes = net::overlapping_routes(*nl, range, bridge)) {
-    for (const net::Route& route : *routes) {
-      out.push_back("--ipalloc-range " + range.text() + " overlaps the host's route " +
-                    route.to.text() + ": pods cannot reach what is behind it");
+  for (const IpNet& spelt : spelling_.of(range)) {
+    const auto routes = net::overlapping_routes(*nl, spelt, bridge);
+    for (const net::Route& route : routes ? *routes : std::vector<net::Route>()) {
+      // A site routes its whole prefix somewhere, of which pods have a part.
+      if (spelt.family() == Family::ipv6 && route.to.prefix_len() < spelt.prefix_len()) continue;
+      out.push_back(flag_of(spelt) + " overlaps the host's route " + route.to.text() +
+                    ": pods cannot reach what is behind it");
     }
   }
   return out;
 }
 
 bool HostNetwork::forwarding_off() const {
-  if (exposed_.empty() && foreign_.empty()) return false;
+  if (!spelling_.has(Family::ipv4) || (exposed_.empty() && foreign_.empty())) return false;
   const auto value = net::read_sysctl("net/ipv4/ip_forward");
   return value && *value == "0";
+}
+
+std::vector<std::string> HostNetwork::ipv6_problems() const {
+  if (!spelling_.has(Family::ipv6)) return {};
+  const auto forwards = net::read_sysctl("net/ipv6/conf/all/forwarding");
+  if (!forwards)
+    return {"--ipalloc-range6 is given, and this kernel has no IPv6: no pod can start"};
+  if (*forwards != "0" || exposed_.empty()) return {};
+  return {"IPv6 is not forwarded, so pods reach nothing outside the mesh by it; run: " +
+          how_to_forward_ipv6() + ", and put it into /etc/sysctl.d"};
 }
 
 std::optional<std::string> HostNetwork::expose(Cidr address, bool skip_nat) {
   // The host would have two routes to its own neighbours. What is exposed already stays.
   const bool known = std::any_of(exposed_.begin(), exposed_.end(),
                                  [&](const Exposed& e) { return e.address == address; });
-  if (const auto covered = known ? std::nullopt : address_within(address, options_.bridge)) {
+  if (const auto covered =
+          known ? std::nullopt : address_within(spelling_.of(address), options_.bridge)) {
     return "the range " + address.text() + " covers this host's address: " + covered->text() +
            " is on this host: choose another range";
   }
-  if (auto added = net::add_bridge_address(options_.bridge, address); !added) {
-    return "cannot give " + address.text() + " to " + options_.bridge + ": " +
+  for (const IpNet& spelt : spelling_.of(address)) {
+    const auto added = net::add_bridge_address(options_.bridge, spelt);
+    if (added) continue;
+    if (!known) static_cast<void>(net::delete_bridge_address(options_.bridge, address));
+    return "cannot give " + spelt.text() + " to " + options_.bridge + ": " +
            to_string(added.error());
   }
   std::erase_if(exposed_, [&](const Exposed& e) { return e.address == address; });
@@ -173,7 +255,9 @@ std::optional<std::string> HostNetwork::hide(Cidr address) {
     return address.text() +
            " is not exposed; exposed: " + (present.empty() ? "nothing" : join(present, " "));
   }
-  if (auto removed = net::delete_bridge_address(options_.bridge, address); !removed) {
+  const auto removed =
+      remove_addresses([&](const IpNet& own) { return number_in(own) == address; });
+  if (!removed) {
     return "cannot take " + address.text() + " from " + options_.bridge + ": " +
            to_string(removed.error());
   }
@@ -191,10 +275,19 @@ void HostNetwork::set_local_ranges(std::vector<IpRange> ranges) {
 }
 
 std::optional<std::string> HostNetwork::apply_rules() {
+  if (spelling_.has(Family::ipv6)) static_cast<void>(apply_rules(Family::ipv6));
+  return apply_rules(Family::ipv4);
+}
+
+std::optional<std::string> HostNetwork::apply_rules(Family family) {
+  rules_.erase(family);
   auto nft = net::Nft::open();
   if (!nft) return to_string(nft.error());
-  net::HostRules rules{
-      .exposed = {}, .no_masq_local = options_.no_masq_local, .local_ranges = local_ranges_};
+  net::HostRules rules{.exposed = {},
+                       .no_masq_local = options_.no_masq_local,
+                       .local_ranges = local_ranges_,
+                       .family = family,
+                       .spelling = spelling_};
   for (const Exposed& e : exposed_) {
     rules.exposed.push_back({.address = e.address, .nat = !e.skip_nat});
   }
@@ -203,11 +296,16 @@ std::optional<std::string> HostNetwork::apply_rules() {
         exposed_, [&](const Exposed& e) { return e.address.contains(address.addr()); });
     if (!covered) rules.exposed.push_back({.address = address, .nat = true});
   }
+  // Numbers that are no addresses may be those of the host's own networks.
+  std::erase_if(rules.exposed, [&](const net::ExposedCidr& e) {
+    return !spelling_.has(family) && std::ranges::count(ipv4_at_start_, e.address) == 0;
+  });
   if (auto applied = net::apply_host_rules(*nft, rules); !applied) {
     return to_string(applied.error()) + ": " + nft->last_message();
   }
-  auto listed = nft->snapshot(net::NftFamily::ip, net::kNftTable);
-  rules_ = listed ? std::move(*listed) : Bytes();
+  if (auto listed = nft->snapshot(net::nft_family(family), net::kNftTable)) {
+    rules_[family] = std::move(*listed);
+  }
   return std::nullopt;
 }
 

@@ -32,7 +32,8 @@ inline constexpr int kWeaveMtu = 1376;
 
 class HostNetwork {
  public:
-  HostNetwork(const Options& options, StateWriter& state) : options_(options), state_(state) {}
+  HostNetwork(const Options& options, StateWriter& state)
+      : options_(options), spelling_(spelling_of(options)), state_(state) {}
 
   // The bridge that exists before we start. Its MAC is the name of the peer that made it.
   static std::optional<linux_net::FoundBridge> existing_bridge(const std::string& bridge);
@@ -71,33 +72,43 @@ class HostNetwork {
   const std::vector<Cidr>& foreign() const { return foreign_; }
   // True if the host is no router: packets that pods send to the exposed bridge go no further.
   bool forwarding_off() const;
+  // What keeps pods' IPv6 from working, a sentence with the cure each.
+  std::vector<std::string> ipv6_problems() const;
   // The result of the last look at other owners' filters.
   const netfilter::Forwarding& forwarding() const { return forwarding_; }
 
  private:
-  std::optional<Failure> settle_addresses(const std::vector<Cidr>& present,
-                                          const BridgeAddresses& addresses);
+  std::optional<Failure> settle_addresses(const linux_net::BridgeState& bridge,
+                                          const StoredState& stored);
+  void give_back(const Exposed& exposed, const std::vector<IpNet>& present);
+  Result<> remove_addresses(const std::function<bool(const IpNet&)>& unwanted) const;
+  // Returns why IPv4's are refused. That IPv6's are, as by kernels without NAT for it, is told when
+  // the watcher looks.
   std::optional<std::string> apply_rules();
+  std::optional<std::string> apply_rules(Family family);
   linux_net::BridgeSpec bridge_spec() const;
   Result<BridgeDrift> bridge_drift(linux_net::Netlink& nl) const;
   std::string mend_bridge(linux_net::Netlink& nl, const BridgeDrift& drift);
   host_watch::Finding restore_bridge();
-  host_watch::Finding restore_rules();
+  host_watch::Finding restore_rules(Family family);
   host_watch::Finding restore_guards();
   host_watch::HostWatcher::SlowRestore look_at_other_filters();
   void on_forwarding(netfilter::Forwarding now);
 
   const Options& options_;
+  Spelling spelling_;
   StateWriter& state_;
   std::vector<Exposed> exposed_;
   std::vector<Cidr> foreign_;
+  std::vector<Cidr>
+      ipv4_at_start_;  // containers of before may use them, if new ones get IPv6 alone
   std::vector<IpRange> local_ranges_;
   netfilter::Forwarding forwarding_;
   PeerName name_;
   linux_net::CapturePort capture_ = linux_net::CapturePort::pair;
   int mtu_ = 0;
   std::function<Result<>()> ensure_port_;
-  Bytes rules_;  // our table as the kernel lists it, since we set it last
+  std::map<Family, Bytes> rules_;  // our tables as the kernel lists them, since we set them last
   std::map<linux_net::IfIndex, bool> hairpin_;  // of containers' ends, as last seen in the bridge
   GuardDrift guard_drift_;
   std::optional<int> weave_mtu_;

@@ -32,6 +32,10 @@ Finding wrong(std::string text) {
   return {.put_back = {}, .wrong = {std::move(text)}};
 }
 
+std::array<netfilter::LegacyFilter, 2> legacy_filters() {
+  return {netfilter::legacy_filter(Family::ipv4), netfilter::legacy_filter(Family::ipv6)};
+}
+
 void log_removal(const netfilter::WeaveRemoved& removed) {
   if (removed.any()) log(LogLevel::info, "netfilter", "removed what Weave left: " + removed.text());
   for (const std::string& problem : removed.problems) {
@@ -46,15 +50,19 @@ void HostNetwork::watch(host_watch::HostWatcher& watcher) {
   watcher.keep({.name = "bridge " + options_.bridge, .interval = kInterval, .pause = kPause},
                {.links = true, .addresses = true}, [this] { return restore_bridge(); });
   watcher.keep({.name = "table ip weft of nftables", .interval = kInterval, .pause = kPause},
-               {.own_rules = true}, [this] { return restore_rules(); });
+               {.own_rules = true}, [this] { return restore_rules(Family::ipv4); });
+  if (spelling_.has(Family::ipv6)) {
+    watcher.keep({.name = "table ip6 weft of nftables", .interval = kInterval, .pause = kPause},
+                 {.own_rules = true}, [this] { return restore_rules(Family::ipv6); });
+  }
   watcher.keep({.name = "rules against spoofing", .interval = kInterval, .pause = kGuardPause},
                {.own_rules = true}, [this] { return restore_guards(); });
   watcher.keep_slowly(
       {.name = "filters of others", .interval = kOthersInterval, .pause = kOthersPause},
       {.other_rules = true}, look_at_other_filters());
   watcher.keep({.name = "iptables-legacy", .interval = kLegacyInterval, .pause = kLegacyInterval},
-               {}, [&watcher, seen = netfilter::legacy_filter()]() mutable {
-                 const auto now = netfilter::legacy_filter();
+               {}, [&watcher, seen = legacy_filters()]() mutable {
+                 const auto now = legacy_filters();
                  if (std::exchange(seen, now) != now) watcher.on_changes({.other_rules = true});
                  return Finding{};
                });
@@ -80,7 +88,7 @@ Result<BridgeDrift> HostNetwork::bridge_drift(net::Netlink& nl) const {
                     .overlay_port = tap ? net::kTapEnd : net::kBridgeEnd,
                     .addresses = {}};
   for (const Exposed& e : exposed_)
-    ought.addresses.push_back(e.address);
+    std::ranges::copy(spelling_.of(e.address), std::back_inserter(ought.addresses));
   return compare_bridge(ought, *links, *addresses);
 }
 
@@ -117,7 +125,7 @@ std::string HostNetwork::mend_bridge(net::Netlink& nl, const BridgeDrift& drift)
   };
   if (drift.plumbing && ensure_port_) note(ensure_port_());
   if (drift.plumbing) note(net::ensure_bridge(bridge_spec()));
-  for (const Cidr address : drift.addresses)
+  for (const IpNet& address : drift.addresses)
     note(net::add_bridge_address(options_.bridge, address));
   const auto bridge = net::find_link(nl, options_.bridge);
   if (!bridge) return why.empty() ? to_string(bridge.error()) : why;
@@ -129,13 +137,13 @@ std::string HostNetwork::mend_bridge(net::Netlink& nl, const BridgeDrift& drift)
   return why;
 }
 
-Finding HostNetwork::restore_rules() {
+Finding HostNetwork::restore_rules(Family family) {
   auto nft = net::Nft::open();
   if (!nft) return wrong(to_string(nft.error()));
-  const auto listed = nft->snapshot(net::NftFamily::ip, net::kNftTable);
+  const auto listed = nft->snapshot(net::nft_family(family), net::kNftTable);
   if (!listed && listed.error().code != Errc::not_found) return wrong(to_string(listed.error()));
-  if (listed && *listed == rules_) return {};
-  if (auto refused = apply_rules()) return wrong(*refused);
+  if (listed && *listed == rules_[family]) return {};
+  if (auto refused = apply_rules(family)) return wrong(*refused);
   return {.put_back = {listed ? "its rules" : "all of it"}, .wrong = {}};
 }
 
@@ -157,6 +165,7 @@ Finding HostNetwork::restore_guards() {
   Finding out{.put_back = {}, .wrong = {}, .unsure = mending.unsure};
   if (!mending.any()) return out;
   const auto done = nft->apply((mending.rules ? net::render_guard_rules() : "") +
+                               (mending.rules6 ? net::render_guard_rules6() : "") +
                                net::render_guard_entries(mending.stale, {}) +
                                net::render_guard_entries(mending.remove, mending.add));
   if (done) {

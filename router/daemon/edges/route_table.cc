@@ -39,7 +39,7 @@ void RouteTable::watch(host_watch::HostWatcher& watcher) {
 void RouteTable::on_ring(const ipam::RingData& ring, PeerName us) {
   if (table_ == 0 || (prefixes_ && ring.entries == entries_)) return;
   entries_ = ring.entries;
-  prefixes_ = ipam::prefixes_to(ring, us);
+  prefixes_ = spelling_.of(ipam::prefixes_to(ring, us));
   new_prefixes_ = true;
   // What is refused now is refused again, and told, when the watcher looks.
   static_cast<void>(restore());
@@ -47,7 +47,7 @@ void RouteTable::on_ring(const ipam::RingData& ring, PeerName us) {
 
 std::optional<RouteTableStatus> RouteTable::status() const {
   if (table_ == 0) return std::nullopt;
-  return RouteTableStatus{.table = table_, .prefixes = prefixes_.value_or(std::vector<Cidr>())};
+  return RouteTableStatus{.table = table_, .prefixes = prefixes_.value_or(std::vector<IpNet>())};
 }
 
 host_watch::Finding RouteTable::restore() {
@@ -67,9 +67,9 @@ host_watch::Finding RouteTable::restore() {
                         "; see: ip route show table " + std::to_string(table_));
   }
   if (std::exchange(new_prefixes_, false)) return out;  // nobody took anything
-  for (const Cidr to : changes->added)
+  for (const IpNet& to : changes->added)
     out.put_back.push_back(to.text());
-  for (const Cidr to : changes->removed)
+  for (const IpNet& to : changes->removed)
     out.put_back.push_back("none to " + to.text());
   return out;
 }

@@ -96,10 +96,11 @@ class Map {
     for (const names::Entry& entry : snapshot_.dns->entries) {
       if (!entry.alive()) continue;
       const std::string name = names::without_domain(entry.name, snapshot_.dns->domain);
-      names_[entry.address].insert(printable(name));
+      const Ipv4Addr number = entry.address.last_32_bits();
+      names_[number].insert(printable(name));
       const bool here = entry.origin == snapshot_.mesh.name;
-      if (entry.container.starts_with(kNoContainer) || held.contains(entry.address)) continue;
-      if (here || tell_others) containers_[entry.origin][entry.container].insert(entry.address);
+      if (entry.container.starts_with(kNoContainer) || held.contains(number)) continue;
+      if (here || tell_others) containers_[entry.origin][entry.container].insert(number);
     }
   }
 

@@ -40,13 +40,16 @@ void read_sockets(ContainerSockets& container) {
 }
 
 // Puts the backend in place of a Service's address, which this host's rules translate.
-void follow_services(std::vector<ContainerSockets>& containers, Cidr range) {
+void follow_services(std::vector<ContainerSockets>& containers, Cidr range,
+                     const Spelling& spelling) {
   auto flows = linux_net::FlowTable::open();
   if (!flows) return;
   std::size_t asked = 0;
   for (ContainerSockets& container : containers) {
     for (linux_net::TcpSocket& socket : container.sockets) {
-      if (socket.listens || IpNet(range).contains(socket.remote.ip)) continue;
+      const auto number = spelling.number_of(socket.remote.ip);
+      if (socket.listens || (number && range.contains(*number))) continue;
+      if (!spelling.number_of(socket.local.ip)) continue;
       if (++asked > kServicesMax) return;
       const auto server = flows->tcp_server(socket.local, socket.remote);
       if (server) socket.remote = *server;
@@ -68,7 +71,14 @@ Traffic TrafficReader::read() {
   std::vector<ContainerSockets> now = containers_on(place_.bridge);
   for (ContainerSockets& container : now)
     read_sockets(container);
-  if (place_.range) follow_services(now, *place_.range);
+  if (place_.range) follow_services(now, *place_.range, place_.spelling);
+  // The map knows the ends of a connection by their numbers.
+  for (ContainerSockets& container : now) {
+    std::erase_if(container.sockets, [this](const linux_net::TcpSocket& socket) {
+      return !place_.spelling.number_of(socket.local.ip) ||
+             !place_.spelling.number_of(socket.remote.ip);
+    });
+  }
   Traffic out{.conversations = compare(before_, now), .names = {}};
   for (const ContainerSockets& container : now) {
     const std::string name = namespace_name(container.netns);
@@ -76,7 +86,7 @@ Traffic TrafficReader::read() {
     for (const Ipv4Addr address : container.addresses)
       out.names.emplace(address, name);
   }
-  ask_policies(place_.policy_socket, now, out);
+  ask_policies(place_.policy_socket, place_.spelling, now, out);
   settle(out.conversations);
   before_ = std::move(now);
   ++readings_;

@@ -7,6 +7,7 @@
 #include <string>
 #include <vector>
 
+#include "base/spelling.h"
 #include "router/daemon/map/conversations.h"
 
 namespace weft::daemon {
@@ -18,6 +19,7 @@ class TrafficReader {
     std::optional<Cidr>
         range;  // of containers' addresses; elsewhere a Service may hide its backend
     std::string policy_socket;  // weave-npc's
+    Spelling spelling{};
   };
   explicit TrafficReader(Place place) : place_(std::move(place)) {}
 

@@ -6,13 +6,13 @@
 
 #include <string>
 
-#include "base/ip.h"
+#include "base/ip_addr.h"
 
 namespace weft::daemon {
 
 struct HostResolver {
   std::string bridge;
-  Ipv4Addr server;
+  IpAddr server;
   std::string domain;  // "weave.local."
 };
 

@@ -35,7 +35,8 @@ struct NameService::Sockets {
       : shuffling(service.rng_.next()),
         zone({.domain = service.options_.domain,
               .ttl = service.options_.ttl,
-              .range = service.range_},
+              .range = service.range_,
+              .spelling = service.spelling_},
              directory, shuffling),
         resolv_conf(service.options_.resolv_conf),
         upstream({.loop = service.loop_,
@@ -73,6 +74,7 @@ NameService::NameService(const Parts& parts)
       control_(parts.control),
       rng_(parts.rng),
       range_(parts.options.ipam ? std::optional(parts.options.ipam->range) : std::nullopt),
+      spelling_(spelling_of(parts.options)),
       bridge_(parts.options.bridge),
       switch_(parts.stored.name_server),
       containers_(net::attached_link_name, parts.stored.attached),
@@ -182,9 +184,11 @@ void NameService::close_server() {
 
 void NameService::follow_addresses() {
   if (!sockets_) sockets_ = std::make_unique<Sockets>(*this, peer_.names()->table().living());
-  std::map<Endpoint, std::optional<Cidr>> wanted;
-  for (const Exposed& e : network_.exposed())
-    wanted.emplace(Endpoint{.ip = e.address.addr(), .port = kPort}, e.address);
+  std::map<Endpoint, std::optional<IpNet>> wanted;
+  for (const Exposed& e : network_.exposed()) {
+    const IpNet own = spelling_.first_of(e.address);
+    wanted.emplace(Endpoint{.ip = own.addr(), .port = kPort}, own);
+  }
   if (options_.listen) wanted.emplace(*options_.listen, std::nullopt);
   const std::vector<Endpoint> open = sockets_->server.endpoints();
   for (const Endpoint at : open)
@@ -194,7 +198,7 @@ void NameService::follow_addresses() {
     if (std::ranges::find(open, at) == open.end()) try_open(at, clients);
 }
 
-void NameService::try_open(Endpoint at, std::optional<Cidr> clients) {
+void NameService::try_open(Endpoint at, std::optional<IpNet> clients) {
   const auto opened = sockets_->server.open(at, clients);
   if (opened) {
     closed_.erase(at);
@@ -231,7 +235,8 @@ std::optional<Endpoint> NameService::server() const {
   if (open.empty()) return std::nullopt;
   // That of the subnet in which most containers are.
   const auto usual = [&](Endpoint at) {
-    return control_.ipam_enabled() && IpNet(control_.ipam_config().default_subnet).contains(at.ip);
+    return control_.ipam_enabled() &&
+           spelling_.first_of(control_.ipam_config().default_subnet).contains(at.ip);
   };
   const auto found = std::ranges::find_if(open, usual);
   return found == open.end() ? open.front() : *found;
@@ -241,7 +246,7 @@ std::vector<names::Entry> NameService::entries() const {
   return peer_.names()->table().entries();
 }
 
-Result<> NameService::add_name(const std::string& container, Ipv4Addr address,
+Result<> NameService::add_name(const std::string& container, const IpAddr& address,
                                const std::string& name, std::function<void()> done) {
   Result<> added;
   if (names::is_domain_name(name) && names::is_below(names::lower_case(name), options_.domain)) {
@@ -318,8 +323,7 @@ void NameService::tend_host_resolver() {
   const auto at = server();
   if (!switch_.for_host || !at || resolver_asked_ || loop_.now() < resolver_at_) return;
   resolver_at_ = loop_.now() + kResolverInterval;
-  const HostResolver ought{
-      .bridge = bridge_, .server = at->ip.last_32_bits(), .domain = options_.domain};
+  const HostResolver ought{.bridge = bridge_, .server = at->ip, .domain = options_.domain};
   resolver_asked_ = helper_.run([this, ought]() -> io::HelperThread::Then {
     return [this, problem = keep_host_resolver(ought)] {
       resolver_asked_ = false;

@@ -57,7 +57,7 @@ class NameService final : public NameControl {
   std::string domain() const override { return options_.domain; }
   std::optional<Endpoint> server() const override;
   std::vector<names::Entry> entries() const override;
-  Result<> add_name(const std::string& container, Ipv4Addr address, const std::string& name,
+  Result<> add_name(const std::string& container, const IpAddr& address, const std::string& name,
                     std::function<void()> done) override;
   void remove_names(const names::Selection& which, std::function<void()> done) override;
   void open_server(bool for_host, std::function<void(const std::string&)> done) override;
@@ -70,7 +70,7 @@ class NameService final : public NameControl {
   void store_switch();
   void give_up_on_host();
   void follow_addresses();
-  void try_open(Endpoint at, std::optional<Cidr> clients);
+  void try_open(Endpoint at, std::optional<IpNet> clients);
   std::string why_not_open(Endpoint at, const Error& error) const;
   std::string why_not_served(bool for_host) const;
   std::vector<std::string> problems() const;
@@ -89,6 +89,7 @@ class NameService final : public NameControl {
   Control& control_;
   Rng& rng_;
   std::optional<Cidr> range_;
+  Spelling spelling_;
   std::string bridge_;
   NameServerSwitch switch_;
   std::unique_ptr<Sockets> sockets_;        // while the server is open

@@ -252,6 +252,10 @@ void declare_api(CLI::App& app, Options& options) {
 
 void declare_ipam(CLI::App& app, GivenTexts& given) {
   app.add_option("--ipalloc-range", given.ipalloc_range, "range to allocate from; empty: IPAM off");
+  app.add_option("--ipalloc-range6", given.ipalloc_range6,
+                 "IPv6 prefix, /96 or shorter, the same on all hosts; empty: pods have no IPv6");
+  app.add_option("--ipalloc-families", given.ipalloc_families,
+                 "what pods get: ipv4, ipv6 or both (default: all that have a range)");
   app.add_option("--ipalloc-default-subnet", given.ipalloc_default_subnet,
                  "subnet of requests that name none (default: the range)");
   app.add_option("--ipalloc-init", given.ipalloc_init,

@@ -25,6 +25,7 @@ struct GivenTexts {
   GivenDns dns;
   std::string docker_api;
   std::string ipalloc_range, ipalloc_default_subnet, ipalloc_init;
+  std::string ipalloc_range6, ipalloc_families;
   int min_protocol_version = 2;
   int rekey_interval = 120;  // seconds
   bool no_discovery = false, version = false;

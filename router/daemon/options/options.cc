@@ -17,6 +17,7 @@
 #include "router/daemon/options/flags.h"
 #include "router/daemon/options/legacy_flags.h"
 #include "router/daemon/options/passwords.h"
+#include "router/dataplane/packet/icmp.h"
 #include "router/io/http_address.h"
 
 namespace weft::daemon {
@@ -262,8 +263,20 @@ Fault take_subnet(const std::string& flag, const std::string& text, Cidr& into) 
   return std::nullopt;
 }
 
+Fault take_spelling(const GivenTexts& given, int mtu, Spelling& into) {
+  const auto spelling = Spelling::of_options(given.ipalloc_range6, given.ipalloc_families);
+  if (const auto* wrong = std::get_if<std::string>(&spelling)) return *wrong;
+  into = std::get<Spelling>(spelling);
+  if (into.has(Family::ipv6) && mtu != 0 && mtu < static_cast<int>(packet::kIpv6MtuMin)) {
+    return "--mtu must be at least 1280 with IPv6";
+  }
+  return std::nullopt;
+}
+
 Fault check_ipam(const GivenTexts& given, Options& options) {
   if (given.ipalloc_range.empty()) {
+    if (!given.ipalloc_range6.empty()) return "--ipalloc-range6 needs --ipalloc-range";
+    if (!given.ipalloc_families.empty()) return "--ipalloc-families needs --ipalloc-range";
     if (options.route_table != 0) return "--route-table needs --ipalloc-range";
     if (given.ipalloc_default_subnet.empty() && given.ipalloc_init.empty()) return std::nullopt;
     return "--ipalloc-default-subnet and --ipalloc-init need --ipalloc-range";
@@ -283,6 +296,7 @@ Fault check_ipam(const GivenTexts& given, Options& options) {
   auto init = ipam::parse_init_mode(given.ipalloc_init);
   if (!init) return "--ipalloc-init '" + given.ipalloc_init + "': " + to_string(init.error());
   ipam.init = *init;
+  if (auto wrong = take_spelling(given, options.mtu, ipam.spelling)) return wrong;
   options.ipam = std::move(ipam);
   return std::nullopt;
 }

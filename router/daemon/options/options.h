@@ -12,6 +12,7 @@
 #include "base/ip_addr.h"
 #include "base/log.h"
 #include "base/peer_name.h"
+#include "base/spelling.h"
 #include "crypto/packet_aead.h"
 #include "crypto/secret.h"
 #include "ipam-crdt/allocator.h"
@@ -24,6 +25,7 @@ struct IpamOptions {
   Cidr range;
   Cidr default_subnet;
   ipam::InitMode init{};
+  Spelling spelling{};
 };
 
 enum class CaptureKind { automatic, tap, pcap };
@@ -90,6 +92,10 @@ std::optional<std::string> peer_fault(const std::string& peer);
 
 // A sentence for each file with a password that every user of this host can read now.
 std::vector<std::string> open_secrets(const Options& options);
+
+inline Spelling spelling_of(const Options& options) {
+  return options.ipam ? options.ipam->spelling : Spelling();
+}
 
 // The text of --help.
 std::string usage();

@@ -31,7 +31,7 @@ Result<> each_row(sqlite3* db, std::string_view table, const char* sql, Take tak
 Result<> read_names(sqlite3* db, StoredState& state) {
   auto read = each_row(db, "names", "SELECT name, container, address, version, holder FROM names",
                        [&](const Statement& row) {
-                         const auto address = Ipv4Addr::parse(row.text(2));
+                         const auto address = IpAddr::parse(row.text(2));
                          if (!address) return;
                          names::Entry entry{.container = row.text(1),
                                             .origin = state.name.value_or(PeerName()),

@@ -220,6 +220,18 @@ void add_ipam(const Snapshot& snapshot, std::vector<std::string>& out) {
 }
 
 // Names of another domain travel and are never found.
+// Hosts without a prefix are as their owners want them.
+void add_other_prefixes(const Snapshot& snapshot, std::vector<std::string>& out) {
+  const auto& ours = snapshot.spelling.prefix();
+  Kind kind(out, "hosts give pods IPv6 addresses of other prefixes");
+  for (const gossip::LinkStatus& link : snapshot.mesh.links) {
+    if (!ours || !link.pods6 || link.pods6 == ours) continue;
+    kind.add(peer_label(link.peer, nickname_of(snapshot, link.peer)) +
+             " gives pods IPv6 addresses of " + link.pods6->text() + ", we of " + ours->text() +
+             ": they cannot reach one another by IPv6; give all hosts the same --ipalloc-range6");
+  }
+}
+
 void add_dns(const Snapshot& snapshot, std::vector<std::string>& out) {
   const DnsStatus& dns = *snapshot.dns;
   out.insert(out.end(), dns.problems.begin(), dns.problems.end());
@@ -253,6 +265,7 @@ std::vector<std::string> degraded(const Snapshot& snapshot) {
   add_mesh(snapshot, out);
   add_relayed(snapshot, out);
   if (snapshot.ipam) add_ipam(snapshot, out);
+  add_other_prefixes(snapshot, out);
   if (snapshot.dns) add_dns(snapshot, out);
   if (!snapshot.capture.lost.empty()) {
     out.push_back("pods are cut off: frames can no longer be read from " + snapshot.capture.lost +
@@ -271,6 +284,7 @@ std::vector<std::string> degraded(const Snapshot& snapshot) {
         "net.ipv4.ip_forward is 0, so pods reach nothing outside the mesh; run: sysctl -w "
         "net.ipv4.ip_forward=1, and put it into /etc/sysctl.d");
   }
+  out.insert(out.end(), snapshot.ipv6_problems.begin(), snapshot.ipv6_problems.end());
   out.insert(out.end(), snapshot.range_overlaps.begin(), snapshot.range_overlaps.end());
   if (!snapshot.capture.why_no_tap.empty()) {
     out.push_back("frames are taken by libpcap, and swift is off, for there is no TAP device: " +

@@ -84,4 +84,9 @@ std::string range_text(const ipam::AllocatorStatus& status) {
   return status.universe_text.empty() ? status.universe.text() : status.universe_text;
 }
 
+std::string range6_text(const ipam::AllocatorStatus& status, const Spelling& spelling) {
+  const auto range = Cidr::parse(range_text(status));
+  return range && spelling.has(Family::ipv6) ? spelling.in(Family::ipv6, *range).text() : "";
+}
+
 }  // namespace weft::daemon

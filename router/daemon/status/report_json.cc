@@ -215,9 +215,17 @@ Json ipam(const ipam::AllocatorStatus& status) {
 
 Json route_table(const RouteTableStatus& status) {
   Json prefixes = Json::array();
-  for (const Cidr prefix : status.prefixes)
+  for (const IpNet& prefix : status.prefixes)
     prefixes.push_back(prefix.text());
   return {{"Table", status.table}, {"Prefixes", std::move(prefixes)}};
+}
+
+// What is there only where it is in use.
+void add_to_ipam(const Snapshot& snapshot, Json& out) {
+  if (snapshot.route_table) out["IPAM"]["RouteTable"] = route_table(*snapshot.route_table);
+  if (!snapshot.ipam || !snapshot.spelling.has(Family::ipv6)) return;
+  out["IPAM"]["Range6"] = range6_text(*snapshot.ipam, snapshot.spelling);
+  out["IPAM"]["Families"] = snapshot.spelling.has(Family::ipv4) ? "both" : "ipv6";
 }
 
 Json dns(const DnsStatus& status) {
@@ -254,7 +262,7 @@ Json report(const Snapshot& snapshot) {
               {"VersionCheck", version_check()},
               {"Router", router(snapshot)}};
   if (snapshot.ipam) out["IPAM"] = ipam(*snapshot.ipam);
-  if (snapshot.route_table) out["IPAM"]["RouteTable"] = route_table(*snapshot.route_table);
+  add_to_ipam(snapshot, out);
   if (snapshot.dns) out["DNS"] = dns(*snapshot.dns);
   if (snapshot.docker) {
     out["Docker"] = {{"API", snapshot.docker->api},
@@ -286,7 +294,7 @@ Json overview(const Snapshot& snapshot) {
                    {"DefaultSubnet", snapshot.ipam->default_subnet},
                    {"ActiveIPs", snapshot.ipam->active}};
   }
-  if (snapshot.route_table) out["IPAM"]["RouteTable"] = route_table(*snapshot.route_table);
+  add_to_ipam(snapshot, out);
   if (snapshot.dns) {
     out["DNS"] = {{"Domain", snapshot.dns->domain},
                   {"Address", snapshot.dns->server},

@@ -9,6 +9,7 @@
 #include <string>
 #include <vector>
 
+#include "base/spelling.h"
 #include "gossip/status.h"
 #include "ipam-crdt/status.h"
 #include "router/dataplane/dataplane.h"
@@ -44,7 +45,7 @@ struct KernelStatus {  // of the kernel path
 
 struct RouteTableStatus {  // of --route-table
   std::uint32_t table = 0;
-  std::vector<Cidr> prefixes;  // that lead to this host; none before there is a ring
+  std::vector<IpNet> prefixes;  // that lead to this host; none before there is a ring
 };
 
 struct DnsStatus {
@@ -98,6 +99,8 @@ struct Snapshot {
   std::vector<std::string> forwarding_accepted_in;
   std::vector<std::string> forwarding_problems;  // filters where we could not add them
   bool forwarding_off = false;                   // the bridge is exposed, and the host is no router
+  Spelling spelling;                             // of the numbers of `ipam`
+  std::vector<std::string> ipv6_problems;        // this host's settings that pods' IPv6 lacks
   std::vector<std::string> range_overlaps;       // the host's routes that overlap the range
   std::vector<std::string> host_problems;        // parts of our setup that are wrong now
   std::string state_problem;                     // why the state is not stored; empty: it is

@@ -131,7 +131,7 @@ std::string direct_line(const Snapshot& snapshot) {
 std::string route_table_line(const Snapshot& snapshot) {
   if (!snapshot.route_table) return "";
   std::string value = std::to_string(snapshot.route_table->table) + ":";
-  for (const Cidr prefix : snapshot.route_table->prefixes)
+  for (const IpNet& prefix : snapshot.route_table->prefixes)
     value += " " + prefix.text();
   return labelled("RouteTable", value + (snapshot.route_table->prefixes.empty() ? " none" : ""));
 }
@@ -179,7 +179,12 @@ std::string status_overview(const Snapshot& snapshot) {
   if (snapshot.ipam) {
     out += "\n" + labelled("Service", "ipam") + labelled("Status", ipam_state(*snapshot.ipam)) +
            labelled("Range", range_text(*snapshot.ipam)) +
-           labelled("DefaultSubnet", snapshot.ipam->default_subnet) + route_table_line(snapshot);
+           labelled("DefaultSubnet", snapshot.ipam->default_subnet);
+    if (const std::string range6 = range6_text(*snapshot.ipam, snapshot.spelling);
+        !range6.empty()) {
+      out += labelled("Range6", range6 + (snapshot.spelling.has(Family::ipv4) ? "" : " (no IPv4)"));
+    }
+    out += route_table_line(snapshot);
   }
   out += dns_section(snapshot);
   if (!snapshot.degraded.empty() || !snapshot.advice.empty()) out += "\n";

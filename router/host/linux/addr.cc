@@ -19,16 +19,20 @@ std::optional<IfAddr> parse_addr(nlmsghdr* answer) {
   const Attributes<IFA_MAX> attributes(answer, sizeof(ifaddrmsg));
   const auto local = attributes.ip(IFA_LOCAL);
   const auto ip = local ? local : attributes.ip(IFA_ADDRESS);
-  if (fixed->ifa_family != AF_INET || !ip) return std::nullopt;
-  const auto cidr = Cidr::make(ip->last_32_bits(), fixed->ifa_prefixlen);
-  if (!cidr) return std::nullopt;
-  return IfAddr{.link = {static_cast<int>(fixed->ifa_index)}, .address = *cidr};
+  if (!ip || fixed->ifa_family != address_family(ip->family())) return std::nullopt;
+  if (!ip->is_ipv4() && ip->link_local()) return std::nullopt;
+  const auto address = IpNet::make(*ip, fixed->ifa_prefixlen);
+  if (!address) return std::nullopt;
+  return IfAddr{.link = {static_cast<int>(fixed->ifa_index)}, .address = *address};
 }
 
-void describe(Request& request, IfIndex link, Cidr address) {
+void describe(Request& request, IfIndex link, const IpNet& address) {
+  // The ring has made sure of what duplicate address detection takes two seconds to find out.
+  const std::uint8_t flags = address.family() == Family::ipv6 ? IFA_F_NODAD : 0;
   request
-      .fixed(ifaddrmsg{.ifa_family = AF_INET,
+      .fixed(ifaddrmsg{.ifa_family = address_family(address.family()),
                        .ifa_prefixlen = address.prefix_len(),
+                       .ifa_flags = flags,
                        .ifa_index = static_cast<unsigned>(link.value)})
       .ip(IFA_LOCAL, address.addr())
       .ip(IFA_ADDRESS, address.addr());
@@ -38,27 +42,26 @@ void describe(Request& request, IfIndex link, Cidr address) {
 
 Result<std::vector<IfAddr>> list_addrs(Netlink& nl) {
   Request request(RTM_GETADDR, NLM_F_REQUEST | NLM_F_DUMP);
-  request.fixed(ifaddrmsg{.ifa_family = AF_INET});
+  request.fixed(ifaddrmsg{.ifa_family = AF_UNSPEC});
   return collect<IfAddr>(nl, request, "cannot list addresses", &parse_addr);
 }
 
-Result<std::vector<Cidr>> link_addrs(Netlink& nl, IfIndex link) {
+Result<std::vector<IpNet>> link_addrs(Netlink& nl, IfIndex link) {
   const auto all = list_addrs(nl);
   if (!all) return all.error();
-  std::vector<Cidr> mine;
+  std::vector<IpNet> mine;
   for (const IfAddr& a : *all) {
     if (a.link == link) mine.push_back(a.address);
   }
   return mine;
 }
 
-Result<bool> add_addr(Netlink& nl, IfIndex link, Cidr address) {
+Result<bool> add_addr(Netlink& nl, IfIndex link, const IpNet& address) {
   Request request(RTM_NEWADDR, NLM_F_REQUEST | NLM_F_CREATE | NLM_F_EXCL);
   describe(request, link, address);
   // A /31 and a /32 have no broadcast address.
-  if (address.prefix_len() < 31) {
-    const auto hosts = static_cast<std::uint32_t>(address.size() - 1);
-    request.ip(IFA_BROADCAST, address.first() + hosts);
+  if (address.family() == Family::ipv4 && address.prefix_len() < 31) {
+    request.ip(IFA_BROADCAST, address.last());
   }
   const auto done = nl.call(request, "cannot add the address");
   if (!done && done.error().sys_errno == EEXIST) return false;
@@ -66,7 +69,7 @@ Result<bool> add_addr(Netlink& nl, IfIndex link, Cidr address) {
   return true;
 }
 
-Result<bool> delete_addr(Netlink& nl, IfIndex link, Cidr address) {
+Result<bool> delete_addr(Netlink& nl, IfIndex link, const IpNet& address) {
   Request request(RTM_DELADDR, NLM_F_REQUEST);
   describe(request, link, address);
   const auto done = nl.call(request, "cannot delete the address");

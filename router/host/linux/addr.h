@@ -1,25 +1,26 @@
 // SPDX-License-Identifier: Apache-2.0
-// IPv4 addresses of interfaces.
+// IP addresses of interfaces. IPv6's link-local ones are the kernel's business, and not listed.
 #pragma once
 
 #include <string>
 #include <vector>
 
-#include "base/ip.h"
+#include "base/ip_addr.h"
 #include "router/host/linux/netlink.h"
 
 namespace weft::linux_net {
 
 struct IfAddr {
   IfIndex link;
-  Cidr address;
+  IpNet address;
 };
 
 Result<std::vector<IfAddr>> list_addrs(Netlink& nl);
-Result<std::vector<Cidr>> link_addrs(Netlink& nl, IfIndex link);
-// Adds the subnet's broadcast address, too. False: the address was there already.
-Result<bool> add_addr(Netlink& nl, IfIndex link, Cidr address);
+Result<std::vector<IpNet>> link_addrs(Netlink& nl, IfIndex link);
+// IPv4 comes with its subnet's broadcast address. IPv6 can be used at once, without duplicate
+// address detection. False: the address was there already.
+Result<bool> add_addr(Netlink& nl, IfIndex link, const IpNet& address);
 // False: it was not there.
-Result<bool> delete_addr(Netlink& nl, IfIndex link, Cidr address);
+Result<bool> delete_addr(Netlink& nl, IfIndex link, const IpNet& address);
 
 }  // namespace weft::linux_net

@@ -7,6 +7,7 @@
 
 #include <sys/stat.h>
 
+#include "base/spelling.h"
 #include "base/text.h"
 #include "router/host/linux/addr.h"
 #include "router/host/linux/bridge.h"
@@ -26,20 +27,19 @@ std::optional<unsigned long> inode_of(const std::string& path) {
   return info.st_ino;
 }
 
-bool loopback(Cidr address) {
-  return address.addr().value >> 24 == 127;
-}
-
 // Adds the addresses of one namespace; those of plugged-in interfaces are in `out` already.
 void add_addresses(Netlink& nl, const std::string& netns, std::vector<AddressInUse>& out) {
   auto all = list_addrs(nl);
   if (!all) return;  // gone meanwhile
-  for (const IfAddr& a : *all) {
+  std::vector<IpNet> addresses;
+  for (const IfAddr& a : *all)
+    addresses.push_back(a.address);
+  for (const Cidr number : numbers_in(addresses)) {
     bool there = std::any_of(out.begin(), out.end(), [&](const AddressInUse& l) {
-      return l.plugged && l.netns == netns && l.address == a.address;
+      return l.plugged && l.netns == netns && l.address == number;
     });
-    if (there || loopback(a.address)) continue;
-    out.push_back({.address = a.address, .netns = netns, .interface = "", .plugged = false});
+    if (there) continue;
+    out.push_back({.address = number, .netns = netns, .interface = "", .plugged = false});
   }
 }
 
@@ -52,7 +52,7 @@ std::size_t add_namespace(const std::string& netns, const std::string& bridge,
     plugged = interfaces->size();
     for (const PodInterface& interface : *interfaces) {
       if (interface.addresses.empty()) ++in_use.bare;
-      for (Cidr address : interface.addresses) {
+      for (Cidr address : numbers_in(interface.addresses)) {
         out.push_back(
             {.address = address, .netns = netns, .interface = interface.name, .plugged = true});
       }

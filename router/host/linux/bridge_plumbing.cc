@@ -152,11 +152,14 @@ Result<> plug_in_pod_end(Netlink& nl, const Link& end, IfIndex bridge, bool hair
   return set_port_hairpin(nl, end.index, hairpin);
 }
 
-Result<bool> add_bridge_address(std::string_view bridge, Cidr address) {
+Result<bool> add_bridge_address(std::string_view bridge, const IpNet& address) {
   auto nl = Netlink::open();
   if (!nl) return nl.error();
   const auto link = find_link(*nl, bridge);
   if (!link) return link.error();
+  if (address.family() == Family::ipv6) {
+    if (auto done = enable_ipv6(bridge); !done) return done.error();
+  }
   const auto added = add_addr(*nl, link->index, address);
   if (!added) return added;
   if (auto told = announce_address(link->index, link->mac, address.addr()); !told) {
@@ -165,7 +168,7 @@ Result<bool> add_bridge_address(std::string_view bridge, Cidr address) {
   return added;
 }
 
-Result<bool> delete_bridge_address(std::string_view bridge, Cidr address) {
+Result<bool> delete_bridge_address(std::string_view bridge, const IpNet& address) {
   auto nl = Netlink::open();
   if (!nl) return nl.error();
   const auto link = find_link(*nl, bridge);

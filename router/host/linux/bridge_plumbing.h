@@ -12,7 +12,7 @@
 #include <string_view>
 #include <vector>
 
-#include "base/ip.h"
+#include "base/ip_addr.h"
 #include "base/peer_name.h"
 #include "router/host/linux/link.h"
 
@@ -40,8 +40,8 @@ struct BridgeSpec {
 
 struct BridgeState {
   Link bridge;
-  bool created = false;         // false: adopted
-  std::vector<Cidr> addresses;  // the bridge's: exposed by an earlier run
+  bool created = false;          // false: adopted
+  std::vector<IpNet> addresses;  // the bridge's: exposed by an earlier run
 };
 
 // The bridge as found before any change: the daemon takes its name from a bridge that Weave made.
@@ -76,7 +76,7 @@ bool is_pod_end(const Link& link);
 Result<> plug_in_pod_end(Netlink& nl, const Link& end, IfIndex bridge, bool hairpin);
 
 // Gives the bridge an address and announces it, or takes it away. False: nothing to do.
-Result<bool> add_bridge_address(std::string_view bridge, Cidr address);
-Result<bool> delete_bridge_address(std::string_view bridge, Cidr address);
+Result<bool> add_bridge_address(std::string_view bridge, const IpNet& address);
+Result<bool> delete_bridge_address(std::string_view bridge, const IpNet& address);
 
 }  // namespace weft::linux_net

@@ -108,7 +108,8 @@ ChangeMonitor::~ChangeMonitor() = default;
 Result<ChangeMonitor> ChangeMonitor::of_interfaces() {
   auto state = std::make_unique<State>(
       HostChanges{.links = true, .addresses = true, .traffic_control = true});
-  const auto heard = state->listen(NETLINK_ROUTE, {RTNLGRP_LINK, RTNLGRP_IPV4_IFADDR, RTNLGRP_TC});
+  const auto heard = state->listen(
+      NETLINK_ROUTE, {RTNLGRP_LINK, RTNLGRP_IPV4_IFADDR, RTNLGRP_IPV6_IFADDR, RTNLGRP_TC});
   if (!heard) return heard.error();
   return ChangeMonitor(std::move(state));
 }

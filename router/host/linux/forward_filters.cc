@@ -14,9 +14,9 @@ namespace {
 // Its chains for single Services end with a drop each, and no packet of ours gets there.
 constexpr std::string_view kKubeProxy = "kube-proxy";
 
-bool sees_ipv4(const nlmsghdr* message) {
+bool sees_ip(const nlmsghdr* message) {
   const auto family = static_cast<const nfgenmsg*>(nlmsg_data(message))->nfgen_family;
-  return family == NFPROTO_IPV4 || family == NFPROTO_INET;
+  return family == NFPROTO_IPV4 || family == NFPROTO_IPV6 || family == NFPROTO_INET;
 }
 
 // No name holds a zero.
@@ -50,14 +50,14 @@ bool ForwardFilters::on_message(nlmsghdr* message) {
 // Repeating a chain that is there sends a notification, too.
 bool ForwardFilters::on_chain(nlmsghdr* message) {
   const auto chain = parse_nft_chain(view_of(message));
-  if (!chain || chain->hook != "forward" || !sees_ipv4(message)) return false;
+  if (!chain || chain->hook != "forward" || !sees_ip(message)) return false;
   const auto [known, is_new] =
       drops_.try_emplace(key_of(message, chain->table, chain->name), chain->drops);
   return std::exchange(known->second, chain->drops) != chain->drops || is_new;
 }
 
 bool ForwardFilters::on_rule(nlmsghdr* message) const {
-  const auto rule = sees_ipv4(message) ? parse_nft_rule(view_of(message)) : std::nullopt;
+  const auto rule = sees_ip(message) ? parse_nft_rule(view_of(message)) : std::nullopt;
   if (!rule || !rule->for_all()) return false;
   const std::string table =
       Attributes<NFTA_RULE_MAX>(message, sizeof(nfgenmsg)).text(NFTA_RULE_TABLE);

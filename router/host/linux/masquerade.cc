@@ -6,10 +6,10 @@
 namespace weft::linux_net {
 namespace {
 
-const Cidr kMulticast = *Cidr::make(Ipv4Addr{224U << 24}, 4);
-
-std::string prefix(Cidr subnet) {
-  return subnet.first().text() + "/" + std::to_string(subnet.prefix_len());
+bool is_masqueraded(const HostRules& rules) {
+  if (std::ranges::none_of(rules.exposed, &ExposedCidr::nat)) return false;
+  if (rules.family == Family::ipv4) return true;
+  return IpNet::parse("fc00::/7")->contains(rules.spelling.in(rules.family, Ipv4Addr{}));
 }
 
 // The kernel refuses overlapping intervals; adjacent ones are merged for a smaller set.
@@ -29,29 +29,42 @@ std::vector<IpRange> merged(std::vector<IpRange> ranges) {
 
 }  // namespace
 
+NftFamily nft_family(Family family) {
+  return family == Family::ipv4 ? NftFamily::ip : NftFamily::ip6;
+}
+
 // A chain for NAT makes the kernel follow every connection of the host, the overlay's own packets
 // included, so there is none as long as no subnet needs it.
 std::string render_host_rules(const HostRules& rules) {
-  std::string out = "add table ip weft\ndelete table ip weft\nadd table ip weft\n";
-  if (std::ranges::none_of(rules.exposed, &ExposedCidr::nat)) return out;
-  const std::string rule = "add rule ip weft postrouting ";
+  const bool ipv4 = rules.family == Family::ipv4;
+  const std::string ip(to_string(nft_family(rules.family)));
+  const std::string table = " " + ip + " " + std::string(kNftTable);
+  std::string out = "add table" + table + "\ndelete table" + table + "\nadd table" + table + "\n";
+  if (!is_masqueraded(rules)) return out;
+  const auto spelt = [&](auto number) {
+    return rules.spelling.in(rules.family, number);
+  };
+  const std::string rule = "add rule" + table + " postrouting ";
+  const std::string from = ip + " saddr ", to = ip + " daddr ";
   if (rules.no_masq_local) {
     std::string ranges;
-    for (const IpRange& r : merged(rules.local_ranges))
-      ranges +=
-          (ranges.empty() ? "" : ", ") + r.start.text() + "-" + Ipv4Addr{r.end.value - 1}.text();
-    out += "add set ip weft local_ranges { type ipv4_addr; flags interval; ";
+    for (const IpRange& r : merged(rules.local_ranges)) {
+      ranges += (ranges.empty() ? "" : ", ") + spelt(r.start).text() + "-" +
+                spelt(Ipv4Addr{r.end.value - 1}).text();
+    }
+    out += "add set" + table + " local_ranges { type " + (ipv4 ? "ipv4_addr" : "ipv6_addr") +
+           "; flags interval; ";
     out += ranges.empty() ? "}\n" : "elements = { " + ranges + " }; }\n";
   }
-  out +=
-      "add chain ip weft postrouting { type nat hook postrouting priority 100; policy accept; }\n";
-  if (rules.no_masq_local) out += rule + "ip daddr @local_ranges return\n";
+  out += "add chain" + table +
+         " postrouting { type nat hook postrouting priority 100; policy accept; }\n";
+  if (rules.no_masq_local) out += rule + to + "@local_ranges return\n";
   for (const ExposedCidr& exposed : rules.exposed) {
     if (!exposed.nat) continue;
-    const std::string c = prefix(exposed.address);
-    out += rule + "ip saddr " + c + " ip daddr " + prefix(kMulticast) + " return\n";
-    out += rule + "ip daddr " + c + " ip saddr != " + c + " masquerade\n";
-    out += rule + "ip saddr " + c + " ip daddr != " + c + " masquerade\n";
+    const std::string c = spelt(exposed.address).subnet().text();
+    out += rule + from + c + " " + to + (ipv4 ? "224.0.0.0/4" : "ff00::/8") + " return\n";
+    out += rule + to + c + " " + from + "!= " + c + " masquerade\n";
+    out += rule + from + c + " " + to + "!= " + c + " masquerade\n";
   }
   return out;
 }
@@ -61,7 +74,10 @@ Result<> apply_host_rules(Nft& nft, const HostRules& rules) {
 }
 
 Result<> remove_host_rules(Nft& nft) {
-  return nft.delete_table(NftFamily::ip, kNftTable);
+  if (auto gone = nft.delete_table(NftFamily::ip, kNftTable); !gone) return gone;
+  // A kernel without IPv6 holds no such table.
+  auto gone = nft.delete_table(NftFamily::ip6, kNftTable);
+  return !gone && gone.error().sys_errno == EOPNOTSUPP ? Result<>() : gone;
 }
 
 }  // namespace weft::linux_net

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// Address translation, as one nftables table that is replaced whole: traffic between pods and the
+// Address translation, as one nftables table a family, replaced whole: traffic between pods and the
 // world is masqueraded for exposed subnets. To accept what is forwarded would be in vain here:
 // router/host/netfilter does that.
 #pragma once
@@ -7,7 +7,7 @@
 #include <string>
 #include <vector>
 
-#include "base/ip.h"
+#include "base/spelling.h"
 #include "router/host/linux/nft.h"
 
 namespace weft::linux_net {
@@ -25,12 +25,18 @@ struct HostRules {
   // --no-masq-local: ranges this host owns; packets to them keep their source address.
   bool no_masq_local = false;
   std::vector<IpRange> local_ranges;
+  // All of the above are numbers, and spelt in this family. Of IPv6 only unique local addresses
+  // (RFC 4193) are masqueraded: global ones are meant to be routed.
+  Family family = Family::ipv4;
+  Spelling spelling{};
 };
+
+NftFamily nft_family(Family family);
 
 // The commands that delete the table and make it anew, as one transaction. Pure.
 std::string render_host_rules(const HostRules& rules);
 Result<> apply_host_rules(Nft& nft, const HostRules& rules);
-// Absent is a success.
+// Of both families. Absent is a success.
 Result<> remove_host_rules(Nft& nft);
 
 }  // namespace weft::linux_net

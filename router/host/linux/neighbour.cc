@@ -24,16 +24,47 @@ Bytes gratuitous_arp(MacAddr mac, Ipv4Addr address) {
   return frame;
 }
 
+// RFC 1071, of an even number of bytes.
+std::uint16_t checksum_of(ByteView bytes) {
+  std::uint32_t sum = 0;
+  for (; !bytes.empty(); bytes = bytes.subspan(2))
+    sum += load_u16(bytes);
+  sum = (sum & 0xffff) + (sum >> 16);
+  return static_cast<std::uint16_t>(~(sum + (sum >> 16)));
+}
+
+// A whole frame, since a socket of IPv6 has no route for it until the kernel has noticed the
+// carrier.
+Bytes neighbour_advertisement(MacAddr mac, const IpAddr& address) {
+  constexpr std::uint64_t kAllNodesMac = 0x333300000001;
+  constexpr std::uint8_t kIcmp6 = 58, kHopLimit = 255, kAdvertisement = 136, kTargetMac = 2;
+  constexpr std::uint32_t kVersion6 = 0x60000000, kOverride = 0x20000000;
+  Bytes ends;
+  Writer(ends).bytes(address.wire()).u64(0xff02ULL << 48).u64(1);
+  Bytes message;
+  Writer(message).u8(kAdvertisement).u8(0).u16(0).u32(kOverride).bytes(address.wire());
+  Writer(message).u8(kTargetMac).u8(1).u48(mac.value);
+  const auto size = static_cast<std::uint16_t>(message.size());
+  Bytes summed = ends;
+  Writer(summed).u16(size).u16(kIcmp6).bytes(message);
+  store_u16(ByteSpan(message).subspan(2), checksum_of(summed));
+  Bytes frame;
+  Writer(frame).u48(kAllNodesMac).u48(mac.value).u16(ETH_P_IPV6);
+  Writer(frame).u32(kVersion6).u16(size).u8(kIcmp6).u8(kHopLimit).bytes(ends).bytes(message);
+  return frame;
+}
+
 }  // namespace
 
-Result<> announce_address(IfIndex link, MacAddr mac, Ipv4Addr address) {
+Result<> announce_address(IfIndex link, MacAddr mac, const IpAddr& address) {
   // Protocol 0: this socket only sends.
   UniqueFd fd(::socket(AF_PACKET, SOCK_RAW | SOCK_CLOEXEC, 0));
   if (!fd.valid()) return sys_error(errno, "cannot open a packet socket");
   sockaddr_ll to{};
   to.sll_family = AF_PACKET;
   to.sll_ifindex = link.value;
-  const Bytes frame = gratuitous_arp(mac, address);
+  const auto ipv4 = address.ipv4();
+  const Bytes frame = ipv4 ? gratuitous_arp(mac, *ipv4) : neighbour_advertisement(mac, address);
   if (::sendto(fd.value(), frame.data(), frame.size(), 0, reinterpret_cast<const sockaddr*>(&to),
                sizeof to) < 0) {
     return sys_error(errno, "cannot announce the address");

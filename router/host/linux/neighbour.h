@@ -1,18 +1,18 @@
 // SPDX-License-Identifier: Apache-2.0
-// Gratuitous ARP: announces an address's new owner to neighbours.
+// Gratuitous ARP, and unsolicited neighbour advertisement (RFC 4861, 7.2.6): announces an address's
+// new owner to neighbours.
 #pragma once
 
 #include <string_view>
 
-#include "base/ip.h"
+#include "base/ip_addr.h"
 #include "base/mac.h"
 #include "base/result.h"
 #include "router/host/linux/netlink.h"
 
 namespace weft::linux_net {
 
-// Broadcasts an ARP request for `address` from `address` on an interface, which must be up, of the
-// calling thread's namespace.
-Result<> announce_address(IfIndex link, MacAddr mac, Ipv4Addr address);
+// Sends one frame on an interface, which must be up, of the calling thread's namespace.
+Result<> announce_address(IfIndex link, MacAddr mac, const IpAddr& address);
 
 }  // namespace weft::linux_net

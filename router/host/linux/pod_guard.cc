@@ -50,48 +50,63 @@ constexpr std::string_view kRules =
     "add rule bridge weft guard iifname . ether saddr @macs accept\n"
     "add rule bridge weft guard goto refuse\n"
     "add rule bridge weft refuse update @dropped { iifname counter } drop\n";
-constexpr std::array<std::pair<const char*, std::size_t>, 3> kRulesOf{
-    {{"arrival", 1}, {"guard", 10}, {"refuse", 1}}};
+// What the rules above let pass of IPv6 has the right MAC, and is no router's. The target of an
+// advertisement is looked at in a chain of its own: beside a match of ICMPv6 newer versions of nft
+// list it by another name, which they refuse to load with this set.
+constexpr std::string_view kRules6 =
+    "add set bridge weft guarded6 { type ifname; }\n"
+    "add set bridge weft addresses6 { type ifname . ipv6_addr; }\n"
+    "add set bridge weft targets6 { typeof iifname . @th,64,128; }\n"
+    "add chain bridge weft arrival6 "
+    "{ type filter hook prerouting priority -299; policy accept; }\n"
+    "add chain bridge weft guard6\n"
+    "add chain bridge weft advertised6\n"
+    "flush chain bridge weft arrival6\n"
+    "flush chain bridge weft guard6\n"
+    "flush chain bridge weft advertised6\n"
+    "add rule bridge weft arrival6 ether type ip6 iifname @guarded6 goto guard6\n"
+    "add rule bridge weft guard6 icmpv6 type nd-neighbor-advert jump advertised6\n"
+    "add rule bridge weft guard6 iifname . ip6 saddr @addresses6 accept\n"
+    "add rule bridge weft guard6 ip6 saddr :: icmpv6 type "
+    "{ nd-neighbor-solicit, mld-listener-report, mld2-listener-report } accept "
+    "comment \"before it has an address\"\n"
+    "add rule bridge weft guard6 goto refuse\n"
+    "add rule bridge weft advertised6 iifname . @th,64,128 @targets6 return\n"
+    "add rule bridge weft advertised6 goto refuse\n";
 
-std::string quoted(const std::string& name) {
-  return "\"" + name + "\"";
+using RulesOf = std::array<std::pair<const char*, std::size_t>, 3>;
+constexpr RulesOf kRulesOf{{{"arrival", 1}, {"guard", 10}, {"refuse", 1}}};
+constexpr RulesOf kRulesOf6{{{"arrival6", 1}, {"guard6", 4}, {"advertised6", 2}}};
+
+bool has_rules(const GuardListing& listing, const RulesOf& expected) {
+  return std::ranges::all_of(expected, [&](const auto& chain) {
+    const auto found = listing.rules.find(chain.first);
+    return found != listing.rules.end() && found->second == chain.second;
+  });
 }
 
-std::string element(const char* verb, const char* set, const std::string& key) {
-  return std::string(verb) + " element bridge weft " + set + " { " + key + " }\n";
-}
+using SetsOf = std::array<std::pair<const char*, std::vector<NftElement>*>, 3>;
 
-void render_elements(const char* verb, const PodGuard& guard, std::string& out) {
-  const std::string port = quoted(guard.host_name);
-  const std::string station = port + " . " + guard.mac.text();
-  out += element(verb, "guarded", port);
-  out += element(verb, "macs", station);
-  for (Ipv4Addr address : guard.addresses)
-    out += element(verb, "addresses", station + " . " + address.text());
+// False: a set is missing.
+Result<bool> list_part(Nft& nft, const SetsOf& sets, const RulesOf& chains, GuardListing& into) {
+  for (const auto& [set, elements] : sets) {
+    auto found = nft.elements().elements(
+        {.family = NftFamily::bridge, .table = std::string(kNftTable), .set = set});
+    if (!found && found.error().code == Errc::not_found) return false;
+    if (!found) return found.error();
+    *elements = std::move(*found);
+  }
+  for (const auto& [chain, rules] : chains) {
+    const auto counted = nft.elements().counts(NftFamily::bridge, kNftTable, chain);
+    if (!counted) return counted.error();
+    into.rules[chain] = counted->rules;
+  }
+  return true;
 }
 
 // A name inside quotes must not end them.
 bool fit_for_nft(const std::string& name) {
   return valid_link_name(name) && name.find_first_of("\"\\*") == std::string::npos;
-}
-
-// The sizes of keys: an interface's name, a MAC address and an IPv4 address, each padded to four.
-constexpr std::size_t kPortSize = 16, kStationSize = kPortSize + 8, kAddressSize = kStationSize + 4;
-
-// Calls use(name, rest) for each element whose key has this size; others are not ours.
-template <class Use>
-void each_element(const std::vector<NftElement>& elements, std::size_t size, Use use) {
-  for (const NftElement& element : elements) {
-    if (element.key.size() != size) continue;
-    const std::string_view name = as_text(ByteView(element.key).first(kPortSize));
-    use(std::string(name.substr(0, name.find('\0'))), ByteView(element.key).subspan(kPortSize));
-  }
-}
-
-// Sorts, since the kernel returns elements in an order of its own.
-PodGuard in_order(PodGuard guard) {
-  std::sort(guard.addresses.begin(), guard.addresses.end());
-  return guard;
 }
 
 GuardEntries without(const GuardEntries& a, const GuardEntries& b) {
@@ -110,14 +125,19 @@ Result<> change(Nft& nft, const GuardListing& listing, std::string_view host_nam
   return text.empty() ? Result<>() : nft.apply(text);
 }
 
-Result<> mend(Nft& nft, const GuardTable& table, const std::vector<PodGuard>& others) {
-  std::string text = render_guard_rules();
+// Makes the rules that `guard` and others need, and the others' guards as far as they are missing.
+Result<> mend(Nft& nft, const GuardListing& listing, const PodGuard& guard,
+              const std::vector<PodGuard>& others) {
+  const GuardTable table = read_guard_table(listing);
+  GuardEntries missing;
   for (const PodGuard& other : others) {
-    if (fit_for_nft(other.host_name) && table.find(other.host_name) == nullptr) {
-      text += render_guard_change(nullptr, &other);
-    }
+    const PodGuard* held = table.find(other.host_name);
+    if (!fit_for_nft(other.host_name) || (held != nullptr && held->mac != other.mac)) continue;
+    missing.merge(entries_of(other));
   }
-  return nft.apply(text);
+  const bool ipv6 = needs_ipv6(missing) || needs_ipv6(entries_of(guard));
+  return nft.apply(render_guard_rules() + (ipv6 ? render_guard_rules6() : "") +
+                   render_guard_entries({}, without(missing, entries_in(listing))));
 }
 
 // Makes a change that follows from what is there, anew if that has changed meanwhile: weaver mends
@@ -143,52 +163,40 @@ std::string render_guard_rules() {
   return std::string(kRules);
 }
 
-std::string render_guard_change(const PodGuard* from, const PodGuard* to) {
-  if (from != nullptr && to != nullptr && in_order(*from) == in_order(*to)) return "";
-  std::string out;
-  if (from != nullptr) render_elements("delete", *from, out);
-  if (to != nullptr) render_elements("add", *to, out);
-  return out;
+std::string render_guard_rules6() {
+  return std::string(kRules6);
 }
 
 GuardTable read_guard_table(const GuardListing& listing) {
-  std::map<std::string, PodGuard> guards;
-  each_element(listing.guarded, kPortSize,
-               [&](const std::string& name, ByteView) { guards[name]; });
-  each_element(listing.macs, kStationSize, [&](const std::string& name, ByteView rest) {
-    guards[name].mac = MacAddr{Reader(rest).u48()};
-  });
-  each_element(listing.addresses, kAddressSize, [&](const std::string& name, ByteView rest) {
-    guards[name].addresses.push_back({load_u32(rest.last(4))});
-  });
-  GuardTable out;
-  out.intact = std::all_of(kRulesOf.begin(), kRulesOf.end(), [&](const auto& expected) {
-    const auto found = listing.rules.find(expected.first);
-    return found != listing.rules.end() && found->second == expected.second;
-  });
-  for (auto& [name, guard] : guards) {
-    guard.host_name = name;
-    out.guards.push_back(in_order(std::move(guard)));
+  GuardTable out{.intact = has_rules(listing, kRulesOf),
+                 .intact6 = has_rules(listing, kRulesOf6),
+                 .guards = {}};
+  for (const GuardEntry& entry : entries_in(listing)) {
+    if (out.guards.empty() || out.guards.back().host_name != entry.host_name) {
+      out.guards.push_back({.host_name = entry.host_name, .mac = {}, .addresses = {}});
+    }
+    PodGuard& guard = out.guards.back();
+    if (entry.set == GuardSet::macs) guard.mac = *entry.mac;
+    const bool given = entry.set == GuardSet::addresses ||
+                       (entry.set == GuardSet::addresses6 && !entry.address->link_local());
+    if (given) guard.addresses.push_back(*entry.address);
   }
+  for (PodGuard& guard : out.guards)
+    std::sort(guard.addresses.begin(), guard.addresses.end());
   return out;
 }
 
 Result<GuardListing> list_guard_table(Nft& nft) {
   GuardListing listing;
-  for (const auto& [set, elements] :
-       {std::pair("guarded", &listing.guarded), std::pair("macs", &listing.macs),
-        std::pair("addresses", &listing.addresses)}) {
-    auto found = nft.elements().elements(
-        {.family = NftFamily::bridge, .table = std::string(kNftTable), .set = set});
-    if (!found && found.error().code == Errc::not_found) return GuardListing{};
-    if (!found) return found.error();
-    *elements = std::move(*found);
-  }
-  for (const auto& [chain, rules] : kRulesOf) {
-    const auto counted = nft.elements().counts(NftFamily::bridge, kNftTable, chain);
-    if (!counted) return counted.error();
-    listing.rules[chain] = counted->rules;
-  }
+  const SetsOf sets{
+      {{"guarded", &listing.guarded}, {"macs", &listing.macs}, {"addresses", &listing.addresses}}};
+  const auto there = list_part(nft, sets, kRulesOf, listing);
+  if (!there) return there.error();
+  if (!*there) return GuardListing{};
+  const SetsOf sets6{{{"guarded6", &listing.guarded6},
+                      {"addresses6", &listing.addresses6},
+                      {"targets6", &listing.targets6}}};
+  if (const auto listed = list_part(nft, sets6, kRulesOf6, listing); !listed) return listed.error();
   return listing;
 }
 
@@ -206,8 +214,9 @@ Result<> guard_pod(Nft& nft, const PodGuard& guard,
   return as_of_now([&]() -> Result<> {
     auto listing = list_guard_table(nft);
     if (!listing) return listing.error();
-    if (const GuardTable table = read_guard_table(*listing); !table.intact) {
-      if (auto mended = mend(nft, table, others()); !mended) return mended;
+    const GuardTable table = read_guard_table(*listing);
+    if (!table.intact || (!table.intact6 && needs_ipv6(entries_of(guard)))) {
+      if (auto mended = mend(nft, *listing, guard, others()); !mended) return mended;
       listing = list_guard_table(nft);
       if (!listing) return listing.error();
     }

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 // Anti-spoofing rules: a container may send only frames with its own MAC address as their source,
-// and in them only IPv4 and ARP with its own addresses. One nftables table of the bridge family
-// holds the rules, which never change, and sets that say which host's end may use which addresses;
-// see docs/cni.md.
+// and in them only IP, ARP and neighbour advertisements with its own addresses. One nftables table
+// of the bridge family holds the rules, which never change, and sets that say which host's end may
+// use which addresses; see docs/cni.md.
 #pragma once
 
 #include <cstddef>
@@ -12,7 +12,7 @@
 #include <string_view>
 #include <vector>
 
-#include "base/ip.h"
+#include "base/ip_addr.h"
 #include "base/mac.h"
 #include "router/host/linux/nft.h"
 #include "router/host/linux/nft_elements_wire.h"
@@ -22,7 +22,9 @@ namespace weft::linux_net {
 struct PodGuard {
   std::string host_name;  // the host's end of the pair
   MacAddr mac;
-  std::vector<Ipv4Addr> addresses;
+  // With one of IPv6 it is held to these and to its MAC's link-local one. Without, it may use any
+  // IPv6 address.
+  std::vector<IpAddr> addresses;
   friend bool operator==(const PodGuard&, const PodGuard&) = default;
 };
 
@@ -30,6 +32,7 @@ struct PodGuard {
 struct GuardTable {
   // False: table, rules or sets are missing, as after `nft flush ruleset`.
   bool intact = false;
+  bool intact6 = false;          // the same of IPv6's, which not every host needs
   std::vector<PodGuard> guards;  // by name
 
   const PodGuard* find(std::string_view host_name) const;
@@ -37,12 +40,14 @@ struct GuardTable {
 
 // Pure. Renders the rules and empty sets; applying them again restores flushed ones and changes
 // nothing else.
+// IPv6 has a hook and sets of its own, so that versions that know none find their part as they
+// left it, and leave this one alone.
 std::string render_guard_rules();
-// Changes one name's guard `from` (nullptr: none) `to` (nullptr: none), as one transaction.
-std::string render_guard_change(const PodGuard* from, const PodGuard* to);
+std::string render_guard_rules6();
 // What the kernel lists of the table: the elements of its sets, and the number of rules by chain.
 struct GuardListing {
   std::vector<NftElement> guarded, macs, addresses;
+  std::vector<NftElement> guarded6{}, addresses6{}, targets6{};
   std::map<std::string, std::size_t> rules;
 };
 // Pure. Ignores elements of another shape than ours.

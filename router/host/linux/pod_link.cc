@@ -50,7 +50,7 @@ class Attachment {
   Result<> add_routes();
   Result<> announce_addresses();
   Result<> add_route_undoably(const Route& route);
-  bool covered(Ipv4Addr gateway) const;
+  bool covered(const IpAddr& gateway) const;
   PodLink made() const;
   void undo();
 
@@ -62,7 +62,7 @@ class Attachment {
   Link outside_;
   Link inside_;
   bool created_ = false;
-  std::vector<Cidr> added_addresses_;
+  std::vector<IpNet> added_addresses_;
   std::vector<Route> added_routes_;
 };
 
@@ -119,7 +119,7 @@ Result<> Attachment::steps() {
 
 Result<> Attachment::announce_addresses() {
   return run_in(ns_, [&]() -> Result<> {
-    for (const Cidr& address : spec_->addresses) {
+    for (const IpNet& address : spec_->addresses) {
       if (auto told = announce_address(inside_.index, inside_.mac, address.addr()); !told) {
         return told;
       }
@@ -197,13 +197,17 @@ Result<> Attachment::configure_inside() {
     if (auto done = refuse_router_advertisements(spec_->ifname); !done) return done;
     if (auto done = quicken_arp(spec_->ifname); !done) return done;
     if (auto done = keep_other_addresses(spec_->ifname); !done) return done;
+    if (std::ranges::count(spec_->addresses, Family::ipv6, &IpNet::family) != 0) {
+      if (auto done = enable_ipv6("lo"); !done) return done;
+      if (auto done = enable_ipv6(spec_->ifname); !done) return done;
+    }
     if (spec_->tx_offload) return {};
     return set_offloads(spec_->ifname, kWholeFrames);
   });
 }
 
 Result<> Attachment::add_addresses() {
-  for (const Cidr& address : spec_->addresses) {
+  for (const IpNet& address : spec_->addresses) {
     const auto added = add_addr(pod_, inside_.index, address);
     if (!added) return added.error();
     if (*added) added_addresses_.push_back(address);
@@ -211,9 +215,9 @@ Result<> Attachment::add_addresses() {
   return {};
 }
 
-bool Attachment::covered(Ipv4Addr gateway) const {
+bool Attachment::covered(const IpAddr& gateway) const {
   return std::any_of(spec_->addresses.begin(), spec_->addresses.end(),
-                     [&](const Cidr& address) { return address.contains(gateway); });
+                     [&](const IpNet& address) { return address.contains(gateway); });
 }
 
 Result<> Attachment::add_route_undoably(const Route& route) {
@@ -224,11 +228,9 @@ Result<> Attachment::add_route_undoably(const Route& route) {
 }
 
 Result<> Attachment::add_routes() {
-  std::vector<PodRoute> wanted = spec_->routes;
-  if (spec_->gateway) wanted.push_back({.to = *Cidr::make({}, 0), .gateway = spec_->gateway});
-  for (const PodRoute& route : wanted) {
+  for (const PodRoute& route : spec_->routes) {
     if (route.gateway && !covered(*route.gateway)) {
-      const Route to_gateway{.to = *Cidr::make(*route.gateway, 32), .link = inside_.index};
+      const Route to_gateway{.to = IpNet::single(*route.gateway), .link = inside_.index};
       if (auto done = add_route_undoably(to_gateway); !done) return done;
     }
     if (auto done =
@@ -249,7 +251,7 @@ void Attachment::undo() {
   }
   for (const Route& route : added_routes_)
     static_cast<void>(delete_route(pod_, route));
-  for (const Cidr& address : added_addresses_) {
+  for (const IpNet& address : added_addresses_) {
     static_cast<void>(delete_addr(pod_, inside_.index, address));
   }
 }
@@ -317,7 +319,8 @@ Result<bool> detach_pod(const std::string& netns, std::string_view ifname) {
   return true;
 }
 
-Result<bool> detach_pod_address(const std::string& netns, std::string_view ifname, Cidr address) {
+Result<bool> detach_pod_address(const std::string& netns, std::string_view ifname,
+                                const IpNet& address) {
   auto found = find_pod_link(netns, ifname);
   if (!found) return found.error();
   if (!*found) return false;

@@ -9,7 +9,7 @@
 #include <string_view>
 #include <vector>
 
-#include "base/ip.h"
+#include "base/ip_addr.h"
 #include "base/mac.h"
 #include "base/result.h"
 
@@ -18,8 +18,9 @@ namespace weft::linux_net {
 struct Link;
 
 struct PodRoute {
-  Cidr to;
-  std::optional<Ipv4Addr> gateway;  // none: on the link
+  IpNet to;
+  // None: on the link. If no address covers it, it gets a route on the link first.
+  std::optional<IpAddr> gateway;
 };
 
 struct PodLink {
@@ -47,9 +48,7 @@ struct PodLinkSpec {
   std::string bridge = "weave";
   int mtu = 0;  // 0: the bridge's
   std::optional<MacAddr> mac;
-  std::vector<Cidr> addresses;
-  // Default route through it; a link-scope route to it comes first if no address covers it.
-  std::optional<Ipv4Addr> gateway;
+  std::vector<IpNet> addresses;
   std::vector<PodRoute> routes;
   bool hairpin = true;
   // Off: the pod sends whole frames with complete checksums. The bridge end of the capture does
@@ -72,12 +71,13 @@ Result<PodLink> attach_pod(const PodLinkSpec& spec);
 // Deletes the interface; true if it was there. A missing namespace is a success too.
 Result<bool> detach_pod(const std::string& netns, std::string_view ifname);
 // Removes one address; the interface is deleted with its last one. True if the address was there.
-Result<bool> detach_pod_address(const std::string& netns, std::string_view ifname, Cidr address);
+Result<bool> detach_pod_address(const std::string& netns, std::string_view ifname,
+                                const IpNet& address);
 
 struct PodInterface {
   std::string name;
   MacAddr mac;
-  std::vector<Cidr> addresses;
+  std::vector<IpNet> addresses;
 };
 // The interfaces of a namespace whose other end is a port of this host's `bridge`.
 // Who visits many namespaces lists the bridge's ports once, and hands them over.

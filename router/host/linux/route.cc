@@ -10,19 +10,19 @@
 namespace weft::linux_net {
 namespace {
 
-static_assert(kMainTable == RT_TABLE_MAIN && kByHand == RTPROT_BOOT);
+static_assert(kMainTable == RT_TABLE_MAIN && kByHand == RTPROT_BOOT && kAdvertised == RTPROT_RA);
 
-std::optional<Route> parse_route(nlmsghdr* answer) {
+std::optional<Route> parse_route(nlmsghdr* answer, Family family) {
   if (answer->nlmsg_type != RTM_NEWROUTE) return std::nullopt;
   const auto* fixed = static_cast<const rtmsg*>(nlmsg_data(answer));
   const Attributes<RTA_MAX> attributes(answer, sizeof(rtmsg));
-  if (fixed->rtm_family != AF_INET) return std::nullopt;
+  if (fixed->rtm_family != address_family(family)) return std::nullopt;
   if ((fixed->rtm_flags & RTM_F_CLONED) != 0) return std::nullopt;
-  const auto to = Cidr::make(attributes.ip(RTA_DST).value_or(IpAddr()).last_32_bits(),
-                             unsigned{fixed->rtm_dst_len});
+  const auto to =
+      IpNet::make(attributes.ip(RTA_DST).value_or(IpAddr::unspecified(family)), fixed->rtm_dst_len);
   if (!to) return std::nullopt;
   return Route{.to = *to,
-               .gateway = attributes.ip(RTA_GATEWAY).value_or(IpAddr()).ipv4(),
+               .gateway = attributes.ip(RTA_GATEWAY),
                .link = {attributes.i32(RTA_OIF)},
                .metric = attributes.u32(RTA_PRIORITY).value_or(0),
                .table = attributes.u32(RTA_TABLE).value_or(fixed->rtm_table),
@@ -31,7 +31,7 @@ std::optional<Route> parse_route(nlmsghdr* answer) {
 
 void describe(Request& request, const Route& route) {
   request.fixed(rtmsg{
-      .rtm_family = AF_INET,
+      .rtm_family = address_family(route.to.family()),
       .rtm_dst_len = route.to.prefix_len(),
       .rtm_table = RT_TABLE_UNSPEC,  // told by RTA_TABLE, which has room for all numbers
       .rtm_protocol = route.protocol,
@@ -46,23 +46,29 @@ void describe(Request& request, const Route& route) {
 
 // A host may have many routes in tables of others, so those that are not meant are not collected.
 template <class Meant>
-Result<std::vector<Route>> routes_where(Netlink& nl, Meant meant) {
+Result<std::vector<Route>> routes_where(Netlink& nl, Family family, Meant meant) {
   Request request(RTM_GETROUTE, NLM_F_REQUEST | NLM_F_DUMP);
-  request.fixed(rtmsg{.rtm_family = AF_INET});
+  request.fixed(rtmsg{.rtm_family = address_family(family)});
   return collect<Route>(nl, request, "cannot list routes", [&](nlmsghdr* answer) {
-    auto route = parse_route(answer);
+    auto route = parse_route(answer, family);
     return route && meant(*route) ? route : std::nullopt;
   });
 }
 
-bool overlap(Cidr a, Cidr b) {
-  return a.contains(b.first()) || b.contains(a.first());
+Result<std::vector<Route>> routes_of_link(Netlink& nl, IfIndex link) {
+  std::vector<Route> out;
+  for (const Family family : kFamilies) {
+    const auto found = routes_where(nl, family, [&](const Route& r) { return r.link == link; });
+    if (!found) return found.error();
+    out.insert(out.end(), found->begin(), found->end());
+  }
+  return out;
 }
 
 }  // namespace
 
-Result<std::vector<Route>> list_routes(Netlink& nl) {
-  return routes_where(nl, [](const Route& route) { return route.table == kMainTable; });
+Result<std::vector<Route>> list_routes(Netlink& nl, Family family) {
+  return routes_where(nl, family, [](const Route& route) { return route.table == kMainTable; });
 }
 
 Result<bool> add_route(Netlink& nl, const Route& route) {
@@ -83,21 +89,21 @@ Result<bool> delete_route(Netlink& nl, const Route& route) {
   return true;
 }
 
-Result<std::vector<Route>> overlapping_routes(Netlink& nl, Cidr range, IfIndex except) {
-  auto routes = list_routes(nl);
+Result<std::vector<Route>> overlapping_routes(Netlink& nl, const IpNet& range, IfIndex except) {
+  auto routes = list_routes(nl, range.family());
   if (!routes) return routes;
   std::erase_if(*routes, [&](const Route& r) {
-    return r.is_default() || (except && r.link == except) || !overlap(r.to, range);
+    return r.is_default() || (except && r.link == except) || !r.to.overlaps(range);
   });
   return routes;
 }
 
 Result<RouteChanges> keep_routes(Netlink& nl, IfIndex link, std::uint32_t table,
-                                 const std::vector<Cidr>& wanted) {
-  auto present = routes_where(nl, [&](const Route& route) { return route.link == link; });
+                                 const std::vector<IpNet>& wanted) {
+  auto present = routes_of_link(nl, link);
   if (!present) return present.error();
   RouteChanges out;
-  for (const Cidr to : wanted) {
+  for (const IpNet& to : wanted) {
     // In the main table the kernel itself may have made this very route, for the link's address.
     const auto leads_there = [&](const Route& route) {
       return route.to == to && route.table == table && !route.gateway;

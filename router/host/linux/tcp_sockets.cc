@@ -31,11 +31,8 @@ Number number_at(ByteView info, std::size_t offset) {
   return out;
 }
 
-// None: an address of IPv6.
-std::optional<Ipv4Addr> address_in(std::uint8_t family, const __be32 (&words)[4]) {
-  if (family == AF_INET) return Ipv4Addr{ntohl(words[0])};
-  const bool mapped = words[0] == 0 && words[1] == 0 && words[2] == htonl(0xffff);
-  return mapped ? std::optional(Ipv4Addr{ntohl(words[3])}) : std::nullopt;
+IpAddr address_in(std::uint8_t family, const __be32 (&words)[4]) {
+  return *IpAddr::from_wire(std::as_bytes(std::span(words).first(family == AF_INET ? 1 : 4)));
 }
 
 }  // namespace
@@ -52,11 +49,8 @@ std::optional<TcpSocket> parse_tcp_socket(ByteView message) {
                 .local = {.port = ntohs(id.idiag_sport)},
                 .listens = fixed->idiag_state == TCP_LISTEN};
   if (out.listens) return out;  // often on all addresses of both families
-  const auto local = address_in(fixed->idiag_family, id.idiag_src);
-  const auto remote = address_in(fixed->idiag_family, id.idiag_dst);
-  if (!local || !remote) return std::nullopt;
-  out.local.ip = *local;
-  out.remote = {.ip = *remote, .port = ntohs(id.idiag_dport)};
+  out.local.ip = address_in(fixed->idiag_family, id.idiag_src);
+  out.remote = {.ip = address_in(fixed->idiag_family, id.idiag_dst), .port = ntohs(id.idiag_dport)};
   if (fixed->idiag_state == TCP_SYN_SENT) out.unanswered = fixed->idiag_retrans;
   const Attributes<INET_DIAG_MAX> attributes(header, sizeof(inet_diag_msg));
   const ByteView info = attribute_bytes(attributes.find(INET_DIAG_INFO));

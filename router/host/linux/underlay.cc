@@ -23,7 +23,7 @@ struct Uplink {
 Result<std::vector<Uplink>> uplinks(Netlink& nl, IfIndex except) {
   const auto links = list_links(nl);
   if (!links) return links.error();
-  const auto routes = list_routes(nl);
+  const auto routes = list_routes(nl, Family::ipv4);
   if (!routes) return routes.error();
   const auto addrs = list_addrs(nl);
   if (!addrs) return addrs.error();
@@ -34,9 +34,10 @@ Result<std::vector<Uplink>> uplinks(Netlink& nl, IfIndex except) {
     const auto on_link = [&](const auto& item) {
       return item.link == link.index;
     };
-    const auto address = std::ranges::find_if(*addrs, on_link);
+    const auto address = std::ranges::find_if(
+        *addrs, [&](const IfAddr& a) { return on_link(a) && a.address.addr().is_ipv4(); });
     if (address == addrs->end()) continue;
-    const Uplink found{.mtu = link.mtu, .address = address->address.addr()};
+    const Uplink found{.mtu = link.mtu, .address = *address->address.addr().ipv4()};
     all.push_back(found);
     if (std::ranges::any_of(*routes, [&](const Route& r) { return r.is_default() && on_link(r); }))
       with_default.push_back(found);

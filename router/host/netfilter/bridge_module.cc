@@ -18,7 +18,7 @@ Result<> make_rule() {
     return Error{Errc::system, errno, "cannot make a network namespace"};
   }
   Result<> result = Error{Errc::not_found, 0, "there is no iptables"};
-  for (const Iptables& iptables : Iptables::present()) {
+  for (const Iptables& iptables : Iptables::present(Family::ipv4)) {
     result = iptables.restore(kRule);
     if (result) break;
   }

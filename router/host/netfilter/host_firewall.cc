@@ -72,6 +72,14 @@ void remove_devices(std::string_view bridge, WeaveRemoved& out) {
 
 // ---- the forward gates ----
 
+// br_netfilter shows ip6tables the pods' frames, too.
+std::vector<Iptables> iptables_of_both_families() {
+  std::vector<Iptables> out = Iptables::present(Family::ipv4);
+  for (Iptables& more : Iptables::present(Family::ipv6))
+    out.push_back(std::move(more));
+  return out;
+}
+
 struct IptablesGate {
   const Iptables& iptables;
   IptablesTable filter;
@@ -194,7 +202,7 @@ std::string WeaveRemoved::text() const {
 
 WeaveRemoved remove_weave(std::string_view bridge, WeavePart part) {
   WeaveRemoved out;
-  for (const Iptables& iptables : Iptables::present())
+  for (const Iptables& iptables : Iptables::present(Family::ipv4))
     remove_rules(iptables, bridge, part, out);
   remove_sets(part, out);
   if (part != WeavePart::npc) remove_devices(bridge, out);
@@ -203,7 +211,7 @@ WeaveRemoved remove_weave(std::string_view bridge, WeavePart part) {
 
 Forwarding accept_forwarding(std::string_view bridge) {
   Forwarding out;
-  for (const Iptables& iptables : Iptables::present()) {
+  for (const Iptables& iptables : iptables_of_both_families()) {
     auto gate = read_gate(iptables, out.problems);
     if (!gate) continue;
     const GateVerdict verdict = judge(gate->gate, bridge);
@@ -218,7 +226,7 @@ Forwarding accept_forwarding(std::string_view bridge) {
 
 std::vector<std::string> withdraw_forwarding() {
   Forwarding out;
-  for (const Iptables& iptables : Iptables::present()) {
+  for (const Iptables& iptables : iptables_of_both_families()) {
     auto gate = read_gate(iptables, out.problems);
     if (!gate) continue;
     const GateVerdict verdict = withdrawal(gate->gate);

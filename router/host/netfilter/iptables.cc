@@ -7,6 +7,7 @@
 #include <optional>
 
 #include <linux/netfilter_ipv4/ip_tables.h>  // and libc's netinet/in.h define the same things
+#include <linux/netfilter_ipv6/ip6_tables.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
@@ -30,13 +31,14 @@ std::optional<std::string> program(std::string_view name) {
 }
 
 // Tables that the legacy backend has loaded, in the calling thread's namespace.
-std::string legacy_tables() {
-  std::ifstream in("/proc/thread-self/net/ip_tables_names");
+std::string legacy_tables(Family family) {
+  std::ifstream in(family == Family::ipv4 ? "/proc/thread-self/net/ip_tables_names"
+                                          : "/proc/thread-self/net/ip6_tables_names");
   return {std::istreambuf_iterator<char>(in), std::istreambuf_iterator<char>()};
 }
 
-bool has_legacy_table(std::string_view table) {
-  const std::string names = legacy_tables();
+bool has_legacy_table(Family family, std::string_view table) {
+  const std::string names = legacy_tables(family);
   if (table.empty()) return !trim(names).empty();
   for (std::string_view name : split(names, '\n')) {
     if (trim(name) == table) return true;
@@ -44,16 +46,22 @@ bool has_legacy_table(std::string_view table) {
   return false;
 }
 
+// The families' questions and answers differ in their level and in the head of a rule, no more.
+static_assert(IPT_SO_GET_INFO == IP6T_SO_GET_INFO && IPT_SO_GET_ENTRIES == IP6T_SO_GET_ENTRIES);
+static_assert(sizeof(ipt_getinfo) == sizeof(ip6t_getinfo));
+static_assert(sizeof(ipt_get_entries) == sizeof(ip6t_get_entries));
+
 // A chain's policy is the verdict of its last rule. 0: unknown.
-int read_forward_policy(int fd, const ipt_getinfo& info) {
+template <class Rule>
+int read_forward_policy(int fd, int level, const ipt_getinfo& info) {
   std::vector<std::byte> table(sizeof(ipt_get_entries) + info.size);
   auto* head = reinterpret_cast<ipt_get_entries*>(table.data());
   std::strcpy(head->name, info.name);
   head->size = info.size;
   auto size = static_cast<socklen_t>(table.size());
-  if (::getsockopt(fd, IPPROTO_IP, IPT_SO_GET_ENTRIES, table.data(), &size) != 0) return 0;
+  if (::getsockopt(fd, level, IPT_SO_GET_ENTRIES, table.data(), &size) != 0) return 0;
   const std::size_t at = sizeof(ipt_get_entries) + info.underflow[NF_INET_FORWARD];
-  ipt_entry last{};
+  Rule last{};
   if (at + sizeof last > table.size()) return 0;
   std::memcpy(&last, &table[at], sizeof last);
   xt_standard_target target{};
@@ -73,25 +81,25 @@ process::ChildSpec spec_of(std::string path, std::vector<std::string> arguments)
 
 }  // namespace
 
-std::vector<Iptables> Iptables::present() {
+std::vector<Iptables> Iptables::present(Family family) {
   std::vector<Iptables> out;
-  for (const char* name : {"iptables-legacy", "iptables-nft"}) {
-    auto save = program(std::string(name) + "-save");
-    auto restore = program(std::string(name) + "-restore");
-    if (!save || !restore) continue;
-    if (name == std::string_view("iptables-legacy") && !has_legacy_table({})) continue;
-    out.push_back(Iptables(name, std::move(*save), std::move(*restore)));
-  }
-  if (!out.empty() || program("iptables-nft-save") || program("iptables-legacy-save")) return out;
+  if (family == Family::ipv6 && ::access("/proc/thread-self/net/if_inet6", F_OK) != 0) return out;
+  const std::string stem = family == Family::ipv4 ? "iptables" : "ip6tables";
+  const auto add = [&](const std::string& name) {
+    auto save = program(name + "-save");
+    auto restore = program(name + "-restore");
+    if (!save || !restore) return;
+    out.push_back(Iptables(family, name, std::move(*save), std::move(*restore)));
+  };
+  if (has_legacy_table(family, {})) add(stem + "-legacy");
+  add(stem + "-nft");
   // If there is only one backend, its programs have the short names.
-  auto save = program("iptables-save");
-  auto restore = program("iptables-restore");
-  if (save && restore) out.push_back(Iptables("iptables", std::move(*save), std::move(*restore)));
+  if (!program(stem + "-nft-save") && !program(stem + "-legacy-save")) add(stem);
   return out;
 }
 
 Result<std::string> Iptables::save(std::string_view table) const {
-  if (name_ == "iptables-legacy" && !has_legacy_table(table)) return std::string();
+  if (name_.ends_with("-legacy") && !has_legacy_table(family_, table)) return std::string();
   std::vector<std::string> arguments;
   if (!table.empty()) arguments = {"-t", std::string(table)};
   auto end = process::run_child(spec_of(save_, std::move(arguments)));
@@ -110,17 +118,20 @@ Result<> Iptables::restore(const std::string& input) const {
   return {};
 }
 
-LegacyFilter legacy_filter() {
-  if (!has_legacy_table("filter")) return {};
-  const int fd = ::socket(AF_INET, SOCK_RAW | SOCK_CLOEXEC, IPPROTO_RAW);
+LegacyFilter legacy_filter(Family family) {
+  if (!has_legacy_table(family, "filter")) return {};
+  const bool ipv4 = family == Family::ipv4;
+  const int level = ipv4 ? IPPROTO_IP : IPPROTO_IPV6;
+  const int fd = ::socket(ipv4 ? AF_INET : AF_INET6, SOCK_RAW | SOCK_CLOEXEC, IPPROTO_RAW);
   if (fd < 0) return {};
   ipt_getinfo info{};
   std::strcpy(info.name, "filter");
   socklen_t size = sizeof info;
   LegacyFilter out;
-  if (::getsockopt(fd, IPPROTO_IP, IPT_SO_GET_INFO, &info, &size) == 0) {
+  if (::getsockopt(fd, level, IPT_SO_GET_INFO, &info, &size) == 0) {
     out = {.rules = info.num_entries, .size = info.size};
-    if (info.size <= kLegacyReadMax) out.forward_policy = read_forward_policy(fd, info);
+    const auto policy = ipv4 ? read_forward_policy<ipt_entry> : read_forward_policy<ip6t_entry>;
+    if (info.size <= kLegacyReadMax) out.forward_policy = policy(fd, level, info);
   }
   ::close(fd);
   return out;

@@ -8,6 +8,7 @@
 #include <string_view>
 #include <vector>
 
+#include "base/ip_addr.h"
 #include "base/result.h"
 
 namespace weft::netfilter {
@@ -16,11 +17,10 @@ class Iptables {
  public:
   // Backends that can hold rules here: their programs are installed, and the kernel has their
   // tables. Works in the calling thread's network namespace, like all functions below.
-  static std::vector<Iptables> present();
+  static std::vector<Iptables> present(Family family);
 
-  const std::string& name() const {
-    return name_;
-  }  // "iptables-legacy", "iptables-nft", "iptables"
+  // "iptables-legacy", "iptables-nft", "iptables"; or "ip6tables" likewise.
+  const std::string& name() const { return name_; }
   // Output of iptables-save, for one table or for all. A legacy table that does not exist yet gives
   // an empty text, and the query does not create it.
   Result<std::string> save(std::string_view table = {}) const;
@@ -30,9 +30,13 @@ class Iptables {
   const std::string& last_message() const { return message_; }
 
  private:
-  Iptables(std::string name, std::string save, std::string restore)
-      : name_(std::move(name)), save_(std::move(save)), restore_(std::move(restore)) {}
+  Iptables(Family family, std::string name, std::string save, std::string restore)
+      : family_(family),
+        name_(std::move(name)),
+        save_(std::move(save)),
+        restore_(std::move(restore)) {}
 
+  Family family_;
   std::string name_;
   std::string save_;
   std::string restore_;
@@ -48,7 +52,7 @@ struct LegacyFilter {
   int forward_policy = 0;  // the kernel's number; 0: not read, in large tables
   friend bool operator==(const LegacyFilter&, const LegacyFilter&) = default;
 };
-LegacyFilter legacy_filter();
+LegacyFilter legacy_filter(Family family);
 
 // Names of all ipsets, a line each; empty if the program or the kernel's module is missing.
 std::string list_sets();

@@ -102,7 +102,7 @@ TEST_CASE("spelling: a number is spelt behind the prefix, and read back from eit
   const Spelling both = *Spelling::both(net_of("fd10:32::/64"));
   const Cidr number = *Cidr::parse("10.32.0.5/12");
   CHECK(both.of(number) == std::vector<IpNet>{number, net_of("fd10:32::a20:5/108")});
-  CHECK(both.numbers_of(both.of(number)) == std::vector{number});
+  CHECK(numbers_in(both.of(number)) == std::vector{number});
   CHECK(!both.number_of(net_of("fd10:32::1:a20:5/108")));
   CHECK(!both.number_of(net_of("fd10:32::a20:5/64")));
   CHECK(!Spelling().number_of(net_of("fd10:32::a20:5/108")));

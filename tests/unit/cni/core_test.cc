@@ -251,9 +251,9 @@ TEST_CASE("cni config: fields: what makes no sense is named, with code 7") {
   CHECK(blame(R"("policySocket": "npc.sock")").find("policySocket") != std::string::npos);
   CHECK(blame(R"("ipam": [])").find("ipam") != std::string::npos);
   CHECK(blame(R"("ipam": {"subnet": "10.32.0.1/12"})").find("ipam.subnet") != std::string::npos);
-  CHECK(blame(R"("ipam": {"routes": [{"dst": "fd00::/8"}]})").find("dst") != std::string::npos);
+  CHECK(blame(R"("ipam": {"routes": [{"dst": "fd00::1/8"}]})").find("dst") != std::string::npos);
   CHECK(blame(R"("ipam": {"gateway": "x"})").find("ipam.gateway") != std::string::npos);
-  CHECK(blame(R"("runtimeConfig": {"ips": ["fd00::1"]})").find("ips") != std::string::npos);
+  CHECK(blame(R"("runtimeConfig": {"ips": ["fd00:::1"]})").find("ips") != std::string::npos);
   CHECK(blame(R"("runtimeConfig": {"mac": "01:00:00:00:00:00"})").find("mac") != std::string::npos);
   CHECK(blame(R"("prevResult": {"ips": [{"interface": 3, "address": "1.2.3.4/8"}]})")
             .find("interface") != std::string::npos);
@@ -351,25 +351,25 @@ TEST_CASE("cni naming: idents and links of different attachments differ") {
 
 TEST_CASE("cni plan: routes: the default route is ours unless somebody has it") {
   const IpamOutcome ipam{
-      .addresses = {*Cidr::parse("10.32.0.5/12")}, .gateway = {}, .routes = {}, .dns = {}};
-  const auto bridge = Ipv4Addr::parse("10.32.0.1");
+      .addresses = {*Cidr::parse("10.32.0.5/12")}, .gateways = {}, .routes = {}, .dns = {}};
+  const auto bridge = IpAddr::parse("10.32.0.1");
   NetConf conf = good(R"({"name": "n"})");
-  CHECK(needs_bridge_gateway(conf, ipam));
-  CHECK(plan_pod(conf, ipam, bridge).gateway == bridge);
+  CHECK(needs_bridge_gateway(conf, ipam, Family::ipv4));
+  CHECK(plan_pod(conf, ipam, Family::ipv4, bridge).gateway == bridge);
 
   conf.default_route = false;
-  CHECK_FALSE(needs_bridge_gateway(conf, ipam));
-  CHECK_FALSE(plan_pod(conf, ipam, std::nullopt).gateway);
+  CHECK_FALSE(needs_bridge_gateway(conf, ipam, Family::ipv4));
+  CHECK_FALSE(plan_pod(conf, ipam, Family::ipv4, std::nullopt).gateway);
 
   conf.default_route = true;
   conf.prev_result = CniResult{.routes = {{.dst = "0.0.0.0/0", .gw = "192.0.2.1"}}};
-  CHECK_FALSE(needs_bridge_gateway(conf, ipam));
+  CHECK_FALSE(needs_bridge_gateway(conf, ipam, Family::ipv4));
 
   NetConf routed = good(R"({"name": "n", "ipam": {"gateway": "10.32.0.7",
       "routes": [{"dst": "192.0.2.0/24"}, {"dst": "198.51.100.0/24", "gw": "10.32.0.8"}]}})");
-  const IpamOutcome with_routes = built_in_outcome(routed, ipam.addresses);
-  CHECK_FALSE(needs_bridge_gateway(routed, with_routes));
-  const PodPlan plan = plan_pod(routed, with_routes, std::nullopt);
+  const IpamOutcome with_routes = built_in_outcome(routed, numbers_in(ipam.addresses), {});
+  CHECK_FALSE(needs_bridge_gateway(routed, with_routes, Family::ipv4));
+  const PodPlan plan = plan_pod(routed, with_routes, Family::ipv4, std::nullopt);
   CHECK_FALSE(plan.gateway);
   REQUIRE(plan.routes.size() == 2);
   CHECK(plan.routes[0].gw->text() == "10.32.0.7");
@@ -385,9 +385,9 @@ TEST_CASE("cni plan: chaining: after another main plugin we take a second interf
   env.ifname = "net1";
   CHECK(interface_name(conf, env) == "net1");
 
-  const IpamOutcome ipam = built_in_outcome(conf, {*Cidr::parse("10.32.0.9/12")});
+  const IpamOutcome ipam = built_in_outcome(conf, {*Cidr::parse("10.32.0.9/12")}, {});
   const CniResult result = network_result(
-      conf, ipam, plan_pod(conf, ipam, std::nullopt),
+      conf, ipam, {plan_pod(conf, ipam, Family::ipv4, std::nullopt)},
       {.bridge = {.name = "weave"}, .host = {.name = "h"}, .pod = {.name = "ethwe"}});
   CHECK(result.interfaces.size() == 5);
   CHECK(result.ips.back().interface == 4);
@@ -395,16 +395,47 @@ TEST_CASE("cni plan: chaining: after another main plugin we take a second interf
   CHECK(result.routes.size() == 2);
 }
 
-TEST_CASE("cni plan: delegates: no address, or one that is not IPv4, is a fault of the delegate") {
+TEST_CASE("cni plan: families: each has its own routes, and its own default route") {
+  const Spelling both = *Spelling::both(*IpNet::parse("fd10:32::/64"));
+  NetConf conf = good(R"({"name": "n", "ipam": {"gateway": "fd10:32::a20:7",
+      "routes": [{"dst": "192.0.2.0/24"}, {"dst": "::/0"}]}})");
+  IpamOutcome ipam = built_in_outcome(conf, {*Cidr::parse("10.32.0.5/12")}, both);
+  CHECK(plan_pod(conf, ipam, Family::ipv4, {}).routes ==
+        std::vector<ConfRoute>{{*IpNet::parse("192.0.2.0/24"), IpAddr::parse("10.32.0.7")}});
+  CHECK(plan_pod(conf, ipam, Family::ipv6, {}).gateway == IpAddr::parse("fd10:32::a20:7"));
+
+  conf = good(R"({"name": "n"})");
+  conf.prev_result = CniResult{.routes = {{.dst = "0.0.0.0/0", .gw = "192.0.2.1"}}};
+  ipam = built_in_outcome(conf, {*Cidr::parse("10.32.0.5/12")}, both);
+  CHECK_FALSE(needs_bridge_gateway(conf, ipam, Family::ipv4));
+  CHECK(needs_bridge_gateway(conf, ipam, Family::ipv6));
+}
+
+TEST_CASE("cni plan: fixed addresses: those of both families must be one number") {
+  const Cidr subnet = *Cidr::parse("10.32.0.0/12");
+  const Spelling both = *Spelling::both(*IpNet::parse("fd10:32::/64"));
+  const auto wanted = [&](const std::string& list, const Spelling& spelling) {
+    const NetConf conf = good(R"({"name": "n", "runtimeConfig": {"ips": )" + list + "}}");
+    const auto numbers = wanted_numbers(conf.ips, subnet, spelling);
+    return numbers ? numbers->at(numbers->size() - 1).text() : numbers.fault().msg;
+  };
+  CHECK(wanted(R"(["fd10:32::a20:9", "10.32.0.9/24"])", both) == "10.32.0.9/24");
+  CHECK(wanted(R"(["fd10:32::a20:9/120"])", both) == "10.32.0.9/24");
+  CHECK(wanted(R"(["fd10:32::a20:a", "10.32.0.9"])", both).ends_with("fd10:32::a20:9 would fit"));
+  CHECK(wanted(R"(["fd11::9"])", both).ends_with("is not in fd10:32::/96"));
+  CHECK(wanted(R"(["fd10:32::a20:9"])", {}).ends_with("without --ipalloc-range6"));
+}
+
+TEST_CASE("cni plan: delegates: no address, or one that is none, is a fault of the delegate") {
   CHECK_FALSE(delegated_outcome(CniResult{}, "x"));
   CniResult six;
-  six.ips.push_back({.address = "fd00::1/64", .gateway = "", .interface = {}});
+  six.ips.push_back({.address = "fd00::1/129", .gateway = "", .interface = {}});
   CHECK(code_of(delegated_outcome(six, "x").fault()) == 102);
   CniResult four;
   four.ips.push_back({.address = "10.1.0.2/24", .gateway = "10.1.0.1", .interface = {}});
   four.routes.push_back({.dst = "0.0.0.0/0", .gw = ""});
   auto outcome = delegated_outcome(four, "x");
   REQUIRE(outcome);
-  const PodPlan plan = plan_pod(good(R"({"name": "n"})"), *outcome, std::nullopt);
+  const PodPlan plan = plan_pod(good(R"({"name": "n"})"), *outcome, Family::ipv4, std::nullopt);
   CHECK(plan.gateway->text() == "10.1.0.1");
 }

@@ -86,7 +86,7 @@ TEST_CASE("netavark: setup: what weaver cannot do is refused by its name") {
       {"/container_id", R"("../x")", "container_id"},
       {"/network_options/interface_name", R"("a/b")", "interface_name"},
       {"/network/name", R"("a b")", "network.name"},
-      {"/network/ipv6_enabled", "true", "IPv4"},
+      {"/network/ipv6_enabled", "true", "--ipalloc-range6"},
       {"/network/subnets", R"([{"subnet": "fd00::/64"}])", "fd00::/64"},
       {"/network/subnets/0/lease_range", R"({"start_ip": "10.32.0.9"})", "--ip-range"},
       {"/network/routes", R"([{"destination": "0.0.0.0/0"}])", "--route"},
@@ -96,7 +96,7 @@ TEST_CASE("netavark: setup: what weaver cannot do is refused by its name") {
       {"/network/options", R"({"mtu": "70000"})", "65535"},
       {"/network/options", R"({"mtu": 1300})", "must be a string"},
       {"/network_options/options", R"({"antiSpoofing": "perhaps"})", "true or false"},
-      {"/network_options/static_ips", R"(["fd00::5"])", "fd00::5"},
+      {"/network_options/static_ips", R"(["fd00:::5"])", "fd00:::5"},
       {"/network_options/static_mac", R"("ff:ff:ff:ff:ff:ff")", "unicast"},
   };
   for (const Row& row : rows) {
@@ -130,7 +130,7 @@ TEST_CASE("netavark: ports: ranges and protocols become single ports, within lim
                                  R"("host_port": 0)",
                                  R"("container_port": 70000)",
                                  R"("protocol": "icmp")",
-                                 R"("host_ip": "::1")",
+                                 R"("host_ip": ":::1")",
                                  R"("host_port": "8080")"};
   for (const std::string& more : refused) {
     CAPTURE(more);
@@ -175,7 +175,7 @@ TEST_CASE("netavark: info and create: as podman checks them") {
     return error_of(run_driver(bench, {"create"}, changed(kRecordedNetwork, {{place, value}})));
   };
   CHECK(mentions(refused_network("/subnets/0/gateway", R"("10.32.0.9")"), "--gateway"));
-  CHECK(mentions(refused_network("/ipv6_enabled", "true"), "IPv4"));
+  CHECK(mentions(refused_network("/ipv6_enabled", "true"), "--ipalloc-range6"));
 }
 
 TEST_CASE("netavark: create: without --subnet it is weaver's, if weaver answers") {

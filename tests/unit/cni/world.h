@@ -84,7 +84,7 @@ struct World : Bench {
   }
   std::vector<net::Route> pod_routes() const {
     auto inside = net::Netlink::open(pod_ns.open()).value();
-    return net::list_routes(inside).value();
+    return net::list_routes(inside, Family::ipv4).value();
   }
   std::vector<net::PodGuard> guards() const {
     auto nft = net::Nft::open().value();

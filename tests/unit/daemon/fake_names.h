@@ -20,7 +20,7 @@ class FakeNames final : public NameControl {
   std::string domain() const override { return "weave.local."; }
   std::optional<Endpoint> server() const override { return at; }
   std::vector<names::Entry> entries() const override { return table.entries(); }
-  Result<> add_name(const std::string& container, Ipv4Addr address, const std::string& name,
+  Result<> add_name(const std::string& container, const IpAddr& address, const std::string& name,
                     std::function<void()> done) override {
     if (names::is_below(names::lower_case(name), domain())) {
       if (auto added = table.add(container, address, name); !added) return added.error();

@@ -41,7 +41,6 @@ struct Host {
                                     .host_name = host_link_name("pod" + id),
                                     .mac = {},
                                     .addresses = {Cidr::parse(address).value()},
-                                    .gateway = {},
                                     .routes = {}});
       if (!link) return link.error();
       auto opened = capture::Capture::open(std::string(kCaptureEnd), {});

@@ -5,6 +5,7 @@
 
 #include <linux/netfilter.h>
 
+#include "router/host/linux/guard_entries.h"
 #include "router/host/linux/internal/nft_messages.h"
 #include "router/host/linux/masquerade.h"
 #include "router/host/linux/nft_transactions.h"
@@ -61,13 +62,18 @@ std::string every_form(const std::string& family) {
 }
 
 std::string guards_and_host_rules() {
-  const PodGuard guard{
-      .host_name = "vethwepl1", .mac = MacAddr{0x0e0000000001}, .addresses = {{1}}};
+  const PodGuard guard{.host_name = "vethwepl1",
+                       .mac = MacAddr{0x0e0000000001},
+                       .addresses = {Ipv4Addr{1}, *IpAddr::parse("fd10::5")}};
   HostRules rules{.exposed = {{.address = *Cidr::parse("10.32.0.1/12")},
                               {.address = *Cidr::parse("10.64.0.1/16")}},
                   .no_masq_local = true,
                   .local_ranges = {{{1}, {9}}, {{9}, {11}}, {{20}, {21}}}};
-  return render_guard_rules() + render_guard_change(nullptr, &guard) + render_host_rules(rules);
+  const std::string ipv4 = render_host_rules(rules);
+  rules.family = Family::ipv6;
+  rules.spelling = *Spelling::both(*IpNet::parse("fd10::/64"));
+  return render_guard_rules() + render_guard_rules6() +
+         render_guard_entries({}, entries_of(guard)) + ipv4 + render_host_rules(rules);
 }
 
 // By nft in one namespace, by us in another.
@@ -131,7 +137,7 @@ TEST_CASE("nft language: kernel: others' rules are no matter, whatever made them
   make_set_of_the_future("filter");
   REQUIRE(host.nft.apply(guards_and_host_rules()));
   CHECK(list_guards(host.nft).value().guards.size() == 1);
-  CHECK(host.nft.chains().value().size() == 5);
+  CHECK(host.nft.chains().value().size() == 9);
   CHECK(host.nft.rules(NftFamily::inet, "filter", "input").value().size() == 1);
   CHECK(host.nft.snapshot(NftFamily::ip, kNftTable));
   REQUIRE(remove_guards(host.nft));

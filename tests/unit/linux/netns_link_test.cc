@@ -176,7 +176,7 @@ TEST_CASE("route: overlap: routes inside, around and equal to a range are found,
   const auto found = overlapping_routes(nl, cidr("10.32.0.0/12"), {}).value();
   CHECK(found.size() == 3);
   CHECK(overlapping_routes(nl, cidr("10.32.0.0/12"), link).value().empty());
-  const auto routes = list_routes(nl).value();
+  const auto routes = list_routes(nl, Family::ipv4).value();
   CHECK(std::count(routes.begin(), routes.end(), by_default) == 1);
   CHECK(delete_route(nl, by_default).value());
   CHECK_FALSE(delete_route(nl, by_default).value());
@@ -218,7 +218,7 @@ TEST_CASE("route: kept: those of ours are as wanted, in one table, and others' s
   CHECK(moved.refused.empty());
   CHECK(keep_routes(nl, link, kMainTable, {})->removed == std::vector{wanted[1]});
   CHECK(shown().empty());
-  CHECK(list_routes(nl)->size() == 1);
+  CHECK(list_routes(nl, Family::ipv4)->size() == 1);
 }
 
 TEST_CASE("underlay: MTU: the smallest of interfaces that are in use, but for the bridge") {

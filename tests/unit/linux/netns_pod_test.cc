@@ -36,7 +36,7 @@ struct Host {
             .ifname = "eth0",
             .host_name = host_link_name("0123456789abcdef"),
             .addresses = {cidr("10.32.0.5/12")},
-            .gateway = Ipv4Addr::parse("10.32.0.1")};
+            .routes = {{.to = IpNet::all(Family::ipv4), .gateway = IpAddr::parse("10.32.0.1")}}};
   }
   std::string in_pod(const std::string& command) const {
     return run_in(pod_ns.open(), [&] { return Result<std::string>(shell(command)); }).value();
@@ -55,7 +55,8 @@ TEST_CASE("pod link: attach: the pod pings the bridge, has its routes and refuse
   if (!can_make_namespaces()) return;
   Host host;
   auto spec = host.spec();
-  spec.routes = {{.to = cidr("192.0.2.0/24"), .gateway = Ipv4Addr::parse("10.32.0.9")},
+  spec.routes = {spec.routes.front(),
+                 {.to = cidr("192.0.2.0/24"), .gateway = Ipv4Addr::parse("10.32.0.9")},
                  {.to = cidr("224.0.0.0/4"), .gateway = std::nullopt}};
   const auto link = attach_pod(spec);
   REQUIRE(link);
@@ -100,7 +101,7 @@ TEST_CASE("pod link: attach: several interfaces in one pod get names of their ow
   auto second = host.spec();
   second.ifname = "eth1";
   second.addresses = {cidr("10.40.0.7/16")};
-  second.gateway.reset();
+  second.routes.clear();
   const auto a = attach_pod(host.spec()).value();
   const auto b = attach_pod(second).value();
   CHECK(a.host_name != b.host_name);
@@ -125,7 +126,7 @@ TEST_CASE("pod link: attach: a MAC of choice, a gateway outside the subnet, offl
   Host host;
   auto spec = host.spec();
   spec.mac = MacAddr::parse("02:42:00:00:00:05");
-  spec.gateway = Ipv4Addr::parse("172.16.0.1");
+  spec.routes.front().gateway = Ipv4Addr::parse("172.16.0.1");
   spec.mtu = 1300;
   spec.hairpin = false;
   spec.tx_offload = false;

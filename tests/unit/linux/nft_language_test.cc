@@ -4,6 +4,7 @@
 
 #include <doctest/doctest.h>
 
+#include "router/host/linux/guard_entries.h"
 #include "router/host/linux/masquerade.h"
 #include "router/host/linux/nft_listing.h"
 #include "router/host/linux/pod_guard.h"
@@ -121,10 +122,12 @@ TEST_CASE("nft language: messages: each knows the line that it came from") {
 
 TEST_CASE("nft language: Weft's own: every text that the host's rules can be is known") {
   compiled(render_guard_rules());
-  const PodGuard one{.host_name = "vethwepl1", .mac = MacAddr{0x0e0000000001}, .addresses = {{1}}};
-  const PodGuard two{.host_name = "a-b.c", .mac = MacAddr{2}, .addresses = {{1}, {2}}};
-  compiled(render_guard_change(nullptr, &one));
-  compiled(render_guard_change(&one, &two));
+  compiled(render_guard_rules6());
+  const PodGuard one{
+      .host_name = "vethwepl1", .mac = MacAddr{0x0e0000000001}, .addresses = {Ipv4Addr{1}}};
+  const PodGuard two{
+      .host_name = "a-b.c", .mac = MacAddr{2}, .addresses = {Ipv4Addr{1}, *IpAddr::parse("fd::2")}};
+  compiled(render_guard_entries(entries_of(one), entries_of(two)));
   for (const char* address : {"10.32.0.1/12", "10.32.0.1/16", "10.0.0.1/8", "10.1.2.1/30"}) {
     HostRules rules{.exposed = {{.address = *Cidr::parse(address)}}};
     compiled(render_host_rules(rules));

@@ -69,13 +69,13 @@ TEST_CASE("tcp sockets: an answer of the kernel is a socket with what it carried
   CHECK(socket->unanswered == 0);
 }
 
-TEST_CASE("tcp sockets: one of IPv6 that speaks IPv4 counts, another does not") {
+TEST_CASE("tcp sockets: one of IPv6 that speaks IPv4 has that family's addresses") {
   Answer answer{.family = AF_INET6,
                 .source = "00000000 00000000 0000ffff 0a200005",
                 .target = "00000000 00000000 0000ffff 0a280003"};
   CHECK(parse_tcp_socket(answer.message())->remote.text() == "10.40.0.3:5432");
   answer.target = "fe800000 00000000 00000000 00000001";
-  CHECK(!parse_tcp_socket(answer.message()));
+  CHECK(parse_tcp_socket(answer.message())->remote.text() == "[fe80::1]:5432");
   answer.state = 10;  // it listens
   CHECK(parse_tcp_socket(answer.message())->listens);
 }

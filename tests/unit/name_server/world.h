@@ -75,7 +75,7 @@ inline Bytes silence(ByteView) {
   return {};
 }
 
-inline MockServer::Answer addresses(std::vector<Ipv4Addr> all) {
+inline MockServer::Answer addresses(std::vector<IpAddr> all) {
   return [all = std::move(all)](ByteView message) {
     Bytes out;
     names::write_answer(names::parse_question(message).value(),

@@ -8,7 +8,7 @@ using namespace weft::names;
 
 namespace {
 
-constexpr Ipv4Addr kOne{1}, kTwo{2};
+constexpr IpAddr kOne = Ipv4Addr{1}, kTwo = Ipv4Addr{2};
 
 }  // namespace
 

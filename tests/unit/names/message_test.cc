@@ -43,8 +43,8 @@ struct Read {
   ns_msg parsed{};
 };
 
-std::vector<Ipv4Addr> many(std::uint32_t count) {
-  std::vector<Ipv4Addr> out;
+std::vector<IpAddr> many(std::uint32_t count) {
+  std::vector<IpAddr> out;
   for (std::uint32_t i = 0; i < count; ++i)
     out.push_back({0x0a200000 + i});
   return out;

@@ -13,18 +13,18 @@ namespace {
 
 constexpr UnixTime kNow = 1'700'000'000;
 const PeerName kHere = PeerName::from_u48(1), kThere = PeerName::from_u48(2);
-constexpr Ipv4Addr kWeb{0x0a200001}, kDb{0x0a200002};
+constexpr IpAddr kWeb = Ipv4Addr{0x0a200001}, kDb = Ipv4Addr{0x0a200002};
 
 const auto kAll = [](PeerName) {
   return true;
 };
 
-std::vector<Ipv4Addr> asked(const Table& table, std::string_view name) {
+std::vector<IpAddr> asked(const Table& table, std::string_view name) {
   const auto* found = table.living().addresses(name);
-  return found == nullptr ? std::vector<Ipv4Addr>() : *found;
+  return found == nullptr ? std::vector<IpAddr>() : *found;
 }
 
-Entry added(Table& table, Ipv4Addr address, const std::string& name) {
+Entry added(Table& table, const IpAddr& address, const std::string& name) {
   auto entry = table.add("c1", address, name);
   REQUIRE((entry && *entry));
   return **entry;

@@ -10,14 +10,14 @@ using namespace weft::names;
 
 namespace {
 
-constexpr Ipv4Addr kWeb{0x0a200001}, kOther{0x0a200002};
+constexpr IpAddr kWeb = Ipv4Addr{0x0a200001}, kOther = Ipv4Addr{0x0a200002};
 
 struct World {
   World() {
     names.add("web.weave.local.", kWeb);
     names.add("web.weave.local.", kOther);
     names.add("a.deep.weave.local.", kWeb);
-    names.add("else.where.", {0xc0a80001});
+    names.add("else.where.", Ipv4Addr{0xc0a80001});
   }
   std::optional<Records> ask(const std::string& name, std::uint16_t type = kTypeA,
                              std::uint16_t of_class = kClassIn) const {
@@ -29,6 +29,19 @@ struct World {
 };
 
 }  // namespace
+
+TEST_CASE("zone: each family is answered with its own addresses, and IPv6 has its pointer") {
+  World world;
+  const IpAddr six = *IpAddr::parse("fd10:32::a20:1");
+  world.names.add("web.weave.local.", six);
+  CHECK(world.ask("web.", kTypeAaaa).value().addresses == std::vector{six});
+  CHECK(world.ask("web.").value().addresses.size() == 2);
+  const std::string rest =
+      ".0.0.0.0.2.a.0.0.0.0.0.0.0.0.0.0.0.0.0.0.0.0.0.2.3.0.0.0.1.d.f.ip6.arpa.";
+  CHECK(world.ask("1" + rest, kTypePtr).value().pointer == "web.weave.local.");
+  CHECK_FALSE(world.ask("2" + rest, kTypePtr));
+  CHECK_FALSE(world.ask("ip6.arpa.", kTypePtr));
+}
 
 TEST_CASE("zone: a name has its addresses, with the domain and without") {
   const World world;

@@ -166,17 +166,17 @@ TEST_CASE("firewall: legacy: rules and the policy of FORWARD are told apart with
   const TestNs ns("fl");
   const Inside inside(ns);
   REQUIRE(inside.ok());
-  CHECK(legacy_filter() == LegacyFilter{});
+  CHECK(legacy_filter(Family::ipv4) == LegacyFilter{});
   shell("iptables-legacy -A FORWARD -s 192.0.2.1 -j ACCEPT");
-  const LegacyFilter first = legacy_filter();
+  const LegacyFilter first = legacy_filter(Family::ipv4);
   CHECK(first.rules > 0);
-  CHECK(legacy_filter() == first);
+  CHECK(legacy_filter(Family::ipv4) == first);
   shell("iptables-legacy -P FORWARD DROP");
-  const LegacyFilter second = legacy_filter();
+  const LegacyFilter second = legacy_filter(Family::ipv4);
   CHECK(second.rules == first.rules);
   CHECK(second != first);
   shell("iptables-legacy -A FORWARD -j DROP");
-  CHECK(legacy_filter().rules == second.rules + 1);
+  CHECK(legacy_filter(Family::ipv4).rules == second.rules + 1);
 }
 
 TEST_CASE("firewall: a host whose rules let pass is not touched, and legacy tables not made") {

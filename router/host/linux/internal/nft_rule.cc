@@ -52,7 +52,6 @@ class RuleReader {
   void log();
   void update();
 
-  const NftField* next_field();
   Fields more_fields(const NftField& first);
   void load_all(const Fields& fields);
   string_view set_name();
@@ -105,7 +104,7 @@ void RuleReader::statement() {
     if (!line_.accept(known.word)) continue;
     return out_.verdict(known.code, known.to_chain ? line_.word() : string_view());
   }
-  if (const NftField* field = next_field()) return about(*field);
+  if (const NftField* field = read_nft_field(line_)) return about(*field);
   line_.refuse("unknown in a rule", line_.word());
 }
 
@@ -156,7 +155,7 @@ void RuleReader::log() {
 void RuleReader::update() {
   const string_view set = set_name();
   line_.expect("{");
-  const NftField* first = next_field();
+  const NftField* first = read_nft_field(line_);
   if (first == nullptr) return line_.refuse("no key of a set", line_.word());
   const Fields fields = more_fields(*first);
   line_.expect("counter }");
@@ -164,17 +163,11 @@ void RuleReader::update() {
   out_.count_in({.name = set});
 }
 
-const NftField* RuleReader::next_field() {
-  for (const NftField& field : nft_fields())
-    if (line_.accept(field.name)) return &field;
-  return nullptr;
-}
-
 // The fields of `a . b . c`, with what must be true of the packet before they mean anything.
 Fields RuleReader::more_fields(const NftField& first) {
   Fields out{&first};
   while (line_.accept(".")) {
-    const NftField* next = next_field();
+    const NftField* next = read_nft_field(line_);
     if (next == nullptr || out.size() == kFieldsMax) {
       line_.refuse("not another field", line_.word());
       break;
@@ -299,7 +292,7 @@ void RuleReader::compare_range(const NftField& field, const NftRange& range, boo
 // `VALUE`, `OTHER FIELD` or `FIELD or VALUE`
 void RuleReader::assign(const NftField& to) {
   const NftType& type = *find_nft_type(to.type);
-  if (const NftField* from = next_field()) {
+  if (const NftField* from = read_nft_field(line_)) {
     if (from->type != to.type) return line_.refuse("of another type", from->name);
     out_.load(*from);
     operation(type);

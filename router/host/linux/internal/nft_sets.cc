@@ -21,6 +21,7 @@ constexpr string_view kNamedByKernel = "__set%d";
 struct Set {
   string_view name;
   std::vector<const NftType*> key;
+  std::vector<const NftField*> fields{};  // of `typeof`
   U32 flags = 0;
   U32 size = 0;
   std::uint64_t timeout_ms = 0;
@@ -36,18 +37,58 @@ constexpr std::size_t padded(std::size_t size) {
   return (size + 3) / 4 * 4;
 }
 
+// nft's notes are type, length and value; a number is in the host's order.
+Bytes note_of(std::uint8_t type, ByteView value) {
+  Bytes out;
+  Writer(out).u8(type).u8(static_cast<std::uint8_t>(value.size())).bytes(value);
+  return out;
+}
+
+Bytes numbered_notes(std::initializer_list<U32> values) {
+  Bytes out;
+  std::uint8_t type = 0;
+  for (const U32& value : values)
+    append(out, note_of(type++, std::as_bytes(std::span(&value, 1))));
+  return out;
+}
+
+// Kinds of expressions, and the transport header, as nft numbers them (expression.h, proto.h).
+constexpr U32 kPayloadExpression = 7, kMetaExpression = 9, kConcatExpression = 13;
+constexpr U32 kTransportBase = 3;
+
+Bytes expression_note(U32 kind, ByteView details) {
+  Bytes out = numbered_notes({kind});
+  append(out, note_of(1, details));
+  return out;
+}
+
+// Without it `nft list` prints a set that nft refuses to load, and with it the whole saved ruleset.
+Bytes typeof_note(const Set& set) {
+  Bytes parts;
+  for (std::size_t i = 0; i < set.fields.size(); ++i) {
+    const NftField& field = *set.fields[i];
+    const Bytes raw = numbered_notes({0, 0, kTransportBase, 8 * field.key, 8 * set.key[i]->size});
+    const Bytes part = field.source == NftSource::meta
+                           ? expression_note(kMetaExpression, numbered_notes({field.key}))
+                           : expression_note(kPayloadExpression, raw);
+    append(parts, note_of(static_cast<std::uint8_t>(i), part));
+  }
+  return expression_note(kConcatExpression, parts);
+}
+
 // The notes by which `nft list` knows how to print elements. Without them it prints the names of
 // interfaces back to front.
 Bytes notes_of(const Set& set) {
-  enum Note : std::uint8_t { key_order, data_order };
+  enum Note : std::uint8_t { key_order, data_order, key_typeof = 3 };
   enum Order : U32 { none, host, network };  // of nft, written in the host's order
   const Order order = set.key.size() > 1 ? none : set.key[0]->host_order ? host : network;
   Bytes out;
   const auto note = [&](Note what, const Order& value) {
-    Writer(out).u8(what).u8(sizeof value).bytes(std::as_bytes(std::span(&value, 1)));
+    append(out, note_of(what, std::as_bytes(std::span(&value, 1))));
   };
   note(key_order, order);
   if ((set.flags & NFT_SET_MAP) != 0) note(data_order, none);
+  if (!set.fields.empty()) append(out, note_of(key_typeof, typeof_note(set)));
   return out;
 }
 
@@ -191,6 +232,20 @@ void read_type(NftLine& line, Set& set) {
   }
 }
 
+void read_typeof(NftLine& line, Set& set) {
+  do {
+    const NftField* field = read_nft_field(line);
+    if (field == nullptr) return line.refuse("an unknown field", line.word());
+    if (field->source != NftSource::meta && !field->name.starts_with('@')) {
+      return line.refuse("no set can be of the type of", field->name);
+    }
+    set.fields.push_back(field);
+    set.key.push_back(find_nft_type(field->type));
+  } while (line.accept("."));
+  if (set.key.size() == 1) line.refuse("the type of a single field");
+  if (set.key.size() > kKeyPartsMax) line.refuse("too many parts in a key");
+}
+
 void read_flags(NftLine& line, Set& set) {
   constexpr std::array<std::pair<string_view, U32>, 4> kFlags{{{"constant", NFT_SET_CONSTANT},
                                                                {"interval", NFT_SET_INTERVAL},
@@ -213,7 +268,7 @@ void read_timeout(NftLine& line, Set& set) {
 }
 
 Bytes read_element(NftLine& line) {
-  constexpr std::array<string_view, 3> kAddresses{"ether_addr", "ipv4_addr", "ipv6_addr"};
+  constexpr std::array<string_view, 4> kAddresses{"ether_addr", "ipv4_addr", "ipv6_addr", "raw128"};
   if (line.at_quotes()) {
     const string_view name = line.word();
     if (auto value = parse_nft_value(*find_nft_type("ifname"), name)) return *value;
@@ -233,8 +288,12 @@ void write_nft_set(const NftCommand& command) {
   NftLine& line = command.line;
   Set set{.name = command.name};
   std::vector<NftRange> ranges;
-  line.expect("{ type");
-  read_type(line, set);
+  if (line.accept("{ typeof")) {
+    read_typeof(line, set);
+  } else {
+    line.expect("{ type");
+    read_type(line, set);
+  }
   line.expect(";");
   while (line.inside("}")) {
     if (line.accept("flags")) {

@@ -8,10 +8,10 @@
 
 namespace weft::linux_net {
 
-// `{ type A . B; flags …; elements = { … }; }`
+// `{ type A . B; flags …; elements = { … }; }`, or with `typeof FIELD . FIELD`
 void write_nft_set(const NftCommand& command);
 // `{ a . b, c . d }`. What an element is of shows in its form, since the set may be older than the
-// transaction: an interface's name in quotes, or an address.
+// transaction: an interface's name in quotes, an address, or a number of 32 hexadecimal digits.
 void write_nft_elements(const NftCommand& command);
 // `{ a, b-c }` in a rule. The set belongs to that rule, and the kernel names it.
 NftSetRef write_nft_rule_set(const NftCommand& rule, const NftType& type);

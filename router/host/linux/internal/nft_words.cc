@@ -7,14 +7,14 @@
 #include <charconv>
 #include <string>
 
-#include <arpa/inet.h>
 #include <linux/netfilter.h>
 #include <linux/netfilter/nf_conntrack_common.h>
 #include <linux/netfilter/nf_tables.h>
 
-#include "base/ip.h"
+#include "base/ip_addr.h"
 #include "base/mac.h"
 #include "base/text.h"
+#include "router/host/linux/internal/nft_line.h"
 
 namespace weft::linux_net {
 namespace {
@@ -44,9 +44,15 @@ std::optional<Bytes> ipv4(string_view text) {
 }
 
 std::optional<Bytes> ipv6(string_view text) {
-  Bytes out(16);
-  if (::inet_pton(AF_INET6, std::string(text).c_str(), out.data()) != 1) return std::nullopt;
-  return out;
+  const auto address = IpAddr::parse(text);
+  if (!address || text.find(':') == string_view::npos) return std::nullopt;
+  return to_bytes(address->octets());
+}
+
+// With all its 32 digits.
+std::optional<Bytes> raw128(string_view text) {
+  auto out = text.starts_with("0x") ? from_hex(text.substr(2)) : std::nullopt;
+  return out && out->size() == IpAddr::kSize ? out : std::nullopt;
 }
 
 std::optional<Bytes> mac(string_view text) {
@@ -57,7 +63,7 @@ std::optional<Bytes> mac(string_view text) {
   return out;
 }
 
-constexpr std::array<NftType, 17> kTypes{{
+constexpr std::array<NftType, 18> kTypes{{
     {"nf_proto", 2, 1},
     {"ipv4_addr", 7, 4, false, false, ipv4},
     {"ipv6_addr", 8, 16, false, false, ipv6},
@@ -75,6 +81,7 @@ constexpr std::array<NftType, 17> kTypes{{
     {"ifname", 41, kLinkNameSize, true, false, link_name},
     {"vlan_id", 4, 2},
     {"hop_limit", 4, 1},
+    {"raw128", 4, 16, false, false, raw128},
 }};
 
 struct Word {
@@ -134,7 +141,7 @@ constexpr U32 kIp = 0x0800, kArp = 0x0806, kIp6 = 0x86dd;
 constexpr U32 kTcp = 6, kUdp = 17, kIcmp6 = 58, kSctp = 132;
 using enum NftSource;
 
-constexpr std::array<NftField, 32> kFields{{
+constexpr std::array<NftField, 33> kFields{{
     {"iifname", "ifname", meta, NFT_META_IIFNAME},
     {"oifname", "ifname", meta, NFT_META_OIFNAME},
     {"meta oif", "iface_index", meta, NFT_META_OIF},
@@ -158,6 +165,8 @@ constexpr std::array<NftField, 32> kFields{{
     {"ip6 saddr", "ipv6_addr", network_header, 8, kIp6},
     {"ip6 daddr", "ipv6_addr", network_header, 24, kIp6},
     {"icmpv6 type", "icmpv6_type", transport_header, 0, kIp6, kIcmp6},
+    // The target of neighbour discovery, for which nft 1.0.6 has no name. Commas are words.
+    {"@th , 64 , 128", "raw128", transport_header, 8},
     {"th sport", "inet_service", transport_header, 0},
     {"th dport", "inet_service", transport_header, 2},
     {"tcp sport", "inet_service", transport_header, 0, 0, kTcp},
@@ -216,14 +225,16 @@ const NftType* find_nft_type(string_view name) {
   return at == kTypes.end() ? nullptr : at;
 }
 
-std::span<const NftField> nft_fields() {
-  return kFields;
-}
-
 const NftField* find_nft_field(string_view name) {
   const auto* at = std::find_if(kFields.begin(), kFields.end(),
                                 [&](const NftField& field) { return field.name == name; });
   return at == kFields.end() ? nullptr : at;
+}
+
+const NftField* read_nft_field(NftLine& line) {
+  for (const NftField& field : kFields)
+    if (line.accept(field.name)) return &field;
+  return nullptr;
 }
 
 std::optional<Bytes> parse_nft_value(const NftType& type, string_view text) {

@@ -52,9 +52,12 @@ struct NftField {
   std::uint32_t protocol = 0;  // and of this transport protocol
   std::uint32_t mask = 0;      // of a field that is no whole bytes
 };
-std::span<const NftField> nft_fields();
 // Null: there is none.
 const NftField* find_nft_field(std::string_view name);
+
+class NftLine;
+// The field whose name comes next. Null: none does.
+const NftField* read_nft_field(NftLine& line);
 
 // 1d, 2h30m. In milliseconds.
 std::optional<std::uint64_t> parse_nft_time(std::string_view text);

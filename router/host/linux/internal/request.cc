@@ -23,6 +23,10 @@ Request& Request::mac(int attribute, MacAddr v) {
   return note(nla_put(message_, attribute, static_cast<int>(wire.size()), wire.data()));
 }
 
+std::uint8_t address_family(Family family) {
+  return family == Family::ipv4 ? AF_INET : AF_INET6;
+}
+
 nlmsghdr* message_in(ByteView bytes) {
   // libnl reads through pointers to non-const.
   auto* message = reinterpret_cast<nlmsghdr*>(const_cast<std::byte*>(bytes.data()));

@@ -112,6 +112,9 @@ class Attributes {
   std::array<nlattr*, Max + 1> table_{};
 };
 
+// AF_INET or AF_INET6.
+std::uint8_t address_family(Family family);
+
 // The message at the start of `bytes`, or null if it is incomplete. Must be aligned to 4.
 nlmsghdr* message_in(ByteView bytes);
 ByteView view_of(const nlmsghdr* message);

@@ -13,6 +13,9 @@ Result<> refuse_router_advertisements(std::string_view link);
 // Makes the host notice within seconds that an address has moved to another pod.
 Result<> quicken_arp(std::string_view link);
 
+// For a link that gets IPv6 addresses from us: IPv6 is on whatever image or runtime say, addresses
+// can be used at once and outlive the link's going down, and the link-local one is the MAC's.
+Result<> enable_ipv6(std::string_view link);
 // Keeps the kernel from deleting a subnet's other addresses with its first one.
 Result<> keep_other_addresses(std::string_view link);
 

@@ -11,7 +11,7 @@ constexpr std::string_view kOurTable = "weft";
 
 // iptables-nft keeps its rules in tables of these names; only iptables-nft should change them.
 bool is_iptables(const NftChainName& chain) {
-  return chain == NftChainName{"ip", "filter", "FORWARD"};
+  return chain.family != "inet" && chain.table == "filter" && chain.chain == "FORWARD";
 }
 
 // A name that would end its quotes cannot stand in a command. nft itself makes none.
@@ -26,9 +26,9 @@ std::string place(const NftGate& gate) {
 }  // namespace
 
 bool is_foreign_filter(const NftChainName& chain) {
-  const bool sees_ipv4 = chain.family == "ip" || chain.family == "inet";
-  return sees_ipv4 && chain.table != kOurTable && !is_iptables(chain) &&
-         can_be_quoted(chain.table) && can_be_quoted(chain.chain);
+  const bool sees_ip = chain.family == "ip" || chain.family == "ip6" || chain.family == "inet";
+  return sees_ip && chain.table != kOurTable && !is_iptables(chain) && can_be_quoted(chain.table) &&
+         can_be_quoted(chain.chain);
 }
 
 std::optional<std::string> next_chain(const NftGate& gate) {

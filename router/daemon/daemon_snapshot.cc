@@ -1,0 +1,67 @@
+// SPDX-License-Identifier: Apache-2.0
+// The part of Daemon that gathers what status, report, metrics and map are made from.
+#include "base/version.h"
+#include "router/daemon/daemon.h"
+#include "router/daemon/status/degraded.h"
+#include "router/daemon/status/ipam_format.h"
+#include "router/daemon/status/kernel_format.h"
+#include "router/daemon/status/worker_format.h"
+
+namespace weft::daemon {
+
+Snapshot Daemon::snapshot() const {
+  Snapshot s;
+  s.version = version();
+  s.ready = ready_;
+  s.now = loop_.now();
+  s.wall = loop_.wall_offset();
+  s.mesh = peer_->node().status(s.now);
+  for (const gossip::LinkStatus& link : s.mesh.links) {
+    if (link.link) s.overlays[*link.link] = dataplane_->link_status(*link.link);
+  }
+  s.unicast_routes = peer_->node().routes().unicast();
+  s.broadcast_routes = peer_->node().routes().broadcast_of_all();
+  s.relayed = dataplane_->relayed();
+  s.direct_paths = dataplane_->path_counters();
+  s.macs = dataplane_->macs(s.now);
+  s.counters = dataplane_->counters();
+  s.capture = packets_->capture_status();
+  s.capture.why_no_tap = why_no_tap_;
+  s.lost = packets_->lost_datagrams();
+  if (const swift::WorkerPool* pool = packets_->workers()) {
+    s.workers = pool->counters();
+    add_workers(s.workers, s.counters);
+    s.orders_dropped = pool->orders_dropped();
+    s.control_tap = pool->control_counters();
+  }
+  if (const KernelDriver* kernel = packets_->kernel()) {
+    s.kernel = {.counters = kernel->path().counters(), .flows = kernel->path().flows()};
+    add_kernel(s.kernel->counters, s.counters);
+  }
+  if (peer_->allocator() != nullptr) {
+    s.ipam = peer_->allocator()->status();
+    add_nicknames(s.mesh.peers, *s.ipam);
+  }
+  s.dns = names_->status();
+  s.docker = docker_->status();
+  s.bridge_mtu = network_.mtu();
+  s.forwarding_accepted_in = network_.forwarding().accepted_in;
+  s.forwarding_problems = network_.forwarding().problems;
+  s.forwarding_off = network_.forwarding_off();
+  s.ipv6_problems = network_.ipv6_problems();
+  s.spelling = spelling_of(options_);
+  s.range_overlaps = range_overlaps_;
+  s.route_table = route_table_.status();
+  if (watcher_) s.host_problems = watcher_->problems();
+  s.state_problem = state_.problem();
+  s.notices = notices_.texts(s.now);
+  s.advice = open_secrets(options_);
+  s.degraded = degraded(s);
+  s.no_kernel_path = kernel_.why_not;
+  if (options_.overlays_given && !kernel_.why_not.empty()) {
+    s.degraded.push_back("no kernel path: " + kernel_.why_not);
+  }
+  return s;
+}
+
+}  // namespace weft::daemon
