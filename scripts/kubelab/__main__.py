@@ -2,6 +2,7 @@
 """A real Kubernetes cluster on this machine, as network namespaces: a control plane and N nodes.
 
   cluster up [--nodes N]            builds what it needs (once), boots, waits for the nodes
+             [--families both]      dual stack, node kN also at fd99::N; needs WEFT_KUBERNETES
   cluster install                   builds Weft's image, loads it into the nodes, applies its file
   cluster image ARCHIVE             loads a container image into every node
   cluster kubectl ARGS…             as the cluster's administrator
@@ -36,6 +37,7 @@ def parse(argv):
     commands = parser.add_subparsers(dest="command", required=True, metavar="COMMAND")
     up = commands.add_parser("up")
     up.add_argument("--nodes", type=int, default=3, choices=range(1, 21), metavar="N")
+    up.add_argument("--families", default="ipv4", choices=("ipv4", "both"))
     commands.add_parser("image").add_argument("archive")
     commands.add_parser("kubectl", add_help=False).add_argument("argv", nargs=argparse.REMAINDER)
     node = commands.add_parser("node")
@@ -66,7 +68,7 @@ def show_status(cluster):
 def act(cluster, options):
     name = getattr(options, "name", None)
     if options.command == "up":
-        cluster.up(options.nodes)
+        cluster.up(options.nodes, options.families)
         show_status(cluster)
     elif options.command == "kubectl":
         become(cluster.control_plane().kubectl(*options.argv))

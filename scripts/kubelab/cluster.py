@@ -78,15 +78,19 @@ class Cluster:
 
     # Up and down.
 
-    def up(self, count):
+    def up(self, count, families="ipv4"):
         if self.state is not None or self._leftovers():
             raise netns.LabError(f"a cluster is up (or left over) under {self.settings.folder}; "
                                  "`cluster down` first")
         cache, version = self.settings.cache, self.settings.kubernetes
+        if families != "ipv4" and not version:
+            raise netns.LabError("dual stack is an experiment in Debian's Kubernetes; "
+                                 "take another, as by WEFT_KUBERNETES=1.34")
         programs = conda.make(cache, version) if version else binaries.make(cache)
         archives = images.make(self.settings.cache)
         os.makedirs(self.settings.folder, mode=0o700, exist_ok=True)
-        self.state = {"binaries": programs, "control-plane": {}, "nodes": {}, "next": 1,
+        self.state = {"binaries": programs, "control-plane": {"families": families},
+                      "families": families, "nodes": {}, "next": 1,
                       "images": list(archives.values())}
         self.save()
         self.authority.make()
@@ -103,7 +107,9 @@ class Cluster:
         with self._saved():
             for name in names:
                 self.state["nodes"][name] = {
-                    "gateway": underlay.address(CONTROL_PLANE_NUMBER)}
+                    "gateway": underlay.address(CONTROL_PLANE_NUMBER),
+                    "gateway6": underlay.address6(CONTROL_PLANE_NUMBER),
+                    "families": self.state.get("families", "ipv4")}
             each([lambda name=name: self._boot_new(name) for name in names])
         self._wait_registered(names)
         return names

@@ -9,6 +9,7 @@ from netlab import netns
 from . import machine
 
 SERVICE_RANGE = "10.96.0.0/16"
+SERVICE_RANGE6 = "fd96::/112"
 SERVICE_ADDRESS = "10.96.0.1"  # the first of the range is the API server's
 DNS_ADDRESS = "10.96.0.10"  # kubelet wants one to write into pods
 PORT = 6443
@@ -55,7 +56,8 @@ class ControlPlane(machine.Machine):
         self.start("kube-apiserver", [
             f"{self.binaries}/kube-apiserver", "--v=1", "--etcd-servers=http://127.0.0.1:2379",
             f"--advertise-address={self.address}", f"--secure-port={PORT}",
-            f"--service-cluster-ip-range={SERVICE_RANGE}", "--authorization-mode=Node,RBAC",
+            f"--service-cluster-ip-range={self.by_family(SERVICE_RANGE, SERVICE_RANGE6)}",
+            "--authorization-mode=Node,RBAC",
             "--enable-admission-plugins=NodeRestriction", "--allow-privileged=true",
             f"--client-ca-file={pki.ca}", f"--tls-cert-file={pki.certificate('apiserver')}",
             f"--tls-private-key-file={pki.key('apiserver')}",

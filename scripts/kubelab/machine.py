@@ -68,10 +68,17 @@ class Machine:
         self.record = record
         self.address = underlay.address(number)
 
+    def by_family(self, ipv4, ipv6):
+        """The value of a flag that takes one of each family that the cluster has."""
+        return f"{ipv4},{ipv6}" if self.has_ipv6() else ipv4
+
+    def has_ipv6(self):
+        return self.record.get("families") == "both"
+
     def power_on(self):
         """Network, namespaces and mounts; no daemon yet."""
         os.makedirs(self.folder, exist_ok=True)
-        underlay.connect(self.switch, self.number, self.ns)
+        underlay.connect(self.switch, self.number, self.ns, self.record.get("families", "ipv4"))
         with open(f"{self.folder}/init", "w") as file:
             file.write(INIT)
         env = dict(os.environ, LAB_HOST_DIR=self.folder,

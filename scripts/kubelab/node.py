@@ -6,11 +6,12 @@ import secrets
 import shutil
 import signal
 
-from netlab import netns
+from netlab import netns, underlay
 
 from . import control_plane, images, machine
 
 POD_RANGE = "10.32.0.0/12"
+POD_RANGE6 = "fd10:32::/48"
 CNI_PLUGINS = ("loopback", "portmap", "bandwidth", "tuning", "bridge", "host-local", "ptp")
 CONTAINERD_SOCKET = "/run/containerd/containerd.sock"
 RUNTIME_SECONDS = 30
@@ -52,6 +53,8 @@ class Node(machine.Machine):
         # Kubelet asks the clouds' metadata server who it is; it shall not wait for an answer.
         netns.ip(self.ns, f"route add default via {self.record['gateway']}",
                  "route add unreachable 169.254.0.0/16")
+        if self.has_ipv6():
+            netns.ip(self.ns, f"route add default via {self.record['gateway6']}")
         if not self.record.get("prepared"):
             self._prepare()
             self.record["prepared"] = True
@@ -126,7 +129,8 @@ class Node(machine.Machine):
         self.start("kubelet", [
             f"{self.binaries}/kubelet", "--v=1", f"--config={self.folder}/kubelet.json",
             f"--kubeconfig={pki.folder}/kubelet-{self.name}.kubeconfig",
-            f"--hostname-override={self.name}", f"--node-ip={self.address}",
+            f"--hostname-override={self.name}",
+            f"--node-ip={self.by_family(self.address, underlay.address6(self.number))}",
             *([remote] if "--container-runtime string" in known else []),
             f"--container-runtime-endpoint=unix://{CONTAINERD_SOCKET}",
             "--root-dir=/var/lib/kubelet", "--cert-dir=/var/lib/kubelet/pki",
@@ -146,7 +150,8 @@ class Node(machine.Machine):
         self.start("kube-proxy", [
             f"{self.binaries}/kube-proxy", "--v=1", "--proxy-mode=iptables",
             f"--kubeconfig={self.authority.folder}/kube-proxy.kubeconfig",
-            f"--hostname-override={self.name}", f"--cluster-cidr={POD_RANGE}",
+            f"--hostname-override={self.name}",
+            f"--cluster-cidr={self.by_family(POD_RANGE, POD_RANGE6)}",
             "--conntrack-max-per-core=0", "--conntrack-min=0", "--oom-score-adj=0",
             "--conntrack-tcp-timeout-established=0s", "--conntrack-tcp-timeout-close-wait=0s",
             "--iptables-min-sync-period=100ms"])

@@ -291,10 +291,15 @@ void Agent::on_daemon_up() {
 
 void Agent::on_state(bool up, const std::string& why) {
   const std::optional<Cidr> bridge = network_.exposed();
+  const auto spelt = [&](Family family) {
+    const Spelling& spelling = options_.launch.spelling;
+    return bridge && spelling.has(family) ? spelling.in(family, bridge->addr()).text() : "";
+  };
   status_.on_state({.up = up,
                     .message = why,
-                    .bridge = bridge ? bridge->addr().text() : "",
-                    .identity = identity_});
+                    .bridge = spelt(Family::ipv4),
+                    .identity = identity_,
+                    .bridge6 = spelt(Family::ipv6)});
   // While weaver serves, only the plugin or the CNI configuration can be the reason.
   not_served_ = {.why = up ? "" : why, .is_problem = network_.serving()};
   if (!up || state_.served) return;

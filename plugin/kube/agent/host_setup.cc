@@ -21,8 +21,11 @@ constexpr Duration kSetupRetry = std::chrono::seconds(10);
 constexpr const char* kPortmapFolder = "/usr/lib/cni";
 constexpr const char* kIpv6Services =
     "they have IPv6 addresses first, and pods have IPv4 alone: pods reach neither cluster DNS nor "
-    "the "
-    "API server. Name an IPv4 range first in --service-cluster-ip-range";
+    "the API server. Name an IPv4 range first in --service-cluster-ip-range, or set IPALLOC_RANGE6";
+constexpr const char* kIpv4Services =
+    "they have IPv4 addresses first, and pods have IPv6 alone: pods reach neither cluster DNS nor "
+    "the API server. Name an IPv6 range first in --service-cluster-ip-range, or leave "
+    "IPALLOC_FAMILIES out";
 
 }  // namespace
 
@@ -99,9 +102,19 @@ void HostSetup::check_kernel() {
     if (!findings_.update(source, std::move(now))) return;
     handlers_.note(LogLevel::warning, {true, reason, findings_.of(source)});
   };
-  look(Source::bridge_filter, ensure_bridge_filter(this_kernel()), "BridgeFilterOff");
-  look(Source::ip_forward, check_ip_forward("/proc/sys"), "IpForwardOff");
-  look(Source::services, options_.ipv6_services ? kIpv6Services : "", "ServicesUnreachable");
+  const Spelling& pods = options_.launch.spelling;
+  std::string unfiltered;
+  for (const Family family : kFamilies)
+    if (unfiltered.empty() && pods.has(family))
+      unfiltered = ensure_bridge_filter(this_kernel(family));
+  look(Source::bridge_filter, unfiltered, "BridgeFilterOff");
+  // Of IPv6's forwarding weaver tells, since the cure depends on the host's routes.
+  look(Source::ip_forward, pods.has(Family::ipv4) ? check_ip_forward("/proc/sys") : "",
+       "IpForwardOff");
+  const bool ipv6 = options_.ipv6_services;
+  const char* unreachable = ipv6 ? kIpv6Services : kIpv4Services;
+  look(Source::services, pods.has(ipv6 ? Family::ipv6 : Family::ipv4) ? "" : unreachable,
+       "ServicesUnreachable");
 }
 
 }  // namespace weft::kube

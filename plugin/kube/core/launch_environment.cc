@@ -46,11 +46,13 @@ constexpr std::array kReplaced{
 constexpr std::string_view kOfWeavePolicy = "WEFT_NPC_DIR";
 
 // Variables that are read, here or by the agent itself.
-constexpr std::array<std::string_view, 31> kRead{"CONN_LIMIT",
+constexpr std::array<std::string_view, 33> kRead{"CONN_LIMIT",
                                                  "EXPECT_NPC",
                                                  "HAIRPIN_MODE",
+                                                 "IPALLOC_FAMILIES",
                                                  "IPALLOC_INIT",
                                                  "IPALLOC_RANGE",
+                                                 "IPALLOC_RANGE6",
                                                  "KUBE_PEERS",
                                                  "NO_MASQ_LOCAL",
                                                  "WEAVE_MTU",
@@ -232,6 +234,10 @@ class LaunchReader {
 
   void read_init() {
     line_.set("--ipalloc-range", text("IPALLOC_RANGE", "10.32.0.0/12"));
+    const std::string range6 = text("IPALLOC_RANGE6");
+    if (!range6.empty()) line_.set("--ipalloc-range6", range6);
+    const std::string families = text("IPALLOC_FAMILIES");
+    if (!families.empty()) line_.set("--ipalloc-families", families);
     out_.forced_init = text("IPALLOC_INIT");
     const std::string_view init = out_.forced_init;
     const std::string_view mode = init.substr(0, init.find('='));
@@ -268,6 +274,13 @@ class LaunchReader {
       out_.range = *cidr;
     } else {
       refuse("IPALLOC_RANGE", range, cidr.error().what, "write it as 10.32.0.0/12");
+    }
+    const std::string range6 = line_.value("--ipalloc-range6");
+    const auto spelling = Spelling::of_options(range6, line_.value("--ipalloc-families"));
+    if (const auto* wrong = std::get_if<std::string>(&spelling)) {
+      refuse("IPALLOC_RANGE6", range6, "it or IPALLOC_FAMILIES cannot be used", *wrong);
+    } else {
+      out_.spelling = std::get<Spelling>(spelling);
     }
     out_.http_addr = line_.value("--http-addr");
     out_.db_prefix = line_.value("--db-prefix");

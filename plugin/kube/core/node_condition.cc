@@ -36,6 +36,9 @@ HttpCall patch_network_condition(const std::string& node, const NetworkState& st
   if (!state.bridge.empty()) {
     body["metadata"]["annotations"][kBridgeAnnotation] = state.bridge;
   }
+  if (!state.bridge6.empty()) {
+    body["metadata"]["annotations"][kBridge6Annotation] = state.bridge6;
+  }
   if (!state.identity.empty()) {
     body["metadata"]["annotations"][kIdentityAnnotation] = state.identity;
   }

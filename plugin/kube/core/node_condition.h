@@ -18,6 +18,7 @@ struct NetworkState {
   std::string message;  // when down: why, and what to do
   // For kBridgeAnnotation and kIdentityAnnotation; empty: leave the annotation as it is.
   std::string bridge, identity;
+  std::string bridge6{};  // for kBridge6Annotation, likewise
   friend bool operator==(const NetworkState&, const NetworkState&) = default;
 };
 

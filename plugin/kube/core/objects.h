@@ -40,6 +40,8 @@ struct NodeCondition {
 // Annotation of a node with the address of its bridge, from which its own processes reach pods of
 // other nodes.
 inline constexpr const char* kBridgeAnnotation = "weave.works/bridge-address";
+// The same as IPv6. Versions that know none would lose the first in a list of both.
+inline constexpr const char* kBridge6Annotation = "weave.works/bridge-address6";
 
 // Annotation of a node with the peer name and the host key of its weaver, "7a:… hexadecimal".
 inline constexpr const char* kIdentityAnnotation = "weave.works/identity";

@@ -7,22 +7,24 @@
 namespace weft::kube {
 namespace {
 
-constexpr std::string_view kSetting = "net/bridge/bridge-nf-call-iptables";
 constexpr std::string_view kOn = "1";
+
+std::string setting_of(Family family) {
+  return family == Family::ipv4 ? "bridge-nf-call-iptables" : "bridge-nf-call-ip6tables";
+}
 
 }  // namespace
 
-BridgeFilterKernel this_kernel() {
+BridgeFilterKernel this_kernel(Family family) {
+  const std::string path = "net/bridge/" + setting_of(family);
   return {.value =
-              [] {
-                const auto value = linux_net::read_sysctl(kSetting);
+              [path] {
+                const auto value = linux_net::read_sysctl(path);
                 return value ? *value : std::string();
               },
           .load = [] { static_cast<void>(netfilter::request_bridge_module()); },
-          .switch_on =
-              [] {
-                static_cast<void>(linux_net::write_sysctl(kSetting, kOn));
-              }};
+          .switch_on = [path] { static_cast<void>(linux_net::write_sysctl(path, kOn)); },
+          .family = family};
 }
 
 std::string ensure_bridge_filter(const BridgeFilterKernel& kernel) {
@@ -34,9 +36,9 @@ std::string ensure_bridge_filter(const BridgeFilterKernel& kernel) {
   }
   if (kernel.value() != kOn) kernel.switch_on();
   if (kernel.value() == kOn) return "";
-  return "net.bridge.bridge-nf-call-iptables is not 1 and cannot be set from here, so Services "
-         "whose "
-         "pods are on the caller's node fail: set it on the node, for good in /etc/sysctl.d";
+  return "net.bridge." + setting_of(kernel.family) +
+         " is not 1 and cannot be set from here, so Services whose pods are on the caller's node "
+         "fail: set it on the node, for good in /etc/sysctl.d";
 }
 
 }  // namespace weft::kube

@@ -7,6 +7,8 @@
 #include <functional>
 #include <string>
 
+#include "base/ip_addr.h"
+
 namespace weft::kube {
 
 struct BridgeFilterKernel {
@@ -14,9 +16,10 @@ struct BridgeFilterKernel {
       value;                        // the setting's; empty: the module br_netfilter is not loaded
   std::function<void()> load;       // loads the module, if that is possible
   std::function<void()> switch_on;  // turns the setting on, if that is allowed
+  Family family = Family::ipv4;
 };
 // Works in the calling thread's network namespace.
-BridgeFilterKernel this_kernel();
+BridgeFilterKernel this_kernel(Family family);
 
 // Switches it on. Returns what is wrong, and the cure; empty: nothing.
 std::string ensure_bridge_filter(const BridgeFilterKernel& kernel);

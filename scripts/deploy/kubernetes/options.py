@@ -21,6 +21,7 @@ IMAGE = {"type": "string", "pattern": r"^([^/:@]+(:[0-9]+)?/)?[^:@]+$"}
 OCTET = "(25[0-5]|2[0-4][0-9]|1?[0-9]?[0-9])"
 # Of at least four addresses.
 CIDR = {"type": "string", "pattern": rf"^{OCTET}(\.{OCTET}){{3}}/(30|[12]?[0-9])$"}
+PREFIX6 = {"type": "string", "pattern": r"^([0-9a-fA-F:]+/(9[0-6]|[1-8]?[0-9]))?$"}
 LOOPBACK = {"type": "string", "pattern": r"^127\.[0-9]{1,3}\.[0-9]{1,3}\.[0-9]{1,3}$"}
 PORT = {"type": "integer", "minimum": 1, "maximum": 65535}
 FOLDER = {"type": "string", "pattern": "^/"}
@@ -46,6 +47,10 @@ OPTIONS = [
     Option("ipam.range", "10.32.0.0/12", CIDR,
            "Range of pod addresses, IPALLOC_RANGE. The same for ever: it cannot be changed while "
            "the mesh lives."),
+    Option("ipam.range6", "", PREFIX6,
+           "IPv6 prefix of pods, IPALLOC_RANGE6, such as fd10:32::/48; empty: they have no IPv6."),
+    Option("ipam.families", "", {"enum": ["", "ipv4", "ipv6", "both"]},
+           "What new pods get, IPALLOC_FAMILIES; empty: all that have a range."),
     Option("encryption.enabled", True, SWITCH,
            "Encrypt what passes between nodes. False while a mesh of Weave's without a password "
            "is being taken over."),

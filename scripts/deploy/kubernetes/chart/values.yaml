@@ -14,6 +14,10 @@ ipam:
   # Range of pod addresses, IPALLOC_RANGE. The same for ever: it cannot be changed while the mesh
   # lives.
   range: "10.32.0.0/12"
+  # IPv6 prefix of pods, IPALLOC_RANGE6, such as fd10:32::/48; empty: they have no IPv6.
+  range6: ""
+  # What new pods get, IPALLOC_FAMILIES; empty: all that have a range.
+  families: ""
 encryption:
   # Encrypt what passes between nodes. False while a mesh of Weave's without a password is being
   # taken over.

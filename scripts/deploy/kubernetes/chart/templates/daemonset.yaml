@@ -64,6 +64,14 @@ spec:
           env:
             - name: IPALLOC_RANGE
               value: {{ $.Values.ipam.range | quote }}
+{{- if $.Values.ipam.range6 }}
+            - name: IPALLOC_RANGE6
+              value: {{ $.Values.ipam.range6 | quote }}
+{{- end }}
+{{- if $.Values.ipam.families }}
+            - name: IPALLOC_FAMILIES
+              value: {{ $.Values.ipam.families | quote }}
+{{- end }}
             - name: HOSTNAME
               valueFrom:
                 fieldRef:
