@@ -41,6 +41,13 @@ class Image(unittest.TestCase):
             config = json.load(archive.extractfile(manifest[0]["Config"]))["config"]
         self.assertEqual(config["Entrypoint"], ["/home/weave/weave-kube"])
 
+    def test_the_manifest_beside_it_names_this_very_image(self):
+        with tarfile.open(f"{OUT}/weave-kube.tar") as archive:
+            tag = json.load(archive.extractfile("manifest.json"))[0]["RepoTags"][0]
+        with open(f"{OUT}/weave-daemonset-k8s.yaml", encoding="utf-8") as file:
+            named = {line.split()[-1].strip("\"'") for line in file if " image: " in line}
+        self.assertEqual(named, {tag})
+
     def test_runbooks_find_their_programs(self):
         for name in ("weaver", "weave", "weave-kube", "weave-net", "weave-ipam", "launch.sh"):
             self.assertTrue(os.access(f"{ROOTFS}/home/weave/{name}", os.X_OK), name)

@@ -2,6 +2,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """The package on a bare Debian 12 that systemd runs: apt installs, upgrades and removes it.
 WEFT_RELEASED_DEB names an earlier version's package, to come from and to go back to."""
+import contextlib
 import glob
 import os
 import re
@@ -15,6 +16,7 @@ ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__)
 sys.path.insert(0, f"{ROOT}/scripts")
 
 import roots  # noqa: E402  (the path comes first)
+from netlab import netns, underlay  # noqa: E402
 
 BIN = os.environ.get("WEFT_BIN", f"{ROOT}/build/bin")
 RELEASED = os.environ.get("WEFT_RELEASED_DEB")
@@ -39,13 +41,15 @@ def needed_by(deb):
 class Booted:
     """systemd as process 1 of a container with a network of its own."""
 
-    def __init__(self, root):
+    def __init__(self, root, ns=None):
         self.root = root
+        self.ns = ns
 
     def __enter__(self):
         self._nspawn = subprocess.Popen(
             ["setpriv", "--pdeathsig", "TERM", "systemd-nspawn", "--quiet", "--boot",
-             f"--directory={self.root}", f"--machine={NAME}", "--private-network",
+             f"--directory={self.root}", f"--machine={self.ns or NAME}",
+             f"--network-namespace-path={netns.path(self.ns)}" if self.ns else "--private-network",
              "--register=no", "--keep-unit", "--console=pipe", "--bind=/dev/net/tun",
              "--system-call-filter=bpf"],
             stdin=subprocess.DEVNULL, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
@@ -126,7 +130,7 @@ class Package(unittest.TestCase):
 
     def test_2_an_upgrade_restarts_it(self):
         before, addresses = self.serving(), self.host.sh("weave ps")
-        self.host.sh(f"{APT} install --reinstall ./weft.deb")
+        self.host.sh(f"{APT} install {'' if RELEASED else '--reinstall'} ./weft.deb")
         self.assertNotEqual(self.serving(), before)
         self.assertEqual(self.host.sh("stat -c %a /etc/weave").strip(), "700")
         self.assertEqual(self.host.sh("weave ps"), addresses)
@@ -162,6 +166,49 @@ class Package(unittest.TestCase):
         self.assertEqual(left.split(), ["/etc/weave"])
         self.assertEqual(self.host.sh("ls /etc/weave").split(), ["password"])
         self.assertNotIn("weave", self.host.sh("ip link"))
+
+
+class Mesh(unittest.TestCase):
+    """Three hosts by the lines of the README, and their next boot."""
+
+    SWITCH = f"{NAME}-sw"
+
+    @contextlib.contextmanager
+    def booted(self, layers):
+        names = {number: f"{NAME}-{number}" for number in range(1, len(layers) + 1)}
+        with contextlib.ExitStack() as stack:
+            for name in (self.SWITCH, *names.values()):
+                stack.callback(netns.delete, name)
+            underlay.build(self.SWITCH, names)
+            yield [stack.enter_context(Booted(*one)) for one in zip(layers, names.values())]
+
+    def one_mesh(self, hosts):
+        for host in hosts:
+            host.until(lambda: host.sh("weave status connections", check=False).count(
+                "established encrypted") == 2, "encrypted mesh")
+
+    def test_hosts_join_by_invitation_and_are_one_again_after_a_reboot(self):
+        deb = package()
+        base = roots.debian("bookworm", [*BASE, *needed_by(deb)])
+        layers = [self.enterContext(roots.layer(base, proc=False)) for _ in range(3)]
+        for root in layers:
+            shutil.copy(deb, f"{root}/root/weft.deb")
+        with self.booted(layers) as hosts:
+            for host in hosts:
+                host.sh(f"{APT} install ./weft.deb")
+            start = time.monotonic()
+            hosts[0].sh("weave secret new > /etc/weave/password;"
+                        "echo 'password-file = \"/etc/weave/password\"' >> /etc/weave/weaver.conf;"
+                        "weave launch")
+            for host in hosts[1:]:
+                host.sh(re.search(r"weave join \S+", hosts[0].sh("weave invite"))[0])
+            self.one_mesh(hosts)
+            print(f"one mesh after {time.monotonic() - start:.1f} s")
+            address = hosts[2].sh("weave expose").split()[0]
+        with self.booted(layers) as hosts:
+            self.one_mesh(hosts)
+            hosts[1].sh("ip netns add c1; weave attach c1;"
+                        f"ip netns exec c1 ping -c 1 -w 10 {address}")
 
 
 if __name__ == "__main__":

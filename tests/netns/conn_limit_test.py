@@ -25,6 +25,9 @@ def limit():
         for target in range(2, 6):
             wait_for(f"limit of 2: the first pod reaches pod {target}", 60,
                      lambda t=target: ping("p1", pod_address(f"p{t}"), 1) > 0)
+        wait_for("limit of 2: hosts without a connection talk directly", 30, lambda: all(
+            ping("p1", pod_address(f"p{target}"), 1) > 0 for target in range(2, 6))
+            and status("h1", "paths").count(" direct ") >= 2)
 
 
 main(limit)

@@ -20,6 +20,7 @@ SPEC = "/etc/docker/plugins/weavemesh.spec"
 BEFORE = '{\r\n\t"log-level": "warn"\r\n}\r\n'
 # The host's own name server, which containers ask if weaver is away.
 OTHER = "10.99.0.1"
+MANY = 20 if "WEFT_DOCKER" in os.environ else 5  # containers of a host
 
 
 def found(host, name):
@@ -97,16 +98,17 @@ def names(one, two):
 
 def many(one, two):
     """Started at once, on both hosts."""
+    numbers = range(1, MANY + 1)
     for host in (one, two):
-        host.run("sh", "-c", "for i in 1 2 3 4 5; do docker run -d --network weave --name many$i "
-                             f"{IMAGE} sleep 1000 & done; wait")
-    each = [{host.address(f"many{n}") for n in range(1, 6)} for host in (one, two)]
-    check("ten containers have ten addresses, each of its host's block",
-          len(each[0] | each[1]) == 10 and all(
+        host.run("sh", "-c", f"for i in $(seq {MANY}); do docker run -d --network weave "
+                             f"--name many$i {IMAGE} sleep 1000 & done; wait")
+    each = [{host.address(f"many{n}") for n in numbers} for host in (one, two)]
+    check(f"{2 * MANY} containers have as many addresses, each of its host's block",
+          len(each[0] | each[1]) == 2 * MANY and all(
               ipaddress.ip_address(address) in block(host)
               for host, addresses in zip((one, two), each) for address in addresses), str(each))
     for host in (one, two):
-        host.docker("rm", "-f", *(f"many{n}" for n in range(1, 6)))
+        host.docker("rm", "-f", *(f"many{n}" for n in numbers))
 
 
 def ports(one, two):
@@ -127,10 +129,11 @@ def compose(one, two):
     with open(f"{ROOT}/docs/docker.md", encoding="utf-8") as page:
         text = re.search(r"^```yaml\n(.*?)^```", page.read(), re.MULTILINE | re.DOTALL)[1]
     one.write("/run/demo/compose.yaml", text.replace(
-        "image: IMAGE", f"image: {IMAGE}\n    command: httpd -f -h /bin"))
+        "image: IMAGE", f"image: {IMAGE}\n    command: httpd -f -h /bin").replace(
+        "[weave]", "{weave: {aliases: [www]}}"))
     up = one.run("docker-compose", "-f", "/run/demo/compose.yaml", "up", "-d", check=False)
-    wait_for("compose: a service is found by its name on the other host", 2,
-             lambda: found(two, "web") == [one.address("demo-web-1")])
+    wait_for("compose: a service is found by its name and alias on the other host", 2,
+             lambda: found(two, "web") == found(two, "www") == [one.address("demo-web-1")])
     down = one.run("docker-compose", "-f", "/run/demo/compose.yaml", "down", "-t0", check=False)
     check("compose: up and down", up[0] == down[0] == 0, up[2] + down[2])
 
@@ -156,19 +159,28 @@ def weaver_away(one):
 
 
 def worst_boot(one, two):
-    """Docker first, and no bridge."""
-    one.serve("boot", "--network", "weave", "--restart", "always")
-    address = one.address("boot")
-    state().host("h1").kill()
-    one.stop()
-    one.run("ip", "link", "del", "weave")
-    one.start("Docker starts without weaver and without the bridge")
-    one.wait_up("boot: its container, too", "boot", 20)
-    state().start_host("h1")
-    wait_for("boot: the other host reaches it soon after weaver is there", 15,
-             lambda: two.run("ping", "-c1", "-W1", address, check=False)[0] == 0)
-    wait_for("boot: by its name", 5, lambda: found(two, "boot") == [address])
-    one.docker("rm", "-f", "boot")
+    """No bridge, and Docker first; with WEFT_DOCKER many containers, and the other order, too."""
+    every = "WEFT_DOCKER" in os.environ
+    addresses = {}
+    for name in (f"boot{n}" for n in range(MANY if every else 1)):
+        one.serve(name, "--network", "weave", "--restart", "always")
+    for weaver_first in (False, True) if every else (False,):
+        state().host("h1").kill()
+        one.stop()
+        one.run("ip", "link", "del", "weave")
+        if weaver_first:
+            state().start_host("h1")
+        one.start(f"Docker starts {'after' if weaver_first else 'without'} weaver")
+        for name in one.docker("ps", "-a", "--format", "{{.Names}}", "-f", "name=boot").split():
+            one.wait_up(f"boot: {name}, too", name, 20)
+            addresses[name] = one.address(name)
+        if not weaver_first:
+            state().start_host("h1")
+        wait_for("boot: the other host reaches all soon after weaver is there", 15, lambda: all(
+            two.run("ping", "-c1", "-W1", to, check=False)[0] == 0 for to in addresses.values()))
+        wait_for("boot: by their names", 5, lambda: addresses and all(
+            found(two, name) == [to] for name, to in addresses.items()))
+    one.docker("rm", "-f", *addresses)
 
 
 def scripts_of_weave(one):
@@ -245,7 +257,7 @@ def containers():
 
 
 if why := missing("busybox", "iptables", "curl"):
-    print(f"SKIP: docker: {why}")
+    print(f"{'FAIL' if os.environ.get('CI') else 'SKIP'}: docker: {why}")
     sys.exit(0)
 if "WEFT_DOCKER" not in os.environ:
     print("SKIP: docker: a newer one than this Debian's: WEFT_DOCKER=trixie")

@@ -3,12 +3,15 @@
 """Direct paths between hosts behind routers that nobody can dial: which routers open, what pods
 notice of it, and who carries on when a path dies. WEFT_NAT=all tries every pair of routers."""
 import itertools
+import json
 import os
 import re
+import socket
 import subprocess
 import tempfile
 import time
 
+import real_weave
 import released
 from harness import (check, in_pod, lab, lab_of, main, metric, netns, ping, pod_address,
                      running, state, status, wait_for)
@@ -75,6 +78,8 @@ def deaths():
         ping("p1", pod_address("p2"), 10, 0.1)
         wait_for("there is a path", OPENS_WITHIN, lambda: " direct " in way_to("h1", "h2"))
         check("it is no connection", status("h1", "connections").count("established") == 1)
+        drawn = lab("weave", "h1", "map")
+        check("the map shows it", re.search(r"h2 .*direct path, encrypted", drawn), drawn)
         check("the overview counts it", re.search(r"Direct: 1 peer beyond", status("h1")))
         before = relayed_frames()
         answered = ping("p1", pod_address("p2"), 40, 0.05)
@@ -89,6 +94,67 @@ def deaths():
         check("a path that dies: pods hear nothing for at most 2 s", silence <= 2, f"{silence}")
         check("and the relay carries on", " relayed  by h3" in way_to("h1", "h2"),
               way_to("h1", "h2"))
+
+
+def strangers():
+    """Whoever finds the direct port, and has no keys, hears nothing from it."""
+    with running("--hosts", "3", "--nat", "fw,drop"):
+        ping("p1", pod_address("p2"), 10, 0.1)
+        wait_for("there is a path", OPENS_WITHIN, lambda: " direct " in way_to("h2", "h1"))
+        address, port = re.search(r"direct +(\S+):(\d+)", way_to("h2", "h1")).groups()
+        dropped = r'weft_worker_dropped_total\{.*reason="foreign_index"'
+        before = metric("h1", dropped)
+        router = f"{lab_of.Settings().prefix}r1"
+        with netns.inside(router, lambda: socket.socket(type=socket.SOCK_DGRAM)) as stranger:
+            for _ in range(100):
+                stranger.sendto(b"\1\0" + os.urandom(78), (address, int(port)))
+            wait_for("a stranger's datagrams are dropped, and counted", 10,
+                     lambda: metric("h1", dropped) > before)
+            stranger.settimeout(0.5)
+            try:
+                answer = stranger.recv(2048)
+            except TimeoutError:
+                answer = None
+        check("and not answered", answer is None)
+
+
+def iperf(*options):
+    with subprocess.Popen(in_pod("p2", "iperf3", "-s", "-1"), stdout=subprocess.DEVNULL) as server:
+        time.sleep(0.5)
+        said = subprocess.run(in_pod("p1", "iperf3", "-J", "-t", "5", "-c", pod_address("p2"),
+                                     *options), capture_output=True, text=True, check=False)
+        server.kill()
+    return json.loads(said.stdout)["end"]
+
+
+def load():
+    """Needs a machine that is not busy, or it loses datagrams itself."""
+    if os.environ.get("WEFT_NAT") != "all":
+        return
+    with running("--hosts", "3", "--nat", NAT):
+        netns.sh(*netns.command(state().host("h3").ns, *"tc qdisc add dev eth0 root tbf rate "
+                                "200mbit burst 256k latency 50ms".split()))
+        lost = iperf("-u", "-b", "20M")["sum"]["lost_packets"]
+        check("no datagram of a stream is lost while its way changes",
+              lost == 0 and " direct " in way_to("h1", "h2"), f"{lost} lost")
+        before = relayed_frames()
+        rate = iperf()["sum_received"]["bits_per_second"] / 1e6
+        check("a TCP stream passes the relay by", relayed_frames() - before < 200,
+              f"{rate:.0f} Mbit/s beside a relay of 200")
+
+
+def weave_host():
+    if not real_weave.PROGRAM:
+        print("SKIP: a host of Weave's: WEFT_REAL_WEAVE names no weaver")
+        return
+    with running("--hosts", "3", "--nat", NAT, "--no-pods"):
+        lab("stop", "h2")
+        real_weave.start("h2", [])
+        for name, host in (("p1", "h1"), ("p2", "h2")):
+            lab("pod", "add", name, host)
+        wait_for("a host of Weave's is reached", 30, lambda: ping("p1", pod_address("p2")) == 100)
+        check("through the relay", "relayed  by h3: it finds no direct paths" in way_to("h1", "h2"),
+              status("h1", "paths"))
 
 
 def relay_gone():
@@ -136,6 +202,7 @@ def versions():
             check("an older host: no ping is lost", ping("p1", pod_address("p2"), 20, 0.1) == 100)
             check("an older host: why it is relayed", re.search(
                 "relayed  by h3: it finds no direct paths", way_to("h1", "h2")), way_to("h1", "h2"))
+            check("an older host has nothing to warn of", "level=warn" not in lab("log", "h2"))
         del os.environ["WEFT_LAB_WEAVER_h2"]
 
 
@@ -153,4 +220,4 @@ def workers():
     return int(re.search(r"(\d+) workers", status("h1"))[1])
 
 
-main(routers, deaths, relay_gone, office, versions, switched_off)
+main(routers, deaths, strangers, load, relay_gone, office, versions, weave_host, switched_off)

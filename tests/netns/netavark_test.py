@@ -5,6 +5,7 @@ option, published ports, what happens without weaver, and the way back."""
 import subprocess
 import time
 
+from docker_engine import Docker
 from harness import active, check, main, running, state, status, wait_for
 from podman_engine import Podman
 from runtimes import IMAGE
@@ -90,6 +91,17 @@ def ports(one, two):
     check("and no more when the container is gone", fetch(two, "10.99.0.1") == "")
 
 
+def beside_docker(one, two):
+    """Docker closes the host's forwarding, and has a network on the same bridge."""
+    docker = Docker(one.host, state().settings.bin)
+    docker.start("Docker starts beside podman")
+    code, out, said = docker.weave("setup", "docker")
+    check("Docker gets its network, too", code == 0, out + said)
+    ports(one, two)
+    docker.weave("setup", "docker", "--remove")
+    docker.stop()
+
+
 def weaver_away(one):
     state().host("h1").stop()
     code, _, said = one.run("podman", "run", "--rm", IMAGE, "/bin/busybox", "true",
@@ -123,6 +135,7 @@ def podman():
             containers(one, two)
             internal(two)
             ports(one, two)
+            beside_docker(one, two)
             weaver_away(one)
             way_back(one, two)
         finally:

@@ -2,6 +2,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """podman with network_backend = "cni" on two hosts: its containers reach each other by the overlay,
 a published port answers, and removal leaves nothing."""
+import os
 import json
 import sys
 import time
@@ -101,6 +102,6 @@ def address_of(machine):
 
 
 if why := missing("podman", "crun", "busybox", "iptables"):
-    print(f"SKIP: podman: {why}")
+    print(f"{'FAIL' if os.environ.get('CI') else 'SKIP'}: podman: {why}")
     sys.exit(0)
 main(containers)

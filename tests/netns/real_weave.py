@@ -24,7 +24,7 @@ while [ $count -gt 0 ]; do
 done
 export CHECKPOINT_DISABLE=1
 cd "$(dirname "$0")/$(hostname)"  # where a file of an earlier run is, it forgets its peers
-exec REAL --name=NAME FASTDP --no-dns --docker-api= --log-level=debug "$@"
+exec REAL --name=NAME FASTDP NO_DNS --docker-api= --log-level=debug "$@"
 """
 
 
@@ -33,13 +33,14 @@ def name_of(host):
     return f"7a:00:00:00:00:{int(host[1:]):02x}"
 
 
-def start(host, flags=None, fastdp=False):
+def start(host, flags=None, fastdp=False, names=False):
     """Launches Weave where it is a host's turn, until its HTTP answers. Its fast data path takes
     the module openvswitch."""
     mesh = state()
     path = f"{mesh.settings.folder}/weave-of-{host}"
     with open(os.open(path, os.O_WRONLY | os.O_CREAT | os.O_TRUNC, 0o755), "w") as file:
         file.write(_WRAPPER.replace("REAL", shlex.quote(PROGRAM)).replace("NAME", name_of(host))
+                   .replace("NO_DNS", "--dns-listen-address=127.0.0.1:53" if names else "--no-dns")
                    .replace("FASTDP", "--datapath=datapath" if fastdp else "--no-fastdp"))
     variable = f"WEFT_LAB_WEAVER_{host}"
     os.environ[variable] = path
