@@ -80,7 +80,9 @@ ExitCode invite(const Context& context, const InviteOptions& options) {
   }
   const std::string address = options.address.empty() ? progress.address : options.address;
   if (address.empty()) {
-    return context.fail("where does the new host reach this one? Name it: --address HOST");
+    return context.fail(
+        "where does the new host reach this one? Name it: --address HOST. If this host has IPv6 "
+        "only, start weaver with --host=::");
   }
   const bool needs_roll = progress.door == "invited";
   if (progress.charter == 0 || needs_roll) {
@@ -174,6 +176,9 @@ ExitCode join_mesh(const Context& context, const std::string& invitation) {
     (void)client.take_back_join();
     // weaver starts anew as it was before; another try would not find it meanwhile.
     (void)watch(client, kMeetTime, [](const SecretProgress& now) { return now.secrets == 0; });
+    if (std::ranges::count(peer, ':') > 1 && progress.trouble.ends_with("Connection refused")) {
+      progress.trouble += " (does its weaver take IPv6? --host=:: makes it)";
+    }
     return context.fail(
         peer +
         " did not let us in: " + (progress.trouble.empty() ? "no answer" : progress.trouble) +

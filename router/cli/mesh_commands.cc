@@ -2,9 +2,11 @@
 // Commands that change the mesh: connect, forget, rmpeer, prime.
 #include <memory>
 #include <set>
+#include <thread>
 
 #include <CLI/CLI.hpp>
 
+#include "base/ip_addr.h"
 #include "base/json/json.h"
 #include "base/text.h"
 #include "router/cli/api.h"
@@ -39,6 +41,31 @@ Answer<std::string> change_targets(const Context& context, const HttpCall& call,
   return answer;
 }
 
+bool is_ipv6(const std::string& peer) {
+  return std::ranges::count(peer, ':') > 1;
+}
+
+// "fd99::2:6783" is an address, though most likely not the one that was meant.
+bool seems_to_end_in_port(const std::string& peer) {
+  constexpr std::size_t kDigitsMin = 4;
+  const std::size_t colon = peer.rfind(':');
+  return is_ipv6(peer) && peer.size() - colon > kDigitsMin && parse_u64(peer.substr(colon + 1)) &&
+         IpAddr::parse(peer.substr(0, colon));
+}
+
+// For its first peer of IPv6 weaver starts anew, a tenth of a second after its answer. The next
+// command is to find it there.
+void await_weaver(const Context& context) {
+  constexpr std::chrono::milliseconds kPause{250};
+  constexpr int kLooks = 60;
+  for (int look = 0; look < kLooks; ++look) {
+    std::this_thread::sleep_for(kPause);
+    const auto answer =
+        Api(context).ask({.method = "GET", .target = "/status/targets", .form = {}});
+    if (std::holds_alternative<std::string>(answer)) return;
+  }
+}
+
 Action declare_connect(CLI::App& app) {
   auto options = std::make_shared<ConnectOptions>();
   app.add_option("peers", options->peers, "host[:port] …");
@@ -51,6 +78,13 @@ Action declare_connect(CLI::App& app) {
     auto answer = change_targets(context, daemon_client::connect(options->peers, options->replace),
                                  options->peers);
     if (auto* complaint = std::get_if<Complaint>(&answer)) return context.fail(complaint->text);
+    for (const std::string& peer : options->peers) {
+      if (!seems_to_end_in_port(peer)) continue;
+      context.err << "weave: all of " << peer
+                  << " is taken as the address, with the mesh's port, by "
+                  << "default port 6783; for another write [ADDRESS]:PORT\n";
+    }
+    if (std::ranges::any_of(options->peers, is_ipv6)) await_weaver(context);
     return ExitCode::done;
   };
 }

@@ -7,6 +7,7 @@
 
 #include "base/text.h"
 #include "router/config/file_access.h"
+#include "router/daemon/edges/listening.h"
 #include "router/daemon/log.h"
 #include "router/daemon/state/startup_memory.h"
 #include "router/host/netfilter/core/forward_gate.h"
@@ -19,10 +20,6 @@ namespace {
 constexpr Duration kUpkeepInterval = std::chrono::seconds(10);
 constexpr Duration kRoutesInterval = std::chrono::seconds(60);
 constexpr Duration kServeWithin = std::chrono::seconds(5);
-
-Endpoint listening_at(const Options& options) {
-  return {.ip = Ipv4Addr::parse(options.host).value_or(Ipv4Addr{}), .port = options.port};
-}
 
 // Logs which offloads the kernel lacks; we do without them.
 void tell_lacks(const PacketEdges& edges) {
@@ -62,6 +59,10 @@ std::optional<Failure> Daemon::start() {
     if (auto failure = network_.check_range(options_.ipam->range)) return failure;
     look_at_routes();
   }
+  // The arguments are those of the first start; later changes by `connect` and `forget` are stored.
+  const bool resume =
+      options_.resume || options_.peers.empty() || stored_.given == join(options_.peers, " ");
+  listening_ = listening_at(options_, resume ? stored_.targets : options_.peers);
   if (auto failure = open_packets()) return failure;
   peer_ = std::make_unique<peer::Peer>(peer_config(), rng_);
   engine_ = std::make_unique<Engine>(
@@ -71,9 +72,6 @@ std::optional<Failure> Daemon::start() {
   engine_->attach(*mesh_, *packets_);
   engine_->on_ring_change([this] { on_ring_change(); });
   engine_->on_pod_news([this] { local_api_.on_pod_news(); });
-  // The arguments are those of the first start; later changes by `connect` and `forget` are stored.
-  const bool resume =
-      options_.resume || options_.peers.empty() || stored_.given == join(options_.peers, " ");
   engine_->with_peer([&](TimePoint now, auto& out) {
     peer_->start(now, stored_.allocator, resume ? stored_.targets : options_.peers, out);
   });
@@ -181,6 +179,7 @@ peer::PeerConfig Daemon::peer_config() {
                           .allocator = std::nullopt,
                           .nicknames = stored_.nicknames};
   config.node.pods6 = spelling_of(options_).prefix();
+  config.node.families = families();
   // Names of before --no-dns are removed at the start: nobody would keep them up.
   if (options_.dns.names || !stored_.names.empty())
     config.names = {.wall = loop_.wall_offset(), .stored = stored_.names};
@@ -250,7 +249,7 @@ std::optional<Failure> Daemon::open_packets() {
   const auto port = kernel_.path ? linux_net::CapturePort::kernel
                     : edges_.tap ? linux_net::CapturePort::tap
                                  : linux_net::CapturePort::pair;
-  if (auto failure = network_.prepare(identity_.name, stored_, port)) return failure;
+  if (auto failure = network_.prepare(identity_.name, stored_, port, families())) return failure;
   dataplane_ = std::make_unique<dataplane::Dataplane>(
       dataplane::Config{.name = identity_.name,
                         .port = options_.port,
@@ -268,7 +267,7 @@ bool Daemon::wants_direct_paths() const {
 }
 
 std::optional<Failure> Daemon::open_edges() {
-  auto opened = open_packet_edges(loop_, options_, listening_at(options_),
+  auto opened = open_packet_edges(loop_, options_, listening_,
                                   kernel_.path ? linux_net::kUserEnd : linux_net::kTapEnd,
                                   wants_direct_paths());
   if (auto* failure = std::get_if<Failure>(&opened)) return *failure;
@@ -300,15 +299,16 @@ std::optional<Failure> Daemon::start_packets() {
        .traces = options_.packet_debug},
       std::move(*edges_.tap), std::move(edges_.sockets));
   // The workers take all frames, whether or not swift is among the overlays.
-  dataplane_->enable_swift(
-      {.aeads = allowed_aeads(options_),
-       .stream_ports = packets_->workers()->ports(),
-       .mtu_ceiling = network_.underlay_mtu(),
-       .rekey_interval = options_.rekey_interval,
-       .host_key = peer_->node().own_keys(),
-       .direct_port = edges_.direct_port,
-       .pods = options_.ipam ? std::vector<IpNet>{options_.ipam->range} : std::vector<IpNet>()},
-      rng_);
+  dataplane_->enable_swift({.aeads = allowed_aeads(options_),
+                            .stream_ports = packets_->workers()->ports(),
+                            .mtu_ceiling = network_.underlay_mtu(families()),
+                            .rekey_interval = options_.rekey_interval,
+                            .host_key = peer_->node().own_keys(),
+                            .direct_port = edges_.direct_port,
+                            .pods = options_.ipam ? options_.ipam->spelling.of(options_.ipam->range)
+                                                  : std::vector<IpNet>(),
+                            .families = families()},
+                           rng_);
   if (kernel_.path) {
     dataplane_->enable_kernel(
         loop_.now(),
@@ -320,7 +320,7 @@ std::optional<Failure> Daemon::start_packets() {
 }
 
 std::optional<Failure> Daemon::open_mesh() {
-  const Endpoint at = listening_at(options_);
+  const Endpoint at = listening_;
   mesh_ = std::make_unique<MeshDriver>(loop_, *engine_, at);
   if (auto opened = mesh_->listen(); !opened) {
     return Failure{.error = opened.error(),
@@ -328,6 +328,8 @@ std::optional<Failure> Daemon::open_mesh() {
                    .hint = why_not_bound(opened.error(), "ss -tlpn")};
   }
   log(LogLevel::info, "main", "listening on TCP and UDP " + at.text());
+  if (is_missing(at))
+    log(LogLevel::warning, "main", "the address of --host is not on this host (yet)");
   return std::nullopt;
 }
 
@@ -349,7 +351,7 @@ std::optional<Failure> Daemon::open_api() {
 std::optional<Failure> Daemon::listen_http(const std::string& at, std::string_view flag,
                                            io::HttpHandler handler) {
   if (at.empty()) return std::nullopt;
-  auto address = io::HttpAddress::parse(at);
+  auto address = io::HttpAddress::parse(at.starts_with(':') && families().ipv6 ? "[::]" + at : at);
   if (!address) {
     return Failure{.error = address.error(),
                    .subject = std::string(flag) + " " + at,
@@ -378,7 +380,8 @@ void Daemon::open_local_api() {
                         .nickname = [this](PeerName peer) { return nickname(peer); },
                         .start_anew = [this] { start_anew(); },
                         .password_given = !options_.passwords.empty(),
-                        .bridge = options_.bridge});
+                        .bridge = options_.bridge,
+                        .families = families()});
   trust_api_ = std::make_unique<TrustApi>(*membership_);
   auto secrets =
       io::HttpServer::listen(loop_, io::HttpAddress{io::UnixPath{trust}}, trust_api_->handler());
@@ -419,6 +422,7 @@ void Daemon::on_upkeep() {
   engine_->with_peer([this](TimePoint, auto& out) { peer_->keep_nicknames(out); });
   store_host_key();
   names_->on_upkeep();
+  dataplane_->on_global_address(global_address(listening_));
   if (loop_.now() >= routes_at_) {
     look_at_routes();
     if (packets_->kernel() != nullptr) packets_->kernel()->sweep();

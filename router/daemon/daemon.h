@@ -87,7 +87,9 @@ class Daemon final : public Control {
   // With a password, or because this host has joined a mesh that has one.
   bool encrypts() const { return !options_.passwords.empty() || trust::has_joined(stored_.trust); }
   bool wants_direct_paths() const;
+  SocketFamilies families() const { return SocketFamilies::bound_to(listening_.ip); }
   void start_anew();
+  void open_ipv6_if_asked();
   void settle_after_weave();
   void claim_bridge_addresses();
   void start_names();
@@ -108,6 +110,7 @@ class Daemon final : public Control {
   io::ServiceManager service_;
   HostNetwork network_;
   RouteTable route_table_;
+  Endpoint listening_;
   PacketEdges edges_;  // until start_packets() hands them over
   KernelEdge kernel_;  // likewise
   std::vector<std::string> overlays_;
@@ -131,6 +134,9 @@ class Daemon final : public Control {
   std::unique_ptr<host_watch::HostWatcher> watcher_;
   std::unique_ptr<io::Timer> serve_at_latest_;
   std::unique_ptr<io::Timer> upkeep_;
+  io::Timer open_ipv6_{loop_, [this] {
+                         start_anew();
+                       }};
   std::optional<crypto::HostKeyPair> unstored_key_;  // ours, not stored yet: the disk refused it
   TimePoint routes_at_;                              // next check of the host's routes
   std::vector<std::string> range_overlaps_;

@@ -8,18 +8,36 @@
 #include "base/ident.h"
 #include "base/text.h"
 #include "router/daemon/daemon.h"
+#include "router/daemon/edges/listening.h"
 #include "router/daemon/log.h"
 
 namespace weft::daemon {
+namespace {
+
+// For the answer to leave before everything is closed.
+constexpr std::chrono::milliseconds kTimeToAnswer{100};
+
+}  // namespace
 
 std::optional<std::string> Daemon::connect(const std::vector<std::string>& targets, bool replace) {
-  (void)engine_->on_mesh(&gossip::Node::connect, targets, replace);
+  std::vector<std::string> good;
   std::vector<std::string> refused;
   for (const std::string& target : targets) {
-    if (auto wrong = peer_fault(target)) refused.push_back(std::move(*wrong));
+    auto wrong = peer_fault(target);
+    (wrong ? refused : good).push_back(wrong.value_or(target));
   }
+  (void)engine_->on_mesh(&gossip::Node::connect, good, replace);
+  open_ipv6_if_asked();
   if (refused.empty()) return std::nullopt;
   return join(refused, "; ");
+}
+
+// A socket cannot change its family, and the workers hold theirs: a new Daemon opens them all, by
+// the peers that are stored.
+void Daemon::open_ipv6_if_asked() {
+  if (families().ipv6 || listening_at(options_, peer_->node().targets()).ip.is_ipv4()) return;
+  log(LogLevel::info, "main", "a peer has an IPv6 address: starting anew, with sockets for IPv6");
+  engine_->after_commit([this] { open_ipv6_.arm(loop_.now() + kTimeToAnswer); });
 }
 
 TrafficReader::Place Daemon::traffic_place() const {

@@ -47,7 +47,8 @@ std::string Membership::address() const {
   auto nl = linux_net::Netlink::open();
   if (!nl) return "";
   const auto bridge = linux_net::find_link(*nl, parts_.bridge);
-  const auto own = linux_net::underlay_address(*nl, bridge ? bridge->index : linux_net::IfIndex{});
+  const auto own = linux_net::underlay_address(*nl, bridge ? bridge->index : linux_net::IfIndex{},
+                                               parts_.families);
   return own ? without_default_port(Endpoint{*own, mesh.port}.text()) : "";
 }
 

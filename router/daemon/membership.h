@@ -23,6 +23,7 @@ class Membership {
     std::function<void()> start_anew;               // what is stored then counts
     bool password_given = false;                    // on the command line
     std::string bridge;                             // its addresses are the pods' business
+    SocketFamilies families{};                      // by which this host is reached
   };
   explicit Membership(Parts parts);
 

@@ -21,6 +21,7 @@ std::optional<StreamAddress> StreamAddress::literal(std::string_view host, std::
   if (percent == std::string_view::npos) return at;
   at.scope = ::if_nametoindex(std::string(host.substr(percent + 1)).c_str());
   if (at.scope == 0 || ip->is_ipv4()) return std::nullopt;
+  if (!ip->link_local()) at.scope = 0;  // as the kernel names such a sender
   return at;
 }
 

@@ -60,8 +60,8 @@ class Host:
         return netns.alive(pid) and netns.share_pids(pid, self.record["holder"])
 
     def start(self, binary, flags, peers, password_file, count=None):
-        """Launches weaver with the lab's flags, save those that `flags` sets itself. `count`: all
-        hosts, if some of them are not named as peers."""
+        """Launches weaver with the lab's flags, save those that `flags` sets itself. `peers`:
+        numbers of hosts, or addresses. `count`: all hosts, if some are not named as peers."""
         if self.running():
             raise netns.LabError(f"{self.name}: weaver runs already (pid {self.record['weaver']})")
         defaults = {
@@ -78,7 +78,8 @@ class Host:
         argv = [binary, *(f"--{k}={v}" for k, v in defaults.items() if k not in given), *flags]
         self.record["http"] = _value_of("http-addr", flags) or defaults["http-addr"]
         env = {k: v for k, v in os.environ.items() if k != "WEAVE_PASSWORD"}
-        argv += [] if "resume" in given else [underlay.address(n) for n in peers]
+        argv += [] if "resume" in given else [
+            underlay.address(peer) if isinstance(peer, int) else peer for peer in peers]
         self.record["weaver"] = netns.spawn(self.record["holder"], argv, env, self.log)
 
     def signal(self, number):

@@ -52,6 +52,11 @@ class Lab:
     def host_numbers(self):
         return range(1, len(self.state["hosts"]) + 1)
 
+    def kind_of(self, number: int) -> str:
+        """The families of a host's underlay."""
+        kinds: list[str] = self.state.get("underlay", [])
+        return kinds[number - 1] if number <= len(kinds) else "ipv4"
+
     def host(self, name):
         self.need_up()
         if name not in self.state["hosts"]:
@@ -79,9 +84,15 @@ class Lab:
 
     # Up and down.
 
-    def up(self, count, password, topology, flags, pods=True, routers=()):
+    def up(self, count, password, topology, flags, pods=True, routers=(), families="ipv4"):
         nat.check(routers, count)
+        kinds = underlay.kinds_of(families, count)
+        if routers and set(kinds) != {"ipv4"}:
+            raise netns.LabError("--nat: these routers know IPv4 only")
         self.prepare(count, password, topology, flags)
+        self._update(lambda state: state.update(underlay=kinds))
+        for number, ns in self._host_namespaces().items():
+            underlay.set_kind(number, ns, self.kind_of(number))
         if routers:
             self._update(lambda state: state.update(nat=list(routers)))
             nat.place(self.settings.prefix, routers)
@@ -118,7 +129,9 @@ class Lab:
 
     def launch(self, host, password_file=None):
         hidden = nat.behind(self.state.get("nat", []))
-        peers = [n for n in self.host_numbers() if n != host.number and n not in hidden]
+        addresses = [underlay.peer_address(n, self.kind_of(n), self.kind_of(host.number))
+                     for n in self.host_numbers() if n != host.number and n not in hidden]
+        peers = [address for address in addresses if address]
         host.start(self.settings.weaver_of(host.name), host.record["flags"], peers,
                    password_file or self.state["password_file"], len(self.state["hosts"]))
 

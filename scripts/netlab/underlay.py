@@ -3,12 +3,41 @@
 from . import netns
 
 MTU = 1500
+KINDS = ("ipv4", "ipv6", "both")
 # For ethtool, at a host's end: what makes a veth pair carry single packets as a wire does.
 CUTTING_END = ("tso", "off", "tx-udp-segmentation", "off", "gro", "on")
 
 
 def address(number):
     return f"10.99.0.{number}"
+
+
+def address6(number: int) -> str:
+    return f"fd99::{number}"
+
+
+def kinds_of(text: str, count: int) -> list[str]:
+    """What each host has, from one word for all or one for each."""
+    kinds = text.split(",")
+    if len(kinds) not in (1, count) or not set(kinds) <= set(KINDS):
+        raise netns.LabError(f"--underlay: write one of {', '.join(KINDS)}, or one for each host")
+    return kinds * (count // len(kinds))
+
+
+def peer_address(number: int, its: str, ours: str) -> str | None:
+    """Where a host that has `ours` dials one that has `its`; None if they share no family."""
+    if "ipv6" not in (its, ours):
+        return address(number)
+    return None if "ipv4" in (its, ours) else address6(number)
+
+
+def set_kind(number: int, ns: str, kind: str) -> None:
+    """Gives a host that has IPv4 alone the families of `kind`."""
+    if kind == "ipv4":
+        return
+    netns.sysctl(ns, net__ipv6__conf__all__forwarding=1)
+    netns.ip(ns, f"addr add {address6(number)}/64 dev eth0 nodad",
+             *([f"addr del {address(number)}/24 dev eth0"] if kind == "ipv6" else []))
 
 
 def build(switch, hosts):
@@ -112,6 +141,8 @@ def apply_faults(hosts, topology, cuts, loss):
         if blocked:
             saddr = ", ".join(address(n) for n in blocked)
             rules.append(f'iifname "eth0" ip saddr {{ {saddr} }} drop')
+            saddr = ", ".join(address6(n) for n in blocked)
+            rules.append(f'iifname "eth0" ip6 saddr {{ {saddr} }} drop')
         if loss > 0:
             chance = "" if loss >= 100 else f"numgen random mod 10000 < {round(loss * 100)} "
             rules.append(f'iifname "eth0" {chance}drop')

@@ -1,13 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
-// The IPv4 addresses of this host: a node that has one of them is this one.
+// The IP addresses of this host: a node that has one of them is this one.
 #pragma once
 
 #include <set>
 
-#include "base/ip.h"
+#include "base/ip_addr.h"
 
 namespace weft::kube {
 
-std::set<Ipv4Addr> host_addresses();
+std::set<IpAddr> host_addresses();
 
 }  // namespace weft::kube

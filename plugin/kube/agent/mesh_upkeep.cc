@@ -36,8 +36,10 @@ void MeshUpkeep::on_upsert(const Upsert& upsert) {
   }
   names_.insert(node->meta.name);
   starting_.erase(node->meta.name);
-  const auto address = peer_address(*node);
-  if (address && !was_ever_up(*node)) starting_.emplace(node->meta.name, *address);
+  for (const Family family : kFamilies) {
+    const auto address = peer_address(*node, family);
+    if (address && !was_ever_up(*node)) starting_.emplace(node->meta.name, *address);
+  }
   handlers_.on_node(*node);
   machines_.run([&](TimePoint now, Effects& out) {
     peers_->on_node(*node);
@@ -144,8 +146,8 @@ std::optional<std::vector<std::string>> MeshUpkeep::peers() const {
   return peers_->synced() ? std::optional(peers_->addresses()) : std::nullopt;
 }
 
-std::set<Ipv4Addr> MeshUpkeep::starting() const {
-  std::set<Ipv4Addr> out;
+std::set<IpAddr> MeshUpkeep::starting() const {
+  std::set<IpAddr> out;
   for (const auto& [name, address] : starting_)
     out.insert(address);
   return out;

@@ -62,7 +62,7 @@ class MeshUpkeep {
   // The peers for weaver's command line; none: the list of nodes is not known yet.
   std::optional<std::vector<std::string>> peers() const;
   // The addresses of nodes whose network has never been up.
-  std::set<Ipv4Addr> starting() const;
+  std::set<IpAddr> starting() const;
 
  private:
   void remove_peer(PeerName peer);
@@ -77,7 +77,7 @@ class MeshUpkeep {
   MachineOf<MeshMembers> members_;
   std::optional<MachineOf<Reclaim>> reclaim_;  // once weaver is started
   std::set<std::string> names_;
-  std::map<std::string, Ipv4Addr> starting_;
+  std::multimap<std::string, IpAddr> starting_;
 };
 
 }  // namespace weft::kube

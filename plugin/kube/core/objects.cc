@@ -21,12 +21,17 @@ void read_addresses(const Json& status, Node& node) {
   const Json* list = member(status, "addresses");
   if (list == nullptr || !list->is_array()) return;
   for (const Json& entry : *list) {
-    const auto addr = Ipv4Addr::parse(text_of(entry, "address"));
-    if (!addr) continue;  // a host name or an IPv6 address
+    const auto addr = IpAddr::parse(text_of(entry, "address"));
     const std::string type = text_of(entry, "type");
-    auto& into = type == "InternalIP" ? node.internal_ips : node.external_ips;
-    const bool wanted = type == "InternalIP" || type == "ExternalIP";
-    if (wanted && into.size() < kAddressesMax) into.push_back(*addr);
+    const bool internal = type == "InternalIP";
+    if (!addr || (!internal && type != "ExternalIP")) continue;
+    if (const auto ipv4 = addr->ipv4()) {
+      auto& into = internal ? node.internal_ips : node.external_ips;
+      if (into.size() < kAddressesMax) into.push_back(*ipv4);
+    } else if (!addr->link_local()) {
+      auto& into = internal ? node.internal_ips6 : node.external_ips6;
+      if (into.size() < kAddressesMax) into.push_back(*addr);
+    }
   }
 }
 

@@ -9,7 +9,7 @@
 #include <string>
 #include <vector>
 
-#include "base/ip.h"
+#include "base/ip_addr.h"
 #include "plugin/kube/core/json_text.h"
 
 namespace weft::kube {
@@ -50,8 +50,9 @@ struct Node {
   ObjectMeta meta;
   std::string bridge;    // kBridgeAnnotation
   std::string identity;  // kIdentityAnnotation
-  // IPv4 only, in the server's order.
+  // IPv4, in the server's order.
   std::vector<Ipv4Addr> internal_ips, external_ips;
+  std::vector<IpAddr> internal_ips6, external_ips6;  // likewise; none is link-local
   std::vector<NodeCondition> conditions;
 
   const NodeCondition* condition(std::string_view type) const;

@@ -17,16 +17,21 @@ std::vector<std::string> difference(const std::set<std::string>& a,
 
 }  // namespace
 
-std::optional<Ipv4Addr> peer_address(const Node& node) {
-  if (!node.internal_ips.empty()) return node.internal_ips.back();
-  if (!node.external_ips.empty()) return node.external_ips.back();
-  return std::nullopt;
+std::optional<IpAddr> peer_address(const Node& node, Family family) {
+  const auto last_of = [](const auto& internal, const auto& external) -> std::optional<IpAddr> {
+    if (!internal.empty()) return internal.back();
+    if (!external.empty()) return external.back();
+    return std::nullopt;
+  };
+  return family == Family::ipv4 ? last_of(node.internal_ips, node.external_ips)
+                                : last_of(node.internal_ips6, node.external_ips6);
 }
 
 Peers::Peers(Config config, Rng& rng) : config_(std::move(config)), rng_(rng) {}
 
 void Peers::on_node(const Node& node) {
-  nodes_[node.meta.name] = peer_address(node);
+  nodes_[node.meta.name] = {.ipv4 = peer_address(node, Family::ipv4),
+                            .ipv6 = peer_address(node, Family::ipv6)};
 }
 
 void Peers::on_node_gone(const std::string& name) {
@@ -68,27 +73,43 @@ void Peers::on_deadline(TimePoint now, Effects& out) {
   tell(out);
 }
 
+bool Peers::is_own(const std::string& name, const Addresses& node) const {
+  const auto ours = [this](const std::optional<IpAddr>& address) {
+    return address && config_.own_addresses.contains(*address);
+  };
+  return name == config_.own_node || ours(node.ipv4) || ours(node.ipv6);
+}
+
+// A node with which this one shares no family is reached through those that have both.
 std::set<std::string> Peers::wanted() const {
+  const auto own = std::ranges::find_if(
+      nodes_, [this](const auto& node) { return is_own(node.first, node.second); });
+  const bool has_ipv6 = own != nodes_.end() && own->second.ipv6;
+  const bool has_ipv4 = !has_ipv6 || own->second.ipv4;
   std::set<std::string> out(config_.named.begin(), config_.named.end());
-  for (const auto& [name, addr] : nodes_) {
-    const bool own = name == config_.own_node || (addr && config_.own_addresses.contains(*addr));
-    if (addr && !own) out.insert(addr->text());
+  for (const auto& [name, node] : nodes_) {
+    if (is_own(name, node)) continue;
+    if (has_ipv4 && node.ipv4) {
+      out.insert(node.ipv4->text());
+    } else if (has_ipv6 && node.ipv6) {
+      out.insert(node.ipv6->text());
+    }
   }
   return out;
 }
 
 std::vector<std::string> Peers::addresses() const {
-  std::vector<Ipv4Addr> numbers;
+  std::vector<IpAddr> numbers;
   std::vector<std::string> out;
   for (const std::string& peer : wanted()) {
-    if (auto addr = Ipv4Addr::parse(peer)) {
+    if (auto addr = IpAddr::parse(peer)) {
       numbers.push_back(*addr);
     } else {
       out.push_back(peer);  // a name, or an address with a port
     }
   }
   std::sort(numbers.begin(), numbers.end());
-  for (Ipv4Addr addr : numbers)
+  for (const IpAddr& addr : numbers)
     out.push_back(addr.text());
   return out;
 }

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // Keeps the daemon's list of peers equal to the addresses of the cluster's nodes as they come and
-// go. Decides on the changes to send, and repeats them until the daemon has confirmed.
+// go, by IPv4 where both nodes have it, else by IPv6. Decides on the changes to send, and repeats
+// them until the daemon has confirmed.
 #pragma once
 
 #include <map>
@@ -18,14 +19,14 @@ namespace weft::kube {
 
 // The address of a node's weaver: its InternalIP, the last one if there are several, as Weave
 // chose; without one its ExternalIP.
-std::optional<Ipv4Addr> peer_address(const Node& node);
+std::optional<IpAddr> peer_address(const Node& node, Family family);
 
 class Peers {
  public:
   struct Config {
     std::string own_node;
     // Addresses of this host: a node that has one of them is this one, whatever its name.
-    std::set<Ipv4Addr> own_addresses;
+    std::set<IpAddr> own_addresses;
     // Peers that the operator named; they are always among those to connect to.
     std::vector<std::string> named;
   };
@@ -51,12 +52,17 @@ class Peers {
   std::vector<std::string> addresses() const;
 
  private:
+  struct Addresses {
+    std::optional<IpAddr> ipv4, ipv6;
+  };
+
+  bool is_own(const std::string& name, const Addresses& node) const;
   void tell(Effects& out);
   std::set<std::string> wanted() const;
 
   Config config_;
   Rng& rng_;
-  std::map<std::string, std::optional<Ipv4Addr>> nodes_;  // by name; no address: none to reach
+  std::map<std::string, Addresses> nodes_;  // by name
   bool synced_ = false;
   // The peers that the daemon has confirmed; none: the daemon's list is not certain.
   std::optional<std::set<std::string>> acknowledged_;

@@ -18,11 +18,15 @@ std::string without_numbers(const std::string& sentence) {
 }
 
 // "direct peer 10.0.0.9 is not connected: dial 10.0.0.9:6783: connection refused"
-bool is_about(const std::string& sentence, const std::set<Ipv4Addr>& addresses) {
+bool is_about(const std::string& sentence, const std::set<IpAddr>& addresses) {
+  const auto names_ipv6 = [&](const IpAddr& address) {
+    return !address.is_ipv4() && sentence.find("[" + address.text() + "]") != std::string::npos;
+  };
+  if (std::ranges::any_of(addresses, names_ipv6)) return true;
   constexpr std::string_view kOfAddress = "0123456789.";
   for (std::size_t at = 0; (at = sentence.find_first_of(kOfAddress, at)) != std::string::npos;) {
     const std::size_t end = std::min(sentence.find_first_not_of(kOfAddress, at), sentence.size());
-    const auto address = Ipv4Addr::parse(std::string_view(sentence).substr(at, end - at));
+    const auto address = IpAddr::parse(std::string_view(sentence).substr(at, end - at));
     if (address && addresses.contains(*address)) return true;
     at = end;
   }
@@ -33,7 +37,7 @@ bool is_about(const std::string& sentence, const std::set<Ipv4Addr>& addresses) 
 
 std::vector<std::string> Troubles::on_report(TimePoint now,
                                              const std::vector<std::string>& sentences,
-                                             const std::set<Ipv4Addr>& starting) {
+                                             const std::set<IpAddr>& starting) {
   std::erase_if(told_at_, [&](TimePoint at) { return now >= at + kTroublesPeriod; });
   std::map<std::string, Standing> before;
   standing_.swap(before);

@@ -9,7 +9,7 @@
 #include <string_view>
 #include <vector>
 
-#include "base/ip.h"
+#include "base/ip_addr.h"
 #include "base/time_point.h"
 
 namespace weft::kube {
@@ -27,7 +27,7 @@ class Troubles {
   // Takes all sentences of a report, and returns those to report now. `starting` has nodes whose
   // network has never been up: sentences about their addresses do not count yet.
   std::vector<std::string> on_report(TimePoint now, const std::vector<std::string>& sentences,
-                                     const std::set<Ipv4Addr>& starting = {});
+                                     const std::set<IpAddr>& starting = {});
 
  private:
   struct Standing {

@@ -24,9 +24,6 @@
 
 namespace weft::daemon {
 
-// The largest overhead of an overlay over IPv4: swift, relayed. Encrypted sleeve adds 86 bytes. All
-// pods have one MTU, so that it does not depend on who their peers are.
-inline constexpr int kOverlayOverheadMax = swift::overhead_max(Family::ipv4);
 // The MTU of Weave's bridge unless its WEAVE_MTU says otherwise.
 inline constexpr int kWeaveMtu = 1376;
 
@@ -41,7 +38,7 @@ class HostNetwork {
   // Makes or adopts bridge and capture port, and restores exposed addresses. A TAP device must be
   // open.
   std::optional<Failure> prepare(PeerName name, const StoredState& stored,
-                                 linux_net::CapturePort capture);
+                                 linux_net::CapturePort capture, SocketFamilies families);
   // A reason not to start: the range covers an address of this host.
   std::optional<Failure> check_range(Cidr range) const;
   // The host's routes that send a part of the range elsewhere, a sentence each.
@@ -65,7 +62,7 @@ class HostNetwork {
   std::optional<int> weave_mtu() const { return weave_mtu_; }
   int mtu() const { return mtu_; }
   // The largest IP packet that the underlay carries on its first hop, in bytes.
-  int underlay_mtu() const;
+  int underlay_mtu(SocketFamilies families) const;
   const std::vector<Exposed>& exposed() const { return exposed_; }
   // What another program had put on the bridge before we started. It is masqueraded like what is
   // exposed, but never put back.

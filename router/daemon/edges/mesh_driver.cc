@@ -49,6 +49,11 @@ void MeshDriver::close_all() {
 
 void MeshDriver::dial(const gossip::Dial& dial) {
   gossip::LinkId link = dial.link;
+  if (const Family family = dial.to.ip.family(); !SocketFamilies::bound_to(host_.ip).has(family)) {
+    return engine_.on_mesh(&Node::on_dial_failed, link,
+                           "this weaver has no socket for " + std::string(to_string(family)) +
+                               ": it listens at " + host_.text() + " (--host)");
+  }
   dialling_[link] = dial.to;
   connector_.connect({.to = dial.to, .from = host_.with_port(0)},
                      [this, link](Result<std::unique_ptr<io::TcpStream>> done) {
@@ -68,8 +73,20 @@ void MeshDriver::resolve(const std::string& host) {
       host, SocketFamilies::bound_to(host_.ip), [this, host](Result<std::vector<Endpoint>> found) {
         std::vector<Endpoint> addresses = found ? std::move(*found) : std::vector<Endpoint>();
         const std::string error = found ? "" : reason_of(found.error());
+        if (!found && found.error().code == Errc::not_found && host_.ip.is_ipv4()) {
+          return ask_for_ipv6(host, error);
+        }
         engine_.on_mesh(&Node::on_resolved, host, std::move(addresses), error);
       });
+}
+
+// A name server's answer does not open sockets for IPv6, but the operator is told what would.
+void MeshDriver::ask_for_ipv6(const std::string& host, const std::string& error) {
+  const auto tell = [this, host, error](const Result<std::vector<Endpoint>>& found) {
+    engine_.on_mesh(&Node::on_resolved, host, std::vector<Endpoint>(),
+                    found ? "it has IPv6 addresses only: start weaver with --host=::" : error);
+  };
+  resolver_.resolve(host, SocketFamilies{.ipv4 = false, .ipv6 = true}, tell);
 }
 
 void MeshDriver::send(const gossip::Send& send) {

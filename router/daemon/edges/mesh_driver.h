@@ -31,6 +31,7 @@ class MeshDriver {
  private:
   void dial(const gossip::Dial& dial);
   void resolve(const std::string& host);
+  void ask_for_ipv6(const std::string& host, const std::string& error);
   void send(const gossip::Send& send);
   void on_accepted(std::unique_ptr<io::TcpStream> stream);
   void adopt(gossip::LinkId link, std::unique_ptr<io::TcpStream> stream);

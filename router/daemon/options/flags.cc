@@ -13,6 +13,7 @@
 #include "base/text.h"
 #include "gossip/target.h"
 #include "router/dataplane/swift/udp_group.h"
+#include "router/io/stream_address.h"
 
 namespace weft::daemon {
 namespace {
@@ -106,8 +107,12 @@ CLI::Option* add_list(CLI::App& app, const std::string& name, const std::string&
 }
 
 Fault take_host(const std::string& text, std::string& into) {
-  if (!text.empty() && !Ipv4Addr::parse(text)) {
-    return in_quotes(text) + " is not an IPv4 address of this host";
+  if (!text.empty() && !io::StreamAddress::literal(text, 0)) {
+    if (std::ranges::count(text, ':') < 2) {
+      return in_quotes(text) + " is not an IPv4 address of this host";
+    }
+    return in_quotes(text) +
+           " is not an IPv6 address of this host, such as fd99::1 or fe80::1%eth0";
   }
   into = text;
   return std::nullopt;
@@ -172,7 +177,7 @@ void declare_secrets(CLI::App& app, GivenTexts& given) {
 }
 
 void declare_mesh(CLI::App& app, Options& options, GivenTexts& given) {
-  add(app, "--host", "local address for TCP and UDP (default: all)",
+  add(app, "--host", "local address for TCP and UDP (default: all; :: takes IPv6, too)",
       [&options](const std::string& text) { return take_host(text, options.host); });
   add_number(app, "--port", "control port, TCP and UDP", options.port, {1, 65534});
   add(app, "--name", "peer name (default: stored, else the bridge's, else random)",

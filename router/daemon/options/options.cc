@@ -19,6 +19,7 @@
 #include "router/daemon/options/passwords.h"
 #include "router/dataplane/packet/icmp.h"
 #include "router/io/http_address.h"
+#include "router/io/stream_address.h"
 
 namespace weft::daemon {
 namespace {
@@ -333,8 +334,9 @@ void take_docker_api(const std::string& text, Options& options) {
 
 std::optional<std::string> peer_fault(const std::string& peer) {
   auto target = gossip::Target::parse(peer);
-  if (target) return std::nullopt;
-  return "peer '" + peer + "': " + to_string(target.error());
+  if (!target) return "peer '" + peer + "': " + to_string(target.error());
+  if (target->zone().empty() || io::StreamAddress::literal(target->host, 0)) return std::nullopt;
+  return "peer '" + peer + "': no interface " + target->zone() + " here";
 }
 
 std::vector<std::string> open_secrets(const Options& options) {

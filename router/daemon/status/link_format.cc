@@ -15,7 +15,11 @@ std::string cure(const std::string& error, const gossip::LinkStatus& link) {
   const Endpoint to = link.address;
   if (!link.outbound || to.ip.any()) return "";
   if (error.find("TCP ") != error.npos || error.find("UDP ") != error.npos) return "";
-  const std::string port = std::to_string(to.port);
+  const std::string port = std::to_string(to.port) + (to.ip.is_ipv4() ? "" : " over IPv6");
+  if (mentions(error, "refused") && !to.ip.is_ipv4()) {
+    return "nothing listens there on TCP " + port + ": is weaver running on " + to.ip.text() +
+           ", with --host=::?";
+  }
   if (mentions(error, "refused")) {
     return "nothing listens there: is weaver running on " + to.ip.text() + ", and is TCP " + port +
            " its port?";

@@ -227,8 +227,10 @@ void Tunnel::log(Effects& out, LogLevel level, std::string text) const {
 }
 
 std::string Tunnel::waiting_for() const {
-  const std::string ours = std::to_string(config_.port);
-  const std::string theirs = std::to_string(remote().value_or(config_.tcp_remote).port);
+  // Firewalls have rules of their own for IPv6.
+  const std::string family = config_.tcp_remote.ip.is_ipv4() ? "" : " over IPv6";
+  const std::string ours = std::to_string(config_.port) + family;
+  const std::string theirs = std::to_string(remote().value_or(config_.tcp_remote).port) + family;
   const std::string them = host();
   if (config_.may_be_forgotten && confirmed_ && !acknowledged_) {
     return them + " has not answered on UDP " + theirs + (alive_ ? " yet" : "") +

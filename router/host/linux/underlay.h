@@ -4,15 +4,16 @@
 
 #include <optional>
 
-#include "base/ip.h"
+#include "base/endpoint.h"
 #include "router/host/linux/netlink.h"
 
 namespace weft::linux_net {
 
 // The smallest MTU among interfaces that carry a default route, else among all that are up, have
-// an IPv4 address and are neither loopback nor `except`; 1500 if there are none.
-Result<int> underlay_mtu(Netlink& nl, IfIndex except);
+// an address and are neither loopback nor `except`; 1500 if there are none. IPv6 counts where IPv4
+// has no such interface, and if it is among `families`.
+Result<int> underlay_mtu(Netlink& nl, IfIndex except, SocketFamilies families = {});
 // The address at which other hosts are likely to reach this one: of such an interface, too.
-std::optional<Ipv4Addr> underlay_address(Netlink& nl, IfIndex except);
+std::optional<IpAddr> underlay_address(Netlink& nl, IfIndex except, SocketFamilies families);
 
 }  // namespace weft::linux_net

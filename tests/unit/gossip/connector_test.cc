@@ -236,3 +236,24 @@ TEST_CASE("connector: names: one that cannot be resolved is shown with the reaso
   CHECK(*due > kStart);
   CHECK(f.connector.plan(*due, f.around).resolve.size() == 1);
 }
+
+TEST_CASE("connector: names: IPv6 is dialled when IPv4 has failed, and then serves alone") {
+  Fixture f;
+  const Endpoint six = *Endpoint::parse("[fd99::1]:6783");
+  f.connector.add(kStart, targets({"both"}), false);
+  CHECK(f.dials(kStart).empty());
+  f.connector.on_resolved(kStart, "both", {six, at(1)}, "");
+  CHECK(f.connector.active_count() == 1);
+  CHECK(f.dials(kStart) == std::vector{at(1)});
+  CHECK(f.dials(kStart + 5s).empty());
+  const TimePoint later = kStart + 10s;
+  f.connector.on_dial_failed(later, at(1), "timed out");
+  CHECK(f.dials(later).empty());
+  f.connector.on_resolved(later, "both", {six, at(1)}, "");
+  CHECK(f.dials(later) == std::vector{six});
+  f.connector.on_connected(six, name(1));
+  f.around.remotes = {six};
+  f.around.peers = {name(1)};
+  const auto plan = f.connector.plan(later + 1h, f.around);
+  CHECK((plan.dial.empty() && plan.resolve.empty()));
+}

@@ -3,12 +3,17 @@
 // refused links.
 #include <doctest/doctest.h>
 
+#include "base/mix.h"
+#include "crypto/hash.h"
 #include "gossip/failed_inbound.h"
 #include "gossip/sender.h"
 #include "gossip/short_ids.h"
+#include "gossip/signed_record.h"
+#include "gossip/stranger_limits.h"
 #include "gossip/surrogate.h"
 #include "gossip/target.h"
 #include "gossip/token_bucket.h"
+#include "gossip/topology.h"
 
 using namespace weft;
 using namespace weft::gossip;
@@ -159,8 +164,8 @@ TEST_CASE("target: text: hosts and addresses with or without port are understood
   CHECK(named->host == "host-1.example");
   CHECK_FALSE(named->address.has_value());
   CHECK(named->port == 7000);
-  for (const char* bad : {"", ":6783", "host:", "host:0", "host:65536", "host:http", "::1",
-                          "[::1]:6783", "a b", "10.0.0.256", "1.2.3", "host/24"}) {
+  for (const char* bad : {"", ":6783", "host:", "host:0", "host:65536", "host:http", "a b",
+                          "10.0.0.256", "1.2.3", "host/24"}) {
     CAPTURE(bad);
     CHECK(Target::parse(bad).has_error());
   }
@@ -181,4 +186,57 @@ TEST_CASE("failed inbound: a host that got in: is forgotten, others behind its a
   CHECK(links[0].peer == name(1));
   failed.forget(*Ipv4Addr::parse("192.0.2.7"), name(1));
   CHECK(failed.size() == 0);
+}
+
+TEST_CASE("target: text: IPv6 has a port only behind brackets, and a zone is looked up") {
+  CHECK(Target::parse("fd99::2:6783")->address == IpAddr::parse("fd99::2:6783"));
+  CHECK_FALSE(Target::parse("fd99::2:6783")->port);
+  CHECK(Target::parse("[fd99::2]")->is_ipv6());
+  CHECK(Target::parse("[fd99::2]:7000")->port == 7000);
+  CHECK_FALSE(Target::parse("::ffff:10.0.0.1")->is_ipv6());
+  const auto zoned = Target::parse("[fe80::2%eth0]:7000").value();
+  CHECK((zoned.is_ipv6() && !zoned.address && zoned.host == "fe80::2%eth0"));
+  CHECK(zoned.zone() == "eth0");
+  for (const char* bad : {"[fd99::2", "fd99::2]", "[fd99::2]7000", "[fd99::2]:", "[]", "[10.0.0.1]",
+                          "[host]", "1::2::3", "fe80::2", "fe80::2%", "fe80::2%a b", "host%eth0"}) {
+    CAPTURE(bad);
+    CHECK(Target::parse(bad).has_error());
+  }
+}
+
+TEST_CASE("guess limit: IPv6: all addresses of a /64 count as one") {
+  GuessLimit limit;
+  for (std::uint64_t i = 1; i <= kUnprovedFromOneMax; ++i)
+    limit.on_answer(kStart, LinkId{i}, *IpAddr::parse("fd99::" + std::to_string(i)));
+  CHECK_FALSE(limit.allows(kStart, *IpAddr::parse("fd99::ffff:0:0:1")));
+  CHECK(limit.allows(kStart, *IpAddr::parse("fd99:0:0:1::1")));
+  CHECK(limit.allows(kStart, Ipv4Addr{1}));
+}
+
+// Hosts that know no IPv6 take such an address for any text, and check it as that.
+TEST_CASE("remote address: IPv6: is dialled as an address, but signed and summed as a text") {
+  constexpr std::string_view kText = "[fd99::2]:6783";
+  const ConnectionRecord connection{
+      .peer = name(2), .remote_address = *Endpoint::parse(kText), .outbound = true};
+  CHECK(connection.remote_address == RemoteAddress(kText));
+  CHECK(RemoteAddress(kText).endpoint() == Endpoint::parse(kText));
+
+  std::uint64_t sum = mix(2 * 4 + 1);
+  for (const char c : kText)
+    sum = mix(sum ^ (std::uint64_t{1} << 63 | static_cast<unsigned char>(c)));
+  CHECK(fingerprint(connection) == mix(sum + 1));
+
+  SeededRng rng(1);
+  const auto host = crypto::HostKeyPair::generate(rng);
+  PeerRecord record{.name = name(1), .uid = PeerUid{5}};
+  record.version = 7;
+  record.connections = {connection};
+  record.signer = {.key = host.public_key(), .abilities = 0};
+  sign(record, host);
+  Bytes connections;
+  Writer(connections).u48(2).u8(2 | 8).u16(14).bytes(as_bytes(kText));
+  Bytes text;
+  Writer(text).bytes(as_bytes("weft record 1")).u48(1).u64(5).u64(7).u16(0xffff).u8(0).u16(0);
+  Writer(text).bytes(crypto::sha256(connections).reveal());
+  CHECK(crypto::has_signed(host.public_key(), text, *record.signature));
 }

@@ -53,6 +53,18 @@ TEST_CASE("swift: wire: every inner header that parses is written back as it was
   }
 }
 
+TEST_CASE("swift: wire: an echo names an address of IPv6 behind its other fields") {
+  const Probe echo{
+      .kind = ProbeKind::echo, .number = 1, .seen = *Endpoint::parse("[fd99::2]:6783")};
+  Bytes bytes(kInnerSize + echo.size());
+  echo.write(bytes);
+  CHECK(to_hex(ByteView(bytes).subspan(14)) == "000000001a7ffd990000000000000000000000000002");
+  CHECK(Probe::parse(bytes) == echo);
+  const Probe padded{.kind = ProbeKind::mtu_probe, .number = 1, .packet_size = 1500};
+  padded.write(bytes);
+  CHECK(Probe::parse(bytes) == padded);
+}
+
 TEST_CASE("swift: wire: a probe survives padding, and a short or unknown one is refused") {
   const Probe probe{.kind = ProbeKind::mtu_echo,
                     .main_port = true,

@@ -318,7 +318,8 @@ std::optional<TimePoint> Path::next_deadline() const {
 }
 
 std::string Path::trouble() const {
-  const std::string port = "UDP " + std::to_string(config_.port);
+  const std::string port =
+      "UDP " + std::to_string(config_.port) + (remote_.ip.is_ipv4() ? "" : " over IPv6");
   switch (state_) {
     case State::up:
       return "";

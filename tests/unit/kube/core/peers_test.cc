@@ -110,3 +110,20 @@ TEST_CASE("peers: the last other node that goes leaves nobody to connect to") {
   REQUIRE(gone.size() == 1);
   CHECK(gone[0].peers.size() == 3);
 }
+
+TEST_CASE("peers: choice: IPv6 only where two nodes do not both have IPv4") {
+  const auto peers_of = [](const std::string& own) {
+    SeededRng rng{1};
+    Peers peers({.own_node = own}, rng);
+    Node both = node("both", "10.0.0.2");
+    both.internal_ips6 = {*IpAddr::parse("fd99::2")};
+    Node six = node("six", "");
+    six.external_ips6 = {*IpAddr::parse("fd99::3")};
+    for (const Node& one : {node("four", "10.0.0.1"), both, six})
+      peers.on_node(one);
+    return peers.addresses();
+  };
+  CHECK(peers_of("four") == Texts{"10.0.0.2"});
+  CHECK(peers_of("both") == Texts{"10.0.0.1", "fd99::3"});
+  CHECK(peers_of("six") == Texts{"fd99::2"});
+}

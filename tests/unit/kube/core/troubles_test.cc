@@ -47,10 +47,10 @@ TEST_CASE("troubles: a node that is still starting is none, and one that stays a
   TimePoint now = at_seconds(100);
   const Sentences away{
       "direct peer 10.0.0.9 is not connected: dial 10.0.0.9:6783: connection refused"};
-  const std::set starting{*Ipv4Addr::parse("10.0.0.9"), *Ipv4Addr::parse("10.0.0.7")};
+  const std::set<IpAddr> starting{*Ipv4Addr::parse("10.0.0.9"), *Ipv4Addr::parse("10.0.0.7")};
   for (int minute = 0; minute < 10; ++minute)
     CHECK(troubles.on_report(now += minutes(1), away, starting).empty());
-  const std::set another{*Ipv4Addr::parse("10.0.0.90")};
+  const std::set<IpAddr> another{*Ipv4Addr::parse("10.0.0.90")};
   CHECK(troubles.on_report(now += minutes(1), away, another).empty());
   CHECK(troubles.on_report(now += minutes(1), away, another) == away);
 }

@@ -217,3 +217,13 @@ TEST_CASE("meeting: a path: is followed, lost, sought again at once, and ends wi
     CHECK(host.pass(1h).knocks.empty());
   }
 }
+
+TEST_CASE("own addresses: IPv6: those of hosts are tried, and only by sockets that have IPv6") {
+  const Candidates theirs = named({"[::1]:45000", "[64:ff9b::7f00:1]:45000"},
+                                  {"[2001:db8:2::2]:45000", "[2001:db8:32::a20:1]:45000",
+                                   "[fd99::2]:45000", "[fe80::2]:45000"});
+  const std::vector<IpNet> pods{*IpNet::parse("2001:db8:32::a20:0/108")};
+  CHECK(OwnAddresses(kPort, pods, {.ipv6 = true}).worth_trying(theirs) ==
+        std::vector{at("[2001:db8:2::2]:45000")});
+  CHECK(OwnAddresses(kPort, pods).worth_trying(theirs).empty());
+}

@@ -1,0 +1,182 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: Apache-2.0
+"""Links between hosts over IPv6: each overlay, meshes of both families, who opens sockets for
+IPv6 and when, invitations, and direct paths through firewalls."""
+import os
+import re
+import subprocess
+import tempfile
+
+import released
+from harness import (PREFIX, ROOT, Transfer, check, lab, main, netns, ping, pod_address, running,
+                     state, status, wait_for)
+
+PATIENCE = 40  # seconds
+FIREWALL = """\
+table ip6 filter {
+  chain forward {
+    type filter hook forward priority filter
+    iifname "out" ct state new drop
+  }
+}
+"""
+
+
+def weave(host, *arguments):
+    return subprocess.run([f"{ROOT}/scripts/lab", "weave", host, *arguments], capture_output=True,
+                          text=True, timeout=120)
+
+
+def link(host, pattern, statement):
+    if not wait_for(statement, PATIENCE, lambda: re.search(pattern, status(host, "connections"))):
+        print(status(host, "connections"))
+
+
+def reaches(source, target, statement):
+    wait_for(statement, PATIENCE, lambda: ping(source, pod_address(target), 2, 0.05) == 100)
+
+
+def carries(statement):
+    transfer = Transfer("p1", "p2", 2_000_000)
+    check(statement, transfer.finish(PATIENCE), transfer.text)
+
+
+def listeners6(host):
+    return netns.sh(*state().host(host).command("ss", "-H6tuln"))
+
+
+def takes_ipv6(host):
+    return listeners6(host).strip() != ""
+
+
+def restart(host, *flags):
+    lab("stop", host)
+    lab("start", host, "--", *flags)
+
+
+def overlays():
+    with running("--hosts", "2", "--underlay", "ipv6"):
+        link("h1", r"\[fd99::2\]:\d+ +established encrypted +swift .*mtu=1390", "swift, sealed")
+        check("pods leave room for IPv6's header",
+              "mtu 1390" in lab("exec", "p1", "ip", "link", "show", "eth0"))
+        carries("swift carries a stream")
+        restart("h2", "--overlays=sleeve", "--host=fd99::2")
+        link("h2", r"\[fd99::1\]:\d+ +established encrypted +sleeve .*mtu=1394",
+             "sleeve, from the address of --host")
+        carries("sleeve carries a stream")
+    with running("--hosts", "2", "--underlay", "ipv6", "--no-password"):
+        link("h1", r"established +swift .*(needs a link over IPv4|no kernel path).*mtu=1406",
+             "a plain link uses swift, and says why")
+        carries("plain swift carries a stream")
+
+
+def both_families():
+    """h1 knows no IPv6. With WEFT_RELEASED it is of that version, and checks signatures, too."""
+    with tempfile.TemporaryDirectory() as folder:
+        if old := released.program("weaver", folder):
+            os.environ["WEFT_LAB_WEAVER_h1"] = old
+        try:
+            with running("--hosts", "3", "--underlay", "ipv4,both,ipv6"):
+                reaches("p1", "p3", "IPv4 reaches IPv6 through a host with both")
+                done = weave("h2", "secret", "door", "invited", f"--admin-key={folder}/key")
+                check("the door is closed", done.returncode == 0, done.stderr)
+                restart("h3")  # its record is new, and must pass the closed door
+                wait_for("h1 hears of the link over IPv6, from both its ends", PATIENCE,
+                         lambda: len(re.findall(r"\[fd99::[23]\]:\d+ .*established",
+                                                status("h1", "peers"))) == 2)
+                reaches("p1", "p3", "nobody is lost behind the closed door")
+                check("h1 dials no IPv6", "fd99" not in status("h1", "connections"))
+                check("no record is taken for forged",
+                      not re.search("forged|not signed|signature", lab("log", "h1")))
+        finally:
+            os.environ.pop("WEFT_LAB_WEAVER_h1", None)
+
+
+def opening():
+    with running("--hosts", "2", "--underlay", "both"):
+        check("unasked, no socket takes IPv6", not takes_ipv6("h1") and not takes_ipv6("h2"))
+        for typed, said in (("[fd99::2", "the bracket is not closed"),
+                            ("fd99::2%eth9", "no interface eth9 here"),
+                            ("fe80::2", "needs its interface")):
+            done = weave("h1", "connect", typed)
+            check(f"weave connect {typed}: {said}", done.returncode == 1 and said in done.stderr,
+                  done.stderr.strip())
+        check("a peer that is refused opens nothing", not takes_ipv6("h1"))
+        restart("h2", "--ipalloc-range6=fd10:32::/64")
+        check("IPv6 for pods opens them", "*:6783" in listeners6("h2"))
+        restart("h2")
+        weave("h2", "connect", "--replace")
+        weave("h1", "connect", "--replace", "fd99::2")
+        wait_for("an IPv6 peer opens sockets for IPv6", PATIENCE, lambda: takes_ipv6("h1"))
+        link("h1", r"\[fd99::2\]:6783 .*refused.*--host=::", "a peer without them: the cure")
+        lab("stop", "h2")
+        for number in (1, 2):
+            netns.ip(f"{PREFIX}h{number}", f"addr del 10.99.0.{number}/24 dev eth0",
+                     f"addr add fe80::{number}/64 dev eth0 nodad")
+        lab("start", "h2", "--", "--host=::", "--resume", "--status-addr=:6782")
+        weave("h1", "connect", "fd99::2")
+        link("h1", r"\[fd99::2\]:6783 +established encrypted +swift", "--host=:: lets it in")
+        reaches("p1", "p2", "pods go on over IPv6")
+        check("an address of :PORT has both families", "*:6782" in listeners6("h2"))
+        done = weave("h1", "connect", "--replace", "fd99::2:6783")
+        check("a port without brackets is pointed out",
+              done.returncode == 0 and "for another write [ADDRESS]:PORT" in done.stderr)
+        weave("h1", "connect", "--replace", "fe80::2%eth0")
+        lab("stop", "h1")
+        netns.ip(f"{PREFIX}h1", "addr del fd99::1/64 dev eth0")  # h2 remembers it
+        lab("start", "h1", "--", "--resume")
+        link("h1", r"fe80::.* established encrypted +swift", "a link-local peer, after a restart")
+        reaches("p1", "p2", "pods go on over link-local addresses")
+
+
+def way_to(host, other):
+    return next((line for line in status(host, "paths").splitlines() if f"({other})" in line), "")
+
+
+def direct_path():
+    """No path opens through these two NATs of IPv4, and the relay has no IPv6."""
+    with running("--hosts", "3", "--nat", "random,random", "--no-pods"):
+        for number, other in ((1, 2), (2, 1)):
+            router, site = f"{PREFIX}r{number}", f"2001:db8:{number}"
+            netns.sysctl(router, net__ipv6__conf__all__forwarding=1)
+            netns.ip(router, f"addr add fd99::{number}/64 dev out nodad",
+                     f"addr add {site}::1/64 dev br0 nodad",
+                     f"route add 2001:db8:{other}::/64 via fd99::{other}")
+            netns.sh(*netns.command(router, "nft", "-f", "-"), stdin=FIREWALL)
+            netns.ip(f"{PREFIX}h{number}", f"addr add {site}::2/64 dev eth0 nodad",
+                     f"route add default via {site}::1")
+        # Routers find no neighbours while their link-local addresses are tentative, and a path
+        # that fails is tried again only after minutes.
+        wait_for("the routers are ready", PATIENCE, lambda: not any(
+            netns.sh("ip", "-n", PREFIX + name, "-6", "addr", "show", "tentative").strip()
+            for name in ("r1", "r2", "h1", "h2")))
+        for host in ("h1", "h2"):
+            restart(host, "--host=::")
+            link(host, "established encrypted +swift", f"{host} has its relay")
+        for number in (1, 2):
+            lab("pod", "add", f"p{number}", f"h{number}")
+        reaches("p1", "p2", "pods talk")
+        for host, other in ((1, 2), (2, 1)):
+            wait_for(f"h{host} sends directly, over IPv6", PATIENCE,
+                     lambda h=host, o=other: re.search(
+                         rf"direct +\[2001:db8:{o}::2\]:\d+ .*mtu=1390", way_to(f"h{h}", f"h{o}")))
+        carries("the path carries a stream")
+
+
+def invitation():
+    with running("--hosts", "2", "--underlay", "ipv6", "--no-password", "--no-pods", "--",
+                 "--resume", "--ipalloc-range="), tempfile.TemporaryDirectory() as folder:
+        lab("stop", "h1")
+        lab("start", "h1", "--password", "a password for this test", "--", "--resume",
+            "--ipalloc-range=", "--host=::")
+        with subprocess.Popen([f"{ROOT}/scripts/lab", "weave", "h1", "invite", "--for", "60s",
+                               f"--admin-key={folder}/key"], stdout=subprocess.PIPE,
+                              text=True) as inviting:
+            line = next((text for text in inviting.stdout if text.startswith("weave join")), "")
+            if check("an invitation names the address", line.endswith("@[fd99::1]\n")):
+                done = weave("h2", *line.split()[1:])
+                check("it lets a host in that had no IPv6 open", done.returncode == 0, done.stderr)
+            inviting.communicate(timeout=90)
+
+
+main(overlays, both_families, opening, direct_path, invitation)
