@@ -149,6 +149,7 @@ def weave_host():
         return
     with running("--hosts", "3", "--nat", NAT, "--no-pods"):
         lab("stop", "h2")
+        netns.ip(state().host("h2").ns, "link del weave")
         real_weave.start("h2", [])
         for name, host in (("p1", "h1"), ("p2", "h2")):
             lab("pod", "add", name, host)

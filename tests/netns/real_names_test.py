@@ -8,7 +8,7 @@ import re
 import subprocess
 
 import real_weave
-from harness import (check, lab, main, netns, ping, pod_address, resident_mb, running, state,
+from harness import (check, empty_lab, lab, main, netns, ping, pod_address, resident_mb, state,
                      status, wait_for)
 
 RANGE6 = "--ipalloc-range6=fd10:32::/64"
@@ -36,9 +36,11 @@ def names_through_weave():
     if not real_weave.PROGRAM:
         print("SKIP: names beside Weave: WEFT_REAL_WEAVE names no weaver of Weave's")
         return
-    with running("--hosts", "3", "--topology", "line", "--no-pods", "--", RANGE6):
-        lab("stop", "h2")
+    with empty_lab():
+        state().prepare(3, "x", "line", [RANGE6])
         real_weave.start("h2", [], names=True)
+        for host in ("h1", "h3"):
+            state().start_host(host)
         wait_for("Weave joins", PATIENCE,
                  lambda: len(re.findall("established", status("h2", "connections"))) == 2)
         pid, before = state().host("h2").record["weaver"], resident_mb("h2")

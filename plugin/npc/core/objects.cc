@@ -12,7 +12,6 @@ namespace {
 
 // The UID that the kubelet gives a static pod. Its mirror pod in the API has another one.
 constexpr const char* kMirrorOf = "kubernetes.io/config.mirror";
-constexpr const char* kBridge6Annotation = "weave.works/bridge-address6";
 
 const Json& object_at(const Json& object, const char* name) {
   static const Json kNothing = Json::object();
@@ -171,7 +170,7 @@ Result<Node> parse_node(const Json& object) {
     add_address(kube::text_of(entry, "address"), kNodeAddressesMax, node.addresses);
   std::sort(node.addresses.begin(), node.addresses.end());
   node.bridge = address_in(Family::ipv4, annotation_of(object, kube::kBridgeAnnotation));
-  node.bridge6 = address_in(Family::ipv6, annotation_of(object, kBridge6Annotation));
+  node.bridge6 = address_in(Family::ipv6, annotation_of(object, kube::kBridge6Annotation));
   return node;
 }
 
@@ -207,7 +206,7 @@ Json write(const Namespace& name_space) {
 Json write(const Node& node) {
   Json meta = write_meta(node.name, node.labels);
   if (node.bridge) meta["annotations"][kube::kBridgeAnnotation] = node.bridge->text();
-  if (node.bridge6) meta["annotations"][kBridge6Annotation] = node.bridge6->text();
+  if (node.bridge6) meta["annotations"][kube::kBridge6Annotation] = node.bridge6->text();
   return {{"metadata", std::move(meta)},
           {"status", {{"addresses", write_addresses(node.addresses, "address")}}}};
 }
