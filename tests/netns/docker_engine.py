@@ -7,8 +7,8 @@ import os
 import shutil
 import subprocess
 
-import roots  # found by the path that harness has set
-from harness import wait_for
+from harness import wait_for  # sets the path by which the next two are found
+import roots
 from netlab.netns import LabError
 from runtimes import BUSYBOX
 
