@@ -55,7 +55,7 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
     }
     if (out.look) {
       ++attempts;
-      own.on_asked(now, 1, {{0xc0a80102}});
+      own.on_asked(now, 1, {Ipv4Addr{0xc0a80102}});
       own.on_seen({Ipv4Addr{0xc0000201}, kPort});
       ensure(own.take_complete(now), "meeting: addresses are known");
       meeting.on_own_addresses(now, own, out);
