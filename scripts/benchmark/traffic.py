@@ -41,7 +41,8 @@ print(count / (time.monotonic() - start))
 """
 ANSWERER = """
 import socket
-with socket.create_server(("", 5202), backlog=128) as server:
+with socket.create_server(("", 5202), family=socket.AF_INET6, dualstack_ipv6=True,
+                          backlog=128) as server:
     while True:
         with server.accept()[0] as s:
             s.sendall(s.recv(1))

@@ -72,13 +72,14 @@ def settings():
 
 
 @contextlib.contextmanager
-def running_lab(hosts, password, pods=True, flags=()):
+def running_lab(hosts, password, pods=True, flags=(), family="ipv4"):
     """A lab of weavers; gives it before anything waits for readiness if `pods` is False."""
     lab_of.Lab(settings()).down()
     lab = lab_of.Lab(settings())
     wire = "switch" if hosts != 2 or _WIRE[-1].loss else "pair"
     try:
         lab.prepare(hosts, password, "full", list(flags), wire)
+        lab.set_underlay([family] * hosts)
         _WIRE[-1].shape(f"{PREFIX}sw", {n: f"{PREFIX}h{n}" for n in range(1, hosts + 1)})
         if pods:
             lab.launch_all()
@@ -158,8 +159,9 @@ def vxlan_nat():
 
 
 @contextlib.contextmanager
-def _weft(password, *flags, overlay="swift", prepare=lambda lab: contextlib.nullcontext()):
-    with running_lab(2, password, flags=flags) as lab, prepare(lab):
+def _weft(password, *flags, overlay="swift", prepare=lambda lab: contextlib.nullcontext(),
+          family="ipv4"):
+    with running_lab(2, password, flags=flags, family=family) as lab, prepare(lab):
         _wait_overlay(lab, overlay)
         yield _pods_of(lab)
 
@@ -187,6 +189,11 @@ def swift():
 def swift_chacha():
     """Weft's swift overlay, encrypted by ChaCha20-Poly1305."""
     return _weft("bench", "--ciphers=chacha20-poly1305")
+
+
+def swift_ipv6():
+    """Weft's swift overlay, encrypted, with IPv6 alone in pods and between hosts."""
+    return _weft("bench", "--ipalloc-range6=fd10:32::/64", "--ipalloc-families=ipv6", family="ipv6")
 
 
 def swift_plain():
@@ -306,7 +313,7 @@ def _other(build):
 
 
 ALL = {"direct": direct, "vxlan": vxlan, "vxlan-nat": vxlan_nat,
-       "swift": swift, "swift-chacha": swift_chacha,
+       "swift": swift, "swift-chacha": swift_chacha, "swift-ipv6": swift_ipv6,
        "swift-plain": swift_plain, "swift-behind": swift_behind, "fastdp": fastdp,
        "fastdp-bare": fastdp_bare,
        "swift-filtered": swift_filtered, "swift-policies": swift_policies,
@@ -316,4 +323,4 @@ ALL = {"direct": direct, "vxlan": vxlan, "vxlan-nat": vxlan_nat,
 MEASURES = ("vxlan", "vxlan-nat", "swift-filtered")
 BY_DEFAULT = [name for name in ALL if name not in (
     "vxlan-nat", "fastdp-bare", "swift-behind", "sleeve-plain", "sleeve-pcap", "swift-filtered",
-    "swift-policies")]
+    "swift-policies", "swift-ipv6")]

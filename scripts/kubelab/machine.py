@@ -78,7 +78,8 @@ class Machine:
     def power_on(self):
         """Network, namespaces and mounts; no daemon yet."""
         os.makedirs(self.folder, exist_ok=True)
-        underlay.connect(self.switch, self.number, self.ns, self.record.get("families", "ipv4"))
+        underlay.connect(self.switch, self.number, self.ns)
+        underlay.set_kind(self.number, self.ns, self.record.get("families", "ipv4"))
         with open(f"{self.folder}/init", "w") as file:
             file.write(INIT)
         env = dict(os.environ, LAB_HOST_DIR=self.folder,

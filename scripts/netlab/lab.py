@@ -90,9 +90,7 @@ class Lab:
         if routers and set(kinds) != {"ipv4"}:
             raise netns.LabError("--nat: these routers know IPv4 only")
         self.prepare(count, password, topology, flags)
-        self._update(lambda state: state.update(underlay=kinds))
-        for number, ns in self._host_namespaces().items():
-            underlay.set_kind(number, ns, self.kind_of(number))
+        self.set_underlay(kinds)
         if routers:
             self._update(lambda state: state.update(nat=list(routers)))
             nat.place(self.settings.prefix, routers)
@@ -121,6 +119,12 @@ class Lab:
         for host in self.hosts():
             host.make()
             self._save()
+
+    def set_underlay(self, kinds):
+        """Gives prepared hosts their families."""
+        self._update(lambda state: state.update(underlay=kinds))
+        for number, ns in self._host_namespaces().items():
+            underlay.set_kind(number, ns, self.kind_of(number))
 
     def launch_all(self):
         for host in self.hosts():

@@ -94,6 +94,7 @@ def ports(one, two):
 def beside_docker(one, two):
     """Docker closes the host's forwarding, and has a network on the same bridge."""
     docker = Docker(one.host, state().settings.bin)
+    docker.write("/etc/resolv.conf", "nameserver 10.99.0.1\n")
     docker.start("Docker starts beside podman")
     code, out, said = docker.weave("setup", "docker")
     check("Docker gets its network, too", code == 0, out + said)
