@@ -110,6 +110,17 @@ Outcome<ContainerRun> read_run(const Invocation& invocation, Verb verb, std::str
 
 Outcome<> publish_ports(const ContainerRun& run, const CniResult& result) {
   if (run.wanted.ports.empty()) return {};
+  for (const PublishedPort& port : run.wanted.ports) {
+    const auto at = IpAddr::parse(port.host_ip);
+    const auto fits = [&](const ResultIp& ip) {
+      return IpNet::parse(ip.address).value_or(IpNet()).family() == at->family();
+    };
+    if (!at || std::ranges::any_of(result.ips, fits)) continue;
+    return Fault{FaultCode::bad_config,
+                 "no port can be published on " + port.host_ip + ": the container has no " +
+                     std::string(to_string(at->family())) + " address",
+                 ""};
+  }
   if (!process::find_program(run.call.env.path, kPortmap)) {
     return Fault{FaultCode::delegate,
                  "ports are published by the CNI plugin portmap, which is not installed",

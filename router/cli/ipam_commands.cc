@@ -98,7 +98,12 @@ std::optional<std::vector<Cidr>> parse_addresses(const Context& context,
     const std::string text = word.starts_with("ip:") ? word.substr(3) : word;
     const auto bare = IpAddr::parse(text);
     const auto spelt = bare ? IpNet::single(*bare) : IpNet::parse(text);
-    const auto address = spelt ? number_in(*spelt) : std::nullopt;
+    auto address = spelt ? spelt->ipv4() : std::nullopt;
+    if (spelt && !address) {
+      const auto asked = Api(context).spelling();
+      if (const auto* spelling = std::get_if<Spelling>(&asked))
+        address = spelling->number_of(*spelt);
+    }
     if (!address) {
       context.err << "weave: \"" << word << "\" is no address: write 10.32.0.9\n";
       return std::nullopt;

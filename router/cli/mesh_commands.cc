@@ -58,11 +58,13 @@ bool seems_to_end_in_port(const std::string& peer) {
 void await_weaver(const Context& context) {
   constexpr std::chrono::milliseconds kPause{250};
   constexpr int kLooks = 60;
-  for (int look = 0; look < kLooks; ++look) {
+  // On a busy host the first answer may be the last of the weaver that ends.
+  int answers = 0;
+  for (int look = 0; look < kLooks && answers < 2; ++look) {
     std::this_thread::sleep_for(kPause);
     const auto answer =
         Api(context).ask({.method = "GET", .target = "/status/targets", .form = {}});
-    if (std::holds_alternative<std::string>(answer)) return;
+    answers = std::holds_alternative<std::string>(answer) ? answers + 1 : 0;
   }
 }
 

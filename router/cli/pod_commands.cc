@@ -178,7 +178,11 @@ std::vector<IpNet> chosen(const std::vector<IpNet>& present, const PodCommand& c
   const std::vector<AddressWish>& wishes = command.wishes;
   if (wishes.empty() && command.bare.empty()) return present;
   std::vector<IpNet> named;
-  for (const IpNet& address : present) {
+  // IPv4 is the number itself, so it names an address of either family.
+  std::vector<IpNet> spellings = present;
+  for (const Cidr number : numbers_in(present))
+    spellings.emplace_back(number);
+  for (const IpNet& address : spellings) {
     const auto matches = [&](const AddressWish& wish) {
       if (const auto* fixed = std::get_if<FixedAddress>(&wish)) return fixed->cidr == address;
       const auto& subnet = std::get<AnyAddress>(wish).subnet;

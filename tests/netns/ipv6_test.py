@@ -113,6 +113,7 @@ def api():
     http("DELETE", "/ip/y")
     said = weave("h1", "expose fd11::1/108")
     check("by the command, too", "fd11::1/108 is not in fd10:32::/96" in said, said)
+    check("and nothing is reserved for it", "no address" in weave("h1", "ipam reserve fd11::a20:9"))
 
 
 def plugin():
@@ -298,6 +299,11 @@ def ipv6_alone():
         server = addresses(H1, "weave")[0].split("/")[0]
         wait_for("names are answered by IPv6", PATIENCE, lambda: (
             answer := dns.ask(ns_of("p1"), server, "web", "AAAA")) and answer.values() == [second])
+        with namespace(OTHER):
+            said = weave("h1", f"attach 10.32.0.77/12 {netns.path(OTHER)}")
+            check("attach spells a number as IPv6", said == spelt("10.32.0.77", prefix), said)
+            weave("h1", f"detach 10.32.0.77 {netns.path(OTHER)}")
+            check("and detach takes the number, too", "ethwe" not in sh(OTHER, "ip link"))
         before = addresses(H1, "weave")
         restart("h1", f"--ipalloc-range6={prefix}/64", "--ipalloc-families=ipv6")
         check("a restart keeps the bridge's address", addresses(H1, "weave") == before)

@@ -135,7 +135,7 @@ def _check_pods(lab):
     lab.policy("p", {"podSelector": {}, "ingress": [{"from": [{"podSelector": {}}]}]})
     alone = six("10.40.0.20")
     holds(lab, "a pod with IPv6 alone is closed, and let in, as any other",
-          [("x/a", alone, 80), ("x/six", B6, 80)], [("y/c", alone, 80)])
+          [("x/a", alone, 80), ("x/six", B6, 80)], [("y/c", alone, 80), ("y/c", A6, 80)])
     lab.add_pod("x/new", "n1", "10.32.0.21")
     check("a new pod is closed from its first packet",
           not reached(lab, [("y/c", "x/new", 80), ("y/c", six("10.32.0.21"), 80)]))
@@ -147,8 +147,8 @@ def _check_cutting(lab):
     holds(lab, "without policies b is open", [("y/c", B6, 80)], [])
     flow = Flow(lab, "y/c", "x/b", B6)
     wait_for("a connection is up", PATIENCE, lambda: flow.heard > 0)
-    lab.policy("p", {**B})
-    wait_for("and is cut when a policy forbids it", PATIENCE, lambda: flow.silent(1))
+    lab.policy("p", {**B, "ingress": [{"from": [{"ipBlock": {"cidr": "0.0.0.0/0"}}]}]})
+    wait_for("and is cut when a policy allows the other family alone", PATIENCE, lambda: flow.silent(1))
     lab.drop_policies()
     wait_for("without the policy it flows again", PATIENCE, lambda: not flow.silent(0.5))
     flow.end()

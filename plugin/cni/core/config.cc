@@ -70,16 +70,16 @@ class ConfReader {
     // A delegate checks its own fields.
     if (conf_.ipam.delegated()) return;
     if (auto subnet = fields.text("subnet"); !subnet.empty()) {
-      const auto spelt = IpNet::parse(subnet);
-      const auto number = spelt ? number_in(*spelt) : std::nullopt;
-      auto cidr = Cidr::parse_subnet(number ? number->text() : subnet);
+      auto cidr = Cidr::parse_subnet(subnet);
       if (cidr) {
         conf_.ipam.subnet = *cidr;
       } else {
         fields.refuse("subnet", "\"" + subnet + "\": " + std::string(cidr.error().what));
       }
     }
-    if (const auto gateway = ip(fields, "gateway")) conf_.ipam.gateway = gateway->last_32_bits();
+    const auto gateway = ip(fields, "gateway");
+    if (gateway && !gateway->is_ipv4()) fields.refuse("gateway", "must be an IPv4 address");
+    if (gateway) conf_.ipam.gateway = gateway->ipv4();
     const Json* routes = fields.array("routes");
     if (routes == nullptr) return;
     for (const Json& route : *routes) {

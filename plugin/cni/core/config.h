@@ -27,7 +27,7 @@ struct ConfRoute {
 
 struct IpamConf {
   std::string type;  // empty: built in
-  // Numbers, in whichever family they were written (base/spelling.h).
+  // Numbers: they hold for both families (base/spelling.h).
   std::optional<Cidr> subnet;
   std::optional<Ipv4Addr> gateway;
   std::vector<ConfRoute> routes;

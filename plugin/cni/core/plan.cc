@@ -61,6 +61,9 @@ IpamOutcome built_in_outcome(const NetConf& conf, const std::vector<Cidr>& numbe
                              const Spelling& spelling) {
   IpamOutcome out{
       .addresses = spelling.of(numbers), .gateways = {}, .routes = conf.ipam.routes, .dns = {}};
+  // One configuration serves hosts with IPv6 and hosts without.
+  std::erase_if(out.routes,
+                [&](const ConfRoute& route) { return !spelling.has(route.dst.family()); });
   if (conf.ipam.gateway) out.gateways = spelling.of(*conf.ipam.gateway);
   return out;
 }

@@ -32,8 +32,8 @@ void ConnectionCutter::look() {
   any_cut_ = false;
   const auto read = flows_.each([&](linux_net::Flow flow) {
     // For a Service, `server` is the backend that answers.
-    const Connection connection{.from = flow.from.ip.last_32_bits(),
-                                .to = flow.server.ip.last_32_bits(),
+    const Connection connection{.from = flow.from.ip,
+                                .to = flow.server.ip,
                                 .protocol = flow.protocol,
                                 .port = flow.server.port};
     const bool forbidden = on_ && policy_.forbids(connection);

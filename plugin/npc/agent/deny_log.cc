@@ -36,7 +36,7 @@ std::optional<std::string> DenyLog::on_packet(TimePoint now, const linux_net::Lo
                                               const NodePolicy& policy) {
   const std::string_view protocol = protocol_word(packet.protocol);
   if (protocol.empty() || !packet.opens || !packet.prefix.starts_with(kPrefix)) return std::nullopt;
-  const Attempt attempt{packet.from.ip.last_32_bits(), packet.to, packet.protocol};
+  const Attempt attempt{packet.from.ip, packet.to, packet.protocol};
   const auto known = told_.find(attempt);
   if (known != told_.end() && now < known->second.at + kDenyRepeat) {
     ++known->second.since;
@@ -51,8 +51,8 @@ std::optional<std::string> DenyLog::on_packet(TimePoint now, const linux_net::Lo
       std::string(protocol) + " connection from " + packet.from.text() + " to " + packet.to.text();
   out += mode_ == Mode::audit ? " would be blocked by Weave NPC." : " blocked by Weave NPC.";
   if (why) out += " " + why->text();
-  out += named(" from=", policy.pod_at(packet.from.ip.last_32_bits())) +
-         named(" to=", policy.pod_at(packet.to.ip.last_32_bits()));
+  out +=
+      named(" from=", policy.pod_at(packet.from.ip)) + named(" to=", policy.pod_at(packet.to.ip));
   if (times > 0) out += " more=" + std::to_string(times);
   return out;
 }

@@ -214,6 +214,10 @@ std::vector<std::string> HostNetwork::range_overlaps(Cidr range) const {
   return out;
 }
 
+bool HostNetwork::has_as_ipv4(Cidr number) const {
+  return spelling_.has(Family::ipv4) || std::ranges::count(ipv4_at_start_, number) != 0;
+}
+
 bool HostNetwork::forwarding_off() const {
   if (!spelling_.has(Family::ipv4) || (exposed_.empty() && foreign_.empty())) return false;
   const auto value = net::read_sysctl("net/ipv4/ip_forward");
@@ -271,6 +275,7 @@ std::optional<std::string> HostNetwork::hide(Cidr address) {
            to_string(removed.error());
   }
   if (known != exposed_.end()) exposed_.erase(known);
+  std::erase(ipv4_at_start_, address);
   std::erase(foreign_, address);
   if (auto wrong = apply_rules()) return "cannot set the nftables rules: " + *wrong;
   state_.write_exposed(exposed_);
@@ -307,7 +312,7 @@ std::optional<std::string> HostNetwork::apply_rules(Family family) {
   }
   // Numbers that are no addresses may be those of the host's own networks.
   std::erase_if(rules.exposed, [&](const net::ExposedCidr& e) {
-    return !spelling_.has(family) && std::ranges::count(ipv4_at_start_, e.address) == 0;
+    return family == Family::ipv4 && !has_as_ipv4(e.address);
   });
   if (auto applied = net::apply_host_rules(*nft, rules); !applied) {
     return to_string(applied.error()) + ": " + nft->last_message();

@@ -64,6 +64,9 @@ class HostNetwork {
   // The largest IP packet that the underlay carries on its first hop, in bytes.
   int underlay_mtu(SocketFamilies families) const;
   const std::vector<Exposed>& exposed() const { return exposed_; }
+  // Whether the bridge has this number as IPv4. Where new containers get IPv6 alone, it keeps what
+  // it had for those of before.
+  bool has_as_ipv4(Cidr number) const;
   // What another program had put on the bridge before we started. It is masqueraded like what is
   // exposed, but never put back.
   const std::vector<Cidr>& foreign() const { return foreign_; }
@@ -97,8 +100,7 @@ class HostNetwork {
   StateWriter& state_;
   std::vector<Exposed> exposed_;
   std::vector<Cidr> foreign_;
-  std::vector<Cidr>
-      ipv4_at_start_;  // containers of before may use them, if new ones get IPv6 alone
+  std::vector<Cidr> ipv4_at_start_;
   std::vector<IpRange> local_ranges_;
   netfilter::Forwarding forwarding_;
   PeerName name_;

@@ -188,6 +188,8 @@ void NameService::follow_addresses() {
   for (const Exposed& e : network_.exposed()) {
     const IpNet own = spelling_.first_of(e.address);
     wanted.emplace(Endpoint{.ip = own.addr(), .port = kPort}, own);
+    if (!network_.has_as_ipv4(e.address)) continue;
+    wanted.emplace(Endpoint{.ip = e.address.addr(), .port = kPort}, e.address);
   }
   if (options_.listen) wanted.emplace(*options_.listen, std::nullopt);
   const std::vector<Endpoint> open = sockets_->server.endpoints();

@@ -397,12 +397,16 @@ TEST_CASE("cni plan: chaining: after another main plugin we take a second interf
 
 TEST_CASE("cni plan: families: each has its own routes, and its own default route") {
   const Spelling both = *Spelling::both(*IpNet::parse("fd10:32::/64"));
-  NetConf conf = good(R"({"name": "n", "ipam": {"gateway": "fd10:32::a20:7",
+  NetConf conf = good(R"({"name": "n", "ipam": {"gateway": "10.32.0.7",
       "routes": [{"dst": "192.0.2.0/24"}, {"dst": "::/0"}]}})");
   IpamOutcome ipam = built_in_outcome(conf, {*Cidr::parse("10.32.0.5/12")}, both);
   CHECK(plan_pod(conf, ipam, Family::ipv4, {}).routes ==
         std::vector<ConfRoute>{{*IpNet::parse("192.0.2.0/24"), IpAddr::parse("10.32.0.7")}});
   CHECK(plan_pod(conf, ipam, Family::ipv6, {}).gateway == IpAddr::parse("fd10:32::a20:7"));
+
+  conf = good(R"({"name": "n", "ipam": {"routes": [{"dst": "::/0"}]}})");
+  ipam = built_in_outcome(conf, {*Cidr::parse("10.32.0.5/12")}, Spelling());
+  CHECK(needs_bridge_gateway(conf, ipam, Family::ipv4));
 
   conf = good(R"({"name": "n"})");
   conf.prev_result = CniResult{.routes = {{.dst = "0.0.0.0/0", .gw = "192.0.2.1"}}};
