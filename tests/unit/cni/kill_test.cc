@@ -55,7 +55,7 @@ struct KillBench : World {
     const auto rules = guards();
     REQUIRE(rules.size() == 1);
     CHECK(rules.front().host_name == ports().front());
-    CHECK(rules.front().addresses == std::vector{address->addr()});
+    CHECK(rules.front().addresses == std::vector<IpAddr>{address->addr()});
   }
 };
 

@@ -83,7 +83,7 @@ TEST_CASE("bridge drift: addresses and containers' ends that were taken are name
   host.links[3].master = {};
   const BridgeDrift drift = host.drift();
   CHECK_FALSE(drift.plumbing);
-  CHECK(drift.addresses == std::vector{kGateway});
+  CHECK(drift.addresses == std::vector<IpNet>{kGateway});
   REQUIRE(drift.pod_ends.size() == 1);
   CHECK(drift.texts == std::vector<std::string>{"address 10.32.0.1/12", "port vethweplabc"});
 }

@@ -13,7 +13,7 @@ using linux_net::PodGuard;
 namespace {
 
 PodGuard guard(const char* name, std::uint64_t mac, std::uint32_t address) {
-  return {.host_name = name, .mac = {mac}, .addresses = {{address}}};
+  return {.host_name = name, .mac = {mac}, .addresses = {Ipv4Addr{address}}};
 }
 
 // A host with one container, whose rules are in force.

@@ -43,17 +43,17 @@ TEST_CASE(
 
 TEST_CASE("guard records: a container may use its addresses on all of its interfaces") {
   const auto record = [](const char* container, const char* name, std::uint32_t address) {
-    return GuardRecord{
-        .container = container,
-        .host_name = name,
-        .guard = linux_net::PodGuard{.host_name = name, .mac = {1}, .addresses = {{address}}}};
+    return GuardRecord{.container = container,
+                       .host_name = name,
+                       .guard = linux_net::PodGuard{
+                           .host_name = name, .mac = {1}, .addresses = {Ipv4Addr{address}}}};
   };
   const auto guards = effective_guards({record("c1", "a", 6),
                                         record("c2", "b", 7),
                                         record("c1", "c", 5),
                                         {.container = "c1", .host_name = "d", .guard = {}}});
-  CHECK(guards[0].guard->addresses == std::vector<Ipv4Addr>{{5}, {6}});
-  CHECK(guards[1].guard->addresses == std::vector<Ipv4Addr>{{7}});
-  CHECK(guards[2].guard->addresses == std::vector<Ipv4Addr>{{5}, {6}});
+  CHECK(guards[0].guard->addresses == std::vector<IpAddr>{Ipv4Addr{5}, Ipv4Addr{6}});
+  CHECK(guards[1].guard->addresses == std::vector<IpAddr>{Ipv4Addr{7}});
+  CHECK(guards[2].guard->addresses == std::vector<IpAddr>{Ipv4Addr{5}, Ipv4Addr{6}});
   CHECK_FALSE(guards[3].guard);
 }

@@ -71,7 +71,7 @@ TEST_CASE("bridge plumbing: restart: everything is adopted, addresses, ports and
   CHECK_FALSE(second.created);
   CHECK(second.bridge.index == first.bridge.index);
   CHECK(second.bridge.mtu == 1376);
-  CHECK(second.addresses == std::vector{*Cidr::parse("10.32.0.1/12")});
+  CHECK(second.addresses == std::vector<IpNet>{*Cidr::parse("10.32.0.1/12")});
   CHECK(bridge_ports(host.nl, first.bridge.index).value().size() == 2);
   again.mtu = 1410;
   CHECK(ensure_bridge(again).value().bridge.mtu == 1410);

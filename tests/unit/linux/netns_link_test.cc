@@ -154,7 +154,8 @@ TEST_CASE("addr: add and delete: repeated calls change nothing and say so") {
   const auto shown =
       run_in(ns.open(), [] { return Result<std::string>(shell("ip -4 addr show wfd0")); });
   CHECK(contains(*shown, "inet 10.32.0.5/12 brd 10.47.255.255"));
-  CHECK(link_addrs(nl, link).value() == std::vector{cidr("10.32.0.5/12"), cidr("192.0.2.1/32")});
+  CHECK(link_addrs(nl, link).value() ==
+        std::vector<IpNet>{cidr("10.32.0.5/12"), cidr("192.0.2.1/32")});
   CHECK(delete_addr(nl, link, cidr("10.32.0.5/12")).value());
   CHECK_FALSE(delete_addr(nl, link, cidr("10.32.0.5/12")).value());
   CHECK(add_addr(nl, {4711}, cidr("10.0.0.1/8")).error().sys_errno == ENODEV);

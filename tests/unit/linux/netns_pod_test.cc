@@ -92,7 +92,7 @@ TEST_CASE("pod link: attach: repeating it changes nothing, a second address is a
   REQUIRE(interfaces.size() == 1);
   CHECK(interfaces[0].name == "eth0");
   CHECK(interfaces[0].mac == first.mac);
-  CHECK(interfaces[0].addresses == std::vector{cidr("10.32.0.5/12"), cidr("10.32.0.6/12")});
+  CHECK(interfaces[0].addresses == std::vector<IpNet>{cidr("10.32.0.5/12"), cidr("10.32.0.6/12")});
 }
 
 TEST_CASE("pod link: attach: several interfaces in one pod get names of their own outside") {

@@ -13,7 +13,7 @@ namespace {
 
 constexpr UnixTime kNow = 1'700'000'000;
 const PeerName kHere = PeerName::from_u48(1), kThere = PeerName::from_u48(2);
-constexpr IpAddr kWeb = Ipv4Addr{0x0a200001}, kDb = Ipv4Addr{0x0a200002};
+constexpr Ipv4Addr kWeb{0x0a200001}, kDb{0x0a200002};
 
 const auto kAll = [](PeerName) {
   return true;
@@ -54,7 +54,18 @@ TEST_CASE("names table: own: a name lives until it is removed, and again when it
   CHECK_FALSE(table.names_here(kWeb));
   CHECK(table.remove(kNow, {}).empty());
   CHECK(added(table, kWeb, "web.x.").version == 2);
-  CHECK(asked(table, "web.x.") == std::vector{kWeb});
+  CHECK(asked(table, "web.x.") == std::vector<IpAddr>{kWeb});
+}
+
+TEST_CASE("names table: IPv6: an entry of its own, which travels, and ends with its number") {
+  Table table(kHere);
+  added(table, kWeb, "web.x.");
+  const Bytes ipv4_alone = write_table({.sent = kNow, .entries = table.entries()});
+  CHECK(as_text(ipv4_alone).find("Entries6") == std::string_view::npos);
+  added(table, *IpAddr::parse("fd10:32::a20:1"), "web.x.");
+  const Bytes both = write_table({.sent = kNow, .entries = table.entries()});
+  CHECK(parse_table(both).value().entries == table.entries());
+  CHECK(table.remove(kNow, {.container = {}, .address = kWeb, .name = {}}).size() == 2);
 }
 
 TEST_CASE("names table: own: a selection removes what it names, and nothing of others") {
@@ -66,7 +77,7 @@ TEST_CASE("names table: own: a selection removes what it names, and nothing of o
   CHECK(table.remove(kNow, {.container = "c2", .address = {}, .name = {}}).empty());
   CHECK(table.remove(kNow, {.container = "c1", .address = kDb, .name = "WEB.x."}).size() == 1);
   CHECK(table.remove(kNow, {}).size() == 2);
-  CHECK(asked(table, "web.x.") == std::vector{kWeb});
+  CHECK(asked(table, "web.x.") == std::vector<IpAddr>{kWeb});
 }
 
 TEST_CASE("names table: merge: the order of messages does not matter, nor does repetition") {
@@ -118,7 +129,7 @@ TEST_CASE("names table: correct: what others have wrong of us is outbid, and end
   const auto merged = after.merge(kNow + 5, there.entries(), kAll);
   CHECK(merged.corrected.size() == 2);
   there.merge(kNow + 5, merged.corrected, kAll);
-  CHECK(asked(there, "web.x.") == std::vector{kWeb});
+  CHECK(asked(there, "web.x.") == std::vector<IpAddr>{kWeb});
   CHECK(asked(there, "old.x.").empty());
   CHECK(after.merge(kNow + 5, there.entries(), kAll).corrected.empty());
 }
@@ -143,11 +154,11 @@ TEST_CASE("names table: restart: stored names are there, and others' newer word 
   CHECK(table.size() == 0);  // of another host
   stored.origin = kHere;
   table.restore({stored, stored}, 0);
-  CHECK(asked(table, "web.x.") == std::vector{kWeb});
+  CHECK(asked(table, "web.x.") == std::vector<IpAddr>{kWeb});
   stored.version = 4;
   stored.tombstone = kNow;
   CHECK(table.merge(kNow, {stored}, kAll).corrected.front().version == 5);
-  CHECK(asked(table, "web.x.") == std::vector{kWeb});
+  CHECK(asked(table, "web.x.") == std::vector<IpAddr>{kWeb});
 }
 
 TEST_CASE("names table: age: tombstones end after half an hour, and do not come back") {
@@ -168,7 +179,7 @@ TEST_CASE("names table: a host that leaves takes its names along") {
   table.merge(kNow, {foreign("db.x.")}, kAll);
   table.forget(kThere);
   CHECK(asked(table, "db.x.").empty());
-  CHECK(asked(table, "web.x.") == std::vector{kWeb});
+  CHECK(asked(table, "web.x.") == std::vector<IpAddr>{kWeb});
 }
 
 TEST_CASE("names table: limits: one host cannot take all the room, and text has a limit") {
