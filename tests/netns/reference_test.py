@@ -42,7 +42,7 @@ def kube_flags():
 def config_file():
     """The file that packages install explains every option, commented out."""
     with open(f"{ROOT}/scripts/deploy/systemd/weaver.conf") as file:
-        there = set(re.findall(r"^#?([a-z][a-z-]*) *=", file.read(), re.MULTILINE))
+        there = set(re.findall(r"^#?([a-z][a-z0-9-]*) *=", file.read(), re.MULTILINE))
     rows = [line for line in page("weaver.md").split("## Flags of Weave's")[0].splitlines()
             if line.startswith("| `--")]
     flags_of_file = {FLAG.search(row)[1].lstrip("-") for row in rows}

@@ -29,9 +29,11 @@ def narrow_paths():
         all_on_swift()
         wait_for("each worker sends from a port of its own", 10,
                  lambda: not one_port("h1") and not one_port("h2"))
-        with load("4M", 4, "-P", "12"):
+        with load("4M", 6, "-P", "12"):
             time.sleep(1)
-            ports = sources("h2") - {"6783"}
+            ports = set()
+            for _ in range(4):  # on a busy machine tcpdump may take a look's whole time to start
+                ports |= sources("h2") - {"6783"} if len(ports) < 2 else set()
         check("the flows of a pair of hosts come from several ports", len(ports) == 2,
               " ".join(sorted(ports)))
         # A firewall between the hosts that knows port 6783 only.
@@ -109,7 +111,8 @@ def load(speed, seconds, *arguments):
 def sources(host):
     """The ports from which swift's datagrams come to a host just now."""
     command = netns.command(f"{PREFIX}{host}", "timeout", "1.2", "tcpdump", "-i", "eth0", "-Q",
-                            "in", "-nn", "-c", "400", "udp dst port 6783 and udp[8] & 1 == 1")
+                            "in", "-nnl", "--immediate-mode", "-c", "400",
+                            "udp dst port 6783 and udp[8] & 1 == 1")
     text = subprocess.run(command, capture_output=True, text=True).stdout
     return set(re.findall(r"IP [\d.]+\.(\d+) > ", text))
 

@@ -121,7 +121,7 @@ TEST_CASE("guard drift: without records the rules are kept as they were seen") {
     CHECK(host.right());
   }
   SUBCASE("the plugin adds the address of another interface") {
-    host.own.addresses.push_back({0x0a200006});
+    host.own.addresses.emplace_back(Ipv4Addr{0x0a200006});
     host.load(host.own);
     CHECK_FALSE(host.look().unsure);
   }

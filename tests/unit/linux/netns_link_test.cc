@@ -196,7 +196,7 @@ TEST_CASE("route: kept: those of ours are as wanted, in one table, and others' s
       return Result<std::string>(shell("ip route show table all proto 132 | sed 's/ *$//'"));
     });
   };
-  const std::vector wanted{cidr("10.40.0.0/13"), cidr("10.36.7.7/32")};
+  const std::vector<IpNet> wanted{cidr("10.40.0.0/13"), cidr("10.36.7.7/32")};
   CHECK(keep_routes(nl, link, 132, wanted)->added == wanted);
   CHECK(shown() ==
         "10.36.7.7 dev wfd0 table 132 scope link\n10.40.0.0/13 dev wfd0 table 132 scope link\n");

@@ -109,7 +109,7 @@ TEST_CASE("upstream: limits: a client's seventeenth open question is refused at 
   for (std::size_t i = 0; i < names::kOpenOfOneClientMax; ++i)
     CHECK(world.upstream.ask(kClient, false, question(kExample), ignore));
   CHECK_FALSE(world.upstream.ask(kClient, false, question(kExample), ignore));
-  CHECK(world.upstream.ask({kClient.value + 1}, false, question(kExample), ignore));
+  CHECK(world.upstream.ask(kClient + 1, false, question(kExample), ignore));
   world.servers.clear();
-  CHECK_FALSE(world.upstream.ask({kClient.value + 2}, false, question(kExample), ignore));
+  CHECK_FALSE(world.upstream.ask(kClient + 2, false, question(kExample), ignore));
 }

@@ -46,7 +46,7 @@ struct Read {
 std::vector<IpAddr> many(std::uint32_t count) {
   std::vector<IpAddr> out;
   for (std::uint32_t i = 0; i < count; ++i)
-    out.push_back({0x0a200000 + i});
+    out.emplace_back(Ipv4Addr{0x0a200000 + i});
   return out;
 }
 

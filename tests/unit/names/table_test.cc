@@ -88,7 +88,7 @@ TEST_CASE("names table: merge: the order of messages does not matter, nor does r
       Entry entry =
           foreign(rng.below(2) == 0 ? "web.x." : "Web.x.", static_cast<std::int64_t>(rng.below(4)),
                   rng.below(2) == 0 ? 0 : kNow - static_cast<UnixTime>(rng.below(3)));
-      entry.address.value += static_cast<std::uint32_t>(rng.below(2));
+      entry.address = kWeb + static_cast<std::uint32_t>(rng.below(2));
       entry.origin = PeerName::from_u48(2 + rng.below(2));
       told.push_back(entry);
     }
@@ -187,13 +187,13 @@ TEST_CASE("names table: limits: one host cannot take all the room, and text has 
   std::vector<Entry> many;
   for (std::uint32_t i = 0; i <= kEntriesOfOnePeerMax; ++i) {
     many.push_back(foreign("web.x."));
-    many.back().address.value = i;
+    many.back().address = Ipv4Addr{i};
   }
   CHECK(table.merge(kNow, many, kAll).changed.size() == kEntriesOfOnePeerMax);
   CHECK(table.ignored() == 1);
   added(table, kWeb, "web.x.");
   for (std::uint32_t i = 0; i < kEntriesOfOnePeerMax; ++i)
-    (void)table.add(std::string(kContainerIdMax, 'c'), {i}, "web.x.");
+    (void)table.add(std::string(kContainerIdMax, 'c'), Ipv4Addr{i}, "web.x.");
   const auto full = table.add("c1", kDb, "web.x.");
   REQUIRE_FALSE(full.has_value());
   CHECK(full.error().code == Errc::too_large);
