@@ -274,8 +274,8 @@ def both_families():
     with running("--hosts", "2", "--", RANGE6, "--route-table=77"):
         for part in (pods, api, plugin, moved_address, guard, host, names):
             part()
-        check("the table for BGP has both families",
-              "fd10:32::" in sh(H1, "ip -6 route show table 77"))
+        wait_for("the table for BGP has both families", PATIENCE,
+                 lambda: "fd10:32::" in sh(H1, "ip -6 route show table 77"))
         said = weave("h1", "reset --force")
         rules = sh(H1, "nft list ruleset")
         check("reset leaves no rule of ours", "weft" not in rules and "weave" not in rules, said)

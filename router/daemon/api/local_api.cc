@@ -71,7 +71,8 @@ void LocalApi::announce_pod(io::HttpExchange& exchange) const {
     if (number && std::ranges::count(pod.addresses, *number) == 0) pod.addresses.push_back(*number);
   }
   if (pod.addresses.empty() && request.parameter("address")) {
-    return exchange.reply(error_reply(kNotGivenHere, "no address is of this host's prefix"));
+    const unsigned status = pods_.spelling.has(Family::ipv6) ? kNotGivenHere : 400;
+    return exchange.reply(error_reply(status, "no address is IPv4, or of this host's prefix"));
   }
   const Result<> done = pods_.announce(pod);
   if (done) return exchange.reply(empty_reply(204));

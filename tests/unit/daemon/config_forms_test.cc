@@ -46,6 +46,8 @@ const std::vector<Row> kRows{
     {"ipalloc-range", "10.40.0.0/16"},
     {"ipalloc-default-subnet", "10.32.7.0/24"},
     {"ipalloc-init", "consensus=3"},
+    {"ipalloc-range6", "fd10:32::/64"},
+    {"ipalloc-families", "ipv4"},
     {"no-masq-local", "true"},
     {"route-table", "132"},
     {"expect-npc", "true"},

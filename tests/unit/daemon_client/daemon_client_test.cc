@@ -21,7 +21,8 @@ const Cidr kAddress = *Cidr::parse("10.32.0.7/12");
 
 TEST_CASE("daemon client: requests: paths are those of the API, with names encoded") {
   CHECK(line(lookup("weave:expose", std::nullopt)) == "GET /ip/weave%3Aexpose");
-  CHECK(line(allocate("a b", Cidr::parse("10.1.0.0/24"))) == "POST /ip/a%20b/10.1.0.0/24");
+  CHECK(line(allocate("a b", Cidr::parse("10.1.0.0/24"))) ==
+        "POST /ip/a%20b/10.1.0.0/24?family=all");
   CHECK(line(claim("c", kAddress)) == "PUT /ip/c/10.32.0.7/12");
   CHECK(line(release("c", std::nullopt)) == "DELETE /ip/c");
   CHECK(line(release("c", kAddress.addr())) == "DELETE /ip/c/10.32.0.7");

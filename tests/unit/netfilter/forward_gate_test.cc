@@ -114,14 +114,15 @@ GateRule jump_to(const char* chain) {
   return {.for_all = true, .jumps_to = chain, .handle = 3};
 }
 
-TEST_CASE("forward gate: nft: only foreign filters of IPv4 are looked at") {
+TEST_CASE("forward gate: nft: only foreign filters of IP are looked at") {
   CHECK(is_foreign_filter({"inet", "firewalld", "filter_FORWARD"}));
   CHECK(is_foreign_filter({"ip", "mine", "FORWARD"}));
   CHECK(is_foreign_filter({"ip", "kube-proxy", "service-2QRHZV4L-default/web/tcp/"}));
   CHECK_FALSE(is_foreign_filter({"ip", "filter", "FORWARD"}));
   CHECK_FALSE(is_foreign_filter({"ip", "weft", "forward"}));
   CHECK_FALSE(is_foreign_filter({"bridge", "b", "f"}));
-  CHECK_FALSE(is_foreign_filter({"ip6", "t", "f"}));
+  CHECK(is_foreign_filter({"ip6", "t", "f"}));
+  CHECK_FALSE(is_foreign_filter({"ip6", "filter", "FORWARD"}));
 }
 
 TEST_CASE("forward gate: nft: a name that would leave its quotes is not written into a command") {

@@ -16,12 +16,12 @@ bool lies_in(Ipv4Addr ip, std::uint32_t network, unsigned prefix) {
 
 // 2000::/3
 bool lies_in_global_unicast(const IpAddr& ip) {
-  return ip.octets()[0] >> 5 == std::byte{1};
+  return (ip.octets()[0] >> 5) == std::byte{1};
 }
 
 // fc00::/7
 bool is_unique_local(const IpAddr& ip) {
-  return ip.octets()[0] >> 1 == std::byte{0x7e};
+  return (ip.octets()[0] >> 1) == std::byte{0x7e};
 }
 
 // Sites use these again and again, so one of them may be another machine there than here.
