@@ -73,7 +73,8 @@ void Listener::pass_on(IpAddr client, bool stream, ByteView message,
     return reply(refuse(message, names::Rcode::refused));
   }
   const Bytes failure = refuse(message, names::Rcode::server_failure);
-  const auto done = [weak = weak_from_this(), reply, failure](std::optional<Bytes> answer) {
+  const auto done = [weak = weak_from_this(), reply = std::move(reply),
+                     failure](std::optional<Bytes> answer) {
     const auto living = weak.lock();
     if (!living) return;
     ++(answer ? living->counters_.forwarded : living->counters_.failed);

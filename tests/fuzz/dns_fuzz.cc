@@ -26,8 +26,8 @@ void respond(const Zone& zone, ByteView message, bool stream) {
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
   Directory names;
   for (std::uint32_t i = 0; i < 100; ++i)
-    names.add("web.weave.local.", {0x0a200000 + i});
-  names.add("a.b.weave.local.", {0x0a200000});
+    names.add("web.weave.local.", Ipv4Addr{0x0a200000 + i});
+  names.add("a.b.weave.local.", Ipv4Addr{0x0a200000});
   SeededRng rng(1);
   const Zone zone({.range = Cidr::parse("10.32.0.0/12")}, names, rng);
   const ByteView input = fuzz::view(data, size);

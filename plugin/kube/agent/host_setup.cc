@@ -104,9 +104,10 @@ void HostSetup::check_kernel() {
   };
   const Spelling& pods = options_.launch.spelling;
   std::string unfiltered;
-  for (const Family family : kFamilies)
-    if (unfiltered.empty() && pods.has(family))
-      unfiltered = ensure_bridge_filter(this_kernel(family));
+  for (const Family family : kFamilies) {
+    if (!unfiltered.empty() || !pods.has(family)) continue;
+    unfiltered = ensure_bridge_filter(this_kernel(family));
+  }
   look(Source::bridge_filter, unfiltered, "BridgeFilterOff");
   // Of IPv6's forwarding weaver tells, since the cure depends on the host's routes.
   look(Source::ip_forward, pods.has(Family::ipv4) ? check_ip_forward("/proc/sys") : "",

@@ -212,6 +212,18 @@ class BaseWriter {
   std::map<std::string, std::size_t> counts_;
 };
 
+// Chains first, since their rules use the sets.
+std::string render_deletions(const std::string& of, const std::set<std::string>& names) {
+  std::string out;
+  for (const std::string& name : names) {
+    if (content_named(name, prefix::kChains)) add_line(out, {"delete chain", of, name});
+  }
+  for (const std::string& name : names) {
+    if (content_named(name, prefix::kSets)) add_line(out, {"delete set", of, name});
+  }
+  return out;
+}
+
 // Empties the tables without deleting them: packets may slip past hooks that are being created
 // anew.
 std::string render_clearing(const KernelTables& there) {
@@ -230,12 +242,7 @@ std::string render_clearing(const KernelTables& there) {
       if (names.contains(name)) add_line(flush, {"flush map", of, name});
     }
     if (!names.empty()) add_line(flush, {"flush table", of});
-    for (const std::string& name : names) {
-      if (content_named(name, prefix::kChains)) add_line(remove, {"delete chain", of, name});
-    }
-    for (const std::string& name : names) {
-      if (content_named(name, prefix::kSets)) add_line(remove, {"delete set", of, name});
-    }
+    remove += render_deletions(of, names);
   }
   return flush + remove;
 }

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "router/host/linux/guard_entries.h"
 
+#include <algorithm>
 #include <array>
 #include <string_view>
 #include <utility>

@@ -146,9 +146,10 @@ TEST_CASE("dns message: reading: what is no question is told apart from what is 
   Bytes two = good;
   two[5] = Byte{2};
   CHECK(code(two) == Errc::bad_value);
-  for (std::size_t size = kHeaderSize; size < good.size(); ++size)
+  for (std::size_t size = kHeaderSize; size < good.size(); ++size) {
     CHECK(code(Bytes(good.begin(), good.begin() + static_cast<std::ptrdiff_t>(size))) ==
           Errc::bad_value);
+  }
   // A pointer to itself, and a name longer than names may be.
   CHECK(code(*from_hex("000101000001000000000000c00c00010001")) == Errc::bad_value);
   Bytes endless = *from_hex("000101000001000000000000");
