@@ -177,6 +177,7 @@ def guard():
     p1, p2, gateway = ns_of("p1"), ns_of("p2"), addresses(H1, "weave")[1].split("/")[0]
     reaches("a pod reaches the bridge of another host", p2, gateway)
     reaches("and its own", p1, gateway)
+
     def refused():
         return host_end("h1", "p1") in sh(H1, "nft list set bridge weft dropped")
     check("nothing that a pod sends by itself is refused", not refused())

@@ -148,7 +148,8 @@ def _check_cutting(lab):
     flow = Flow(lab, "y/c", "x/b", B6)
     wait_for("a connection is up", PATIENCE, lambda: flow.heard > 0)
     lab.policy("p", {**B, "ingress": [{"from": [{"ipBlock": {"cidr": "0.0.0.0/0"}}]}]})
-    wait_for("and is cut when a policy allows the other family alone", PATIENCE, lambda: flow.silent(1))
+    wait_for("and is cut when a policy allows the other family alone", PATIENCE,
+             lambda: flow.silent(1))
     lab.drop_policies()
     wait_for("without the policy it flows again", PATIENCE, lambda: not flow.silent(0.5))
     flow.end()
