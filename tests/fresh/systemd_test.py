@@ -51,7 +51,7 @@ class Booted:
              f"--directory={self.root}", f"--machine={self.ns or NAME}",
              f"--network-namespace-path={netns.path(self.ns)}" if self.ns else "--private-network",
              "--register=no", "--keep-unit", "--console=pipe", "--bind=/dev/net/tun",
-             "--system-call-filter=bpf"],
+             "--system-call-filter=bpf", "--capability=CAP_NET_ADMIN"],
             stdin=subprocess.DEVNULL, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
         try:
             self._init = self.until(self._child, "a process 1")

@@ -142,9 +142,11 @@ def older_relay():
                 wait_for("older relay: the ends reach each other", 30,
                          lambda: ping("p1", pod_address("p3"), 1) == 100)
                 line = next((one for one in status("h1").splitlines() if "Relayed" in one), "")
-                check("older relay: the status names who can be read",
-                      "1 peer, 1 readable to the hosts in between: " in line and "(h3)" in line,
-                      line)
+                # A relay without host keys passes on none by which the ends could seal.
+                keyless = "trust=keyless" in status("h1", "connections")
+                check("older relay: the status says whether it can read",
+                      "1 peer, 1 readable to the hosts in between: " in line and "(h3)" in line
+                      if keyless else "1 peer, sealed from end to end" in line, line)
         finally:
             del os.environ["WEFT_LAB_WEAVER_h2"]
 
