@@ -201,14 +201,15 @@ class Mesh(unittest.TestCase):
                         "echo 'password-file = \"/etc/weave/password\"' >> /etc/weave/weaver.conf;"
                         "weave launch")
             for host in hosts[1:]:
-                host.sh(re.search(r"weave join \S+", hosts[0].sh("weave invite"))[0])
+                hosts[0].sh("rm -f invited; weave invite >invited 2>&1 &")  # waits for its guest
+                host.sh(hosts[0].until(lambda: re.search(
+                    r"weave join \S+", hosts[0].sh("cat invited", check=False)), "invitation")[0])
             self.one_mesh(hosts)
             print(f"one mesh after {time.monotonic() - start:.1f} s")
             address = hosts[2].sh("weave expose").split()[0]
         with self.booted(layers) as hosts:
             self.one_mesh(hosts)
-            hosts[1].sh("ip netns add c1; weave attach c1;"
-                        f"ip netns exec c1 ping -c 1 -w 10 {address}")
+            hosts[1].sh(f"weave expose; ping -c 1 -w 10 {address}")
 
 
 if __name__ == "__main__":

@@ -14,8 +14,7 @@ constexpr Ipv4Addr kWebAddress{0x0a200001}, kElsewhere{0xc0a80001};
 struct World {
   explicit World(std::optional<Cidr> clients = std::nullopt) {
     names.add("web.weave.local.", kWebAddress);
-    // The port is the kernel's choice, so a free one is looked for.
-    at = io::UdpSocket::open(loop, io::kAnyPort).value()->endpoint();
+    at = free_for_udp_and_tcp(loop);
     const auto opened = server.open(at, clients);
     REQUIRE(opened.has_value());
   }

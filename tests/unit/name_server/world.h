@@ -28,6 +28,16 @@ inline Bytes question(const std::string& hex_name, std::uint16_t id = 7) {
 inline const std::string kExample = "076578616d706c65047465737400";  // example.test
 inline const std::string kWeb = "0377656200";                        // web
 
+// A port that the kernel finds free for UDP may be taken for TCP, as by a connection that has
+// ended.
+inline Endpoint free_for_udp_and_tcp(io::EventLoop& loop) {
+  constexpr int kTries = 100;
+  for (int tries = 1;; ++tries) {
+    const Endpoint at = io::UdpSocket::open(loop, io::kAnyPort).value()->endpoint();
+    if (tries == kTries || io::TcpListener::open(loop, at, [](auto) {})) return at;
+  }
+}
+
 // One of a host's own name servers, over UDP and TCP.
 class MockServer {
  public:
@@ -35,7 +45,8 @@ class MockServer {
   using Answer = std::function<Bytes(ByteView question)>;
 
   MockServer(io::EventLoop& loop, Answer by)
-      : answer_(std::move(by)), udp_(io::UdpSocket::open(loop, io::kAnyPort).value()) {
+      : answer_(std::move(by)),
+        udp_(io::UdpSocket::open(loop, free_for_udp_and_tcp(loop)).value()) {
     udp_->start([this](std::span<const io::ReceivedDatagram> batch) {
       for (const io::ReceivedDatagram& datagram : batch) {
         ++asked;
