@@ -113,10 +113,11 @@ TEST_CASE("name server: TCP: one client holds few connections, and loses idle on
   World world;
   std::size_t closed = 0;
   std::vector<std::unique_ptr<io::TcpStream>> held;
-  for (std::size_t i = 0; i <= kConnectionsOfOneClientMax; ++i)
+  for (std::size_t i = 0; i <= kConnectionsOfOneClientMax; ++i) {
     held.push_back(world.connect({.on_data = [](ByteView) {},
                                   .on_closed = [&](const Error&) { ++closed; },
                                   .on_drained = nullptr}));
+  }
   CHECK(io::run_until(world.loop, [&] { return closed == 1; }));
   const TimePoint start = world.loop.now();
   CHECK(io::run_until(world.loop, [&] { return closed == held.size(); }));
