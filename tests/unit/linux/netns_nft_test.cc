@@ -160,7 +160,7 @@ TEST_CASE("change monitor: rules: a filter that may drop what is forwarded, and 
   CHECK(heard("chain inet known f { policy drop; }"));
   CHECK(heard("add table ip new; add chain ip new f { type filter hook forward priority 5; }"));
   CHECK_FALSE(heard("add chain ip new in { type filter hook input priority 5; policy drop; }"));
-  CHECK_FALSE(
+  CHECK(
       heard("add table ip6 new; add chain ip6 new f { type filter hook forward priority 5; "
             "policy drop; }"));
   CHECK_FALSE(
