@@ -99,7 +99,8 @@ class ManPages(unittest.TestCase):
 
 class OptionsFile(unittest.TestCase):
     def test_every_option_in_it_is_one_that_weaver_understands(self):
-        text = re.sub(r"^#([a-z0-9-]+ = )", r"\1", read(f"{SYSTEMD}/weaver.conf"), flags=re.MULTILINE)
+        text = re.sub(r"^#([a-z0-9-]+ = )", r"\1", read(f"{SYSTEMD}/weaver.conf"),
+                      flags=re.MULTILINE)
         # These cannot be set together with others.
         text = re.sub(r"^(resume|password-file|db-prefix) = .*$", "", text, flags=re.MULTILINE)
         with tempfile.TemporaryDirectory() as folder:
