@@ -48,9 +48,9 @@ class Containerd(Machine):
             f"exec ctr run --rm --cni --snapshotter native {IMAGE} {name} /bin/httpd -f -p 80 "
             "-h /www", background=True)
         end = time.monotonic() + 20
-        # The task can be entered while the network is still being set up, so its address proves
-        # nothing: the server starts when all plugins are done.
-        while self.execute(name, "/bin/fetch 127.0.0.1 80") != "here\n":
+        # The task runs when all plugins are done. To enter it earlier would race with its start.
+        while ("RUNNING" not in self.run("ctr task ls", check=False)
+               or self.execute(name, "/bin/fetch 127.0.0.1 80") != "here\n"):
             if time.monotonic() > end:
                 raise TimeoutError(f"{name} serves nothing: "
                                    f"{open(self.file('background.log')).read()}")
