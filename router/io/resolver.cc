@@ -18,7 +18,7 @@ namespace {
 StreamAddress to_stream_address(const addrinfo& found, std::uint16_t port) {
   IpSocketAddress address;
   std::memcpy(&address.six, found.ai_addr, std::min<std::size_t>(found.ai_addrlen, sizeof address));
-  return to_endpoint(address).with_port(port);
+  return address.endpoint().with_port(port);
 }
 
 Result<std::vector<StreamAddress>> ask_system(const std::string& host, std::uint16_t port,

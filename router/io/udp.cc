@@ -46,7 +46,7 @@ void set_dont_fragment(int fd, Family family, bool on) {
 
 // The kernel tells the route's MTU and source for connected sockets only.
 std::optional<OwnedFd> connected_socket(const IpAddr& from, const Endpoint& to) {
-  const IpSocketAddress address = to_sockaddr(to);
+  const IpSocketAddress address = IpSocketAddress::of(to);
   auto fd = open_socket(SOCK_DGRAM, address.any.sa_family);
   if (!fd) return std::nullopt;
   if (is_source(from, to) && !bind_socket(fd->value(), {.ip = from, .scope = to.scope})) {
@@ -64,7 +64,7 @@ struct SendBatch {
   std::array<SourceControl, kBatch> control;
 
   void fill(std::size_t i, const OutgoingDatagram& datagram) {
-    to[i] = to_sockaddr(datagram.to);
+    to[i] = IpSocketAddress::of(datagram.to);
     parts[i] = {const_cast<std::byte*>(datagram.bytes.data()), datagram.bytes.size()};
     msghdr header{};
     header.msg_name = &to[i];
@@ -140,7 +140,7 @@ struct ReceiveBatch {
     const std::size_t size = messages[i].msg_len;
     const ByteSpan all(bytes.get() + i * kDatagramMax, size);
     const std::size_t each = datagram_size(messages[i].msg_hdr, size);
-    const Endpoint sender = to_endpoint(from[i]);
+    const Endpoint sender = from[i].endpoint();
     std::size_t at = 0;
     do {
       const std::size_t length = std::min(each, size - at);

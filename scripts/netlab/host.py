@@ -155,7 +155,7 @@ class _Connection(http.client.HTTPConnection):
     def __init__(self, address, timeout):
         self._path = address if address.startswith("/") else None
         host, _, port = ("localhost", "", "80") if self._path else address.rpartition(":")
-        super().__init__(host or "127.0.0.1", int(port), timeout=timeout)
+        super().__init__(host.strip("[]") or "127.0.0.1", int(port), timeout=timeout)
 
     def connect(self):
         if self._path is None:

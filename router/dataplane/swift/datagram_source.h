@@ -11,7 +11,7 @@
 
 #include "base/bytes.h"
 #include "base/endpoint.h"
-#include "router/dataplane/swift/socket_address.h"
+#include "base/socket/ip_socket_address.h"
 
 namespace weft::swift {
 
@@ -44,7 +44,7 @@ class DatagramSource {
   std::unique_ptr<Byte[]> bytes_;  // kMessagesMax times kMessageSize; touched as far as filled
   std::vector<mmsghdr> headers_;
   std::vector<iovec> parts_;
-  std::vector<SocketAddress> from_;
+  std::vector<IpSocketAddress> from_;
   struct alignas(cmsghdr) Control {
     char bytes[kControlSize];
   };

@@ -12,8 +12,8 @@
 #include <poll.h>
 #include <sys/socket.h>
 
+#include "base/socket/ip_socket_address.h"
 #include "router/dataplane/swift/iovec.h"
-#include "router/dataplane/swift/socket_address.h"
 
 namespace weft::swift {
 namespace {
@@ -49,7 +49,7 @@ bool wait_for_room(int fd) {
 
 // The destination, source address and datagram size of one call.
 struct Envelope {
-  Envelope(const Train& train, std::uint16_t segment_size) : to(SocketAddress::of(train.to)) {
+  Envelope(const Train& train, std::uint16_t segment_size) : to(IpSocketAddress::of(train.to)) {
     const bool ipv4 = train.to.ip.is_ipv4();
     // The other end may have moved to the other family: then the kernel chooses.
     if (!train.local.any() && train.local.is_ipv4() == ipv4) add_source(train.local);
@@ -80,7 +80,7 @@ struct Envelope {
     return message;
   }
 
-  SocketAddress to;
+  IpSocketAddress to;
   Control control;
 };
 

@@ -12,7 +12,7 @@
 #include <sys/socket.h>
 
 #include "base/ensure.h"
-#include "router/dataplane/swift/socket_address.h"
+#include "base/socket/ip_socket_address.h"
 
 namespace weft::swift {
 namespace {
@@ -63,7 +63,7 @@ bool prepare_ipv6(int fd, const IpAddr& ip) {
 enum class Use { common, sending, first };
 
 Result<UniqueFd> open_socket(Endpoint at, Use use) {
-  const SocketAddress address = SocketAddress::of(at);
+  const IpSocketAddress address = IpSocketAddress::of(at);
   UniqueFd fd(::socket(address.any.sa_family, SOCK_DGRAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0));
   if (!fd.valid()) return failure("cannot open a socket");
   if (!set(fd.value(), IPPROTO_IP, IP_MTU_DISCOVER, kProbeMtu)) {
@@ -140,7 +140,7 @@ Result<WorkerSockets> open_worker(Endpoint at, int worker) {
 }  // namespace
 
 std::uint16_t port_of(const UniqueFd& socket) {
-  SocketAddress address;
+  IpSocketAddress address;
   socklen_t size = sizeof address;
   ensure(::getsockname(socket.value(), &address.any, &size) == 0, "a bound socket has an address");
   return address.endpoint().port;

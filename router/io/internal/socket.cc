@@ -50,51 +50,22 @@ SocketAddress to_socket_address(const StreamAddress& address) {
   if (const auto* path = std::get_if<UnixPath>(&address.where)) {
     return wrap(unix_address(path->path));
   }
-  const IpSocketAddress ip = to_sockaddr(std::get<Endpoint>(address.where));
+  const IpSocketAddress ip = IpSocketAddress::of(std::get<Endpoint>(address.where));
   return ip.any.sa_family == AF_INET ? wrap(ip.four) : wrap(ip.six);
-}
-
-IpSocketAddress to_sockaddr(const Endpoint& endpoint) {
-  IpSocketAddress address;
-  if (const auto ipv4 = endpoint.ip.ipv4()) {
-    address.four = {.sin_family = AF_INET,
-                    .sin_port = htons(endpoint.port),
-                    .sin_addr = {htonl(ipv4->value)},
-                    .sin_zero = {}};
-    return address;
-  }
-  address.six.sin6_family = AF_INET6;
-  address.six.sin6_port = htons(endpoint.port);
-  address.six.sin6_scope_id = endpoint.scope;
-  std::memcpy(&address.six.sin6_addr, endpoint.ip.octets().data(), IpAddr::kSize);
-  return address;
-}
-
-Endpoint to_endpoint(const IpSocketAddress& address) {
-  if (address.any.sa_family == AF_INET) {
-    return {.ip = Ipv4Addr{ntohl(address.four.sin_addr.s_addr)},
-            .port = ntohs(address.four.sin_port)};
-  }
-  if (address.any.sa_family != AF_INET6) return {};
-  IpAddr::Octets octets{};
-  std::memcpy(octets.data(), &address.six.sin6_addr, octets.size());
-  return {.ip = IpAddr(octets),
-          .port = ntohs(address.six.sin6_port),
-          .scope = address.six.sin6_scope_id};
 }
 
 Endpoint local_endpoint(int fd) {
   IpSocketAddress address;
   socklen_t size = sizeof address;
   if (::getsockname(fd, &address.any, &size) != 0) return {};
-  return to_endpoint(address);
+  return address.endpoint();
 }
 
 Endpoint remote_endpoint(int fd) {
   IpSocketAddress address;
   socklen_t size = sizeof address;
   if (::getpeername(fd, &address.any, &size) != 0) return {};
-  return to_endpoint(address);
+  return address.endpoint();
 }
 
 void set_option(int fd, int level, int name, int value) {
@@ -116,7 +87,7 @@ Result<OwnedFd> open_socket_for(int type, const IpAddr& ip) {
 }
 
 Result<> bind_socket(int fd, Endpoint at) {
-  const IpSocketAddress address = to_sockaddr(at);
+  const IpSocketAddress address = IpSocketAddress::of(at);
   if (::bind(fd, &address.any, address.size()) != 0) {
     return socket_error(errno, "cannot bind to the address");
   }

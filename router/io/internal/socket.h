@@ -10,6 +10,7 @@
 
 #include "base/endpoint.h"
 #include "base/result.h"
+#include "base/socket/ip_socket_address.h"
 #include "router/io/stream_address.h"
 
 namespace weft::io {
@@ -46,16 +47,6 @@ struct SocketAddress {
 };
 SocketAddress to_socket_address(const StreamAddress& address);
 
-// Has room for an address of either family. A socket of both families sends to either form.
-union IpSocketAddress {
-  sockaddr_in6 six{};
-  sockaddr_in four;
-  sockaddr any;
-  socklen_t size() const { return any.sa_family == AF_INET ? sizeof four : sizeof six; }
-};
-IpSocketAddress to_sockaddr(const Endpoint& endpoint);
-// Zeros if it is no IP address.
-Endpoint to_endpoint(const IpSocketAddress& address);
 Endpoint local_endpoint(int fd);
 Endpoint remote_endpoint(int fd);
 

@@ -10,15 +10,15 @@
 
 #include "base/endpoint.h"
 
-namespace weft::swift {
+namespace weft {
 
-union SocketAddress {
+union IpSocketAddress {
   sockaddr_in6 six{};
   sockaddr_in four;
   sockaddr any;
 
-  static SocketAddress of(const Endpoint& at) {
-    SocketAddress out;
+  static IpSocketAddress of(const Endpoint& at) {
+    IpSocketAddress out;
     if (at.ip.is_ipv4()) {
       out.four = {.sin_family = AF_INET,
                   .sin_port = htons(at.port),
@@ -35,14 +35,16 @@ union SocketAddress {
 
   socklen_t size() const { return any.sa_family == AF_INET ? sizeof four : sizeof six; }
 
+  // Zeros if it is no IP address.
   Endpoint endpoint() const {
     if (any.sa_family == AF_INET) {
       return {.ip = Ipv4Addr{ntohl(four.sin_addr.s_addr)}, .port = ntohs(four.sin_port)};
     }
+    if (any.sa_family != AF_INET6) return {};
     IpAddr::Octets octets{};
     std::memcpy(octets.data(), &six.sin6_addr, octets.size());
     return {.ip = IpAddr(octets), .port = ntohs(six.sin6_port), .scope = six.sin6_scope_id};
   }
 };
 
-}  // namespace weft::swift
+}  // namespace weft
