@@ -8,8 +8,8 @@ import subprocess
 import tempfile
 
 import released
-from harness import (PREFIX, ROOT, Transfer, check, lab, main, netns, ping, pod_address, running,
-                     state, status, wait_for)
+from harness import (PREFIX, ROOT, Transfer, check, empty_lab, lab, main, netns, ping, pod_address,
+                     running, state, status, wait_for)
 
 PATIENCE = 40  # seconds
 FIREWALL = """\
@@ -129,6 +129,63 @@ def opening():
         reaches("p1", "p2", "pods go on over link-local addresses")
 
 
+def narrow_underlay():
+    """IPv6 needs packets of 1,280 bytes, which do not fit into one datagram there."""
+    with empty_lab():
+        mesh = state()
+        mesh.prepare(2, "x", "full", ["--ipalloc-range6=fd10:32::/64", "--ipalloc-families=ipv6"])
+        mesh.set_underlay(["ipv6"] * 2)
+        for host in mesh.hosts():
+            netns.ip(host.ns, "link set eth0 mtu 1300")
+        mesh.launch_all()
+        mesh.wait_ready()
+        for number in (1, 2):
+            lab("pod", "add", f"p{number}", f"h{number}")
+        check("pods have an MTU of 1280", "mtu 1280" in lab("exec", "p1", "ip", "link"))
+        for overlay, flags in (("swift", []), ("sleeve", ["--overlays=sleeve"])):
+            if flags:
+                restart("h2", *mesh.state["hosts"]["h2"]["flags"], *flags)
+            link("h1", f"established encrypted +{overlay} ", f"{overlay} on an underlay of 1300")
+            wait_for("it carries packets of 1,280 bytes", PATIENCE, lambda: " 3 received" in lab(
+                "exec", "p1", "ping", "-c3", "-i0.05", "-W1", "-Mdo", "-s1232", pod_address("p2"),
+                fails=True))
+
+
+def name_of_both_families():
+    with running("--hosts", "2", "--underlay", "both", "--no-pods", "--", "--host=::"):
+        h1 = state().host("h1")
+        with open(f"{h1.folder}/hosts", "w", encoding="utf-8") as file:
+            file.write("fd99::2 other\n10.99.0.2 other\n")
+        netns.sh(*h1.command("mount", "--bind", file.name, "/etc/hosts"))
+        for host in ("h1", "h2"):
+            weave(host, "connect", "--replace")
+        restart("h2", "--host=::", "--resume")  # ends the link that the lab made
+        weave("h1", "connect", "other")
+        link("h1", r"-> 10\.99\.0\.2:6783 +established", "a name with both is dialled by IPv4")
+        lab("stop", "h2")
+        netns.ip(f"{PREFIX}h2", "addr del 10.99.0.2/24 dev eth0")
+        lab("start", "h2", "--", "--host=::", "--resume")
+        link("h1", r"-> \[fd99::2\]:6783 +established", "and by IPv6 when IPv4 is cut")
+
+
+def http_api():
+    def answer(host, method, url):
+        return lab("exec", host, "curl", "-s", "-o/dev/null", "-w%{http_code}", f"-X{method}", url,
+                   fails=True)
+
+    with running("--hosts", "2", "--underlay", "both", "--no-pods"):
+        restart("h1", "--http-addr=:6784", "--host=::")
+        check("another host may read the API by IPv6",
+              answer("h2", "GET", "http://[fd99::1]:6784/status") == "200")
+        check("but not change anything",
+              answer("h2", "POST", "http://[fd99::1]:6784/ip/x") == "403")
+        check("this host may", answer("h1", "POST", "http://[::1]:6784/ip/x") == "200")
+        restart("h1", "--http-addr=[::1]:6784")
+        check("an API at [::1] is this host's alone",
+              [answer("h1", "GET", "http://[::1]:6784/status"),
+               answer("h2", "GET", "http://[fd99::1]:6784/status")] == ["200", "000"])
+
+
 def way_to(host, other):
     return next((line for line in status(host, "paths").splitlines() if f"({other})" in line), "")
 
@@ -179,4 +236,5 @@ def invitation():
             inviting.communicate(timeout=90)
 
 
-main(overlays, both_families, opening, direct_path, invitation)
+main(overlays, both_families, opening, narrow_underlay, name_of_both_families, http_api,
+     direct_path, invitation)
