@@ -78,7 +78,8 @@ OPTIONS = [
            "`{type: bandwidth, capabilities: {bandwidth: true}}`. Nodes must have their programs."),
     Option("trust.door", "weave", {"enum": ["weave", "secret", "invited"]},
            "WEFT_DOOR: who may enter the encrypted mesh beside the cluster's nodes. weave: who has "
-           "the password; secret: the same, but neither Weave nor an older Weft; invited: nobody."),
+           "the password; secret: the same, but neither Weave nor early Weft 0.1.0; invited: "
+           "nobody."),
     Option("moveFromWeave", True, SWITCH,
            "Let the nodes' service account read pods and namespaces, which Weave's network policy "
            "controller must on nodes whose turn has not come. False: no node runs Weave. With "

@@ -46,7 +46,7 @@ cni:
   chain: []
 trust:
   # WEFT_DOOR: who may enter the encrypted mesh beside the cluster's nodes. weave: who has the
-  # password; secret: the same, but neither Weave nor an older Weft; invited: nobody.
+  # password; secret: the same, but neither Weave nor early Weft 0.1.0; invited: nobody.
   door: weave
 # Let the nodes' service account read pods and namespaces, which Weave's network policy controller
 # must on nodes whose turn has not come. False: no node runs Weave. With policy.enabled they may in
