@@ -2,7 +2,7 @@
 """A real Kubernetes cluster on this machine, as network namespaces: a control plane and N nodes.
 
   cluster up [--nodes N]            builds what it needs (once), boots, waits for the nodes
-             [--families both]      dual stack, node kN also at fd99::N; needs WEFT_KUBERNETES
+             [--families both|ipv6] dual stack, or IPv6 alone; node kN is at fd99::N
   cluster install                   builds Weft's image, loads it into the nodes, applies its file
   cluster image ARCHIVE             loads a container image into every node
   cluster kubectl ARGS…             as the cluster's administrator
@@ -25,21 +25,22 @@ import os
 import subprocess
 import sys
 
-from netlab import netns
+from netlab import netns, underlay
 
 from . import cluster as cluster_of
 from . import e2e, testing, weft
 
 
 def parse(argv):
+    if argv[:1] == ["kubectl"]:  # argparse would take a first word such as -n for its own
+        return argparse.Namespace(command="kubectl", argv=argv[1:])
     parser = argparse.ArgumentParser(prog="cluster", description=__doc__,
                                      formatter_class=argparse.RawDescriptionHelpFormatter)
     commands = parser.add_subparsers(dest="command", required=True, metavar="COMMAND")
     up = commands.add_parser("up")
     up.add_argument("--nodes", type=int, default=3, choices=range(1, 21), metavar="N")
-    up.add_argument("--families", default="ipv4", choices=("ipv4", "both"))
+    up.add_argument("--families", default="ipv4", choices=underlay.KINDS)
     commands.add_parser("image").add_argument("archive")
-    commands.add_parser("kubectl", add_help=False).add_argument("argv", nargs=argparse.REMAINDER)
     node = commands.add_parser("node")
     node.add_argument("name")
     node.add_argument("argv", nargs=argparse.REMAINDER)

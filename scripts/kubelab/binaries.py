@@ -11,6 +11,7 @@ from netlab import netns
 
 PROGRAMS = ("kube-apiserver", "kube-controller-manager", "kube-scheduler", "kubelet", "kube-proxy",
             "kubectl")
+E2E_PROGRAMS = ("agnhost", "e2e.test", "ginkgo")
 GO_BIN = "/usr/lib/go-1.19/bin"
 PACKAGE = "k8s.io/kubernetes"
 # Folders whose definitions the API server has no use for.
@@ -114,29 +115,39 @@ def _go_env(cache):
 
 
 def make_e2e(cache):
-    """Builds the end-to-end tests and the server that they talk to, if they are missing; the path
-    of the tests."""
+    """Builds what is missing of the end-to-end tests, the server that they talk to, and the program
+    that runs several at once; gives their folder."""
     folder = make(cache)
     with open(f"{cache}/lock", "w") as lock:
         fcntl.flock(lock, fcntl.LOCK_EX)
-        if not all(os.path.exists(f"{folder}/{name}") for name in ("e2e.test", "agnhost")):
-            print(f"building e2e.test and agnhost into {folder}", flush=True)
+        if not all(os.path.exists(f"{folder}/{name}") for name in E2E_PROGRAMS):
+            print(f"building {', '.join(E2E_PROGRAMS)} into {folder}", flush=True)
             _build_e2e(cache, _source(cache), folder)
-    return f"{folder}/e2e.test"
+    return folder
+
+
+def _bracket_addresses(source):
+    """The policy tests of 1.20 write ADDRESS:PORT, which is no address with IPv6. Go takes brackets
+    around either family."""
+    with open(f"{source}/test/e2e/network/network_policy.go", "r+", encoding="utf-8") as file:
+        text = file.read()
+        file.seek(0)
+        file.write(text.replace("connect %s:%d", "connect '[%s]:%d'"))
 
 
 def _build_e2e(cache, source, folder):
     """The tests have their manifests compiled in, by a generator that is among the sources."""
     new = f"{cache}/new"
+    _bracket_addresses(source)
     _go(cache, source, "build", "-o", f"{new}/go-bindata",
         f"{PACKAGE}/vendor/github.com/go-bindata/go-bindata/go-bindata")
     subprocess.run([f"{new}/go-bindata", "-nometadata", "-o", "test/e2e/generated/bindata.go",
                     "-pkg", "generated", "-ignore", r"\.(jpg|png|md)$", "-ignore",
                     r"BUILD(\.bazel)?$", *(f"test/{part}/..." for part in BINDATA)],
                    cwd=source, check=True)
-    _go(cache, source, "build", "-ldflags", "-s -w", "-o", f"{new}/agnhost",
-        f"{PACKAGE}/test/images/agnhost")
+    _go(cache, source, "build", "-ldflags", "-s -w", "-o", f"{new}/",
+        f"{PACKAGE}/test/images/agnhost", f"{PACKAGE}/vendor/github.com/onsi/ginkgo/ginkgo")
     _go(cache, source, "test", "-c", "-ldflags", "-s -w", "-o", f"{new}/e2e.test",
         f"{PACKAGE}/test/e2e")
-    for name in ("agnhost", "e2e.test"):
+    for name in E2E_PROGRAMS:
         os.replace(f"{new}/{name}", f"{folder}/{name}")

@@ -83,14 +83,13 @@ class Cluster:
             raise netns.LabError(f"a cluster is up (or left over) under {self.settings.folder}; "
                                  "`cluster down` first")
         cache, version = self.settings.cache, self.settings.kubernetes
-        if families != "ipv4" and not version:
-            raise netns.LabError("dual stack is an experiment in Debian's Kubernetes; "
-                                 "take another, as by WEFT_KUBERNETES=1.34")
+        alpha = families == "both" and (version or "1.20").split(".")[1] == "20"
+        common = {"families": families, "gates": ["IPv6DualStack"] if alpha else []}
         programs = conda.make(cache, version) if version else binaries.make(cache)
         archives = images.make(self.settings.cache)
         os.makedirs(self.settings.folder, mode=0o700, exist_ok=True)
-        self.state = {"binaries": programs, "control-plane": {"families": families},
-                      "families": families, "nodes": {}, "next": 1,
+        self.state = {"binaries": programs, "control-plane": dict(common), "common": common,
+                      "nodes": {}, "next": 1,
                       "images": list(archives.values())}
         self.save()
         self.authority.make()
@@ -108,8 +107,7 @@ class Cluster:
             for name in names:
                 self.state["nodes"][name] = {
                     "gateway": underlay.address(CONTROL_PLANE_NUMBER),
-                    "gateway6": underlay.address6(CONTROL_PLANE_NUMBER),
-                    "families": self.state.get("families", "ipv4")}
+                    "gateway6": underlay.address6(CONTROL_PLANE_NUMBER), **self.state["common"]}
             each([lambda name=name: self._boot_new(name) for name in names])
         self._wait_registered(names)
         return names

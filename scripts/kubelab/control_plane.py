@@ -8,10 +8,14 @@ from netlab import netns
 
 from . import machine
 
+POD_RANGE = "10.32.0.0/12"
+POD_RANGE6 = "fd10:32::/48"
 SERVICE_RANGE = "10.96.0.0/16"
 SERVICE_RANGE6 = "fd96::/112"
 SERVICE_ADDRESS = "10.96.0.1"  # the first of the range is the API server's
+SERVICE_ADDRESS6 = "fd96::1"
 DNS_ADDRESS = "10.96.0.10"  # kubelet wants one to write into pods
+DNS_ADDRESS6 = "fd96::a"
 PORT = 6443
 READY_SECONDS = 120
 
@@ -21,7 +25,7 @@ class ControlPlane(machine.Machine):
         super().__init__(*arguments)
         self.binaries = binaries
         self.authority = authority
-        self.server = f"https://{self.address}:{PORT}"
+        self.server = f"https://{self.primary(self.address, f'[{self.address}]')}:{PORT}"
 
     def boot(self):
         self._issue()
@@ -35,7 +39,7 @@ class ControlPlane(machine.Machine):
         pki = self.authority
         names = ["DNS:kubernetes", "DNS:kubernetes.default", "DNS:kubernetes.default.svc",
                  "DNS:kubernetes.default.svc.cluster.local", "DNS:localhost", "IP:127.0.0.1",
-                 f"IP:{SERVICE_ADDRESS}", f"IP:{self.address}"]
+                 f"IP:{SERVICE_ADDRESS}", f"IP:{SERVICE_ADDRESS6}", f"IP:{self.address}"]
         pki.issue("apiserver", "kube-apiserver", "system:masters", names)
         pki.issue("admin", "admin", "system:masters")
         pki.kubeconfig("admin", self.server)
@@ -57,7 +61,7 @@ class ControlPlane(machine.Machine):
             f"{self.binaries}/kube-apiserver", "--v=1", "--etcd-servers=http://127.0.0.1:2379",
             f"--advertise-address={self.address}", f"--secure-port={PORT}",
             f"--service-cluster-ip-range={self.by_family(SERVICE_RANGE, SERVICE_RANGE6)}",
-            "--authorization-mode=Node,RBAC",
+            "--authorization-mode=Node,RBAC", *self.gates(),
             "--enable-admission-plugins=NodeRestriction", "--allow-privileged=true",
             f"--client-ca-file={pki.ca}", f"--tls-cert-file={pki.certificate('apiserver')}",
             f"--tls-private-key-file={pki.key('apiserver')}",
@@ -89,12 +93,14 @@ class ControlPlane(machine.Machine):
     def _start_client(self, name):
         pki = self.authority
         argv = [f"{self.binaries}/{name}", "--v=1", "--leader-elect=false", "--profiling=false",
-                f"--kubeconfig={pki.folder}/{name}.kubeconfig"]
+                f"--kubeconfig={pki.folder}/{name}.kubeconfig", *self.gates()]
         if name == "kube-controller-manager":
             argv += [f"--root-ca-file={pki.ca}", "--use-service-account-credentials=true",
                      f"--service-account-private-key-file={pki.key('service-accounts')}",
                      f"--cluster-signing-cert-file={pki.ca}",
                      f"--cluster-signing-key-file={pki.folder}/ca.key"]
+            if self.families == "both":  # Weft ignores them; a test of dual stack looks for them
+                argv += ["--allocate-node-cidrs", f"--cluster-cidr={POD_RANGE},{POD_RANGE6}"]
         # It ends itself when the API server is away for long, as it would be restarted elsewhere.
         loop = 'while :; do "$@"; sleep 2; done'
         self.start(name, ["/bin/sh", "-c", loop, name, *argv])

@@ -66,20 +66,29 @@ class Machine:
         self.switch = switch
         self.folder = folder
         self.record = record
-        self.address = underlay.address(number)
+        self.families = record.get("families", "ipv4")
+        self.address = self.primary(underlay.address(number), underlay.address6(number))
+
+    def each_family(self, ipv4, ipv6):
+        """Those of the two whose family the cluster has."""
+        return {"ipv4": [ipv4], "ipv6": [ipv6], "both": [ipv4, ipv6]}[self.families]
+
+    def primary(self, ipv4, ipv6):
+        return self.each_family(ipv4, ipv6)[0]
 
     def by_family(self, ipv4, ipv6):
-        """The value of a flag that takes one of each family that the cluster has."""
-        return f"{ipv4},{ipv6}" if self.has_ipv6() else ipv4
+        """The value of a flag that takes one of each family."""
+        return ",".join(self.each_family(ipv4, ipv6))
 
-    def has_ipv6(self):
-        return self.record.get("families") == "both"
+    def gates(self):
+        """Flags for each of Kubernetes' daemons. Up to 1.20 dual stack is off by default."""
+        return [f"--feature-gates={gate}=true" for gate in self.record.get("gates", ())]
 
     def power_on(self):
         """Network, namespaces and mounts; no daemon yet."""
         os.makedirs(self.folder, exist_ok=True)
         underlay.connect(self.switch, self.number, self.ns)
-        underlay.set_kind(self.number, self.ns, self.record.get("families", "ipv4"))
+        underlay.set_kind(self.number, self.ns, self.families)
         with open(f"{self.folder}/init", "w") as file:
             file.write(INIT)
         env = dict(os.environ, LAB_HOST_DIR=self.folder,

@@ -10,8 +10,6 @@ from netlab import netns, underlay
 
 from . import control_plane, images, machine
 
-POD_RANGE = "10.32.0.0/12"
-POD_RANGE6 = "fd10:32::/48"
 CNI_PLUGINS = ("loopback", "portmap", "bandwidth", "tuning", "bridge", "host-local", "ptp")
 CONTAINERD_SOCKET = "/run/containerd/containerd.sock"
 RUNTIME_SECONDS = 30
@@ -51,10 +49,9 @@ class Node(machine.Machine):
         self.power_on()
         # The way out of the underlay; a service's address needs a route before it is translated.
         # Kubelet asks the clouds' metadata server who it is; it shall not wait for an answer.
-        netns.ip(self.ns, f"route add default via {self.record['gateway']}",
+        gateways = self.each_family(self.record["gateway"], self.record["gateway6"])
+        netns.ip(self.ns, *(f"route add default via {gateway}" for gateway in gateways),
                  "route add unreachable 169.254.0.0/16")
-        if self.has_ipv6():
-            netns.ip(self.ns, f"route add default via {self.record['gateway6']}")
         if not self.record.get("prepared"):
             self._prepare()
             self.record["prepared"] = True
@@ -112,7 +109,7 @@ class Node(machine.Machine):
                              "nodefs.inodesFree": "0%", "imagefs.available": "0%"},
             "imageGCHighThresholdPercent": 100, "imageGCLowThresholdPercent": 99,
             "resolvConf": f"{self.folder}/resolv.conf", "clusterDomain": "cluster.local",
-            "clusterDNS": [control_plane.DNS_ADDRESS],
+            "clusterDNS": [self.primary(control_plane.DNS_ADDRESS, control_plane.DNS_ADDRESS6)],
             "staticPodPath": f"{self.folder}/static-pods", "maxPods": 60,
             "nodeStatusUpdateFrequency": "5s", "serializeImagePulls": False,
             "kubeAPIQPS": 50, "kubeAPIBurst": 100, "registryPullQPS": 0,
@@ -129,7 +126,7 @@ class Node(machine.Machine):
         self.start("kubelet", [
             f"{self.binaries}/kubelet", "--v=1", f"--config={self.folder}/kubelet.json",
             f"--kubeconfig={pki.folder}/kubelet-{self.name}.kubeconfig",
-            f"--hostname-override={self.name}",
+            f"--hostname-override={self.name}", *self.gates(),
             f"--node-ip={self.by_family(self.address, underlay.address6(self.number))}",
             *([remote] if "--container-runtime string" in known else []),
             f"--container-runtime-endpoint=unix://{CONTAINERD_SOCKET}",
@@ -150,8 +147,8 @@ class Node(machine.Machine):
         self.start("kube-proxy", [
             f"{self.binaries}/kube-proxy", "--v=1", "--proxy-mode=iptables",
             f"--kubeconfig={self.authority.folder}/kube-proxy.kubeconfig",
-            f"--hostname-override={self.name}",
-            f"--cluster-cidr={self.by_family(POD_RANGE, POD_RANGE6)}",
+            f"--hostname-override={self.name}", *self.gates(),
+            f"--cluster-cidr={self.by_family(control_plane.POD_RANGE, control_plane.POD_RANGE6)}",
             "--conntrack-max-per-core=0", "--conntrack-min=0", "--oom-score-adj=0",
             "--conntrack-tcp-timeout-established=0s", "--conntrack-tcp-timeout-close-wait=0s",
             "--iptables-min-sync-period=100ms"])

@@ -1,13 +1,17 @@
 # SPDX-License-Identifier: Apache-2.0
 """Weft on the cluster, as a user installs it: its image in every node, its one file applied."""
+import json
 import os
 import subprocess
 
 from . import cluster as cluster_of
+from . import control_plane
 
 DEPLOY = f"{cluster_of.ROOT}/scripts/deploy"
 MANIFEST = f"{DEPLOY}/kubernetes/weave-daemonset-k8s.yaml"
 MADE = f"{cluster_of.ROOT}/build/image"  # by scripts/deploy/image
+DAEMON_SETS = ("ds/weave-net", "ds/weave-net-standby")
+IPV6_ALONE = {"IPALLOC_RANGE6": control_plane.POD_RANGE6, "IPALLOC_FAMILIES": "ipv6"}
 
 
 def image(cluster):
@@ -35,7 +39,25 @@ def uninstaller(cluster):
 
 
 def apply(cluster):
-    cluster.kubectl("apply", "-f", manifest(cluster))
+    """As it is, unless the cluster has no IPv4."""
+    if cluster.control_plane().families != "ipv6":
+        cluster.kubectl("apply", "-f", manifest(cluster))
+        return
+    objects = json.loads(cluster.kubectl("apply", "--dry-run=client", "-o", "json", "-f",
+                                         manifest(cluster)))
+    pods = [item["spec"]["template"]["spec"] for item in objects["items"]
+            if item["kind"] == "DaemonSet"]
+    for pod in pods:
+        weave = next(container for container in pod["containers"] if container["name"] == "weave")
+        weave["env"] += [{"name": name, "value": value} for name, value in IPV6_ALONE.items()]
+    cluster.kubectl("apply", "-f", "-", stdin=json.dumps(objects))
+
+
+def set_variable(cluster, setting):
+    """NAME=VALUE, or NAME- to remove it; returns when all of Weft's pods have it."""
+    cluster.kubectl("-n", "kube-system", "set", "env", *DAEMON_SETS, "-c", "weave", setting)
+    for name in DAEMON_SETS:
+        cluster.kubectl("-n", "kube-system", "rollout", "status", name, "--timeout=300s")
 
 
 def install(cluster):

@@ -8,8 +8,8 @@ import signal
 import time
 
 from harness import (SPACE, SYSTEM, WEB_PORT, all_web_pods, api, api_of, apply, check, cluster,
-                     ensure_installed, fetch, images, kubectl, main, pod_spec, service, start_web,
-                     until, wait_for, weave_pods, web_container)
+                     dns_container, ensure_installed, fetch, images, kubectl, main, pod_spec,
+                     service, start_web, until, wait_for, weave_pods, web_container)
 from kubelab.control_plane import DNS_ADDRESS
 from netlab import netns
 
@@ -159,13 +159,9 @@ def test_names():
 def start_dns(node, address):
     labels = {"k8s-app": "kube-dns"}
     meta = {"name": "kube-dns", "namespace": SYSTEM, "labels": labels}
-    serve = ("echo root:x:0:0::/:/bin/sh >/etc/passwd; exec /usr/sbin/dnsmasq --keep-in-foreground "
-             "--user=root --pid-file=/tmp/pid --no-resolv --no-hosts --local=/cluster.local/ "
-             f"--host-record={NAME},{address}")
-    container = {"name": "dns", "image": images.DNS, "imagePullPolicy": "Never",
-                 "command": ["/bin/sh", "-c", serve]}
+
     apply({"apiVersion": "v1", "kind": "Pod", "metadata": meta,
-           "spec": pod_spec(container, nodeName=node.name)},
+           "spec": pod_spec(dns_container(NAME, address), nodeName=node.name)},
           {"apiVersion": "v1", "kind": "Service", "metadata": meta, "spec": {
               "clusterIP": DNS_ADDRESS, "selector": labels,
               "ports": [{"name": "dns", "port": 53, "protocol": "UDP"}]}})

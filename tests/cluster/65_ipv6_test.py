@@ -1,22 +1,16 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
-"""A dual-stack cluster, as docs/ipv6.md makes one of a running one: pods, Services, node ports and
-policies by both families. Needs `cluster up --families both`."""
+"""Pods, Services, node ports, names and policies by IPv6: in a cluster of `up --families both`,
+which gets IPv6 as docs/ipv6.md says, or in one of `up --families ipv6`."""
 import ipaddress
 
-from harness import (SPACE, SYSTEM, WEB_PORT, Pod, api, apply, check, cluster, ensure_installed,
-                     fetch, kubectl, main, pod_spec, service, status, until, wait_for,
-                     web_container)
-from kubelab import node as node_of
+from harness import (SPACE, WEB_PORT, Pod, api, apply, check, cluster, dns_container,
+                     ensure_installed, fetch, kubectl, main, pod_spec, service, status, until,
+                     wait_for, web_container)
+from kubelab import control_plane, images, weft
 from netlab import underlay
 
-DAEMON_SETS = ("ds/weave-net", "ds/weave-net-standby")
-
-
-def set_range(setting):
-    kubectl("-n", SYSTEM, "set", "env", *DAEMON_SETS, "-c", "weave", setting)
-    for name in DAEMON_SETS:
-        kubectl("-n", SYSTEM, "rollout", "status", name, "--timeout=300s")
+NAME = "server.default.svc.cluster.local"
 
 
 def start(name, node, **labels):
@@ -42,10 +36,12 @@ def answer(ns, address, port=WEB_PORT):
 
 
 def services(server, client, nodes):
-    apply({"apiVersion": "v1", "kind": "Service", "metadata": {"name": "both", "namespace": SPACE},
-           "spec": {"type": "NodePort", "ipFamilyPolicy": "RequireDualStack",
+    apply({"apiVersion": "v1", "kind": "Service",
+           "metadata": {"name": "server", "namespace": SPACE},
+           "spec": {"type": "NodePort", "ipFamilyPolicy": "PreferDualStack",
                     "selector": {"is": "server"}, "ports": [{"port": 80, "targetPort": WEB_PORT}]}})
-    spec = service("both")
+    spec = service("server")
+    check("a Service has the families of its pod", len(spec["clusterIPs"]) == len(server.addresses))
     for address in spec["clusterIPs"]:
         for pod in (client, server):
             wait_for(f"{pod.name} reaches the Service at {address}", 30,
@@ -54,6 +50,21 @@ def services(server, client, nodes):
         wait_for(f"the node port answers by IPv6 on {node.name}", 30, lambda: "server" in answer(
             cluster().control_plane().ns, underlay.address6(node.number),
             spec["ports"][0]["nodePort"]))
+
+
+def names(client, node):
+    """A DNS server in a pod, behind a Service that has IPv6 alone."""
+    cluster().import_image(images.make_dns(cluster().settings.cache))
+    address = service("server")["clusterIPs"][-1]
+    meta = {"name": "dns6", "namespace": SPACE, "labels": {"is": "dns6"}}
+    apply({"apiVersion": "v1", "kind": "Pod", "metadata": meta,
+           "spec": pod_spec(dns_container(NAME, address), nodeName=node.name)},
+          {"apiVersion": "v1", "kind": "Service", "metadata": meta, "spec": {
+              "ipFamilies": ["IPv6"], "selector": meta["labels"],
+              "ports": [{"port": 53, "protocol": "UDP"}]}})
+    server = service("dns6")["clusterIP"]
+    wait_for(f"a pod asks {server} for a name, and gets its AAAA record", 60, lambda: address in (
+        kubectl("exec", "-n", SPACE, client.name, "--", "nslookup", "-type=AAAA", NAME, server)))
 
 
 def policies(server, friend, other):
@@ -67,40 +78,64 @@ def policies(server, friend, other):
                "metadata": {"name": "server", "namespace": SPACE},
                "spec": {"podSelector": {"matchLabels": {"is": "server"}},
                         "policyTypes": ["Ingress"], "ingress": [{"from": list(peers)}]}})
-    holds("without a policy both families are open", [True] * 4)
+    def of(ipv4, ipv6):
+        return cluster().control_plane().each_family(ipv4, ipv6)
+
+    holds("without a policy all is open", of(True, True) * 2)
     admit({"podSelector": {"matchLabels": {"is": "friend"}}})
-    holds("a label admits by both families, and closes both for others", [True, True, False, False])
-    admit({"ipBlock": {"cidr": "::/0", "except": [f"{friend.addresses[1]}/128"]}})
-    holds("a block admits its own family alone", [False, False, False, True])
+    holds("a label admits by each family, and closes each for others",
+          of(True, True) + of(False, False))
+    admit({"ipBlock": {"cidr": "::/0", "except": [f"{friend.addresses[-1]}/128"]}})
+    holds("a block admits its own family alone", of(False, False) + of(False, True))
+
+
+def by_ipv6(server):
+    first, second = cluster().nodes()[:2]
+    friend, other = start("friend", first), start("other", first)
+    wait_for("a pod reaches it by IPv6, with its own address", 30,
+             lambda: friend.addresses[-1] in answer(friend.netns(), server.addresses[-1]))
+    wait_for("so does another node", 30, lambda: answer(first.ns, server.addresses[-1]))
+    services(server, friend, (first, second))
+    names(friend, second)
+    policies(server, friend, other)
+    check("status has nothing to say against it", "Degraded" not in status(first), status(first))
+
+
+def test_ipv6_alone():
+    if cluster().control_plane().families != "ipv6":
+        print("SKIP: IPv6 alone: the cluster has IPv4")
+        return
+    ensure_installed()
+    first, second = cluster().nodes()[:2]
+    server = start("server", second)
+    check("a pod has IPv6 alone", [address[:8] for address in server.addresses] == ["fd10:32:"],
+          str(server.addresses))
+    wait_for("nodes find each other by IPv6", 30, lambda: any(
+        "[fd99::2]" in line and "established" in line
+        for line in status(first, "connections").splitlines()))
+    by_ipv6(server)
 
 
 def test_dual_stack():
-    if cluster().state.get("families") != "both":
-        print("SKIP: dual stack: the cluster has IPv4 alone")
+    if cluster().control_plane().families != "both":
+        print("SKIP: dual stack: the cluster has one family")
         return
     ensure_installed()
     first, second = cluster().nodes()[:2]
     older = start("older", first)
-    set_range(f"IPALLOC_RANGE6={node_of.POD_RANGE6}")
+    weft.set_variable(cluster(), f"IPALLOC_RANGE6={control_plane.POD_RANGE6}")
     try:
         server = start("server", second)
-        friend, other = start("friend", first), start("other", first)
         number = int(ipaddress.ip_address(server.address))
         check("a new pod has its number in both spellings", server.addresses
               == [server.address, str(ipaddress.ip_address("fd10:32::") + number)],
               str(server.addresses))
         wait_for("a pod of before reaches it by IPv4", 30,
                  lambda: answer(older.netns(), server.address))
-        wait_for("a new one by IPv6, with its own address", 30,
-                 lambda: friend.addresses[1] in answer(friend.netns(), server.addresses[1]))
-        wait_for("so does another node", 30, lambda: answer(first.ns, server.addresses[1]))
-        services(server, friend, (first, second))
-        policies(server, friend, other)
-        check("status has nothing to say against it", "Degraded" not in status(first),
-              status(first))
+        by_ipv6(server)
     finally:
-        set_range("IPALLOC_RANGE6-")
+        weft.set_variable(cluster(), "IPALLOC_RANGE6-")
 
 
 if __name__ == "__main__":
-    main(test_dual_stack)
+    main(test_dual_stack, test_ipv6_alone)

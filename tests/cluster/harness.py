@@ -144,6 +144,15 @@ def web_container():
             "ports": [{"containerPort": WEB_PORT}]}
 
 
+def dns_container(name, address):
+    """A DNS server that knows one name. Its image is that of images.make_dns."""
+    serve = ("echo root:x:0:0::/:/bin/sh >/etc/passwd; exec /usr/sbin/dnsmasq --keep-in-foreground "
+             "--user=root --pid-file=/tmp/pid --no-resolv --no-hosts --local=/cluster.local/ "
+             f"--host-record={name},{address}")
+    return {"name": "dns", "image": images.DNS, "imagePullPolicy": "Never",
+            "command": ["/bin/sh", "-c", serve]}
+
+
 def pod_spec(container, **more):
     return {"terminationGracePeriodSeconds": 0, "automountServiceAccountToken": False,
             "containers": [container], **more}
