@@ -296,7 +296,8 @@ ExitCode revoke(const Context& context, const RevokeOptions& options) {
   auto chosen = choose(before, options.host);
   if (auto* why = std::get_if<std::string>(&chosen)) return context.fail(*why);
   const auto& host = std::get<NamedHost>(chosen);
-  if (!before.keyless.empty() && !options.keep_secret && !options.force) {
+  const bool cuts_off = !before.keyless.empty() && !options.keep_secret;
+  if (cuts_off && !options.force) {
     return context.fail("the secret changes with this, which cuts off " +
                         labels_of(before.keyless) +
                         " (Weave, or an older Weft). If that is meant: --force. Or --keep-secret: "
@@ -327,6 +328,9 @@ ExitCode revoke(const Context& context, const RevokeOptions& options) {
                                [&](const NamedHost& other) { return other.name == host.name; });
   });
   tell_revoked(context, host, before, spread);
+  if (cuts_off) {
+    context.err << "Cut off until they have the new secret: " << labels_of(before.keyless) << ".\n";
+  }
   context.err << take_addresses(context, host) << "\n";
   return ExitCode::done;
 }

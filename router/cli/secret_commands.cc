@@ -198,6 +198,9 @@ ExitCode finish_change(const Context& context, const SecretOptions& options) {
   secrets.erase(secrets.begin() + 1, secrets.end());
   if (const std::string why = signer.hand_over(); !why.empty()) return context.fail(why);
   context.err << "Only the newest secret is accepted now.\n";
+  if (count_users_of_older(progress) != 0) {
+    context.err << "Cut off until they have it: " << users_of_older(progress) << ".\n";
+  }
   tell_newcomers(context, progress);
   // They joined by the older one while the change went on, so they were not given the newest.
   std::vector<NamedHost> lost = progress.behind;
@@ -220,12 +223,14 @@ ExitCode set_door(const Context& context, const SecretOptions& options) {
   if (auto* complaint = std::get_if<Complaint>(&answer)) return context.fail(complaint->text);
   const auto& before = std::get<SecretProgress>(answer);
   const auto& keyless = before.keyless;
-  if (options.door != "weave" && !keyless.empty() && !options.force) {
+  const bool cuts_off = options.door != "weave" && !keyless.empty();
+  if (cuts_off && !options.force) {
     return context.fail("this would cut off " + labels_of(keyless) +
                         " (Weave, or an older Weft). If that is meant: --force");
   }
   signer.charter().door = trust::parse_door(options.door).value_or(signer.charter().door);
   if (const std::string why = signer.hand_over(); !why.empty()) return context.fail(why);
+  if (cuts_off) context.err << "Cut off: " << labels_of(keyless) << ".\n";
   tell_newcomers(context, before);
   return ExitCode::done;
 }

@@ -154,7 +154,9 @@ TEST_CASE("cli revoke: cuts nobody else off unless told to, and names who can be
   const Ran kept = bench.run({"revoke", "--keep-secret", "h3"});
   CHECK(kept.code == 0);
   CHECK(kept.out.empty());
+  CHECK_FALSE(has(kept.err, "Cut off"));
   CHECK(bench.asked("POST /trust/strikes") == 1);
+  CHECK(has(bench.run({"revoke", "--force", "h3"}).err, "have the new secret: wv7.\n"));
 }
 
 TEST_CASE("cli join: refuses what is no invitation, and says what the mesh said") {

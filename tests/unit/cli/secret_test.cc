@@ -150,8 +150,13 @@ TEST_CASE("cli secret finish, door: they cut nobody off without --force") {
       "weave: 1 peer still uses the older secret: wv7 here. Give them the newest, or --force\n"));
   CHECK(has(bench.run({"door", "secret"}).err, "this would cut off wv7"));
   CHECK_FALSE(bench.handed_over());
-  CHECK(bench.run({"finish", "--force"}).code == 0);
-  CHECK(bench.run({"door", "secret", "--force"}).code == 0);
+  const Ran finished = bench.run({"finish", "--force"});
+  CHECK(finished.code == 0);
+  CHECK(has(finished.err, "Cut off until they have it: wv7 here.\n"));
+  const Ran closed = bench.run({"door", "secret", "--force"});
+  CHECK(closed.code == 0);
+  CHECK(has(closed.err, "Cut off: wv7.\n"));
+  CHECK_FALSE(has(bench.run({"door", "weave"}).err, "Cut off"));
   CHECK(bench.handed_over());
   CHECK(bench.run({"door", "ajar"}).code == 2);
 }
