@@ -17,6 +17,7 @@ from harness import PREFIX, ROOT, empty_lab, lab, netns, ping, state  # noqa: E4
 import roots  # noqa: E402
 
 BIN = os.environ.get("WEFT_BIN", f"{ROOT}/build/bin")
+NAME_PASSWORD = """echo 'password-file = "/etc/weave/password"' >> /etc/weave/weaver.conf"""
 SECRET = "a password for two kinds of hosts"
 USER = "1000"
 
@@ -148,7 +149,9 @@ class Archive(unittest.TestCase):
         with open(script, "w", encoding="utf-8") as file:
             file.write("#!/bin/sh\necho Weave Net\n")
         os.chmod(script, 0o755)
-        self.assertIn("/opt/weft", self.done(machine, f"{folder}/install"))
+        said = self.done(machine, f"{folder}/install")
+        self.assertIn("/opt/weft", said)
+        self.assertIn(NAME_PASSWORD, said)
         self.assertEqual(owners(f"{machine.root}/opt/weft"), {0})
         return folder
 
@@ -159,7 +162,7 @@ class Archive(unittest.TestCase):
         os.chmod(password, 0o600)
         with open(f"{machine.root}/etc/hosts", "w", encoding="utf-8") as file:
             file.write("127.0.0.1 localhost\n10.99.0.1 first.example\n")
-        self.done(machine, "weave launch --password-file /etc/weave/password")
+        self.done(machine, f"{NAME_PASSWORD}; weave launch")
         self.done(machine, "weave connect first.example")
         wait_for("connected, encrypted", 60, lambda: "established encrypted" in self.done(
             machine, "weave status connections"))
