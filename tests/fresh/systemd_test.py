@@ -167,6 +167,14 @@ class Package(unittest.TestCase):
         self.assertEqual(self.host.sh("ls /etc/weave").split(), ["password"])
         self.assertNotIn("weave", self.host.sh("ip link"))
 
+    def test_6_a_launch_that_fails_shows_what_this_start_wrote(self):
+        self.host.sh(f"{APT} install ./weft.deb")
+        for name in ("first", "second"):
+            said = self.host.sh(f"echo 'password-file = /no/{name}' > /etc/weave/weaver.conf;"
+                                "! weave launch")
+            self.assertIn(f"/no/{name}", said)
+        self.assertNotIn("/no/first", said)
+
 
 class Mesh(unittest.TestCase):
     """Three hosts by the lines of the README, and their next boot."""

@@ -23,6 +23,9 @@ class Debian12(unittest.TestCase):
                            "test -f /usr/lib/systemd/system/weaver.service; weave version")
             self.assertIn("built:", said)
             self.assertRegex(said, r"weave \d+\.\d+\.\d+")
+            host.sh("scripts/deploy/image; test -s build/image/weave-kube.tar")
+            if self.release == "bookworm":
+                host.sh("scripts/package --tar; test -s build/archive/weft-*.tar.gz")
 
 
 class Debian13(Debian12):

@@ -89,6 +89,7 @@ class ApiServer:
         self.certificate = None  # (certificate file, key file): TLS
         self.requests = collections.Counter()  # "VERB kind"
         self.faults = []     # [pattern of the request, what, how often]
+        self.policy_versions = POLICY_VERSIONS
         self.page_max = 3    # objects: small pages, so that there are several
         self._servers = []
         self._lock = threading.Lock()
@@ -205,7 +206,7 @@ class _Handler(http.server.BaseHTTPRequestHandler):
         if url.path == f"/apis/{POLICY_GROUP}":
             return self._answer(200, {"kind": "APIGroup", "name": POLICY_GROUP, "versions": [
                 {"groupVersion": f"{POLICY_GROUP}/{version}", "version": version}
-                for version in POLICY_VERSIONS]})
+                for version in api.policy_versions]})
         found = PATH.fullmatch(url.path)
         if not found or found["kind"] not in KINDS:
             return self._refuse(404, "NotFound")
