@@ -54,6 +54,8 @@ class Package(unittest.TestCase):
             "/usr/share/bash-completion/completions/weave",
             "/usr/share/zsh/vendor-completions/_weave",
             "/usr/share/fish/vendor_completions.d/weave.fish"}, names)
+        pages = {name.removeprefix("/usr/share/doc/weft/").removesuffix(".gz") for name in names}
+        self.assertLessEqual({"install.md", "upgrading.md", "reference/weaver.md"}, pages)
         control = run("dpkg-deb", "-I", self.deb, "conffiles")
         self.assertEqual(control, "/etc/logrotate.d/weft\n")
         self.assertIn("libsodium23", run("dpkg-deb", "-f", self.deb, "Depends"))
@@ -114,6 +116,7 @@ echo "== installed"
 in_root "$1" 'weave version | head -1; weaver --version; dpkg-query -W weft'
 in_root "$1" 'test -L /usr/lib/cni/weave-ipam; man -w weaver >/dev/null'
 in_root "$1" 'grep -q ExecStart=/usr/sbin/weaver /lib/systemd/system/weaver.service'
+in_root "$1" 'grep -qx LimitMEMLOCK=infinity /lib/systemd/system/weaver.service'
 in_root "$1" 'test "$(stat -c %a /etc/weave)" = 700; chmod 755 /etc/weave'
 echo "== changed"
 in_root "$1" 'echo "# mine" >> /etc/weave/weaver.conf; mkdir -p /var/lib/weave/cni'

@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """The options of the chart, each stated once: values.yaml, values.schema.json, the table in
-docs/kubernetes.md and the defaults of weave-daemonset-k8s.yaml are made from this list."""
+docs/reference/helm.md and the defaults of weave-daemonset-k8s.yaml are made from this list."""
 from dataclasses import dataclass
 
 TEXT = {"type": "string"}
