@@ -2,8 +2,10 @@
 """What is measured between two pods: throughput, packets per second, round trip and CPU time."""
 import contextlib
 import json
+import random
 import re
 import socket
+import statistics
 import subprocess
 import sys
 import time
@@ -22,8 +24,10 @@ LOSS_FIGURES = ("tcp1", "cpu")
 CONNECT_SECONDS_MAX = 60  # fastd and tinc repeat a lost handshake after some 20 s
 PINGS = 500
 IPERF_TRIES = 10
+SHORT_STREAM = "100M"  # bytes
 # Bytes of UDP payload, so that packets are of 1,400 bytes.
 LARGE_DATAGRAM = 1372
+IPV6_MORE = 40  # what IPv6's headers take more, in the pod and on the link
 # send() is timed in batches, of which most must be undisturbed.
 SEND_BATCHES, SEND_BATCH = 2000, 20
 UDP_SEGMENT = 103
@@ -57,6 +61,20 @@ def measure(pods, figures, seconds):
             if key not in found:
                 found.update(_MEASURES[key](pods, seconds))
     return {key: found[key] for key in figures}
+
+
+def in_turn(meshes, turns):
+    """The mean Gbit/s of each mesh, by name, from many short TCP streams. The machine's speed
+    drifts within seconds, so only this tells meshes apart that differ by a few percent."""
+    speeds = {name: [] for name in meshes}
+    with contextlib.ExitStack() as stack:
+        for pods in meshes.values():
+            stack.enter_context(_servers(pods))
+        for _ in range(turns):
+            for name in random.sample([*meshes], len(meshes)):
+                received = _iperf_with(meshes[name], "-n", SHORT_STREAM)["sum_received"]
+                speeds[name].append(received["bits_per_second"] / 1e9)
+    return {name: statistics.mean(found) for name, found in speeds.items()}
 
 
 @contextlib.contextmanager
@@ -107,8 +125,11 @@ def _arrived(udp):
 
 
 def _iperf(pods, seconds, *arguments):
-    command = netns.command(pods.first, "iperf3", "-J", "-t", str(seconds), "-c", pods.address,
-                            *arguments)
+    return _iperf_with(pods, "-t", str(seconds), *arguments)
+
+
+def _iperf_with(pods, *arguments):
+    command = netns.command(pods.first, "iperf3", "-J", "-c", pods.address, *arguments)
     for _ in range(IPERF_TRIES):
         answer = json.loads(subprocess.run(command, capture_output=True, text=True).stdout)
         if not any(word in answer.get("error", "") for word in ("busy", "reset")):
@@ -128,13 +149,15 @@ def _connections(pods, seconds):
 def _send_cost(pods, size, segment):
     """The 10th percentile of what one send() takes. Where the kernel carries a packet all the way,
     that is the whole way to the other pod's socket, which is kept full."""
-    receiver = netns.inside(pods.second, lambda: socket.socket(socket.AF_INET, socket.SOCK_DGRAM))
-    sender = netns.inside(pods.first, lambda: socket.socket(socket.AF_INET, socket.SOCK_DGRAM))
+    family = socket.AF_INET6 if ":" in pods.address else socket.AF_INET
+    receiver = netns.inside(pods.second, lambda: socket.socket(family, socket.SOCK_DGRAM))
+    sender = netns.inside(pods.first, lambda: socket.socket(family, socket.SOCK_DGRAM))
     with receiver, sender:
         receiver.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, 4096)
         receiver.bind(("", 0))
         sender.connect((pods.address, receiver.getsockname()[1]))
         if segment:
+            segment -= IPV6_MORE if family == socket.AF_INET6 else 0
             sender.setsockopt(socket.IPPROTO_UDP, UDP_SEGMENT, segment)
         send, payload, costs = sender.send, bytes(size), []
         for _ in range(SEND_BATCHES):

@@ -16,6 +16,8 @@ FOLDER = os.environ.get("WEFT_BENCH_DIR", "/tmp/weft-bench")
 VXLAN_OVERHEAD = 50
 OVERLAY_SECONDS_MAX = 15
 NO_KERNEL_PATH = "--no-fastdp"
+IPV6_ALONE = ("--ipalloc-range6=fd10:32::/64", "--ipalloc-families=ipv6")
+MTU_OVER_IPV6 = 1390
 
 
 @dataclasses.dataclass(frozen=True)
@@ -66,21 +68,22 @@ class Pods:
     address: str  # of the second
 
 
-def settings():
-    made = lab_of.Settings(dict(os.environ, WEFT_LAB_DIR=FOLDER, WEFT_LAB_PREFIX=PREFIX))
-    return made
+def settings(name=""):
+    """`name` tells a lab from others that are up at the same time."""
+    return lab_of.Settings(dict(os.environ, WEFT_LAB_DIR=FOLDER + name,
+                                WEFT_LAB_PREFIX=PREFIX + name))
 
 
 @contextlib.contextmanager
-def running_lab(hosts, password, pods=True, flags=(), family="ipv4"):
+def running_lab(hosts, password, pods=True, flags=(), family="ipv4", name=""):
     """A lab of weavers; gives it before anything waits for readiness if `pods` is False."""
-    lab_of.Lab(settings()).down()
-    lab = lab_of.Lab(settings())
+    lab_of.Lab(settings(name)).down()
+    lab = lab_of.Lab(settings(name))
     wire = "switch" if hosts != 2 or _WIRE[-1].loss else "pair"
     try:
         lab.prepare(hosts, password, "full", list(flags), wire)
         lab.set_underlay([family] * hosts)
-        _WIRE[-1].shape(f"{PREFIX}sw", {n: f"{PREFIX}h{n}" for n in range(1, hosts + 1)})
+        _WIRE[-1].shape(f"{PREFIX}{name}sw", {host.number: host.ns for host in lab.hosts()})
         if pods:
             lab.launch_all()
             lab.wait_ready()
@@ -160,8 +163,8 @@ def vxlan_nat():
 
 @contextlib.contextmanager
 def _weft(password, *flags, overlay="swift", prepare=lambda lab: contextlib.nullcontext(),
-          family="ipv4"):
-    with running_lab(2, password, flags=flags, family=family) as lab, prepare(lab):
+          family="ipv4", name=""):
+    with running_lab(2, password, flags=flags, family=family, name=name) as lab, prepare(lab):
         _wait_overlay(lab, overlay)
         yield _pods_of(lab)
 
@@ -193,7 +196,19 @@ def swift_chacha():
 
 def swift_ipv6():
     """Weft's swift overlay, encrypted, with IPv6 alone in pods and between hosts."""
-    return _weft("bench", "--ipalloc-range6=fd10:32::/64", "--ipalloc-families=ipv6", family="ipv6")
+    return _weft("bench", *IPV6_ALONE, family="ipv6")
+
+
+@contextlib.contextmanager
+def families():
+    """Meshes like swift's, all up at once and with packets of equal size, by what has IPv6 in place
+    of IPv4."""
+    kinds = {"none": ((), "ipv4"), "pods": (IPV6_ALONE, "ipv4"), "links": ((), "ipv6"),
+             "both": (IPV6_ALONE, "ipv6")}
+    with contextlib.ExitStack() as stack:
+        yield {kind: stack.enter_context(_weft("bench", f"--mtu={MTU_OVER_IPV6}", *flags,
+                                               family=family, name=f"{kind}-"))
+               for kind, (flags, family) in kinds.items()}
 
 
 def swift_plain():

@@ -4,6 +4,7 @@ with the old manifest, then the new one. Its policies are in force from then on,
 Weft's pods are replaced. Skipped unless WEFT_OLD_IMAGE and WEFT_OLD_MANIFEST name the archive of
 the released version's image and its manifest."""
 import os
+import re
 import time
 
 from closed import Attempts, close_them, nobody_let_in, open_them, start_closed
@@ -48,7 +49,9 @@ def test_image_alone():
         check("traffic flows between the pods of all nodes", flows.all_move())
         before = weave_pods()
         cluster().import_image(weft.image(cluster()))
-        kubectl("rollout", "restart", "ds", "weave-net", "weave-net-standby", "-n", SYSTEM)
+        with open(weft.manifest(cluster()), encoding="utf-8") as file:
+            name = re.search(r'image: "?([^"\s]+)', file.read())[1]
+        kubectl("set", "image", "-n", SYSTEM, *weft.DAEMON_SETS, f"*={name}")
         wait_for("new image, old manifest: all pods of weave-net are replaced",
                  READY_AGAIN_SECONDS, lambda: replaced(before))
         flows.check("new image, old manifest", SILENCE_SECONDS_MAX)
