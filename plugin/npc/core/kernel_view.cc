@@ -2,6 +2,7 @@
 #include "plugin/npc/core/kernel_view.h"
 
 #include <algorithm>
+#include <array>
 
 namespace weft::npc {
 
@@ -63,6 +64,24 @@ const std::map<std::string, std::string>& elements_of(const LocalElements& in,
   return found == in.end() ? kNone : found->second;
 }
 
+// Whether there are rules of ClusterNetworkPolicies. These also deny: whoever becomes a member of
+// their sets may lose a permission.
+bool denies_members(const Definitions& definitions) {
+  return std::ranges::any_of(std::array{prefix::kAdmin, prefix::kBaseline}, [&](char prefix) {
+    const auto first = definitions.lower_bound(std::string{prefix, '-'});
+    return first != definitions.end() && content_named(first->first, {&prefix, 1});
+  });
+}
+
+// Begins a batch with the members that came and went. True if a permission may be taken.
+bool change_members(const Definitions& definitions, Members& members, ChangeElements& batch) {
+  for (const std::string& name : members.changed())
+    members.take_changes(name, batch.changes);
+  if (denies_members(definitions)) return !batch.changes.empty();
+  return std::ranges::any_of(batch.changes,
+                             [](const auto& change) { return change.verb == Verb::remove; });
+}
+
 // Fills sets that nothing refers to yet.
 void fill_sets(const std::vector<std::string>& names, Members& members, std::vector<Step>& out) {
   ChangeElements fill;
@@ -104,6 +123,7 @@ bool KernelView::has_rules(const KernelTables& tables, const Wanted& wanted) con
 
 void KernelView::on_listed(KernelTables tables, bool with_elements, const Wanted& wanted,
                            Members& members) {
+  compared_.reset();
   base_ = has_base(tables);
   // Rules that are there and do nothing: the table is dormant, and only a new one is not.
   whole_ =
@@ -130,10 +150,14 @@ std::vector<Step> KernelView::steps(const Wanted& wanted, Members& members,
     return out;
   }
   const bool doubted = doubtful_;
-  make_new(wanted, members, out);
-  change(wanted, members, out, permissions_taken);
-  permissions_taken = permissions_taken || doubted;
-  remove_unused(wanted, out);
+  const bool news = std::exchange(compared_, wanted.edition) != wanted.edition || doubted;
+  if (news) make_new(wanted, members, out);
+  ChangeElements batch;
+  permissions_taken = change_members(wanted.definitions, members, batch) || doubted;
+  if (news && change_local(wanted, batch)) permissions_taken = true;
+  if (!batch.changes.empty()) out.emplace_back(std::move(batch));
+  if (news) find_unused(wanted);
+  remove_unused(out);
   return out;
 }
 
@@ -141,6 +165,7 @@ void KernelView::make_base(const Wanted& wanted, std::vector<Step>& out) {
   const bool whole = std::exchange(whole_, false);
   out.emplace_back(RunNft{render_base(options_, there_, wanted.local, whole)});
   doubtful_ = false;
+  compared_.reset();
   there_ = {};
   idle_.clear();
   local_.clear();
@@ -179,25 +204,9 @@ void KernelView::make_new(const Wanted& wanted, Members& members, std::vector<St
   fill_sets(to_fill, members, out);
 }
 
-// Whether there are rules of ClusterNetworkPolicies. These also deny: whoever becomes a member of
-// their sets may lose a permission.
-static bool denies_members(const Definitions& definitions) {
-  for (const char prefix : {prefix::kAdmin, prefix::kBaseline}) {
-    const auto first = definitions.lower_bound(std::string{prefix, '-'});
-    if (first != definitions.end() && content_named(first->first, {&prefix, 1})) return true;
-  }
-  return false;
-}
-
-void KernelView::change(const Wanted& wanted, Members& members, std::vector<Step>& out,
-                        bool& taken) {
-  ChangeElements batch;
-  for (const std::string& name : members.changed())
-    members.take_changes(name, batch.changes);
-  taken = denies_members(wanted.definitions)
-              ? !batch.changes.empty()
-              : std::any_of(batch.changes.begin(), batch.changes.end(),
-                            [](const auto& change) { return change.verb == Verb::remove; });
+// True if a permission may be taken.
+bool KernelView::change_local(const Wanted& wanted, ChangeElements& batch) {
+  bool taken = false;
   for (const BaseSet& set : kBaseSets) {
     const std::size_t before = batch.changes.size();
     add_difference(set, elements_of(local_, set.name), elements_of(wanted.local, set.name),
@@ -205,7 +214,7 @@ void KernelView::change(const Wanted& wanted, Members& members, std::vector<Step
     taken = taken || (set.map && batch.changes.size() > before);
   }
   if (local_ != wanted.local) local_ = wanted.local;
-  if (!batch.changes.empty()) out.emplace_back(std::move(batch));
+  return taken;
 }
 
 void KernelView::find_unused(const Wanted& wanted) {
@@ -220,8 +229,7 @@ void KernelView::find_unused(const Wanted& wanted) {
   }
 }
 
-void KernelView::remove_unused(const Wanted& wanted, std::vector<Step>& out) {
-  find_unused(wanted);
+void KernelView::remove_unused(std::vector<Step>& out) {
   std::string flushes, deletions;
   std::size_t count = 0;
   auto remove = [&](char prefix, bool chain) {

@@ -4,6 +4,8 @@
 // ones are deleted last. In between the old policy is in force, whole.
 #pragma once
 
+#include <cstdint>
+#include <optional>
 #include <set>
 #include <string>
 #include <vector>
@@ -16,6 +18,7 @@ namespace weft::npc {
 struct Wanted {
   Definitions definitions;
   LocalElements local;
+  std::uint64_t edition = 0;  // changes whenever the others do
 };
 
 class KernelView {
@@ -48,10 +51,10 @@ class KernelView {
  private:
   void make_base(const Wanted& wanted, std::vector<Step>& out);
   void make_new(const Wanted& wanted, Members& members, std::vector<Step>& out);
-  void change(const Wanted& wanted, Members& members, std::vector<Step>& out, bool& taken);
+  bool change_local(const Wanted& wanted, ChangeElements& batch);
   bool has_rules(const KernelTables& tables, const Wanted& wanted) const;
   void find_unused(const Wanted& wanted);
-  void remove_unused(const Wanted& wanted, std::vector<Step>& out);
+  void remove_unused(std::vector<Step>& out);
 
   const NodePolicyOptions options_;
   const std::string base_name_;
@@ -62,6 +65,9 @@ class KernelView {
   KernelTables there_;     // names only
   LocalElements local_;
   std::set<std::string> idle_;  // chains and sets that nobody uses
+  // The edition that the three above were compared with. Most updates change members of sets alone,
+  // and need not walk through thousands of names.
+  std::optional<std::uint64_t> compared_;
 };
 
 }  // namespace weft::npc

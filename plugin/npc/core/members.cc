@@ -152,7 +152,7 @@ void Members::add(const std::string& name, const std::shared_ptr<const Definitio
 
 void Members::rebuild_index() {
   index_.clear();
-  for (const auto& [name, set] : sets_) {
+  for (auto& [name, set] : sets_) {
     const MemberSet& definition = set_of(*set.definition);
     std::vector<std::string> anchors;
     for (const PodSelection& selection : definition.pods)
@@ -161,7 +161,7 @@ void Members::rebuild_index() {
     std::sort(anchors.begin(), anchors.end());
     anchors.erase(std::unique(anchors.begin(), anchors.end()), anchors.end());
     for (const std::string& anchor : anchors)
-      index_[anchor].push_back(name);
+      index_[anchor].push_back(&set);
   }
 }
 
@@ -172,7 +172,7 @@ Members::Share Members::share_of(const Cluster& cluster,
   for (const std::string& key : pods) {
     const KnownPod* known = cluster.find(key);
     if (known == nullptr || known->claims().empty()) continue;
-    std::vector<std::string_view> sets;
+    std::vector<Set*> sets;
     auto collect = [&](std::string_view anchor) {
       auto found = index_.find(anchor);
       if (found != index_.end())
@@ -187,15 +187,15 @@ Members::Share Members::share_of(const Cluster& cluster,
       collect(pair);
       collect(std::string_view(pair).substr(inside.size()));
     });
-    std::sort(sets.begin(), sets.end());
+    std::ranges::sort(sets);
     sets.erase(std::unique(sets.begin(), sets.end()), sets.end());
     const Labels labels = cluster.labels_of(known->pod.name_space);
     const Candidate pod{*known, labels, cluster.addresses_of(*known), cluster.local(*known)};
-    for (std::string_view name : sets) {
+    for (Set* set : sets) {
       members.clear();
-      add_members(set_of(*sets_.find(name)->second.definition), pod, members);
+      add_members(set_of(*set->definition), pod, members);
       for (const Member& member : members)
-        out.push_back({name, member});
+        out.push_back({set, member});
     }
   }
   std::sort(out.begin(), out.end());
@@ -211,9 +211,8 @@ void Members::replace(const Share& before, const Share& after) {
   for (const Entry& entry : changed) {
     key.clear();
     append_key(entry.member, key);
-    Set& set = sets_.find(entry.set)->second;
-    flip(set.members, key);
-    flip(set.differs, key);
+    flip(entry.set->members, key);
+    flip(entry.set->differs, key);
   }
 }
 

@@ -21,10 +21,12 @@ struct Member {
 };
 
 class Members {
+  struct Set;
+
  public:
-  // Membership of some pods: a set and the member in it.
+  // Membership of some pods: a set and the member in it. It holds until the next keep().
   struct Entry {
-    std::string_view set;
+    Set* set = nullptr;
     Member member;
     friend auto operator<=>(const Entry&, const Entry&) = default;
   };
@@ -54,7 +56,7 @@ class Members {
     Elements differs;  // members that the kernel lacks, and others that it has
   };
   // Finds the sets that may hold a changed pod, by labels and namespaces.
-  using Index = std::map<std::string, std::vector<std::string_view>, std::less<>>;
+  using Index = std::map<std::string, std::vector<Set*>, std::less<>>;
 
   void add(const std::string& name, const std::shared_ptr<const Definition>& definition,
            const Cluster& cluster);

@@ -88,6 +88,7 @@ void NodePolicy::State::recompile(TimePoint now) {
   members.keep(next.definitions, cluster);
   hint_dns(without_dns);
   retire_reasons(now, next.definitions);
+  next.edition = wanted.edition + 1;
   wanted = std::move(next);
   stale = false;
 }
