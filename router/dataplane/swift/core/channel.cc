@@ -145,7 +145,7 @@ Epoch* Channel::find_epoch(std::uint16_t low) {
   return nullptr;
 }
 
-Opened Channel::open(Endpoint from, const Outer& outer, ByteSpan datagram, Output& out) {
+Opened Channel::open(const Endpoint& from, const Outer& outer, ByteSpan datagram, Output& out) {
   if (datagram.size() < kOuterSize + kInnerSize + tag_size()) return Opened::truncated;
   if ((outer.kind == Kind::sealed) != encrypted_) return Opened::wrong_kind;
   if (!encrypted_) return Opened::ok;
@@ -169,7 +169,7 @@ Opened Channel::open(Endpoint from, const Outer& outer, ByteSpan datagram, Outpu
 
 // Reports a changed source address. With a source port per stream, ports differ and are learnt; the
 // address must be the one we send to. The control thread decides whether to follow.
-void Channel::note_source(Endpoint from, const Outer& outer, Output& out) {
+void Channel::note_source(const Endpoint& from, const Outer& outer, Output& out) {
   const std::size_t slot = outer.stream / config_.workers;
   if (slot >= sources_.size()) sources_.resize(slot + 1);
   Endpoint& last = sources_[slot];

@@ -95,7 +95,7 @@ class Forwarder {
   void on_super_frame(TimePoint now, const VnetHeader& header, ByteSpan room, Output& out);
   // One UDP payload, opened in place. It must stay unchanged until the output is carried out, since
   // injected frames point into it. The caller splits a buffer that came by UDP_GRO.
-  void on_datagram(TimePoint now, Endpoint from, ByteSpan datagram, Output& out);
+  void on_datagram(TimePoint now, const Endpoint& from, ByteSpan datagram, Output& out);
 
   // A whole frame, checksums complete, that came by another overlay and leaves by swift. Dropped if
   // `hop` no longer uses swift.

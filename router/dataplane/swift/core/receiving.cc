@@ -9,7 +9,7 @@
 
 namespace weft::swift {
 
-void Forwarder::on_datagram(TimePoint now, Endpoint from, ByteSpan datagram, Output& out) {
+void Forwarder::on_datagram(TimePoint now, const Endpoint& from, ByteSpan datagram, Output& out) {
   const auto outer = Outer::parse(datagram);
   if (!outer) {
     ++(datagram.size() < kOuterSize ? counters_.dropped_truncated : counters_.dropped_malformed);

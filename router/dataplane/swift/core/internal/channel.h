@@ -64,7 +64,7 @@ class Channel {
   void close_train(Output& out) { trains_.close(out); }
 
   // Opens in place. Changes nothing unless the datagram is the peer's, and new.
-  Opened open(Endpoint from, const Outer& outer, ByteSpan datagram, Output& out);
+  Opened open(const Endpoint& from, const Outer& outer, ByteSpan datagram, Output& out);
 
  private:
   std::size_t tag_size() const { return encrypted_ ? kTagSize : 0; }
@@ -72,7 +72,7 @@ class Channel {
   Epoch* find_epoch(std::uint16_t low);
   Sealed ready() const;
   void write_datagram(ByteView text, ByteSpan box, Output& out);
-  void note_source(Endpoint from, const Outer& outer, Output& out);
+  void note_source(const Endpoint& from, const Outer& outer, Output& out);
 
   ChannelConfig config_;
   std::uint32_t index_;
