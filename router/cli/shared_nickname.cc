@@ -60,6 +60,7 @@ std::string shared_nickname(const Report& report, const std::string& peer) {
   }
   if (found.size() < 2) return "";
   std::vector<Namesake> hosts;
+  hosts.reserve(found.size());
   for (const auto& [name, host] : found) {
     hosts.push_back({.name = name,
                      .alive = host.alive,

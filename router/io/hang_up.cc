@@ -72,7 +72,7 @@ void hold_hang_up() {
 }
 
 HangUp::HangUp(EventLoop& loop, std::function<void(const std::string&)> tell)
-    : tell_(std::move(tell)), fd_(-1) {
+    : tell_(std::move(tell)) {
   const sigset_t set = hang_up_signal();
   fd_ = ::signalfd(-1, &set, SFD_NONBLOCK | SFD_CLOEXEC);
   if (fd_ >= 0) readable_ = std::make_unique<ReadableFd>(loop, fd_, [this] { on_signal(); });

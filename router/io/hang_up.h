@@ -43,7 +43,7 @@ class HangUp {
   void on_signal();
 
   std::function<void(const std::string&)> tell_;
-  int fd_;
+  int fd_ = -1;
   std::unique_ptr<ReadableFd> readable_;
 };
 
