@@ -28,6 +28,8 @@ PROGRAMS = (
     Program("swift_kernel", ("checksums", "other_frames")),
     Program("ipvs_sctp"),
     Program("policy", ("test_constructs",)),
+    Program("ipv6", ("both_families",)),
+    Program("policy_ipv6", ("test_both_families",)),
     Program("real_fastdp"),
 )
 
