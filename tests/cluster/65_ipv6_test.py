@@ -78,6 +78,7 @@ def policies(server, friend, other):
                "metadata": {"name": "server", "namespace": SPACE},
                "spec": {"podSelector": {"matchLabels": {"is": "server"}},
                         "policyTypes": ["Ingress"], "ingress": [{"from": list(peers)}]}})
+
     def of(ipv4, ipv6):
         return cluster().control_plane().each_family(ipv4, ipv6)
 
