@@ -83,7 +83,7 @@ class Cluster:
             raise netns.LabError(f"a cluster is up (or left over) under {self.settings.folder}; "
                                  "`cluster down` first")
         cache, version = self.settings.cache, self.settings.kubernetes
-        alpha = families == "both" and (version or "1.20").split(".")[1] == "20"
+        alpha = families == "both" and (version or "1.20").startswith("1.20")
         common = {"families": families, "gates": ["IPv6DualStack"] if alpha else []}
         programs = conda.make(cache, version) if version else binaries.make(cache)
         archives = images.make(self.settings.cache)

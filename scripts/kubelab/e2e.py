@@ -16,8 +16,8 @@ SKIP = (r"\[(Slow|Disruptive|Serial|Flaky)\]|SCTP|ExternalName|LoadBalancer|load
         r"DNS|GCE|udp.*Slow")
 FEATURES = r"|\[Feature:"  # tests of these run where a focus asks for them, such as NetworkPolicy
 
-
 AT_ONCE = 4  # they wait most of the time
+
 # Some tests fetch this before they begin, to see that the machine they run on has an internet.
 WEB_SITE = "google.com"
 

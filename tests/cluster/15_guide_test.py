@@ -159,7 +159,6 @@ def test_names():
 def start_dns(node, address):
     labels = {"k8s-app": "kube-dns"}
     meta = {"name": "kube-dns", "namespace": SYSTEM, "labels": labels}
-
     apply({"apiVersion": "v1", "kind": "Pod", "metadata": meta,
            "spec": pod_spec(dns_container(NAME, address), nodeName=node.name)},
           {"apiVersion": "v1", "kind": "Service", "metadata": meta, "spec": {
