@@ -21,7 +21,8 @@ import weaves  # noqa: E402
 BIN = os.environ.get("WEFT_BIN", f"{ROOT}/build/bin")
 NAME = r"[A-Z][A-Z0-9_]+[A-Z0-9]"
 # Words of others, in docs/troubleshooting.md.
-OTHERS = {"--field-selector", "--network", "ContainerCreating", "NotReady"}
+OTHERS = {"--field-selector", "--network", "ContainerCreating", "NotReady",
+          "--add-service", "--permanent", "--reload", "--zone"}
 
 
 def read(path):
