@@ -5,10 +5,10 @@ namespace weft::gossip {
 
 RemoteAddress::RemoteAddress(std::string_view text) {
   if (text.empty()) return;
-  auto parsed = Endpoint::parse(text);
+  const auto parsed = text.starts_with('[') ? std::nullopt : Endpoint::parse(text);
   // A port with leading zeros parses, too, but would be written back differently: keep the original
   // text.
-  if (parsed && parsed->ip.is_ipv4() && parsed->text() == text) {
+  if (parsed && text.substr(text.rfind(':') + 1) == std::to_string(parsed->port)) {
     *this = RemoteAddress(*parsed);
   } else {
     odd_ = std::make_shared<const std::string>(text);

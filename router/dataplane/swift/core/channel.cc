@@ -167,13 +167,19 @@ Opened Channel::open(const Endpoint& from, const Outer& outer, ByteSpan datagram
   return Opened::ok;
 }
 
+// As ==, which g++ 12 makes a loop over bytes: too slow for each datagram.
+static bool same(const Endpoint& a, const Endpoint& b) {
+  return std::memcmp(a.ip.octets().data(), b.ip.octets().data(), IpAddr::kSize) == 0 &&
+         a.port == b.port && a.scope == b.scope;
+}
+
 // Reports a changed source address. With a source port per stream, ports differ and are learnt; the
 // address must be the one we send to. The control thread decides whether to follow.
 void Channel::note_source(const Endpoint& from, const Outer& outer, Output& out) {
   const std::size_t slot = outer.stream / config_.workers;
   if (slot >= sources_.size()) sources_.resize(slot + 1);
   Endpoint& last = sources_[slot];
-  if (last == from) return;
+  if (same(last, from)) return;
   const bool first = last.port == 0;
   last = from;
   const bool any_port = model_.from == SourcePort::own;

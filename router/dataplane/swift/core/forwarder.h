@@ -138,7 +138,7 @@ class Forwarder {
   // A datagram that was opened successfully and is new.
   struct Arrival {
     TimePoint now;
-    Endpoint from;  // port 0: it came through relays
+    const Endpoint& from;  // port 0: it came through relays
     Outer outer;
     Channel* channel = nullptr;
     bool pair = false;  // its keys are those with a host behind relays

@@ -9,6 +9,8 @@
 
 namespace weft::swift {
 
+constexpr Endpoint kThroughRelays{};
+
 void Forwarder::on_datagram(TimePoint now, const Endpoint& from, ByteSpan datagram, Output& out) {
   const auto outer = Outer::parse(datagram);
   if (!outer) {
@@ -201,13 +203,13 @@ void Forwarder::on_sealed(TimePoint now, PeerName source, const Segment& sealed,
   Channel* pair = pairs_.find(outer->index);
   const Opened opened = pair == nullptr || pair->peer() != source
                             ? Opened::stale_epoch
-                            : pair->open({}, *outer, datagram, out);
+                            : pair->open(kThroughRelays, *outer, datagram, out);
   if (opened != Opened::ok) {
     if (opened == Opened::stale_epoch) note_unknown_keys(now, source, out);
     return count(opened);
   }
   on_text({.now = now,
-           .from = {},
+           .from = kThroughRelays,
            .outer = *outer,
            .channel = pair,
            .pair = true,
