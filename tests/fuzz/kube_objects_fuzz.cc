@@ -2,7 +2,10 @@
 // An API object, and the records that agents keep in the ConfigMap: what is read stays within its
 // limits, and a record that was read is the same after it was written.
 
+#include <array>
+
 #include "base/ensure.h"
+#include "plugin/kube/core/lean_json.h"
 #include "plugin/kube/core/objects.h"
 #include "plugin/kube/core/peer_list.h"
 #include "plugin/kube/core/seed.h"
@@ -35,6 +38,16 @@ void check_records(Json object) {
   ensure(*read_seed(object, kRange) == *seed, "a seed that changes when written");
 }
 
+// Leaving a field out changes nothing else.
+void check_lean(std::string_view text, Json whole) {
+  constexpr std::array<std::string_view, 1> kFields{"metadata.name"};
+  auto lean = parse_lean(text, kObjectTextMax, {.fields = kFields});
+  if (!lean) return ensure(lean.error().code == Errc::too_large, "JSON that is refused");
+  for (Json* object : {&whole, &*lean})
+    object_in(*object, "metadata").erase("name");
+  ensure(*lean == whole, "another field has changed");
+}
+
 }  // namespace
 
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
@@ -42,6 +55,7 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   ensure(!refusal_text(500, text).empty(), "a refusal without words");
   auto object = parse_object(text, kObjectTextMax);
   if (!object) return 0;
+  check_lean(text, *object);
   if (auto node = parse_node(*object)) {
     ensure(node->meta.name.size() <= kNameMax, "a name over its limit");
     ensure(node->internal_ips.size() <= kAddressesMax, "addresses over their limit");

@@ -15,7 +15,8 @@ struct LeaveOut {
   std::size_t around = 0;                    // levels of JSON around the objects
 };
 
-// As parse_object, with the same limits.
+// As parse_object, with the same limits. The fields that are left out are null, which member()
+// takes for absent; of their text only the strings and brackets have to be right.
 Result<Json> parse_lean(std::string_view text, std::size_t size_max, const LeaveOut& out);
 
 }  // namespace weft::kube

@@ -50,8 +50,8 @@ TEST_CASE("kube: json: fields that nobody uses are left out, and only where they
       R"({"metadata":{"managedFields":[{"a":{"b":[1,"x"]}},[]],"name":"n","labels":)"
       R"({"managedFields":"yes"}},"spec":{"managedFields":[1]},"status":{"images":7,"ok":true}})";
   const std::string kept =
-      R"({"metadata":{"labels":{"managedFields":"yes"},"name":"n"},"spec":{"managedFields":[1]},)"
-      R"("status":{"ok":true}})";
+      R"({"metadata":{"labels":{"managedFields":"yes"},"managedFields":null,"name":"n"},)"
+      R"("spec":{"managedFields":[1]},"status":{"images":null,"ok":true}})";
   CHECK(print(*parse_lean(object, kObjectTextMax, {.fields = fields})) == kept);
   const std::string list = "{\"items\":[" + object + "," + object + "]}";
   CHECK(print(*parse_lean(list, kObjectTextMax, {.fields = fields, .around = 2})) ==
@@ -61,6 +61,21 @@ TEST_CASE("kube: json: fields that nobody uses are left out, and only where they
         Errc::bad_value);
   const std::string deep = R"({"metadata":{"managedFields":)" + std::string(kJsonDepthMax - 1, '[');
   CHECK(parse_lean(deep, kObjectTextMax, {.fields = fields}).error().code == Errc::too_large);
+}
+
+TEST_CASE("kube: json: what strings hold does not end a field that is left out, or begin one") {
+  const std::array<std::string_view, 1> fields{"metadata.managedFields"};
+  const auto lean = [&](std::string_view text) {
+    const auto parsed = parse_lean(text, kObjectTextMax, {.fields = fields});
+    return parsed ? print(*parsed) : "refused";
+  };
+  CHECK(lean(R"({"metadata" : { "managedFields" : ["]},\"", "\\"] , "name":"n"}})") ==
+        R"({"metadata":{"managedFields":null,"name":"n"}})");
+  const std::string quoted = R"({"metadata":{"a":"managedFields","b":"\"managedFields\":1"}})";
+  CHECK(lean(quoted) == quoted);
+  CHECK(lean(R"({"metadata":{"managedFields":"\)") == "refused");
+  CHECK(lean(R"({"metadata":{"managedFields":[]},})") == "refused");
+  CHECK(lean(R"({"metadata":{"managedFields":[]}}})") == "refused");
 }
 
 TEST_CASE("kube: json: fields of another type are as if absent") {
