@@ -25,6 +25,7 @@ namespace {
 namespace fs = std::filesystem;
 
 constexpr std::string_view kDefaultRange = "10.32.0.0/12";
+constexpr std::string_view kDbPrefixHelp = "--db-prefix TEXT=";
 constexpr int kReadyWaitMs = 30'000;
 // Time for a clean exit, which closes links and state; then weaver is killed.
 constexpr int kStopWaitMs = 15'000;
@@ -310,6 +311,11 @@ ExitCode show_weavers_help(const Context& context) {
   auto end = process::run_child(
       {.program = *program, .arguments = {"--help"}, .environment = {}, .input = {}});
   if (!end) return context.fail(*program + ": " + to_string(end.error()));
+  // weaver's own default is not that of a launch.
+  if (const std::size_t at = end->out.find(kDbPrefixHelp); at != std::string::npos) {
+    const std::size_t value = at + kDbPrefixHelp.size();
+    end->out.replace(value, end->out.find_first_of(" \n", value) - value, kDefaultDbPrefix);
+  }
   context.out << "usage: weave launch [OPTIONS] [PEER...], with the options of weaver.\n"
                  "Unless they are given, here or in "
               << kOptionsFile << ": --http-addr " << kDefaultDaemon << " --ipalloc-range "
