@@ -39,6 +39,14 @@ void FailedInbound::forget(const IpAddr& from, PeerName peer) {
   });
 }
 
+void FailedInbound::on_found(const IpAddr& from, RefusedSecret secret) {
+  for (auto& [at, refused] : failed_) {
+    if (refused.address.ip == from && refused.refused_secret == RefusedSecret::unsure) {
+      refused.refused_secret = secret;
+    }
+  }
+}
+
 void FailedInbound::report(TimePoint now, std::vector<LinkStatus>& links) const {
   for (const auto& failed : failed_) {
     if (now - failed.at < kFailedInboundFor) links.push_back(failed.status);

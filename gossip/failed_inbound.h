@@ -19,6 +19,8 @@ class FailedInbound {
   void add(TimePoint now, LinkStatus status);
   // A host has got in: forgets it, by its address if it had not come as far as telling its name.
   void forget(const IpAddr& from, PeerName peer);
+  // More is known now of the secret for which a host at this address was refused.
+  void on_found(const IpAddr& from, RefusedSecret secret);
   void report(TimePoint now, std::vector<LinkStatus>& links) const;
   std::size_t size() const { return failed_.size(); }
 

@@ -25,6 +25,8 @@ struct PeerLink {
   Endpoint remote;
   // A discovered address must lead to a peer we have heard of; others may bring a stranger.
   bool accept_new = true;
+  // We dialled only to learn which secret this host has, which we have refused: see RefusedHosts.
+  std::optional<crypto::HostKey> called_back{};
   bool we_trust = false;                       // the remote address lies in a trusted subnet
   std::uint64_t conn_id = 0;                   // ours
   std::optional<Link> stream{};                // none while dialling

@@ -194,6 +194,8 @@ class Node {
   void close_link(LinkId id, LinkEnding ending);
   void open_stream(PeerLink& link);
   void give_up_dial(const PeerLink& link, std::string_view reason);
+  void call_back(const PeerLink& refused);
+  void end_call_back(const PeerLink& link);
   void pump(LinkId id);
   // Answers as many waiting peers as the limit of guesses allows.
   void answer_strangers();

@@ -9,18 +9,25 @@ namespace {
 // How many refused hosts are remembered, and for how long.
 constexpr std::size_t kRefusedHostsMax = 64;
 constexpr std::chrono::minutes kRefusedHostFor{30};
+// Calls back, to all hosts together.
+constexpr std::uint32_t kCallsBurst = 8;
+constexpr std::chrono::seconds kCallInterval{5};
 
 }  // namespace
 
+RefusedHosts::RefusedHosts(const trust::Members& members)
+    : members_(members), calls_(kCallsBurst, kCallInterval) {}
+
 // Only a host that was refused before has them tried on it, a few in each of our dials: a
-// connection that opens costs nothing more.
+// connection that opens costs nothing more. They are tried on when one was found: the peer sees
+// how many there are.
 std::vector<crypto::Password> RefusedHosts::to_try(const std::optional<crypto::HostKey>& peer,
                                                    std::size_t room) const {
   const auto& all = members_.retired();
   if (!peer) return all;
   std::vector<crypto::Password> some;
   const auto host = hosts_.find(*peer);
-  if (host == hosts_.end() || host->second.earlier) return some;
+  if (host == hosts_.end()) return some;
   for (std::size_t i = 0; i < std::min(room, all.size()); ++i)
     some.push_back(all[(host->second.tried + i) % all.size()]);
   return some;
@@ -44,6 +51,12 @@ RefusedSecret RefusedHosts::on_refused(TimePoint now, const Unproved& peer) {
   const bool all_tried = host.tried >= members_.retired().size() && members_.remembers_all();
   return all_tried && members_.has_signed_charter() ? RefusedSecret::foreign
                                                     : RefusedSecret::unsure;
+}
+
+// Until all were tried, whatever was found: else the calls' end would tell the peer.
+bool RefusedHosts::calls_back(TimePoint now, const crypto::HostKey& peer) {
+  const auto host = hosts_.find(peer);
+  return host != hosts_.end() && host->second.tried < members_.retired().size() && calls_.take(now);
 }
 
 }  // namespace weft::gossip

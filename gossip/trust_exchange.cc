@@ -2,6 +2,7 @@
 #include "gossip/trust_exchange.h"
 
 #include <algorithm>
+#include <array>
 #include <utility>
 
 namespace weft::gossip {
@@ -102,6 +103,17 @@ std::optional<LinkSecurity> TrustExchange::security(TimePoint now, bool outbound
                           [this](const std::optional<crypto::HostKey>& peer, std::size_t room) {
                             return refused_hosts_.to_try(peer, room);
                           }};
+}
+
+// A handshake needs a secret. One that nobody has gives the stranger no guesses at ours.
+std::optional<LinkSecurity> TrustExchange::call_back_security(TimePoint now) {
+  auto made = security(now, true);
+  if (!made) return made;
+  std::array<std::byte, 16> nobodys{};
+  rng_.fill(nobodys);
+  made->secrets = {crypto::Password(as_text(nobodys))};
+  made->recognises = nullptr;
+  return made;
 }
 
 // An invitation counts for a host with a key alone: another one could not be given the secrets.

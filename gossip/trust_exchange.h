@@ -76,6 +76,11 @@ class TrustExchange {
   RefusedSecret on_unproved(TimePoint now, const Unproved& peer) {
     return refused_hosts_.on_refused(now, peer);
   }
+  // See RefusedHosts. The link of such a call proves no secret, and lets nobody in.
+  bool calls_back(TimePoint now, const crypto::HostKey& peer) {
+    return refused_hosts_.calls_back(now, peer);
+  }
+  std::optional<LinkSecurity> call_back_security(TimePoint now);
   void on_message(TimePoint now, PeerName from, ByteView body);
   // The topology has forgotten the host.
   void on_peer_gone(PeerName peer) { members_.forget_statement(peer); }

@@ -67,6 +67,7 @@ void Node::on_dial_failed(TimePoint now, LinkId id, std::string_view reason, Eff
 }
 
 void Node::give_up_dial(const PeerLink& link, std::string_view reason) {
+  if (link.called_back) return end_call_back(*links_.take(link.id));
   const bool news = connector_.on_dial_failed(now_, link.remote, reason);
   log(news ? LogLevel::info : LogLevel::debug, link, "dial failed: " + std::string(reason));
   discovery_.on_dial_failed();
@@ -116,6 +117,10 @@ void Node::close_link(LinkId id, LinkEnding ending) {
   auto found = links_.take(id);
   if (!found) return;
   const PeerLink& link = *found;
+  if (link.called_back) {
+    if (!ending.by_peer) out_->emplace_back(Close{id});
+    return end_call_back(link);
+  }
   // Who was revoked is turned away before anybody could say so again.
   if (trust_.revoked() && ending.reason == kNoCommonSecret) ending.reason = kRevoked;
   const bool unproved = link.stream && link.stream->unproved();
@@ -142,8 +147,33 @@ void Node::close_link(LinkId id, LinkEnding ending) {
                                .error = ending.reason,
                                .answered = link.theirs.has_value(),
                                .refused_secret = refused});
+    if (unproved) call_back(link);
   }
   connector_due_ = true;
+}
+
+// Without discovery we dial only whom the operator names. And where we dial anyway, or have a
+// neighbour behind the same router, a call tells nothing new.
+void Node::call_back(const PeerLink& refused) {
+  const auto& key = refused.stream->unproved()->peer;
+  const Endpoint to = refused.remote.with_port(config_.port);
+  if (!key || !config_.discovery || connector_.failed(to)) return;
+  const bool in_touch = std::ranges::any_of(links_.all(), [&](const auto& one) {
+    return one.second.remote.ip == to.ip && (one.second.outbound || one.second.ready);
+  });
+  if (in_touch || !trust_.calls_back(now_, *key)) return;
+  out_->emplace_back(Dial{links_.add({.outbound = true, .remote = to, .called_back = key}).id, to});
+}
+
+void Node::end_call_back(const PeerLink& link) {
+  const auto answered = link.stream ? link.stream->unproved() : std::nullopt;
+  if (!answered || answered->peer != link.called_back) {
+    return log(LogLevel::debug, link, "called back, but the refused host does not answer there");
+  }
+  const RefusedSecret found = trust_.on_unproved(now_, *answered);
+  failed_inbound_.on_found(link.remote.ip, found);
+  log(found == RefusedSecret::unsure ? LogLevel::debug : LogLevel::info, link,
+      "called the refused host back" + std::string(log_text(found)));
 }
 
 void Node::open_stream(PeerLink& link) {
@@ -152,7 +182,8 @@ void Node::open_stream(PeerLink& link) {
     return subnet.contains(link.remote.ip);
   });
   LinkOptions options{.outbound = link.outbound,
-                      .security = trust_.security(now_, link.outbound),
+                      .security = link.called_back ? trust_.call_back_security(now_)
+                                                   : trust_.security(now_, link.outbound),
                       .features = to_features(introduction(link))};
   if (options.security) {
     for (const auto& secret : options.security->secrets)

@@ -157,6 +157,34 @@ def loses_state(key):
     invitation.end()
 
 
+def late_with_old_password(folder):
+    """A host that is installed after a change, with the password file that all others have."""
+    lab("stop", "h5")
+    remove_state("h5")
+    with open(f"{folder}/password", "w", encoding="utf-8") as file:
+        file.write(OLD)
+    made = state()
+    host = made.host("h5")
+    host.start(made.settings.weaver_of("h5"), [], ["10.99.0.1"], f"{folder}/password")
+    made._update(lambda saved: saved["hosts"]["h5"].update(host.record))
+    wait_for("the member that it dials says that the password is an earlier one", 10,
+             lambda: "a password that this mesh had before" in weave("h1", "status").stdout)
+    check("and so does its log", "called the refused host back; it has an earlier password"
+          in made.host("h1").log_tail(50))
+    check("the host itself is not told", "had before" not in weave("h5", "status").stdout)
+
+
+def door_invited(key):
+    done = weave("h1", "secret", f"--admin-key={key}", "door", "invited")
+    check("the door closes", done.returncode == 0, done.stderr)
+    lab("stop", "h5")
+    remove_state("h5")
+    start_alone("h5")
+    done = weave("h5", "join", weave("h1", "secret", "show").stdout.strip() + "@10.99.0.1")
+    check("behind it the mesh's own password lets nobody join", done.returncode == 1
+          and "invite" in done.stderr, f"{done.returncode} {done.stderr}")
+
+
 def members():
     with tempfile.TemporaryDirectory() as folder, mesh():
         key = f"{folder}/admin.key"
@@ -164,6 +192,8 @@ def members():
         serves_once(key, used)
         revoked(key)
         loses_state(key)
+        late_with_old_password(folder)
+        door_invited(key)
 
 
 main(members)

@@ -70,9 +70,9 @@ bool stays_with_old(Mesh& mesh, unsigned host, const std::string& at) {
   return mesh.run_until([&] { return mesh.linked(host, 2); }, 10s) && number_at(mesh, host) == 2;
 }
 
-RefusedSecret refused(Mesh& mesh, unsigned host, unsigned stranger) {
+RefusedSecret refused(Mesh& mesh, unsigned host, unsigned stranger, bool outbound = true) {
   for (const auto& link : mesh.node(host).status(mesh.now()).links) {
-    if (link.address.ip == testing::address_of(stranger).ip && link.outbound) {
+    if (link.address.ip == testing::address_of(stranger).ip && link.outbound == outbound) {
       return link.refused_secret;
     }
   }
@@ -164,6 +164,38 @@ TEST_CASE("past: a parted mesh: when it heals the side whose change was undone i
   CHECK(undone(mesh, 2) == 0);
   mesh.run_for(25h);
   CHECK_FALSE(mesh.node(1).status(mesh.now()).undone);
+}
+
+TEST_CASE("past: a member calls a refused host back, as often whatever password that has") {
+  Mesh mesh;
+  mesh.start(1, {.password = "0", .key = 1});
+  for (const char* next : {"1", "2", "3"}) {
+    REQUIRE(hand_over(mesh, 1, drafted(mesh, 1, {next})));
+    mesh.run_for(1s);
+  }
+  unsigned stranger = 3;
+  for (const std::string password : {"0", "2", "foreign"}) {
+    const std::size_t before = mesh.host(1).dials;
+    ++stranger;
+    mesh.start(stranger, with(password, stranger), {"10.99.0.1"});
+    mesh.run_for(2min);
+    const auto wanted = password == "foreign" ? RefusedSecret::foreign : RefusedSecret::earlier;
+    CHECK(refused(mesh, 1, stranger, false) == wanted);
+    CHECK(mesh.host(1).dials - before == 2);                   // three of before, two in each call
+    CHECK(refused(mesh, 1, stranger) == RefusedSecret::none);  // it has not become a target
+    CHECK(refused(mesh, stranger, 1) == RefusedSecret::unsure);
+    mesh.kill(stranger);
+  }
+}
+
+TEST_CASE("past: without discovery nobody is called back") {
+  Mesh mesh;
+  start_changed(mesh, 2);
+  const std::size_t before = mesh.host(1).dials;
+  mesh.start(4, with("old", 4), {"10.99.0.1"});
+  mesh.run_for(1min);
+  CHECK(refused(mesh, 1, 4, false) == RefusedSecret::unsure);
+  CHECK(mesh.host(1).dials == before);
 }
 
 TEST_CASE("past: a refused host's password: the member knows an earlier one from a foreign one") {

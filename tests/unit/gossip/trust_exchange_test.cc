@@ -313,5 +313,24 @@ TEST_CASE("refused hosts: an earlier secret is found dial by dial, and a foreign
   CHECK(host->on_unproved(host.now, {.peer = stranger, .tried = 1}) == RefusedSecret::foreign);
   CHECK(host->on_unproved(host.now, {.peer = stranger, .tried = 1, .earlier = true}) ==
         RefusedSecret::earlier);
-  CHECK(retired().empty());
+  CHECK(retired().size() == 1);  // or the stranger would see that its secret was a real one
+}
+
+TEST_CASE("refused hosts: calls back are few, and offer no secret that counts") {
+  Host host(1);
+  const auto calls = [&](unsigned stranger) {
+    const auto key = key_of(stranger).public_key();
+    (void)host->on_unproved(host.now, {.peer = key});
+    return host->calls_back(host.now, key);
+  };
+  CHECK_FALSE(calls(9));  // there is no earlier secret
+  REQUIRE(host.sign({"second"}));
+  unsigned made = 0;
+  for (unsigned stranger = 10; stranger < 40; ++stranger)
+    made += calls(stranger) ? 1U : 0U;
+  CHECK(made == 8);
+  const auto security = host->call_back_security(host.now);
+  REQUIRE(security->secrets.size() == 1);
+  CHECK(trust::digest_of(security->secrets[0]) != trust::digest_of(crypto::Password("second")));
+  CHECK_FALSE(security->recognises);
 }
