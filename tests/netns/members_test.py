@@ -161,6 +161,7 @@ def late_with_old_password(folder):
     """A host that is installed after a change, with the password file that all others have."""
     lab("stop", "h5")
     remove_state("h5")
+    lab("weave", "h1", "forget", "10.99.0.5")  # so that it would not dial the host anyway
     with open(f"{folder}/password", "w", encoding="utf-8") as file:
         file.write(OLD)
     made = state()
@@ -169,8 +170,8 @@ def late_with_old_password(folder):
     made._update(lambda saved: saved["hosts"]["h5"].update(host.record))
     wait_for("the member that it dials says that the password is an earlier one", 10,
              lambda: "a password that this mesh had before" in weave("h1", "status").stdout)
-    check("and so does its log", "called the refused host back; it has an earlier password"
-          in made.host("h1").log_tail(50))
+    wait_for("and so does its log", 5, lambda: "called the refused host back; it has an earlier "
+             "password" in made.host("h1").log_tail(50))
     check("the host itself is not told", "had before" not in weave("h5", "status").stdout)
 
 
