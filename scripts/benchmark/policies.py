@@ -78,7 +78,7 @@ class KernelNews:
     def __init__(self, ns: str) -> None:
         self.waiting: dict[bytes, float] = {}  # address → when its pod changed
         self.took: list[float] = []
-        self.lost = 0.0  # when a table was deleted
+        self.lost = 0.0  # when a table was first deleted: weave-npc does that, too, to make it anew
         self._over = threading.Event()
         self._socket = netns.inside(ns, self._open)
         self._thread = threading.Thread(target=self._listen, daemon=True)
@@ -103,7 +103,7 @@ class KernelNews:
             except TimeoutError:
                 continue
             now = time.monotonic()
-            if NFT_MSG_DELTABLE in _message_types(data):
+            if not self.lost and NFT_MSG_DELTABLE in _message_types(data):
                 self.lost = now
             for key in ADDRESS_KEY.findall(data):
                 since = self.waiting.pop(key, None)
