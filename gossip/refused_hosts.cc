@@ -39,6 +39,8 @@ RefusedSecret RefusedHosts::on_refused(TimePoint now, const Unproved& peer) {
     std::erase_if(hosts_, [&](const auto& one) { return now - one.second.at > kRefusedHostFor; });
     const auto known = hosts_.find(*peer.peer);
     if (known != hosts_.end()) {
+      // Its own dials do not keep what we found alive: it may have been given another password.
+      if (peer.tried == 0) host.at = known->second.at;
       host.tried += known->second.tried;
       host.earlier = host.earlier || known->second.earlier;
     }

@@ -188,6 +188,19 @@ TEST_CASE("past: a member calls a refused host back, as often whatever password 
   }
 }
 
+TEST_CASE("past: a refused host that is given another password is judged anew") {
+  Mesh mesh;
+  mesh.start(1, {.password = "old", .key = 1});
+  REQUIRE(hand_over(mesh, 1, drafted(mesh, 1, {"new"})));
+  mesh.start(4, with("mistyped", 4), {"10.99.0.1"});
+  mesh.run_for(1min);
+  REQUIRE(refused(mesh, 1, 4, false) == RefusedSecret::foreign);
+  mesh.kill(4);
+  mesh.start(4, with("old", 4), {"10.99.0.1"});
+  CHECK(
+      mesh.run_until([&] { return refused(mesh, 1, 4, false) == RefusedSecret::earlier; }, 45min));
+}
+
 TEST_CASE("past: without discovery nobody is called back") {
   Mesh mesh;
   start_changed(mesh, 2);
