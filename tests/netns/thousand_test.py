@@ -1,9 +1,8 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
 """One real weaver in a mesh of a thousand: the 999 others are simulated by weft-feed, and their
-connections with it are real ones, gossip and sleeve. It gets as many as it may, since some of the
-others have room for it. When all is quiet it must be small and idle.
-Takes minutes, most of them for the others to find one another."""
+connections with it are real ones, gossip and sleeve. When all is quiet it must be small and idle.
+Takes minutes."""
 import os
 import subprocess
 import time
@@ -15,7 +14,6 @@ from levels import scale, sim
 
 PEERS = 1000
 LIMIT = 30
-WITH_ROOM = 30
 CONNECTIONS_MIN = 25
 FEED = f"{PREFIX}feed"
 SETTLE_SECONDS = 90
@@ -42,7 +40,7 @@ def join_networks(host):
 
 
 def begin(program):
-    command = netns.command(FEED, program, str(PEERS - 1), str(LIMIT), str(WITH_ROOM))
+    command = netns.command(FEED, program, str(PEERS - 1), str(LIMIT))
     feed = subprocess.Popen(command, stdout=subprocess.PIPE, text=True,
                             env=dict(os.environ, **scale.ENVIRONMENT))
     line = feed.stdout.readline()
@@ -51,8 +49,8 @@ def begin(program):
 
 
 def addresses():
-    """Of the hosts that have room, the last ones of 10.101.0.1 and onwards."""
-    numbers = range(PEERS - WITH_ROOM, PEERS)
+    """The last ones of 10.101.0.1 and onwards."""
+    numbers = range(PEERS - LIMIT, PEERS)
     return [f"10.101.{n >> 8}.{n & 255}" for n in numbers]
 
 

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "tests/sim/feed.h"
 
+#include <algorithm>
 #include <cstring>
 #include <utility>
 
@@ -10,6 +11,8 @@ namespace {
 constexpr std::uint16_t kPort = 6783;
 // News of a path's MTU make more probes, which may make news.
 constexpr int kPathMtuRoundsMax = 8;
+constexpr Duration kStep = std::chrono::milliseconds(1);      // of virtual time
+constexpr Duration kBusyMax = std::chrono::milliseconds(20);  // of the clock
 
 std::string reason_of(const Error& error) {
   return error.sys_errno != 0 ? std::strerror(error.sys_errno) : to_string(error);
@@ -41,8 +44,11 @@ Result<> Feed::listen() {
 }
 
 TimePoint Feed::catch_up() {
-  auto now = loop_.now() + ahead_;
-  if (now > world_.now()) world_.run_for(now - world_.now());
+  const TimePoint began = loop_.now();
+  const TimePoint goal = began + ahead_;
+  while (world_.now() < goal && loop_.now() - began < kBusyMax)
+    world_.run_for(std::min(kStep, goal - world_.now()));
+  if (loop_.now() - began >= kBusyMax) ahead_ = world_.now() - loop_.now();
   return world_.now();
 }
 

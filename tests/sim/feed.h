@@ -35,7 +35,8 @@ class Feed {
   };
   using PlaneCall = std::function<void(TimePoint, dataplane::Dataplane&, dataplane::Output&)>;
 
-  // Lets virtual time come up to the clock; what it is then.
+  // Lets virtual time come up to the clock; what it is then. While the peers have more to do than
+  // one core can, their time passes more slowly: else the real sockets would wait for ever.
   TimePoint catch_up();
   void later(std::size_t host, gossip::Effect& effect);
   void settle();

@@ -41,12 +41,11 @@ void ScaleWorld::start(std::size_t id) {
   host.rng = std::make_unique<SeededRng>(rng_.next());
   PeerUid uid{rng_.next() | 1};
   auto name = PeerName::from_u48(kFirstName + id);
-  const bool with_room = id < options_.hosts && id + options_.with_room >= options_.hosts;
   peer::PeerConfig config{.node = {.name = name,
                                    .nickname = "host" + std::to_string(id),
                                    .uid = uid,
-                                   .conn_limit = with_room ? 0 : options_.conn_limit,
-                                   .discovery = !with_room,
+                                   .conn_limit = options_.conn_limit,
+                                   .discovery = options_.dials == 0,
                                    .delta_gossip = options_.delta},
                           .allocator = {}};
   if (options_.password) {
@@ -68,7 +67,10 @@ void ScaleWorld::start(std::size_t id) {
   }
   host.peer = std::make_unique<peer::Peer>(std::move(config), *host.rng);
   std::vector<std::string> targets;
-  for (std::size_t i = 0; i < options_.seeds; ++i) {
+  // Near ones and far ones, so that ways are short.
+  for (std::size_t i = 1; i <= options_.dials; ++i)
+    targets.push_back(address((id + i * (2 * i - 1)) % options_.hosts).text());
+  for (std::size_t i = 0; options_.dials == 0 && i < options_.seeds; ++i) {
     if (i != id) targets.push_back(address(i).text());
   }
   call(id, [&](peer::Peer& peer, auto& out) { peer.start(now_, {}, targets, out); });

@@ -25,9 +25,9 @@ struct ScaleOptions {
   bool ipam = true;
   bool password = false;
   std::size_t seeds = 3;  // how many hosts everybody has as targets
-  // The last so many hosts dial nobody but their targets and have no limit: when all others have as
-  // many connections as they may, these take another.
-  std::size_t with_room = 0;
+  // In place of seeds and discovery each host dials so many others, and is dialled by as many. Such
+  // a mesh is there at once; one whose hosts have to find room at one another takes long to play.
+  std::size_t dials = 0;
   Duration latency_max = std::chrono::milliseconds(20);
 };
 
