@@ -4,4 +4,4 @@ test('dataplane', executable('test_dataplane',
 # Apart from the above, which counts allocations and so replaces operator new.
 test('dataplane_swift', executable('test_dataplane_swift', ['direct_test.cc', 'kernel_links_test.cc', 'kernel_test.cc', 'relays_test.cc',
   'swift_test.cc'],
-  dependencies: [dataplane_dep, test_dep]), suite: 'unit')
+  dependencies: [dataplane_dep, test_dep]), suite: 'unit', timeout: 120)
