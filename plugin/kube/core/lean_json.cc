@@ -10,9 +10,9 @@ namespace weft::kube {
 
 namespace {
 
-// Cuts the unwanted members out of a text before the parser sees it: that would take ten times as
-// long to find where they end. Only strings and brackets are looked at; whether the rest is JSON
-// the parser decides.
+// Cuts the unwanted members out of a text before the parser sees it: that would decode every
+// token only to find where they end. Here only strings and brackets are looked at; whether the rest
+// is JSON the parser decides.
 class Cutter {
  public:
   Cutter(std::string_view text, const LeaveOut& out) : text_(text), out_(out) {}
