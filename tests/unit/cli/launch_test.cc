@@ -76,8 +76,9 @@ TEST_CASE("cli launch: a running weaver's relative paths count from where it was
   bench.variables["WEFT_RUN_DIR"] = folder;
   for (const auto& [argument, prefix] :
        {std::pair("--db-prefix=w", "/w"), std::pair("--config=w.conf", "/state/w")}) {
-    CAPTURE(argument);
-    const NamedWeaver weaver(folder, argument);
+    const std::string flag = argument;  // clang 14 captures no structured binding
+    CAPTURE(flag);
+    const NamedWeaver weaver(folder, flag);
     std::ofstream(folder + "/weaver.pid") << weaver.pid() << "\n";
     std::optional<RunningWeaver> found;  // as soon as the process has its name
     for (int i = 0; i < 500 && !(found && found->pid == weaver.pid()); ++i) {

@@ -96,7 +96,7 @@ TEST_CASE("pod guard: listing: guards are put together from the sets, in order")
 
 TEST_CASE("pod guard: listing: missing or extra rules, and missing chains, are seen") {
   GuardListing seen = listing();
-  for (const std::size_t rules : {0, 9, 11}) {
+  for (const std::size_t rules : {0U, 9U, 11U}) {
     seen.rules["guard"] = rules;
     CHECK_FALSE(read_guard_table(seen).intact);
   }
