@@ -24,6 +24,7 @@ std::vector<std::string> environment_for(const Environment& env, Verb verb) {
       {"CNI_IFNAME=", env.ifname},
       {"CNI_PATH=", join(env.path, ":")}};
   std::vector<std::string> out;
+  out.reserve(parameters.size());
   for (const auto& [name, value] : parameters)
     out.push_back(std::string(name) + value);
   for (char** at = environ; at != nullptr && *at != nullptr; ++at) {

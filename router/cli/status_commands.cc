@@ -95,7 +95,7 @@ std::string unknown_field(const nlohmann::json& report, const std::string& forma
   static const std::regex kField(R"(\{\{\s*(?:json\s+)?\.([\w.]*)\s*\}\})");
   const std::sregex_iterator end;
   for (std::sregex_iterator at(format.begin(), format.end(), kField); at != end; ++at) {
-    const std::string path = (*at)[1];
+    std::string path = (*at)[1];
     const nlohmann::json* value = &report;
     for (std::string_view name : split(path, '.')) {
       if (name.empty()) continue;

@@ -54,14 +54,13 @@ std::string name_of(std::string_view id, std::string_view name, std::string_view
 std::optional<PodTarget> by_engine(const std::string& engine, const std::string& name) {
   auto program = process::find_program(process::path_folders(), engine);
   if (!program) return std::nullopt;
-  auto end = process::run_child({.program = *program,
-                                 .arguments = {"inspect", "--type", "container", "--format",
-                                               "{{.Id}} {{.State.Pid}} {{.Name}} "
-                                               "{{.Config.Hostname}}",
-                                               "--", name},
-                                 .environment = {},
-                                 .input = {},
-                                 .timeout = kInspectTimeout});
+  const std::string format = "{{.Id}} {{.State.Pid}} {{.Name}} {{.Config.Hostname}}";
+  auto end = process::run_child(
+      {.program = *program,
+       .arguments = {"inspect", "--type", "container", "--format", format, "--", name},
+       .environment = {},
+       .input = {},
+       .timeout = kInspectTimeout});
   if (!end || end->exit_code != 0) return std::nullopt;
   const std::string line(trim(end->out));
   const auto words = split(line, ' ');

@@ -29,6 +29,13 @@ Fault delegate_fault(const std::string& plugin, const std::string& what) {
   return {FaultCode::delegate, "IPAM plugin " + plugin + ": " + what, ""};
 }
 
+// An address without a prefix length gets that of the subnet.
+std::optional<Cidr> number_of(const WantedIp& ip, Cidr subnet, const Spelling& spelling) {
+  if (ip.cidr) return spelling.number_of(*ip.cidr);
+  const auto bare = spelling.number_of(ip.addr);
+  return bare ? Cidr::make(*bare, subnet.prefix_len()) : std::nullopt;
+}
+
 }  // namespace
 
 Outcome<std::vector<Cidr>> wanted_numbers(const std::vector<WantedIp>& wanted, Cidr subnet,
@@ -41,9 +48,7 @@ Outcome<std::vector<Cidr>> wanted_numbers(const std::vector<WantedIp>& wanted, C
   for (const Family family : kFamilies) {
     for (const WantedIp& ip : wanted) {
       if (ip.addr.family() != family) continue;
-      const auto bare = spelling.number_of(ip.addr);
-      auto number = bare ? Cidr::make(*bare, subnet.prefix_len()) : std::nullopt;
-      if (ip.cidr) number = spelling.number_of(*ip.cidr);
+      const auto number = number_of(ip, subnet, spelling);
       if (!number) return refuse(spelling.why_no_number(ip.cidr.value_or(IpNet::single(ip.addr))));
       if (std::ranges::count(out, number->addr(), &Cidr::addr) != 0) continue;
       if (family == Family::ipv6 && first_ipv4) {

@@ -96,9 +96,10 @@ void IpamInspector::drop_outdated_holders() {
       if (holds && ident != given->second) outdated.emplace_back(ident, given->first);
     }
   }
-  for (const auto& [ident, address] : outdated)
+  for (const auto& [ident, address] : outdated) {
     (void)control_.ask(ipam::Release{.owner = ident, .address = address},
                        [](const ipam::Outcome&) {});
+  }
 }
 
 void IpamInspector::release_left_behind() {

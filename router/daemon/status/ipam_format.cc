@@ -54,6 +54,7 @@ std::string seed_conflict_text(const ipam::SeedConflictStatus& conflict) {
   };
   const auto labels = [&](const std::vector<PeerName>& peers) {
     std::vector<std::string> out;
+    out.reserve(peers.size());
     for (const PeerName peer : peers)
       out.push_back(label(peer));
     return join(out, ",");

@@ -40,7 +40,7 @@ Result<std::optional<Link>> find_renamed(Netlink& nl, PeerName name) {
 Result<std::optional<Link>> find_ours(Netlink& nl, const BridgeSpec& spec) {
   auto found = find_optional(nl, spec.bridge);
   if (!found || *found) return found;
-  const auto renamed = find_renamed(nl, spec.name);
+  auto renamed = find_renamed(nl, spec.name);
   if (!renamed || !*renamed) return renamed;
   if (auto done = set_link_name(nl, **renamed, spec.bridge); !done) return done.error();
   return find_optional(nl, spec.bridge);

@@ -59,13 +59,13 @@ std::string render_host_rules(const HostRules& rules) {
   out += "add chain" + table +
          " postrouting { type nat hook postrouting priority 100; policy accept; }\n";
   if (rules.no_masq_local) out += rule + to + "@local_ranges return\n";
-  for (const ExposedCidr& exposed : rules.exposed) {
-    if (!exposed.nat) continue;
-    const std::string c = spelt(exposed.address).subnet().text();
-    out += rule + from + c + " " + to + (ipv4 ? "224.0.0.0/4" : "ff00::/8") + " return\n";
-    out += rule + to + c + " " + from + "!= " + c + " masquerade\n";
-    out += rule + from + c + " " + to + "!= " + c + " masquerade\n";
-  }
+  const auto rules_of = [&](const std::string& subnet) {
+    return rule + from + subnet + " " + to + (ipv4 ? "224.0.0.0/4" : "ff00::/8") + " return\n" +
+           rule + to + subnet + " " + from + "!= " + subnet + " masquerade\n" +  //
+           rule + from + subnet + " " + to + "!= " + subnet + " masquerade\n";
+  };
+  for (const ExposedCidr& exposed : rules.exposed)
+    if (exposed.nat) out += rules_of(spelt(exposed.address).subnet().text());
   return out;
 }
 

@@ -35,7 +35,7 @@ std::string line_at(std::string_view text, std::uint32_t number) {
 // The kernel's word, behind the command that it is about.
 std::string refusal_of(std::string_view commands, const NftScript& script, std::uint32_t message,
                        int sys_errno) {
-  const std::string why = std::strerror(sys_errno);
+  std::string why = std::strerror(sys_errno);
   if (message <= script.batch.first || message > script.batch.last) return why;
   return line_at(commands, script.line_of[message - script.batch.first]) + ": " + why;
 }

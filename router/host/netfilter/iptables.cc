@@ -47,6 +47,7 @@ bool has_legacy_table(Family family, std::string_view table) {
 }
 
 // The families' questions and answers differ in their level and in the head of a rule, no more.
+// NOLINTNEXTLINE(misc-redundant-expression): that they are the same is what is asserted
 static_assert(IPT_SO_GET_INFO == IP6T_SO_GET_INFO && IPT_SO_GET_ENTRIES == IP6T_SO_GET_ENTRIES);
 static_assert(sizeof(ipt_getinfo) == sizeof(ip6t_getinfo));
 static_assert(sizeof(ipt_get_entries) == sizeof(ip6t_get_entries));

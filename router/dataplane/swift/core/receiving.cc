@@ -70,6 +70,9 @@ void Forwarder::count(Opened why) {
   }
 }
 
+// A sealed frame holds a text of its own, so on_sealed() comes back here, but only once: it marks
+// the arrival as a pair's, and on_frame_of() looks for no seal in those.
+// NOLINTBEGIN(misc-no-recursion)
 void Forwarder::on_text(const Arrival& arrival, Output& out) {
   const ByteView text = arrival.text;
   const auto inner = Inner::parse(text);
@@ -217,6 +220,7 @@ void Forwarder::on_sealed(TimePoint now, PeerName source, const Segment& sealed,
            .text = datagram.subspan(kOuterSize, datagram.size() - kOuterSize - kTagSize)},
           out);
 }
+// NOLINTEND(misc-no-recursion)
 
 void Forwarder::note_unknown_keys(TimePoint now, PeerName peer, Output& out) {
   constexpr std::chrono::milliseconds kToldEvery{100};
