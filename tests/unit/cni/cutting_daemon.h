@@ -42,8 +42,8 @@ class CuttingDaemon {
       const int client = ::accept4(listener_, nullptr, nullptr, SOCK_CLOEXEC);
       if (client < 0) return;
       std::array<char, 4096> request{};
-      static_cast<void>(::read(client, request.data(), request.size()));
-      static_cast<void>(::send(client, beginning_.data(), beginning_.size(), MSG_NOSIGNAL));
+      if (::read(client, request.data(), request.size()) > 0)
+        static_cast<void>(::send(client, beginning_.data(), beginning_.size(), MSG_NOSIGNAL));
       ::close(client);
     }
   }

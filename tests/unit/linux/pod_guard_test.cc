@@ -76,9 +76,10 @@ TEST_CASE("pod guard: IPv6: a container may use and advertise its link-local add
 
 TEST_CASE("pod guard: IPv6: the link-local address is not read back as one that was given") {
   GuardListing seen = listing();
-  for (const char* address : {"fe80::c00:ff:fe00:1", "fd10::5"})
+  for (const char* address : {"fe80::c00:ff:fe00:1", "fd10::5"}) {
     seen.addresses6.push_back(
         {.key = NftKey().link("vethwepl1").ip(*IpAddr::parse(address)).bytes()});
+  }
   const GuardTable table = read_guard_table(seen);
   CHECK((table.intact && !table.intact6));
   CHECK(table.guards.at(0) ==

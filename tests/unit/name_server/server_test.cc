@@ -73,12 +73,12 @@ TEST_CASE("name server: strangers learn our names, and are refused others'") {
 TEST_CASE("name server: TCP: questions in a row are answered, of both kinds") {
   World world;
   MessageReader reader;
-  std::vector<Bytes> got;
+  std::vector<std::string> got;  // in hex: an optimizing g++ 12 warns wrongly when it sorts Bytes
   const auto stream = world.connect({.on_data =
                                          [&](ByteView bytes) {
                                            reader.feed(bytes);
                                            while (const auto message = reader.next())
-                                             got.push_back(to_bytes(*message));
+                                             got.push_back(to_hex(*message));
                                          },
                                      .on_closed = nullptr,
                                      .on_drained = nullptr});
@@ -89,8 +89,8 @@ TEST_CASE("name server: TCP: questions in a row are answered, of both kinds") {
     REQUIRE(stream->write({&one, 1}).has_value());
   REQUIRE(io::run_until(world.loop, [&] { return got.size() == 3; }));
   std::sort(got.begin(), got.end());
-  CHECK(to_hex(got[0]).ends_with("0004c0a80001"));
-  CHECK(to_hex(got[2]).ends_with("00040a200001"));
+  CHECK(got[0].ends_with("0004c0a80001"));
+  CHECK(got[2].ends_with("00040a200001"));
 }
 
 TEST_CASE("name server: TCP: a client that sends no question, or too many at once, is cut off") {
