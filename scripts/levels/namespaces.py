@@ -11,8 +11,10 @@ import time
 from .tally import ROOT, Outcome
 
 TIMEOUT_SECONDS = 900
-# Most of them wait most of the time; these measure, and run by themselves.
-ALONE = ("cni_status", "pods", "reference", "swift", "swift_kernel", "swift_peers", "thousand")
+# Most of them wait most of the time; these run by themselves. They measure, but for cni_parallel:
+# while it removes its 200 pods, changes to nftables wait in all namespaces of the machine.
+ALONE = ("cni_parallel", "cni_status", "pods", "reference", "swift", "swift_kernel", "swift_peers",
+         "thousand")
 AT_ONCE = 2
 # Minutes of a core, or a Debian 13 of its own: only with --all, or by name.
 LARGE = ("fastdp_product", "firewalld", "netavark", "thousand")
