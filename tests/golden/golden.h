@@ -1,14 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
 // Test vectors made by the real Weave, read at run time from the folder that WEFT_GOLDEN names
 // (default: tests/golden), so that other cases can be fed in without a change. The folder must be
-// there. A missing file is a skip that says so, and scripts/test counts it as one; a field that no
-// test knows is an error, lest a vector be ignored.
+// there. A missing file fails the test, except under WEFT_GOLDEN, which may hold only some vectors.
+// A field that no test knows is an error, lest a vector be ignored.
 #pragma once
 
 #include <cstdlib>
 #include <filesystem>
 #include <fstream>
 #include <initializer_list>
+#include <iterator>
 #include <optional>
 #include <string>
 
@@ -28,14 +29,21 @@ inline std::filesystem::path folder() {
   return path;
 }
 
-// The vectors of one file, or nothing (with a message) if there is no such file.
+// The contents of a file. Returns nothing only under WEFT_GOLDEN, with the message that
+// scripts/test counts as a skip.
+inline std::optional<std::string> read(const std::string& file) {
+  const std::string path = (folder() / file).string();
+  std::ifstream in(path, std::ios::binary);
+  if (in) return std::string(std::istreambuf_iterator<char>(in), {});
+  REQUIRE_MESSAGE(std::getenv("WEFT_GOLDEN") != nullptr, "cannot read the golden file " << path);
+  MESSAGE("skipped: no " << path);
+  return std::nullopt;
+}
+
 inline std::optional<nlohmann::json> load(const std::string& file) {
-  std::ifstream in(folder() / file);
-  if (!in) {
-    MESSAGE("skipped: no " << (folder() / file).string());
-    return std::nullopt;
-  }
-  auto json = nlohmann::json::parse(in, nullptr, false);
+  const auto text = read(file);
+  if (!text) return std::nullopt;
+  auto json = nlohmann::json::parse(*text, nullptr, false);
   REQUIRE_MESSAGE(!json.is_discarded(), file << " is not JSON");
   return json;
 }

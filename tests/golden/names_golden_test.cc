@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <map>
 #include <optional>
+#include <sstream>
 
 #include "base/text.h"
 #include "router/names/domain_name.h"
@@ -38,11 +39,9 @@ struct Recorded {
 
 // Nothing if there are no recordings.
 std::optional<std::vector<Recorded>> recorded_questions() {
-  std::ifstream in(golden::folder() / "http-api" / "09-dns-queries.txt");
-  if (!in) {
-    MESSAGE("skipped: no " << (golden::folder() / "http-api" / "09-dns-queries.txt").string());
-    return std::nullopt;
-  }
+  const auto text = golden::read("http-api/09-dns-queries.txt");
+  if (!text) return std::nullopt;
+  std::istringstream in(*text);
   std::vector<Recorded> out;
   for (std::string line; std::getline(in, line);) {
     if (line.starts_with("### ")) out.push_back({.question = line.substr(4)});

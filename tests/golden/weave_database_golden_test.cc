@@ -2,7 +2,6 @@
 // The databases that two hosts of a real Weave left behind: read whole, and an allocator that
 // starts from one goes on where Weave stopped.
 #include <algorithm>
-#include <iterator>
 
 #include "base/rng.h"
 #include "ipam-crdt/allocator.h"
@@ -16,13 +15,9 @@ using namespace weft::ipam;
 namespace {
 
 std::optional<WeaveDatabase> database(const std::string& file) {
-  std::ifstream in(golden::folder() / file, std::ios::binary);
-  if (!in) {
-    MESSAGE("skipped: no " << (golden::folder() / file).string());
-    return std::nullopt;
-  }
-  std::string bytes{std::istreambuf_iterator<char>(in), std::istreambuf_iterator<char>()};
-  auto parsed = parse_weave_database(as_bytes(bytes));
+  const auto bytes = golden::read(file);
+  if (!bytes) return std::nullopt;
+  auto parsed = parse_weave_database(as_bytes(*bytes));
   REQUIRE_MESSAGE(parsed.has_value(), file << ": " << parsed.error().what);
   return std::move(*parsed);
 }

@@ -73,8 +73,10 @@ def parallel():
         check("del: all space is free again", after == before, f"{before} then {after}")
         check("status ipam adds up to the range at every moment", not watch.wrong and watch.looks,
               f"{watch.looks} looks {watch.wrong[:3] or ''}")
-        everywhere("DEL", containers)
-        check("del: a second DEL succeeds", True)
+        answers = everywhere("DEL", containers)
+        again = [active(status(host, "ipam")) for host in NAMES]
+        check("del: a second DEL succeeds, prints nothing and frees nothing more",
+              answers == [{}] * COUNT and again == before, str(again))
         for host in state().hosts():
             links = netns.sh("ip", "-n", host.ns, "-o", "link", "show", "type", "veth")
             left = [line for line in links.splitlines() if "vethwepl" in line]

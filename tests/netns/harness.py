@@ -26,6 +26,10 @@ UNIVERSE = 1 << 20  # addresses in 10.32.0.0/12
 _failures = []
 
 
+class PingFailed(OSError):
+    """ping could not send. An OSError, so that wait_for() takes it as "not yet"."""
+
+
 def check(statement, good, detail=""):
     """One checked statement, one line."""
     print(f"{'PASS' if good else 'FAIL'}: {statement}" + (f" ({detail})" if detail else ""))
@@ -104,13 +108,21 @@ def wait_for(statement, seconds, condition):
     return check(statement, False, f"not within {seconds} s")
 
 
-def ping(where, address, count=3, interval=0.2):
-    """Percent of echo requests that were answered."""
-    done = subprocess.run(
-        netns.command(state().pod(where)["netns"], "ping", "-q", "-c", str(count), "-i",
-                      str(interval), "-W", "2", address), capture_output=True, text=True)
+def ping(where, address, count=3, interval=0.2, options=()):
+    """Percent of a pod's echo requests that were answered."""
+    return ping_from(state().pod(where)["netns"], address,
+                     "-c", str(count), "-i", str(interval), "-W", "2", *options)
+
+
+def ping_from(ns, address, *options):
+    """The same from any namespace. A ping that prints no summary has sent nothing, which must not
+    pass for "cut off": that raises."""
+    done = subprocess.run(netns.command(ns, "ping", "-q", *options, address), capture_output=True,
+                          text=True, env=dict(os.environ, LC_ALL="C"))
     lost = re.search(r"([\d.]+)% packet loss", done.stdout)
-    return 100 - float(lost[1]) if lost else 0.0
+    if not lost:
+        raise PingFailed(f"ping {address} in {ns}: {(done.stderr or done.stdout).strip()}")
+    return 100 - float(lost[1])
 
 
 class Transfer:

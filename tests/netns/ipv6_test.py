@@ -12,8 +12,8 @@ import time
 
 import dns
 import released
-from harness import (PREFIX, ROOT, check, host_end, lab, main, netns, ping, pod, pod_address,
-                     running, state, status, wait_for)
+from harness import (PREFIX, ROOT, check, host_end, lab, main, netns, ping, ping_from, pod,
+                     pod_address, running, state, status, wait_for)
 
 BIN = os.environ.get("WEFT_BIN", f"{ROOT}/build/bin")
 RANGE6 = "--ipalloc-range6=fd10:32::/64"
@@ -46,7 +46,7 @@ def addresses(ns, device="eth0"):
 
 
 def answers(ns, address, options=""):
-    return " 1 received" in sh(ns, f"ping -q -c 1 -W 1 {options} {address}")
+    return ping_from(ns, address, "-c", "1", "-W", "1", *options.split()) == 100
 
 
 def reaches(statement, ns, address, options=""):

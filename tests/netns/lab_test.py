@@ -4,13 +4,22 @@
 import os
 import subprocess
 
-from harness import PREFIX, ROOT, check, lab, main, netns, ping, pod_address, running, state
+from harness import (PREFIX, ROOT, PingFailed, check, lab, main, netns, ping, pod_address, running,
+                     state)
 
 
 def refuses(statement, *arguments):
     done = subprocess.run([f"{ROOT}/scripts/lab", *arguments], capture_output=True, text=True)
     said = (done.stderr.strip() or "nothing").splitlines()[-1]
     check(f"lab: {statement}", done.returncode != 0 and "Traceback" not in done.stderr, said)
+
+
+def ping_raises(address):
+    try:
+        ping("p1", address, 1)
+    except PingFailed:
+        return True
+    return False
 
 
 def targets_outlive_restarts():
@@ -49,6 +58,8 @@ def commands():
         check("lab: a removed pod's namespace is gone", not netns.exists(PREFIX + "web"))
         lab("loss", "100")
         check("lab: loss 100 stops everything", ping("p1", pod_address("p2"), 2) == 0)
+        check("harness: a ping that cannot be sent does not pass for a lost one",
+              ping_raises("fd99::1%nowhere"))
         lab("heal")
         check("lab: heal ends it", ping("p1", pod_address("p2"), 5) > 0)
         refuses("a second up is refused", "up")

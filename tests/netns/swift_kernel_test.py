@@ -220,9 +220,8 @@ def other_frames():
                     check(f"{what}: a frame with {size} bytes arrives whole",
                           whole(receiver, body))
         sender.close()
-        netns.sh(*in_pod("p2", "sh", "-c", "ping -q -c 3 -i 0.2 -s 9000 -M dont "
-                         + pod_address("p1")))
-        check("IP fragments of a large packet come together", True)
+        check("IP fragments of a large packet come together",
+              ping("p2", pod_address("p1"), options=("-s", "9000", "-M", "dont")) == 100)
 
 
 def raw_socket(protocol):

@@ -5,6 +5,7 @@
 #include "base/text.h"
 #include "router/daemon/api/api.h"
 #include "router/names/domain_name.h"
+#include "tests/golden/golden.h"
 #include "tests/unit/daemon/fake_control.h"
 #include "tests/unit/daemon/recorded.h"
 
@@ -41,7 +42,7 @@ std::string with_small_letters(std::string text) {
 }
 
 void replay_names(Named& named, const char* file) {
-  const auto text = recorded::read(std::string("http-api/") + file);
+  const auto text = golden::read(std::string("http-api/") + file);
   if (!text) return;
   const auto all = recorded::exchanges(*text);
   CHECK(!all.empty());

@@ -8,6 +8,7 @@
 #include "base/json/json.h"
 #include "base/text.h"
 #include "router/daemon/api/api.h"
+#include "tests/golden/golden.h"
 #include "tests/unit/daemon/fake_control.h"
 #include "tests/unit/daemon/recorded.h"
 
@@ -45,7 +46,7 @@ std::string normal(const Exchange& exchange, const std::string& body) {
 // Puts one recorded file to the API, on the answers that `skip` does not name.
 template <class Skip>
 void replay(const Api& api, const char* file, Skip skip) {
-  const auto text = recorded::read(std::string("http-api/") + file);
+  const auto text = golden::read(std::string("http-api/") + file);
   if (!text) return;
   const auto all = recorded::exchanges(*text);
   CHECK(!all.empty());
@@ -117,7 +118,7 @@ TEST_CASE("api: recorded: rmpeer and reset are answered as Weave does") {
   const auto skip = [](const Exchange& exchange) {
     return exchange.url.starts_with("/status");
   };
-  const auto text = recorded::read("http-api/14-peer-delete.txt");
+  const auto text = golden::read("http-api/14-peer-delete.txt");
   if (!text) return;
   const Api api(control);
   control.config.default_subnet = *Cidr::parse("10.32.0.0/12");

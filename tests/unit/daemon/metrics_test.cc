@@ -8,6 +8,7 @@
 #include <doctest/doctest.h>
 
 #include "base/text.h"
+#include "tests/golden/golden.h"
 #include "tests/unit/daemon/fake_control.h"
 #include "tests/unit/daemon/recorded.h"
 
@@ -34,7 +35,7 @@ TEST_CASE("metrics: recorded: every sample of Weave's is there with its value") 
   for (const std::string& situation : recorded::situations()) {
     CAPTURE(situation);
     const auto report = recorded::report(situation);
-    const auto text = recorded::read("status/" + situation + "-metrics.txt");
+    const auto text = golden::read("status/" + situation + "-metrics.txt");
     if (!report || !text) continue;
     const auto ours = samples(metrics_text(recorded::snapshot_of(*report), {}));
     for (const auto& sample : samples(*text)) {

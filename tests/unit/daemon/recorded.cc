@@ -218,17 +218,8 @@ std::vector<std::string> situations() {
   return out;
 }
 
-std::optional<std::string> read(const std::string& name) {
-  std::ifstream in(golden::folder() / name);
-  if (!in) {
-    MESSAGE("skipped: no " << (golden::folder() / name).string());
-    return std::nullopt;
-  }
-  return std::string(std::istreambuf_iterator<char>(in), {});
-}
-
 std::optional<Json> report(const std::string& situation) {
-  const auto text = read("status/" + situation + "-report.json");
+  const auto text = golden::read("status/" + situation + "-report.json");
   if (!text) return std::nullopt;
   Json json = Json::parse(*text, nullptr, false);
   REQUIRE(!json.is_discarded());

@@ -15,8 +15,6 @@ namespace weft::daemon::recorded {
 // The situations of tests/golden/status: "plain/02-after-ipam-host1", …
 std::vector<std::string> situations();
 
-// A file under the folder that WEFT_GOLDEN names; nothing, with a message, if there is none.
-std::optional<std::string> read(const std::string& name);
 std::optional<nlohmann::ordered_json> report(const std::string& situation);
 
 // The state of affairs that a report describes.

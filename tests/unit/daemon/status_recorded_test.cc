@@ -9,6 +9,7 @@
 #include "base/text.h"
 #include "router/daemon/api/api.h"
 #include "router/daemon/status/metrics.h"
+#include "tests/golden/golden.h"
 #include "tests/unit/daemon/fake_control.h"
 #include "tests/unit/daemon/recorded.h"
 
@@ -19,7 +20,7 @@ using recorded::Exchange;
 using Json = nlohmann::ordered_json;
 
 std::vector<Exchange> load(const char* file) {
-  const auto text = recorded::read(std::string("http-api/") + file);
+  const auto text = golden::read(std::string("http-api/") + file);
   return text ? recorded::exchanges(*text) : std::vector<Exchange>();
 }
 

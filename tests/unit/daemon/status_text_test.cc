@@ -10,6 +10,7 @@
 
 #include "base/text.h"
 #include "router/daemon/status/ipam_format.h"
+#include "tests/golden/golden.h"
 #include "tests/unit/daemon/fake_control.h"
 #include "tests/unit/daemon/recorded.h"
 
@@ -52,7 +53,7 @@ void for_each_recording(const char* suffix, Check check) {
   for (const std::string& situation : recorded::situations()) {
     CAPTURE(situation);
     const auto report = recorded::report(situation);
-    const auto text = recorded::read("status/" + situation + suffix);
+    const auto text = golden::read("status/" + situation + suffix);
     if (report && text) check(recorded::snapshot_of(*report), *text);
   }
 }

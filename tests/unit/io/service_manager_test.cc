@@ -4,6 +4,7 @@
 
 #include <array>
 #include <cstddef>
+#include <filesystem>
 
 #include <doctest/doctest.h>
 #include <sys/socket.h>
@@ -88,8 +89,16 @@ TEST_CASE("service manager: environment: what is not meant for us, or senseless,
   without_manager.ready("nobody hears");
 }
 
-TEST_CASE("service manager: a path too long, or to nowhere, is not a reason to fail") {
+TEST_CASE("service manager: a path too long, or to nowhere, reaches nobody and leaks no socket") {
+  FakeManager manager;
   EventLoop loop;
-  ServiceManager(loop, {.notify_socket = std::string(300, 'x')}).ready("x");
-  ServiceManager(loop, {.notify_socket = "/nowhere/at/all"}).ready("x");
+  const auto open_files = [] {
+    return std::distance(std::filesystem::directory_iterator("/proc/self/fd"), {});
+  };
+  const auto before = open_files();
+  for (const std::string& path :
+       {manager.name() + std::string(300, '\0'), std::string("/nowhere/at/all")})
+    ServiceManager(loop, {.notify_socket = path}).ready("x");
+  CHECK(manager.heard().empty());
+  CHECK(open_files() == before);
 }
