@@ -9,7 +9,7 @@
 namespace weft {
 namespace {
 
-constexpr std::size_t kGroups = 6;
+constexpr std::size_t kNameGroups = 6;
 // An abbreviated name has one "::" and at most this many explicit groups.
 constexpr std::size_t kAbbreviatedGroupsMax = 4;
 
@@ -37,7 +37,7 @@ std::optional<std::vector<std::uint8_t>> hex_groups(std::string_view text) {
   if (text.empty()) return groups;
   for (std::string_view part : split(text, ':')) {
     auto group = hex_group(part);
-    if (!group || groups.size() == kGroups) return std::nullopt;
+    if (!group || groups.size() == kNameGroups) return std::nullopt;
     groups.push_back(*group);
   }
   return groups;
@@ -66,7 +66,7 @@ std::optional<PeerName> PeerName::parse(std::string_view text) {
   std::size_t gap = text.find("::");
   if (gap == std::string_view::npos) {
     auto groups = hex_groups(text);
-    if (!groups || groups->size() != kGroups) return std::nullopt;
+    if (!groups || groups->size() != kNameGroups) return std::nullopt;
     return PeerName(fold(*groups));
   }
   auto left = hex_groups(text.substr(0, gap));
@@ -74,7 +74,7 @@ std::optional<PeerName> PeerName::parse(std::string_view text) {
   if (!left || !right) return std::nullopt;
   std::size_t given = left->size() + right->size();
   if (given == 0 || given > kAbbreviatedGroupsMax) return std::nullopt;
-  return PeerName(fold(*left) << (8 * (kGroups - left->size())) | fold(*right));
+  return PeerName(fold(*left) << (8 * (kNameGroups - left->size())) | fold(*right));
 }
 
 std::string PeerName::text() const {

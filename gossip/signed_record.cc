@@ -9,11 +9,11 @@ namespace {
 constexpr std::string_view kLabel = "weft record 1";
 constexpr std::uint16_t kNoShortId = 0xffff;
 // As in delta gossip.
-constexpr std::uint8_t kOutbound = 2;
-constexpr std::uint8_t kEstablished = 4;
-constexpr std::uint8_t kOddAddress = 8;
+constexpr std::uint8_t kSignedOutbound = 2;
+constexpr std::uint8_t kSignedEstablished = 4;
+constexpr std::uint8_t kSignedOddAddress = 8;
 
-void write_text(Writer& w, std::string_view text) {
+void write_signed_text(Writer& w, std::string_view text) {
   w.u16(static_cast<std::uint16_t>(text.size())).bytes(as_bytes(text));
 }
 
@@ -22,13 +22,14 @@ crypto::Secret<32> hash(const std::vector<ConnectionRecord>& connections) {
   Writer w(text);
   for (const ConnectionRecord& connection : connections) {
     const auto at = connection.remote_address.number();
-    const unsigned flags = (connection.outbound ? kOutbound : 0U) |
-                           (connection.established ? kEstablished : 0U) | (at ? 0U : kOddAddress);
+    const unsigned flags = (connection.outbound ? kSignedOutbound : 0U) |
+                           (connection.established ? kSignedEstablished : 0U) |
+                           (at ? 0U : kSignedOddAddress);
     w.u48(connection.peer.value()).u8(static_cast<std::uint8_t>(flags));
     if (at) {
       w.u32(at->ip.value).u16(at->port);
     } else {
-      write_text(w, connection.remote_address.text());
+      write_signed_text(w, connection.remote_address.text());
     }
   }
   return crypto::sha256(text);
@@ -39,7 +40,7 @@ Bytes text_of(const PeerRecord& record) {
   Writer w(text);
   w.bytes(as_bytes(kLabel)).u48(record.name.value()).u64(record.uid.value).u64(record.version);
   w.u16(record.short_id ? record.short_id->value() : kNoShortId).u8(record.signer->abilities);
-  write_text(w, record.nickname);
+  write_signed_text(w, record.nickname);
   w.bytes(hash(record.connections).reveal());
   return text;
 }

@@ -26,7 +26,7 @@ constexpr gob::Limits kTopologyLimits{.element_count_max = kConnectionsMax};
 // Limit of memory reserved before the elements are read: a count alone must not cost us memory.
 constexpr std::size_t kReserveMax = 1'024;
 
-std::string text(gob::Decoder& d) {
+std::string topology_text(gob::Decoder& d) {
   std::string_view v = d.string();
   if (v.size() > kTextMax) {
     d.fail({.code = Errc::too_large, .what = "topology: text is too long"});
@@ -46,7 +46,7 @@ PeerRecord read_peer(gob::Decoder& d) {
         peer.name = PeerName::from_bytes(d.bytes());
         break;
       case 1:
-        peer.nickname = text(d);
+        peer.nickname = topology_text(d);
         break;
       case 2:
         peer.uid = PeerUid{d.u64()};
@@ -73,7 +73,7 @@ ConnectionRecord read_connection(gob::Decoder& d) {
         connection.peer = PeerName::from_bytes(d.bytes());
         break;
       case 1:
-        connection.remote_address = text(d);
+        connection.remote_address = topology_text(d);
         break;
       case 2:
         connection.outbound = d.boolean();

@@ -15,7 +15,6 @@ namespace weft::cli {
 namespace {
 
 constexpr std::string_view kAddressGroup = "This host on the network";
-constexpr unsigned kBadRequest = 400;
 
 struct ExposeOptions {
   std::vector<std::string> words;

@@ -14,7 +14,6 @@ namespace {
 
 constexpr unsigned kOk = 200;
 constexpr unsigned kSuccessEnd = 300;
-constexpr unsigned kNotFound = 404;
 constexpr unsigned kUnavailable = 503;
 // Allocations wait for a ring and for space; Weave's script waited for ever.
 constexpr Duration kAllocationTimeout = std::chrono::minutes(5);

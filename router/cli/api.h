@@ -16,6 +16,9 @@
 
 namespace weft::cli {
 
+inline constexpr unsigned kBadRequest = 400;
+inline constexpr unsigned kNotFound = 404;
+
 // A failure as a sentence for people.
 struct Complaint {
   std::string text;

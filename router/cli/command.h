@@ -16,6 +16,9 @@ class App;
 
 namespace weft::cli {
 
+// The heading in the help of commands from two files.
+inline constexpr std::string_view kMeshGroup = "The mesh";
+
 using Action = std::function<ExitCode(const Context&)>;
 
 struct Command {

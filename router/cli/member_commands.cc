@@ -24,7 +24,6 @@ namespace {
 using std::chrono::milliseconds;
 using std::chrono::steady_clock;
 
-constexpr std::string_view kMeshGroup = "The mesh";
 constexpr std::chrono::seconds kInvitationTime{600};
 constexpr milliseconds kLookInterval{100};
 // How long a newcomer tries to get in, and then waits for connections with the other hosts.

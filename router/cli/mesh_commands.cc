@@ -18,7 +18,6 @@ namespace weft::cli {
 
 namespace {
 
-constexpr std::string_view kMeshGroup = "The mesh";
 constexpr unsigned kConflict = 409;
 
 struct ConnectOptions {

@@ -6,11 +6,6 @@
 #include "router/names/domain_name.h"
 
 namespace weft::cli {
-namespace {
-
-constexpr unsigned kNotFound = 404;
-
-}  // namespace
 
 Answer<Names> Names::open(const Api& api) {
   auto answer = api.ask({.method = "GET", .target = "/domain", .form = {}});

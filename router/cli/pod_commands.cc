@@ -26,7 +26,6 @@ namespace net = linux_net;
 constexpr std::string_view kPodGroup = "Containers";
 // Weave's name for the interface that attach makes.
 constexpr std::string_view kInterface = "ethwe";
-constexpr unsigned kBadRequest = 400;
 
 struct PodOptions {
   std::vector<std::string> words;  // one container, any number of addresses, in any order

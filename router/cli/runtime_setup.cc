@@ -28,9 +28,9 @@ bool has_cni_network() {
   for (fs::directory_iterator at(folder, error), end; !error && at != end; at.increment(error)) {
     // Podman reads no others, and would make up a network of that name.
     if (at->path().extension() != ".conflist") continue;
-    const auto json = nlohmann::json::parse(text_of_file(at->path()), nullptr, false);
-    const auto name = json.is_object() ? json.find("name") : json.end();
-    if (name != json.end() && *name == "weave") return true;
+    const auto parsed = nlohmann::json::parse(text_of_file(at->path()), nullptr, false);
+    const auto name = parsed.is_object() ? parsed.find("name") : parsed.end();
+    if (name != parsed.end() && *name == "weave") return true;
   }
   return false;
 }

@@ -20,7 +20,7 @@ namespace {
 
 constexpr std::string_view kSetupGroup = "This host on the network";
 // Until the mesh has agreed on its addresses.
-constexpr Duration kPatience = std::chrono::minutes(5);
+constexpr Duration kSetupPatience = std::chrono::minutes(5);
 
 struct SetupOptions {
   std::string part;
@@ -54,7 +54,7 @@ ExitCode remove_names_of_host(const Context& context, const Api& api) {
 
 ExitCode set_up_names(const Context& context, const Api& api, const std::string& domain) {
   const auto answer = api.await(
-      {.method = "PUT", .target = "/dns", .form = {{"host", "true"}}, .timeout = kPatience});
+      {.method = "PUT", .target = "/dns", .form = {{"host", "true"}}, .timeout = kSetupPatience});
   const auto* complaint = std::get_if<Complaint>(&answer);
   const auto server = server_of(api);
   if (std::holds_alternative<Complaint>(server)) {

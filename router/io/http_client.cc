@@ -51,9 +51,9 @@ Error connection_error(const ErrorCode& failed) {
 }
 
 // One request and its response over a connected socket.
-class Exchange {
+class BlockingExchange {
  public:
-  Exchange(OwnedFd fd, std::string request, const HttpCall& call)
+  BlockingExchange(OwnedFd fd, std::string request, const HttpCall& call)
       : stream_(io_),
         request_(std::move(request)),
         reader_({.body_max = call.body_max}, call.method == "HEAD") {
@@ -121,7 +121,7 @@ Result<HttpResponse> fetch(const HttpAddress& server, const HttpCall& call) {
   auto fd = connect_to(server, call.timeout);
   if (!fd) return fd.error();
   const std::string host = server.is_unix() ? "localhost" : server.text();
-  Exchange exchange(std::move(*fd), write_request(call, host, false), call);
+  BlockingExchange exchange(std::move(*fd), write_request(call, host, false), call);
   return exchange.run(deadline);
 }
 

@@ -84,9 +84,10 @@ def with_packages(kind: str, base: str, release: str, groups: Iterable[str],
 
     def make(root: str) -> None:
         subprocess.run(["cp", "-a", "--reflink=auto", f"{base}/.", root], check=True)
-        shutil.copy(f"{SCRIPTS}/install-deps", f"{root}/root")
+        for name in ("install-deps", "progress"):
+            shutil.copy(f"{SCRIPTS}/{name}", f"{root}/root")
         shutil.copyfile("/etc/resolv.conf", f"{root}/etc/resolv.conf")
-        script = f"{prepare}; ./install-deps {' '.join(groups)}; rm install-deps"
+        script = f"{prepare}; ./install-deps {' '.join(groups)}; rm install-deps progress"
         argv, variables = command(root, release, ["sh", "-euc", script], environment=environment)
         done = subprocess.run(argv, env=variables, stdin=subprocess.DEVNULL, text=True,
                               stdout=subprocess.PIPE, stderr=subprocess.STDOUT, errors="replace")

@@ -17,7 +17,7 @@ namespace net = linux_net;
 using net::GuardEntries;
 
 // More names than this are counted instead.
-constexpr std::size_t kNamesMax = 4;
+constexpr std::size_t kGuardNamesMax = 4;
 
 std::map<std::string, GuardEntries> by_interface(const GuardEntries& entries) {
   std::map<std::string, GuardEntries> out;
@@ -63,7 +63,8 @@ std::string GuardMending::text() const {
       names.insert(entry.host_name);
   }
   if (names.empty()) return rules ? "the rules themselves" : "";
-  if (names.size() > kNamesMax) return "those of " + std::to_string(names.size()) + " interfaces";
+  if (names.size() > kGuardNamesMax)
+    return "those of " + std::to_string(names.size()) + " interfaces";
   return "those of " + join({names.begin(), names.end()}, " and ");
 }
 

@@ -4,11 +4,10 @@
 #include <algorithm>
 #include <cerrno>
 
-#include <linux/if.h>
-#include <linux/if_arp.h>
 #include <linux/if_link.h>
 #include <linux/net_namespace.h>
 #include <linux/rtnetlink.h>
+#include <net/if.h>
 
 #include "router/host/linux/internal/link_request.h"
 #include "router/host/linux/internal/sys_error.h"

@@ -37,7 +37,7 @@ std::uint16_t checksum_of(ByteView bytes) {
 // carrier.
 Bytes neighbour_advertisement(MacAddr mac, const IpAddr& address) {
   constexpr std::uint64_t kAllNodesMac = 0x333300000001;
-  constexpr std::uint8_t kIcmp6 = 58, kHopLimit = 255, kAdvertisement = 136, kTargetMac = 2;
+  constexpr std::uint8_t kNextHeader = 58, kHopLimit = 255, kAdvertisement = 136, kTargetMac = 2;
   constexpr std::uint32_t kVersion6 = 0x60000000, kOverride = 0x20000000;
   Bytes ends;
   Writer(ends).bytes(address.wire()).u64(0xff02ULL << 48).u64(1);
@@ -46,11 +46,11 @@ Bytes neighbour_advertisement(MacAddr mac, const IpAddr& address) {
   Writer(message).u8(kTargetMac).u8(1).u48(mac.value);
   const auto size = static_cast<std::uint16_t>(message.size());
   Bytes summed = ends;
-  Writer(summed).u16(size).u16(kIcmp6).bytes(message);
+  Writer(summed).u16(size).u16(kNextHeader).bytes(message);
   store_u16(ByteSpan(message).subspan(2), checksum_of(summed));
   Bytes frame;
   Writer(frame).u48(kAllNodesMac).u48(mac.value).u16(ETH_P_IPV6);
-  Writer(frame).u32(kVersion6).u16(size).u8(kIcmp6).u8(kHopLimit).bytes(ends).bytes(message);
+  Writer(frame).u32(kVersion6).u16(size).u8(kNextHeader).u8(kHopLimit).bytes(ends).bytes(message);
   return frame;
 }
 

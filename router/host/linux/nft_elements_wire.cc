@@ -14,21 +14,21 @@
 namespace weft::linux_net {
 namespace {
 
-constexpr int kErrnoMax = 4095;            // the kernel's MAX_ERRNO
-constexpr std::size_t kLinkNameSize = 16;  // IFNAMSIZ
+constexpr int kErrnoMax = 4095;               // the kernel's MAX_ERRNO
+constexpr std::size_t kKeyLinkNameSize = 16;  // IFNAMSIZ
 // An attribute's length has 16 bits; all elements of a message are in one.
 constexpr std::size_t kElementsBytesMax = 60'000;
 // The names of table and set, and their headers.
 constexpr std::size_t kAroundElements = 1024;
 
-constexpr std::size_t padded(std::size_t size) {
+constexpr std::size_t padded_to_word(std::size_t size) {
   return (size + 3) / 4 * 4;
 }
 
 // The size with the headers of its attributes.
 std::size_t size_of(const NftElement& element) {
-  const std::size_t key = 12 + padded(element.key.size());
-  return element.chain.empty() ? key : key + 20 + padded(element.chain.size() + 1);
+  const std::size_t key = 12 + padded_to_word(element.key.size());
+  return element.chain.empty() ? key : key + 20 + padded_to_word(element.chain.size() + 1);
 }
 
 void write_element(Request& out, const NftElement& element, bool remove) {
@@ -90,7 +90,7 @@ class BatchWriter {
     message->nlmsg_seq = next_++;
     message->nlmsg_pid = 0;
     weft::append(out_, view_of(message));
-    out_.resize(padded(out_.size()));
+    out_.resize(padded_to_word(out_.size()));
   }
 
   Bytes out_;
@@ -117,8 +117,8 @@ NftKey& NftKey::port(std::uint16_t number) {
 }
 
 NftKey& NftKey::link(std::string_view name) {
-  const std::string_view fitting = name.substr(0, kLinkNameSize - 1);
-  Writer(bytes_).bytes(as_bytes(fitting)).zeros(kLinkNameSize - fitting.size());
+  const std::string_view fitting = name.substr(0, kKeyLinkNameSize - 1);
+  Writer(bytes_).bytes(as_bytes(fitting)).zeros(kKeyLinkNameSize - fitting.size());
   return *this;
 }
 
@@ -165,7 +165,7 @@ std::vector<NftAnswer> parse_answers(ByteView messages) {
       const bool is_errno = error <= 0 && error >= -kErrnoMax;
       out.push_back({.sequence = message->nlmsg_seq, .sys_errno = is_errno ? -error : EPROTO});
     }
-    messages = messages.subspan(std::min(padded(message->nlmsg_len), messages.size()));
+    messages = messages.subspan(std::min(padded_to_word(message->nlmsg_len), messages.size()));
   }
   return out;
 }

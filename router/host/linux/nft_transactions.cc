@@ -15,7 +15,7 @@ namespace {
 
 // A batch is one datagram, and 100,000 elements take some 3 MB. The kernel needs the memory only
 // while it reads the batch.
-constexpr int kBatchBytesMax = 64 * 1024 * 1024;
+constexpr int kSendBytesMax = 64 * 1024 * 1024;
 // The kernel answers before send() returns; the timeout is for a kernel that does not.
 constexpr timeval kAnswerTimeout{.tv_sec = 10, .tv_usec = 0};
 constexpr std::size_t kAnswersMax = 64 * 1024;
@@ -27,7 +27,7 @@ Result<UniqueFd> open_for_batches() {
   if (!fd.valid() || ::bind(fd.value(), reinterpret_cast<const sockaddr*>(&any), sizeof any) != 0) {
     return sys_error(errno, "cannot open a netlink socket");
   }
-  const int size = kBatchBytesMax;
+  const int size = kSendBytesMax;
   const int on = 1;
   // Denied in a user namespace: there net.core.wmem_max is the limit.
   if (::setsockopt(fd.value(), SOL_SOCKET, SO_SNDBUFFORCE, &size, sizeof size) != 0) {

@@ -15,7 +15,7 @@ namespace weft::linux_net {
 namespace {
 
 // Reads of one take(): kube-proxy replaces thousands of rules at once, with a notification each.
-constexpr int kReadsMax = 64;
+constexpr int kWatchReadsMax = 64;
 // Room for the notifications of a transaction with 100,000 elements. The kernel takes the memory
 // only while they wait.
 constexpr int kWaitingBytesMax = 32 * 1024 * 1024;
@@ -92,7 +92,7 @@ int NftWatch::fd() const {
 
 NftWatch::News NftWatch::take() {
   News out;
-  out.lost = !state_->listener.drain(kReadsMax);
+  out.lost = !state_->listener.drain(kWatchReadsMax);
   out.foreign = state_->changes.take();
   return out;
 }

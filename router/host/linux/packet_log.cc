@@ -17,7 +17,7 @@ constexpr int kConfigMessage = netfilter_message(NFNL_SUBSYS_ULOG, NFULNL_MSG_CO
 constexpr std::uint32_t kCopiedBytes = 96;
 // Time for which the kernel gathers packets before it wakes us, in hundredths of a second.
 constexpr std::uint32_t kGatherTime = 10;
-constexpr int kReadsMax = 16;
+constexpr int kLogReadsMax = 16;
 constexpr std::uint16_t kFragmentOffset = 0x1fff;
 constexpr std::size_t kTcpFlags = 13;  // their offset in its header
 constexpr std::uint8_t kSyn = 0x02, kAck = 0x10;
@@ -159,7 +159,7 @@ int PacketLog::fd() const {
 PacketLog::Taken PacketLog::take() {
   Taken taken;
   nl_socket_modify_cb(state_->listener.socket(), NL_CB_VALID, NL_CB_CUSTOM, &on_logged, &taken);
-  taken.lost = !state_->listener.drain(kReadsMax);
+  taken.lost = !state_->listener.drain(kLogReadsMax);
   return taken;
 }
 

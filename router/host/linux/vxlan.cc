@@ -14,7 +14,7 @@
 namespace weft::linux_net {
 namespace {
 
-constexpr std::string_view kKind = "vxlan";
+constexpr std::string_view kVxlanKind = "vxlan";
 
 // In network order; the last one is not used.
 std::array<std::byte, sizeof(ifla_vxlan_port_range)> source_range() {
@@ -31,7 +31,7 @@ Result<> create(Netlink& nl, const VxlanSpec& spec) {
       .text(IFLA_IFNAME, spec.name)
       .text(IFLA_IFALIAS, kOurAlias)
       .nest(IFLA_LINKINFO, [&] {
-        request.text(IFLA_INFO_KIND, kKind).nest(IFLA_INFO_DATA, [&] {
+        request.text(IFLA_INFO_KIND, kVxlanKind).nest(IFLA_INFO_DATA, [&] {
           request.u8(IFLA_VXLAN_COLLECT_METADATA, 1)
               .u8(IFLA_VXLAN_LEARNING, 0)
               .u16(IFLA_VXLAN_PORT, __builtin_bswap16(spec.port))
@@ -78,7 +78,7 @@ Result<bool> keep_or_delete(Netlink& nl, const VxlanSpec& spec, const Link& devi
 Result<Link> ensure_vxlan(Netlink& nl, const VxlanSpec& spec) {
   auto found = find_optional(nl, spec.name);
   if (!found) return found.error();
-  if (*found && (*found)->kind != kKind) {
+  if (*found && (*found)->kind != kVxlanKind) {
     return Error{Errc::conflict, 0, "the VXLAN device's name is another interface's"};
   }
   bool there = found->has_value();
@@ -108,7 +108,7 @@ Result<std::vector<std::string>> vxlan_devices(Netlink& nl, std::uint16_t port) 
   if (!links) return links.error();
   std::vector<std::string> out;
   for (const Link& link : *links) {
-    if (link.kind != kKind) continue;
+    if (link.kind != kVxlanKind) continue;
     const auto ports = ports_of(nl, link.index);
     if (ports && ports->port == port) out.push_back(link.name);
   }

@@ -21,7 +21,7 @@ using Fields = std::vector<const NftField*>;
 
 constexpr std::size_t kCommentMax = 127;  // nft's
 constexpr std::size_t kFieldsMax = 5;     // as many as a set's key may have
-constexpr U32 kIp = 0x0800, kIp6 = 0x86dd;
+constexpr U32 kEtherTypeIp = 0x0800, kEtherTypeIp6 = 0x86dd;
 
 // Reads one rule. What a field says about a packet stays known for the rest of the rule: `tcp
 // dport` needs no second look at the protocol behind `meta l4proto tcp`.
@@ -30,8 +30,8 @@ class RuleReader {
   explicit RuleReader(const NftCommand& command)
       : command_(command),
         line_(command.line),
-        ether_(command.family == NFPROTO_IPV4   ? kIp
-               : command.family == NFPROTO_IPV6 ? kIp6
+        ether_(command.family == NFPROTO_IPV4   ? kEtherTypeIp
+               : command.family == NFPROTO_IPV6 ? kEtherTypeIp6
                                                 : 0) {}
 
   void read() {
@@ -325,12 +325,12 @@ void RuleReader::require(const NftField& field) {
 
 void RuleReader::require_ether(const NftField& field) {
   if (ether_ == field.ether) return;
-  const bool is_ip = field.ether == kIp || field.ether == kIp6;
+  const bool is_ip = field.ether == kEtherTypeIp || field.ether == kEtherTypeIp6;
   if (ether_ != 0 || (command_.family == NFPROTO_INET && !is_ip)) {
     return line_.refuse("such packets have no", field.name);
   }
   if (command_.family == NFPROTO_INET) {
-    must_be("meta nfproto", field.ether == kIp ? NFPROTO_IPV4 : NFPROTO_IPV6);
+    must_be("meta nfproto", field.ether == kEtherTypeIp ? NFPROTO_IPV4 : NFPROTO_IPV6);
   } else {
     must_be("meta protocol", field.ether);
   }
@@ -346,7 +346,7 @@ void RuleReader::must_be(string_view name, U32 number) {
 void RuleReader::learn(const NftField& field, ByteView value) {
   const auto number = std::to_integer<U32>(value.back());
   if (field.name == "meta l4proto") protocol_ = number;
-  if (field.name == "meta nfproto") ether_ = number == NFPROTO_IPV4 ? kIp : kIp6;
+  if (field.name == "meta nfproto") ether_ = number == NFPROTO_IPV4 ? kEtherTypeIp : kEtherTypeIp6;
   if (field.type == "ether_type") ether_ = load_u16(value);
 }
 
