@@ -17,4 +17,3 @@ endif
 if get_option('bench')
   subdir('bench')
 endif
-subdir('sim')

@@ -3,9 +3,12 @@
 import dataclasses
 import json
 import os
+import re
+import shutil
 import subprocess
 import time
 
+from . import progress
 from .tally import ROOT
 
 JOBS = os.environ.get("WEFT_JOBS", str(os.cpu_count() or 1))
@@ -39,9 +42,10 @@ CLANG = ("-Db_pch=false",)
 FUZZ = Config("fuzz", "clang++-14",
               (*SANITIZED, *CLANG, "-Doptimization=1", "-Db_sanitize=address,undefined",
                "-Db_lundef=false", "-Dfuzz=true"))
+# What users get, and the simulators. scripts/build owns its options.
+RELEASE = Config("release", "g++", ())
+# The same with the unit tests.
 GCC_RELEASE = Config("gcc-release", "g++", ("--buildtype=release",))
-# Each file an object of its own: the linker then sees the calls that mutants replace.
-MUTANTS = Config("mutants", "g++", ("--buildtype=release", "-Dunity=off"))
 # Only set up, for clang-tidy, which looks at each file by itself.
 TIDY = Config("tidy", "clang++-14", (*SANITIZED, *CLANG, "-Dunity=off"))
 BENCH = Config("bench", "g++", ("--buildtype=release", "-Dbench=true"))
@@ -52,19 +56,33 @@ class BuildFailed(Exception):
     """Holds the end of what the compiler said."""
 
 
+def missing_tool(*names):
+    """Why a check that needs exactly these programs is skipped; empty if they are installed."""
+    missing = [name for name in names if not shutil.which(name)]
+    return f"needs exactly {' and '.join(missing)}, as in Debian 12" if missing else ""
+
+
 def configure(config):
     if os.path.exists(f"{config.folder}/build.ninja"):
         return
-    _run(["meson", "setup", config.folder, ROOT, *config.options],
+    options = config.options
+    # Warnings are fixed for one version of g++, as in scripts/build.
+    if config.compiler == "g++" and _run(["g++", "-dumpversion"]).strip() != "12":
+        options += ("-Dwerror=false",)
+    _run(["meson", "setup", config.folder, ROOT, *options],
          dict(os.environ, CXX=f"ccache {config.compiler}"))
 
 
 def build(config, targets=()):
     """Builds everything, or only some targets (paths inside the build folder)."""
     start = time.monotonic()
-    configure(config)
-    _run(["ninja", "-C", config.folder, "-j", JOBS, *targets])
-    print(f"{'build':7}{config.name:14}{'':48}{time.monotonic() - start:7.1f} s", flush=True)
+    with progress.activity(f"build {config.name}") as activity:
+        if config is RELEASE:
+            _run([f"{ROOT}/scripts/build", *targets], activity=activity)
+        else:
+            configure(config)
+            _run(["ninja", "-C", config.folder, "-j", JOBS, *targets], activity=activity)
+    progress.say(f"{'build':7}{config.name:14}{'':48}{time.monotonic() - start:7.1f} s")
 
 
 def executables(config):
@@ -77,8 +95,16 @@ def executables(config):
             for target in json.loads(text) if target["type"] == "executable"}
 
 
-def _run(argv, env=None):
-    done = subprocess.run(argv, env=env, stdout=subprocess.PIPE, stderr=subprocess.STDOUT,
-                          text=True, errors="replace")
-    if done.returncode != 0:
-        raise BuildFailed(done.stdout)
+def _run(argv, env=None, activity=None):
+    lines = []
+    with subprocess.Popen(argv, env=env, stdout=subprocess.PIPE, stderr=subprocess.STDOUT,
+                          text=True, errors="replace") as process:
+        for line in process.stdout:
+            step = re.match(r"\[\d+/\d+\]", line)
+            if step and activity:
+                activity.detail = step[0]
+            else:
+                lines.append(line)
+    if process.returncode != 0:
+        raise BuildFailed("".join(lines))
+    return "".join(lines)

@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """Levels of unittest programs: deploy, tests/deploy/*_test.py, which hold what is installed against
 what it installs; and fresh, tests/fresh/*_test.py, on roots that know nothing of this project."""
-import concurrent.futures
+import functools
 import glob
 import os
 import re
@@ -9,33 +9,35 @@ import subprocess
 import sys
 import time
 
+from .jobs import Job
 from .tally import ROOT, Outcome
 
 TIMEOUT_SECONDS = 900
 WHOLE_SECONDS = 7200  # whole builds
-AT_ONCE = 2
 QUICK = re.compile(r"^class (Quick\w*)\(", re.MULTILINE)
 
 
-def run(tally, bin_dir, wanted=()):
-    paths = _paths("deploy", wanted)
-    with concurrent.futures.ThreadPoolExecutor(AT_ONCE) as pool:
-        for outcome in pool.map(lambda path: _run_one("deploy", path, bin_dir), paths):
-            tally.add(outcome)
+def jobs(bin_dir, wanted=()):
+    return [Job("deploy", "", _name(path), functools.partial(_run_one, "deploy", path, bin_dir))
+            for path in _paths("deploy", wanted)]
 
 
-def run_fresh(tally, bin_dir, wanted=(), whole=False):
-    """One by one, and unless whole only the classes whose names begin with Quick."""
+def fresh_jobs(bin_dir, wanted=(), whole=False):
+    """Unless whole, only the classes whose names begin with Quick."""
+    found = []
     for path in _paths("fresh", wanted):
-        if os.geteuid() != 0:
-            tally.add(Outcome("fresh", "", _name(path), skipped=1, note="needs root"))
-        elif whole:
-            tally.add(_run_one("fresh", path, bin_dir, seconds=WHOLE_SECONDS))
-        else:
-            with open(path, encoding="utf-8") as file:
-                classes = QUICK.findall(file.read())
-            if classes:
-                tally.add(_run_one("fresh", path, bin_dir, classes))
+        with open(path, encoding="utf-8") as file:
+            classes = () if whole else QUICK.findall(file.read())
+        if whole or classes:
+            found.append(Job("fresh", "", _name(path),
+                             functools.partial(_run_fresh, path, bin_dir, classes)))
+    return found
+
+
+def _run_fresh(path, bin_dir, classes):
+    if os.geteuid() != 0:
+        return Outcome("fresh", "", _name(path), skipped=1, note="needs root")
+    return _run_one("fresh", path, bin_dir, classes, TIMEOUT_SECONDS if classes else WHOLE_SECONDS)
 
 
 def _paths(level, wanted):

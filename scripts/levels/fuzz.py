@@ -1,11 +1,12 @@
 # SPDX-License-Identifier: Apache-2.0
 """Builds and runs the libFuzzer targets: executables named fuzz_*, seeds in tests/fuzz/corpus/*."""
-import concurrent.futures
+import functools
 import os
 import subprocess
 import time
 
 from . import builds
+from .jobs import Job
 from .programs import SANITIZERS
 from .tally import ROOT, Outcome
 
@@ -23,11 +24,10 @@ def build(wanted=()):
     return {name: f"{builds.FUZZ.folder}/{known[name]}" for name in names}
 
 
-def run(tally, targets, seconds):
-    """Runs every target for so many seconds, as many at once as there are cores."""
-    with concurrent.futures.ThreadPoolExecutor(int(builds.JOBS)) as pool:
-        for outcome in pool.map(lambda item: _run_one(*item, seconds), targets.items()):
-            tally.add(outcome)
+def jobs(targets, seconds):
+    return [Job("fuzz", builds.FUZZ.name, name.removeprefix("fuzz_"),
+                functools.partial(_run_one, name, program, seconds))
+            for name, program in targets.items()]
 
 
 def _run_one(name, program, seconds):

@@ -4,6 +4,7 @@ import argparse
 import sys
 
 from . import builds, fuzz
+from .jobs import Runner
 from .tally import Tally
 
 
@@ -18,7 +19,7 @@ def main():
         print(str(failure), file=sys.stderr)
         return 1
     tally = Tally()
-    fuzz.run(tally, targets, options.seconds)
+    Runner(tally).run(fuzz.jobs(targets, options.seconds), int(builds.JOBS))
     print(tally.closing_line())
     return 1 if tally.failed else 0
 

@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Level netns: the programs tests/netns/*_test.py, two at a time, against real binaries."""
-import concurrent.futures
+"""Level netns: the programs tests/netns/*_test.py, several at a time, against real binaries."""
+import functools
 import glob
 import os
 import re
@@ -8,6 +8,7 @@ import subprocess
 import sys
 import time
 
+from .jobs import Job
 from .tally import ROOT, Outcome
 
 TIMEOUT_SECONDS = 900
@@ -15,7 +16,7 @@ TIMEOUT_SECONDS = 900
 # while it removes its 200 pods, changes to nftables wait in all namespaces of the machine.
 ALONE = ("cni_parallel", "cni_status", "pods", "reference", "swift", "swift_kernel", "swift_peers",
          "thousand")
-AT_ONCE = 2
+AT_ONCE = int(os.environ.get("WEFT_TESTS_AT_ONCE", "4"))
 # Minutes of a core, or a Debian 13 of its own: only with --all, or by name.
 LARGE = ("fastdp_product", "firewalld", "netavark", "thousand")
 # What makes others take as long, with --all.
@@ -48,27 +49,19 @@ def sanitized_binaries(config):
     return folder
 
 
-def run(tally, config_name, bin_dir, wanted=(), with_large=False):
-    if with_large:
-        os.environ.update(LARGE_VARIABLES)
+def jobs(config_name, bin_dir, wanted=(), with_large=False, env=None):
+    """`env`: more variables for the programs."""
     paths = [path for path in programs(wanted)
              if wanted or with_large or _name(path) not in LARGE]
-    if os.geteuid() != 0:
-        for path in paths:
-            tally.add(Outcome("netns", config_name, _name(path), skipped=1, note="needs root"))
-        return
-    for path in paths:
-        if _name(path) in ALONE:
-            tally.add(run_one(path, config_name, bin_dir))
-    with concurrent.futures.ThreadPoolExecutor(AT_ONCE) as pool:
-        for outcome in pool.map(lambda path: run_one(path, config_name, bin_dir),
-                                sorted((path for path in paths if _name(path) not in ALONE),
-                                       key=_turn)):
-            tally.add(outcome)
+    env = {**(LARGE_VARIABLES if with_large else {}), **(env or {})}
+    return [Job("netns", config_name, _name(path),
+                functools.partial(run_one, path, config_name, bin_dir, env=env),
+                alone=_name(path) in ALONE)
+            for path in sorted(paths, key=_turn)]
 
 
-def _is_large(path):
-    return _name(path) in LARGE or LARGE_VARIABLES.keys() <= os.environ.keys()
+def _is_large(path, env):
+    return _name(path) in LARGE or LARGE_VARIABLES.keys() <= env.keys()
 
 
 def _turn(path):
@@ -79,27 +72,28 @@ def _name(path):
     return os.path.basename(path).removesuffix("_test.py")
 
 
-def run_one(path, config_name, bin_dir, tests=()):
+def run_one(path, config_name, bin_dir, tests=(), env=None):
     """A program whole, or only some of its tests. What it prints is kept, also if all is well: its
     figures are among it."""
+    if os.geteuid() != 0:
+        return Outcome("netns", config_name, _name(path), skipped=1, note="needs root")
     start = time.monotonic()
     # A lab of its own for each: short, since names of interfaces and namespaces come from it. Two
     # clones that test at once need each their own variables.
     number = programs().index(path)
     folder = os.environ.get("WEFT_LAB_DIR", "/tmp/weft-lab-test")
     prefix = os.environ.get("WEFT_LAB_PREFIX", "wf-t")
-    env = dict(os.environ, WEFT_BIN=bin_dir, PYTHONUNBUFFERED="1",
+    env = dict(os.environ | (env or {}), WEFT_BIN=bin_dir, PYTHONUNBUFFERED="1",
                WEFT_LAB_DIR=f"{folder}-{number}", WEFT_LAB_PREFIX=f"{prefix}{number}-")
     os.makedirs(LOGS, exist_ok=True)
     kept, code, note = f"{LOGS}/netns-{config_name}-{_name(path)}.log", 1, ""
+    limit = LARGE_TIMEOUT_SECONDS if _is_large(path, env) else TIMEOUT_SECONDS
     with open(kept, "w", encoding="utf-8") as out:
         try:
             code = subprocess.run([sys.executable, path, *tests], env=env, stdout=out,
-                                  stderr=subprocess.STDOUT,
-                                  timeout=LARGE_TIMEOUT_SECONDS if _is_large(path)
-                                  else TIMEOUT_SECONDS).returncode
+                                  stderr=subprocess.STDOUT, timeout=limit).returncode
         except subprocess.TimeoutExpired:
-            note = f"over {TIMEOUT_SECONDS} s"
+            note = f"over {limit} s"
     with open(kept, encoding="utf-8", errors="replace") as file:
         log = file.read()
     marks = MARK.findall(log)

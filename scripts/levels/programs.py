@@ -1,17 +1,20 @@
 # SPDX-License-Identifier: Apache-2.0
 """Runs the test programs that meson knows (levels unit, golden, sim) and counts their cases."""
+import functools
 import json
 import os
 import re
 import subprocess
+import time
 
-from . import builds
+from .jobs import Job
 from .tally import Outcome
 
 DOCTEST_TOTALS = re.compile(
     r"\[doctest\] test cases:\s*\d+ \|\s*(\d+) passed \|\s*(\d+) failed \|\s*(\d+) skipped")
 # What a case says that passes without having looked at a file, for it is not there.
 NO_FILE = re.compile(r"skipped: no \S")
+TIMEOUT_FACTOR = 3  # for sanitizers and busy machines
 SANITIZERS = {
     "ASAN_OPTIONS": "halt_on_error=1:abort_on_error=1:detect_leaks=1:print_summary=1",
     "UBSAN_OPTIONS": "halt_on_error=1:abort_on_error=1:print_stacktrace=1",
@@ -19,24 +22,16 @@ SANITIZERS = {
 }
 
 
-def run_suite(tally, config, suite):
-    """All tests of one meson suite, on a configuration that has been built."""
-    if not _has_tests(config, suite):
-        print(f"{suite:7}{config.name:14}there are no tests of this level yet")
-        return
-    subprocess.run(["meson", "test", "-C", config.folder, "--suite", suite, "--no-rebuild",
-                    "--num-processes", builds.JOBS, "--logbase", f"log-{suite}",
-                    "--timeout-multiplier", "3"],
-                   env=dict(os.environ, **SANITIZERS), capture_output=True)
-    with open(f"{config.folder}/meson-logs/log-{suite}.json") as file:
-        for line in file:
-            tally.add(_outcome(json.loads(line), config, suite))
-
-
-def _has_tests(config, suite):
+def jobs(config, suite):
+    """All tests of one meson suite, on a configuration that has been built. Those with the longest
+    time limit come first, so that none is left to run alone."""
     text = subprocess.run(["meson", "introspect", "--tests", config.folder], check=True,
                           capture_output=True, text=True).stdout
-    return any(name.split(":")[-1] == suite for test in json.loads(text) for name in test["suite"])
+    tests = [test for test in json.loads(text)
+             if any(name.split(":")[-1] == suite for name in test["suite"])]
+    return [Job(suite, config.name, test["name"], functools.partial(_run, test, config, suite),
+                alone=not test["is_parallel"])
+            for test in sorted(tests, key=lambda test: -test["timeout"])]
 
 
 def cases_without_file(log):
@@ -48,20 +43,24 @@ def cases_without_file(log):
     return len(found)
 
 
-def _outcome(result, config, suite):
-    log = result.get("stdout", "") + result.get("stderr", "")
-    name = result["name"].split(" / ")[-1].split(":")[-1]
-    outcome = Outcome(suite, config.name, name, seconds=result["duration"], log=log)
+def _run(test, config, suite):
+    start, limit = time.monotonic(), test["timeout"] * TIMEOUT_FACTOR
+    try:
+        done = subprocess.run(test["cmd"], cwd=test["workdir"] or config.folder, timeout=limit,
+                              env={**os.environ, **SANITIZERS, **test["env"]},
+                              stdin=subprocess.DEVNULL, stdout=subprocess.PIPE,
+                              stderr=subprocess.STDOUT)
+        output, problem = done.stdout, f"exit status {done.returncode}" if done.returncode else ""
+    except subprocess.TimeoutExpired as late:
+        output, problem = late.stdout or b"", f"over {limit} s"
+    log = output.decode(errors="replace")
+    outcome = Outcome(suite, config.name, test["name"], seconds=time.monotonic() - start, log=log)
     totals = DOCTEST_TOTALS.search(log)
     if totals:
         outcome.passed, outcome.failed, outcome.skipped = (int(n) for n in totals.groups())
         unseen = min(cases_without_file(log), outcome.passed)
         outcome.passed -= unseen
         outcome.skipped += unseen
-    if result["result"] == "SKIP":
-        outcome.skipped += 1
-    elif result["result"] != "OK" and outcome.failed == 0:
-        outcome.failed, outcome.note = 1, result["result"]
-    elif not totals:
-        outcome.passed = 1
+    if outcome.failed == 0 and (problem or not totals):
+        outcome.failed, outcome.note = 1, problem or "it printed no totals"
     return outcome

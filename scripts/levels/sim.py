@@ -3,16 +3,18 @@
 import collections
 import concurrent.futures
 import dataclasses
+import functools
 import os
 import re
 import statistics
 import subprocess
 import time
 
-from . import builds
+from . import builds, progress
+from .jobs import Job
 from .tally import ROOT, Outcome
 
-CONFIG = builds.GCC_RELEASE
+CONFIG = builds.RELEASE
 CHUNK = 20  # seeds per process
 REGRESSIONS = f"{ROOT}/tests/sim/regressions.txt"
 # What a thousand histories must be like to be worth as many.
@@ -91,11 +93,11 @@ class Sums:
         return found
 
 
-def build(*programs, config=CONFIG):
+def build(*programs):
     """Builds tests/sim programs and gives their paths."""
     paths = [f"tests/sim/{program}" for program in programs]
-    builds.build(config, paths)
-    return [f"{config.folder}/{path}" for path in paths]
+    builds.build(CONFIG, paths)
+    return [f"{CONFIG.folder}/{path}" for path in paths]
 
 
 def fault_names():
@@ -146,8 +148,21 @@ def _run(*argv, env):
     return subprocess.run(argv, capture_output=True, text=True, errors="replace", env=env)
 
 
-def run(tally, first, last):
-    """The regressions and the seeds, as one outcome; gives the sums."""
+def histories_job(first, last):
+    return Job("sim", CONFIG.name, f"seeds {first}..{last}",
+               functools.partial(_run_histories, first, last))
+
+
+def mutants_job():
+    return Job("sim", CONFIG.name, "mutants", _run_mutants)
+
+
+def members_job(count):
+    return Job("sim", CONFIG.name, "members", functools.partial(_run_members, count))
+
+
+def _run_histories(first, last):
+    """The regressions and the seeds, as one test."""
     program, = build("weft-sim")
     start = time.monotonic()
     sums = Sums()
@@ -156,12 +171,11 @@ def run(tally, first, last):
             play(program, seed, seed, sums)
     play(program, first, last, sums)
     weak = sums.weaknesses()
-    failed = len(sums.failed) + len(weak)
+    good = not sums.failed and not weak
     replays = [f"replay with: scripts/sim --replay {seed}" for seed in sums.failed]
-    tally.add(Outcome("sim", CONFIG.name, "histories", len(sums.events) - len(sums.failed), failed,
-                      seconds=time.monotonic() - start, log="\n".join(sums.log + weak + replays)))
-    print(sums.closing_line(), flush=True)
-    return sums
+    yield Outcome("sim", CONFIG.name, f"seeds {first}..{last}", int(good), int(not good),
+                  seconds=time.monotonic() - start, log="\n".join(sums.log + weak + replays))
+    progress.say(sums.closing_line())
 
 
 def mutants():
@@ -169,40 +183,39 @@ def mutants():
         return re.findall(r'mutant\("(\w+)"\)', file.read())
 
 
-def run_mutants(tally):
+def _run_mutants():
     """Every fault that is put in must be found, within a few histories in which nothing is found
     without it."""
-    program, = build("weft-sim-mutants", config=builds.MUTANTS)
-    _run_control(tally, program)
-    _run_aborting(tally, program)
+    program, = build("weft-sim-mutants")
+    yield _run_control(program)
+    yield _run_aborting(program)
     for name in mutants():
         start = time.monotonic()
         found = _find(program, name)
-        tally.add(Outcome("sim", CONFIG.name, name, int(bool(found)), int(not found),
-                          seconds=time.monotonic() - start, note=found or "not found",
-                          log=f"no history of {MUTANT_SEEDS} fails with the fault {name}"
-                              f"{' as it must: ' + SHOWN_AS[name] if name in SHOWN_AS else ''}; "
-                              "if its function has another signature now, see "
-                              "tests/sim/mutants.cc"))
+        yield Outcome("sim", CONFIG.name, name, int(bool(found)), int(not found),
+                      seconds=time.monotonic() - start, note=found or "not found",
+                      log=f"no history of {MUTANT_SEEDS} fails with the fault {name}"
+                          f"{' as it must: ' + SHOWN_AS[name] if name in SHOWN_AS else ''}; "
+                          "if its function has another signature now, see tests/sim/mutants.cc")
 
 
-def run_members(tally, count):
+def _run_members(count):
     """Histories of who belongs to the mesh, and the faults in its rules that they must find."""
     program, = build("weft-members")
     start = time.monotonic()
     done = _run(program, f"1..{count}", env=_environment(""))
-    tally.add(Outcome("sim", CONFIG.name, "members", count if done.returncode == 0 else 0,
-                      int(done.returncode != 0), seconds=time.monotonic() - start,
-                      log=f"{done.stdout[-4000:]}{done.stderr[-2000:]}"))
+    yield Outcome("sim", CONFIG.name, "members", int(done.returncode == 0),
+                  int(done.returncode != 0), seconds=time.monotonic() - start,
+                  note=f"{count} histories", log=f"{done.stdout[-4000:]}{done.stderr[-2000:]}")
     with open(f"{ROOT}/tests/sim/members_main.cc") as file:
         names = re.findall(r'mutant\("(\w+)"\)', file.read())
     for name in names:
         start = time.monotonic()
         done = _run(program, f"1..{MEMBERS_MUTANT_SEEDS}", env=_environment(name))
         found = re.search(r"^broken (\d+: .*)", done.stdout, re.MULTILINE)
-        tally.add(Outcome("sim", CONFIG.name, name, int(bool(found)), int(not found),
-                          seconds=time.monotonic() - start, note=found[1] if found else "not found",
-                          log=f"no history breaks with the fault {name} in the rules"))
+        yield Outcome("sim", CONFIG.name, name, int(bool(found)), int(not found),
+                      seconds=time.monotonic() - start, note=found[1] if found else "not found",
+                      log=f"no history breaks with the fault {name} in the rules")
 
 
 def _environment(name):
@@ -211,15 +224,15 @@ def _environment(name):
     return dict(env, WEFT_MUTANT=name) if name else env
 
 
-def _run_control(tally, program):
+def _run_control(program):
     """The same histories on the same program without a fault: what is found with one is its."""
     start, sums = time.monotonic(), Sums()
     play(program, *MUTANT_SEEDS, sums, env=_environment(""))
-    tally.add(Outcome("sim", CONFIG.name, "no_fault", len(sums.events) - len(sums.failed),
-                      len(sums.failed), seconds=time.monotonic() - start, log="\n".join(sums.log)))
+    return Outcome("sim", CONFIG.name, "no_fault", int(not sums.failed), int(bool(sums.failed)),
+                   seconds=time.monotonic() - start, log="\n".join(sums.log))
 
 
-def _run_aborting(tally, program):
+def _run_aborting(program):
     """Of a peer that aborts it is told how it came to that, and the other seeds are played."""
     start, sums = time.monotonic(), Sums()
     play(program, *MUTANT_SEEDS, sums, env=_environment(ABORTING))
@@ -228,9 +241,9 @@ def _run_aborting(tally, program):
     good = (bool(sums.failed) and "?" not in sums.failed
             and len(sums.events) + len(sums.failed) == last - first + 1
             and told == LINES_SHOWN * len(sums.failed))
-    tally.add(Outcome("sim", CONFIG.name, "abort_is_told", int(good), int(not good),
-                      seconds=time.monotonic() - start,
-                      note=f"{len(sums.failed)} aborts, {told} lines", log="\n".join(sums.log)))
+    return Outcome("sim", CONFIG.name, "abort_is_told", int(good), int(not good),
+                   seconds=time.monotonic() - start,
+                   note=f"{len(sums.failed)} aborts, {told} lines", log="\n".join(sums.log))
 
 
 def _find(program, name):

@@ -6,6 +6,7 @@ import re
 import sys
 
 from . import builds, scale, sim
+from .jobs import Runner
 from .tally import Tally
 
 
@@ -35,10 +36,10 @@ def main():
             scale.run()
             return 0
         if options.mutants:
-            sim.run_mutants(tally)
+            Runner(tally).run([sim.mutants_job()])
             print(tally.closing_line())
         else:
-            sim.run(tally, *options.seeds)
+            Runner(tally).run([sim.histories_job(*options.seeds)])
     except builds.BuildFailed as failure:
         print(str(failure), file=sys.stderr)
         return 1

@@ -1,12 +1,14 @@
 # SPDX-License-Identifier: Apache-2.0
 """Level style: what can be said of the sources without running them."""
 import concurrent.futures
+import functools
 import os
 import re
 import subprocess
 import time
 
 from . import builds, lint
+from .jobs import Job
 from .tally import ROOT, Outcome
 
 FILE_LINES_MAX = 500
@@ -14,6 +16,9 @@ LINE_COLUMNS_MAX = 100
 FORMATTED_AT_ONCE = 40  # files
 # What has passed is not looked at again, so only a run on a new machine needs more.
 TIDY_SECONDS = 100
+# Other versions of these give other results.
+EXACT_TOOLS = {"format": ["clang-format-14"], "bytecode": ["clang-14"],
+               "clang-tidy": ["clang-tidy-14", "clang++-14"]}
 CODE = (".h", ".cc", ".c", ".py")
 # Web pages are small, and their text is never taken for HTML: a peer chooses its name.
 PAGE = (".html", ".css", ".js")
@@ -24,26 +29,33 @@ UNSAFE = re.compile(r"innerHTML|outerHTML|insertAdjacentHTML|document\.write|eva
 FOREIGN = re.compile(r"\bTODO\b|\bFIXME\b|\bXXX\b")
 
 
-def run(tally, with_tidy=False):
+def jobs():
     checks = {"format": _format, "layers": _layers, "length": _length, "shellcheck": _shellcheck,
               "python": _python, "licence": _licence, "links": _links, "words": _words,
               "bytecode": _bytecode, "page": _page,
               "flake8": lambda: lint.flake8(_new_python()),
               "mypy": lambda: lint.mypy([path for path in _new_python()
-                                         if not path.startswith("tests/")]),
-              "clang-tidy": lambda: _clang_tidy(with_tidy)}
-    for name, check in checks.items():
-        _add(tally, name, check)
+                                         if not path.startswith("tests/")])}
+    return [_job(name, check) for name, check in checks.items()]
 
 
-def _add(tally, name, check):
+def tidy_job(whole):
+    """All files, or the new ones for a limited time."""
+    return _job("clang-tidy", lambda: _clang_tidy(whole))
+
+
+def _job(name, check):
+    return Job("style", "", name, functools.partial(_outcome, name, check))
+
+
+def _outcome(name, check):
+    why_not = builds.missing_tool(*EXACT_TOOLS.get(name, ()))
+    if why_not:
+        return Outcome("style", "", name, skipped=1, note=why_not)
     start = time.monotonic()
-    try:
-        faults = check()
-    except (OSError, builds.BuildFailed) as error:
-        faults = [str(error)]
-    tally.add(Outcome("style", "", name, int(not faults), int(bool(faults)),
-                      seconds=time.monotonic() - start, log="\n".join(faults)))
+    faults = check()
+    return Outcome("style", "", name, int(not faults), int(bool(faults)),
+                   seconds=time.monotonic() - start, log="\n".join(faults))
 
 
 def tracked(*suffixes):

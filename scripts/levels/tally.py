@@ -3,8 +3,9 @@
 import dataclasses
 import os
 import re
-import sys
 import threading
+
+from . import progress
 
 ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 TAIL_LINES = 150
@@ -31,7 +32,7 @@ class Outcome:
 class Tally:
     def __init__(self):
         self.passed = self.failed = self.skipped = 0
-        self._failures = []
+        self.outcomes = []
         self._lock = threading.Lock()
 
     def add(self, outcome):
@@ -39,14 +40,13 @@ class Tally:
             self.passed += outcome.passed
             self.failed += outcome.failed
             self.skipped += outcome.skipped
-            if outcome.failed:
-                self._failures.append(outcome)
+            self.outcomes.append(outcome)
             self._print(outcome)
 
     def failures(self):
         """What failed, once more in short: logs in between are long, and CI keeps the end."""
         lines = []
-        for outcome in self._failures:
+        for outcome in filter(lambda one: one.failed, self.outcomes):
             lines.append(f"FAILED: {outcome.level} {outcome.config} {outcome.name}")
             reasons = [line.strip() for line in outcome.log.splitlines() if REASON.match(line)]
             lines += ["    " + line[:REASON_LENGTH] for line in reasons[:REASONS]]
@@ -63,9 +63,8 @@ class Tally:
         if outcome.skipped:
             words.append(f"{outcome.skipped} skipped")
         note = f"  ({outcome.note})" if outcome.note else ""
-        print(f"{outcome.level:7}{outcome.config:14}{outcome.name:24}{', '.join(words):24}"
-              f"{outcome.seconds:7.1f} s{note}")
-        if outcome.failed and outcome.log:
-            for line in outcome.log.rstrip().splitlines()[-TAIL_LINES:]:
-                print("    | " + line)
-        sys.stdout.flush()
+        lines = [f"{outcome.level:7}{outcome.config:14}{outcome.name:24}{', '.join(words):24}"
+                 f"{outcome.seconds:7.1f} s{note}"]
+        if outcome.failed:
+            lines += ["    | " + line for line in outcome.log.rstrip().splitlines()[-TAIL_LINES:]]
+        progress.say("\n".join(lines))

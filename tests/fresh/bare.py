@@ -3,8 +3,10 @@
 them: root's login, a disk layer that is thrown away, and mounts and processes of its own."""
 import contextlib
 import os
+import select
 import subprocess
 import sys
+import time
 import unittest
 
 ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
@@ -21,20 +23,30 @@ class Bare:
         self.root = root
         self._release = release
 
-    def sh(self, command, seconds=SECONDS):
-        """What a command line says, both streams. What apt and ccache keep serves it."""
+    def sh(self, command, seconds=SECONDS, silence=None):
+        """What a command line says, both streams. What apt and ccache keep serves it. It fails if
+        it prints nothing for `silence` seconds."""
         argv, environment = inside.command(self.root, self._release, ["sh", "-euc", command],
                                            "/root/weft")
-        try:
-            done = subprocess.run(argv, env=environment, stdin=subprocess.DEVNULL,
-                                  stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True,
-                                  errors="replace", timeout=seconds, check=False)
-        except subprocess.TimeoutExpired as late:
-            said = (late.stdout or b"").decode(errors="replace")
-            raise AssertionError(f"{command}: not within {seconds} s\n{said[-6000:]}") from late
-        if done.returncode != 0:
-            raise AssertionError(f"{command}: exit {done.returncode}\n{done.stdout[-6000:]}")
-        return done.stdout
+        end, said, problem = time.monotonic() + seconds, b"", ""
+        with subprocess.Popen(argv, env=environment, stdin=subprocess.DEVNULL, bufsize=0,
+                              stdout=subprocess.PIPE, stderr=subprocess.STDOUT) as process:
+            while True:
+                left = end - time.monotonic()
+                patience = min(left, silence or left)
+                if patience <= 0 or not select.select([process.stdout], [], [], patience)[0]:
+                    problem = f"silent for {silence} s" if patience < left else f"over {seconds} s"
+                    process.kill()
+                    break
+                chunk = process.stdout.read(1 << 16)
+                if not chunk:
+                    break
+                said += chunk
+        text = said.decode(errors="replace")
+        if process.returncode != 0:
+            problem = problem or f"exit {process.returncode}"
+            raise AssertionError(f"{command}: {problem}\n{text[-6000:]}")
+        return text
 
 
 @contextlib.contextmanager

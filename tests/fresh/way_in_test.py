@@ -6,6 +6,8 @@ import unittest
 
 from bare import bare
 
+SILENCE_SECONDS = 30  # after that a command looks hung
+
 
 class QuickBuild(unittest.TestCase):
     def test_debian_12_gets_what_building_needs(self):
@@ -15,10 +17,11 @@ class QuickBuild(unittest.TestCase):
 
 class Debian12(unittest.TestCase):
     release = "bookworm"
+    skipped = ""
 
     def test_it_shows_itself_and_packs_itself(self):
         with bare(self.release) as host:
-            self.assertIn("demo: success", host.sh("scripts/demo --down"))
+            self.assertIn("demo: success", host.sh("scripts/demo --down", silence=SILENCE_SECONDS))
             said = host.sh("scripts/package; apt-get install -y ./build/deb/weft_*.deb;"
                            "test -f /usr/lib/systemd/system/weaver.service; weave version")
             self.assertIn("built:", said)
@@ -27,18 +30,15 @@ class Debian12(unittest.TestCase):
             if self.release == "bookworm":
                 host.sh("scripts/package --tar; test -s build/archive/weft-*.tar.gz")
 
+    def test_it_runs_its_tests(self):
+        with bare(self.release) as host:
+            self.assertRegex(host.sh("scripts/test", silence=SILENCE_SECONDS),
+                             r"\n\d+ passed, 0 failed" + self.skipped + r"\n$")
+
 
 class Debian13(Debian12):
     release = "trixie"
-
-
-class Tests(unittest.TestCase):
-    """Those of a change, as far as they need no kernel of their own."""
-
-    def test_debian_12_runs_them(self):
-        with bare("bookworm") as host:
-            self.assertRegex(host.sh("scripts/test --only style --only unit --only golden"),
-                             r"\d+ passed, 0 failed\n$")
+    skipped = ", 2 skipped"  # the checks that need clang 14
 
 
 if __name__ == "__main__":

@@ -1,13 +1,16 @@
+# The simulators need no test framework, so the release tree builds them on request.
 sim_world = static_library('sim_world',
   ['go_reader.cc', 'network.cc', 'ledger.cc', 'route_reference.cc', 'world.cc', 'world_clients.cc',
    'world_checks.cc', 'fault.cc', 'history.cc', 'recovery.cc'],
-  include_directories: root_inc, dependencies: [peer_dep])
-executable('weft-sim', 'sim_main.cc', link_with: sim_world, dependencies: [peer_dep])
+  include_directories: root_inc, dependencies: [peer_dep], build_by_default: false)
+executable('weft-sim', 'sim_main.cc', link_with: sim_world, dependencies: [peer_dep],
+  build_by_default: false)
 executable('weft-members', 'members_main.cc', dependencies: [trust_dep], build_by_default: false)
-test('sim', executable('test_sim', ['go_reader_test.cc', 'histories_test.cc', 'ledger_test.cc',
-  'names_test.cc',
-  'pods_test.cc'], link_with: sim_world,
-  dependencies: [peer_dep, test_dep]), suite: 'sim', timeout: 600)
+if get_option('tests')
+  test('sim', executable('test_sim',
+    ['go_reader_test.cc', 'histories_test.cc', 'ledger_test.cc', 'names_test.cc', 'pods_test.cc'],
+    link_with: sim_world, dependencies: [peer_dep, test_dep]), suite: 'sim', timeout: 600)
+endif
 
 # Measures instead of checking: a row of docs/scale.md.
 executable('weft-scale', ['scale_main.cc', 'scale_world.cc'], include_directories: root_inc,
@@ -36,5 +39,8 @@ wraps = []
 foreach name : mutated
   wraps += '-Wl,--wrap=' + name
 endforeach
-executable('weft-sim-mutants', ['sim_main.cc', 'mutants.cc'], link_with: sim_world,
-  link_args: wraps, dependencies: [peer_dep], build_by_default: false)
+# The linker sees only calls between objects, so this program has its own copies of two libraries,
+# compiled file by file.
+executable('weft-sim-mutants', ['sim_main.cc', 'mutants.cc', gossip_sources, ipam_sources],
+  override_options: ['unity=off'] + control_plane, cpp_pch: '../../base/pch/std_pch.h',
+  link_with: sim_world, link_args: wraps, dependencies: [peer_dep], build_by_default: false)

@@ -1,0 +1,130 @@
+# SPDX-License-Identifier: Apache-2.0
+"""What each tier of the tests runs, and in which order. Each tier includes the one before it."""
+import contextlib
+import time
+from collections.abc import Callable, Collection, Iterator, Sequence
+
+from . import builds, deploy, fuzz, kernels, namespaces, programs, progress, sim, style
+from .jobs import Job, Runner
+from .tally import ROOT, Outcome
+
+LEVELS = ("style", "unit", "golden", "sim", "fuzz", "deploy", "netns", "fresh")
+BY_HAND = ("kernels",)  # QEMU: only when named
+BIN = f"{ROOT}/build/bin"
+CORES = int(builds.JOBS)
+
+QUICK_SEEDS = 100
+QUICK_NETNS = ("first_use", "ipam", "kill", "lab", "names", "password")
+QUICK_PROGRAMS = ("weaver", "weave", "weave-net")
+CI_SEEDS = 1000
+# Worth running on sanitized programs too: hostile input, crashes, many requests at once.
+SANITIZED_NETNS = ("cni_parallel", "garbage", "kill")
+# Whole weavers under load, for the thread sanitizer.
+THREADED_NETNS = ("kill", "swift_peers")
+
+
+class Tiers:
+    def __init__(self, runner: Runner, levels: Collection[str], names: Sequence[str]) -> None:
+        """`names`: only these programs of the levels netns, deploy, fresh and kernels."""
+        self._runner = runner
+        self._levels = levels
+        self._names = names
+        self._builds: dict[tuple[str, Sequence[str]], bool] = {}
+        self.stages: list[tuple[str, float]] = []  # wall time, in the order run
+
+    def quick(self) -> None:
+        self._level("style", style.jobs, CORES)
+        self._test_programs(builds.ASAN, ("unit", "golden", "sim"))
+        self._level("sim", lambda: [sim.histories_job(1, QUICK_SEEDS)])
+        if "netns" in self._levels and self._built(builds.RELEASE, QUICK_PROGRAMS):
+            self._level("netns", lambda: namespaces.jobs("release", BIN, QUICK_NETNS),
+                        namespaces.AT_ONCE)
+
+    def ci(self, whole: bool = False) -> None:
+        """`whole`: with the sizes of --all."""
+        self._level("style", lambda: [*style.jobs(), style.tidy_job(whole)])
+        self._test_programs(builds.ASAN, ("unit", "golden", "sim"))
+        self._level("sim", lambda: [sim.histories_job(1, CI_SEEDS), sim.mutants_job(),
+                                    sim.members_job(10_000 if whole else 1_000)])
+        self._fuzz(60 if whole else 5)
+        if not self._names:
+            self._test_programs(builds.ASAN, ("netns",))
+        if not {"deploy", "netns", "fresh", "kernels"} & {*self._levels}:
+            return
+        if not self._built(builds.RELEASE):
+            return
+        self._level("deploy", lambda: deploy.jobs(BIN, self._names), CORES)
+        self._level("netns", lambda: namespaces.jobs("release", BIN, self._names, whole),
+                    CORES if whole else namespaces.AT_ONCE)
+        self._level("fresh", lambda: deploy.fresh_jobs(BIN, self._names,
+                                                       whole or bool(self._names)))
+        if "kernels" in self._levels:
+            with self._stage("kernels"), progress.activity("kernels"):
+                kernels.run(self._runner.tally, BIN, list(self._names))
+
+    def all(self) -> None:
+        self.ci(whole=True)
+        if {"unit", "golden", "sim"} & {*self._levels} and self._has_clang("unit"):
+            self._test_programs(builds.FUZZ, ("unit", "golden", "sim"))
+        self._test_programs(builds.GCC_RELEASE, ("unit", "golden", "sim"))
+        self._test_programs(builds.TSAN, ("unit",))
+        self._sanitized_netns(builds.ASAN, SANITIZED_NETNS)
+        self._sanitized_netns(builds.TSAN, THREADED_NETNS)
+
+    def _test_programs(self, config: builds.Config, suites: Sequence[str]) -> None:
+        wanted = [suite for suite in suites if suite in self._levels]
+        if wanted and self._built(config):
+            with self._stage(f"{', '.join(wanted)} ({config.name})"):
+                self._runner.run([job for suite in wanted for job in programs.jobs(config, suite)],
+                                 CORES)
+
+    def _fuzz(self, seconds: int) -> None:
+        if "fuzz" not in self._levels or not self._has_clang("fuzz"):
+            return
+        targets: dict[str, str] = {}
+        if self._try_build(builds.FUZZ, lambda: targets.update(fuzz.build())):
+            self._level("fuzz", lambda: fuzz.jobs(targets, seconds), CORES)
+
+    def _sanitized_netns(self, config: builds.Config, names: Sequence[str]) -> None:
+        if "netns" not in self._levels:
+            return
+        if self._built(config, tuple(namespaces.PROGRAMS.values())):
+            # Memory bounds do not apply to sanitized programs.
+            env = {"WEFT_TEST_SANITIZED": "1", **programs.SANITIZERS}
+            self._level("netns", lambda: namespaces.jobs(
+                config.name, namespaces.sanitized_binaries(config), names, env=env), CORES)
+
+    def _level(self, level: str, jobs: Callable[[], list[Job]], at_once: int = 1) -> None:
+        if level in self._levels:
+            with self._stage(level):
+                self._runner.run(jobs(), at_once)
+
+    def _has_clang(self, level: str) -> bool:
+        why_not = builds.missing_tool(builds.FUZZ.compiler)
+        if why_not:
+            self._runner.tally.add(Outcome(level, builds.FUZZ.name, "all", skipped=1, note=why_not))
+        return not why_not
+
+    def _built(self, config: builds.Config, targets: Sequence[str] = ()) -> bool:
+        key = (config.name, targets)
+        if key not in self._builds:
+            self._builds[key] = self._try_build(config, lambda: builds.build(config, targets))
+        return self._builds[key]
+
+    def _try_build(self, config: builds.Config, build: Callable[[], None]) -> bool:
+        """A build that fails counts as one failed test."""
+        try:
+            with self._stage(f"build {config.name}"):
+                build()
+        except builds.BuildFailed as failure:
+            self._runner.tally.add(Outcome("build", config.name, "", failed=1, log=str(failure)))
+            return False
+        return True
+
+    @contextlib.contextmanager
+    def _stage(self, name: str) -> Iterator[None]:
+        start = time.monotonic()
+        try:
+            yield
+        finally:
+            self.stages.append((name, time.monotonic() - start))
