@@ -17,7 +17,7 @@ from levels import builds
 from netlab import netns
 from netlab.lab import ROOT
 
-from . import daemon, policies, traffic, variants
+from . import daemon, peers, policies, traffic, variants
 
 # What is measured of programs alone, and of what each figure is.
 DAEMON_RUNS = {**dict.fromkeys(daemon.IDLE, "three hosts; worst host"),
@@ -155,15 +155,16 @@ def measure_paths(options):
             for wire, rounds, wanted in plan}
 
 
-def show(options, paths, alone):
+def show(options, versions, paths, alone):
     if options.output == "json":
-        print(json.dumps({"machine": machine(), "seconds": options.seconds,
+        print(json.dumps({"machine": machine(), "versions": versions, "seconds": options.seconds,
                           "wires": [{"wire": text, "rounds": found,
                                      "medians": {k: medians(v) for k, v in found.items()}}
                                     for text, found in paths.items()],
                           "daemon": {k: medians(v) for k, v in alone.items()}}, indent=2))
         return
     print("  ".join(f"{key}: {value}" for key, value in machine().items()))
+    print("versions  " + "  ".join(f"{key}: {value}" for key, value in versions.items()))
     for text, found in paths.items():
         print(f"\n{text}:")
         print_table(found)
@@ -186,15 +187,20 @@ def main():
         print("bench: needs root (it makes network namespaces)", file=sys.stderr)
         return 1
     if "WEFT_BIN" not in os.environ:
-        subprocess.run([f"{ROOT}/scripts/build"], check=True, stdout=subprocess.DEVNULL)
+        subprocess.run([f"{ROOT}/scripts/progress", "building", f"{ROOT}/scripts/build"],
+                       check=True, stdout=sys.stderr)
+    if set(peers.NEWER) & set(options.what):
+        print("taking wireguard-go and Nebula from Debian 13 (a minute, the first time)",
+              file=sys.stderr)
     try:
+        versions = peers.versions(options.what, variants.settings().bin)
         paths = measure_paths(options)
         alone = run_daemon(options.what, options.rounds, options.idle_seconds,
                            options.seconds)
-    except (netns.LabError, TimeoutError) as error:
+    except (netns.LabError, TimeoutError, RuntimeError) as error:
         print(f"bench: {error}", file=sys.stderr)
         return 1
-    show(options, paths, alone)
+    show(options, versions, paths, alone)
     return 0
 
 

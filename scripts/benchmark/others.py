@@ -7,6 +7,8 @@ import tempfile
 
 from netlab import netns, underlay
 
+from .peers import newer_program
+
 # What their documentation sets for an underlay of 1,500 bytes.
 L2_MTU = 1400
 WIREGUARD_MTU = 1420
@@ -132,10 +134,10 @@ def tinc(bare):
 def nebula(bare):
     """nebula, AES-256-GCM."""
     with _daemons(bare, L2_MTU) as (daemons, pods):
-        folder = daemons.folder
-        subprocess.run(["nebula-cert", "ca", "-name", "bench"], cwd=folder, check=True)
+        folder, cert = daemons.folder, newer_program("nebula-cert")
+        subprocess.run([cert, "ca", "-name", "bench"], cwd=folder, check=True)
         for n in daemons.hosts:
-            subprocess.run(["nebula-cert", "sign", "-name", f"n{n}", "-ip", f"10.41.0.{n}/24",
+            subprocess.run([cert, "sign", "-name", f"n{n}", "-ip", f"10.41.0.{n}/24",
                             "-subnets", f"10.40.{n}.0/24"], cwd=folder, check=True)
         for n in daemons.hosts:
             anybody = "[{port: any, proto: any, host: any}]"
@@ -150,7 +152,7 @@ cipher: aes
 logging: {{level: error}}
 firewall: {{outbound: {anybody}, inbound: {anybody}}}
 """)
-            daemons.start(n, "nebula", "-config", config)
+            daemons.start(n, newer_program("nebula"), "-config", config)
         yield _routed(daemons, pods, L2_MTU)
 
 
@@ -163,8 +165,8 @@ def wireguard_go(bare):
             secret = netns.sh("wg", "genkey")
             public = netns.sh("wg", "pubkey", stdin=secret).strip()
             keys[n] = daemons.write(f"wg{n}", secret), public
-            daemons.start(n, "env", "WG_PROCESS_FOREGROUND=1", "wireguard-go", "-f", DEVICE,
-                          own_run=True)
+            daemons.start(n, "env", "WG_PROCESS_FOREGROUND=1", newer_program("wireguard-go"),
+                          "-f", DEVICE, own_run=True)
         for n, ns in daemons.hosts.items():
             _wait_device(ns)
             netns.sh("unshare", "-m", "sh", "-c",
@@ -179,4 +181,3 @@ def wireguard_go(bare):
 
 
 ALL = {"fastd": fastd, "tinc": tinc, "nebula": nebula, "wireguard-go": wireguard_go}
-PROGRAMS = {"fastd": "fastd", "tinc": "tincd", "nebula": "nebula", "wireguard-go": "wireguard-go"}

@@ -17,7 +17,7 @@ FIGURES = {
     "tcp1": ("Gbit/s", True), "tcp4": ("Gbit/s", True), "both": ("Gbit/s", True),
     "udp64": ("kpps", True), "udp1400": ("Gbit/s", True), "rtt": ("us", False),
     "loaded": ("us p99", False), "cpu": ("s/GB", False), "conns": ("1/s", True),
-    "send64": ("ns p10", False), "send61600": ("ns p10", False),
+    "rr": ("us", False), "send64": ("ns p10", False), "send61600": ("ns p10", False),
 }
 BY_DEFAULT = [name for name in FIGURES if not name.startswith("send")]
 LOSS_FIGURES = ("tcp1", "cpu")
@@ -43,13 +43,31 @@ while time.monotonic() < end:
     count += 1
 print(count / (time.monotonic() - start))
 """
+# Sends a byte and waits for its echo, on one TCP connection; prints the mean round trip in µs.
+REQUESTER = """
+import socket, sys, time
+with socket.create_connection((sys.argv[1], 5202), 5) as s:
+    s.setblocking(True)
+    s.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+    s.setsockopt(socket.IPPROTO_TCP, socket.TCP_USER_TIMEOUT, 5000)
+    start, count = time.monotonic(), 0
+    while time.monotonic() < start + float(sys.argv[2]):
+        s.sendall(b"r")
+        if s.recv(1) != b"r":
+            sys.exit("the connection was closed")
+        count += 1
+    print((time.monotonic() - start) / count * 1e6)
+"""
+# Echoes bytes, and closes the connection after one that is not the requester's.
 ANSWERER = """
 import socket
 with socket.create_server(("", 5202), family=socket.AF_INET6, dualstack_ipv6=True,
                           backlog=128) as server:
     while True:
         with server.accept()[0] as s:
-            s.sendall(s.recv(1))
+            while (byte := s.recv(1)) == b"r":
+                s.sendall(byte)
+            s.sendall(byte)
 """
 
 
@@ -146,6 +164,11 @@ def _connections(pods, seconds):
     return {"conns": float(text)}
 
 
+def _request_response(pods, seconds):
+    return {"rr": float(netns.sh(*netns.command(pods.first, sys.executable, "-c", REQUESTER,
+                                                pods.address, str(min(seconds, 3)))))}
+
+
 def _send_cost(pods, size, segment):
     """The 10th percentile of what one send() takes. Where the kernel carries a packet all the way,
     that is the whole way to the other pod's socket, which is kept full."""
@@ -217,7 +240,7 @@ def _machine_busy_seconds():
 _MEASURES = {
     "tcp1": _one_stream, "cpu": _one_stream, "tcp4": _four_streams, "both": _both_ways,
     "udp64": _small_datagrams, "udp1400": _large_datagrams, "rtt": _round_trip,
-    "loaded": _loaded_round_trip, "conns": _connections,
+    "loaded": _loaded_round_trip, "conns": _connections, "rr": _request_response,
     "send64": lambda pods, _: {"send64": _send_cost(pods, 64, 0)},
     "send61600": lambda pods, _: {"send61600": _send_cost(pods, 61600, LARGE_DATAGRAM)},
 }
