@@ -95,6 +95,7 @@ TEST_CASE("service manager: a path too long, or to nowhere, reaches nobody and l
   const auto open_files = [] {
     return std::distance(std::filesystem::directory_iterator("/proc/self/fd"), {});
   };
+  const Timer first(loop, [] {});  // with it the loop opens its own descriptors
   const auto before = open_files();
   for (const std::string& path :
        {manager.name() + std::string(300, '\0'), std::string("/nowhere/at/all")})
