@@ -4,7 +4,9 @@
 #include <algorithm>
 #include <map>
 
+#include "base/json/dump.h"
 #include "base/json/json.h"
+#include "base/printable.h"
 #include "router/cli/addresses.h"
 #include "router/cli/docker_setup.h"
 #include "router/host/linux/addr.h"
@@ -174,7 +176,7 @@ std::vector<PodRow> filter_pods(std::vector<PodRow> rows,
 std::string pods_text(const std::vector<PodRow>& rows) {
   std::string out;
   for (const PodRow& row : rows) {
-    out += row.ident.starts_with(kOwnIdents) ? row.ident : row.ident.substr(0, kIdSize);
+    out += printable(row.ident.starts_with(kOwnIdents) ? row.ident : row.ident.substr(0, kIdSize));
     out += " " + (row.mac ? row.mac->text() : "-");
     for (const IpNet& address : row.addresses)
       out += " " + address.text();
@@ -195,7 +197,7 @@ std::string pods_json(const std::vector<PodRow>& rows) {
                    {"Interface", row.interface},
                    {"Namespace", row.netns}});
   }
-  return out.dump(4, ' ', false, nlohmann::json::error_handler_t::replace) + "\n";
+  return dump_json(out, 4) + "\n";
 }
 
 }  // namespace weft::cli

@@ -5,6 +5,7 @@
 #include <array>
 #include <vector>
 
+#include "base/json/dump.h"
 #include "base/json/json.h"
 
 namespace weft::cli {
@@ -59,12 +60,12 @@ std::string escape_more(const std::string& quoted) {
 
 std::string string_text(const std::string& text) {
   if (is_plain(text)) return text;
-  return escape_more(Json(text).dump(-1, ' ', false, Json::error_handler_t::replace));
+  return escape_more(dump_json(Json(text)));
 }
 
 // A value that fits on one line, including an empty list or object.
 std::string scalar_text(const Json& value) {
-  return value.is_string() ? string_text(value.get<std::string>()) : value.dump();
+  return value.is_string() ? string_text(value.get<std::string>()) : dump_json(value);
 }
 
 // A list or an object that is being written.

@@ -3,6 +3,7 @@
 
 #include <algorithm>
 
+#include "base/json/dump.h"
 #include "base/text.h"
 #include "router/config/text_file.h"
 
@@ -40,10 +41,10 @@ std::string_view json_line_end(std::string_view text) {
 
 // Lists as people write them: ["a", "b"].
 std::string json_text_of(const json& value) {
-  if (!value.is_array()) return value.dump();
+  if (!value.is_array()) return dump_json(value);
   std::vector<std::string> parts;
   for (const json& part : value)
-    parts.push_back(part.dump());
+    parts.push_back(dump_json(part));
   return "[" + join(parts, ", ") + "]";
 }
 
@@ -104,7 +105,7 @@ void JsonText::set(const std::string& key, const json& value) {
   // Of two with one key the last counts.
   const auto old = std::find_if(known.rbegin(), known.rend(),
                                 [&key](const Member& member) { return member.key == key; });
-  const std::string member = json(key).dump() + ": " + json_text_of(value);
+  const std::string member = dump_json(json(key)) + ": " + json_text_of(value);
   if (old != known.rend()) {
     text_.replace(old->value, old->end - old->value, json_text_of(value));
   } else if (known.empty()) {

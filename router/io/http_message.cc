@@ -101,7 +101,7 @@ std::string write_request(const HttpCall& call, std::string_view host, bool keep
   return out + "\r\n" + body;
 }
 
-std::string write_response(const HttpResponse& response, bool keep_alive, bool to_head) {
+std::string write_response_head(const HttpResponse& response, bool keep_alive) {
   const auto reason = http::obsolete_reason(http::int_to_status(response.status));
   std::string out = "HTTP/1.1 " + std::to_string(response.status) + " ";
   out.append(reason.data(), reason.size()).append("\r\n");
@@ -109,10 +109,10 @@ std::string write_response(const HttpResponse& response, bool keep_alive, bool t
   for (const auto& [name, value] : response.headers)
     append_header(out, name, value);
   if (!keep_alive) append_header(out, "Connection", "close");
-  const bool bodiless = response.status == 204 || response.status == 304;
-  if (!bodiless) append_header(out, "Content-Length", std::to_string(response.body.size()));
+  if (may_have_body(response.status)) {
+    append_header(out, "Content-Length", std::to_string(response.body.size()));
+  }
   out += "\r\n";
-  if (!bodiless && !to_head) out += response.body;
   return out;
 }
 

@@ -18,8 +18,12 @@ namespace weft::io {
 // The request line, headers and body of a call. `host` is the value of the Host header.
 std::string write_request(const HttpCall& call, std::string_view host, bool keep_alive);
 
-// The reply to a request; `to_head`: to a HEAD request, without the body it describes.
-std::string write_response(const HttpResponse& response, bool keep_alive, bool to_head);
+// The status line and headers of a reply. The body follows unless the request was HEAD, or the
+// status allows none.
+std::string write_response_head(const HttpResponse& response, bool keep_alive);
+inline bool may_have_body(unsigned status) {
+  return status != 204 && status != 304;
+}
 
 // One response. Bytes that follow it make the connection unfit for another request.
 class HttpResponseReader {

@@ -1,7 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "router/io/internal/http_session.h"
 
+#include <array>
 #include <cerrno>
+#include <exception>
 #include <utility>
 
 #include <boost/asio/generic/stream_protocol.hpp>
@@ -11,6 +13,7 @@
 
 #include "router/io/http_message.h"
 #include "router/io/http_request_reader.h"
+#include "router/io/internal/socket.h"
 
 namespace weft::io {
 namespace {
@@ -24,6 +27,8 @@ constexpr std::string_view kContinue = "HTTP/1.1 100 Continue\r\n\r\n";
 // Time for a client to read our last reply before we close.
 constexpr std::chrono::seconds kLinger{2};
 
+using SharedResponse = std::shared_ptr<const HttpResponse>;
+
 // reading → answering → writing → reading (keep-alive) …, or closed
 class Session : public HttpSession, public std::enable_shared_from_this<Session> {
  public:
@@ -36,14 +41,16 @@ class Session : public HttpSession, public std::enable_shared_from_this<Session>
     int family = AF_INET;
     socklen_t size = sizeof family;
     ::getsockopt(fd.value(), SOL_SOCKET, SO_DOMAIN, &family, &size);
+    if (family != AF_UNIX) ends_ = {remote_endpoint(fd.value()), local_endpoint(fd.value())};
     stream_.assign(asio::generic::stream_protocol(family, 0), fd.release());
   }
 
   void read() override;
   void close() override;
-  void reply(const HttpResponse& response);
+  void reply(const SharedResponse& response);
   void on_abort(std::function<void()> handler) { abort_ = std::move(handler); }
 
+  const std::optional<HttpExchange::Ends>& ends() const { return ends_; }
   bool answering() const override { return answering_; }
   bool has_input() override {
     int waiting = 0;
@@ -55,7 +62,7 @@ class Session : public HttpSession, public std::enable_shared_from_this<Session>
   void refuse(const Error& error);
   void hand_over();
   void watch_for_abort();
-  void write(const HttpResponse& response);
+  void write(const SharedResponse& response);
   void send(std::string text, std::function<void()> then);
   void receive();
   void linger();
@@ -66,7 +73,9 @@ class Session : public HttpSession, public std::enable_shared_from_this<Session>
   asio::steady_timer deadline_;
   HttpRequestReader reader_;
   std::string sending_;
+  SharedResponse body_of_;  // follows sending_
   std::function<void()> abort_;
+  std::optional<HttpExchange::Ends> ends_;
   bool local_;
   bool answering_ = false;
   bool lingering_ = false;
@@ -78,17 +87,21 @@ class Session : public HttpSession, public std::enable_shared_from_this<Session>
 class Exchange : public HttpExchange {
  public:
   Exchange(std::shared_ptr<Session> session, HttpRequest request)
-      : session_(std::move(session)), request_(std::move(request)) {}
+      : session_(std::move(session)), request_(std::move(request)), ends_(session_->ends()) {}
   Exchange(const Exchange&) = delete;
   Exchange& operator=(const Exchange&) = delete;
   ~Exchange() override {
     if (session_) {
-      reply({.status = 500, .body = "the request was dropped\n", .headers = {}});
+      Exchange::reply({.status = 500, .body = "the request was dropped\n", .headers = {}});
     }
   }
 
   const HttpRequest& request() const override { return request_; }
+  std::optional<Ends> ends() const override { return ends_; }
   void reply(HttpResponse response) override {
+    Exchange::reply_shared(std::make_shared<const HttpResponse>(std::move(response)));
+  }
+  void reply_shared(const SharedResponse& response) override {
     if (const auto session = std::exchange(session_, nullptr)) session->reply(response);
   }
   void on_abort(std::function<void()> handler) override {
@@ -98,6 +111,7 @@ class Exchange : public HttpExchange {
  private:
   std::shared_ptr<Session> session_;
   HttpRequest request_;
+  std::optional<Ends> ends_;
 };
 
 void Session::arm_deadline(Duration patience) {
@@ -141,7 +155,8 @@ void Session::refuse(const Error& error) {
   ++server_->counters.malformed;
   keep_alive_ = false;
   head_ = false;
-  write({.status = reader_.refusal(), .body = std::string(error.what) + "\n", .headers = {}});
+  write(std::make_shared<const HttpResponse>(HttpResponse{
+      .status = reader_.refusal(), .body = std::string(error.what) + "\n", .headers = {}}));
 }
 
 void Session::hand_over() {
@@ -155,7 +170,12 @@ void Session::hand_over() {
   deadline_.cancel();
   watch_for_abort();
   server_->retry_accepting();
-  server_->handler(std::make_shared<Exchange>(shared_from_this(), std::move(request)));
+  const auto exchange = std::make_shared<Exchange>(shared_from_this(), std::move(request));
+  try {
+    server_->handler(exchange);
+  } catch (const std::exception& thrown) {
+    exchange->reply(internal_error(thrown));
+  }
 }
 
 void Session::watch_for_abort() {
@@ -172,7 +192,7 @@ void Session::watch_for_abort() {
   });
 }
 
-void Session::reply(const HttpResponse& response) {
+void Session::reply(const SharedResponse& response) {
   if (!stream_.is_open()) return;
   answering_ = false;
   --server_->answering;
@@ -181,9 +201,10 @@ void Session::reply(const HttpResponse& response) {
   write(response);
 }
 
-void Session::write(const HttpResponse& response) {
+void Session::write(const SharedResponse& response) {
   arm_deadline(server_->limits.idle_timeout);
-  send(write_response(response, keep_alive_, head_), [this] {
+  if (!head_ && may_have_body(response->status)) body_of_ = response;
+  send(write_response_head(*response, keep_alive_), [this] {
     if (keep_alive_ && !server_->gone) return read();
     linger();
   });
@@ -191,10 +212,12 @@ void Session::write(const HttpResponse& response) {
 
 void Session::send(std::string text, std::function<void()> then) {
   sending_ = std::move(text);
+  const std::string_view body = body_of_ ? std::string_view(body_of_->body) : std::string_view();
   asio::async_write(
-      stream_, asio::buffer(sending_),
+      stream_, std::array{asio::buffer(std::string_view(sending_)), asio::buffer(body)},
       [self = shared_from_this(), then = std::move(then)](ErrorCode failed, std::size_t) {
         std::string().swap(self->sending_);
+        self->body_of_.reset();
         if (failed) return self->close();
         then();
       });

@@ -108,10 +108,10 @@ TEST_CASE("http request: a value cannot begin a header of its own") {
 TEST_CASE("http response: written as it is read, without a body where there must be none") {
   const HttpResponse response{
       .status = 404, .content_type = "a/b", .body = "no", .headers = {{"X", "1\r\nY: 2"}}};
-  CHECK(write_response(response, false, false) ==
+  CHECK(write_response_head(response, false) + response.body ==
         "HTTP/1.1 404 Not Found\r\nContent-Type: a/b\r\nX: 1  Y: 2\r\nConnection: close\r\n"
         "Content-Length: 2\r\n\r\nno");
-  CHECK(write_response(response, true, true).ends_with("Content-Length: 2\r\n\r\n"));
-  CHECK(write_response({.status = 204, .body = {}, .headers = {}}, true, false) ==
+  CHECK(write_response_head(response, true).ends_with("Content-Length: 2\r\n\r\n"));
+  CHECK(write_response_head({.status = 204, .body = {}, .headers = {}}, true) ==
         "HTTP/1.1 204 No Content\r\n\r\n");
 }

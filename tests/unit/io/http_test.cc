@@ -129,6 +129,19 @@ TEST_CASE("http: exchange: method, path, query, form and body arrive, and the re
   CHECK(server->counters().requests == 4);
 }
 
+TEST_CASE("http: exchange: a handler that throws fails its request, and the server goes on") {
+  EventLoop loop;
+  const auto handler = [](const ExchangePtr& exchange) {
+    if (exchange->request().path == "/throw") throw std::runtime_error("why");
+    echo(exchange);
+  };
+  auto server = HttpServer::listen(loop, at_any_port(), handler).value();
+  const auto failed = fetch_while_running(loop, server->address(), {.target = "/throw"}).value();
+  CHECK(failed.status == 500);
+  CHECK(failed.body == "internal error: why\n");
+  CHECK(fetch_while_running(loop, server->address(), {.target = "/x"}).value().status == 200);
+}
+
 TEST_CASE("http: unix socket: only its owner may use it, and it goes with the server") {
   EventLoop loop;
   const std::string path = socket_path("a");
