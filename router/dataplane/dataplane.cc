@@ -19,6 +19,7 @@ void Output::clear() {
   control.clear();
   established.clear();
   failed.clear();
+  answering.clear();
   log.clear();
   stores.clear();
   spec.reset();
@@ -49,6 +50,7 @@ void Dataplane::on_routes(Routes routes) {
 }
 
 void Dataplane::on_deadline(TimePoint now, Output& out) {
+  now_ = now;
   forwarding_.macs().sweep(now);
   if (pairs_) on_pairs_deadline(now, out);
   if (!links_deadline_ || now < *links_deadline_) return;
@@ -66,6 +68,10 @@ void Dataplane::on_deadline(TimePoint now, Output& out) {
     with_kernel(*link, out, [&](auto& tunnel, auto& effects) {
       kernel_->on_deadline(now, link->peer, tunnel, effects);
     });
+  }
+  // After all tunnels: when the whole network fails, every link's path is lost at the same beat.
+  for (const auto& link : links_) {
+    if (link->check && link->check->next_deadline() <= now) run_check(now, *link, out);
   }
   refresh_deadline();
 }

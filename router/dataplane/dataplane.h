@@ -26,6 +26,7 @@
 #include "router/dataplane/fastdp/core/tunnel.h"
 #include "router/dataplane/forwarding/control_wire.h"
 #include "router/dataplane/forwarding/decision.h"
+#include "router/dataplane/forwarding/fallback_check.h"
 #include "router/dataplane/forwarding/forwarding.h"
 #include "router/dataplane/forwarding/log_limiter.h"
 #include "router/dataplane/forwarding/overlay_switch.h"
@@ -116,6 +117,8 @@ class Dataplane {
     std::string failure;    // why the link has no working overlay
     bool queued = false;    // in open_
     overlay::LogLimiter bad_control;
+    std::optional<overlay::FallbackCheck> check;  // while sleeve stands in for swift
+    std::optional<TimePoint> silent_since;        // as the mesh node was told
 
     bool sleeve_alive() const { return sleeve && sleeve->alive(); }
     bool on_swift() const { return swift && swift->up(); }
@@ -155,6 +158,15 @@ class Dataplane {
   void take_sleeve(Link& link, Output& out);
   void take_swift(Link& link, swift::TunnelEffects& effects, Output& out);
   void take_kernel(Link& link, const fastdp::Tunnel::Effects& effects, Output& out);
+
+  // fallback.cc
+  // Starts or ends the link's check as its overlays require. `lost`: a better one has just failed.
+  void settle_check(Link& link, bool lost, Output& out);
+  void run_check(TimePoint now, Link& link, Output& out);
+  void on_answer(TimePoint now, Link& link, Output& out);
+  void report_silence(Link& link, Output& out) const;
+  bool others_answer(const Link& link) const;
+  std::string silence_text(const Link& link) const;
 
   // kernel.cc
   void on_kernel_link_gone(TimePoint now, const Link& link);
@@ -228,6 +240,7 @@ class Dataplane {
   const Output* open_in_ = nullptr;  // the output, and its batch, whose arena those lie in
   std::uint64_t open_batch_ = 0;
   std::optional<TimePoint> links_deadline_;
+  TimePoint now_;                  // of the last event that can change the condition of an overlay
   std::set<PeerName> unanswered_;  // peers whose last sleeve failed: the next one gets more time
   sleeve::Effects effects_;        // reused, empty between calls
 

@@ -46,6 +46,7 @@ void Dataplane::refresh_deadline() {
     if (link->sleeve) links_deadline_ = earliest(links_deadline_, link->sleeve->next_deadline());
     if (link->swift) links_deadline_ = earliest(links_deadline_, link->swift->next_deadline());
     if (link->fastdp) links_deadline_ = earliest(links_deadline_, link->fastdp->next_deadline());
+    if (link->check) links_deadline_ = earliest(links_deadline_, link->check->next_deadline());
   }
   if (kernel_) links_deadline_ = earliest(links_deadline_, kernel_->next_deadline());
 }
@@ -250,7 +251,9 @@ void Dataplane::on_condition(Link& link, std::size_t overlay, overlay::Condition
   index_peers();
   const auto best = link.overlays.best();
   if (!best) return fail(link, trouble, out);
-  if (condition == overlay::Condition::established || before != overlay) return;
+  const bool lost = condition != overlay::Condition::established && before == overlay;
+  settle_check(link, lost, out);
+  if (!lost) return;
   out.log.push_back({.level = LogLevel::warning,
                      .component = link.overlays.name(overlay),
                      .peer = link.peer_text,
@@ -269,6 +272,7 @@ void Dataplane::send_control(const Link& link, std::string_view overlay, std::ui
 void Dataplane::on_control(TimePoint now, gossip::LinkId id, ByteView payload, Output& out) {
   Link* link = find(id);
   if (link == nullptr) return;
+  now_ = now;
   const auto message = overlay::parse_control(payload, link->overlays.size());
   if (!message) return on_bad_control(now, *link, message.error(), out);
   const std::string& name = link->overlays.name(message->index);
@@ -278,6 +282,7 @@ void Dataplane::on_control(TimePoint now, gossip::LinkId id, ByteView payload, O
       if (!ok) on_bad_control(now, *link, ok.error(), out);
     });
   } else if (link->sleeve && name == sleeve::Tunnel::kName) {
+    if (sleeve::Tunnel::answers_probe(message->tag, message->body)) on_answer(now, *link, out);
     with_sleeve(*link, out, [&](auto& tunnel, auto& effects) {
       tunnel.on_control(now, message->tag, message->body, effects);
     });
@@ -331,6 +336,7 @@ LinkOverlayStatus Dataplane::link_status(gossip::LinkId id) const {
   describe(link->fastdp);
   describe(link->swift);
   describe(link->sleeve);
+  if (link->silent_since) status.waiting_for = silence_text(*link);
   return status;
 }
 

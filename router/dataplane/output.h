@@ -55,9 +55,14 @@ struct Output {
     gossip::LinkId link;
     std::string reason;
   };
+  struct Answering {
+    gossip::LinkId link;
+    bool answering = false;
+  };
   std::vector<Control> control;             // send_overlay_control
   std::vector<gossip::LinkId> established;  // on_overlay_established
   std::vector<Failed> failed;               // on_overlay_failed
+  std::vector<Answering> answering;         // on_overlay_answering
   std::vector<LogLine> log;
 
   // For the kernel's programs, in this order and before `spec`.

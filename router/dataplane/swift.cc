@@ -60,6 +60,7 @@ void Dataplane::on_swift_event(TimePoint now, const swift::Event& event, Output&
   if (const auto* conflict = std::get_if<swift::MacConflict>(&event)) {
     return log_conflict(now, conflict->mac, conflict->peer, out);
   }
+  now_ = now;
   if (pairs_) on_pairs_event(now, event, out);
   // RemoteMoved needs no answer: datagrams must not go to a worker's own source port, and the
   // peer's next heartbeat, at most a second away, comes from the right one.
@@ -70,6 +71,9 @@ void Dataplane::on_swift_event(TimePoint now, const swift::Event& event, Output&
     refresh_deadline();
   };
   if (const auto* probe = std::get_if<swift::ProbeReceived>(&event)) {
+    // Behind a long queue echoes come too late for swift, but they show that UDP works.
+    Link* link = probe->probe.kind == swift::ProbeKind::echo ? find_tunnel(probe->tunnel) : nullptr;
+    if (link != nullptr) on_answer(now, *link, out);
     tell(probe->tunnel, [&](auto& t, auto& effects) { t.on_probe(now, *probe, effects); });
   } else if (const auto* first = std::get_if<swift::FirstOfEpoch>(&event)) {
     tell(first->tunnel,

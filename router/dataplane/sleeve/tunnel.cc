@@ -13,6 +13,10 @@ static_assert(overlay::Tunnel<Tunnel>);
 
 namespace {
 
+// Payload of a probe: no heartbeat has this size, and no MTU search tries it.
+constexpr std::size_t kProbeSize = 32;
+static_assert(kProbeSize < PathMtu::kMin && kEthernetSize + kProbeSize != kHeartbeatSize);
+
 std::optional<crypto::FrameBox> make_box(const TunnelConfig& config) {
   if (!config.key) return std::nullopt;
   return crypto::FrameBox(*config.key, config.outbound);
@@ -47,6 +51,14 @@ void Tunnel::send_heartbeat(TimePoint now, Effects& out) {
   std::array<Byte, 8> uid{};
   store_u64(uid, config_.conn_uid);
   send_special(Path::df, kHeartbeatSize, uid, out);
+}
+
+void Tunnel::probe(Effects& out) {
+  if (alive_ && outbox_.remote()) send_special(Path::df, kEthernetSize + kProbeSize, {}, out);
+}
+
+bool Tunnel::answers_probe(std::uint8_t tag, ByteView body) {
+  return tag == kControlMtuVerified && body.size() == 2 && load_u16(body) == kProbeSize;
 }
 
 void Tunnel::send_special(Path path, std::size_t size, ByteView body, Effects& out) {
@@ -196,6 +208,7 @@ bool Tunnel::may_answer_test(TimePoint now) {
 
 void Tunnel::on_heartbeat(TimePoint now, Endpoint from, Effects& out) {
   timers_.arm(Timer::timeout, now + kHeartbeatTimeout);
+  heard_at_ = now;
   learn_remote(now, from, out);
   if (std::exchange(heard_, true)) return;
   out.controls.push_back({.tag = kControlHeartbeatSeen, .mtu = {}});

@@ -85,6 +85,11 @@ class Tunnel {
   // The kernel refused a DF datagram of ours.
   void on_path_mtu(TimePoint now, int path_mtu, Effects& out);
 
+  // Sends a small MTU test, which every peer answers over TCP.
+  void probe(Effects& out);
+  // Whether a control message is that answer.
+  static bool answers_probe(std::uint8_t tag, ByteView body);
+
   // Opens a whole datagram in place and points `plain` at its frames.
   Opened open(ByteSpan datagram, ByteView& plain);
   // A special frame, and its datagram's source address. False if it is not for this connection.
@@ -102,6 +107,8 @@ class Tunnel {
   bool alive() const { return alive_; }
   bool established() const { return acknowledged_; }
   overlay::Condition condition() const;
+  // When its last heartbeat came.
+  TimePoint heard_at() const { return heard_at_; }
   bool encrypted() const { return outbox_.sealed(); }
   // The largest IP packet in a frame that arrives.
   int mtu() const { return std::min(path_mtu_.mtu(), config_.far_mtu.value_or(path_mtu_.mtu())); }
@@ -149,6 +156,7 @@ class Tunnel {
   bool acknowledged_ = false;     // they say that ours came
   bool stack_fragments_ = false;  // IP fragments reach them: large datagrams may go without DF
   Timers<Timer> timers_;
+  TimePoint heard_at_;
   TimePoint answers_since_;
   int answers_ = 0;
   overlay::LogLimiter control_log_;

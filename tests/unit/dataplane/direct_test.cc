@@ -113,8 +113,12 @@ TEST_CASE("direct paths: random histories: a frame arrives at most once, and no 
     std::map<std::size_t, int> arrived;  // by size, which tells frames apart
     const auto count = [&] {
       for (const std::size_t host : {std::size_t{0}, std::size_t{2}}) {
-        for (const Bytes& frame : std::exchange(line.world.host(host).injected, {}))
-          ++arrived[frame.size()];
+        for (const Bytes& frame : std::exchange(line.world.host(host).injected, {})) {
+          // Heavy loss can make sleeve settle on a small MTU, which it reports by ICMP.
+          const bool too_big =
+              frame.size() == 70 && frame[34] == std::byte{3} && frame[35] == std::byte{4};
+          if (!too_big) ++arrived[frame.size()];
+        }
       }
     };
     std::uint64_t loss = 0;  // percent
@@ -139,7 +143,7 @@ TEST_CASE("direct paths: random histories: a frame arrives at most once, and no 
     count();
     CHECK(arrived.size() > 20);
     for (const auto& [size, times] : arrived)
-      CHECK(times == 1);
+      CHECK_MESSAGE(times == 1, "the frame of ", +size, " bytes");
     for (const std::string& text : line.world.host(1).log) {
       const bool readable =
           text.find(": relay to") != text.npos && text.find("type 0x88b6") == text.npos;

@@ -44,6 +44,7 @@ class SwiftWorld {
     std::vector<Bytes> injected;
     std::set<gossip::LinkId> established;
     std::map<gossip::LinkId, std::string> failed;
+    std::set<gossip::LinkId> silent;
     std::map<gossip::LinkId, std::pair<std::size_t, gossip::LinkId>> far_end;
     std::vector<std::string> log;
     std::shared_ptr<const swift::Spec> spec;
@@ -52,6 +53,10 @@ class SwiftWorld {
   std::function<bool(ByteView)> keep = [](ByteView) {
     return true;
   };  // false: lost
+  // The same by sender and receiver.
+  std::function<bool(IpAddr, IpAddr)> passes = [](IpAddr, IpAddr) {
+    return true;
+  };
   std::function<bool(std::size_t from)> keep_pair_message = [](std::size_t) {
     return true;
   };
@@ -206,6 +211,10 @@ class SwiftWorld {
       h.established.insert(link);
     for (const auto& f : out.failed)
       h.failed[f.link] = f.reason;
+    for (const auto& [link, answering] : out.answering) {
+      h.silent.erase(link);
+      if (!answering) h.silent.insert(link);
+    }
     for (const auto& line : out.log)
       h.log.push_back(line.text);
     for (const auto& message : out.pair_messages) {
@@ -299,7 +308,7 @@ class SwiftWorld {
   // `dies`: behind the sender's router, and before the receiver's.
   void transmit(Endpoint from, Endpoint to, Bytes datagram, bool dies = false) {
     recorded.push_back(datagram);
-    if (!keep(datagram) || datagram.size() > 1472) return;
+    if (!keep(datagram) || !passes(from.ip, to.ip) || datagram.size() > 1472) return;
     for (const auto& h : hosts_) {
       if (h->nat && h->address.ip == from.ip) from = h->nat->translate(now, from, to);
     }

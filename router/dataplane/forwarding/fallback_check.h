@@ -1,0 +1,54 @@
+// SPDX-License-Identifier: Apache-2.0
+// Checks a link that has fallen back to sleeve. Sleeve's own heartbeats take a minute to notice
+// that UDP is dead, so this probes, and decides when the link is given up for a relay.
+//
+//     answered ──3 s of probes──▶ silent ──3 s more, while another neighbor answers──▶ given up
+//         ▲─────────an answer───────┘
+//
+// It counts probes, not time, so that a stall of this host is not blamed on the other.
+#pragma once
+
+#include <chrono>
+
+#include "base/time_point.h"
+
+namespace weft::overlay {
+
+class FallbackCheck {
+ public:
+  static constexpr std::chrono::seconds kInterval{1};
+  static constexpr std::chrono::milliseconds kIntervalUnanswered{250};
+  static constexpr int kProbesMax = 12;
+
+  // The better overlay has just waited in vain, so the link is silent until sleeve is answered.
+  static FallbackCheck after_loss(TimePoint now) { return {now, kProbesMax}; }
+  // Sleeve has just been answered, and a better overlay is not up yet.
+  static FallbackCheck at_start(TimePoint now) { return {now + kInterval, 0}; }
+
+  // When the next probe is to be sent.
+  TimePoint next_deadline() const { return next_; }
+  // Without another neighbor that answers there is no relay, and the outage may be our own: the
+  // link is then kept, so that it works again as soon as the network does.
+  void on_probe(TimePoint now, bool others_answer) {
+    next_ = now + kIntervalUnanswered;
+    blamed_ = silent() && others_answer ? blamed_ + 1 : 0;
+    if (!silent()) ++unanswered_;
+  }
+  void on_answer(TimePoint now) {
+    if (unanswered_ != 0) next_ = now + kInterval;
+    unanswered_ = 0;
+    blamed_ = 0;
+  }
+
+  bool silent() const { return unanswered_ >= kProbesMax; }
+  bool given_up() const { return blamed_ > kProbesMax; }
+
+ private:
+  FallbackCheck(TimePoint next, int unanswered) : next_(next), unanswered_(unanswered) {}
+
+  TimePoint next_;
+  int unanswered_;
+  int blamed_ = 0;  // probes in a row that were sent while silent, and while others answered
+};
+
+}  // namespace weft::overlay
