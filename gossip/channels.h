@@ -14,6 +14,8 @@
 
 namespace weft::gossip {
 
+inline constexpr std::uint64_t kNoRing = 0;
+
 // Access to channels that the node carries but does not own. Read-only. The node calls it when it
 // encodes a pending message, so that the newest state goes out.
 class ChannelStates {
@@ -29,6 +31,8 @@ class ChannelStates {
   // Returns a hash that is equal for equal states; nothing if there is none, and states are always
   // sent.
   virtual std::optional<std::uint64_t> hash(TimePoint, Channel) const { return std::nullopt; }
+  // Equal on hosts whose address rings have the same range and seeds.
+  virtual std::uint64_t ring_id() const { return kNoRing; }
   // For neighbours that know differences of address rings. Whether our owner finds out from theirs
   // how the states differ; else both are sent whole.
   virtual bool finds_differences(Channel) const { return false; }

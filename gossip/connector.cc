@@ -198,7 +198,7 @@ void Connector::on_resolved(TimePoint now, std::string_view host, std::vector<En
   mark_direct();
 }
 
-bool Connector::on_dial_failed(TimePoint now, Endpoint to, std::string_view error) {
+bool Connector::on_dial_failed(TimePoint now, Endpoint to, std::string_view error, bool member) {
   auto found = candidates_.find(to);
   if (found == candidates_.end()) return true;
   auto& candidate = found->second;
@@ -207,8 +207,19 @@ bool Connector::on_dial_failed(TimePoint now, Endpoint to, std::string_view erro
   candidate.answered = false;
   candidate.greeted = false;
   candidate.refused_secret = RefusedSecret::none;
+  const bool eager = member && candidate.failures < kMemberRetries;
+  if (eager) candidate.retry.interval = std::min(candidate.retry.interval, kMemberRetryMax);
   back_off(now, candidate.retry, candidate.direct && !candidate.reached);
-  return ++candidate.failures <= kTriesTold || candidate.direct;
+  return ++candidate.failures <= kTriesTold || (candidate.direct && !eager);
+}
+
+void Connector::retry_now(TimePoint now) {
+  for (auto& direct : directs_)
+    direct.retry = BackOff{.due = now};
+  for (auto& [to, candidate] : candidates_) {
+    // `due` of a connection is when it began.
+    if (candidate.state != State::connected) candidate.retry = BackOff{.due = now};
+  }
 }
 
 void Connector::on_connected(Endpoint to, PeerName peer) {

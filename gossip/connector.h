@@ -30,6 +30,10 @@ inline constexpr Duration kLivedLong = std::chrono::minutes(1);
 inline constexpr Duration kQuickRetries[] = {
     std::chrono::milliseconds(100), std::chrono::milliseconds(200), std::chrono::milliseconds(400),
     std::chrono::seconds(1)};
+// A member that stops answering is retried this often, so that traffic resumes within seconds of an
+// outage that no interface shows. After so many failures the usual back-off takes over. Weft only.
+inline constexpr Duration kMemberRetryMax = std::chrono::seconds(4);
+inline constexpr std::uint64_t kMemberRetries = 256;
 // Limits on the dials that peers' reports can cause.
 inline constexpr std::size_t kDiscoveredMax = 4'096;
 inline constexpr std::size_t kDiallingMax = 64;
@@ -85,7 +89,10 @@ class Connector {
   void on_resolved(TimePoint now, std::string_view host, std::vector<Endpoint> addresses,
                    std::string_view error);
   // False: nobody named the address here, and it has failed so often that it is no news.
-  bool on_dial_failed(TimePoint now, Endpoint to, std::string_view error);
+  // `member`: the address is in the address book.
+  bool on_dial_failed(TimePoint now, Endpoint to, std::string_view error, bool member = false);
+  // Ends every back-off, because this host has a new address or route.
+  void retry_now(TimePoint now);
   void on_connected(Endpoint to, PeerName peer);
   struct Ending {
     std::string error;

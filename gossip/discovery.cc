@@ -40,7 +40,10 @@ bool Discovery::remembers(PeerName peer, Endpoint at) const {
 
 void Discovery::refresh(TimePoint now, const Mesh& mesh) {
   const bool again = is_stale_ && (!refreshed_at_ || *refreshed_at_ + kRediscoverInterval <= now);
-  if (!config_.enabled || (revision_ == mesh.topology.revision() && !again)) return;
+  const bool changed =
+      revision_ != mesh.topology.revision() || book_revision_ != mesh.book.revision();
+  if (!config_.enabled || (!changed && !again)) return;
+  book_revision_ = mesh.book.revision();
   revision_ = mesh.topology.revision();
   is_stale_ = false;
   refreshed_at_ = now;
@@ -54,6 +57,7 @@ void Discovery::refresh(TimePoint now, const Mesh& mesh) {
     }
   }
   find_lost(now, mesh);
+  find_in_book(mesh);
 }
 
 // For a mesh larger than the limit. Each peer tries others in an order of its own, and skips those
@@ -111,6 +115,16 @@ void Discovery::find_lost(TimePoint now, const Mesh& mesh) {
     const bool worth = mesh.table.empty() ? age <= kRememberedAloneFor : age <= kRememberedFor;
     if (mesh.connector.was_given_up(at)) continue;
     if (worth && mesh.topology.find(peer) == nullptr) found_.emplace(at, peer);
+  }
+}
+
+// Of a peer in the topology, gossip reports newer addresses.
+void Discovery::find_in_book(const Mesh& mesh) {
+  from_book_.clear();
+  for (const auto& [peer, at] : mesh.book.entries()) {
+    if (mesh.topology.find(peer) != nullptr || mesh.book.refuses(at)) continue;
+    if (!config_.families.has(at.ip.family())) continue;
+    if (found_.emplace(at, peer).second) from_book_.insert(at);
   }
 }
 

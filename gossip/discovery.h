@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
-// Peer discovery: addresses of peers that nobody named to us, as gossip reports them, and last
-// known addresses of lost neighbours. The connector decides which of these to dial.
+// Peer discovery: addresses of peers that nobody named to us, as gossip reports them, last
+// known addresses of lost neighbours, and the address book. The connector decides which of these to
+// dial.
 #pragma once
 
 #include <cstddef>
@@ -8,10 +9,12 @@
 #include <deque>
 #include <map>
 #include <optional>
+#include <set>
 
 #include "base/endpoint.h"
 #include "base/peer_name.h"
 #include "base/time_point.h"
+#include "gossip/address_book.h"
 #include "gossip/connector.h"
 #include "gossip/link_id.h"
 #include "gossip/topology.h"
@@ -31,6 +34,7 @@ class Discovery {
     const Topology& topology;
     const std::map<PeerName, LinkId>& table;
     const Connector& connector;
+    const AddressBook& book;
   };
 
   explicit Discovery(Config config) : config_(config) {}
@@ -44,6 +48,8 @@ class Discovery {
   void refresh(TimePoint now, const Mesh& mesh);
 
   const std::map<Endpoint, PeerName>& found() const { return found_; }
+  // Whether only the address book leads to this address.
+  bool is_from_book(Endpoint at) const { return from_book_.contains(at); }
   std::size_t remembered_count() const { return lost_.size(); }
 
  private:
@@ -56,10 +62,13 @@ class Discovery {
   void find_some(const Mesh& mesh);
   void find(const Mesh& mesh, const PeerRecord& record);
   void find_lost(TimePoint now, const Mesh& mesh);
+  void find_in_book(const Mesh& mesh);
 
   Config config_;
   std::map<Endpoint, PeerName> found_;
   std::uint64_t revision_ = 0;  // of the topology that found_ was made of
+  std::uint64_t book_revision_ = 0;
+  std::set<Endpoint> from_book_;
   bool is_stale_ = false;
   std::optional<TimePoint> refreshed_at_;
   std::deque<Lost> lost_;  // oldest first

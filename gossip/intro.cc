@@ -18,6 +18,7 @@ constexpr std::string_view kSums = "sums1";
 constexpr std::string_view kRings = "ring1";
 constexpr std::string_view kUdp6 = "udp6";
 constexpr std::string_view kPods6 = "pods6=";
+constexpr std::string_view kRingId = "ringid=";
 
 // Reads the values of a feature map one after the other; the first fault is kept.
 class FeatureReader {
@@ -80,6 +81,7 @@ void read_extensions(std::string_view text, Introduction& intro) {
     intro.sums = intro.sums || extension == kSums;
     intro.rings = intro.rings || extension == kRings;
     intro.udp6 = intro.udp6 || extension == kUdp6;
+    if (extension.starts_with(kRingId)) intro.ring_id = parse_u64(extension.substr(kRingId.size()));
     if (!extension.starts_with(kPods6)) continue;
     const auto prefix = IpNet::parse(extension.substr(kPods6.size()));
     if (prefix && prefix->family() == Family::ipv6 && prefix->is_subnet()) intro.pods6 = prefix;
@@ -94,6 +96,8 @@ std::vector<std::string> extensions_of(const Introduction& ours) {
   if (ours.delta && ours.rings) words.emplace_back(kRings);
   if (ours.udp6) words.emplace_back(kUdp6);
   if (ours.pods6) words.push_back(std::string(kPods6) + ours.pods6->text());
+  if (ours.delta && ours.ring_id)
+    words.push_back(std::string(kRingId) + std::to_string(*ours.ring_id));
   return words;
 }
 

@@ -29,14 +29,15 @@ struct Introduction {
   PeerUid uid;
   std::uint64_t conn_id = 0;  // random for each connection and side
   std::optional<ShortId> short_id;
-  bool trusted = false;               // the sender trusts the receiver's address
-  std::vector<std::string> overlays;  // most preferred first; empty: compatibility mode
-  bool delta = false;                 // speaks delta gossip (delta_wire.h)
-  bool signatures = false;            // and knows signed records in it
-  bool sums = false;                  // compares statements by their sums (trust/messages.h)
-  bool rings = false;                 // knows differences of address rings
-  bool udp6 = false;                  // carries frames over IPv6
-  std::optional<IpNet> pods6{};       // the prefix of its pods' IPv6 addresses
+  bool trusted = false;                    // the sender trusts the receiver's address
+  std::vector<std::string> overlays;       // most preferred first; empty: compatibility mode
+  bool delta = false;                      // speaks delta gossip (delta_wire.h)
+  bool signatures = false;                 // and knows signed records in it
+  bool sums = false;                       // compares statements by their sums (trust/messages.h)
+  bool rings = false;                      // knows differences of address rings
+  bool udp6 = false;                       // carries frames over IPv6
+  std::optional<IpNet> pods6{};            // the prefix of its pods' IPv6 addresses
+  std::optional<std::uint64_t> ring_id{};  // see ChannelStates; older peers do not tell
 };
 
 // Why a peer was refused, in words that name both sides if both matter.

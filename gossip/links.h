@@ -37,6 +37,8 @@ struct PeerLink {
   std::uint64_t conn_uid = 0;
   bool ready = false;  // in the table
   bool established = false;
+  bool silent = false;        // established, but the peer does not answer over UDP now
+  bool ring_checked = false;  // the peer has our address ring's ID, or was sent the ring
   bool overlay_encrypted = false;
   bool delta = false;       // both ends speak delta gossip
   bool signatures = false;  // with signed records

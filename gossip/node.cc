@@ -59,6 +59,17 @@ void Node::on_resolved(TimePoint now, std::string_view host, std::vector<Endpoin
   run_connector_now();
 }
 
+void Node::on_network_change(TimePoint now, Effects& out) {
+  const EventScope event(*this, now, out);
+  connector_.retry_now(now);
+  run_connector_now();
+}
+
+void Node::on_overlay_answering(TimePoint now, LinkId id, bool answering, Effects& out) {
+  const EventScope event(*this, now, out);
+  if (auto* link = links_.find(id)) link->silent = !answering;
+}
+
 void Node::on_overlay_failed(TimePoint now, LinkId link, std::string_view reason, Effects& out) {
   const EventScope event(*this, now, out);
   close_link(link, {.reason = "overlay: " + std::string(reason), .no_overlay = true});
@@ -71,6 +82,7 @@ void Node::broadcast(TimePoint now, Channel channel, Effects& out) {
 void Node::on_channel_error(TimePoint now, LinkId link, std::string_view reason, Effects& out) {
   const EventScope event(*this, now, out);
   close_link(link, {.reason = std::string(reason)});
+  check_remaining_rings();
 }
 
 Result<> Node::connect(TimePoint now, const std::vector<std::string>& targets, bool replace,
@@ -90,6 +102,7 @@ Result<> Node::connect(TimePoint now, const std::vector<std::string>& targets, b
         LogLine{LogLevel::warning, "mesh", "", text, "not a target: " + to_string(target.error())});
   }
   if (connector_.add(now, good, replace)) out.emplace_back(TargetsChanged{});
+  if (replace) book_.clear();
   run_connector_now();
   return result;
 }
@@ -97,6 +110,7 @@ Result<> Node::connect(TimePoint now, const std::vector<std::string>& targets, b
 void Node::forget(TimePoint now, const std::vector<std::string>& targets, Effects& out) {
   const EventScope event(*this, now, out);
   if (connector_.forget(targets)) out.emplace_back(TargetsChanged{});
+  forget_addresses(targets);
   run_connector_now();
 }
 

@@ -19,6 +19,7 @@
 #include "base/timers.h"
 #include "crypto/host_key.h"
 #include "crypto/secret.h"
+#include "gossip/address_book.h"
 #include "gossip/channels.h"
 #include "gossip/connector.h"
 #include "gossip/discovery.h"
@@ -91,12 +92,17 @@ class Node {
   void on_resolved(TimePoint now, std::string_view host, std::vector<Endpoint> addresses,
                    std::string_view error, Effects& out);
 
+  // This host has a new address or route: what has failed may work now.
+  void on_network_change(TimePoint now, Effects& out);
+
   void on_deadline(TimePoint now, Effects& out);
   std::optional<TimePoint> next_deadline() const;
 
   // Results from the overlay for a link that LinkReady announced.
   void on_overlay_established(TimePoint now, LinkId id, Effects& out);
   void on_overlay_failed(TimePoint now, LinkId link, std::string_view reason, Effects& out);
+  // Whether the other end answers over UDP, on a link that was established.
+  void on_overlay_answering(TimePoint now, LinkId id, bool answering, Effects& out);
   void send_overlay_control(TimePoint now, LinkId id, ByteView payload, Effects& out);
 
   // Channels owned by the composition.
@@ -129,6 +135,11 @@ class Node {
   void forget(TimePoint now, const std::vector<std::string>& targets, Effects& out);
   const std::vector<std::string>& targets() const;
 
+  // The address book. Call restore_addresses() after the first connect(), which may clear it.
+  void restore_addresses(TimePoint now, PeerAddresses stored, Effects& out);
+  void forget_address_of(PeerName peer) { book_.forget(peer); }
+  const AddressBook& address_book() const { return book_; }
+
   // Views; references stay valid until the next non-const call.
   PeerName name() const;
   bool knows(PeerName peer) const;
@@ -141,6 +152,7 @@ class Node {
   MeshStatus status(TimePoint now) const;
   SecretStatus secret_status() const { return trust_.status(); }
   const trust::Members& members() const { return trust_.members(); }
+  bool revoked() const { return trust_.revoked(); }
   std::optional<crypto::HostKey> host_key() const {
     return config_.host_key ? std::optional(config_.host_key->public_key()) : std::nullopt;
   }
@@ -213,6 +225,17 @@ class Node {
   void remove_from_table(const PeerLink& link, const LinkEnding& ending);
   Introduction introduction(const PeerLink& link) const;
   void log(LogLevel level, const PeerLink& link, std::string text) const;
+
+  // node_addresses.cc
+  // Where the peer of a link listens.
+  Endpoint address_of(const PeerLink& link) const;
+  void remember_address(const PeerLink& link);
+  void forget_addresses(const std::vector<std::string>& targets);
+  void forget_revoked();
+
+  // node_rings.cc
+  void check_ring_first(PeerLink& link);
+  void check_remaining_rings();
 
   // node_gossip.cc
   void on_message(PeerLink& link, ByteView message);
@@ -289,6 +312,7 @@ class Node {
   std::optional<TimePoint> collect_latest_;
   std::optional<TimePoint> connector_ran_at_;
   Discovery discovery_;
+  AddressBook book_;
 };
 
 }  // namespace weft::gossip

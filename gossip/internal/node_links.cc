@@ -68,7 +68,7 @@ void Node::on_dial_failed(TimePoint now, LinkId id, std::string_view reason, Eff
 
 void Node::give_up_dial(const PeerLink& link, std::string_view reason) {
   if (link.called_back) return end_call_back(*links_.take(link.id));
-  const bool news = connector_.on_dial_failed(now_, link.remote, reason);
+  const bool news = connector_.on_dial_failed(now_, link.remote, reason, book_.has(link.remote));
   log(news ? LogLevel::info : LogLevel::debug, link, "dial failed: " + std::string(reason));
   discovery_.on_dial_failed();
   connector_due_ = true;
@@ -108,6 +108,7 @@ void Node::on_overlay_established(TimePoint now, LinkId id, Effects& out) {
   auto* link = links_.find(id);
   if (link == nullptr || !link->ready || link->established) return;
   link->established = true;
+  remember_address(*link);
   request_routes();
   exchange_.on_established(now, link->theirs->name);
   carry_out_topology();
@@ -131,15 +132,22 @@ void Node::close_link(LinkId id, LinkEnding ending) {
   if (!ending.by_peer) out_->emplace_back(Close{id});
   if (!ending.ourselves) ++terminations_;
   if (link.ready) remove_from_table(link, ending);
+  if (trust_.revoked()) book_.clear();
+  // Not a refusal: the peer has ended a connection, or has stopped answering on one that worked.
+  const bool went_away = (link.ready && ending.by_peer) || (link.established && ending.no_overlay);
   if (link.outbound) {
+    const bool greeted = link.stream && link.stream->greeted();
+    if (greeted && !link.established && !ending.duplicate && !ending.no_overlay) {
+      book_.on_refused(link.remote);
+    }
     connector_.on_terminated(now_, link.remote,
                              {.error = ending.reason,
                               .never_retry = ending.ourselves,
                               .peer = link.theirs ? link.theirs->name : PeerName(),
                               .at_once = ending.no_overlay,
-                              .greeted = link.stream && link.stream->greeted(),
+                              .greeted = greeted,
                               .refused_secret = refused});
-  } else if (!ending.duplicate && !ending.ourselves && !(link.ready && ending.by_peer)) {
+  } else if (!ending.duplicate && !ending.ourselves && !went_away) {
     failed_inbound_.add(now_, {.address = link.remote,
                                .state = LinkState::failed,
                                .peer = link.theirs ? link.theirs->name : PeerName(),
@@ -246,6 +254,7 @@ void Node::on_introduced(PeerLink& link, const FeatureMap& features) {
   link.signatures = link.delta && signing_.active() && link.theirs->signatures;
   link.rings = link.delta && channels_.owns(Channel::ipam) && link.theirs->rings;
   link.conn_uid = link.conn_id ^ link.theirs->conn_id;
+  if (link.outbound) book_.on_answer(link.theirs->name, link.remote);
   if (auto refused = refuse(link, *link.theirs)) {
     return close_link(link.id, *refused);
   }
@@ -267,7 +276,7 @@ std::optional<LinkEnding> Node::refuse(PeerLink& link, const Introduction& their
                                 "reset --copy' there"};
   }
   if (!link.accept_new && !discovery_.remembers(theirs.name, link.remote) &&
-      topology_.find(theirs.name) == nullptr) {
+      !book_.has(theirs.name, link.remote) && topology_.find(theirs.name) == nullptr) {
     return LinkEnding{.reason = "Found unknown remote name: " + theirs.name.text() + " at " +
                                 link.remote.text()};
   }
@@ -284,8 +293,9 @@ bool Node::make_room(PeerLink& link) {
     }
     auto reason = "Multiple connections to " + display_name(peer, link.theirs->nickname) +
                   " added to " + display_name(config_.name, config_.nickname);
-    // After a restart the peer cannot be at the other end of the old link.
-    bool wins = restarted || link.conn_uid < other->conn_uid;
+    // After a restart the peer cannot be at the other end of the old link, and one that has gone
+    // silent it has most likely given up.
+    bool wins = restarted || other->silent || link.conn_uid < other->conn_uid;
     // Equal numbers mean that something is badly wrong: close both.
     if (wins || link.conn_uid == other->conn_uid) {
       close_link(other->id, LinkEnding{.reason = reason, .duplicate = true});
@@ -396,6 +406,7 @@ void Node::add_to_table(PeerLink& link) {
   connector_due_ = true;
   trust_.on_neighbour(now_, as_trusted(link));
   carry_out_trust();
+  check_ring_first(link);
   if (restarted || !was_reachable) outbox_.gossip_everything(link);
 }
 
@@ -406,11 +417,9 @@ void Node::remove_from_table(const PeerLink& link, const LinkEnding& ending) {
   trust_.on_neighbour_gone(peer);
   exchange_.on_neighbour_gone(now_, peer);
   out_->emplace_back(LinkGone{.link = link.id, .peer = peer});
-  if (!ending.duplicate) {
-    // Who dialled us listens on the usual port.
-    const Endpoint at = link.outbound ? link.remote : link.remote.with_port(config_.port);
-    discovery_.remember(now_, peer, at);
-  }
+  // Such a peer may have dialed us by mistake, at an address that was another host's.
+  const bool hung_up = !link.outbound && !link.established && ending.by_peer;
+  if (!ending.duplicate && !hung_up) discovery_.remember(now_, peer, address_of(link));
   request_routes();
   if (ending.duplicate) {
     // The surviving link is about to take its place: do not drop our knowledge of the peer.
@@ -433,7 +442,8 @@ Introduction Node::introduction(const PeerLink& link) const {
           .sums = signing_.active(),
           .rings = channels_.owns(Channel::ipam),
           .udp6 = config_.families.ipv6,
-          .pods6 = config_.pods6};
+          .pods6 = config_.pods6,
+          .ring_id = channels_.ring_id()};
 }
 
 void Node::log(LogLevel level, const PeerLink& link, std::string text) const {

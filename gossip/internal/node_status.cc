@@ -21,7 +21,7 @@ LinkStatus status_of(const PeerLink& link, const TrustExchange& trust) {
   return {.link = link.id,
           .outbound = link.outbound,
           .address = link.remote,
-          .state = link.established ? LinkState::established : LinkState::pending,
+          .state = link.established && !link.silent ? LinkState::established : LinkState::pending,
           .peer = link.theirs->name,
           .nickname = link.theirs->nickname,
           .encrypted = link.overlay_encrypted,
@@ -102,6 +102,11 @@ MeshStatus Node::status(TimePoint now) const {
   for (const auto* link : links_.connections())
     status.links.push_back(status_of(*link, trust_));
   connector_.report(status.links);
+  // A remembered address at which nothing answers is no problem.
+  std::erase_if(status.links, [this](const LinkStatus& link) {
+    return !link.link && link.target.empty() && !link.greeted &&
+           discovery_.is_from_book(link.address);
+  });
   failed_inbound_.report(now, status.links);
   if (collision_ && now - collision_->at < kCollisionShownFor) {
     status.name_collision = collision_->text;

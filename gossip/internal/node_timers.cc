@@ -170,8 +170,9 @@ void Node::run_connector() {
   const auto discovery_at = timers_.at(Timer::discovery);
   if (!discovery_at || *discovery_at <= now_) {
     timers_.cancel(Timer::discovery);
-    discovery_.refresh(now_,
-                       {.topology = topology_, .table = links_.table(), .connector = connector_});
+    discovery_.refresh(
+        now_,
+        {.topology = topology_, .table = links_.table(), .connector = connector_, .book = book_});
   }
   auto plan = connector_.plan(now_, surroundings());
   timers_.cancel(Timer::connector);

@@ -56,6 +56,7 @@ void Node::carry_out_trust() {
                      out_->emplace_back(std::move(effect));
                      // Who is struck now may have a path that needs no route.
                      if (all) out_->emplace_back(RoutesChanged{});
+                     if (all) forget_revoked();
                    },
                    [&](auto& effect) { out_->emplace_back(std::move(effect)); },
                },

@@ -33,6 +33,18 @@ constexpr int kKeepAliveIdle = 10;  // s
 constexpr int kKeepAliveInterval = 3;
 constexpr int kUnansweredMax = 20'000;  // ms; also for what was sent and not acknowledged
 
+// Fits IPv6's minimum MTU of 1,280. The SYN announces it, so it also limits what the peer sends.
+constexpr int kLinkSegmentMax = 1200;
+// IPV6_PREFER_SRC_PUBLIC, whose header cannot be included beside libc's.
+constexpr int kPreferStableSource = 0x0002;
+
+// Before the handshake.
+void apply(TcpProfile profile, int fd) {
+  if (profile == TcpProfile::ordinary) return;
+  set_option(fd, IPPROTO_TCP, TCP_MAXSEG, kLinkSegmentMax);
+  set_option(fd, IPPROTO_IPV6, IPV6_ADDR_PREFERENCES, kPreferStableSource);  // IPv4 refuses it
+}
+
 Error stream_error(const ErrorCode& failed) {
   if (failed == asio::error::eof) return {Errc::refused, 0, "closed by the peer"};
   return socket_error(failed.value(), "the connection broke");
@@ -221,9 +233,10 @@ Endpoint TcpListener::endpoint() const {
 }
 
 Result<std::unique_ptr<TcpListener>> TcpListener::open(EventLoop& loop, Endpoint at,
-                                                       OnAccept on_accept) {
+                                                       OnAccept on_accept, TcpProfile profile) {
   auto fd = listen_tcp(at);
   if (!fd) return fd.error();
+  apply(profile, fd->value());
   auto state = std::make_shared<State>();
   state->endpoint = local_endpoint(fd->value());
   LoopContext& context = loop.context();
@@ -268,6 +281,7 @@ struct TcpConnector::State : std::enable_shared_from_this<State> {
 Result<> TcpConnector::State::begin(const Attempt& attempt,
                                     const std::shared_ptr<Dialling>& dialling, OnDone done) {
   const int fd = dialling->socket.native_handle();
+  apply(attempt.profile, fd);
   if (!attempt.from.ip.any() || attempt.from.port != 0) {
     // Delays the choice of the port until the destination is known: ports run out later.
     if (attempt.from.port == 0) set_option(fd, IPPROTO_IP, IP_BIND_ADDRESS_NO_PORT, 1);

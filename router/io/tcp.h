@@ -21,6 +21,13 @@ inline constexpr std::size_t kWriteQueueMax = 64 * 1024 * 1024;
 // Time for which close() waits for the other side to read the queued bytes.
 inline constexpr Duration kCloseGrace = std::chrono::seconds(2);
 
+enum class TcpProfile : std::uint8_t {
+  ordinary,
+  // For connections that last for months, over paths that nobody has looked at: small segments
+  // pass an MTU black hole, and a stable source address outlives IPv6's temporary ones.
+  mesh_link,
+};
+
 class TcpStream {
  public:
   struct Handlers {
@@ -61,8 +68,8 @@ class TcpListener {
  public:
   using OnAccept = std::function<void(std::unique_ptr<TcpStream>)>;
   // 0.0.0.0 is every address of IPv4, :: of both families; port 0 is any (see endpoint()).
-  static Result<std::unique_ptr<TcpListener>> open(EventLoop& loop, Endpoint at,
-                                                   OnAccept on_accept);
+  static Result<std::unique_ptr<TcpListener>> open(EventLoop& loop, Endpoint at, OnAccept on_accept,
+                                                   TcpProfile profile = TcpProfile::ordinary);
   ~TcpListener();
   Endpoint endpoint() const;
 
@@ -86,6 +93,7 @@ class TcpConnector {
     StreamAddress to;
     Endpoint from;  // zeros: the kernel chooses
     Duration timeout = std::chrono::seconds(10);
+    TcpProfile profile = TcpProfile::ordinary;
   };
   // The error contains the errno: ECONNREFUSED, ETIMEDOUT, ENETUNREACH, …
   void connect(const Attempt& attempt, const OnDone& done);

@@ -35,6 +35,11 @@ IpAddr address_in(std::uint8_t family, const __be32 (&words)[4]) {
   return *IpAddr::from_wire(std::as_bytes(std::span(words).first(family == AF_INET ? 1 : 4)));
 }
 
+void put_address(const IpAddr& address, __be32 (&words)[4]) {
+  const ByteView bytes = address.wire();
+  std::memcpy(&words, bytes.data(), bytes.size());
+}
+
 }  // namespace
 
 std::optional<TcpSocket> parse_tcp_socket(ByteView message) {
@@ -81,6 +86,29 @@ Result<std::vector<TcpSocket>> list_tcp_sockets(const NetNs& ns) {
   });
   if (!done) return done.error();
   return out;
+}
+
+std::optional<std::uint32_t> tcp_socket_owner(Endpoint local, Endpoint remote) {
+  auto netlink = Netlink::open_sockets();
+  if (!netlink) return std::nullopt;
+  inet_diag_req wanted{};
+  wanted.idiag_family = local.ip.is_ipv4() ? AF_INET : AF_INET6;
+  wanted.idiag_states = kStates;
+  wanted.id.idiag_sport = htons(local.port);
+  wanted.id.idiag_dport = htons(remote.port);
+  put_address(local.ip, wanted.id.idiag_src);
+  put_address(remote.ip, wanted.id.idiag_dst);
+  wanted.id.idiag_cookie[0] = wanted.id.idiag_cookie[1] = INET_DIAG_NOCOOKIE;
+  Request request(TCPDIAG_GETSOCK, NLM_F_REQUEST | NLM_F_ACK);
+  request.fixed(wanted);
+  std::optional<std::uint32_t> owner;
+  const auto done = netlink->query(request, "cannot find a TCP socket", [&](nlmsghdr* answer) {
+    if (answer->nlmsg_len < NLMSG_LENGTH(sizeof(inet_diag_msg))) return;
+    const auto* found = static_cast<const inet_diag_msg*>(nlmsg_data(answer));
+    // Without a connection the kernel finds whoever listens on that port.
+    if (found->idiag_inode != 0 && found->idiag_state != TCP_LISTEN) owner = found->idiag_uid;
+  });
+  return done ? owner : std::nullopt;
 }
 
 }  // namespace weft::linux_net

@@ -35,4 +35,8 @@ std::optional<TcpSocket> parse_tcp_socket(ByteView message);
 
 Result<std::vector<TcpSocket>> list_tcp_sockets(const NetNs& ns);
 
+// The user that holds the connected socket from `local` to `remote`, in this thread's namespace.
+// Nothing if there is none, or if it is closed already: the kernel then reports uid 0.
+std::optional<std::uint32_t> tcp_socket_owner(Endpoint local, Endpoint remote);
+
 }  // namespace weft::linux_net

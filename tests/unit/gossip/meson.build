@@ -1,5 +1,6 @@
 test('gossip', executable('test_gossip',
-  ['connector_test.cc',
+  ['address_book_test.cc',
+   'connector_test.cc',
    'delta_wire_test.cc',
    'envelope_wire_test.cc',
    'features_wire_test.cc',

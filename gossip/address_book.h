@@ -1,0 +1,62 @@
+// SPDX-License-Identifier: Apache-2.0
+// The last address of each peer that this host had a working connection with. It is stored, and
+// dialed when nobody leads to that peer, so that a mesh does not depend on the hosts that were
+// named at its start. docs/wire/gossip.md.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <map>
+
+#include "base/endpoint.h"
+#include "base/peer_name.h"
+#include "gossip/link_id.h"
+
+namespace weft::gossip {
+
+using PeerAddresses = std::map<PeerName, Endpoint>;
+
+// More than the default connection limit.
+inline constexpr std::size_t kAddressBookMax = 256;
+// Each refused attempt shows in the other host's status. A host that is given the right password
+// restarts, and then dials us.
+inline constexpr unsigned kRefusalsMax = 3;
+
+class AddressBook {
+ public:
+  void restore(PeerAddresses stored);
+
+  struct Neighbor {
+    PeerName peer;
+    Endpoint at;          // where it listens
+    bool dialed = false;  // else the port is a guess
+  };
+  // A connection carries frames. `table` has all connections.
+  void on_established(const Neighbor& neighbor, const std::map<PeerName, LinkId>& table);
+  // We dialed `at`, and `peer` answered: nobody else is there any more.
+  void on_answer(PeerName peer, Endpoint at);
+  // We dialed `at`, and a daemon there answered, but no connection came of it.
+  void on_refused(Endpoint at);
+
+  void forget(PeerName peer);
+  void forget(Endpoint at);
+  void clear();
+
+  const PeerAddresses& entries() const { return entries_; }
+  bool has(PeerName peer, Endpoint at) const;
+  bool has(Endpoint at) const;
+  // Whether the host at this address has refused us too often in this run.
+  bool refuses(Endpoint at) const;
+  // Grows with every change of entries() or refuses().
+  std::uint64_t revision() const { return revision_; }
+
+ private:
+  template <class Matches>
+  void erase(Matches matches);
+
+  PeerAddresses entries_;
+  std::map<Endpoint, unsigned> refusals_;  // in a row; only of addresses in entries_
+  std::uint64_t revision_ = 0;
+};
+
+}  // namespace weft::gossip

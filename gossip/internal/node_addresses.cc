@@ -1,0 +1,55 @@
+// SPDX-License-Identifier: Apache-2.0
+// What enters the node's address book, and what leaves it.
+#include <utility>
+
+#include "gossip/node.h"
+
+namespace weft::gossip {
+
+void Node::restore_addresses(TimePoint now, PeerAddresses stored, Effects& out) {
+  const EventScope event(*this, now, out);
+  if (!config_.discovery || stored.empty()) return;
+  book_.restore(std::move(stored));
+  forget_revoked();
+  run_connector_now();
+}
+
+// A peer that dialed us listens on the usual port.
+Endpoint Node::address_of(const PeerLink& link) const {
+  return link.outbound ? link.remote : link.remote.with_port(config_.port);
+}
+
+void Node::remember_address(const PeerLink& link) {
+  const Endpoint at = address_of(link);
+  // A link-local address means nothing without its interface, whose index a reboot may change.
+  if (!config_.discovery || connector_.was_given_up(at) ||
+      (!at.ip.is_ipv4() && at.ip.link_local())) {
+    return;
+  }
+  book_.on_established({.peer = link.theirs->name, .at = at, .dialed = link.outbound},
+                       links_.table());
+}
+
+// Call it after the connector has given the targets up: only the connector knows a name's
+// addresses. An address need not be a target.
+void Node::forget_addresses(const std::vector<std::string>& targets) {
+  for (const auto& [peer, at] : PeerAddresses(book_.entries())) {
+    if (connector_.was_given_up(at)) book_.forget(peer);
+  }
+  for (const std::string& text : targets) {
+    const auto target = Target::parse(text);
+    if (!target || !target->address) continue;
+    book_.forget(Endpoint{*target->address, target->port.value_or(config_.port)});
+  }
+}
+
+void Node::forget_revoked() {
+  if (trust_.revoked()) return book_.clear();
+  const trust::Knowledge known = members().knowledge();
+  if (known.struck.empty()) return;
+  for (const auto& [peer, met] : known.met) {
+    if (known.struck.contains(met.key)) book_.forget(peer);
+  }
+}
+
+}  // namespace weft::gossip
