@@ -131,6 +131,7 @@ class Allocator {
   // the nicknames, which come along with changes of the ring.
   Bytes common_state() const;
   bool has_ring() const { return !ring_.empty(); }
+  const std::vector<PeerName>& seeds() const { return ring_.seeds(); }
   // What a broadcast of `origin` says to them: the last change of the ring. Nothing if it must be
   // the whole state.
   std::optional<Bytes> last_change(PeerName origin) const;

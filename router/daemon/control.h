@@ -28,6 +28,7 @@ class Control {
   virtual ~Control() = default;
 
   virtual Snapshot snapshot() const = 0;
+  virtual bool ready() const = 0;  // Snapshot::ready, without the cost of a snapshot
 
   // Mesh. The error text names every target that was refused.
   virtual std::optional<std::string> connect(const std::vector<std::string>& targets,

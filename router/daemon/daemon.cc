@@ -19,6 +19,7 @@ namespace {
 // Intervals of looking for owed releases, and for routes that overlap our range.
 constexpr Duration kUpkeepInterval = std::chrono::seconds(10);
 constexpr Duration kRoutesInterval = std::chrono::seconds(60);
+constexpr Duration kUplinkPause = std::chrono::seconds(1);
 constexpr Duration kServeWithin = std::chrono::seconds(5);
 
 // Logs which offloads the kernel lacks; we do without them.
@@ -46,8 +47,8 @@ Daemon::Daemon(Options options, Identity identity, std::unique_ptr<Store> store,
     : options_(std::move(options)),
       identity_(identity),
       store_(std::move(store)),
-      state_(*store_),
       stored_(std::move(stored)),
+      state_(loop_, *store_),
       service_(loop_, std::move(service)),
       network_(options_, state_),
       route_table_(options_.bridge, options_.route_table, spelling_of(options_)) {}
@@ -63,6 +64,10 @@ std::optional<Failure> Daemon::start() {
   const bool resume =
       options_.resume || options_.peers.empty() || stored_.given == join(options_.peers, " ");
   listening_ = listening_at(options_, resume ? stored_.targets : options_.peers);
+  // Other peers may be another mesh.
+  if (!resume && !std::exchange(stored_.address_book, {}).empty()) {
+    state_.write({peer::StoreAddressBook{}});
+  }
   if (auto failure = open_packets()) return failure;
   peer_ = std::make_unique<peer::Peer>(peer_config(), rng_);
   engine_ = std::make_unique<Engine>(
@@ -76,11 +81,17 @@ std::optional<Failure> Daemon::start() {
     peer_->start(now, stored_.allocator, resume ? stored_.targets : options_.peers, out);
   });
   if (!resume) {
-    engine_->after_commit([this] { state_.write_given(join(options_.peers, " ")); });
+    engine_->after_commit([this] {
+      // If the targets were refused, the next start has to take them from the arguments again.
+      if (!state_.problem().empty()) return;
+      state_.set(StateWriter::Setting::given, [given = join(options_.peers, " ")](Store& store) {
+        return store.set_given(given);
+      });
+    });
   }
   claim_bridge_addresses();
   if (options_.ipam) {
-    inspector_ = std::make_unique<IpamInspector>(*this, *peer_, *store_, loop_, options_.bridge);
+    inspector_ = std::make_unique<IpamInspector>(*this, *peer_, state_, loop_, options_.bridge);
     inspector_->claim_in_use(stored_.given_by_weave);
     if (stored_.allocator.outdated) settle_after_weave();
   }
@@ -108,6 +119,11 @@ void Daemon::watch_host() {
   names_->watch(*watcher_);
   watcher_->keep({.name = "capture", .interval = kUpkeepInterval, .pause = Duration::zero()},
                  {.links = true}, [this] { return check_capture(); });
+  watcher_->keep({.name = "uplinks", .interval = kUpkeepInterval, .pause = kUplinkPause},
+                 {.links = true, .addresses = true}, [this] {
+                   mesh_->on_interfaces_changed(options_.bridge);
+                   return host_watch::Finding{};
+                 });
   watcher_->when_settled([this] { serve(); });
   serve_at_latest_ = std::make_unique<io::Timer>(loop_, [this] { serve(); });
   serve_at_latest_->arm(loop_.now() + kServeWithin);
@@ -178,6 +194,7 @@ peer::PeerConfig Daemon::peer_config() {
                                                    : std::nullopt},
                           .allocator = std::nullopt,
                           .nicknames = stored_.nicknames};
+  config.address_book = stored_.address_book;
   config.node.pods6 = spelling_of(options_).prefix();
   config.node.families = families();
   // Names of before --no-dns are removed at the start: nobody would keep them up.
@@ -211,20 +228,18 @@ crypto::HostKeyPair Daemon::host_key() {
         store_->path() + ": " + to_string(stored.error()) + "; we take a new host key");
   }
   auto key = crypto::HostKeyPair::generate(rng_);
-  unstored_key_ = crypto::HostKeyPair::from_seed(key.seed().clone());
-  store_host_key();
-  return key;
-}
-
-void Daemon::store_host_key() {
-  if (!unstored_key_) return;
-  if (auto stored = store_->set_host_key(*unstored_key_); !stored) {
+  const auto copy =
+      std::make_shared<crypto::HostKeyPair>(crypto::HostKeyPair::from_seed(key.seed().clone()));
+  const auto write = [copy](Store& store) {
+    return store.set_host_key(*copy);
+  };
+  if (const Result<> written = write(*store_); !written) {
     log(LogLevel::warning, "store",
-        store_->path() + ": " + to_string(stored.error()) +
+        store_->path() + ": " + to_string(written.error()) +
             "; the host key is held in memory until it can be stored");
-    return;
+    state_.set(StateWriter::Setting::host_key, write);
   }
-  unstored_key_.reset();
+  return key;
 }
 
 std::optional<Failure> Daemon::open_packets() {
@@ -402,9 +417,8 @@ void Daemon::open_local_api() {
 // Releases the addresses of containers that ended while Weave served this host.
 void Daemon::settle_after_weave() {
   inspector_->check(true, [this](const IpamCheckReport&) {
-    if (auto stored = store_->set_weave_seen(*stored_.weave_seen); !stored) {
-      log(LogLevel::error, "store", store_->path() + ": " + to_string(stored.error()));
-    }
+    state_.set(StateWriter::Setting::weave_seen,
+               [seen = *stored_.weave_seen](Store& store) { return store.set_weave_seen(seen); });
   });
 }
 
@@ -412,7 +426,8 @@ void Daemon::on_ring_change() {
   if (!options_.no_masq_local && options_.route_table == 0) return;
   const ipam::RingData ring = owners_in(peer_->allocator()->status());
   network_.set_local_ranges(ipam::ranges_of(ring, identity_.name));
-  route_table_.on_ring(ring, identity_.name);
+  if (!route_table_.on_ring(ring, identity_.name) && watcher_)
+    watcher_->on_changes({.links = true});
 }
 
 void Daemon::on_upkeep() {
@@ -420,7 +435,7 @@ void Daemon::on_upkeep() {
   if (inspector_) inspector_->release_left_behind();
   peer_->forget_settled_conflicts(loop_.now());
   engine_->with_peer([this](TimePoint, auto& out) { peer_->keep_nicknames(out); });
-  store_host_key();
+  route_table_.withdraw(peer_->node().revoked());
   names_->on_upkeep();
   dataplane_->on_global_address(global_address(listening_));
   if (loop_.now() >= routes_at_) {

@@ -12,6 +12,7 @@
 #include "router/daemon/api/api.h"
 #include "router/daemon/api/ipam_inspector.h"
 #include "router/daemon/api/local_api.h"
+#include "router/daemon/api/status_renderer.h"
 #include "router/daemon/api/trust_api.h"
 #include "router/daemon/control.h"
 #include "router/daemon/docker/docker_service.h"
@@ -49,6 +50,7 @@ class Daemon final : public Control {
   AcceptedPasswords passwords() const;
 
   Snapshot snapshot() const override;
+  bool ready() const override { return ready_; }
   std::optional<std::string> connect(const std::vector<std::string>& targets,
                                      bool replace) override;
   void forget(const std::vector<std::string>& targets) override;
@@ -70,7 +72,6 @@ class Daemon final : public Control {
  private:
   peer::PeerConfig peer_config();
   crypto::HostKeyPair host_key();
-  void store_host_key();
   std::optional<Failure> open_packets();
   std::optional<Failure> open_edges();
   std::optional<Failure> open_mesh();
@@ -103,10 +104,10 @@ class Daemon final : public Control {
   Options options_;
   Identity identity_;
   std::unique_ptr<Store> store_;
-  StateWriter state_;
   StoredState stored_;
   crypto::SodiumRng rng_;
   io::EventLoop loop_;
+  StateWriter state_;
   io::ServiceManager service_;
   HostNetwork network_;
   RouteTable route_table_;
@@ -121,6 +122,7 @@ class Daemon final : public Control {
   std::unique_ptr<MeshDriver> mesh_;
   std::unique_ptr<PacketDriver> packets_;
   TrafficWatch traffic_{loop_, traffic_place()};
+  StatusRenderer renderer_{loop_, *this};
   std::string map_token_ = make_map_token();
   Api api_{*this, api_options()};
   LocalApi local_api_{
@@ -137,8 +139,7 @@ class Daemon final : public Control {
   io::Timer open_ipv6_{loop_, [this] {
                          start_anew();
                        }};
-  std::optional<crypto::HostKeyPair> unstored_key_;  // ours, not stored yet: the disk refused it
-  TimePoint routes_at_;                              // next check of the host's routes
+  TimePoint routes_at_;  // next check of the host's routes
   std::vector<std::string> range_overlaps_;
   std::unique_ptr<IpamInspector> inspector_;
   std::unique_ptr<NameService> names_;

@@ -10,12 +10,19 @@
 #include "router/daemon/daemon.h"
 #include "router/daemon/edges/listening.h"
 #include "router/daemon/log.h"
+#include "router/host/linux/tcp_sockets.h"
 
 namespace weft::daemon {
 namespace {
 
 // For the answer to leave before everything is closed.
 constexpr std::chrono::milliseconds kTimeToAnswer{100};
+
+// A unix socket's mode has let only its owner in.
+bool is_from_root(const io::HttpExchange& exchange) {
+  const auto ends = exchange.ends();
+  return !ends || linux_net::tcp_socket_owner(ends->client, ends->server) == 0U;
+}
 
 }  // namespace
 
@@ -64,7 +71,11 @@ ApiOptions Daemon::api_options() {
           .any_host = at && at->is_unix(),
           .map_token = map_token_,
           .ask_traffic = [this](TrafficWatch::Answer answer) { traffic_.ask(std::move(answer)); },
-          .spelling = spelling_of(options_)};
+          .spelling = spelling_of(options_),
+          .after_commit =
+              [this](std::function<void()> done) { engine_->after_commit(std::move(done)); },
+          .may_change = options_.api_access == ApiAccess::root ? is_from_root : nullptr,
+          .renderer = &renderer_};
 }
 
 void Daemon::forget(const std::vector<std::string>& targets) {
@@ -90,7 +101,7 @@ void Daemon::start_names() {
                                                             .engine = *engine_,
                                                             .peer = *peer_,
                                                             .network = network_,
-                                                            .store = *store_,
+                                                            .state = state_,
                                                             .control = *this,
                                                             .rng = rng_});
   docker_ = std::make_unique<DockerService>(DockerService::Parts{.options = options_,
@@ -100,7 +111,7 @@ void Daemon::start_names() {
                                                                  .control = *this,
                                                                  .network = network_,
                                                                  .names = *names_,
-                                                                 .store = *store_});
+                                                                 .state = state_});
   if (options_.dns.names || peer_->names() == nullptr) return;
   engine_->with_peer([this](TimePoint now, auto& out) { peer_->remove_names(now, {}, out); });
 }

@@ -53,9 +53,15 @@ Snapshot Daemon::snapshot() const {
   s.range_overlaps = range_overlaps_;
   s.route_table = route_table_.status();
   if (watcher_) s.host_problems = watcher_->problems();
-  s.state_problem = state_.problem();
+  s.state_problem = state_.trouble();
   s.notices = notices_.texts(s.now);
   s.advice = open_secrets(options_);
+  // A unix socket is root's already.
+  if (!options_.api_access_given && options_.http_addr.find(':') != std::string::npos) {
+    s.advice.emplace_back(
+        "every user of this host can change the mesh through the API; to allow only root, set "
+        "api-access = \"root\" (--api-access=root)");
+  }
   s.degraded = degraded(s);
   s.no_kernel_path = kernel_.why_not;
   if (options_.overlays_given && !kernel_.why_not.empty()) {

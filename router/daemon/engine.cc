@@ -2,6 +2,7 @@
 #include "router/daemon/engine.h"
 
 #include <algorithm>
+#include <iterator>
 #include <utility>
 
 #include "router/daemon/log.h"
@@ -14,8 +15,25 @@ namespace {
 constexpr int kPathMtuRoundsMax = 8;
 
 constexpr std::chrono::milliseconds kWorthMoving{50};
-// Interval of trying again to write what the disk refused, even if nothing else is to be stored.
-constexpr Duration kWriteAgainAfter = std::chrono::seconds(5);
+
+// Messages and the end of their stream keep their order, and wait for the disk.
+bool awaits_commit(const gossip::Effect& effect) {
+  return std::holds_alternative<gossip::Send>(effect) ||
+         std::holds_alternative<gossip::Close>(effect) ||
+         std::holds_alternative<gossip::Joined>(effect);
+}
+
+// Nobody is told of these, and losing them in a crash breaks no promise.
+bool is_cache(const peer::StoreOp& change) {
+  return std::holds_alternative<peer::StoreNicknames>(change) ||
+         std::holds_alternative<peer::StoreAddressBook>(change);
+}
+
+template <class T>
+void move_to_end(std::vector<T>& from, std::vector<T>& to) {
+  to.insert(to.end(), std::make_move_iterator(from.begin()), std::make_move_iterator(from.end()));
+  from.clear();
+}
 
 // If several peers have the same ID, the peer with the lowest name keeps it.
 std::map<PeerName, ShortId> short_ids(const gossip::MeshStatus& mesh) {
@@ -36,7 +54,9 @@ std::map<PeerName, ShortId> short_ids(const gossip::MeshStatus& mesh) {
 Engine::Engine(Parts parts)
     : parts_(parts),
       timer_(parts_.loop, [this] { on_timer(); }),
-      write_again_(parts_.loop, [this] { write_held(); }) {}
+      stall_(parts_.loop, [this] { on_stall(); }) {
+  parts_.state.on_recovery([this] { on_recovery(); });
+}
 Engine::~Engine() = default;
 
 void Engine::attach(MeshDriver& mesh, PacketDriver& packets) {
@@ -87,48 +107,103 @@ void Engine::schedule() {
   parts_.loop.post([this] { flush(); });
 }
 
+void Engine::Turn::append(Turn later) {
+  move_to_end(later.effects.store, effects.store);
+  move_to_end(later.effects.mesh, effects.mesh);
+  move_to_end(later.effects.replies, effects.replies);
+  move_to_end(later.done, done);
+  if (later.effects.departure) effects.departure = later.effects.departure;
+}
+
 void Engine::flush() {
   scheduled_ = false;
-  peer::PeerEffects work = std::exchange(pending_, {});
-  std::vector<std::function<void()>> done = std::exchange(after_commit_, {});
-  // We must never answer or advertise more than is stored.
-  if (!work.store.empty()) {
-    parts_.state.write(work.store) ? on_stored() : on_refused(work);
-  }
-  const bool new_ring = std::any_of(work.store.begin(), work.store.end(), [](const auto& change) {
-    return std::holds_alternative<ipam::effect::StoreRing>(change);
+  Turn turn{.effects = std::exchange(pending_, {}), .done = std::exchange(after_commit_, {})};
+  peer::PeerEffects& effects = turn.effects;
+  parts_.state.write(effects.store);
+  const bool waits = !waiting_.empty() || !std::ranges::all_of(effects.store, is_cache) ||
+                     (!turn.done.empty() && parts_.state.busy());
+  std::erase_if(effects.store, [](const peer::StoreOp& change) {
+    return !std::holds_alternative<ipam::effect::StoreRing>(change);
   });
-  if (new_ring && ring_changed_) ring_changed_();
-  if (work.pod_news && pod_news_) pod_news_();
-  for (gossip::Effect& effect : work.mesh)
-    carry_out(effect);
-  for (const ipam::effect::Reply& reply : work.replies)
-    answer(reply);
-  for (const std::function<void()>& call : done)
-    call();
-  arm();
-}
-
-void Engine::on_stored() {
-  if (!std::exchange(disk_refuses_, false)) return;
-  write_again_.arm(std::nullopt);
-  log(LogLevel::info, "store", "the state is written again, with all that was held");
-  with_peer([this](TimePoint now, auto& out) { parts_.peer.mute_ipam(now, false, out); });
-}
-
-void Engine::on_refused(peer::PeerEffects& turn) {
-  const std::string& problem = parts_.state.problem();
-  if (!std::exchange(disk_refuses_, true)) {
-    log(LogLevel::error, "store",
-        problem + "; links and pods go on, and no new address is given until it can");
+  if (effects.pod_news && pod_news_) pod_news_();
+  for (gossip::Effect& effect : std::exchange(effects.mesh, {})) {
+    if (waits && awaits_commit(effect)) {
+      effects.mesh.push_back(std::move(effect));
+    } else {
+      carry_out(effect);
+    }
   }
-  write_again_.arm(parts_.loop.now() + kWriteAgainAfter);
-  auto read = parts_.state.store().load();
-  const auto stored = read ? std::optional(std::move(*read)) : std::nullopt;
-  const Withheld withheld = withhold(stored, parts_.peer.node().name(), address_requests_,
-                                     "the address cannot be stored: " + problem, turn);
+  arm();
+  if (!waits) return finish(std::move(turn));
+  if (disk_stalls_) send_unstored({&effects});
+  if (waiting_.empty()) stall_.arm(parts_.loop.now() + kDiskStall);
+  const std::uint64_t batch = parts_.state.batch();
+  const auto [at, added] = waiting_.try_emplace(batch);
+  at->second.append(std::move(turn));
+  if (added) parts_.state.when_settled([this, batch](bool stored) { on_settled(batch, stored); });
+}
+
+void Engine::on_settled(std::uint64_t batch, bool stored) {
+  if (!waiting_.contains(batch)) return;
+  // Later turns may tell of what this one could not store, so they share its fate.
+  if (!stored) flush();
+  Turn turn;
+  while (!waiting_.empty() && (!stored || waiting_.begin()->first <= batch))
+    turn.append(std::move(waiting_.extract(waiting_.begin()).mapped()));
+  stall_.arm(waiting_.empty() ? std::nullopt : std::optional(parts_.loop.now() + kDiskStall));
+  if (!stored && !std::exchange(disk_refuses_, true)) {
+    log(LogLevel::error, "store",
+        storage_problem() + "; links and pods go on, and no new address is given until it can");
+  }
+  if (std::exchange(disk_stalls_, false) || !stored) set_muted();
+  if (!stored) withhold_from(turn.effects);
+  finish(std::move(turn));
+}
+
+// Requests go on waiting, since the disk may only be slow. Peers cannot: they would drop the links.
+void Engine::on_stall() {
+  flush();
+  log(LogLevel::warning, "store",
+      "the disk has not completed a write in " + std::to_string(kDiskStall.count()) +
+          " s; links and pods go on, and new addresses wait for it");
+  disk_stalls_ = true;
+  set_muted();
+  std::vector<peer::PeerEffects*> turns;
+  turns.reserve(waiting_.size());
+  for (auto& [batch, turn] : waiting_)
+    turns.push_back(&turn.effects);
+  send_unstored(turns);
+}
+
+void Engine::on_recovery() {
+  if (!std::exchange(disk_refuses_, false)) return;
+  log(LogLevel::info, "store", "the state is written again, with all that was held");
+  set_muted();
+}
+
+void Engine::set_muted() {
+  with_peer([this](TimePoint now, auto& out) {
+    parts_.peer.mute_ipam(now, disk_refuses_ || disk_stalls_, out);
+  });
+}
+
+void Engine::send_unstored(const std::vector<peer::PeerEffects*>& turns) {
+  peer::PeerEffects messages;
+  for (peer::PeerEffects* turn : turns) {
+    messages.store.insert(messages.store.end(), turn->store.begin(), turn->store.end());
+    move_to_end(turn->mesh, messages.mesh);
+  }
+  withhold_from(messages);
+  for (gossip::Effect& effect : messages.mesh)
+    carry_out(effect);
+}
+
+void Engine::withhold_from(peer::PeerEffects& turn) {
+  const Withheld withheld =
+      withhold(parts_.state.durable(), parts_.peer.node().name(), address_requests_,
+               "the address cannot be stored: " + storage_problem(), turn);
+  if (withheld.taken_back.empty() && !withheld.departure && withheld.unsaid.empty()) return;
   with_peer([&](TimePoint now, auto& out) {
-    parts_.peer.mute_ipam(now, true, out);
     for (const Withheld::Address& address : withheld.taken_back) {
       // Nobody waits for the reply, so the request has no number.
       const ipam::Release release{.owner = address.holder, .address = address.address};
@@ -143,12 +218,14 @@ void Engine::on_refused(peer::PeerEffects& turn) {
   });
 }
 
-void Engine::write_held() {
-  if (parts_.state.write_held()) {
-    on_stored();
-  } else {
-    write_again_.arm(parts_.loop.now() + kWriteAgainAfter);
-  }
+void Engine::finish(Turn turn) {
+  if (!turn.effects.store.empty() && ring_changed_) ring_changed_();
+  for (gossip::Effect& effect : turn.effects.mesh)
+    carry_out(effect);
+  for (const ipam::effect::Reply& reply : turn.effects.replies)
+    answer(reply);
+  for (const std::function<void()>& call : turn.done)
+    call();
 }
 
 void Engine::carry_out(gossip::Effect& effect) {
@@ -196,6 +273,8 @@ void Engine::pass_on_events() {
     (void)on_mesh(&gossip::Node::unicast, gossip::Channel::pairs, message.to, message.payload);
   for (gossip::LinkId link : output_.established)
     on_mesh(&gossip::Node::on_overlay_established, link);
+  for (const dataplane::Output::Answering& change : output_.answering)
+    on_mesh(&gossip::Node::on_overlay_answering, change.link, change.answering);
   for (const dataplane::Output::Failed& failed : output_.failed)
     on_mesh(&gossip::Node::on_overlay_failed, failed.link, failed.reason);
 }

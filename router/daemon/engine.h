@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 // Joins the peer, the data plane, the state file and the two drivers on the control thread, and
-// keeps the one order that matters: state is durable before any other effect of the same turn is
-// carried out or answered. One commit serves all events of a turn. If the disk refuses it,
-// everything goes on except giving out addresses.
+// keeps the one order that matters: state is durable before a message or an answer tells of it.
+// The data plane does not wait for the disk. If the disk refuses a commit or stalls, everything
+// goes on except giving out addresses.
 #pragma once
 
 #include <functional>
@@ -50,8 +50,9 @@ class Engine {
   }
   // Runs `call` now and sends the packets it made; its rare events go to the peer.
   void with_packets(const PacketCall& call);
-  // Runs `done` when all earlier requests are durable, or held until the disk accepts them.
+  // Runs `done` when all earlier changes are durable, or were refused: storage_problem() tells.
   void after_commit(std::function<void()> done);
+  const std::string& storage_problem() const { return parts_.state.problem(); }
 
   // Passes the reply to `id` to `done`, once. `asked` is for requests that may bring an address:
   // such a request is refused if the address cannot be stored.
@@ -68,11 +69,25 @@ class Engine {
   void on_pod_news(std::function<void()> handler) { pod_news_ = std::move(handler); }
 
  private:
+  // The effects of some iterations of the loop that wait for one commit.
+  struct Turn {
+    peer::PeerEffects effects;  // of `store` only the ring is kept
+    std::vector<std::function<void()>> done;
+
+    void append(Turn later);
+  };
+
   void schedule();
   void flush();
-  void on_stored();
-  void on_refused(peer::PeerEffects& turn);
-  void write_held();
+  void on_settled(std::uint64_t batch, bool stored);
+  void on_stall();
+  void on_recovery();
+  // Takes out of a turn what must not be said while it is not stored.
+  void withhold_from(peer::PeerEffects& turn);
+  // Sends a turn's messages without waiting for its commit.
+  void send_unstored(const std::vector<peer::PeerEffects*>& turns);
+  void set_muted();
+  void finish(Turn turn);
   void carry_out(gossip::Effect& effect);
   void answer(const ipam::effect::Reply& reply);
   void pass_on_events();
@@ -88,13 +103,15 @@ class Engine {
   std::vector<std::function<void()>> after_commit_;
   std::map<ipam::RequestId, IpamCallback> callbacks_;
   std::map<ipam::RequestId, AddressRequest> address_requests_;
+  std::map<std::uint64_t, Turn> waiting_;  // by the state writer's batch
   bool disk_refuses_ = false;
+  bool disk_stalls_ = false;
   std::function<void()> ring_changed_, pod_news_;
   std::function<void(const gossip::Joined&)> joined_;
   bool scheduled_ = false;
   std::optional<TimePoint> armed_;
   io::Timer timer_;
-  io::Timer write_again_;
+  io::Timer stall_;
 };
 
 }  // namespace weft::daemon

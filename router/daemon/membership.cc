@@ -52,6 +52,12 @@ std::string Membership::address() const {
   return own ? without_default_port(Endpoint{*own, mesh.port}.text()) : "";
 }
 
+std::size_t Membership::established() const {
+  return static_cast<std::size_t>(std::ranges::count(node().status(parts_.loop.now()).links,
+                                                     gossip::LinkState::established,
+                                                     &gossip::LinkStatus::state));
+}
+
 std::string Membership::trouble() const {
   for (const gossip::LinkStatus& link : node().status(parts_.loop.now()).links) {
     if (!link.target.empty() && !link.error.empty()) return link.error;
@@ -71,7 +77,7 @@ Result<trust::Charter> Membership::draft() const {
 
 Result<> Membership::take(trust::Charter charter, Done stored) {
   auto taken = parts_.engine.on_mesh(&gossip::Node::take_charter, std::move(charter));
-  if (taken) parts_.engine.after_commit(std::move(stored));
+  if (taken) after_commit(std::move(stored));
   return taken;
 }
 
@@ -81,7 +87,7 @@ Result<> Membership::strike(const trust::Strikes& strikes, Done stored) {
   const bool held = std::ranges::all_of(
       strikes, [&](const trust::Strike& strike) { return known.struck.contains(strike.key); });
   if (!held) return refused("not signed by the mesh's admin key, or there are too many");
-  parts_.engine.after_commit(std::move(stored));
+  after_commit(std::move(stored));
   return {};
 }
 
@@ -109,7 +115,8 @@ Result<> Membership::follow_cluster(const std::vector<std::string>& passwords, t
   trust::Charter charter{.door = door, .roll = std::move(nodes)};
   charter.secrets = std::move(accepted.passwords);
   parts_.engine.on_mesh(&gossip::Node::follow_cluster, std::move(charter), accepted.newest_forms);
-  parts_.engine.after_commit(std::move(stored));
+  // The cluster tells this again at every start, so it does not depend on the disk.
+  parts_.engine.after_commit([stored = std::move(stored)] { stored(""); });
   return {};
 }
 
@@ -188,15 +195,38 @@ Result<> Membership::leave(const Done& stored) {
   return {};
 }
 
-void Membership::store(trust::StoreCharter charter, std::vector<std::string> targets,
-                       const Done& stored) {
+void Membership::after_commit(Done stored) {
+  parts_.engine.after_commit([this, stored = std::move(stored)] {
+    const std::string& problem = parts_.engine.storage_problem();
+    stored(problem.empty()
+               ? ""
+               : "the change is in effect but could not be stored, so a restart of "
+                 "weaver would undo it: " +
+                     problem +
+                     ". It is stored as soon as the disk accepts it; weave status shows when");
+  });
+}
+
+void Membership::write(trust::StoreCharter charter, std::vector<std::string> targets) {
   parts_.engine.with_peer([&](TimePoint, peer::PeerEffects& out) {
     out.store.emplace_back(std::move(charter));
     out.store.emplace_back(peer::StoreTargets{std::move(targets)});
+    out.store.emplace_back(peer::StoreAddressBook{});
   });
+}
+
+// The next Daemon goes by the file, so without a commit there is nothing to restart for.
+void Membership::store(trust::StoreCharter charter, std::vector<std::string> targets,
+                       const Done& stored) {
+  write(std::move(charter), std::move(targets));
   parts_.engine.after_commit([this, stored] {
-    stored();
-    restart_.arm(parts_.loop.now() + kAnswerTime);
+    const std::string problem = parts_.engine.storage_problem();
+    if (problem.empty()) {
+      restart_.arm(parts_.loop.now() + kAnswerTime);
+    } else {
+      write({}, {});  // or the disk would get the invitation later
+    }
+    stored(problem);
   });
 }
 

@@ -14,7 +14,8 @@ namespace weft::daemon {
 
 class Membership {
  public:
-  using Done = std::function<void()>;
+  // `problem`: why the change could not be stored; empty: it is on disk.
+  using Done = std::function<void(const std::string& problem)>;
   struct Parts {  // all of them outlive this
     io::EventLoop& loop;
     Engine& engine;
@@ -31,12 +32,13 @@ class Membership {
   std::string nickname(PeerName peer) const { return parts_.nickname(peer); }
   // Where others reach this host, "address[:port]"; empty: nobody has told, and it has none.
   std::string address() const;
+  std::size_t established() const;  // connections that carry frames
   // Why a peer that we were told to connect to does not let us in; empty: they do.
   std::string trouble() const;
 
   // See trust::Members::draft.
   Result<trust::Charter> draft() const;
-  // Each of these calls `stored` once the change is on disk, unless it was refused.
+  // Each of these calls `stored` after the commit, unless the change was refused.
   Result<> take(trust::Charter charter, Done stored);
   // The operator knows what SecretStatus::undone says.
   void on_undone_told() { parts_.engine.on_mesh(&gossip::Node::on_undone_told); }
@@ -64,6 +66,8 @@ class Membership {
  private:
   const gossip::Node& node() const { return parts_.peer.node(); }
   Result<> may_join() const;
+  void after_commit(Done stored);
+  void write(trust::StoreCharter charter, std::vector<std::string> targets);
   void store(trust::StoreCharter charter, std::vector<std::string> targets, const Done& stored);
   void on_guest(const std::optional<gossip::Joined>& guest);
 

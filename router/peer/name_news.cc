@@ -74,7 +74,10 @@ NameNews::Heard NameNews::on_message(TimePoint now, PeerName from, ByteView mess
   const std::int64_t ahead = std::clamp<std::int64_t>(told->sent, 0, kTimeMax) - unix_time(now);
   if (std::abs(ahead) > kClockDifferenceMax.count()) {
     skew_ = {.peer = from, .seconds = ahead, .heard = now};
-    return {};
+    // Removals count all the same: a dead container's address may soon be another's.
+    Entries removed = told->entries;
+    std::erase_if(removed, [](const names::Entry& entry) { return entry.alive(); });
+    return merge(now, removed, known);
   }
   return merge(now, told->entries, known);
 }

@@ -24,6 +24,10 @@ void Peer::keep_nicknames(PeerEffects& out) {
   }
   allocator_->update_nicknames(news);
   if (owners == nicknames_) return;
+  for (const auto& [peer, nickname] : nicknames_) {
+    if (!owners.contains(peer)) node_.forget_address_of(peer);
+  }
+  store_address_book(out);
   nicknames_ = std::move(owners);
   out.store.emplace_back(StoreNicknames{nicknames_});
 }

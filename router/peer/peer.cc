@@ -5,9 +5,20 @@
 #include <utility>
 
 #include "base/ensure.h"
+#include "base/mix.h"
 #include "base/overloaded.h"
 
 namespace weft::peer {
+namespace {
+
+// A lenient claim only records an address that is in use already.
+bool brings_address(const ipam::Request& request) {
+  const auto* claim = std::get_if<ipam::Claim>(&request);
+  return std::holds_alternative<ipam::Allocate>(request) ||
+         (claim != nullptr && !claim->no_error_on_unknown);
+}
+
+}  // namespace
 
 ipam::effect::Refused untold() {
   return {.reason =
@@ -19,7 +30,8 @@ ipam::effect::Refused untold() {
 Peer::Peer(PeerConfig config, Rng& rng)
     : pairs_(config.node.pairs),
       node_(std::move(config.node), rng, *this),
-      nicknames_(std::move(config.nicknames)) {
+      nicknames_(std::move(config.nicknames)),
+      address_book_(std::move(config.address_book)) {
   const ipam::MeshView& view = *this;
   if (config.names) {
     name_news_.emplace(node_.name(), config.names->wall);
@@ -45,6 +57,10 @@ void Peer::start(TimePoint now, const ipam::StoredAllocator& stored,
   }
   // Bad targets were refused when the options were parsed; stored ones were valid once.
   (void)on_mesh(now, out, &gossip::Node::connect, targets, true);
+  on_mesh(now, out, &gossip::Node::restore_addresses, address_book_);
+  // No revision is this high, so the books are compared: the node may have dropped entries.
+  book_revision_ = ~std::uint64_t{0};
+  store_address_book(out);
 }
 
 void Peer::on_request(TimePoint now, ipam::RequestId id, ipam::Request request, PeerEffects& out) {
@@ -54,10 +70,26 @@ void Peer::on_request(TimePoint now, ipam::RequestId id, ipam::Request request, 
     out.replies.push_back({.id = id, .outcome = untold()});
     return;
   }
+  if (node_.revoked() && brings_address(request)) {
+    out.replies.push_back(
+        {.id = id,
+         .outcome = ipam::effect::Refused{"this host was revoked, and its addresses may be "
+                                          "another host's now: see weave status"}});
+    return;
+  }
   if (departs) out.departure = id;
+  const auto* removal = std::get_if<ipam::TakeOver>(&request);
+  const bool removes = removal != nullptr;
+  if (removes) {
+    keep_nicknames(out);
+    // It may own nothing, and then the ring does not show its removal.
+    const auto name = PeerName::parse(removal->peer);
+    if (name && !node_.reachable(*name)) node_.forget_address_of(*name);
+  }
   ipam::Effects asked;
   allocator_->on_request(now, id, std::move(request), asked);
   settle(now, asked, out);
+  if (removes) keep_nicknames(out);
 }
 
 void Peer::cancel(TimePoint now, ipam::RequestId id, PeerEffects& out) {
@@ -177,6 +209,24 @@ std::optional<std::uint64_t> Peer::hash(TimePoint now, gossip::Channel channel) 
   return hash_;
 }
 
+std::uint64_t Peer::ring_id() const {
+  if (!allocator_ || !allocator_->has_ring()) return gossip::kNoRing;
+  const IpRange range = allocator_->config().universe.range();
+  std::uint64_t id = mix(mix(range.start.value) ^ range.end.value);
+  for (const PeerName seed : allocator_->seeds())
+    id = mix(id ^ seed.value());
+  return id | 1U;
+}
+
+void Peer::store_address_book(PeerEffects& out) {
+  const gossip::AddressBook& book = node_.address_book();
+  if (!book_revision_ || *book_revision_ == book.revision()) return;
+  book_revision_ = book.revision();
+  if (book.entries() == address_book_) return;
+  address_book_ = book.entries();
+  out.store.emplace_back(StoreAddressBook{address_book_});
+}
+
 bool Peer::finds_differences(gossip::Channel channel) const {
   return channel == gossip::Channel::ipam && allocator_ && !muted_ && allocator_->has_ring();
 }
@@ -211,6 +261,7 @@ void Peer::settle(TimePoint now, gossip::Effects& raised, PeerEffects& out) {
     }
     out.mesh.push_back(std::move(effect));
   }
+  store_address_book(out);
 }
 
 void Peer::settle(TimePoint now, ipam::Effects& asked, PeerEffects& out) {

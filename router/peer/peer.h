@@ -27,8 +27,12 @@ struct StoreTargets {
 struct StoreNicknames {  // of all other peers that own addresses
   ipam::Nicknames nicknames;
 };
-using StoreOp = std::variant<ipam::effect::StoreRing, ipam::effect::StoreOwned, StoreTargets,
-                             trust::StoreCharter, trust::StoreMet, StoreNicknames, StoreName>;
+struct StoreAddressBook {
+  gossip::PeerAddresses addresses;
+};
+using StoreOp =
+    std::variant<ipam::effect::StoreRing, ipam::effect::StoreOwned, StoreTargets,
+                 trust::StoreCharter, trust::StoreMet, StoreNicknames, StoreName, StoreAddressBook>;
 
 struct PeerEffects {
   std::vector<StoreOp> store;
@@ -64,6 +68,7 @@ struct PeerConfig {
     std::vector<StoreName> stored;  // by an earlier run
   };
   std::optional<Names> names{};
+  gossip::PeerAddresses address_book{};  // as StoreAddressBook had it last
 };
 
 // Whether two rings that had met (ipam::SeedConflictStatus) are apart by now, or of one seed: the
@@ -119,7 +124,8 @@ class Peer final : private gossip::ChannelStates, private ipam::MeshView {
   void mute_ipam(TimePoint now, bool muted, PeerEffects& out);
 
   // Call it after start(), and every few seconds. Operators can then name a host that is away for
-  // good by its nickname, though all others have restarted.
+  // good by its nickname, though all others have restarted. A host that has lost all its addresses
+  // since the last call was removed or reset, and leaves the address book.
   void keep_nicknames(PeerEffects& out);
 
   // Call it every few seconds, so that operators are not told of what they have mended.
@@ -152,6 +158,7 @@ class Peer final : private gossip::ChannelStates, private ipam::MeshView {
   }
   std::optional<Bytes> state(TimePoint now, gossip::Channel channel) const override;
   std::optional<std::uint64_t> hash(TimePoint now, gossip::Channel channel) const override;
+  std::uint64_t ring_id() const override;
   bool finds_differences(gossip::Channel channel) const override;
   std::optional<Bytes> last_change(gossip::Channel channel, PeerName origin) const override;
 
@@ -162,6 +169,7 @@ class Peer final : private gossip::ChannelStates, private ipam::MeshView {
   // Passes effects between node and allocator until the rest concerns only the outside.
   void settle(TimePoint now, gossip::Effects& raised, PeerEffects& out);
   void settle(TimePoint now, ipam::Effects& asked, PeerEffects& out);
+  void store_address_book(PeerEffects& out);
   void deliver(TimePoint now, gossip::ChannelMessage& message, gossip::Effects& raised,
                PeerEffects& out);
   void hear_of_pods(TimePoint now, gossip::ChannelMessage& message, gossip::Effects& raised);
@@ -192,8 +200,10 @@ class Peer final : private gossip::ChannelStates, private ipam::MeshView {
   bool pairs_;  // see gossip::NodeConfig
   gossip::Node node_;
   std::optional<ipam::Allocator> allocator_;
-  std::optional<PodNews> pod_news_;  // without a ring nobody could be believed
-  ipam::Nicknames nicknames_;        // as they are stored
+  std::optional<PodNews> pod_news_;             // without a ring nobody could be believed
+  ipam::Nicknames nicknames_;                   // as they are stored
+  gossip::PeerAddresses address_book_;          // as it is stored
+  std::optional<std::uint64_t> book_revision_;  // of the last comparison; none before start()
   std::optional<NameNews> name_news_;
   std::vector<StoreName> stored_names_;  // until start()
   bool muted_ = false;                   // we say nothing of addresses

@@ -110,7 +110,7 @@ class Lab:
                       "topology": topology, "cuts": [], "loss": 0, "password_file": None}
         if password is not None:
             self.state["password_file"] = self._write_password("password", password)
-        self._save()
+        self.save()
         if wire == "pair":
             underlay.pair(self._host_namespaces())
         else:
@@ -118,7 +118,7 @@ class Lab:
             self._apply_faults()
         for host in self.hosts():
             host.make()
-            self._save()
+            self.save()
 
     def set_underlay(self, kinds):
         """Gives prepared hosts their families."""
@@ -129,7 +129,7 @@ class Lab:
     def launch_all(self):
         for host in self.hosts():
             self.launch(host)
-        self._save()
+        self.save()
 
     def launch(self, host, password_file=None):
         hidden = nat.behind(self.state.get("nat", []))
@@ -218,7 +218,7 @@ class Lab:
         with open(self._file) as file:
             return json.load(file)
 
-    def _save(self):
+    def save(self):
         with open(self._file + ".new", "w") as file:
             json.dump(self.state, file, indent=2)
         os.replace(self._file + ".new", self._file)
@@ -228,7 +228,7 @@ class Lab:
             fcntl.flock(lock, fcntl.LOCK_EX)
             self.state = self._read()
             change(self.state)
-            self._save()
+            self.save()
 
     def _write_password(self, name, password):
         file = f"{self.settings.folder}/{name}"

@@ -52,6 +52,12 @@ def lab(*arguments, fails=False):
     return done.stdout
 
 
+def weave(host, *words):
+    """The weave command on a host, whatever its exit status."""
+    return subprocess.run([f"{ROOT}/scripts/lab", "weave", host, *words], capture_output=True,
+                          text=True, errors="replace", timeout=90)
+
+
 def state():
     """The lab as it is now, for looking things up and for HTTP into its hosts."""
     return lab_of.Lab(lab_of.Settings())

@@ -89,6 +89,7 @@ peer::PeerConfig World::config_of(HostId id) {
                                                              .default_subnet = range(),
                                                              .init = std::move(init),
                                                              .wall = wall_of(id)}};
+  config.address_book = host.disk.address_book;
   if (options_.names) {
     config.names.emplace();
     config.names->wall = wall_of(0);
@@ -257,6 +258,8 @@ void World::store(HostId id, const std::vector<peer::StoreOp>& ops) {
       }
     } else if (const auto* targets = std::get_if<peer::StoreTargets>(&op)) {
       disk.targets = targets->targets;
+    } else if (const auto* book = std::get_if<peer::StoreAddressBook>(&op)) {
+      disk.address_book = book->addresses;
     } else if (const auto* name = std::get_if<peer::StoreName>(&op)) {
       disk.names.erase(name->entry.name);
       if (name->entry.alive()) disk.names.emplace(name->entry.name, *name);

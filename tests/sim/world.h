@@ -106,6 +106,7 @@ class World final : private Endpoints {
     ipam::StoredAllocator allocator;
     std::vector<std::string> targets;
     std::map<std::string, peer::StoreName> names{};
+    gossip::PeerAddresses address_book{};
   };
   struct Request {
     std::string ident;

@@ -34,14 +34,14 @@ void connect(const ApiCall& call) {
   if (!targets) return;
   const bool replace = call.request().parameter("replace") == "true";
   const auto refusal = call.control.connect(*targets, replace);
-  call.reply(refusal ? error_reply(400, *refusal) : empty_reply(200));
+  call.reply_after_commit(refusal ? error_reply(400, *refusal) : empty_reply(200));
 }
 
 void forget(const ApiCall& call) {
   const auto targets = parse_targets(call);
   if (!targets) return;
   call.control.forget(*targets);
-  call.reply(empty_reply(200));
+  call.reply_after_commit(empty_reply(200));
 }
 
 void take_notices(const ApiCall& call) {
@@ -71,14 +71,14 @@ void expose(const ApiCall& call) {
     return;
   }
   const auto failure = call.control.expose(*address, *skip_nat);
-  call.reply(failure ? error_reply(500, *failure) : empty_reply(204));
+  call.reply_after_commit(failure ? error_reply(500, *failure) : empty_reply(204));
 }
 
 void hide(const ApiCall& call) {
   const auto address = parse_address(call);
   if (!address) return;
   const auto failure = call.control.hide(*address);
-  call.reply(failure ? error_reply(500, *failure) : empty_reply(204));
+  call.reply_after_commit(failure ? error_reply(500, *failure) : empty_reply(204));
 }
 
 void take_attached(const ApiCall& call) {
@@ -115,12 +115,16 @@ std::optional<std::vector<std::string>> match(std::string_view pattern,
 
 // Returns why a request that changes something is refused; empty: it is allowed. A browser on this
 // host is local too, but says which page sent the request, and no page has business here.
-std::string_view refusal(const HttpRequest& request) {
+std::string_view refusal(const ApiCall& call) {
+  const HttpRequest& request = call.request();
   if (!request.local) {
     return "changes are accepted over loopback and the unix socket only: run weave on this host";
   }
   if (request.headers.contains("origin") || request.headers.contains("sec-fetch-site")) {
     return "changes are not accepted from web pages";
+  }
+  if (call.options.may_change && !call.options.may_change(*call.exchange)) {
+    return "only root may make changes on this host (api-access = root): run the command as root";
   }
   return {};
 }
@@ -138,7 +142,7 @@ bool is_misled(const ApiCall& call) {
 }
 
 void run(const Route& route, const ApiCall& call) {
-  const std::string_view why_not = route.changes ? refusal(call.request()) : std::string_view{};
+  const std::string_view why_not = route.changes ? refusal(call) : std::string_view{};
   if (why_not.empty()) {
     route.handle(call);
   } else {

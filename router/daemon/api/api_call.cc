@@ -3,6 +3,19 @@
 
 namespace weft::daemon {
 
+void ApiCall::reply_after_commit(HttpResponse response) const {
+  options.after_commit([to = exchange, response = std::move(response)] { to->reply(response); });
+}
+
+void ApiCall::render(const std::string& variant, const PrepareRender& prepare) const {
+  if (options.renderer == nullptr) return reply(prepare()(control.snapshot()));
+  options.renderer->submit(exchange, request().path + "?" + variant, prepare);
+}
+
+void ApiCall::render(const std::string& variant, const Render& of_snapshot) const {
+  render(variant, PrepareRender([of_snapshot] { return of_snapshot; }));
+}
+
 HttpResponse text_reply(unsigned status, std::string text) {
   if (text.empty()) return empty_reply(status);
   HttpResponse response;

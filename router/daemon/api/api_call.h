@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "base/spelling.h"
+#include "router/daemon/api/status_renderer.h"
 #include "router/daemon/control.h"
 #include "router/daemon/status/process_stats.h"
 #include "router/io/http.h"
@@ -33,6 +34,13 @@ struct ApiOptions {
   // Answers now or later.
   std::function<void(std::function<void(const Traffic&)>)> ask_traffic;
   Spelling spelling{};
+  // Runs a function when all changes so far are on disk, or were refused.
+  std::function<void(std::function<void()>)> after_commit = [](const auto& done) {
+    done();
+  };
+  // Whether a local client may make changes; empty: all may.
+  std::function<bool(const io::HttpExchange&)> may_change{};
+  StatusRenderer* renderer = nullptr;  // null: snapshots are formatted at once
 };
 
 struct ApiCall {
@@ -45,6 +53,10 @@ struct ApiCall {
 
   const HttpRequest& request() const { return exchange->request(); }
   void reply(HttpResponse response) const { exchange->reply(std::move(response)); }
+  void reply_after_commit(HttpResponse response) const;
+  // Replies with a function of the snapshot. `variant` is all that it depends on beside the path.
+  void render(const std::string& variant, const PrepareRender& prepare) const;
+  void render(const std::string& variant, const Render& of_snapshot) const;
 };
 
 enum class RouteGroup : unsigned char {

@@ -3,6 +3,7 @@
 
 #include <array>
 
+#include "base/json/dump.h"
 #include "base/json/json.h"
 #include "base/overloaded.h"
 #include "base/text.h"
@@ -160,10 +161,11 @@ void check(const ApiCall& call) {
     call.reply(error_reply(400, "unable to parse fix option: must be true or false"));
     return;
   }
-  call.control.check_ipam(*fix && call.request().method == "POST",
-                          [exchange = call.exchange](const IpamCheckReport& report) {
-                            exchange->reply(json_reply(ipam_check_json(report).dump(2) + "\n"));
-                          });
+  call.control.check_ipam(
+      *fix && call.request().method == "POST",
+      [exchange = call.exchange](const IpamCheckReport& report) {
+        exchange->reply(json_reply(dump_json(ipam_check_json(report), 2) + "\n"));
+      });
 }
 
 void take_over(const ApiCall& call) {
@@ -187,6 +189,11 @@ void take_over(const ApiCall& call) {
   ask_allocator(call, ipam::TakeOver{.peer = peer, .force = *force}, word);
 }
 
+// Memory is ahead of the disk during a commit, and an address is not told before it is stored.
+void lookup_stored(const ApiCall& call) {
+  call.options.after_commit([call] { lookup(call); });
+}
+
 constexpr Route ipam_read(std::string_view pattern, void (*handle)(const ApiCall&)) {
   return {.method = "GET", .pattern = pattern, .needs_ipam = true, .handle = handle};
 }
@@ -204,8 +211,8 @@ constexpr std::array kIpamRoutes{
     ipam_read("/ipam/check", check),
     ipam_change("POST", "/ipam/check", check),
     ipam_read("/ip", list_owned),
-    ipam_read("/ip/{}", lookup),
-    ipam_read("/ip/{}/{}/{}", lookup),
+    ipam_read("/ip/{}", lookup_stored),
+    ipam_read("/ip/{}/{}/{}", lookup_stored),
     ipam_change("POST", "/ip/{}", allocate),
     ipam_change("POST", "/ip/{}/{}/{}", allocate),
     ipam_change("PUT", "/ip/{}/{}/{}", claim),

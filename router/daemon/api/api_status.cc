@@ -26,11 +26,12 @@ void reply_status(const ApiCall& call, std::string (*text)(const Snapshot&),
     call.reply(error_reply(400, "error: format must be text or json"));
     return;
   }
-  const Snapshot snapshot = call.control.snapshot();
-  HttpResponse response = format == "json" ? json_reply(json_text(json(snapshot)) + "\n")
-                                           : text_reply(200, text(snapshot));
-  response.status = snapshot.ready ? 200 : 503;
-  call.reply(std::move(response));
+  call.render(format, [format, text, json](const Snapshot& snapshot) {
+    HttpResponse response = format == "json" ? json_reply(json_text(json(snapshot)) + "\n")
+                                             : text_reply(200, text(snapshot));
+    response.status = snapshot.ready ? 200 : 503;
+    return response;
+  });
 }
 
 Json report_part(const Snapshot& snapshot, const char* service, const char* list) {
@@ -82,24 +83,26 @@ void serve_report(const ApiCall& call) {
   const bool wants_json =
       accept != request.headers.end() && mentions(accept->second, "application/json");
   if (wants_json || (formats.size() == 1 && formats[0] == "json")) {
-    call.reply(json_reply(json_text(report(call.control.snapshot()))));
+    call.render("json", [](const Snapshot& s) { return json_reply(json_text(report(s))); });
     return;
   }
   if (formats.size() != 1) {
     call.reply(error_reply(400, "error: must supply one format parameter"));
     return;
   }
-  QueryAnswer answer = query_report(report(call.control.snapshot()), formats[0]);
-  HttpResponse response = text_reply(answer.status, std::move(answer.body));
-  if (answer.status != 200) response.headers.emplace("X-Content-Type-Options", "nosniff");
-  call.reply(std::move(response));
+  call.render(formats[0], [query = formats[0]](const Snapshot& snapshot) {
+    QueryAnswer answer = query_report(report(snapshot), query);
+    HttpResponse response = text_reply(answer.status, std::move(answer.body));
+    if (answer.status != 200) response.headers.emplace("X-Content-Type-Options", "nosniff");
+    return response;
+  });
 }
 
 void serve_metrics(const ApiCall& call) {
-  HttpResponse response;
-  response.content_type = kMetricsContentType;
-  response.body = metrics_text(call.control.snapshot(), call.options.process_stats());
-  call.reply(std::move(response));
+  call.render("", [stats = call.options.process_stats](const Snapshot& snapshot) {
+    return HttpResponse{.content_type = kMetricsContentType,
+                        .body = metrics_text(snapshot, stats())};
+  });
 }
 
 // An answer of any kind proves that the control loop runs.
@@ -108,7 +111,7 @@ void serve_alive(const ApiCall& call) {
 }
 
 void serve_ready(const ApiCall& call) {
-  const bool ready = call.control.snapshot().ready;
+  const bool ready = call.control.ready();
   call.reply(ready ? text_reply(200, "ready\n") : text_reply(503, "not ready yet\n"));
 }
 

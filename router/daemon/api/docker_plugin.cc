@@ -6,6 +6,7 @@
 #include <string>
 #include <string_view>
 
+#include "base/json/dump.h"
 #include "base/json/json.h"
 
 namespace weft::daemon {
@@ -44,7 +45,7 @@ std::optional<HttpResponse> answer_docker_plugin(const HttpRequest& request) {
                        path.starts_with("/IpamDriver.");
   if (!is_ours || request.method != "POST") return std::nullopt;
   return HttpResponse{.content_type = "application/vnd.docker.plugins.v1.1+json",
-                      .body = plugin_answer(path).dump() + "\n",
+                      .body = dump_json(plugin_answer(path)) + "\n",
                       .headers = {}};
 }
 

@@ -32,35 +32,42 @@ bool same_ring(const std::optional<ipam::RingData>& ring, const std::optional<By
 
 }  // namespace
 
-IpamInspector::IpamInspector(Control& control, const peer::Peer& peer, Store& store,
+IpamInspector::IpamInspector(Control& control, const peer::Peer& peer, StateWriter& state,
                              io::EventLoop& loop, std::string bridge)
-    : IpamInspector(control, peer, store, loop, {.in_use = [bridge = std::move(bridge)] {
+    : IpamInspector(control, peer, state, loop, {.in_use = [bridge = std::move(bridge)] {
                       return linux_net::find_addresses_in_use(bridge);
                     }}) {}
 
-IpamInspector::IpamInspector(Control& control, const peer::Peer& peer, Store& store,
+IpamInspector::IpamInspector(Control& control, const peer::Peer& peer, StateWriter& state,
                              io::EventLoop& loop, Surroundings around)
     : control_(control),
       peer_(peer),
-      store_(store),
+      state_(state),
       loop_(loop),
       around_(std::move(around)),
+      claims_stored_(state.store()->living_claims()),
+      claims_(claims_stored_),
       helper_(loop) {}
 
 IpamCheckReport IpamInspector::look() const {
   const ipam::Allocator& allocator = *peer_.allocator();
   const ipam::AllocatorStatus status = allocator.status();
-  // If the file cannot be read, all that we hold counts as not stored.
-  const auto loaded = store_.load();
-  const StoredState stored = loaded ? *loaded : StoredState{};
+  // While a write is under way the file is behind for a good reason, and cannot be read.
+  const bool writing = state_.busy() && state_.problem().empty();
+  StoredState stored;  // if the file cannot be read, all that we hold counts as not stored
+  if (state_.busy()) {
+    stored = state_.durable().value_or(StoredState{});
+  } else if (auto loaded = state_.store()->load()) {
+    stored = std::move(*loaded);
+  }
   auto in_use = around_.in_use();
-  return compare_ipam(
-      {.owned = allocator.owned(),
-       .stored = stored.allocator.owned,
-       .ring_as_stored = same_ring(ring_of(allocator, loop_.now()), stored.allocator.ring),
-       .range = allocator.config().universe,
-       .strays = status.strays,
-       .in_use = in_use ? &*in_use : nullptr});
+  return compare_ipam({.owned = allocator.owned(),
+                       .stored = writing ? allocator.owned() : stored.allocator.owned,
+                       .ring_as_stored = writing || same_ring(ring_of(allocator, loop_.now()),
+                                                              stored.allocator.ring),
+                       .range = allocator.config().universe,
+                       .strays = status.strays,
+                       .in_use = in_use ? &*in_use : nullptr});
 }
 
 void IpamInspector::claim_in_use() {
@@ -115,23 +122,16 @@ void IpamInspector::release_left_behind() {
 
 void IpamInspector::on_addresses(const Result<linux_net::AddressesInUse>& in_use) {
   if (!in_use) return;
-  LivingClaims& claims = living_claims();
-  for (const Ipv4Addr address : claims.on_look(control_.owned(), *in_use)) {
+  for (const Ipv4Addr address : claims_.on_look(control_.owned(), *in_use)) {
     log(LogLevel::info, "ipam",
         address.text() + " was claimed for an interface that is gone: it is released");
     (void)control_.ask(ipam::Release{.owner = address.text(), .address = address},
                        [](const ipam::Outcome&) {});
   }
-  if (claims.seen() == claims_stored_) return;
-  if (store_.set_living_claims(claims.seen())) claims_stored_ = claims.seen();
-}
-
-LivingClaims& IpamInspector::living_claims() {
-  if (!claims_) {
-    claims_stored_ = store_.living_claims();
-    claims_.emplace(claims_stored_);
-  }
-  return *claims_;
+  if (claims_.seen() == claims_stored_) return;
+  claims_stored_ = claims_.seen();
+  state_.set(StateWriter::Setting::living_claims,
+             [seen = claims_stored_](Store& store) { return store.set_living_claims(seen); });
 }
 
 // The claim succeeds even if no peer can be asked yet, and then goes on until one can; so success
@@ -141,7 +141,7 @@ void IpamInspector::claim(const IpamFinding& finding, std::function<void(bool)> 
   if (!address) return ended(false);
   const auto given = given_.find(address->addr());
   const std::string owner = given == given_.end() ? kUnknownOwner : given->second;
-  if (owner == kUnknownOwner) living_claims().found(address->addr());
+  if (owner == kUnknownOwner) claims_.found(address->addr());
   log(LogLevel::info, "ipam",
       finding.text + ": it is claimed" +
           (given == given_.end() ? "" : " for " + printable(owner) + ", whom Weave gave it"));
@@ -156,16 +156,24 @@ void IpamInspector::claim(const IpamFinding& finding, std::function<void(bool)> 
                      });
 }
 
-bool IpamInspector::store_again(const IpamFinding& finding) {
+void IpamInspector::store_again(const MendingPtr& mending, std::size_t at) {
   const ipam::Allocator& allocator = *peer_.allocator();
-  if (!finding.ident.empty()) {
-    ipam::effect::StoreOwned op{.owner = finding.ident, .addresses = {}};
-    const auto held = allocator.owned().find(finding.ident);
+  const std::string& ident = mending->report.findings[at].ident;
+  if (!ident.empty()) {
+    ipam::effect::StoreOwned op{.owner = ident, .addresses = {}};
+    const auto held = allocator.owned().find(ident);
     if (held != allocator.owned().end()) op.addresses = held->second;
-    return store_.commit({std::move(op)}).has_value();
+    state_.write({std::move(op)});
+  } else if (const auto ring = ring_of(allocator, loop_.now())) {
+    state_.write({ipam::effect::StoreRing{ipam::write_ring(*ring)}});
+  } else {
+    return;
   }
-  auto ring = ring_of(allocator, loop_.now());
-  return ring && store_.commit({ipam::effect::StoreRing{ipam::write_ring(*ring)}}).has_value();
+  ++mending->asked;
+  state_.when_settled([this, mending, at](bool stored) {
+    mending->report.findings[at].fixed = stored;
+    answered(mending);
+  });
 }
 
 void IpamInspector::check(bool fix, Done done) {
@@ -199,13 +207,12 @@ void IpamInspector::look_again(const MendingPtr& mending) {
 void IpamInspector::mend(const MendingPtr& mending) {
   ++mending->asked;  // so that none of them is the last before all are asked for
   for (std::size_t i = 0; i < mending->report.findings.size(); ++i) {
-    IpamFinding& finding = mending->report.findings[i];
-    switch (finding.fault) {
+    switch (mending->report.findings[i].fault) {
       case IpamFault::unrecorded:
         claim_unrecorded(mending, i);
         break;
       case IpamFault::not_stored:
-        finding.fixed = store_again(finding);
+        store_again(mending, i);
         break;
       case IpamFault::leaked:
         if (!mending->report.unsure) release_gone(mending, i);

@@ -13,7 +13,7 @@
 #include <vector>
 
 #include "router/daemon/control.h"
-#include "router/daemon/state/store.h"
+#include "router/daemon/state/state_writer.h"
 #include "router/daemon/status/ipam_check.h"
 #include "router/daemon/status/living_claims.h"
 #include "router/host/linux/addresses_in_use.h"
@@ -41,10 +41,11 @@ class IpamInspector {
     Duration mended_within = kMendedWithin;
   };
 
-  // All outlive the inspector; ports of `bridge` count as ours.
-  IpamInspector(Control& control, const peer::Peer& peer, Store& store, io::EventLoop& loop,
+  // All outlive the inspector, which is made before anything is written; ports of `bridge` count as
+  // ours.
+  IpamInspector(Control& control, const peer::Peer& peer, StateWriter& state, io::EventLoop& loop,
                 std::string bridge);
-  IpamInspector(Control& control, const peer::Peer& peer, Store& store, io::EventLoop& loop,
+  IpamInspector(Control& control, const peer::Peer& peer, StateWriter& state, io::EventLoop& loop,
                 Surroundings around);
   IpamInspector(const IpamInspector&) = delete;
   IpamInspector& operator=(const IpamInspector&) = delete;
@@ -76,10 +77,9 @@ class IpamInspector {
 
   IpamCheckReport look() const;
   void claim(const IpamFinding& finding, std::function<void(bool)> ended);
-  LivingClaims& living_claims();
   void drop_outdated_holders();
   void on_addresses(const Result<linux_net::AddressesInUse>& in_use);
-  bool store_again(const IpamFinding& finding);
+  void store_again(const MendingPtr& mending, std::size_t at);
   std::unique_ptr<io::Timer> after(Duration wait, const MendingPtr& mending,
                                    void (IpamInspector::*then)(const MendingPtr&));
   void look_again(const MendingPtr& mending);
@@ -91,13 +91,13 @@ class IpamInspector {
 
   Control& control_;
   const peer::Peer& peer_;
-  Store& store_;
+  StateWriter& state_;
   io::EventLoop& loop_;
   Surroundings around_;
   std::vector<MendingPtr> mendings_;
   std::map<Ipv4Addr, std::string> given_;  // by Weave, to containers
-  std::optional<LivingClaims> claims_;     // once they are asked for
   std::set<Ipv4Addr> claims_stored_;
+  LivingClaims claims_;
   bool looking_ = false;
   io::HelperThread helper_;
 };

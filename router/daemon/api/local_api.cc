@@ -3,6 +3,7 @@
 
 #include <utility>
 
+#include "base/json/dump.h"
 #include "base/json/json.h"
 #include "base/text.h"
 #include "router/daemon/api/api_call.h"
@@ -32,7 +33,7 @@ void reply_with_pods(io::HttpExchange& exchange, const peer::PodNews::News& news
                     {"addresses", std::move(addresses)}});
   }
   exchange.reply(
-      json_reply(Json{{"next", std::to_string(news.next)}, {"pods", std::move(pods)}}.dump()));
+      json_reply(dump_json(Json{{"next", std::to_string(news.next)}, {"pods", std::move(pods)}})));
 }
 
 }  // namespace

@@ -5,6 +5,7 @@
 #include <array>
 #include <utility>
 
+#include "base/json/dump.h"
 #include "base/json/json.h"
 #include "base/text.h"
 #include "router/daemon/api/api_call.h"
@@ -16,14 +17,15 @@ namespace {
 using TrustJson = nlohmann::json;
 
 constexpr unsigned kNotTaken = 409;
+constexpr unsigned kNotStored = 507;
 constexpr unsigned kNobodyCame = 408;
 constexpr std::uint64_t kInvitationSecondsMax = 7 * 24 * 3600;
 
 // Answers when the change is on disk, or at once if it was refused.
 template <class Change>
 void answer_when_stored(const std::shared_ptr<io::HttpExchange>& exchange, Change change) {
-  const auto stored = [exchange] {
-    exchange->reply(empty_reply(204));
+  const auto stored = [exchange](const std::string& problem) {
+    exchange->reply(problem.empty() ? empty_reply(204) : error_reply(kNotStored, problem));
   };
   if (const Result<> taken = change(stored); !taken) {
     exchange->reply(error_reply(kNotTaken, taken.error().what));
@@ -92,13 +94,14 @@ void TrustApi::tell_status(const Exchange& exchange) const {
                        {"newcomers", hosts(status.newcomers)},
                        {"struckOnRoll", hosts(status.struck_on_roll)},
                        {"connections", status.connections},
+                       {"established", membership_.established()},
                        {"connectionsNewest", status.connections_newest},
                        {"spreading", status.spreading},
                        {"undone", status.undone},
                        {"identity", membership_.identity()},
                        {"address", membership_.address()},
                        {"trouble", printable(membership_.trouble())}};
-  exchange->reply(json_reply(body.dump(4) + "\n"));
+  exchange->reply(json_reply(dump_json(body, 4) + "\n"));
 }
 
 void TrustApi::tell_draft(const Exchange& exchange) const {
@@ -147,7 +150,7 @@ void TrustApi::tell_guest(const Exchange& exchange) const {
   membership_.await_guest([exchange](const std::optional<gossip::Joined>& guest) {
     if (!guest) return exchange->reply(error_reply(kNobodyCame, "nobody has come"));
     const TrustJson body{{"name", guest->peer.text()}, {"nickname", printable(guest->nickname)}};
-    exchange->reply(json_reply(body.dump(4) + "\n"));
+    exchange->reply(json_reply(dump_json(body, 4) + "\n"));
   });
 }
 

@@ -26,7 +26,7 @@ DockerService::DockerService(const Parts& parts)
       control_(parts.control),
       network_(parts.network),
       names_(parts.names),
-      store_(parts.store),
+      state_(parts.state),
       setup_(parts.stored.docker) {
   follow();
 }
@@ -93,17 +93,28 @@ void DockerService::set_up(const DockerWish& wish, Done done) {
 
 // What is not stored would be forgotten at a restart, and Docker's names with it.
 void DockerService::keep(const DockerSetup& setup, const Done& done) {
-  if (setup != setup_) {
-    if (const auto stored = store_.set_docker(setup); !stored) {
-      const std::string why = store_.path() + ": " + to_string(stored.error());
-      if (setup_.block) return done(why);
-      setup_ = setup;  // so that its addresses are released
-      return take_back([done, why] { done(why); });
-    }
-    setup_ = setup;
+  const DockerSetup before = setup_;
+  if (setup == before) {
+    follow();
+    return done("");
   }
-  follow();
-  done("");
+  change_setup(setup);
+  state_.when_settled([this, before, done](bool stored) {
+    if (stored) {
+      follow();
+      return done("");
+    }
+    const std::string why = state_.problem();
+    if (!before.block) return take_back([done, why] { done(why); });
+    change_setup(before);
+    done(why);
+  });
+}
+
+void DockerService::change_setup(const DockerSetup& setup) {
+  setup_ = setup;
+  state_.set(StateWriter::Setting::docker,
+             [setup](Store& store) { return store.set_docker(setup); });
 }
 
 std::optional<Cidr> DockerService::free_one(unsigned prefix_len) const {
@@ -198,10 +209,7 @@ void DockerService::take_back(std::function<void()> done) {
   if (!setup_.block) return done();
   const std::set<Ipv4Addr> held = reserved();
   const Cidr block = *setup_.block;
-  setup_ = {};
-  if (const auto stored = store_.set_docker(setup_); !stored) {
-    log(LogLevel::warning, "docker", store_.path() + ": " + to_string(stored.error()));
-  }
+  change_setup({});
   auto open = std::make_shared<std::size_t>(1);
   const auto answered = [open, done = std::move(done)] {
     if (--*open == 0) done();

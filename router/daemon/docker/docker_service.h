@@ -29,7 +29,7 @@ class DockerService final : public DockerControl {
     Control& control;
     HostNetwork& network;
     NameService& names;
-    Store& store;
+    StateWriter& state;
   };
   explicit DockerService(const Parts& parts);
 
@@ -49,6 +49,7 @@ class DockerService final : public DockerControl {
   std::string other_holder(Cidr block) const;
   void claim(Cidr block, Done done);
   void keep(const DockerSetup& setup, const Done& done);
+  void change_setup(const DockerSetup& setup);
   void follow();
 
   const Options& options_;
@@ -57,7 +58,7 @@ class DockerService final : public DockerControl {
   Control& control_;
   HostNetwork& network_;
   NameService& names_;
-  Store& store_;
+  StateWriter& state_;
   DockerSetup setup_;
   bool claiming_ = false;
   std::unique_ptr<DockerNames> following_;

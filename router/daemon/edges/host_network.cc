@@ -254,7 +254,7 @@ std::optional<std::string> HostNetwork::expose(Cidr address, bool skip_nat) {
   std::erase(foreign_, address);
   exposed_.push_back({.address = address, .skip_nat = skip_nat});
   if (auto wrong = apply_rules()) return "cannot set the nftables rules: " + *wrong;
-  state_.write_exposed(exposed_);
+  store_exposed();
   return std::nullopt;
 }
 
@@ -278,8 +278,13 @@ std::optional<std::string> HostNetwork::hide(Cidr address) {
   std::erase(ipv4_at_start_, address);
   std::erase(foreign_, address);
   if (auto wrong = apply_rules()) return "cannot set the nftables rules: " + *wrong;
-  state_.write_exposed(exposed_);
+  store_exposed();
   return std::nullopt;
+}
+
+void HostNetwork::store_exposed() {
+  state_.set(StateWriter::Setting::exposed,
+             [exposed = exposed_](Store& store) { return store.set_exposed(exposed); });
 }
 
 void HostNetwork::set_local_ranges(std::vector<IpRange> ranges) {

@@ -78,6 +78,7 @@ class HostNetwork {
   const netfilter::Forwarding& forwarding() const { return forwarding_; }
 
  private:
+  void store_exposed();
   std::optional<Failure> settle_addresses(const linux_net::BridgeState& bridge,
                                           const StoredState& stored);
   void give_back(const Exposed& exposed, const std::vector<IpNet>& present);

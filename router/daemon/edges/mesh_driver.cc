@@ -1,16 +1,24 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "router/daemon/edges/mesh_driver.h"
 
+#include <cerrno>
 #include <cstring>
 #include <utility>
 #include <vector>
 
 #include "router/daemon/engine.h"
+#include "router/io/udp.h"
 
 namespace weft::daemon {
 namespace {
 
 using gossip::Node;
+
+constexpr Duration kRoutePollInterval = std::chrono::seconds(1);
+// One new route is news enough.
+constexpr std::size_t kUnroutableMax = 16;
+// Longer than any back-off: nobody dials that destination any more.
+constexpr Duration kUnroutableFor = 2 * gossip::kRetryMax;
 
 std::string reason_of(const Error& error) {
   return error.sys_errno != 0 ? std::strerror(error.sys_errno) : to_string(error);
@@ -19,13 +27,19 @@ std::string reason_of(const Error& error) {
 }  // namespace
 
 MeshDriver::MeshDriver(io::EventLoop& loop, Engine& engine, Endpoint host)
-    : loop_(loop), engine_(engine), host_(host), connector_(loop), resolver_(loop) {}
+    : loop_(loop),
+      engine_(engine),
+      host_(host),
+      connector_(loop),
+      resolver_(loop),
+      route_poll_(loop, [this] { look_for_routes(); }) {}
 MeshDriver::~MeshDriver() = default;
 
 Result<> MeshDriver::listen() {
   auto listener = io::TcpListener::open(
       loop_, host_,
-      [this](std::unique_ptr<io::TcpStream> stream) { on_accepted(std::move(stream)); });
+      [this](std::unique_ptr<io::TcpStream> stream) { on_accepted(std::move(stream)); },
+      io::TcpProfile::mesh_link);
   if (!listener) return listener.error();
   listener_ = std::move(*listener);
   return {};
@@ -55,17 +69,58 @@ void MeshDriver::dial(const gossip::Dial& dial) {
                                ": it listens at " + host_.text() + " (--host)");
   }
   dialling_[link] = dial.to;
-  connector_.connect({.to = dial.to, .from = host_.with_port(0)},
-                     [this, link](Result<std::unique_ptr<io::TcpStream>> done) {
-                       if (dialling_.erase(link) == 0) return;  // closed meanwhile
-                       if (!done) {
-                         engine_.on_mesh(&Node::on_dial_failed, link, reason_of(done.error()));
-                         return;
-                       }
-                       Endpoint local = (*done)->local();
-                       adopt(link, std::move(*done));
-                       engine_.on_mesh(&Node::on_dialled, link, local);
-                     });
+  connector_.connect(
+      {.to = dial.to, .from = host_.with_port(0), .profile = io::TcpProfile::mesh_link},
+      [this, link, dial](Result<std::unique_ptr<io::TcpStream>> done) {
+        if (dialling_.erase(link) == 0) return;  // closed meanwhile
+        if (!done) return on_dial_failed(dial, done.error());
+        Endpoint local = (*done)->local();
+        adopt(link, std::move(*done));
+        engine_.on_mesh(&Node::on_dialled, link, local);
+      });
+}
+
+void MeshDriver::on_dial_failed(const gossip::Dial& dial, const Error& error) {
+  const IpAddr& to = dial.to.ip;
+  const bool fits = unroutable_.size() < kUnroutableMax || unroutable_.contains(to);
+  // A router may say "unreachable", too: then this host has a route.
+  if (error.sys_errno == ENETUNREACH && fits && !io::source_towards(to)) {
+    if (unroutable_.empty()) route_poll_.arm(loop_.now() + kRoutePollInterval);
+    unroutable_[to] = loop_.now();
+  }
+  engine_.on_mesh(&Node::on_dial_failed, dial.link, reason_of(error));
+}
+
+void MeshDriver::look_for_routes() {
+  const auto routed = std::erase_if(
+      unroutable_, [](const auto& one) { return io::source_towards(one.first).has_value(); });
+  if (routed != 0) engine_.on_mesh(&Node::on_network_change);
+  std::erase_if(unroutable_,
+                [now = loop_.now()](const auto& one) { return now - one.second > kUnroutableFor; });
+  if (!unroutable_.empty()) route_poll_.arm(loop_.now() + kRoutePollInterval);
+}
+
+void MeshDriver::on_interfaces_changed(std::string_view bridge) {
+  auto nl = linux_net::Netlink::open();
+  if (!nl) return;
+  const auto links = linux_net::list_links(*nl);
+  const auto addresses = linux_net::list_addrs(*nl);
+  if (!links || !addresses) return;
+  const UplinkWatch::Change change = uplinks_.on_look(*links, *addresses, bridge);
+  bool closed = false;
+  for (auto stream = streams_.begin(); stream != streams_.end();) {
+    const IpAddr local = stream->second->local().ip;
+    if (!change.gone.contains(local)) {
+      ++stream;
+      continue;
+    }
+    stream->second->abort();
+    engine_.on_mesh(&Node::on_closed, stream->first,
+                    "this host no longer has the address " + local.text());
+    stream = streams_.erase(stream);
+    closed = true;
+  }
+  if (closed || change.gained) engine_.on_mesh(&Node::on_network_change);
 }
 
 void MeshDriver::resolve(const std::string& host) {

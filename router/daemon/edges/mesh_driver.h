@@ -5,9 +5,11 @@
 
 #include <map>
 #include <memory>
+#include <string_view>
 
 #include "base/endpoint.h"
 #include "gossip/effects.h"
+#include "router/daemon/edges/uplink_watch.h"
 #include "router/io/resolver.h"
 #include "router/io/tcp.h"
 
@@ -27,9 +29,13 @@ class MeshDriver {
   // Handles Dial, Resolve, Send and Close, and ignores other effects.
   void carry_out(const gossip::Effect& effect);
   void close_all();
+  // Closes connections whose local address is gone, and tells the node of a new way out.
+  void on_interfaces_changed(std::string_view bridge);
 
  private:
   void dial(const gossip::Dial& dial);
+  void on_dial_failed(const gossip::Dial& dial, const Error& error);
+  void look_for_routes();
   void resolve(const std::string& host);
   void ask_for_ipv6(const std::string& host, const std::string& error);
   void send(const gossip::Send& send);
@@ -44,6 +50,11 @@ class MeshDriver {
   std::unique_ptr<io::TcpListener> listener_;
   io::TcpConnector connector_;
   io::Resolver resolver_;
+  UplinkWatch uplinks_;
+  // Destinations without a route, and when a dial last found that. They are polled: route
+  // notifications would be a flood on a host that speaks BGP.
+  std::map<IpAddr, TimePoint> unroutable_;
+  io::Timer route_poll_;
 };
 
 }  // namespace weft::daemon

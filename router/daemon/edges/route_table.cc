@@ -36,18 +36,27 @@ void RouteTable::watch(host_watch::HostWatcher& watcher) {
                {.links = true}, [this] { return restore(); });
 }
 
-void RouteTable::on_ring(const ipam::RingData& ring, PeerName us) {
-  if (table_ == 0 || (prefixes_ && ring.entries == entries_)) return;
+bool RouteTable::on_ring(const ipam::RingData& ring, PeerName us) {
+  if (table_ == 0 || (prefixes_ && ring.entries == entries_)) return true;
   entries_ = ring.entries;
   prefixes_ = spelling_.of(ipam::prefixes_to(ring, us));
   new_prefixes_ = true;
-  // What is refused now is refused again, and told, when the watcher looks.
+  return restore().wrong.empty();
+}
+
+void RouteTable::withdraw(bool withdrawn) {
+  if (table_ == 0 || std::exchange(withdrawn_, withdrawn) == withdrawn) return;
+  new_prefixes_ = true;
   static_cast<void>(restore());
+}
+
+std::vector<IpNet> RouteTable::announced() const {
+  return prefixes_ && !withdrawn_ ? *prefixes_ : std::vector<IpNet>();
 }
 
 std::optional<RouteTableStatus> RouteTable::status() const {
   if (table_ == 0) return std::nullopt;
-  return RouteTableStatus{.table = table_, .prefixes = prefixes_.value_or(std::vector<IpNet>())};
+  return RouteTableStatus{.table = table_, .prefixes = announced()};
 }
 
 host_watch::Finding RouteTable::restore() {
@@ -57,7 +66,7 @@ host_watch::Finding RouteTable::restore() {
   const auto bridge = nl ? linux_net::find_link(*nl, bridge_) : Result<linux_net::Link>(nl.error());
   // Without a bridge that is up there can be no route. Others put it back, or say why not.
   if (!bridge || !bridge->up) return out;
-  const auto changes = linux_net::keep_routes(*nl, bridge->index, table_, *prefixes_);
+  const auto changes = linux_net::keep_routes(*nl, bridge->index, table_, announced());
   if (!changes) {
     out.wrong.push_back(to_string(changes.error()));
     return out;

@@ -29,19 +29,24 @@ class RouteTable {
   // after the bridge's part, which must be mended first. Outlives `watcher`.
   void watch(host_watch::HostWatcher& watcher);
   // Takes what owners_in() gives. Before the first call an earlier run's routes stay as they are.
-  void on_ring(const ipam::RingData& ring, PeerName us);
+  // False if the kernel refused a route; the watcher's next check reports which.
+  [[nodiscard]] bool on_ring(const ipam::RingData& ring, PeerName us);
+  // Empties the table, or fills it again. A revoked host's prefixes are another's.
+  void withdraw(bool withdrawn);
 
   std::optional<RouteTableStatus> status() const;
 
  private:
   host_watch::Finding restore();
+  std::vector<IpNet> announced() const;
 
   std::string bridge_;
   std::uint32_t table_;
   Spelling spelling_;
   std::vector<ipam::RingEntry> entries_;        // of the ring that `prefixes_` come from
   std::optional<std::vector<IpNet>> prefixes_;  // none: the ring is not known yet
-  bool new_prefixes_ = false;                   // the kernel may not have all of them yet
+  bool withdrawn_ = false;
+  bool new_prefixes_ = false;  // the kernel may not have all of them yet
 };
 
 }  // namespace weft::daemon

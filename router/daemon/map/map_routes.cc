@@ -51,11 +51,19 @@ bool may_see_traffic(const ApiCall& call) {
 void reply_map(const ApiCall& call, const Traffic* traffic) {
   // To others on this host GET /ip tells them, too.
   const bool tells_containers = call.request().local && !call.misled && call.control.ipam_enabled();
-  HttpResponse response = json_reply(map_json(
-      call.control.snapshot(),
-      {.containers = tells_containers ? &call.control.owned() : nullptr, .traffic = traffic}));
-  response.headers = {{"X-Content-Type-Options", "nosniff"}, {"Cache-Control", "no-store"}};
-  call.reply(std::move(response));
+  const auto seen = traffic != nullptr ? std::make_shared<const Traffic>(*traffic) : nullptr;
+  const std::string variant =
+      std::string(tells_containers ? "containers" : "") + (seen ? "+traffic" : "");
+  call.render(variant, [&control = call.control, tells_containers, seen]() -> Render {
+    const auto owned =
+        tells_containers ? std::make_shared<const ipam::OwnedMap>(control.owned()) : nullptr;
+    return [owned, seen](const Snapshot& snapshot) {
+      HttpResponse response =
+          json_reply(map_json(snapshot, {.containers = owned.get(), .traffic = seen.get()}));
+      response.headers = {{"X-Content-Type-Options", "nosniff"}, {"Cache-Control", "no-store"}};
+      return response;
+    };
+  });
 }
 
 void serve_map(const ApiCall& call) {

@@ -70,7 +70,7 @@ NameService::NameService(const Parts& parts)
       engine_(parts.engine),
       peer_(parts.peer),
       network_(parts.network),
-      store_(parts.store),
+      state_(parts.state),
       control_(parts.control),
       rng_(parts.rng),
       range_(parts.options.ipam ? std::optional(parts.options.ipam->range) : std::nullopt),
@@ -113,11 +113,8 @@ void NameService::on_hidden(Ipv4Addr address) {
 }
 
 void NameService::store_switch() {
-  if (auto stored = store_.set_name_server(switch_); !stored) {
-    log(LogLevel::warning, "dns",
-        store_.path() + ": " + to_string(stored.error()) +
-            "; after a restart of weaver run weave setup again");
-  }
+  state_.set(StateWriter::Setting::name_server,
+             [wanted = switch_](Store& store) { return store.set_name_server(wanted); });
 }
 
 void NameService::open_server(bool for_host, std::function<void(const std::string&)> done) {
@@ -296,7 +293,9 @@ host_watch::Finding NameService::look_at_containers() {
         printable(holder) + " ended some minutes ago: its address is free again");
     (void)control_.ask(ipam::Release{.owner = holder}, [](const ipam::Outcome&) {});
   }
-  if (auto known = containers_.known(); known != containers_stored_ && store_.set_attached(known)) {
+  if (auto known = containers_.known(); known != containers_stored_) {
+    state_.set(StateWriter::Setting::attached,
+               [known](Store& store) { return store.set_attached(known); });
     containers_stored_ = std::move(known);
   }
   return {};

@@ -33,7 +33,7 @@ class NameService final : public NameControl {
     Engine& engine;
     peer::Peer& peer;
     HostNetwork& network;
-    Store& store;
+    StateWriter& state;
     Control& control;
     Rng& rng;
   };
@@ -85,7 +85,7 @@ class NameService final : public NameControl {
   Engine& engine_;
   peer::Peer& peer_;
   HostNetwork& network_;
-  Store& store_;
+  StateWriter& state_;
   Control& control_;
   Rng& rng_;
   std::optional<Cidr> range_;

@@ -249,6 +249,13 @@ void declare_api(CLI::App& app, Options& options) {
         return take_listener(text, options.http_addr);
       })
       ->default_str(options.http_addr);
+  constexpr std::array kAccess{Choice<ApiAccess>{"local", ApiAccess::local},
+                               Choice<ApiAccess>{"root", ApiAccess::root}};
+  add_choice(
+      app, "--api-access",
+      "who may make changes through the control API: local (every user of this host) or root",
+      options.api_access, kAccess)
+      ->each([&options](const std::string&) { options.api_access_given = true; });
   add(app, "--status-addr", "read-only status and metrics: address:port",
       [&options](const std::string& text) { return take_listener(text, options.status_addr); });
   add(app, "--metrics-addr", "metrics only: address:port",

@@ -30,6 +30,9 @@ struct IpamOptions {
 
 enum class CaptureKind { automatic, tap, pcap };
 
+// Who may change things through the control API.
+enum class ApiAccess { local, root };
+
 struct Options {
   std::string host;  // local address for TCP and UDP; empty: all
   std::uint16_t port = 6783;
@@ -43,6 +46,8 @@ struct Options {
   int mtu = 0;                               // of the bridge; 0: from the underlay
   std::string http_addr = "127.0.0.1:6784";  // for the tools; empty: none
   bool http_addr_given = false;              // if not, weaver does without a taken one
+  ApiAccess api_access = ApiAccess::local;
+  bool api_access_given = false;  // if not, the status advises it
   std::string status_addr, metrics_addr;
   std::optional<IpamOptions> ipam;
   DnsOptions dns;

@@ -1,46 +1,102 @@
 // SPDX-License-Identifier: Apache-2.0
-// Writes the state file while the daemon runs, and survives a disk that refuses writes: it holds
-// the newest value of each thing in memory and writes it as soon as it can.
+// Writes the state file while the daemon runs, on a helper thread, so that a slow disk does not
+// stall the control thread. One batch is written at a time, and what comes meanwhile forms the
+// next. If the disk refuses a batch, the newest value of each thing is held and tried again.
 #pragma once
 
+#include <cstdint>
+#include <functional>
+#include <future>
 #include <map>
+#include <memory>
 #include <optional>
 #include <string>
 #include <utility>
 #include <vector>
 
 #include "router/daemon/state/store.h"
+#include "router/io/helper_thread.h"
 
 namespace weft::daemon {
 
+// A write that takes longer is reported, and no longer holds back messages to peers.
+inline constexpr std::chrono::seconds kDiskStall{3};
+
 class StateWriter {
  public:
-  // `store` outlives this.
-  explicit StateWriter(Store& store) : store_(store) {}
+  // Both outlive this. Once the loop runs, nothing else may use `store`.
+  StateWriter(io::EventLoop& loop, Store& store);
+  StateWriter(const StateWriter&) = delete;
+  StateWriter& operator=(const StateWriter&) = delete;
+  // Waits for the batch under way, and tries to write the rest.
+  ~StateWriter();
 
-  // True: durable, with all that was held. False: held in memory; problem() says why.
-  bool write(const std::vector<peer::StoreOp>& changes);
-  bool write_exposed(std::vector<Exposed> exposed);
-  // Stores the peers that were named at the start.
-  bool write_given(std::string peers);
-  bool write_held();
+  void write(const std::vector<peer::StoreOp>& changes);
+  enum class Setting : std::uint8_t {
+    attached,
+    docker,
+    exposed,
+    given,
+    host_key,
+    living_claims,
+    name_server,
+    weave_seen
+  };
+  // Runs on the helper thread, so it owns what it writes.
+  using Write = std::function<Result<>(Store&)>;
+  // Replaces an earlier value of the setting that is not written yet.
+  void set(Setting setting, Write write);
 
-  // "FILE: the state file cannot be written: No space left on device"; empty: all is written.
+  // Calls `done` when all changes so far are durable (true) or were refused; at once if !busy().
+  void when_settled(std::function<void(bool stored)> done);
+  bool busy() const { return dirty_ || writing_ != nullptr; }
+  // The number of the batch with the latest change.
+  std::uint64_t batch() const { return started_ + (dirty_ ? 1 : 0); }
+  // Called when a write succeeds after a refusal.
+  void on_recovery(std::function<void()> handler) { recovered_ = std::move(handler); }
+
+  // "FILE: the state file cannot be written: No space left on device"; empty: nothing was refused.
   const std::string& problem() const { return problem_; }
-  const Store& store() const { return store_; }
+  // The same, or that the disk stalls.
+  std::string trouble() const;
+  // The ring and addresses in the file, by the writes so far; nothing if it could not be read.
+  const std::optional<StoredState>& durable() const { return durable_; }
+  // The file, for reading; null while it is written.
+  const Store* store() const { return writing_ ? nullptr : &store_; }
 
  private:
   // Identifies what a change replaces: the ring, the targets, the charter, one holder's addresses,
   // one name, or what is noted of one host.
   using Thing = std::pair<std::size_t, std::string>;
-  void hold(const peer::StoreOp& change);
-  Result<> write_all();
+  struct Batch {
+    // With a serial number: changes are applied in the order in which they were made.
+    std::map<Thing, std::pair<std::uint64_t, peer::StoreOp>> changes;
+    std::map<Setting, Write> settings;
 
+    Result<> write_to(Store& store) const;
+  };
+
+  static Thing thing_of(const peer::StoreOp& change);
+  void schedule();
+  void start();
+  void on_written(const Result<>& result);
+  void note_durable(const Batch& batch);
+
+  io::EventLoop& loop_;
   Store& store_;
+  std::optional<StoredState> durable_;
   std::string problem_;
-  std::map<Thing, peer::StoreOp> changes_;
-  std::optional<std::vector<Exposed>> exposed_;
-  std::optional<std::string> given_;
+  Batch held_;
+  bool dirty_ = false;  // `held_` is to be written as soon as the disk is free
+  std::uint64_t serial_ = 0;
+  std::uint64_t started_ = 0;
+  std::shared_ptr<Batch> writing_;
+  TimePoint writing_since_;
+  std::future<void> written_;
+  std::multimap<std::uint64_t, std::function<void(bool)>> waiting_;  // by batch
+  std::function<void()> recovered_;
+  io::Timer retry_;
+  io::HelperThread helper_;
 };
 
 }  // namespace weft::daemon

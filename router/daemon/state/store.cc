@@ -12,6 +12,7 @@
 
 #include "base/text.h"
 #include "router/config/file_access.h"
+#include "router/daemon/state/address_table.h"
 #include "router/daemon/state/file_lock.h"
 #include "router/daemon/state/name_tables.h"
 #include "router/daemon/state/nickname_table.h"
@@ -151,6 +152,9 @@ class Store::Core {
     auto nicknames = read_nicknames(handle());
     if (!nicknames) return nicknames.error();
     state.nicknames = std::move(*nicknames);
+    auto book = read_address_book(handle());
+    if (!book) return book.error();
+    state.address_book = std::move(*book);
     if (auto done = read_names(handle(), state); !done) return done.error();
     return state;
   }
@@ -202,6 +206,7 @@ class Store::Core {
   bool apply(const trust::StoreCharter& stored) { return put_charter(handle(), stored); }
   bool apply(const trust::StoreMet& stored) { return put_met(handle(), stored); }
   bool apply(const peer::StoreNicknames& stored) { return put_nicknames(handle(), stored); }
+  bool apply(const peer::StoreAddressBook& stored) { return put_address_book(handle(), stored); }
   bool apply(const peer::StoreName& stored) { return put_name(handle(), stored); }
 
   // Reads the whole file once at the start, so that damage shows before anything relies on it.

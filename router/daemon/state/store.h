@@ -51,6 +51,7 @@ struct StoredState {
   ipam::OwnedMap given_by_weave;  // meanwhile; from its database, which is not copied into ours
   trust::StoredTrust trust;
   ipam::Nicknames nicknames;  // of other hosts that own addresses
+  gossip::PeerAddresses address_book;
   std::vector<peer::StoreName> names;
   NameServerSwitch name_server;
   DockerSetup docker;

@@ -202,6 +202,14 @@ void add_ipam(const Snapshot& snapshot, std::vector<std::string>& out) {
     out.push_back("no address can be given before the peers agree on the ring: " +
                   ipam_state(ipam) + "; start the other peers, or correct --ipalloc-init");
   }
+  const auto has_free = [](const ipam::RingEntryStatus& entry) {
+    return entry.free != 0;
+  };
+  if (!ipam.entries.empty() && std::ranges::none_of(ipam.entries, has_free)) {
+    out.push_back("no free address is left in " + ipam.universe_text +
+                  ", so no new container can start; remove containers, or look for leaked "
+                  "addresses with: weave ipam check");
+  }
   Kind rings(out, "peers have rings of other seeds");
   for (const ipam::SeedConflictStatus& conflict : seed_conflicts(ipam, snapshot.now))
     rings.add(seed_conflict_text(conflict));

@@ -54,15 +54,6 @@ std::string rfc3339(chr::system_clock::time_point t) {
   return c.date + "T" + c.clock + c.fraction + "Z";
 }
 
-std::string printable(std::string_view text) {
-  std::string out(text);
-  for (char& c : out) {
-    const auto code = static_cast<unsigned char>(c);
-    if (code < 0x20 || code == 0x7f) c = '?';
-  }
-  return out;
-}
-
 std::string peer_label(PeerName name, std::string_view nickname) {
   return printable(display_name(name, nickname));
 }

@@ -9,6 +9,7 @@
 #include <string_view>
 
 #include "base/peer_name.h"
+#include "base/printable.h"
 
 namespace weft::daemon {
 
@@ -17,8 +18,6 @@ std::string go_time(std::chrono::system_clock::time_point t);
 // RFC 3339 with as many digits of a second as are needed: "2026-11-22T19:14:29.5Z".
 std::string rfc3339(std::chrono::system_clock::time_point t);
 
-// Replaces control characters by '?', so that no peer can forge a line or steer a terminal.
-std::string printable(std::string_view text);
 // "7a:00:00:00:00:01(host1)", printable.
 std::string peer_label(PeerName name, std::string_view nickname);
 

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "router/daemon/status/report_json.h"
 
+#include "base/json/dump.h"
 #include "base/json/json.h"
 #include "router/daemon/status/format.h"
 #include "router/daemon/status/ipam_format.h"
@@ -305,11 +306,11 @@ Json overview(const Snapshot& snapshot) {
 }
 
 std::string json_text(const Json& json) {
-  return json.dump(4, ' ', false, Json::error_handler_t::replace);
+  return dump_json(json, 4);
 }
 
 std::string compact_json_text(const Json& json) {
-  return json.dump(-1, ' ', false, Json::error_handler_t::replace);
+  return dump_json(json);
 }
 
 }  // namespace weft::daemon

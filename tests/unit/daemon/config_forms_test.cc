@@ -41,6 +41,7 @@ const std::vector<Row> kRows{
     {"cni-state-dir", "/srv/my cni"},
     {"db-prefix", "/srv/my state/w"},
     {"http-addr", "127.0.0.1:7784"},
+    {"api-access", "root"},
     {"status-addr", "/run/my status"},
     {"metrics-addr", "127.0.0.1:7782"},
     {"ipalloc-range", "10.40.0.0/16"},

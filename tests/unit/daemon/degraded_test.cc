@@ -299,10 +299,24 @@ TEST_CASE("degraded: a thousand lost peers make a short list that counts the res
   control.seen.ipam.emplace();
   for (std::uint64_t i = 100; i < 1100; ++i) {
     control.seen.ipam->entries.push_back({.size = 4, .peer = PeerName::from_u48(i)});
+    control.seen.ipam->entries.back().free = 4;
   }
   const auto sentences = degraded(control.seen);
   REQUIRE(sentences.size() == 9);
   CHECK(sentences.back() == "and 992 more peers that own addresses are unreachable");
+}
+
+TEST_CASE("degraded: a range without a free address") {
+  const auto report = recorded::report("encrypted/02-after-ipam-host1");
+  if (!report) return;
+  Snapshot snapshot = recorded::snapshot_of(*report);
+  for (ipam::RingEntryStatus& entry : snapshot.ipam->entries)
+    entry.free = 0;
+  const auto sentences = degraded(snapshot);
+  REQUIRE(sentences.size() == 1);
+  CHECK(sentences[0].starts_with("no free address is left in 10.32.0.0/12"));
+  snapshot.ipam->entries.back().free = 1;
+  CHECK(degraded(snapshot).empty());
 }
 
 }  // namespace weft::daemon

@@ -4,11 +4,13 @@
 
 #include <cstdlib>
 #include <filesystem>
+#include <future>
 
 #include <doctest/doctest.h>
 
 #include "base/rng.h"
 #include "tests/unit/daemon/recording_vfs.h"
+#include "tests/unit/daemon/settle.h"
 
 using namespace weft;
 using namespace weft::daemon;
@@ -28,7 +30,7 @@ std::unique_ptr<Store> opened(const std::string& path) {
 struct Bench {
   Bench() {
     engine.with_peer([&](TimePoint now, auto& out) { peer.start(now, {}, {}, out); });
-    loop.run_for(std::chrono::milliseconds(1));
+    test::settle(loop, state);
   }
   ~Bench() { std::filesystem::remove_all(folder); }
 
@@ -40,21 +42,33 @@ struct Bench {
 
   // The address, or why there is none.
   std::string allocate(const std::string& holder) {
+    ask(holder);
+    test::settle(loop, state);
+    return answers[holder];
+  }
+  void ask(const std::string& holder) {
     const ipam::RequestId id{++last_id};
-    std::string answer;
+    answers.erase(holder);
     engine.expect_reply(
         id,
-        [&](const ipam::Outcome& outcome) {
+        [this, holder](const ipam::Outcome& outcome) {
           const auto* given = std::get_if<ipam::effect::Allocated>(&outcome);
           const auto* refused = std::get_if<ipam::effect::Refused>(&outcome);
-          answer = given ? given->address.text() : refused ? refused->reason : "?";
+          answers[holder] = given ? given->address.text() : refused ? refused->reason : "?";
         },
         AddressRequest{.holder = holder, .address = {}});
     engine.with_peer([&](TimePoint now, auto& out) {
       peer.on_request(now, id, ipam::Allocate{holder, kRange}, out);
     });
-    loop.run_for(std::chrono::milliseconds(1));
-    return answer;
+  }
+  // Blocks the next batch until the promise is given its result.
+  std::promise<Result<>> stall() {
+    std::promise<Result<>> result;
+    state.set(StateWriter::Setting::given,
+              [later = result.get_future().share(), first = std::make_shared<bool>(true)](Store&) {
+                return std::exchange(*first, false) ? later.get() : Result<>();
+              });
+    return result;
   }
   std::size_t held() const { return peer.allocator()->owned().size(); }
 
@@ -73,7 +87,8 @@ struct Bench {
                   rng};
   dataplane::Dataplane dataplane{{.name = kName}};
   std::unique_ptr<Store> store = opened(folder + "/weft.db");
-  StateWriter state{*store};
+  StateWriter state{loop, *store};
+  std::map<std::string, std::string> answers;
   std::uint64_t last_id = 0;
   Engine engine{{.loop = loop, .peer = peer, .dataplane = dataplane, .state = state}};
 };
@@ -104,10 +119,42 @@ TEST_CASE("engine: store: while the disk is full a release is answered, and stor
     bench.peer.on_request(now, {99}, ipam::Release{"c1"}, out);
   });
   bench.engine.after_commit([&] { released = true; });
-  bench.loop.run_for(std::chrono::milliseconds(1));
+  CHECK_FALSE(test::settle(bench.loop, bench.state));
   CHECK(released);
   CHECK(bench.store->load()->allocator.owned.size() == 1);
   bench.disk.fill(false);
   CHECK(bench.allocate("c2").ends_with("/24"));
   CHECK_FALSE(bench.store->load()->allocator.owned.contains("c1"));
+}
+
+TEST_CASE("engine: stall: the loop runs on, the status tells, and no address is told early") {
+  Bench bench;
+  auto disk = bench.stall();
+  bench.ask("c1");
+  test::run_until(bench.loop, [&] { return !bench.state.trouble().empty(); });
+  bench.ask("c2");
+  bench.loop.run_for(std::chrono::milliseconds(20));
+  CHECK(bench.answers.empty());
+  CHECK(bench.state.trouble().find("has not completed a write") != std::string::npos);
+  disk.set_value({});
+  CHECK(test::settle(bench.loop, bench.state));
+  CHECK(bench.answers["c1"].ends_with("/24"));
+  CHECK(bench.answers["c2"].ends_with("/24"));
+  CHECK(bench.state.trouble().empty());
+  CHECK(bench.store->load()->allocator.owned.size() == 2);
+}
+
+TEST_CASE("engine: stall: if the commit then fails, the requests behind it fail too") {
+  Bench bench;
+  bench.ask("c1");
+  auto disk = bench.stall();  // joins the batch of c1
+  test::run_until(bench.loop, [&] { return bench.state.store() == nullptr; });
+  bench.ask("c2");
+  disk.set_value(Error{.code = Errc::system, .sys_errno = EIO, .what = "cannot write"});
+  test::run_until(bench.loop, [&] { return bench.answers.size() == 2; });
+  CHECK(bench.answers["c1"].find("Input/output error") != std::string::npos);
+  CHECK(bench.answers["c2"].find("Input/output error") != std::string::npos);
+  CHECK(test::settle(bench.loop, bench.state));
+  CHECK(bench.held() == 0);
+  CHECK(bench.store->load()->allocator.owned.empty());
 }

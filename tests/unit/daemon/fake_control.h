@@ -24,6 +24,7 @@ class FakeControl final : public Control {
   FakeControl();
 
   Snapshot snapshot() const override { return seen; }
+  bool ready() const override { return seen.ready; }
   std::optional<std::string> connect(const std::vector<std::string>& wanted, bool replace) override;
   void forget(const std::vector<std::string>& unwanted) override;
   void set_notices(std::vector<Notice> notices) override { told.set(seen.now, std::move(notices)); }

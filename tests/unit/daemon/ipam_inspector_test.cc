@@ -63,7 +63,7 @@ struct Host {
   }
   void inspects() {
     inspector.emplace(
-        control, peer, *store, loop,
+        control, peer, state, loop,
         IpamInspector::Surroundings{.in_use = [this]() -> Result<linux_net::AddressesInUse> {
           return in_use;
         }});
@@ -71,13 +71,13 @@ struct Host {
   // One look on the helper thread, until its result has come.
   void look_for_left_behind() {
     inspector->release_left_behind();
-    while (inspector->looking())
+    while (inspector->looking() || state.busy())
       loop.run_for(5ms);
   }
   // Starts to mend; the report is there when all is answered, or the limit is over.
   void mend(Duration within = 1h) {
     inspector.emplace(
-        control, peer, *store, loop,
+        control, peer, state, loop,
         IpamInspector::Surroundings{.in_use = [this]() -> Result<linux_net::AddressesInUse> {
                                       return on_look(++looks), in_use;
                                     },
@@ -95,6 +95,7 @@ struct Host {
   std::string folder = make();
   std::unique_ptr<Store> store = opened(folder + "/weft.db");
   io::EventLoop loop;
+  StateWriter state{loop, *store};
   SeededRng rng{1};
   peer::Peer peer{config(), rng};
   fake::FakeControl control;

@@ -54,7 +54,8 @@ class Host {
 
   Verdict check(const char* range) {
     Options options;
-    StateWriter state(*store_);
+    io::EventLoop loop;
+    StateWriter state(loop, *store_);
     HostNetwork network(options, state);
     Verdict out;
     auto done = run_in(ns_.open(), [&]() -> Result<> {

@@ -148,6 +148,7 @@ ipam::AllocatorStatus parse_ipam(const Json& json) {
                            .nickname = e["Nickname"],
                            .known_peer = e["IsKnownPeer"],
                            .version = e["Version"]});
+    out.entries.back().free = out.entries.back().size;  // Weave's report does not tell it
   }
   // "s3 10.34.0.0/30". No recording has a pending claim.
   REQUIRE(json["PendingClaims"].is_null());

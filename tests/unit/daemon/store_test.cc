@@ -13,6 +13,7 @@
 #include "router/daemon/state/identity.h"
 #include "router/daemon/state/state_writer.h"
 #include "tests/unit/daemon/recording_vfs.h"
+#include "tests/unit/daemon/settle.h"
 
 using namespace weft;
 using namespace weft::daemon;
@@ -214,28 +215,49 @@ TEST_CASE("store: full disk: what is stored can be read, and a change says why i
   CHECK(store->commit({peer::StoreTargets{{"10.0.0.2"}}}).has_value());
 }
 
+TEST_CASE("state writer: the end: what was not written yet is, the address book included") {
+  TempDir dir;
+  auto store = opened(dir.path + "/weft.db");
+  const gossip::PeerAddresses book{{kName, {*IpAddr::parse("fd99::1"), 443}},
+                                   {PeerName::from_u48(4), {*IpAddr::parse("10.0.0.4"), 6783}}};
+  io::EventLoop loop;
+  StateWriter(loop, *store).write({peer::StoreAddressBook{book}});
+  CHECK(store->load()->address_book == book);
+}
+
 TEST_CASE("state writer: what a full disk refuses is held, the newest of each, and written later") {
   TempDir dir;
   test::RecordingVfs disk;
   std::string path = dir.path + "/weft.db";
   auto store = opened(path);
-  StateWriter state(*store);
+  io::EventLoop loop;
+  StateWriter state(loop, *store);
+  const auto write = [&](const std::vector<peer::StoreOp>& changes) {
+    state.write(changes);
+    return test::settle(loop, state);
+  };
+  const auto set = [&](StateWriter::Setting setting, StateWriter::Write how) {
+    state.set(setting, std::move(how));
+    return test::settle(loop, state);
+  };
   const auto owned = [](const char* ident, const char* address) {
     return ipam::effect::StoreOwned{ident, {true, {*Cidr::parse(address)}}};
   };
-  REQUIRE(state.write({owned("c1", "10.32.0.1/12")}));
+  REQUIRE(write({owned("c1", "10.32.0.1/12")}));
   disk.fill(true);
-  CHECK_FALSE(state.write({owned("c2", "10.32.0.2/12"), peer::StoreTargets{{"a"}}}));
+  CHECK_FALSE(write({owned("c2", "10.32.0.2/12"), peer::StoreTargets{{"a"}}}));
   CHECK(state.problem() == path + ": " +
                                to_string(Error{.code = Errc::system,
                                                .sys_errno = ENOSPC,
                                                .what = "the state file cannot be written"}));
-  CHECK_FALSE(state.write({peer::StoreTargets{{"b"}}, ipam::effect::StoreOwned{"c1", {}}}));
-  CHECK_FALSE(state.write_exposed({{*Cidr::parse("10.32.0.9/12"), true}}));
-  CHECK_FALSE(state.write_given("a"));
+  CHECK_FALSE(write({peer::StoreTargets{{"b"}}, ipam::effect::StoreOwned{"c1", {}}}));
+  CHECK_FALSE(set(StateWriter::Setting::exposed, [](Store& to) {
+    return to.set_exposed({{*Cidr::parse("10.32.0.9/12"), true}});
+  }));
+  CHECK_FALSE(set(StateWriter::Setting::given, [](Store& to) { return to.set_given("a"); }));
   CHECK(store->load()->allocator.owned.size() == 1);
   disk.fill(false);
-  CHECK(state.write_held());
+  CHECK(write({peer::StoreNicknames{}}));
   CHECK(state.problem().empty());
   const auto stored = store->load().value();
   CHECK_FALSE(stored.allocator.owned.contains("c1"));

@@ -70,6 +70,20 @@ TEST_CASE("name news: a clock that is far off costs the names, and is remembered
   CHECK(b.on_message(kStart, kA, endless, kAll).foreign.empty());
 }
 
+TEST_CASE("name news: a clock that is far off does not keep a removed name alive") {
+  const auto nobody = [](Ipv4Addr) {
+    return std::string();
+  };
+  NameNews a(kA, kWall);
+  NameNews b(kB, kWall);
+  b.on_message(kStart, kA, a.message(kStart, a.add("c1", kWeb, "web.x.", nobody).value()), kAll);
+  REQUIRE(living(b) == 1);
+  a.set_clock({kWall.since_epoch + 1h});
+  b.on_message(kStart, kA, a.message(kStart, a.remove(kStart, {})), kAll);
+  CHECK(b.skew().has_value());
+  CHECK(living(b) == 0);
+}
+
 TEST_CASE("name news: names that come before their host are taken when it has come") {
   NameNews b(kB, kWall);
   CHECK(b.on_message(kStart, kA, told(), kNobody).foreign.empty());

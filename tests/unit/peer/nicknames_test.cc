@@ -14,7 +14,8 @@ constexpr TimePoint kNow{std::chrono::hours(1)};
 
 // One of two hosts that own a half each; the other one is away.
 struct Left {
-  explicit Left(ipam::Nicknames stored) : nicknames(std::move(stored)) {
+  explicit Left(ipam::Nicknames stored, gossip::PeerAddresses addresses = {})
+      : nicknames(std::move(stored)), book(std::move(addresses)) {
     peer.start(kNow, {}, {}, out);
     out.clear();
     peer.keep_nicknames(out);
@@ -34,7 +35,16 @@ struct Left {
     return all;
   }
 
+  std::vector<gossip::PeerAddresses> stored_books() const {
+    std::vector<gossip::PeerAddresses> all;
+    for (const StoreOp& op : out.store) {
+      if (const auto* one = std::get_if<StoreAddressBook>(&op)) all.push_back(one->addresses);
+    }
+    return all;
+  }
+
   ipam::Nicknames nicknames;
+  gossip::PeerAddresses book;
   SeededRng rng{1};
   Cidr range = *Cidr::parse("10.32.0.0/24");
   Peer peer{{.node = {.name = kUs, .nickname = "h2", .uid = {3}},
@@ -45,7 +55,8 @@ struct Left {
                                                 .default_subnet = range,
                                                 .init = ipam::InitSeed{{kUs, kGone}},
                                                 .wall = {}},
-             .nicknames = nicknames},
+             .nicknames = nicknames,
+             .address_book = book},
             rng};
   PeerEffects out;
 };
@@ -59,7 +70,6 @@ TEST_CASE("nicknames: restart: an owner that is away is still known by the one t
   host.peer.on_request(kNow, {1}, ipam::TakeOver{.peer = "h4"}, host.out);
   REQUIRE(host.out.replies.size() == 1);
   CHECK(std::get<ipam::effect::TakenOver>(host.out.replies[0].outcome).addresses == 128);
-  host.out.clear();
   host.peer.keep_nicknames(host.out);
   CHECK(host.stored() == std::vector{ipam::Nicknames()});
 }
@@ -71,4 +81,15 @@ TEST_CASE("nicknames: storing: those of hosts that own nothing any more are forg
   const Left host({{kGone, "h4"}, {PeerName::from_u48(6), "h6"}});
   CHECK(host.nickname() == "h4");
   CHECK(host.stored() == std::vector{ipam::Nicknames{{kGone, "h4"}}});
+}
+
+TEST_CASE(
+    "address book: rmpeer: the removed peer is forgotten, whether it owned addresses or not") {
+  const PeerName observer = PeerName::from_u48(6);
+  const Endpoint there{Ipv4Addr{0x0a630006}, 6783};
+  Left host({{kGone, "h4"}}, {{kGone, {Ipv4Addr{0x0a630004}, 6783}}, {observer, there}});
+  CHECK(host.stored_books().empty());
+  host.peer.on_request(kNow, {1}, ipam::TakeOver{.peer = "h4"}, host.out);
+  host.peer.on_request(kNow, {2}, ipam::TakeOver{.peer = observer.text()}, host.out);
+  CHECK(host.stored_books() == std::vector<gossip::PeerAddresses>{{{observer, there}}, {}});
 }

@@ -1,0 +1,14 @@
+// SPDX-License-Identifier: Apache-2.0
+// The table of the state file with the peers' last addresses. Older weavers leave it alone.
+#pragma once
+
+#include "router/daemon/state/sqlite.h"
+#include "router/peer/peer.h"
+
+namespace weft::daemon {
+
+// Rows that cannot be parsed are skipped: gossip brings those addresses again.
+Result<gossip::PeerAddresses> read_address_book(sqlite3* db);
+bool put_address_book(sqlite3* db, const peer::StoreAddressBook& stored);
+
+}  // namespace weft::daemon

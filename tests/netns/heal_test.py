@@ -1,0 +1,124 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: Apache-2.0
+"""Failures of the network between hosts: the mesh heals within seconds, and says so meanwhile."""
+import tempfile
+import time
+
+import released
+from harness import (PREFIX, check, empty_lab, lab, main, netns, ping, pod_address, running, state,
+                     status, wait_for, weave)
+from netlab import underlay
+
+SWITCH = f"{PREFIX}sw"
+
+
+def launch(name, peers, *flags, program=None):
+    made = state()
+    host = made.host(name)
+    host.start(program or made.settings.weaver_of(name), list(flags), peers,
+               made.state["password_file"])
+    made.save()
+    wait_for(f"{name} is ready", 20, lambda: host.http("GET", "/readyz")[0] == 200)
+
+
+def established(name):
+    return status(name, "connections").count(" established ")
+
+
+def talk(source, target):
+    return ping(source, pod_address(target), 1, options=("-W", "0.5")) == 100
+
+
+def drop_on_switch(*rules):
+    netns.sh(*netns.command(SWITCH, "nft", "-f", "-"), stdin="\n".join((
+        "table bridge t", "delete table bridge t", "table bridge t {", "chain c {",
+        "type filter hook forward priority 1", *(f"{rule} drop" for rule in rules), "}", "}", "")))
+
+
+def without_the_first_host():
+    with empty_lab(), tempfile.TemporaryDirectory() as folder:
+        state().prepare(3, "x", "full", [])
+        launch("h1", [])
+        for name in ("h2", "h3"):
+            launch(name, [1])
+        wait_for("all three are connected", 10,
+                 lambda: [established(name) for name in ("h1", "h2", "h3")] == [2, 2, 2])
+        for name in ("h1", "h2", "h3"):
+            lab("stop", name)
+        for name in ("h2", "h3"):
+            launch(name, [1])
+        wait_for("two hosts that name only the first find each other without it", 5,
+                 lambda: established("h2") == 1)
+        check("a remembered address is no target", status("h2", "targets").split() == ["10.99.0.1"])
+        launch("h1", [])
+        wait_for("the first host, which names nobody, comes back at once", 3,
+                 lambda: established("h1") == 2)
+        for name in ("h1", "h2", "h3"):
+            lab("stop", name)
+        launch("h3", [1], "--no-discovery")
+        launch("h2", ["10.99.0.77"])
+        time.sleep(4)  # beyond the first back-off
+        check("another peer list, and --no-discovery, end the dialing of remembered peers",
+              not established("h2"))
+        old = released.program("weaver", folder)
+        if not old:
+            return print("SKIP: rollback: WEFT_RELEASED names no released version")
+        launch("h1", [], program=old)
+        wait_for("a released weaver starts on the state with the address book", 10,
+                 lambda: established("h1") >= 1 and "put aside" not in lab("log", "h1"))
+
+
+def dead_udp():
+    with running("--hosts", "3"):
+        wait_for("all links use swift", 10,
+                 lambda: status("h1", "connections").count(" swift ") == 2)
+        drop_on_switch('iifname "h1" oifname "h2" meta l4proto udp')
+        wait_for("dead UDP: status --check says so", 5,
+                 lambda: "UDP 6783" in weave("h1", "status", "--check").stderr)
+        wait_for("dead UDP: a third host relays", 7, lambda: talk("p1", "p2"))
+        drop_on_switch()
+        wait_for("dead UDP: the link returns, and the status is good", 10,
+                 lambda: weave("h1", "status", "--check").returncode == 0 and talk("p1", "p2"))
+
+
+def black_hole():
+    with running("--hosts", "2"):
+        underlay.disturb(SWITCH, {host.number: host.ns for host in state().hosts()},
+                         "meta length > 1400 drop")
+        for number in range(100):
+            state().host("h2").http("PUT", f"/name/c{number}/192.0.2.1?fqdn=n{number}.weave.local")
+        lab("stop", "h1")
+        lab("start", "h1")
+        wait_for("black hole: a restarted host gets the large gossip, and its pods talk", 10,
+                 lambda: "n99" in status("h1", "dns") and talk("p1", "p2"))
+
+
+def new_address():
+    with running("--hosts", "2"):
+        netns.ip(state().host("h2").ns, "addr flush dev eth0 scope global",
+                 "addr add 10.99.0.102/24 dev eth0")
+        wait_for("new address: pods talk again", 12,
+                 lambda: "10.99.0.102" in status("h1", "connections") and talk("p1", "p2"))
+
+
+def two_rings():
+    """Each side has the address 10.32.0.N, which only a frame from the other side can reach."""
+    with empty_lab():
+        state().prepare(6, "x", "full", [])
+        for first in (1, 4):
+            launch(f"h{first}", [])
+            lab("weave", f"h{first}", "expose", f"10.32.0.{first}/12")
+            for number in (first + 1, first + 2):
+                launch(f"h{number}", [first], "--ipalloc-init=observer")
+        wait_for("two rings: each mesh is connected in itself", 10,
+                 lambda: all(established(f"h{number}") == 2 for number in range(1, 7)))
+        for number in (4, 5, 6):
+            lab("weave", f"h{number}", "connect", "10.99.0.1")
+        said = lab("exec", "h1", "ping", "-q", "-c", "60", "-i", "0.2", "-W", "1", "10.32.0.4",
+                   fails=True)
+        check("two rings: no frame passes, however many links are tried",
+              "60 packets transmitted, 0 received" in said, said.strip()[-90:])
+        check("two rings: the status says so", "rings have met" in status("h1"))
+
+
+main(without_the_first_host, dead_udp, black_hole, new_address, two_rings)

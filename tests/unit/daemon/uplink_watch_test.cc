@@ -1,0 +1,30 @@
+// SPDX-License-Identifier: Apache-2.0
+// Which changes of interfaces and addresses are a reason to dial again, or to close connections.
+#include "router/daemon/edges/uplink_watch.h"
+
+#include <doctest/doctest.h>
+
+using namespace weft;
+using namespace weft::daemon;
+
+TEST_CASE("uplink watch: a new address or carrier counts, and the bridge and its ports do not") {
+  std::vector<linux_net::Link> links{{.index = {2}, .name = "eth0", .running = true},
+                                     {.index = {3}, .name = "weave", .running = true}};
+  std::vector<linux_net::IfAddr> addresses{{{2}, *IpNet::parse("192.0.2.1/24")}};
+  UplinkWatch watch;
+  const auto look = [&] {
+    return watch.on_look(links, addresses, "weave");
+  };
+  CHECK_FALSE(look().gained);
+  links.push_back({.index = {4}, .name = "vethwepl1", .running = true});
+  addresses.push_back({{3}, *IpNet::parse("10.32.0.1/12")});
+  CHECK_FALSE(look().gained);
+  links[0].running = false;
+  CHECK(look().gone.empty());
+  links[0].running = true;
+  CHECK(look().gained);
+  addresses[0].address = *IpNet::parse("192.0.2.2/24");
+  const UplinkWatch::Change moved = look();
+  CHECK(moved.gained);
+  CHECK(moved.gone == std::set{*IpAddr::parse("192.0.2.1")});
+}
