@@ -3,6 +3,7 @@
 
 #include <algorithm>
 
+#include "base/json/dump.h"
 #include "base/json/json.h"
 #include "base/text.h"
 #include "router/client/daemon_client.h"
@@ -99,7 +100,7 @@ void print_addresses(const Context& context, const std::vector<IpNet>& addresses
     nlohmann::json out{{"addresses", nlohmann::json::array()}};
     for (const IpNet& address : addresses)
       out["addresses"].push_back(address.text());
-    context.out << out.dump(4) << "\n";
+    context.out << dump_json(out, 4) << "\n";
     return;
   }
   std::vector<std::string> texts;

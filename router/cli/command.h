@@ -30,6 +30,7 @@ struct Command {
 
 std::vector<Command> status_commands();
 std::vector<Command> map_commands();
+std::vector<Command> init_commands();
 std::vector<Command> mesh_commands();
 std::vector<Command> address_commands();
 std::vector<Command> pod_commands();

@@ -3,6 +3,7 @@
 // addresses come last, for containers may have them until then.
 #include <filesystem>
 
+#include "base/json/dump.h"
 #include "base/text.h"
 #include "router/cli/docker_config.h"
 #include "router/cli/docker_place.h"
@@ -54,7 +55,7 @@ class DockerRemoval {
       if (wrong.empty()) wrong = (this->*step)();
     }
     if (!wrong.empty()) return context_.fail(wrong);
-    if (context_.json) context_.out << json{{"changes", changes_}}.dump(4) << "\n";
+    if (context_.json) context_.out << dump_json(json{{"changes", changes_}}, 4) << "\n";
     return ExitCode::done;
   }
 

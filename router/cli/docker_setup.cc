@@ -3,6 +3,7 @@
 
 #include <filesystem>
 
+#include "base/json/dump.h"
 #include "base/text.h"
 #include "router/cli/docker_config.h"
 #include "router/cli/docker_place.h"
@@ -82,14 +83,14 @@ std::string DockerPreparation::look_at_docker() {
   const auto version = docker_.ask("GET", "/version");
   if (const auto* complaint = std::get_if<Complaint>(&version)) return complaint->text;
   const json& known = std::get<json>(version);
-  if (known.dump().find("Podman") != std::string::npos) {
+  if (dump_json(known).find("Podman") != std::string::npos) {
     return "it is podman that answers at " + docker_.socket() + ": run weave setup podman";
   }
   if (known.is_object()) api_version_ = known.value("ApiVersion", "");
   const auto info = docker_.ask("GET", "/info");
   const auto* about = std::get_if<json>(&info);
   if (about != nullptr && about->is_object() && about->contains("SecurityOptions") &&
-      (*about)["SecurityOptions"].dump().find("rootless") != std::string::npos) {
+      dump_json((*about)["SecurityOptions"]).find("rootless") != std::string::npos) {
     return "this Docker runs without root, and cannot use this host's bridge";
   }
   return "";
@@ -217,7 +218,7 @@ std::string DockerPreparation::make_network() {
                              .gateway = place_.gateway,
                              .mtu = place_.mtu};
   const auto made =
-      docker_.ask("POST", "/networks/create", network_request(wanted, api_version_).dump());
+      docker_.ask("POST", "/networks/create", dump_json(network_request(wanted, api_version_)));
   if (const auto* complaint = std::get_if<Complaint>(&made)) return complaint->text;
   say("made Docker's network weave");
   return "";
@@ -242,12 +243,13 @@ void DockerPreparation::tell_plan() const {
   if (!as_default_ && !network_) would("make Docker's network weave");
   for (const char* path : kDockerSpecFiles)
     if (!std::filesystem::exists(path)) would("write " + std::string(path));
-  if (context_.json) context_.out << json{{"changes", plan}}.dump(4) << "\n";
+  if (context_.json) context_.out << dump_json(json{{"changes", plan}}, 4) << "\n";
 }
 
 void DockerPreparation::tell_done() const {
   if (context_.json) {
-    context_.out << json{{"block", place_.block}, {"files", written_}, {"restart", restart_}}.dump(
+    context_.out << dump_json(
+                        json{{"block", place_.block}, {"files", written_}, {"restart", restart_}},
                         4)
                  << "\n";
   }

@@ -7,6 +7,7 @@
 
 #include <CLI/CLI.hpp>
 
+#include "base/json/dump.h"
 #include "base/json/json.h"
 #include "base/state_names.h"
 #include "base/text.h"
@@ -225,7 +226,7 @@ std::string daemon_version(const Context& context) {
 ExitCode print_version(const Context& context) {
   const std::string daemon = daemon_version(context);
   if (context.json) {
-    context.out << nlohmann::json{{"cli", version()}, {"daemon", daemon}}.dump(4) << "\n";
+    context.out << dump_json(nlohmann::json{{"cli", version()}, {"daemon", daemon}}, 4) << "\n";
     return ExitCode::done;
   }
   context.out << "weave script " << version() << "\n";

@@ -10,6 +10,7 @@
 #include <CLI/CLI.hpp>
 
 #include "base/ident.h"
+#include "base/json/dump.h"
 #include "base/json/json.h"
 #include "base/text.h"
 #include "router/cli/api.h"
@@ -72,7 +73,7 @@ ExitCode check(const Context& context, bool fix) {
   const auto report = nlohmann::json::parse(std::get<std::string>(answer), nullptr, false);
   if (!report.is_object()) return context.fail("the daemon's answer is no JSON");
   if (context.json) {
-    context.out << report.dump(4) << "\n";
+    context.out << dump_json(report, 4) << "\n";
   } else {
     context.out << report_text(report);
     if (report.value("held", 0U) != report.value("living", 0U)) tell_holders(context);

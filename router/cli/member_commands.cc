@@ -29,6 +29,8 @@ constexpr milliseconds kLookInterval{100};
 // How long a newcomer tries to get in, and then waits for connections with the other hosts.
 constexpr std::chrono::seconds kJoinTime{15};
 constexpr std::chrono::seconds kMeetTime{3};
+// How long it then waits for the first frames.
+constexpr std::chrono::seconds kFramesTime{6};
 // So often in a row the same was found: there is no more to come.
 constexpr int kLooksAlike = 5;
 // How long `revoke` waits for the others to have the new secret, to say who has not.
@@ -36,6 +38,7 @@ constexpr std::chrono::seconds kSpreadTime{5};
 // How long `revoke` waits until the host has left the mesh, so that its addresses can be taken.
 constexpr std::chrono::seconds kLeaveTime{10};
 constexpr unsigned kStillAlive = 409;
+constexpr unsigned kNotStoredYet = 507;
 
 struct InviteOptions {
   std::size_t seconds = kInvitationTime.count();
@@ -142,6 +145,40 @@ SecretProgress watch(const SecretClient& client, std::chrono::seconds limit, Ove
   return latest;
 }
 
+// Only a host that has answered can have refused the invitation.
+std::string why_not_joined(const std::string& peer, const std::string& trouble) {
+  if (trouble.empty() || trouble.starts_with("dial ")) {
+    const bool ipv6 = std::ranges::count(peer, ':') > 1 && trouble.ends_with("Connection refused");
+    return peer + " did not let us in: " + (trouble.empty() ? "no answer" : trouble) +
+           (ipv6 ? " (does its weaver take IPv6? --host=:: makes it)" : "") +
+           ". Check that weaver runs there and that its TCP port (6783 by default) is open, then "
+           "run this command again while `weave invite` still waits";
+  }
+  if (trouble.starts_with("cannot resolve")) return peer + " did not let us in: " + trouble;
+  return peer + " did not let us in: " + trouble +
+         ". An invitation serves once, and only while `weave invite` waits: ask for another one";
+}
+
+// Returns why this host is not in the mesh; empty: it is.
+std::string enter_mesh(const SecretClient& client, const std::string& secret,
+                       const std::string& peer) {
+  auto answer = client.join(secret, peer);
+  if (auto* complaint = std::get_if<Complaint>(&answer)) return complaint->text;
+  const auto is_in = [](const SecretProgress& now) {
+    return now.charter != 0 && now.connections != 0;
+  };
+  int refusals = 0;  // the first may be that of a connection begun too early
+  const SecretProgress progress = watch(client, kJoinTime, [&](const SecretProgress& now) {
+    if (now.trouble.starts_with("no secret in common")) ++refusals;
+    return is_in(now) || refusals > 3;
+  });
+  if (is_in(progress)) return "";
+  (void)client.take_back_join();
+  // weaver restarts as it was before; another try would not find it meanwhile.
+  (void)watch(client, kMeetTime, [](const SecretProgress& now) { return now.secrets == 0; });
+  return why_not_joined(peer, progress.trouble);
+}
+
 ExitCode join_mesh(const Context& context, const std::string& invitation) {
   if (context.variable("KUBERNETES_SERVICE_HOST")) {
     return context.fail("on Kubernetes a node joins with the cluster: see docs/kubernetes.md");
@@ -161,41 +198,34 @@ ExitCode join_mesh(const Context& context, const std::string& invitation) {
     if (launched != ExitCode::done) return launched;
   }
   const SecretClient client(context);
-  auto answer = client.join(secret, peer);
-  if (auto* complaint = std::get_if<Complaint>(&answer)) return context.fail(complaint->text);
-  const auto is_in = [](const SecretProgress& now) {
-    return now.charter != 0 && now.connections != 0;
-  };
-  int refusals = 0;  // the first may be that of a connection begun too early
-  SecretProgress progress = watch(client, kJoinTime, [&](const SecretProgress& now) {
-    if (now.trouble.starts_with("no secret in common")) ++refusals;
-    return is_in(now) || refusals > 3;
-  });
-  if (!is_in(progress)) {
-    (void)client.take_back_join();
-    // weaver starts anew as it was before; another try would not find it meanwhile.
-    (void)watch(client, kMeetTime, [](const SecretProgress& now) { return now.secrets == 0; });
-    if (std::ranges::count(peer, ':') > 1 && progress.trouble.ends_with("Connection refused")) {
-      progress.trouble += " (does its weaver take IPv6? --host=:: makes it)";
-    }
-    return context.fail(
-        peer +
-        " did not let us in: " + (progress.trouble.empty() ? "no answer" : progress.trouble) +
-        ". An invitation serves once, and only while `weave invite` waits: ask for another one");
+  if (const std::string why = enter_mesh(client, secret, peer); !why.empty()) {
+    // Without a password it would let every host in.
+    if (!running) (void)stop(context);
+    return context.fail(why);
   }
+  (void)watch(client, kFramesTime, [](const SecretProgress& now) { return now.established != 0; });
   // It hears of the other hosts one after the other.
   std::pair<std::size_t, std::size_t> before;
   int looks_alike = 0;
-  progress = watch(client, kMeetTime, [&](const SecretProgress& now) {
+  const SecretProgress progress = watch(client, kMeetTime, [&](const SecretProgress& now) {
     const auto found = std::pair(now.hosts, now.connections);
     looks_alike = found == std::exchange(before, found) ? looks_alike + 1 : 0;
     return looks_alike >= kLooksAlike && now.hosts > 1 && now.connections + 1 >= now.hosts;
   });
-  context.out << "joined: " << progress.hosts << " hosts, " << progress.connections
-              << (progress.connections == 1 ? " connection" : " connections") << std::endl;
+  if (progress.established != 0) {
+    context.out << "joined: " << progress.hosts << " hosts, " << progress.connections
+                << (progress.connections == 1 ? " connection" : " connections") << std::endl;
+  }
   // Whoever runs weaver in another way starts it at boot in that way, too.
   if (!running || running->under_systemd) start_at_boot(context, "weave launch");
-  return ExitCode::done;
+  if (progress.established != 0) return ExitCode::done;
+  return context.fail(
+      "this host is a member of the mesh now, but no container traffic passes: "
+      "UDP between it and " +
+      peer +
+      " is blocked. Open that port (6783 by "
+      "default) both ways. No new invitation is needed; weave status shows when "
+      "it works");
 }
 
 Action declare_join(CLI::App& app) {
@@ -310,7 +340,15 @@ ExitCode revoke(const Context& context, const RevokeOptions& options) {
   if (entry == roll.end()) return context.fail(full_name(host) + " is gone already");
   const auto [name, key] = *entry;
   auto struck = client.strike(trust::strike(key, signer.admin()));
-  if (auto* complaint = std::get_if<Complaint>(&struck)) return context.fail(complaint->text);
+  if (auto* complaint = std::get_if<Complaint>(&struck)) {
+    const bool unchanged = complaint->status == kNotStoredYet && !options.keep_secret;
+    return context.fail(
+        complaint->text +
+        (unchanged
+             ? ". " + host.label +
+                   " still knows the secret: then run weave secret change, and weave secret finish"
+             : ""));
+  }
   crypto::SodiumRng rng;
   const std::string secret = trust::make_secret(signer.admin().public_key(), rng);
   const std::string why = signer.insist([&, gone = name](trust::Charter& charter) {

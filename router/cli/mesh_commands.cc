@@ -7,6 +7,7 @@
 #include <CLI/CLI.hpp>
 
 #include "base/ip_addr.h"
+#include "base/json/dump.h"
 #include "base/json/json.h"
 #include "base/text.h"
 #include "router/cli/api.h"
@@ -35,7 +36,7 @@ Answer<std::string> change_targets(const Context& context, const HttpCall& call,
   auto answer = Api(context).send(call);
   const bool done = std::holds_alternative<std::string>(answer);
   if (done && context.json) {
-    context.out << nlohmann::json{{"peers", peers}}.dump(4) << "\n";
+    context.out << dump_json(nlohmann::json{{"peers", peers}}, 4) << "\n";
   }
   return answer;
 }
@@ -203,7 +204,7 @@ ExitCode remove_peers(const Context& context, const RmpeerOptions& options) {
       context.out << text;
     }
   }
-  if (context.json) context.out << results.dump(4) << "\n";
+  if (context.json) context.out << dump_json(results, 4) << "\n";
   return code;
 }
 

@@ -6,6 +6,7 @@
 #include <CLI/CLI.hpp>
 
 #include "base/http/http_text.h"
+#include "base/json/dump.h"
 #include "base/json/json.h"
 #include "base/text.h"
 #include "router/cli/addresses.h"
@@ -171,7 +172,7 @@ ExitCode look_up(const Context& context, const std::string& name) {
     }
   }
   if (context.json) {
-    context.out << nlohmann::json{{"addresses", addresses}}.dump(4) << "\n";
+    context.out << dump_json(nlohmann::json{{"addresses", addresses}}, 4) << "\n";
     return ExitCode::done;
   }
   for (const std::string& address : addresses)
@@ -197,7 +198,7 @@ ExitCode print_arguments(const Context& context) {
   if (const auto* complaint = std::get_if<Complaint>(&answer)) return context.fail(complaint->text);
   const std::string server(trim(std::get<std::string>(answer)));
   if (context.json) {
-    context.out << nlohmann::json{{"server", server}, {"search", domain}}.dump(4) << "\n";
+    context.out << dump_json(nlohmann::json{{"server", server}, {"search", domain}}, 4) << "\n";
   } else {
     context.out << "--dns=" << server << " --dns-search=" << domain << "\n";
   }

@@ -3,6 +3,7 @@
 
 #include <filesystem>
 
+#include "base/json/dump.h"
 #include "base/json/json.h"
 #include "base/text.h"
 #include "router/cli/cni_network.h"
@@ -74,7 +75,7 @@ std::string SetupSteps::remove_file(const std::string& path) {
 
 ExitCode SetupSteps::end(const std::string& wrong) const {
   if (!wrong.empty()) return context_.fail(wrong);
-  if (context_.json) context_.out << nlohmann::json{{"changes", changes_}}.dump(4) << "\n";
+  if (context_.json) context_.out << dump_json(nlohmann::json{{"changes", changes_}}, 4) << "\n";
   return ExitCode::done;
 }
 

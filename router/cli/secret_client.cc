@@ -63,6 +63,7 @@ SecretProgress parse_progress(const std::string& text) {
           .struck_on_roll = hosts_in(in.at("struckOnRoll")),
           .connections = in.at("connections"),
           .connections_newest = in.at("connectionsNewest"),
+          .established = in.value("established", in.at("connections").get<std::size_t>()),
           .spreading = in.value("spreading", std::size_t{0}),  // unknown to an older weaver
           .undone = in.value("undone", std::uint64_t{0}),
           .address = in.at("address"),

@@ -31,11 +31,12 @@ struct SecretProgress {
   std::vector<NamedHost> newcomers;       // would be on the next one's, too
   std::vector<NamedHost> struck_on_roll;  // revoked, but may have been told the secrets
   std::size_t connections = 0, connections_newest = 0;
-  std::size_t spreading = 0;  // neighbours that do not have this host's charter yet
-  std::uint64_t undone = 0;   // the last charter that was signed here, if another has undone it
-  std::string address;        // of this host, as others reach it
-  std::string trouble;        // why a peer does not let this host in
-  std::string json;           // as the daemon told it
+  std::size_t established = 0;  // connections that carry frames
+  std::size_t spreading = 0;    // neighbours that do not have this host's charter yet
+  std::uint64_t undone = 0;     // the last charter that was signed here, if another has undone it
+  std::string address;          // of this host, as others reach it
+  std::string trouble;          // why a peer does not let this host in
+  std::string json;             // as the daemon told it
 };
 
 class SecretClient {

@@ -5,6 +5,7 @@
 
 #include <CLI/CLI.hpp>
 
+#include "base/json/dump.h"
 #include "base/json/json.h"
 #include "base/text.h"
 #include "router/cli/api.h"
@@ -62,7 +63,8 @@ ExitCode set_up_names(const Context& context, const Api& api, const std::string&
   }
   const std::string& at = std::get<std::string>(server);
   if (context.json) {
-    context.out << nlohmann::json{{"server", at}, {"host", complaint == nullptr}}.dump(4) << "\n";
+    context.out << dump_json(nlohmann::json{{"server", at}, {"host", complaint == nullptr}}, 4)
+                << "\n";
   }
   say(context, "Containers find names of " + domain + " at " + at + ", port 53.");
   if (complaint == nullptr) {

@@ -32,7 +32,7 @@ FOREIGN = re.compile(r"\bTODO\b|\bFIXME\b|\bXXX\b")
 def jobs():
     checks = {"format": _format, "layers": _layers, "length": _length, "shellcheck": _shellcheck,
               "python": _python, "licence": _licence, "links": _links, "words": _words,
-              "bytecode": _bytecode, "page": _page,
+              "bytecode": _bytecode, "page": _page, "json": _json,
               "flake8": lambda: lint.flake8(_new_python()),
               "mypy": lambda: lint.mypy([path for path in _new_python()
                                          if not path.startswith("tests/")])}
@@ -164,6 +164,14 @@ def _page():
         faults += [f"{path}:{number}: {line.strip()}" for number, line in enumerate(
             text.splitlines(), 1) if UNSAFE.search(line) or len(line) > LINE_COLUMNS_MAX]
     return faults
+
+
+def _json():
+    """The JSON library's dump() throws on text that is not UTF-8, and a peer chooses its name."""
+    return [f"{path}:{number}: use dump_json() of base/json/dump.h"
+            for path in tracked(".h", ".cc") if path.startswith("router/")
+            for number, line in enumerate(_read(path).splitlines(), 1)
+            if re.search(r"(\.|->)dump\(", line)]
 
 
 def _links():

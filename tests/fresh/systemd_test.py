@@ -205,9 +205,7 @@ class Mesh(unittest.TestCase):
             for host in hosts:
                 host.sh(f"{APT} install ./weft.deb")
             start = time.monotonic()
-            hosts[0].sh("weave secret new > /etc/weave/password;"
-                        "echo 'password-file = \"/etc/weave/password\"' >> /etc/weave/weaver.conf;"
-                        "weave launch")
+            hosts[0].sh("weave init")
             for host in hosts[1:]:
                 hosts[0].sh("rm -f invited; weave invite >invited 2>&1 &")  # waits for its guest
                 host.sh(hosts[0].until(lambda: re.search(

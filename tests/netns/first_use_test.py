@@ -132,4 +132,43 @@ def under_systemd():
         check("after a reset the unit is as it was before", on("h1", "ls", "/run/enabled")[0] != 0)
 
 
-main(by_invitation, said_at_launch, under_systemd)
+def by_init():
+    def as_nobody(*words):
+        return on("h1", "setpriv", "--reuid=65534", "--regid=65534", "--clear-groups",
+                  "/run/weave-cli", *words)
+
+    with hosts(2):
+        # As Notepad saves it.
+        on("h1", "python3", "-c", f"open('{CONFIG}', 'wb').write("
+           "'nickname = büro\\r\\n#port = 1'.encode('utf-16'))")
+        code, out, err = weave("h1", "init", ADMIN_KEY)
+        said = weave("h1", "status")[1]
+        check("init starts an encrypted host, with the options that the file had",
+              code == 0 and "Encryption: enabled" in said and "(büro)" in said
+              and "Advice" not in said, out + err)
+        check("only root reads the password",
+              on("h1", "stat", "-c", "%a", "/var/lib/password")[1] == "600\n")
+        on("h1", "install", f"{BIN}/weave", "/run/weave-cli")
+        code, _, err = as_nobody("connect", "10.99.0.77")
+        check("another user changes nothing, and is told why",
+              code == 1 and "only root" in err, err)
+        code, out, err = as_nobody("status", "targets")
+        check("but may read", code == 0 and "10.99.0.77" not in out, out + err)
+        # The kernel reports uid 0 for a socket that is closed already.
+        on("h1", "pkill", "-STOP", "-F", "/run/weave/weaver.pid")
+        on("h1", "setpriv", "--reuid=65534", "bash", "-c",
+           r"printf 'POST /connect?peer=10.99.0.78 HTTP/1.1\r\n\r\n' >/dev/tcp/127.0.0.1/6784")
+        on("h1", "pkill", "-CONT", "-F", "/run/weave/weaver.pid")
+        weave("h1", "connect", "10.99.0.79")
+        check("nor by hanging up first; root may",
+              weave("h1", "status", "targets")[1] == "10.99.0.79\n")
+        weave("h1", "stop")
+        before = on("h1", "cat", CONFIG, "/var/lib/password")[1]
+        code, _, err = weave("h1", "init", ADMIN_KEY)
+        check("a second init changes nothing", code == 1 and "sets a password already" in err
+              and on("h1", "cat", CONFIG, "/var/lib/password")[1] == before, err)
+        weave("h2", "launch")
+        check("without api-access the status advises it", "api-access" in weave("h2", "status")[1])
+
+
+main(by_invitation, by_init, said_at_launch, under_systemd)

@@ -8,8 +8,8 @@ import subprocess
 import tempfile
 import time
 
-from harness import (ROOT, Transfer, check, empty_lab, lab, main, ping, pod_address, state, status,
-                     wait_for)
+from harness import (ROOT, Transfer, check, empty_lab, lab, main, netns, ping, pod_address, state,
+                     status, wait_for, weave)
 
 OLD = "the password of before"
 
@@ -42,10 +42,6 @@ def start_alone(name):
 
 def command(host, *words):
     return [f"{ROOT}/scripts/lab", "weave", host, *words]
-
-
-def weave(host, *words):
-    return subprocess.run(command(host, *words), capture_output=True, text=True, timeout=90)
 
 
 class Invitation:
@@ -186,6 +182,36 @@ def door_invited(key):
           and "invite" in done.stderr, f"{done.returncode} {done.stderr}")
 
 
+def join_tells_the_truth():
+    with tempfile.TemporaryDirectory() as folder, empty_lab():
+        state().prepare(2, OLD, "full", [])
+        state().start_host("h1", ["--resume"])
+        invitation = Invitation(f"{folder}/admin.key")
+
+        def join(closed):
+            netns.sh(*netns.command(state().host("h1").ns, "nft", "-f", "-"), stdin=(
+                "table ip t\ndelete table ip t\ntable ip t { chain c { type filter hook input "
+                f"priority 0; {closed} dport 6783 drop; }}; }}\n"))
+            return subprocess.run(
+                ["env", f"WEFT_LOG_DIR={folder}", *state().host("h2").command(
+                    f"{state().settings.bin}/weave", *invitation.line.split()[1:])],
+                capture_output=True, text=True, timeout=90)
+
+        def daemon_on_h2():
+            return lab("exec", "h2", "curl", "-s", "127.0.0.1:6784/status", fails=True)
+
+        done = join("tcp")
+        check("TCP closed: join fails, and names the port, not the invitation",
+              done.returncode == 1 and "TCP port" in done.stderr
+              and "another one" not in done.stderr, done.stderr)
+        check("the daemon that it started is not left without a password", daemon_on_h2() == "")
+        done = join("udp")
+        check("UDP closed: the same invitation admits the host, but join does not claim success",
+              done.returncode == 1 and "UDP" in done.stderr and "joined" not in done.stdout
+              and "Encryption: enabled" in daemon_on_h2(), done.stdout + done.stderr)
+        invitation.end()
+
+
 def members():
     with tempfile.TemporaryDirectory() as folder, mesh():
         key = f"{folder}/admin.key"
@@ -197,4 +223,4 @@ def members():
         door_invited(key)
 
 
-main(members)
+main(members, join_tells_the_truth)
