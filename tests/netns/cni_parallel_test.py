@@ -1,14 +1,17 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
-"""200 CNI ADDs at once over three hosts give 200 addresses, and DEL of all gives all back."""
+"""200 CNI ADDs at once over three hosts give 200 addresses, and DEL of all gives all back. 100
+at once on one host leave nothing behind."""
 import concurrent.futures
 import threading
 import time
 
+from cni_traces import Traces, settle
 from harness import (PREFIX, UNIVERSE, active, check, main, netns, pod, ring_total, running, state,
                      status)
 
 COUNT = 200
+AT_ONCE = 100
 NAMES = ("h1", "h2", "h3")
 
 
@@ -83,4 +86,31 @@ def parallel():
             check(f"del: one pod's link is left on {host.name}", len(left) == 1, str(len(left)))
 
 
-main(parallel)
+def at_once(host, bin_dir):
+    before = Traces(host)
+    containers = [(pod.container_id(f"c{n}"), f"{PREFIX}p{1000 + n}") for n in range(AT_ONCE)]
+    with concurrent.futures.ThreadPoolExecutor(8) as pool:
+        list(pool.map(lambda c: netns.add(c[1]), containers))
+    with concurrent.futures.ThreadPoolExecutor(AT_ONCE) as pool:
+        start = time.monotonic()
+        results = list(pool.map(lambda c: pod.call(host, bin_dir, "ADD", *c), containers))
+        took = time.monotonic() - start
+        during = Traces(host)
+        check(f"at once: {AT_ONCE} ADDs give as many addresses",
+              len({r["ips"][0]["address"] for r in results}) == AT_ONCE, f"{took:.1f} s")
+        check("at once: each has its link and its three rules",
+              len(during.links) == len(before.links) + AT_ONCE
+              and during.elements == before.elements + 3 * AT_ONCE,
+              f"{len(during.links)} links, {during.elements} elements")
+        list(pool.map(lambda c: pod.call(host, bin_dir, "DEL", *c), containers))
+    with concurrent.futures.ThreadPoolExecutor(8) as pool:
+        list(pool.map(lambda c: netns.delete(c[1]), containers))
+    settle(host, before, "at once: DEL of all leaves nothing")
+
+
+def one_host():
+    with running("--hosts", "1", "--password", "x"):
+        at_once(state().host("h1"), state().settings.bin)
+
+
+main(parallel, one_host)

@@ -11,7 +11,7 @@ import subprocess
 import time
 
 from harness import (PREFIX, check, lab, main, netns, pod, pod_address, running, send_datagrams,
-                     state)
+                     state, wait_for)
 from conflist import Network, PluginError, run_plugin
 
 BROADCAST = "ff:ff:ff:ff:ff:ff"
@@ -300,6 +300,9 @@ def lifetime():
           str(guarded("h1")))
     net.check(container, ns, result)
     netns.delete(other_ns)  # takes the interface with it; no DEL
+    # The kernel removes a namespace's interfaces later, one namespace at a time.
+    wait_for("an interface goes with its namespace", 30, lambda: f"vethwepl{other[:7]}" not in
+             netns.sh("ip", "-n", host.ns, "-br", "link"))
     net.delete(container, ns, result)
     check("DEL removes them, and those of whatever is gone", guarded("h1") == before)
     netns.delete(ns)

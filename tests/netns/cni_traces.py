@@ -1,0 +1,43 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Finds what containers leave behind on a host: links, addresses, rules, files, descriptors."""
+import json
+import os
+import time
+
+from harness import active, check, netns, status
+
+
+def descriptors(pid):
+    return len(os.listdir(f"/proc/{pid}/fd"))
+
+
+class Traces:
+    """All that a container may leave on a host."""
+
+    def __init__(self, host):
+        self.links = sorted(link["ifname"] for link in json.loads(
+            netns.sh("ip", "-n", host.ns, "-j", "link", "show")))
+        self.held = active(status(host.name, "ipam"))
+        rules = netns.sh(*netns.command(host.ns, "nft", "-j", "list", "table", "bridge", "weft"),
+                         check=False)
+        sets = [e["set"] for e in json.loads(rules or '{"nftables": []}')["nftables"] if "set" in e]
+        self.elements = sum(len(s.get("elem", [])) for s in sets)
+        self.rules = rules.count('"rule"')
+        self.files = sorted(os.path.join(folder, name) for folder, _, names in
+                            os.walk(f"{host.folder}/cni") for name in names
+                            if name != "pending.lock")  # which stays
+        self.descriptors = descriptors(host.record["weaver"])
+
+    def differences(self, other):
+        return {name: (value, getattr(other, name)) for name, value in vars(self).items()
+                if value != getattr(other, name)}
+
+
+def settle(host, before, statement):
+    """Idle connections to the daemon close within seconds."""
+    end = time.monotonic() + 10
+    left = before.differences(Traces(host))
+    while left and time.monotonic() < end:
+        time.sleep(0.2)
+        left = before.differences(Traces(host))
+    check(statement, not left, str(left or ""))
