@@ -2,6 +2,7 @@
 """Runs jobs, the units of a test run: several at a time, and each at most once."""
 import concurrent.futures
 import dataclasses
+import os
 import traceback
 from collections.abc import Callable, Iterable
 
@@ -30,19 +31,29 @@ class Runner:
         self._journal = journal
         self._started: set[str] = set()
 
-    def run(self, jobs: Iterable[Job], at_once: int = 1) -> None:
-        """In the order given, except that jobs which run alone come first."""
-        new = [job for job in jobs if job.key not in self._started]
-        self._started.update(job.key for job in new)
-        for job in new:
+    def run(self, jobs: Iterable[Job], at_once: int = 1, background: Iterable[Job] = ()) -> None:
+        """In the order given, except that jobs which run alone come first. `background` jobs run
+        one by one beside the others, at the lowest priority: they use the idle time."""
+        first, second = self._new(jobs), self._new(background)
+        for job in first:
             if job.alone:
                 self._run_one(job)
         pool = concurrent.futures.ThreadPoolExecutor(at_once)
+        # Linux has a priority for each thread, and its children inherit it.
+        idle = concurrent.futures.ThreadPoolExecutor(1, initializer=lambda: os.nice(19))
         try:
-            for _ in pool.map(self._run_one, [job for job in new if not job.alone]):
-                pass
+            started = [pool.submit(self._run_one, job) for job in first if not job.alone]
+            started += [idle.submit(self._run_one, job) for job in second]
+            for future in started:
+                future.result()
         finally:
-            pool.shutdown(cancel_futures=True)  # after Ctrl-C, start nothing new
+            for executor in (pool, idle):
+                executor.shutdown(wait=False, cancel_futures=True)  # after Ctrl-C
+
+    def _new(self, jobs: Iterable[Job]) -> list[Job]:
+        new = [job for job in jobs if job.key not in self._started]
+        self._started.update(job.key for job in new)
+        return new
 
     def _run_one(self, job: Job) -> None:
         if self._journal and job.key in self._journal.passed:

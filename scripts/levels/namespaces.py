@@ -16,14 +16,15 @@ TIMEOUT_SECONDS = 900
 # while it removes its 200 pods, changes to nftables wait in all namespaces of the machine.
 ALONE = ("cni_parallel", "cni_status", "pods", "reference", "swift", "swift_kernel", "swift_peers",
          "thousand")
-AT_ONCE = int(os.environ.get("WEFT_TESTS_AT_ONCE", "4"))
+AT_ONCE = int(os.environ.get("WEFT_TESTS_AT_ONCE", "6"))
 # Minutes of a core, or a Debian 13 of its own: only with --all, or by name.
 LARGE = ("fastdp_product", "firewalld", "netavark", "thousand")
 # What makes others take as long, with --all.
 LARGE_VARIABLES = {"WEFT_NAT": "all", "WEFT_NODES": "all", "WEFT_POLICY_CASES": "all"}
 LARGE_TIMEOUT_SECONDS = 3600
 # Begun first, so that none is left to run alone.
-LONG = ("cni_cycles", "swift_paths", "kube", "kube_turns", "relay", "paths")
+LONG = ("kube_turns", "kube", "cni_cycles", "chaos", "fastdp", "swift_paths", "members", "nat",
+        "heal", "policy", "underlay6", "docker", "relay", "secret", "paths")
 # The product's programs, and what makes each in a build folder.
 PROGRAMS = {"weaver": "router/daemon/weaver", "weave": "router/cli/weave",
             "weave-net": "plugin/cni/weave-net", "weave-ipam": "plugin/cni/weave-net",

@@ -14,7 +14,7 @@ BIN = f"{ROOT}/build/bin"
 CORES = int(builds.JOBS)
 
 QUICK_SEEDS = 100
-QUICK_NETNS = ("first_use", "ipam", "kill", "lab", "names", "password")
+QUICK_NETNS = ("disk", "first_use", "kill", "lab", "names", "password")
 QUICK_PROGRAMS = ("weaver", "weave", "weave-net")
 CI_SEEDS = 1000
 # Worth running on sanitized programs too: hostile input, crashes, many requests at once.
@@ -44,18 +44,21 @@ class Tiers:
         """`whole`: with the sizes of --all."""
         self._level("style", lambda: [*style.jobs(), style.tidy_job(whole)])
         self._test_programs(builds.ASAN, ("unit", "golden", "sim"))
-        self._level("sim", lambda: [sim.histories_job(1, CI_SEEDS), sim.mutants_job(),
-                                    sim.members_job(10_000 if whole else 1_000)])
         self._fuzz(60 if whole else 5)
         if not self._names:
             self._test_programs(builds.ASAN, ("netns",))
-        if not {"deploy", "netns", "fresh", "kernels"} & {*self._levels}:
+        if not {"sim", "deploy", "netns", "fresh", "kernels"} & {*self._levels}:
             return
         if not self._built(builds.RELEASE):
             return
-        self._level("deploy", lambda: deploy.jobs(BIN, self._names), CORES)
-        self._level("netns", lambda: namespaces.jobs("release", BIN, self._names, whole),
-                    CORES if whole else namespaces.AT_ONCE)
+        computing = [job for job in (
+            sim.histories_job(1, CI_SEEDS), sim.mutants_job(),
+            sim.members_job(10_000 if whole else 1_000), *deploy.jobs(BIN, self._names),
+        ) if job.level in self._levels]
+        waiting = namespaces.jobs("release", BIN, self._names, whole)
+        with self._stage("netns, beside sim and deploy"):
+            self._runner.run(waiting if "netns" in self._levels else [],
+                             CORES if whole else namespaces.AT_ONCE, computing)
         self._level("fresh", lambda: deploy.fresh_jobs(BIN, self._names,
                                                        whole or bool(self._names)))
         if "kernels" in self._levels:
