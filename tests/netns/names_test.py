@@ -13,8 +13,8 @@ import urllib.request
 from collections import Counter
 
 import dns
-from harness import (PREFIX, ROOT, check, main, metric, netns, pod, resident_mb, running, state,
-                     wait_for)
+from harness import (PREFIX, ROOT, check, lab, main, metric, netns, pod, resident_mb, running,
+                     state, wait_for)
 
 BIN = os.environ.get("WEFT_BIN", f"{ROOT}/build/bin")
 H1, H2 = f"{PREFIX}h1", f"{PREFIX}h2"
@@ -186,6 +186,27 @@ def by_cni():
     wait_for("CNI: DEL ends it", 1, lambda: found(H2, "h2", f"cniweb.{DOMAIN}") == [])
 
 
+def lost_without_del():
+    host = state().host("h1")
+    lost, lives = pod.container_id("lost"), pod.container_id("lives")
+    ns = f"{PREFIX}p900"
+    netns.add(ns)
+    arguments = "IgnoreUnknown=1;K8S_POD_NAME=pair"
+    pod.call(host, BIN, "ADD", lost, ns, arguments=arguments)
+    result = pod.call(host, BIN, "ADD", lives, THIRD, arguments=arguments)
+    wait_for("no DEL: a name has two addresses", 1,
+             lambda: len(found(H2, "h2", f"pair.{DOMAIN}")) == 2)
+    lab("kill", "h1")
+    netns.ip(ns, "link del eth0")
+    netns.delete(ns)
+    lab("start", "h1")
+    wait_for("no DEL: after the restart it has that of the running container alone", 10,
+             lambda: found(H2, "h2", f"pair.{DOMAIN}")
+             == [result["ips"][0]["address"].split("/")[0]])
+    for container, where in ((lost, ns), (lives, THIRD)):
+        pod.call(host, BIN, "DEL", container, where, arguments=arguments)
+
+
 def other_servers():
     with dns.serving(H1, "127.0.0.2", None) as silent, dns.serving(H1, "127.0.0.3", "192.0.2.80"):
         start = time.monotonic()
@@ -255,6 +276,7 @@ def names():
             many_addresses()
             containers(folder)
             by_cni()
+            lost_without_del()
             other_servers()
             check("idle: under 20 MB", resident_mb("h1") < 20, f"{resident_mb('h1'):.1f} MB")
             taken_port()

@@ -8,6 +8,7 @@
 
 #include "base/ident.h"
 #include "base/text.h"
+#include "router/client/guard_records.h"
 #include "router/daemon/log.h"
 #include "router/daemon/names/host_resolver.h"
 #include "router/daemon/status/format.h"
@@ -79,6 +80,7 @@ NameService::NameService(const Parts& parts)
       switch_(parts.stored.name_server),
       containers_(net::attached_link_name, parts.stored.attached),
       containers_stored_(parts.stored.attached),
+      cni_state_dir_(parts.options.cni_state_dir),
       helper_(parts.loop) {
   if (!options_.names) return;
   if (serves()) open_server(false, [](const std::string&) {});
@@ -279,6 +281,7 @@ host_watch::Finding NameService::look_at_containers() {
   std::set<std::string> interfaces;
   for (const net::Link& link : *links)
     interfaces.insert(link.name);
+  if (!std::exchange(looked_, true) && options_.names) remove_names_of_lost_containers(interfaces);
   // Whom a CNI plugin has joined since: its DEL releases the address.
   std::erase_if(holders, [&](const std::string& holder) {
     return !interfaces.contains(net::attached_link_name(holder)) &&
@@ -299,6 +302,20 @@ host_watch::Finding NameService::look_at_containers() {
     containers_stored_ = std::move(known);
   }
   return {};
+}
+
+// After a power cut a runtime may never call DEL. The addresses stay held for it or for GC.
+void NameService::remove_names_of_lost_containers(const std::set<std::string>& interfaces) {
+  std::map<std::string, bool> alive;
+  for (const attachments::GuardRecord& record : attachments::read_guard_records(cni_state_dir_))
+    alive[record.container] |= interfaces.contains(record.host_name);
+  for (const std::string& container : peer_.names()->table().containers_here()) {
+    const auto found = alive.find(container);
+    if (found == alive.end() || found->second) continue;
+    log(LogLevel::info, "dns",
+        "removed the names of " + printable(container) + ", which stopped while weaver was down");
+    remove_names({.container = container, .address = {}, .name = {}}, [] {});
+  }
 }
 
 void NameService::on_ended(const std::string& holder) {

@@ -76,6 +76,7 @@ class NameService final : public NameControl {
   std::vector<std::string> problems() const;
   std::vector<std::string> server_problems() const;
   host_watch::Finding look_at_containers();
+  void remove_names_of_lost_containers(const std::set<std::string>& interfaces);
   void on_ended(const std::string& holder);
   void tend_host_resolver();
   void tell_skew();
@@ -96,6 +97,8 @@ class NameService final : public NameControl {
   std::map<Endpoint, std::string> closed_;  // where it could not be opened, and why
   AttachedContainers containers_;
   std::set<std::string> containers_stored_;
+  std::string cni_state_dir_;
+  bool looked_ = false;          // at the containers, since the start
   bool awaits_address_ = false;  // for the bridge
   // The host's own resolver.
   io::HelperThread helper_;
