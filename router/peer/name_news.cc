@@ -12,9 +12,22 @@ namespace {
 constexpr Duration kSweepEvery = std::chrono::minutes(1);
 // Who hears more names at once has just come, and tells them to nobody: others compare in a while.
 constexpr std::size_t kPassedOnMax = 256;
+constexpr std::int64_t kClockStepMin = 60;                // seconds
 constexpr std::int64_t kTimeMax = std::int64_t{1} << 40;  // far beyond any clock, in seconds
 
 }  // namespace
+
+std::optional<Bytes> NameNews::set_clock(TimePoint now, WallOffset wall) {
+  const std::int64_t step = wall.unix_seconds(now) - unix_time(now);
+  wall_ = wall;
+  if (std::abs(step) < kClockStepMin) return std::nullopt;
+  if (skew_) skew_->seconds -= step;
+  if (skew_ && std::abs(skew_->seconds) <= kClockDifferenceMax.count()) skew_.reset();
+  if (table_.size() == 0) return std::nullopt;
+  Entries own = table_.entries();
+  std::erase_if(own, [&](const names::Entry& entry) { return entry.origin != self_; });
+  return message(now, std::move(own));
+}
 
 NameNews::Entries NameNews::restore(TimePoint now, const std::vector<StoreName>& stored,
                                     const Holder& holder) {
@@ -79,7 +92,13 @@ NameNews::Heard NameNews::on_message(TimePoint now, PeerName from, ByteView mess
     std::erase_if(removed, [](const names::Entry& entry) { return entry.alive(); });
     return merge(now, removed, known);
   }
+  if (skew_ && skew_->peer == from) skew_.reset();
   return merge(now, told->entries, known);
+}
+
+void NameNews::on_peer_gone(PeerName peer) {
+  table_.forget(peer);
+  if (skew_ && skew_->peer == peer) skew_.reset();
 }
 
 NameNews::Heard NameNews::on_topology(TimePoint now, const Known& known) {

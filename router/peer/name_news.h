@@ -45,8 +45,9 @@ class NameNews {
 
   NameNews(PeerName self, WallOffset wall) : self_(self), wall_(wall), table_(self) {}
 
-  // The clock may be set while we run.
-  void set_clock(WallOffset wall) { wall_ = wall; }
+  // The clock may be set while we run. After a step this returns a broadcast of this host's
+  // names: others may have ignored them, and learn from it that the clocks agree again.
+  std::optional<Bytes> set_clock(TimePoint now, WallOffset wall);
 
   // These return the entries of this host that have changed: to be stored, and told to all.
   // Names of an earlier run. Versions that know no names may have run since: those whose address
@@ -66,7 +67,7 @@ class NameNews {
   Heard on_message(TimePoint now, PeerName from, ByteView message, const Known& known);
   // Hosts may have become known.
   Heard on_topology(TimePoint now, const Known& known);
-  void on_peer_gone(PeerName peer) { table_.forget(peer); }
+  void on_peer_gone(PeerName peer);
 
   void on_deadline(TimePoint now);
   std::optional<TimePoint> next_deadline() const { return sweep_at_; }

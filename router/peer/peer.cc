@@ -140,6 +140,15 @@ void Peer::remove_names(TimePoint now, const names::Selection& which, PeerEffect
   settle(now, raised, out);
 }
 
+void Peer::set_clock(TimePoint now, WallOffset wall, PeerEffects& out) {
+  auto names = name_news_ ? name_news_->set_clock(now, wall) : std::nullopt;
+  if (!names) return;
+  gossip::Effects raised;
+  node_.broadcast_message(now, gossip::Channel::nameserver, node_.name(), std::move(*names),
+                          raised);
+  settle(now, raised, out);
+}
+
 void Peer::mute_ipam(TimePoint now, bool muted, PeerEffects& out) {
   if (std::exchange(muted_, muted) == muted || muted || !allocator_) return;
   on_mesh(now, out, &gossip::Node::broadcast, gossip::Channel::ipam);

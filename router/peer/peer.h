@@ -114,9 +114,7 @@ class Peer final : private gossip::ChannelStates, private ipam::MeshView {
                     const std::string& name, PeerEffects& out);
   void remove_names(TimePoint now, const names::Selection& which, PeerEffects& out);
   // Call it now and then: somebody may set the clock.
-  void set_clock(WallOffset wall) {
-    if (name_news_) name_news_->set_clock(wall);
-  }
+  void set_clock(TimePoint now, WallOffset wall, PeerEffects& out);
 
   // Mutes IPAM while the state cannot be stored: other peers get neither messages about addresses
   // nor addresses from us, since after a crash we would know less than they. Their messages are

@@ -95,7 +95,8 @@ void NameService::watch(host_watch::HostWatcher& watcher) {
 
 void NameService::on_upkeep() {
   if (!options_.names) return;
-  peer_.set_clock(loop_.wall_offset());
+  engine_.with_peer(
+      [this](TimePoint now, auto& out) { peer_.set_clock(now, loop_.wall_offset(), out); });
   tell_skew();
   if (!serves()) return;
   follow_addresses();

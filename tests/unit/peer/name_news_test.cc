@@ -63,7 +63,7 @@ TEST_CASE("name news: a clock that is far off costs the names, and is remembered
   REQUIRE(b.skew().has_value());
   CHECK(b.skew()->peer == kA);
   CHECK(b.skew()->seconds == 3600);
-  b.set_clock({kWall.since_epoch + 1h});
+  b.set_clock(kStart, {kWall.since_epoch + 1h});
   CHECK(b.on_message(kStart, kA, told("db.x.", {kWall.since_epoch + 1h}), kAll).foreign.size() ==
         1);
   const Bytes endless = names::write_table({.sent = std::numeric_limits<std::int64_t>::min()});
@@ -78,10 +78,28 @@ TEST_CASE("name news: a clock that is far off does not keep a removed name alive
   NameNews b(kB, kWall);
   b.on_message(kStart, kA, a.message(kStart, a.add("c1", kWeb, "web.x.", nobody).value()), kAll);
   REQUIRE(living(b) == 1);
-  a.set_clock({kWall.since_epoch + 1h});
+  a.set_clock(kStart, {kWall.since_epoch + 1h});
   b.on_message(kStart, kA, a.message(kStart, a.remove(kStart, {})), kAll);
   CHECK(b.skew().has_value());
   CHECK(living(b) == 0);
+}
+
+TEST_CASE("name news: a clock that is corrected ends the complaint on both hosts at once") {
+  const auto nobody = [](Ipv4Addr) {
+    return std::string();
+  };
+  NameNews a(kA, {kWall.since_epoch + 1h});
+  NameNews b(kB, kWall);
+  b.on_message(kStart, kA, a.message(kStart, a.add("c1", kWeb, "web.x.", nobody).value()), kAll);
+  a.on_message(kStart, kB, b.message(kStart, {}), kAll);
+  REQUIRE((a.skew() && b.skew() && living(b) == 0));
+  CHECK_FALSE(a.set_clock(kStart, {kWall.since_epoch + 1h + 1s}).has_value());
+  const auto broadcast = a.set_clock(kStart, kWall);
+  CHECK_FALSE(a.skew().has_value());
+  REQUIRE(broadcast.has_value());
+  b.on_message(kStart, kA, *broadcast, kAll);
+  CHECK_FALSE(b.skew().has_value());
+  CHECK(living(b) == 1);
 }
 
 TEST_CASE("name news: names that come before their host are taken when it has come") {
