@@ -143,7 +143,7 @@ TEST_CASE("direct paths: random histories: a frame arrives at most once, and no 
     count();
     CHECK(arrived.size() > 20);
     for (const auto& [size, times] : arrived)
-      CHECK_MESSAGE(times == 1, "the frame of ", +size, " bytes");
+      CHECK(times == 1);
     for (const std::string& text : line.world.host(1).log) {
       const bool readable =
           text.find(": relay to") != text.npos && text.find("type 0x88b6") == text.npos;
