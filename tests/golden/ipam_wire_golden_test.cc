@@ -40,7 +40,8 @@ void check_state(const GossipState& state, const nlohmann::json& c) {
   CHECK(state.now == c["now"].get<std::int64_t>());
   REQUIRE(state.nicknames.size() == c["nicknames"].size());
   for (const auto& item : c["nicknames"].items()) {
-    CHECK(state.nicknames.at(PeerName::from_u48(std::stoull(item.key()))) == item.value());
+    const PeerName peer = PeerName::from_u48(std::stoull(item.key()));
+    CHECK(state.nicknames.at(peer) == item.value().get<std::string>());
   }
   REQUIRE(state.paxos.has_value() == c.contains("paxos"));
   if (state.paxos) {

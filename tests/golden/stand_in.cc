@@ -328,7 +328,7 @@ void StandIn::take(const ipam::effect::Reply& reply) {
   auto expected = expected_.find(reply.id.value);
   REQUIRE(expected != expected_.end());
   if (const auto* got = std::get_if<ipam::effect::Allocated>(&reply.outcome)) {
-    CHECK(got->address.text() == expected->second);
+    CHECK(got->address.text() == expected->second.get<std::string>());
   } else if (const auto* taken = std::get_if<ipam::effect::TakenOver>(&reply.outcome)) {
     CHECK(taken->addresses == expected->second.get<std::uint64_t>());
   } else {
