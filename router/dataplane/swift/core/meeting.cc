@@ -50,7 +50,7 @@ void Meeting::on_own_addresses(TimePoint now, const OwnAddresses& own, MeetingEf
   theirs_ = own.worth_trying(asked_);
   their_port_kept_ = keeps_port(asked_);
   state_ = State::knocking;
-  knock(kKnockTimeToLive, out);
+  knock(kKnockTimesToLive.at(knock_choice_), out);
   out.candidates = ours_;
   deadline_ = now + kKnockAgain;
   until_ = now + kKnockFor;
@@ -74,10 +74,11 @@ void Meeting::on_ask(TimePoint now, const Candidates& theirs, MeetingEffects& ou
     return;
   }
   // However often a member asks, it does not make us send more than its due.
-  const bool soon = asked_at_ && !met_ && now - *asked_at_ < kBackOffMin;
+  const bool soon = asked_at_ && !met_ && now - *asked_at_ < ask_pause_;
   if (soon || theirs.number < asked_.number) return;
   asked_ = theirs;
   asked_at_ = now;
+  ask_pause_ = met_ ? kBackOffAfterLoss : std::min(2 * ask_pause_, Duration(kBackOffMin));
   met_ = false;
   look(out);
 }
@@ -196,7 +197,7 @@ void Meeting::end_path(TimePoint now, MeetingEffects& out) {
          .text = "no answer any more by the direct path to " + to.text() + ": relays carry it on"});
   }
   const bool settled = now - *since >= kSettled;
-  if (settled) back_off_ = kBackOffMin;
+  if (!std::exchange(lost_before_, true) || settled) back_off_ = kBackOffAfterLoss;
   if (asks_ && in_use_ && (settled || !hurried_)) {
     hurried_ = true;
     return look(out);
@@ -255,7 +256,10 @@ void Meeting::on_deadline(TimePoint now, MeetingEffects& out) {
       if (now < until_) return probe_all(now, out);
       return fail(now, why_nothing_came(), out);
     case State::knocking:
-      if (now >= until_) return fail(now, why_nothing_came(), out);
+      if (now >= until_) {
+        knock_choice_ = (knock_choice_ + 1) % kKnockTimesToLive.size();
+        return fail(now, why_nothing_came(), out);
+      }
       knock(0, out);
       deadline_ = std::min(now + kKnockEvery, until_);
       return;

@@ -7,9 +7,10 @@
 //
 //     lower name:  idle ─frames─▶ looking ─▶ asked ─answer─▶ probing ─echo───▶ path
 //     the other:   idle ───ask──▶ looking ─▶ knocking ─────── heartbeat ─────▶ path
-//                    nothing came, or the path is lost: waits 2 min … 1 h
+//                    nothing came: waits 2 min … 1 h; from 20 s if a path has worked
 #pragma once
 
+#include <array>
 #include <cstdint>
 #include <optional>
 #include <string>
@@ -38,8 +39,9 @@ class Meeting {
   static constexpr int kAsks = 3;
   static constexpr std::chrono::milliseconds kProbeEvery{100};
   static constexpr std::chrono::seconds kProbeFor{2};
-  // Past the own router, and not as far as the other's.
-  static constexpr std::uint8_t kKnockTimeToLive = 5;
+  // Past the own router, and not as far as the other's. Neither distance is known, so an attempt
+  // that fails is followed by one with the next value.
+  static constexpr std::array<std::uint8_t, 3> kKnockTimesToLive{5, 2, 3};
   // A carrier's NAT may be further away: later knocks go all the way.
   static constexpr std::chrono::seconds kKnockAgain{1};
   static constexpr std::chrono::milliseconds kKnockEvery{200};
@@ -47,6 +49,9 @@ class Meeting {
   // Who goes on trying keeps a wrong port alive in a NAT.
   static constexpr std::chrono::minutes kBackOffMin{2};
   static constexpr std::chrono::minutes kBackOffMax{60};
+  // What took a working path is often over soon. The third attempt comes after kBackOffMin, when
+  // older versions answer again.
+  static constexpr std::chrono::seconds kBackOffAfterLoss{20};
   // A path that was up for this long is sought anew at once when it is lost.
   static constexpr std::chrono::seconds kSettled{60};
   // Addresses that one attempt tries: those that were named, and one from which something came.
@@ -109,7 +114,9 @@ class Meeting {
   Candidates ours_;   // of this attempt
   Candidates asked_;  // by the other host, the latest
   std::optional<TimePoint> asked_at_;
-  bool met_ = false;  // that attempt led to a path
+  bool met_ = false;                  // that attempt led to a path
+  Duration ask_pause_ = kBackOffMin;  // if not, the next ask counts after this time
+  std::size_t knock_choice_ = 0;      // among kKnockTimesToLive
   bool their_port_kept_ = true;
   std::vector<Endpoint> theirs_;  // worth trying
   std::uint64_t number_ = 0;      // of our latest probe
@@ -120,6 +127,7 @@ class Meeting {
   std::optional<Path> path_;
   std::optional<TimePoint> up_since_;
   bool hurried_ = false;  // the latest attempt was made at once after a loss
+  bool lost_before_ = false;
   Duration back_off_ = kBackOffMin;
   std::string trouble_;
 };

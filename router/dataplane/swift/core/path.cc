@@ -70,7 +70,7 @@ void Path::begin_probing(TimePoint now, TunnelEffects& out) {
     state_ = State::probing;
     retry_at_.reset();
     echoes_ = 0;
-    good_at_ = now;
+    good_at_ = answered_at_ = now;
     // This may be another path than before.
     mtu_ = new_search();
     translated_ = false;
@@ -234,6 +234,7 @@ void Path::on_echo(TimePoint now, const Probe& echo, TunnelEffects& out) {
 
 void Path::on_good(TimePoint now, const Sent& sent, Endpoint seen) {
   good_at_ = std::max(good_at_, sent.at);
+  answered_at_ = now;
   note_beat(false);
   if (state_ == State::up) heartbeat_at_ = next_heartbeat();
   round_trip_ = now - sent.at;
@@ -271,7 +272,7 @@ void Path::on_path_mtu(TimePoint now, int mtu, TunnelEffects& out) {
 }
 
 void Path::check_silence(TimePoint now, TunnelEffects& out) {
-  if (now - good_at_ >= silence_max()) go_down(now, out);
+  if (now - answered_at_ >= silence_max()) go_down(now, out);
 }
 
 void Path::on_deadline(TimePoint now, TunnelEffects& out) {
@@ -313,7 +314,7 @@ std::optional<TimePoint> Path::next_deadline() const {
     case State::up:
       break;
   }
-  auto next = earliest(heartbeat_at_, good_at_ + silence_max());
+  auto next = earliest(heartbeat_at_, answered_at_ + silence_max());
   return earliest(next, earliest(mtu_.next_deadline(), ports_.next_deadline()));
 }
 

@@ -48,7 +48,8 @@ class Path {
   static constexpr std::chrono::milliseconds kWithHeartbeat{900};
   // Interval while an answer is missing: a dozen must be lost before a neighbour counts as lost.
   static constexpr std::chrono::milliseconds kHeartbeatAgain{250};
-  // The maximum age of the latest answered heartbeat.
+  // The longest time without an answer to a heartbeat. A late answer counts from its arrival: a
+  // full uplink delays all of them by seconds, and the path still works.
   static constexpr std::chrono::seconds kSilenceMax{3};
   static constexpr std::chrono::milliseconds kSilenceMaxDirect{1500};
   static constexpr std::chrono::seconds kProbingMax{3};
@@ -134,7 +135,8 @@ class Path {
   std::uint8_t stream_ = 0;         // of the next heartbeat
   int echoes_ = 0;                  // since probing began
   bool was_up_ = false;
-  TimePoint good_at_;  // when the latest answered heartbeat was sent, or probing began
+  TimePoint good_at_;      // when the latest answered heartbeat was sent, or probing began
+  TimePoint answered_at_;  // when its answer came
   TimePoint up_since_;
   std::optional<TimePoint> heartbeat_at_;
   std::optional<TimePoint> retry_at_;

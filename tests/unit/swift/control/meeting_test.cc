@@ -3,6 +3,8 @@
 // Both together, behind routers, are in tests/unit/dataplane/direct_test.cc.
 #include "router/dataplane/swift/core/meeting.h"
 
+#include <map>
+
 #include <doctest/doctest.h>
 
 #include "router/dataplane/swift/core/wire.h"
@@ -69,6 +71,30 @@ struct Host {
     return all;
   }
 
+  void echo(Endpoint from, const Probe& probe) {
+    const bool sized = probe.kind == ProbeKind::mtu_probe;
+    meeting.on_probe(now, 0, from,
+                     {.kind = sized ? ProbeKind::mtu_echo : ProbeKind::echo,
+                      .main_port = true,
+                      .number = probe.number,
+                      .packet_size = probe.packet_size,
+                      .seen = at("192.0.2.1:45000")},
+                     out);
+  }
+  // Time passes, and the other host answers each probe after `delay`.
+  void answer_from(Endpoint far, Duration d, Duration delay = 0s) {
+    for (const TimePoint end = now + d; now < end; now += 50ms) {
+      meeting.on_deadline(now, out);
+      for (const ProbeOut& probe : std::exchange(out.probes, {})) {
+        CHECK(probe.way.to == far);
+        if (probe.probe.kind != ProbeKind::echo) under_way.emplace(now + delay, probe.probe);
+      }
+      while (!under_way.empty() && under_way.begin()->first <= now)
+        echo(far, under_way.extract(under_way.begin()).mapped());
+    }
+  }
+
+  std::multimap<TimePoint, Probe> under_way;
   TimePoint now{1h};
   OwnAddresses own{kPort, {*IpNet::parse("10.32.0.0/12")}};
   Meeting meeting;
@@ -156,7 +182,7 @@ TEST_CASE("meeting: the asked one: opens its router first, and repeats an answer
   CHECK(host.out.look);
   host.tell_addresses();
   REQUIRE(host.out.knocks.size() == 1);
-  CHECK(host.out.knocks.front().way.time_to_live == Meeting::kKnockTimeToLive);
+  CHECK(host.out.knocks.front().way.time_to_live == 5);
   CHECK(host.out.knocks.front().stream == kNamingStream);
   REQUIRE(host.out.candidates);
   CHECK(host.out.candidates->answer);
@@ -172,6 +198,39 @@ TEST_CASE("meeting: the asked one: opens its router first, and repeats an answer
   }
 }
 
+TEST_CASE("meeting: the asked one: tries another time to live after each failure") {
+  Host host(false);
+  std::uint64_t number = 0;
+  for (const int expected : {5, 2, 3, 5}) {
+    host.hear(named({"198.51.100.1:45000"}), false, ++number);
+    host.tell_addresses();
+    REQUIRE(host.out.knocks.size() == 1);
+    CHECK(host.out.knocks.front().way.time_to_live == expected);
+    CHECK(host.pass(2min).failed == 1);
+  }
+}
+
+TEST_CASE("meeting: the asked one: answers the early attempts that follow the loss of a path") {
+  Host host(false);
+  const Endpoint far = at("198.51.100.1:45000");
+  host.hear(named({"198.51.100.1:45000"}), false, 1);
+  host.tell_addresses();
+  host.meeting.on_probe(host.now, 0, far, {.main_port = true, .number = 1}, host.out);
+  host.answer_from(far, 1s);
+  REQUIRE(host.meeting.up());
+  host.pass(3s);
+  std::uint64_t number = 1;
+  for (const auto pause : {20s, 40s, 80s, 120s, 120s}) {
+    host.hear(named({"198.51.100.1:45000"}), false, ++number);
+    REQUIRE(host.out.look);
+    host.tell_addresses();
+    host.pass(pause - 1s);
+    host.hear(named({"198.51.100.1:45000"}), false, ++number);
+    CHECK_FALSE(host.out.look);
+    host.pass(1s);
+  }
+}
+
 TEST_CASE("meeting: a path: is followed, lost, sought again at once, and ends with the frames") {
   Host host(true);
   host.meeting.set_in_use(true, host.out);
@@ -180,27 +239,8 @@ TEST_CASE("meeting: a path: is followed, lost, sought again at once, and ends wi
   const Probe first = host.out.knocks.front().probe;
   host.out = {};
   const Endpoint far = at("198.51.100.1:46000");  // its NAT gave it another port
-  const auto echo = [&](const Probe& probe) {
-    const bool sized = probe.kind == ProbeKind::mtu_probe;
-    host.meeting.on_probe(host.now, 0, far,
-                          {.kind = sized ? ProbeKind::mtu_echo : ProbeKind::echo,
-                           .main_port = true,
-                           .number = probe.number,
-                           .packet_size = probe.packet_size,
-                           .seen = at("192.0.2.1:45000")},
-                          host.out);
-  };
-  const auto answer_all = [&](Duration d) {
-    for (const TimePoint end = host.now + d; host.now < end; host.now += 50ms) {
-      host.meeting.on_deadline(host.now, host.out);
-      for (const ProbeOut& probe : std::exchange(host.out.probes, {})) {
-        CHECK(probe.way.to == far);
-        echo(probe.probe);
-      }
-    }
-  };
-  echo(first);
-  answer_all(1s);
+  host.echo(far, first);
+  host.answer_from(far, 1s);
   REQUIRE(host.meeting.up());
   CHECK(host.meeting.remote() == far);
   CHECK(host.out.made == 1);
@@ -209,6 +249,20 @@ TEST_CASE("meeting: a path: is followed, lost, sought again at once, and ends wi
     CHECK(sent.lost == 1);
     CHECK(sent.look);
     CHECK_FALSE(host.meeting.up());
+    for (const auto pause : {20s, 40s, 80s}) {
+      host.tell_addresses();
+      CHECK_FALSE(host.pass(pause).look);
+      CHECK(host.pass(3s).look);
+    }
+  }
+  SUBCASE("an uplink whose queue grows to four seconds") {
+    for (Duration delay = 0s; delay <= 4s; delay += 250ms) {
+      host.answer_from(far, 500ms, delay);
+      CHECK(host.meeting.up());
+    }
+    host.answer_from(far, 30s, 4s);
+    CHECK(host.meeting.up());
+    CHECK(host.out.made == 1);
   }
   SUBCASE("unused") {
     host.meeting.set_in_use(false, host.out);
