@@ -14,11 +14,11 @@ from .tally import ROOT, Outcome
 TIMEOUT_SECONDS = 900
 # Most of them wait most of the time; these run by themselves. They measure, but for cni_parallel:
 # while it removes its 200 pods, changes to nftables wait in all namespaces of the machine.
-ALONE = ("cni_parallel", "cni_status", "pods", "reference", "swift", "swift_kernel", "swift_peers",
-         "thousand")
+ALONE = ("cni_parallel", "cni_status", "overload", "pods", "reference", "swift", "swift_kernel",
+         "swift_peers", "thousand")
 AT_ONCE = int(os.environ.get("WEFT_TESTS_AT_ONCE", "6"))
 # Minutes of a core, or a Debian 13 of its own: only with --all, or by name.
-LARGE = ("fastdp_product", "firewalld", "netavark", "thousand")
+LARGE = ("fastdp_product", "firewalld", "netavark", "overload", "thousand")
 # What makes others take as long, with --all.
 LARGE_VARIABLES = {"WEFT_NAT": "all", "WEFT_NODES": "all", "WEFT_POLICY_CASES": "all"}
 LARGE_TIMEOUT_SECONDS = 3600
