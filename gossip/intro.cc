@@ -19,6 +19,7 @@ constexpr std::string_view kRings = "ring1";
 constexpr std::string_view kUdp6 = "udp6";
 constexpr std::string_view kPods6 = "pods6=";
 constexpr std::string_view kRingId = "ringid=";
+constexpr std::string_view kOption = "option:";
 
 // Reads the values of a feature map one after the other; the first fault is kept.
 class FeatureReader {
@@ -74,6 +75,18 @@ void read_identity(FeatureReader& reader, Introduction& intro) {
   intro.conn_id = reader.number("ConnID");
 }
 
+// "name=value". The value ends up in a configuration file, so nothing in it may need quoting.
+void read_mesh_option(std::string_view text, MeshOptions& options) {
+  constexpr std::string_view kAllowed =
+      "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789.:/_-";
+  const auto parts = split(text, '=');
+  const auto is_plain = [&](std::string_view part) {
+    return !part.empty() && part.find_first_not_of(kAllowed) == std::string_view::npos;
+  };
+  if (parts.size() != 2 || !std::ranges::all_of(parts, is_plain)) return;
+  if (options.size() < kMeshOptionsMax) options.emplace(parts[0], parts[1]);
+}
+
 void read_extensions(std::string_view text, Introduction& intro) {
   for (auto extension : split(text, ' ')) {
     intro.delta = intro.delta || extension == kDelta;
@@ -82,6 +95,9 @@ void read_extensions(std::string_view text, Introduction& intro) {
     intro.rings = intro.rings || extension == kRings;
     intro.udp6 = intro.udp6 || extension == kUdp6;
     if (extension.starts_with(kRingId)) intro.ring_id = parse_u64(extension.substr(kRingId.size()));
+    if (extension.starts_with(kOption)) {
+      read_mesh_option(extension.substr(kOption.size()), intro.options);
+    }
     if (!extension.starts_with(kPods6)) continue;
     const auto prefix = IpNet::parse(extension.substr(kPods6.size()));
     if (prefix && prefix->family() == Family::ipv6 && prefix->is_subnet()) intro.pods6 = prefix;
@@ -98,6 +114,8 @@ std::vector<std::string> extensions_of(const Introduction& ours) {
   if (ours.pods6) words.push_back(std::string(kPods6) + ours.pods6->text());
   if (ours.delta && ours.ring_id)
     words.push_back(std::string(kRingId) + std::to_string(*ours.ring_id));
+  for (const auto& [name, value] : ours.options)
+    words.push_back(std::string(kOption).append(name).append("=").append(value));
   return words;
 }
 

@@ -23,6 +23,11 @@ inline constexpr const char* kCollisionCure =
     "if one is a copy of the other, run weave reset --copy there and launch it again; else give "
     "one of them another --name";
 
+// Options of weaver by name, which a host that is invited adopts: "ipalloc-range". Names and values
+// have no other characters than letters, digits and ".:/_-".
+using MeshOptions = std::map<std::string, std::string>;
+inline constexpr std::size_t kMeshOptionsMax = 16;
+
 struct Introduction {
   PeerName name;
   std::string nickname;
@@ -38,6 +43,7 @@ struct Introduction {
   bool udp6 = false;                       // carries frames over IPv6
   std::optional<IpNet> pods6{};            // the prefix of its pods' IPv6 addresses
   std::optional<std::uint64_t> ring_id{};  // see ChannelStates; older peers do not tell
+  MeshOptions options{};                   // only while the sender has an invitation open
 };
 
 // Why a peer was refused, in words that name both sides if both matter.

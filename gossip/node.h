@@ -61,7 +61,8 @@ struct NodeConfig {
   trust::StoredTrust trust{};  // from an earlier run
   SocketFamilies families{};   // by which this host can have links
   std::optional<IpNet>
-      pods6{};  // the prefix of our pods' IPv6 addresses, for neighbours to compare
+      pods6{};            // the prefix of our pods' IPv6 addresses, for neighbours to compare
+  MeshOptions options{};  // for hosts that we invite
 };
 
 // Why a link ends.
@@ -152,6 +153,8 @@ class Node {
   MeshStatus status(TimePoint now) const;
   SecretStatus secret_status() const { return trust_.status(); }
   const trust::Members& members() const { return trust_.members(); }
+  // The options of the host whose invitation we have followed, until we restart.
+  const MeshOptions& inviter_options() const { return inviter_options_; }
   bool revoked() const { return trust_.revoked(); }
   std::optional<crypto::HostKey> host_key() const {
     return config_.host_key ? std::optional(config_.host_key->public_key()) : std::nullopt;
@@ -313,6 +316,7 @@ class Node {
   std::optional<TimePoint> connector_ran_at_;
   Discovery discovery_;
   AddressBook book_;
+  MeshOptions inviter_options_;
 };
 
 }  // namespace weft::gossip

@@ -40,6 +40,7 @@ TrustExchange::TrustExchange(trust::Members::Options options, Rng& rng, const To
       rng_(rng),
       topology_(topology),
       routes_(routes),
+      revoked_(options.stored.revoked),
       members_(std::move(options)),
       refused_hosts_(members_) {}
 
@@ -88,9 +89,7 @@ void TrustExchange::on_event_end() {
 std::optional<LinkSecurity> TrustExchange::security(TimePoint now, bool outbound) {
   if (!encrypts()) return std::nullopt;
   auto secrets = members_.charter().secrets;
-  if (!outbound && invitation_ && now < invitation_->until) {
-    secrets.push_back(invitation_->secret);
-  }
+  if (!outbound && invites(now)) secrets.push_back(invitation_->secret);
   return LinkSecurity{.secrets = std::move(secrets),
                       .keys = crypto::KeyPair::generate(rng_),
                       .host = host_,
@@ -119,8 +118,7 @@ std::optional<LinkSecurity> TrustExchange::call_back_security(TimePoint now) {
 // An invitation counts for a host with a key alone: another one could not be given the secrets.
 void TrustExchange::recognise_guest(TimePoint now, Peer& peer) const {
   auto& who = peer.who;
-  who.invited =
-      invitation_ && now < invitation_->until && who.secret == invitation_->digest && who.key;
+  who.invited = invites(now) && who.secret == invitation_->digest && who.key;
   if (who.invited) who.secret = trust::digest_of(members_.charter().secrets.front());
 }
 
@@ -207,7 +205,7 @@ Result<> TrustExchange::invite(TimePoint now, crypto::Password secret, Duration 
   if (charter.secrets.size() >= trust::kSecretsMax) {
     return refused("too many secrets are accepted: first weave secret finish");
   }
-  if (invitation_ && now < invitation_->until) {
+  if (invites(now)) {
     return refused("another invitation is open on this host: wait for it, or end that command");
   }
   const auto digest = trust::digest_of(secret);

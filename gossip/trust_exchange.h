@@ -104,6 +104,7 @@ class TrustExchange {
   // Lets one host in that proves `secret` in the next time, as if it had proved the newest one.
   Result<> invite(TimePoint now, crypto::Password secret, Duration valid);
   void withdraw_invitation() { invitation_.reset(); }
+  bool invites(TimePoint now) const { return invitation_ && now < invitation_->until; }
 
   const trust::Members& members() const { return members_; }
   bool encrypts() const { return !members_.charter().secrets.empty(); }
@@ -186,6 +187,7 @@ class TrustExchange {
   Rng& rng_;
   const Topology& topology_;
   const Routes& routes_;
+  bool revoked_;
   trust::Members members_;
   RefusedHosts refused_hosts_;
   std::map<PeerName, Neighbour> neighbours_;
@@ -194,7 +196,6 @@ class TrustExchange {
   TimePoint now_{};         // of the event
   Timers<Timer> timers_;
   std::optional<Invitation> invitation_;
-  bool revoked_ = false;
   bool own_secret_due_ = false;  // our statement may be out of date
   Duration ask_again_after_{};   // for a charter that nobody has given us
   TimePoint ask_for_statements_at_{};

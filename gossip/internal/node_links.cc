@@ -259,6 +259,9 @@ void Node::on_introduced(PeerLink& link, const FeatureMap& features) {
     return close_link(link.id, *refused);
   }
   if (!trust_.admits(now_, as_trusted(link))) return carry_out_trust();
+  if (link.stream->key() && members().charter().number == 0 && !link.theirs->options.empty()) {
+    inviter_options_ = link.theirs->options;
+  }
   if (make_room(link)) add_to_table(link);
 }
 
@@ -443,7 +446,8 @@ Introduction Node::introduction(const PeerLink& link) const {
           .rings = channels_.owns(Channel::ipam),
           .udp6 = config_.families.ipv6,
           .pods6 = config_.pods6,
-          .ring_id = channels_.ring_id()};
+          .ring_id = channels_.ring_id(),
+          .options = !link.outbound && trust_.invites(now_) ? config_.options : MeshOptions()};
 }
 
 void Node::log(LogLevel level, const PeerLink& link, std::string text) const {

@@ -29,6 +29,7 @@ using Change = std::variant<StoreCharter, StoreMet>;
 struct StoredTrust {
   std::optional<StoreCharter> charter;
   Notes met;
+  bool revoked = false;  // this host, as a peer last told it
 };
 
 // What a host stores to join a mesh by an invitation, though it was started without a password:

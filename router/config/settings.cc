@@ -409,6 +409,20 @@ std::variant<Settings, std::string> parse_settings(std::string_view text,
   return Parser(text, vocabulary).run();
 }
 
+std::string with_setting(std::string_view text, const std::string& name, std::string_view value) {
+  const std::string line = name + " = \"" + std::string(value) + "\"";
+  const auto parsed = parse_settings(text, {.kinds = {{name, Kind::text}}, .others_allowed = true});
+  const auto* file = std::get_if<Settings>(&parsed);
+  std::string out(text);
+  if (file != nullptr && !file->settings.empty()) {
+    const std::string_view old = lines_of(text).at(file->settings.front().line - 1);
+    return out.replace(static_cast<std::size_t>(old.data() - text.data()), old.size(), line);
+  }
+  const std::string_view line_end = text.find("\r\n") == std::string_view::npos ? "\n" : "\r\n";
+  if (!text.empty() && text.back() != '\n') out += line_end;
+  return out.append(line).append(line_end);
+}
+
 std::variant<Settings, std::string> read_settings(const std::string& path,
                                                   const Vocabulary& vocabulary) {
   auto bytes = read_file(path, kSettingsFileMax);

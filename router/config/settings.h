@@ -46,6 +46,10 @@ struct Settings {
 std::variant<Settings, std::string> parse_settings(std::string_view text,
                                                    const Vocabulary& vocabulary);
 
+// Returns UTF-8 text in which the option `name` has this value: on the line that set it, or on a
+// new one at the end. The value must need no escapes.
+std::string with_setting(std::string_view text, const std::string& name, std::string_view value);
+
 // Warnings and the error also name the file.
 std::variant<Settings, std::string> read_settings(const std::string& path,
                                                   const Vocabulary& vocabulary);

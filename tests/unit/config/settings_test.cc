@@ -218,3 +218,12 @@ TEST_CASE("suggestion: the nearest name, if it is near") {
   CHECK(nearest_name("without", {"without-dns", "without-masquerade"}).empty());
   CHECK(nearest_name(std::string(100'000, 'x'), known).empty());
 }
+
+TEST_CASE("settings: with_setting: replaces the line that counts, or appends one") {
+  using weft::config::with_setting;
+  CHECK(with_setting("", "port", "1") == "port = \"1\"\n");
+  CHECK(with_setting("#port = 2\r\nx = 3", "port", "1") ==
+        "#port = 2\r\nx = 3\r\nport = \"1\"\r\n");
+  CHECK(with_setting("port=2\rPort = '3' # c\rx = [1,\r2]\r", "port", "1") ==
+        "port=2\rport = \"1\"\rx = [1,\r2]\r");
+}

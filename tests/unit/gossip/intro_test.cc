@@ -146,3 +146,19 @@ TEST_CASE("intro: encounter: over IPv6 a peer must say that it carries frames th
   theirs = std::get<Introduction>(read_introduction(to_features(theirs)));
   CHECK_FALSE(check_encounter(encounter));
 }
+
+TEST_CASE("intro: options: come back as sent; those that would need quoting are left out") {
+  FeatureMap features{{"PeerNameFlavour", "mac"},
+                      {"Name", "02:00:00:00:00:01"},
+                      {"NickName", "a"},
+                      {"UID", "1"},
+                      {"ConnID", "1"}};
+  Introduction ours = std::get<Introduction>(read_introduction(features));
+  ours.options = {{"ipalloc-range6", "fd10:32::/96"}, {"dns-domain", "mesh.test."}};
+  features = to_features(ours);
+  features["WeftExtensions"] += " option:a=\"b option:c=d\npassword=x option:=e option:f= option:g";
+  CHECK(std::get<Introduction>(read_introduction(features)).options == ours.options);
+  for (int i = 0; i < 100; ++i)
+    features["WeftExtensions"] += " option:o" + std::to_string(i) + "=1";
+  CHECK(std::get<Introduction>(read_introduction(features)).options.size() == kMeshOptionsMax);
+}
