@@ -9,6 +9,7 @@
 #include "router/config/file_access.h"
 #include "router/daemon/edges/listening.h"
 #include "router/daemon/log.h"
+#include "router/daemon/options/mesh_options.h"
 #include "router/daemon/state/startup_memory.h"
 #include "router/host/netfilter/core/forward_gate.h"
 #include "router/io/hang_up.h"
@@ -197,6 +198,7 @@ peer::PeerConfig Daemon::peer_config() {
   config.address_book = stored_.address_book;
   config.node.pods6 = spelling_of(options_).prefix();
   config.node.families = families();
+  config.node.options = mesh_options(options_);
   // Names of before --no-dns are removed at the start: nobody would keep them up.
   if (options_.dns.names || !stored_.names.empty())
     config.names = {.wall = loop_.wall_offset(), .stored = stored_.names};
@@ -394,8 +396,7 @@ void Daemon::open_local_api() {
                         .peer = *peer_,
                         .nickname = [this](PeerName peer) { return nickname(peer); },
                         .start_anew = [this] { start_anew(); },
-                        .password_given = !options_.passwords.empty(),
-                        .bridge = options_.bridge,
+                        .options = options_,
                         .families = families()});
   trust_api_ = std::make_unique<TrustApi>(*membership_);
   auto secrets =
@@ -435,7 +436,13 @@ void Daemon::on_upkeep() {
   if (inspector_) inspector_->release_left_behind();
   peer_->forget_settled_conflicts(loop_.now());
   engine_->with_peer([this](TimePoint, auto& out) { peer_->keep_nicknames(out); });
-  route_table_.withdraw(peer_->node().revoked());
+  const bool revoked = peer_->node().revoked();
+  route_table_.withdraw(revoked);
+  if (std::exchange(stored_.trust.revoked, revoked) != revoked) {
+    state_.set(StateWriter::Setting::revoked,
+               [revoked](Store& store) { return store.set_revoked(revoked); });
+  }
+  old_prefixes_.refresh();
   names_->on_upkeep();
   dataplane_->on_global_address(global_address(listening_));
   if (loop_.now() >= routes_at_) {

@@ -18,6 +18,7 @@
 #include "router/daemon/docker/docker_service.h"
 #include "router/daemon/edges/host_network.h"
 #include "router/daemon/edges/kernel_edge.h"
+#include "router/daemon/edges/old_prefixes.h"
 #include "router/daemon/edges/packet_edges.h"
 #include "router/daemon/edges/route_table.h"
 #include "router/daemon/engine.h"
@@ -111,6 +112,7 @@ class Daemon final : public Control {
   io::ServiceManager service_;
   HostNetwork network_;
   RouteTable route_table_;
+  OldPrefixes old_prefixes_{options_.bridge, spelling_of(options_)};
   Endpoint listening_;
   PacketEdges edges_;  // until start_packets() hands them over
   KernelEdge kernel_;  // likewise

@@ -24,6 +24,22 @@ bool is_from_root(const io::HttpExchange& exchange) {
   return !ends || linux_net::tcp_socket_owner(ends->client, ends->server) == 0U;
 }
 
+bool is_unsaved(const StateWriter& state, Saved what) {
+  switch (what) {
+    case Saved::targets:
+      return state.holds<peer::StoreTargets>();
+    case Saved::exposed:
+      return state.holds(StateWriter::Setting::exposed);
+    case Saved::names:
+      return state.holds<peer::StoreName>();
+    case Saved::name_server:
+      return state.holds(StateWriter::Setting::name_server);
+    case Saved::docker:
+      break;
+  }
+  return state.holds(StateWriter::Setting::docker);
+}
+
 }  // namespace
 
 std::optional<std::string> Daemon::connect(const std::vector<std::string>& targets, bool replace) {
@@ -66,16 +82,18 @@ ApiOptions Daemon::api_options() {
   std::array<char, 256> host_name{};
   ::gethostname(host_name.data(), host_name.size() - 1);
   const auto at = io::HttpAddress::parse(options_.http_addr);
-  return {.range_tracker = options_.no_masq_local ? "no-masq-local" : "",
-          .host_name = host_name.data(),
-          .any_host = at && at->is_unix(),
-          .map_token = map_token_,
-          .ask_traffic = [this](TrafficWatch::Answer answer) { traffic_.ask(std::move(answer)); },
-          .spelling = spelling_of(options_),
-          .after_commit =
-              [this](std::function<void()> done) { engine_->after_commit(std::move(done)); },
-          .may_change = options_.api_access == ApiAccess::root ? is_from_root : nullptr,
-          .renderer = &renderer_};
+  return {
+      .range_tracker = options_.no_masq_local ? "no-masq-local" : "",
+      .host_name = host_name.data(),
+      .any_host = at && at->is_unix(),
+      .map_token = map_token_,
+      .ask_traffic = [this](TrafficWatch::Answer answer) { traffic_.ask(std::move(answer)); },
+      .spelling = spelling_of(options_),
+      .after_commit =
+          [this](std::function<void()> done) { engine_->after_commit(std::move(done)); },
+      .unsaved = [this](Saved what) { return is_unsaved(state_, what) ? state_.problem() : ""; },
+      .may_change = options_.api_access == ApiAccess::root ? is_from_root : nullptr,
+      .renderer = &renderer_};
 }
 
 void Daemon::forget(const std::vector<std::string>& targets) {

@@ -19,6 +19,7 @@ Snapshot Daemon::snapshot() const {
   for (const gossip::LinkStatus& link : s.mesh.links) {
     if (link.link) s.overlays[*link.link] = dataplane_->link_status(*link.link);
   }
+  s.last_addresses = peer_->node().address_book().entries();
   s.unicast_routes = peer_->node().routes().unicast();
   s.broadcast_routes = peer_->node().routes().broadcast_of_all();
   s.relayed = dataplane_->relayed();
@@ -48,7 +49,7 @@ Snapshot Daemon::snapshot() const {
   s.forwarding_accepted_in = network_.forwarding().accepted_in;
   s.forwarding_problems = network_.forwarding().problems;
   s.forwarding_off = network_.forwarding_off();
-  s.ipv6_problems = network_.ipv6_problems();
+  if (s.ipam) s.ipv6_problems = old_prefixes_.problems(owned());
   s.spelling = spelling_of(options_);
   s.range_overlaps = range_overlaps_;
   s.route_table = route_table_.status();
@@ -56,6 +57,7 @@ Snapshot Daemon::snapshot() const {
   s.state_problem = state_.trouble();
   s.notices = notices_.texts(s.now);
   s.advice = open_secrets(options_);
+  network_.add_ipv6_findings(s.ipv6_problems, s.advice);
   // A unix socket is root's already.
   if (!options_.api_access_given && options_.http_addr.find(':') != std::string::npos) {
     s.advice.emplace_back(

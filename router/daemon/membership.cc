@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "router/daemon/api/api_call.h"
 #include "router/daemon/log.h"
 #include "router/daemon/options/options.h"
 #include "router/daemon/options/passwords.h"
@@ -46,7 +47,7 @@ std::string Membership::address() const {
   }
   auto nl = linux_net::Netlink::open();
   if (!nl) return "";
-  const auto bridge = linux_net::find_link(*nl, parts_.bridge);
+  const auto bridge = linux_net::find_link(*nl, parts_.options.bridge);
   const auto own = linux_net::underlay_address(*nl, bridge ? bridge->index : linux_net::IfIndex{},
                                                parts_.families);
   return own ? without_default_port(Endpoint{*own, mesh.port}.text()) : "";
@@ -153,7 +154,7 @@ void Membership::on_guest(const std::optional<gossip::Joined>& guest) {
 }
 
 Result<> Membership::may_join() const {
-  if (parts_.password_given) {
+  if (!parts_.options.passwords.empty()) {
     return refused(
         "weaver was started with a password, so this host belongs to the mesh that has "
         "it: take it out of /etc/weave/weaver.conf, run weave reset, start weaver");
@@ -188,7 +189,7 @@ Result<> Membership::join(const crypto::Password& invitation, const std::string&
 
 Result<> Membership::leave(const Done& stored) {
   const trust::Charter& held = node().members().charter();
-  if (parts_.password_given || held.secrets.empty() || held.number != 0) {
+  if (!parts_.options.passwords.empty() || held.secrets.empty() || held.number != 0) {
     return refused("no invitation is being tried");
   }
   store({}, {}, stored);
@@ -198,12 +199,7 @@ Result<> Membership::leave(const Done& stored) {
 void Membership::after_commit(Done stored) {
   parts_.engine.after_commit([this, stored = std::move(stored)] {
     const std::string& problem = parts_.engine.storage_problem();
-    stored(problem.empty()
-               ? ""
-               : "the change is in effect but could not be stored, so a restart of "
-                 "weaver would undo it: " +
-                     problem +
-                     ". It is stored as soon as the disk accepts it; weave status shows when");
+    stored(problem.empty() ? "" : unsaved_change(problem));
   });
 }
 

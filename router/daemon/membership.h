@@ -9,6 +9,7 @@
 
 #include "gossip/status.h"
 #include "router/daemon/engine.h"
+#include "router/daemon/options/mesh_options.h"
 
 namespace weft::daemon {
 
@@ -22,9 +23,8 @@ class Membership {
     const peer::Peer& peer;
     std::function<std::string(PeerName)> nickname;  // empty: unknown
     std::function<void()> start_anew;               // what is stored then counts
-    bool password_given = false;                    // on the command line
-    std::string bridge;                             // its addresses are the pods' business
-    SocketFamilies families{};                      // by which this host is reached
+    const Options& options;
+    SocketFamilies families{};  // by which this host is reached
   };
   explicit Membership(Parts parts);
 
@@ -60,6 +60,10 @@ class Membership {
 
   // Joins the mesh of `peer` by its invitation. Refused if this host belongs to a mesh.
   Result<> join(const crypto::Password& invitation, const std::string& peer, const Done& stored);
+  // What this host must change to fit the mesh that it is joining.
+  gossip::MeshOptions missing_options() const {
+    return options_to_adopt(parts_.options, node().inviter_options());
+  }
   // Takes back a join() that did not succeed.
   Result<> leave(const Done& stored);
 

@@ -46,6 +46,15 @@ def full_disk():
         wait_for("full: weaver starts, and pods reach other hosts", 20,
                  lambda: ping("p1", pod_address("p2"), 1) == 100)
         check("full: new pods are refused as before", "No space left" in refusal("p4"))
+        http = state().host("h1").http
+        exposed = lab("weave", "h1", "expose").strip()
+        check("full: repeating what is stored succeeds", exposed.startswith("10."), exposed)
+        for method, path in (("POST", "/connect?peer=10.99.0.2:6783"), ("PUT", "/dns"),
+                             ("POST", "/expose/10.77.0.1/24"),
+                             ("PUT", "/name/c/10.77.0.2?fqdn=db")):
+            code, text = http(method, path)
+            check(f"full: {method} {path} fails", code == 507 and "No space left" in text,
+                  f"{code} {text}")
         lab("exec", "h1", "rm", "/mnt/filler")
         wait_for("room: all is written by itself", 10, lambda: status()[0] == 0)
         lab("kill", "h1")

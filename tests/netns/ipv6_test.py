@@ -346,5 +346,26 @@ def host_by_host():
         check("which leaves them guarded", six("q1") in sh(H1, "nft list table bridge weft"))
 
 
+def new_prefix():
+    with running("--hosts", "1", "--", RANGE6):
+        old = six("p1")
+        check("new prefix: before it, nothing is reported", "earlier" not in status("h1"))
+        for start in ("first", "second"):
+            lab("stop", "h1")
+            lab("start", "h1", "--", "--ipalloc-range6=fd20:32::/64")
+            said = weave("h1", "status --check")
+            check(f"new prefix: the {start} start names the container that has the old one",
+                  "degraded: these containers" in said and f"({old})" in said, said)
+        lab("pod", "del", "p1")
+        lab("pod", "add", "p2", "h1")
+        wait_for("new prefix: not once it is recreated", PATIENCE,
+                 lambda: "earlier" not in status("h1"))
+        sh(H1, "sysctl -w net.ipv6.conf.all.forwarding=0")
+        check("without a route out, forwarding is only advised",
+              "Advice: IPv6 is not forwarded" in status("h1"))
+        sh(H1, "ip -6 route add default via fe80::1 dev eth0")
+        check("with one its lack is a problem", "Degraded: IPv6 is not forwarded" in status("h1"))
+
+
 if __name__ == "__main__":
-    main(both_families, ipv6_alone, host_by_host)
+    main(both_families, ipv6_alone, host_by_host, new_prefix)

@@ -34,6 +34,12 @@ def latin_1():
         wait_for("the revoked host withdraws its routes", 15, lambda: not routes("h2"))
         code, text = state().host("h2").http("POST", "/ip/late")
         check("and allocates no address", code >= 400 and "revoked" in text, f"{code} {text}")
+        lab("stop", "h1")
+        lab("stop", "h2")
+        lab("start", "h2", "--", "--route-table=132")
+        code, text = state().host("h2").http("POST", "/ip/later")
+        check("nor after a restart with no peer to remind it",
+              code >= 400 and "revoked" in text and not routes("h2"), f"{code} {text}")
 
 
 def full_disk():

@@ -34,14 +34,14 @@ void connect(const ApiCall& call) {
   if (!targets) return;
   const bool replace = call.request().parameter("replace") == "true";
   const auto refusal = call.control.connect(*targets, replace);
-  call.reply_after_commit(refusal ? error_reply(400, *refusal) : empty_reply(200));
+  call.reply_when_saved(Saved::targets, refusal ? error_reply(400, *refusal) : empty_reply(200));
 }
 
 void forget(const ApiCall& call) {
   const auto targets = parse_targets(call);
   if (!targets) return;
   call.control.forget(*targets);
-  call.reply_after_commit(empty_reply(200));
+  call.reply_when_saved(Saved::targets, empty_reply(200));
 }
 
 void take_notices(const ApiCall& call) {
@@ -71,14 +71,14 @@ void expose(const ApiCall& call) {
     return;
   }
   const auto failure = call.control.expose(*address, *skip_nat);
-  call.reply_after_commit(failure ? error_reply(500, *failure) : empty_reply(204));
+  call.reply_when_saved(Saved::exposed, failure ? error_reply(500, *failure) : empty_reply(204));
 }
 
 void hide(const ApiCall& call) {
   const auto address = parse_address(call);
   if (!address) return;
   const auto failure = call.control.hide(*address);
-  call.reply_after_commit(failure ? error_reply(500, *failure) : empty_reply(204));
+  call.reply_when_saved(Saved::exposed, failure ? error_reply(500, *failure) : empty_reply(204));
 }
 
 void take_attached(const ApiCall& call) {

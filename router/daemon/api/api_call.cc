@@ -3,8 +3,16 @@
 
 namespace weft::daemon {
 
-void ApiCall::reply_after_commit(HttpResponse response) const {
-  options.after_commit([to = exchange, response = std::move(response)] { to->reply(response); });
+void ApiCall::reply_when_saved(Saved what, HttpResponse response) const {
+  options.after_commit([call = *this, what, response = std::move(response)] {
+    const std::string problem = response.status < 300 ? call.options.unsaved(what) : "";
+    call.reply(problem.empty() ? response : error_reply(507, unsaved_change(problem)));
+  });
+}
+
+std::string unsaved_change(const std::string& problem) {
+  return "the change is in effect but could not be stored, so a restart of weaver would undo it: " +
+         problem + ". It is stored as soon as the disk accepts it; weave status shows when";
 }
 
 void ApiCall::render(const std::string& variant, const PrepareRender& prepare) const {

@@ -21,6 +21,9 @@ namespace weft::daemon {
 
 struct Traffic;  // map/conversations.h
 
+// What a request changes in the state file.
+enum class Saved : unsigned char { targets, exposed, names, name_server, docker };
+
 struct ApiOptions {
   // The trackers that GET /ipinfo/tracker lists: "no-masq-local", or nothing.
   std::string range_tracker;
@@ -38,6 +41,10 @@ struct ApiOptions {
   std::function<void(std::function<void()>)> after_commit = [](const auto& done) {
     done();
   };
+  // Why the disk has refused changes of this kind; empty: it has not.
+  std::function<std::string(Saved)> unsaved = [](Saved) {
+    return std::string();
+  };
   // Whether a local client may make changes; empty: all may.
   std::function<bool(const io::HttpExchange&)> may_change{};
   StatusRenderer* renderer = nullptr;  // null: snapshots are formatted at once
@@ -53,7 +60,8 @@ struct ApiCall {
 
   const HttpRequest& request() const { return exchange->request(); }
   void reply(HttpResponse response) const { exchange->reply(std::move(response)); }
-  void reply_after_commit(HttpResponse response) const;
+  // Replies once the change is on disk; with 507 if the disk has refused it.
+  void reply_when_saved(Saved what, HttpResponse response) const;
   // Replies with a function of the snapshot. `variant` is all that it depends on beside the path.
   void render(const std::string& variant, const PrepareRender& prepare) const;
   void render(const std::string& variant, const Render& of_snapshot) const;
@@ -74,6 +82,9 @@ struct Route {
   bool needs_names = false;  // likewise
   void (*handle)(const ApiCall& call) = nullptr;
 };
+
+// What to tell a client whose change the disk has refused.
+std::string unsaved_change(const std::string& problem);
 
 HttpResponse text_reply(unsigned status, std::string text);
 HttpResponse json_reply(std::string text);

@@ -73,7 +73,7 @@ void set_up_docker(const ApiCall& call) {
 
 void take_docker_back(const ApiCall& call) {
   call.control.docker().take_back(
-      [exchange = call.exchange] { exchange->reply(empty_reply(204)); });
+      [call] { call.reply_when_saved(Saved::docker, empty_reply(204)); });
 }
 
 constexpr std::array kDockerRoutes{

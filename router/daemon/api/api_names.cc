@@ -22,8 +22,8 @@ std::string parse_name(const ApiCall& call) {
 }
 
 std::function<void()> then_done(const ApiCall& call) {
-  return [exchange = call.exchange] {
-    exchange->reply(empty_reply(204));
+  return [call] {
+    call.reply_when_saved(Saved::names, empty_reply(204));
   };
 }
 
@@ -96,16 +96,16 @@ void serve_address_and_port(const ApiCall& call) {
 void open_server(const ApiCall& call) {
   NameControl& names = *call.control.names();
   const bool for_host = call.request().parameter("host") == "true";
-  names.open_server(for_host, [&names, exchange = call.exchange](const std::string& why_not) {
+  names.open_server(for_host, [&names, call](const std::string& why_not) {
     const auto server = names.server();
-    if (server && why_not.empty()) return exchange->reply(text_reply(200, server->text() + "\n"));
-    exchange->reply(error_reply(409, why_not));
+    if (!server || !why_not.empty()) return call.reply(error_reply(409, why_not));
+    call.reply_when_saved(Saved::name_server, text_reply(200, server->text() + "\n"));
   });
 }
 
 void close_server(const ApiCall& call) {
   call.control.names()->close_server();
-  call.reply(empty_reply(204));
+  call.reply_when_saved(Saved::name_server, empty_reply(204));
 }
 
 constexpr Route about_names(std::string_view method, std::string_view pattern,

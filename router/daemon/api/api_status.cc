@@ -20,13 +20,13 @@ using Json = nlohmann::ordered_json;
 // Answers with a part of the status: text for people, or JSON with ?format=json. The code is 503,
 // with the whole answer all the same, while the daemon is not ready.
 void reply_status(const ApiCall& call, std::string (*text)(const Snapshot&),
-                  Json (*json)(const Snapshot&)) {
+                  Json (*json)(const Snapshot&), const std::string& variant = "") {
   const std::string format = call.request().parameter("format").value_or("text");
   if (format != "text" && format != "json") {
     call.reply(error_reply(400, "error: format must be text or json"));
     return;
   }
-  call.render(format, [format, text, json](const Snapshot& snapshot) {
+  call.render(format + variant, [format, text, json](const Snapshot& snapshot) {
     HttpResponse response = format == "json" ? json_reply(json_text(json(snapshot)) + "\n")
                                              : text_reply(200, text(snapshot));
     response.status = snapshot.ready ? 200 : 503;
@@ -65,8 +65,26 @@ void serve_ipam(const ApiCall& call) {
                [](const Snapshot& s) { return report_part(s, "IPAM", nullptr); });
 }
 
+// With api-access = root, other machines are not told which containers the mesh has.
+bool hides_names(const ApiCall& call) {
+  return call.options.may_change && (!call.request().local || call.misled);
+}
+
+Json report_for(const Snapshot& snapshot, bool without_names) {
+  Json whole = report(snapshot);
+  if (without_names && snapshot.dns) whole["DNS"]["Entries"] = nullptr;
+  return whole;
+}
+
 void serve_dns(const ApiCall& call) {
-  reply_status(call, status_dns, [](const Snapshot& s) { return report_part(s, "DNS", nullptr); });
+  if (hides_names(call)) {
+    return call.reply(
+        error_reply(403, "DNS entries are shown only on this host (api-access = root)"));
+  }
+  const bool nicknames = call.request().parameter("names") == "true";
+  reply_status(
+      call, nicknames ? status_dns_with_nicknames : status_dns,
+      [](const Snapshot& s) { return report_part(s, "DNS", nullptr); }, nicknames ? "+names" : "");
 }
 
 void serve_paths(const ApiCall& call) {
@@ -82,16 +100,20 @@ void serve_report(const ApiCall& call) {
   const auto accept = request.headers.find("accept");
   const bool wants_json =
       accept != request.headers.end() && mentions(accept->second, "application/json");
+  const bool hidden = hides_names(call);
+  const std::string audience = hidden ? "remote " : "local ";
   if (wants_json || (formats.size() == 1 && formats[0] == "json")) {
-    call.render("json", [](const Snapshot& s) { return json_reply(json_text(report(s))); });
+    call.render(audience + "json", [hidden](const Snapshot& s) {
+      return json_reply(json_text(report_for(s, hidden)));
+    });
     return;
   }
   if (formats.size() != 1) {
     call.reply(error_reply(400, "error: must supply one format parameter"));
     return;
   }
-  call.render(formats[0], [query = formats[0]](const Snapshot& snapshot) {
-    QueryAnswer answer = query_report(report(snapshot), query);
+  call.render(audience + formats[0], [query = formats[0], hidden](const Snapshot& snapshot) {
+    QueryAnswer answer = query_report(report_for(snapshot, hidden), query);
     HttpResponse response = text_reply(answer.status, std::move(answer.body));
     if (answer.status != 200) response.headers.emplace("X-Content-Type-Options", "nosniff");
     return response;

@@ -100,6 +100,7 @@ void TrustApi::tell_status(const Exchange& exchange) const {
                        {"undone", status.undone},
                        {"identity", membership_.identity()},
                        {"address", membership_.address()},
+                       {"missingOptions", membership_.missing_options()},
                        {"trouble", printable(membership_.trouble())}};
   exchange->reply(json_reply(dump_json(body, 4) + "\n"));
 }

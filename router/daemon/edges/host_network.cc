@@ -62,14 +62,21 @@ std::string flag_of(const IpNet& range) {
                                         : "--ipalloc-range6, as " + range.text() + ",";
 }
 
+std::vector<net::Route> default_routes6() {
+  auto nl = net::Netlink::open();
+  auto routes = nl ? net::list_routes(*nl, Family::ipv6) : std::vector<net::Route>();
+  if (!routes) return {};
+  std::erase_if(*routes, [](const net::Route& route) { return !route.is_default(); });
+  return std::move(*routes);
+}
+
 // Forwarding makes the kernel deaf to routers on links with accept_ra=1, and takes at once the
 // default route that they gave. So weaver does not turn it on.
-std::string how_to_forward_ipv6() {
+std::string how_to_forward_ipv6(const std::vector<net::Route>& defaults) {
   std::string first;
   auto nl = net::Netlink::open();
-  const auto routes = nl ? net::list_routes(*nl, Family::ipv6) : std::vector<net::Route>();
-  for (const net::Route& route : routes ? *routes : std::vector<net::Route>()) {
-    if (!route.is_default() || route.protocol != net::kAdvertised) continue;
+  for (const net::Route& route : defaults) {
+    if (!nl || route.protocol != net::kAdvertised) continue;
     const auto link = net::find_link(*nl, route.link);
     if (!link) continue;
     const std::string path = "net/ipv6/conf/" + link->name + "/accept_ra";
@@ -146,6 +153,7 @@ std::optional<Failure> HostNetwork::settle_addresses(const net::BridgeState& bri
   for (const Exposed& e : addresses.exposed)
     give_back(e, bridge.addresses);
   foreign_ = addresses.foreign;
+  exposed_stored_ = stored.exposed;
   const auto of_another_prefix = [this](const IpNet& address) {
     return !spelling_.number_of(address) &&
            std::ranges::count(exposed_, number_in(address), &Exposed::address) != 0;
@@ -224,14 +232,21 @@ bool HostNetwork::forwarding_off() const {
   return value && *value == "0";
 }
 
-std::vector<std::string> HostNetwork::ipv6_problems() const {
-  if (!spelling_.has(Family::ipv6)) return {};
+void HostNetwork::add_ipv6_findings(std::vector<std::string>& problems,
+                                    std::vector<std::string>& advice) const {
+  if (!spelling_.has(Family::ipv6)) return;
   const auto forwards = net::read_sysctl("net/ipv6/conf/all/forwarding");
-  if (!forwards)
-    return {"--ipalloc-range6 is given, and this kernel has no IPv6: no pod can start"};
-  if (*forwards != "0" || exposed_.empty()) return {};
-  return {"IPv6 is not forwarded, so pods reach nothing outside the mesh by it; run: " +
-          how_to_forward_ipv6() + ", and put it into /etc/sysctl.d"};
+  if (!forwards) {
+    problems.emplace_back(
+        "--ipalloc-range6 is given, and this kernel has no IPv6: no pod can start");
+  }
+  if (!forwards || *forwards != "0" || exposed_.empty()) return;
+  const auto routes = default_routes6();
+  // Without a route out, forwarding would bring pods nowhere.
+  const bool needed = !routes.empty() || options_.route_table != 0;
+  (needed ? problems : advice)
+      .push_back("IPv6 is not forwarded, so pods reach nothing outside the mesh by it; run: " +
+                 how_to_forward_ipv6(routes) + ", and put it into /etc/sysctl.d");
 }
 
 std::optional<std::string> HostNetwork::expose(Cidr address, bool skip_nat) {
@@ -282,7 +297,9 @@ std::optional<std::string> HostNetwork::hide(Cidr address) {
   return std::nullopt;
 }
 
+// Only a change is written: exposing the same address again must succeed on a full disk.
 void HostNetwork::store_exposed() {
+  if (std::ranges::is_permutation(exposed_, std::exchange(exposed_stored_, exposed_))) return;
   state_.set(StateWriter::Setting::exposed,
              [exposed = exposed_](Store& store) { return store.set_exposed(exposed); });
 }

@@ -72,8 +72,9 @@ class HostNetwork {
   const std::vector<Cidr>& foreign() const { return foreign_; }
   // True if the host is no router: packets that pods send to the exposed bridge go no further.
   bool forwarding_off() const;
-  // What keeps pods' IPv6 from working, a sentence with the cure each.
-  std::vector<std::string> ipv6_problems() const;
+  // Appends what keeps pods' IPv6 from working, and what would if this host had an IPv6 uplink.
+  void add_ipv6_findings(std::vector<std::string>& problems,
+                         std::vector<std::string>& advice) const;
   // The result of the last look at other owners' filters.
   const netfilter::Forwarding& forwarding() const { return forwarding_; }
 
@@ -100,6 +101,7 @@ class HostNetwork {
   Spelling spelling_;
   StateWriter& state_;
   std::vector<Exposed> exposed_;
+  std::vector<Exposed> exposed_stored_;
   std::vector<Cidr> foreign_;
   std::vector<Cidr> ipv4_at_start_;
   std::vector<IpRange> local_ranges_;

@@ -51,6 +51,12 @@ class Hosts {
       for (const Share& share : shares(*snapshot.ipam, snapshot.mesh.name))
         named(share.peer, share.nickname).owns = share.size;
     }
+    // A failed dial has no peer name: its address shows which offline host it was meant for.
+    for (const auto& [peer, endpoint] : snapshot.last_addresses) {
+      const auto at = places_.find(peer);
+      if (at == places_.end() || !all_[at->second].address.empty()) continue;
+      all_[at->second].address = without_port(endpoint.text());
+    }
     for (const LinkStatus& link : snapshot.mesh.links)
       add_link(link);
     add_relays();

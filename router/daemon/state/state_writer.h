@@ -4,6 +4,7 @@
 // next. If the disk refuses a batch, the newest value of each thing is held and tried again.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <functional>
 #include <future>
@@ -40,6 +41,7 @@ class StateWriter {
     host_key,
     living_claims,
     name_server,
+    revoked,
     weave_seen
   };
   // Runs on the helper thread, so it owns what it writes.
@@ -57,7 +59,19 @@ class StateWriter {
 
   // "FILE: the state file cannot be written: No space left on device"; empty: nothing was refused.
   const std::string& problem() const { return problem_; }
-  // The same, or that the disk stalls.
+  // Whether a change of this kind has yet to reach the disk.
+  bool holds(Setting setting) const {
+    return held_.settings.contains(setting) || (writing_ && writing_->settings.contains(setting));
+  }
+  template <class Change>
+  bool holds() const {
+    const auto is_one = [](const auto& entry) {
+      return std::holds_alternative<Change>(entry.second.second);
+    };
+    return std::ranges::any_of(held_.changes, is_one) ||
+           (writing_ && std::ranges::any_of(writing_->changes, is_one));
+  }
+  // As problem(), or that the disk stalls.
   std::string trouble() const;
   // The ring and addresses in the file, by the writes so far; nothing if it could not be read.
   const std::optional<StoredState>& durable() const { return durable_; }

@@ -149,6 +149,9 @@ class Store::Core {
     auto trust = read_trust(handle());
     if (!trust) return trust.error();
     state.trust = std::move(*trust);
+    auto revoked = meta("revoked");
+    if (!revoked) return revoked.error();
+    state.trust.revoked = *revoked && as_text(**revoked) == "yes";
     auto nicknames = read_nicknames(handle());
     if (!nicknames) return nicknames.error();
     state.nicknames = std::move(*nicknames);
@@ -407,6 +410,11 @@ Result<> Store::set_host_key(const crypto::HostKeyPair& key) {
 
 Result<> Store::set_given(std::string_view peers) {
   return core_->transaction([&] { return core_->put_meta("given", as_bytes(peers)); });
+}
+
+Result<> Store::set_revoked(bool revoked) {
+  const std::string_view value = revoked ? "yes" : "no";
+  return core_->transaction([&] { return core_->put_meta("revoked", as_bytes(value)); });
 }
 
 Result<> Store::set_weave_seen(std::int64_t wrote) {

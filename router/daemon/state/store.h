@@ -81,6 +81,7 @@ class Store {
   Result<> commit(const std::vector<peer::StoreOp>& ops);
   Result<> set_given(std::string_view peers);
   Result<> set_exposed(const std::vector<Exposed>& exposed);
+  Result<> set_revoked(bool revoked);
   Result<> set_weave_seen(std::int64_t wrote);
   // Addresses that were claimed for the interfaces that had them (living_claims.h).
   std::set<Ipv4Addr> living_claims() const;

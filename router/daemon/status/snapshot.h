@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "base/spelling.h"
+#include "gossip/address_book.h"
 #include "gossip/status.h"
 #include "ipam-crdt/status.h"
 #include "router/dataplane/dataplane.h"
@@ -76,6 +77,7 @@ struct Snapshot {
   TimePoint now;
   WallOffset wall;
   gossip::MeshStatus mesh;
+  gossip::PeerAddresses last_addresses;  // also of hosts that are offline
   std::map<gossip::LinkId, dataplane::LinkOverlayStatus> overlays;
   std::map<PeerName, PeerName> unicast_routes;  // destination → via; ourselves → 0
   std::map<PeerName, std::vector<PeerName>> broadcast_routes;  // source → via

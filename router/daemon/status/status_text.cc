@@ -252,19 +252,35 @@ std::string status_ipam(const Snapshot& snapshot) {
   return out;
 }
 
-std::string status_dns(const Snapshot& snapshot) {
+namespace {
+
+std::string dns_rows(const Snapshot& snapshot, const std::map<PeerName, std::string>& labels) {
   if (!snapshot.dns) return "";
   std::string out;
   for (const names::Entry& entry : snapshot.dns->entries) {
     if (!entry.alive()) continue;
     const std::string name = names::without_domain(entry.name, snapshot.dns->domain);
     const std::string container = entry.container.substr(0, kContainerWidth);
+    const auto label = labels.find(entry.origin);
     out += pad_right(printable(name), kNameWidth) + " " +
            pad_right(entry.address.text(), kIpWidth) + " " +
            std::string(kContainerWidth - container.size(), ' ') + printable(container) + " " +
-           entry.origin.text() + "\n";
+           (label == labels.end() ? entry.origin.text() : label->second) + "\n";
   }
   return out;
+}
+
+}  // namespace
+
+std::string status_dns(const Snapshot& snapshot) {
+  return dns_rows(snapshot, {});
+}
+
+std::string status_dns_with_nicknames(const Snapshot& snapshot) {
+  std::map<PeerName, std::string> labels;
+  for (const gossip::PeerStatus& peer : snapshot.mesh.peers)
+    labels.emplace(peer.name, peer_label(peer.name, peer.nickname));
+  return dns_rows(snapshot, labels);
 }
 
 }  // namespace weft::daemon

@@ -14,6 +14,7 @@ std::string status_connections(const Snapshot& snapshot);
 std::string status_peers(const Snapshot& snapshot);
 std::string status_targets(const Snapshot& snapshot);
 std::string status_ipam(const Snapshot& snapshot);  // empty when IPAM is off
-std::string status_dns(const Snapshot& snapshot);   // the living names
+std::string status_dns(const Snapshot& snapshot);
+std::string status_dns_with_nicknames(const Snapshot& snapshot);  // the living names
 
 }  // namespace weft::daemon

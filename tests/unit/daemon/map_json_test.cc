@@ -169,6 +169,17 @@ TEST_CASE("map: targets: one that never answered is a host without a name") {
   CHECK(with(map.at("links"), "to", "10.99.0.9:6783").at("state") == "retrying");
 }
 
+TEST_CASE("map: targets: one at the last address of an offline host is that host") {
+  Mesh mesh;
+  const Endpoint last = *Endpoint::parse("10.99.0.5:6783");
+  mesh.control.seen.last_addresses = {{peer(5), last}};
+  mesh.control.seen.mesh.links.push_back(
+      {.outbound = true, .address = last, .state = LinkState::retrying});
+  const Json map = mesh.map();
+  CHECK(map.at("hosts").size() == 5);
+  CHECK(with(map.at("links"), "to", peer(5).text()).at("state") == "retrying");
+}
+
 TEST_CASE("map: flows: have names where somebody gave some, hosts by the ring, and a speed") {
   const Traffic traffic = some_traffic();
   const Json map = Mesh().map(&traffic);
