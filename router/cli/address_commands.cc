@@ -55,7 +55,8 @@ ExitCode expose(const Context& context, const ExposeOptions& options) {
   for (const Cidr& address : held.numbers()) {
     auto answer = api.send(daemon_client::expose(address, options.without_masquerade));
     if (auto* complaint = std::get_if<Complaint>(&answer)) {
-      held.undo(api);
+      // The bridge has an address that could not be stored, so nobody else may get it.
+      if (complaint->status != kNotStoredYet) held.undo(api);
       return context.fail(complaint->text);
     }
   }

@@ -18,6 +18,8 @@ namespace weft::cli {
 
 inline constexpr unsigned kBadRequest = 400;
 inline constexpr unsigned kNotFound = 404;
+// The status of a change that is in effect, though the disk has refused it.
+inline constexpr unsigned kNotStoredYet = 507;
 
 // A failure as a sentence for people.
 struct Complaint {

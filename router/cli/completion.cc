@@ -1,16 +1,20 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "router/cli/completion.h"
 
+#include <algorithm>
 #include <set>
 #include <utility>
 
 #include <CLI/CLI.hpp>
 
+#include "base/json/json.h"
 #include "base/text.h"
 #include "router/cli/usage_errors.h"
 
 namespace weft::cli {
 namespace {
+
+constexpr const char* kListHosts = "weave completion --hosts 2>/dev/null";
 
 // Makes a text fit for single quotes in all three shells.
 std::string one_line(const std::string& text) {
@@ -81,8 +85,11 @@ std::string bash(const std::vector<CompletionNode>& nodes) {
       walk(nodes, "COMP_WORDS", 1, "COMP_CWORD") +
       "  local current=\"${COMP_WORDS[COMP_CWORD]}\" before=\"${COMP_WORDS[COMP_CWORD-1]}\"\n"
       "  local offered=''\n  case \"$route\" in\n";
-  for (const CompletionNode& node : nodes)
-    out += "    '" + node.path + "') offered='" + join(words_of(node), " ") + "' ;;\n";
+  for (const CompletionNode& node : nodes) {
+    out += "    '" + node.path + "') offered='" + join(words_of(node), " ") + "'";
+    if (node.takes_hosts) out.append("\" $(").append(kListHosts).append(")\"");
+    out += " ;;\n";
+  }
   out += "  esac\n  case \"$before\" in\n";
   std::set<std::string> told;
   for (const CompletionNode& node : nodes) {
@@ -113,6 +120,11 @@ std::string zsh(const std::vector<CompletionNode>& nodes) {
     out += "    '" + node.path + "') offered=(\n";
     for (const CompletionWord& word : node.words)
       out += "      '" + word.word + ":" + word.help + "'\n";
+    if (node.takes_hosts)
+      out.append("      $(")
+          .append(kListHosts)
+          .append(R"( | sed 's/:/\\:/g'))"
+                  "\n");
     out += "    ) ;;\n";
   }
   return out +
@@ -132,6 +144,9 @@ std::string fish(const std::vector<CompletionNode>& nodes) {
   std::string out =
       "# fish completion for weave; written by: weave completion fish\ncomplete -c weave -f\n";
   for (const CompletionNode& node : nodes) {
+    if (node.takes_hosts) {
+      out += "complete -c weave -n '" + fish_condition(node.path) + "' -a '(" + kListHosts + ")'\n";
+    }
     for (const CompletionWord& word : node.words) {
       out += "complete -c weave -n '" + fish_condition(node.path) + "'";
       if (word.word.starts_with("--")) {
@@ -166,6 +181,13 @@ std::vector<CompletionNode> completion_nodes(const CLI::App& root) {
                             .values = {}});
       open.emplace_back(sub, path.empty() ? sub->get_name() : path + " " + sub->get_name());
     }
+    node.takes_hosts = std::ranges::any_of(app->get_options(), [](const CLI::Option* option) {
+      return option->get_positional() && option->get_type_name() == kHostArgument;
+    });
+    if (path == "help") {
+      node.words = out.front().words;
+      std::erase_if(node.words, [](const auto& word) { return word.word.starts_with('-'); });
+    }
     add_options(*app, node.words);
     if (app != &root) add_options(root, node.words);
     // Removes duplicates, such as --help, which each command has.
@@ -175,6 +197,29 @@ std::vector<CompletionNode> completion_nodes(const CLI::App& root) {
     out.push_back(std::move(node));
   }
   return out;
+}
+
+std::string completion_hosts(const std::string& report) {
+  using Json = nlohmann::json;
+  constexpr std::string_view kPlain =
+      "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789.:_-";
+  const Json whole = Json::parse(report, nullptr, false);
+  std::set<std::string> hosts;
+  const auto add = [&](const char* list, const char* name, const char* nickname) {
+    const Json::json_pointer at(list);
+    if (!whole.is_object() || !whole.contains(at)) return;
+    for (const Json& host : whole.at(at)) {
+      for (const char* key : {nickname, name}) {
+        const std::string word = host.value(key, "");
+        if (word.empty() || word.find_first_not_of(kPlain) != std::string::npos) continue;
+        hosts.insert(word + "\n");
+        break;
+      }
+    }
+  };
+  add("/Router/Peers", "Name", "NickName");
+  add("/IPAM/Entries", "Peer", "Nickname");
+  return join({hosts.begin(), hosts.end()}, "");
 }
 
 std::optional<std::string> completion_script(const std::vector<CompletionNode>& nodes,

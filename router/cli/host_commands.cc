@@ -243,10 +243,24 @@ Action declare_version(CLI::App&) {
 
 Action declare_completion(CLI::App& app) {
   auto shell = std::make_shared<std::string>();
-  app.add_option("shell", *shell, "whose completion to print")
-      ->required()
-      ->check(CLI::IsMember({"bash", "zsh", "fish"}));
-  return [shell, &app](const Context& context) {
+  auto hosts = std::make_shared<bool>();
+  CLI::Option* which = app.add_option("shell", *shell, "whose completion to print")
+                           ->check(CLI::IsMember({"bash", "zsh", "fish"}));
+  app.add_flag("--hosts", *hosts, "list the mesh's hosts instead; the scripts call this")
+      ->excludes(which);
+  return [shell, hosts, &app](const Context& context) {
+    if (*hosts) {
+      const auto report =
+          Api(context).read({.method = "GET", .target = "/report", .form = {}, .wants_json = true});
+      if (const auto* complaint = std::get_if<Complaint>(&report))
+        return context.fail(complaint->text);
+      context.out << completion_hosts(std::get<std::string>(report));
+      return ExitCode::done;
+    }
+    if (shell->empty()) {
+      context.err << "weave completion: name a shell: bash, zsh or fish\n";
+      return ExitCode::usage;
+    }
     // The parent knows all commands when one of them runs.
     context.out << completion_script(completion_nodes(*app.get_parent()), *shell).value_or("");
     return ExitCode::done;

@@ -17,26 +17,15 @@
 #include "router/cli/systemd_unit.h"
 #include "router/cli/weaver_options.h"
 #include "router/config/settings.h"
-#include "router/config/text_file.h"
 
 namespace weft::cli {
 namespace {
 
-// The file that weaver will read.
-std::string configuration_path(const Context& context) {
-  const auto unit = unit_text();
-  return unit ? WeaverOptions::of_unit(*unit).path()
-              : context.variable_or("WEFT_CONFIG", kOptionsFile);
-}
-
 // Returns the file's text with the two options added, as UTF-8.
 Answer<std::string> configured(const std::string& path, const std::string& password_file) {
-  const auto bytes = config::read_file(path, config::kSettingsFileMax);
-  if (!bytes && bytes.error().code != Errc::not_found) {
-    return Complaint{path + ": " + to_string(bytes.error())};
-  }
-  auto text = config::decode_text(bytes ? *bytes : std::string());
-  if (!text) return Complaint{path + ": " + to_string(text.error())};
+  auto read = configuration_text(path);
+  const auto* text = std::get_if<std::string>(&read);
+  if (text == nullptr) return read;
   const auto parsed =
       config::parse_settings(*text, {.kinds = {{"password", config::Kind::secret},
                                                {"password-file", config::Kind::texts},
@@ -52,11 +41,8 @@ Answer<std::string> configured(const std::string& path, const std::string& passw
                        " sets a password already; start weaver with `weave launch`"};
     }
   }
-  const std::string line_end = text->find("\r\n") == std::string::npos ? "\n" : "\r\n";
-  if (!text->empty() && text->back() != '\n') *text += line_end;
-  *text += "password-file = \"" + password_file + "\"" + line_end;
-  if (!has_access) *text += "api-access = \"root\"" + line_end;
-  return *text;
+  const std::string with_password = config::with_setting(*text, "password-file", password_file);
+  return has_access ? with_password : config::with_setting(with_password, "api-access", "root");
 }
 
 // write_file() keeps the mode of a file that exists.

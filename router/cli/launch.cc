@@ -88,7 +88,7 @@ std::optional<RunningWeaver> running(pid_t pid, bool under_systemd) {
   if (!is_weaver(command)) return std::nullopt;
   command.erase(command.begin());
   make_absolute(command, link_target("/proc/" + std::to_string(pid) + "/cwd"));
-  return RunningWeaver{pid, under_systemd, std::move(command)};
+  return RunningWeaver{pid, under_systemd, std::move(command), under_systemd};
 }
 
 // Tells weaver from other programs of that name. Who may not look cannot stop it either.
@@ -383,7 +383,9 @@ std::optional<RunningWeaver> find_weaver(const Context& context) {
   if (pid && *pid != 0) return running(static_cast<pid_t>(*pid), true);
   pid = parse_u64(trim(read_file(files(context).pid_file)));
   auto launched = pid && *pid != 0 ? running(static_cast<pid_t>(*pid), false) : std::nullopt;
-  return launched ? launched : in_this_network();
+  if (!launched) return in_this_network();
+  launched->launched = true;
+  return launched;
 }
 
 std::optional<std::string> cannot_stop(const Context& context,

@@ -31,6 +31,7 @@ struct RunningWeaver {
   pid_t pid = 0;
   bool under_systemd = false;
   std::vector<std::string> arguments;  // as it was started; paths are absolute
+  bool launched = false;               // by launch(), so that can start it again
 };
 // Finds the unit's weaver, else the one that launch() started, else any in this network namespace.
 std::optional<RunningWeaver> find_weaver(const Context& context);

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// `weave invite`, `join` and `revoke`: who belongs to an encrypted mesh.
+// `weave invite` and `revoke`: who belongs to an encrypted mesh.
 #include <algorithm>
 #include <chrono>
 #include <memory>
@@ -13,32 +13,22 @@
 #include "crypto/sodium_rng.h"
 #include "gossip/trust/secret_text.h"
 #include "router/cli/command.h"
-#include "router/cli/launch.h"
+#include "router/cli/completion.h"
+#include "router/cli/join_command.h"
 #include "router/cli/secret_client.h"
-#include "router/cli/systemd_unit.h"
 #include "router/client/daemon_client.h"
 
 namespace weft::cli {
 namespace {
 
-using std::chrono::milliseconds;
 using std::chrono::steady_clock;
 
 constexpr std::chrono::seconds kInvitationTime{600};
-constexpr milliseconds kLookInterval{100};
-// How long a newcomer tries to get in, and then waits for connections with the other hosts.
-constexpr std::chrono::seconds kJoinTime{15};
-constexpr std::chrono::seconds kMeetTime{3};
-// How long it then waits for the first frames.
-constexpr std::chrono::seconds kFramesTime{6};
-// So often in a row the same was found: there is no more to come.
-constexpr int kLooksAlike = 5;
 // How long `revoke` waits for the others to have the new secret, to say who has not.
 constexpr std::chrono::seconds kSpreadTime{5};
 // How long `revoke` waits until the host has left the mesh, so that its addresses can be taken.
 constexpr std::chrono::seconds kLeaveTime{10};
 constexpr unsigned kStillAlive = 409;
-constexpr unsigned kNotStoredYet = 507;
 
 struct InviteOptions {
   std::size_t seconds = kInvitationTime.count();
@@ -126,113 +116,6 @@ Action declare_invite(CLI::App& app) {
   add_key_option(app, options->key_file);
   return [options](const Context& context) {
     return invite(context, *options);
-  };
-}
-
-// Looks at the progress until `over`, or until the time is up; weaver may be away meanwhile.
-template <class Over>
-SecretProgress watch(const SecretClient& client, std::chrono::seconds limit, Over over) {
-  SecretProgress latest;
-  const auto end = steady_clock::now() + limit;
-  while (steady_clock::now() < end) {
-    std::this_thread::sleep_for(kLookInterval);
-    auto answer = client.progress();
-    if (auto* progress = std::get_if<SecretProgress>(&answer)) {
-      latest = std::move(*progress);
-      if (over(latest)) break;
-    }
-  }
-  return latest;
-}
-
-// Only a host that has answered can have refused the invitation.
-std::string why_not_joined(const std::string& peer, const std::string& trouble) {
-  if (trouble.empty() || trouble.starts_with("dial ")) {
-    const bool ipv6 = std::ranges::count(peer, ':') > 1 && trouble.ends_with("Connection refused");
-    return peer + " did not let us in: " + (trouble.empty() ? "no answer" : trouble) +
-           (ipv6 ? " (does its weaver take IPv6? --host=:: makes it)" : "") +
-           ". Check that weaver runs there and that its TCP port (6783 by default) is open, then "
-           "run this command again while `weave invite` still waits";
-  }
-  if (trouble.starts_with("cannot resolve")) return peer + " did not let us in: " + trouble;
-  return peer + " did not let us in: " + trouble +
-         ". An invitation serves once, and only while `weave invite` waits: ask for another one";
-}
-
-// Returns why this host is not in the mesh; empty: it is.
-std::string enter_mesh(const SecretClient& client, const std::string& secret,
-                       const std::string& peer) {
-  auto answer = client.join(secret, peer);
-  if (auto* complaint = std::get_if<Complaint>(&answer)) return complaint->text;
-  const auto is_in = [](const SecretProgress& now) {
-    return now.charter != 0 && now.connections != 0;
-  };
-  int refusals = 0;  // the first may be that of a connection begun too early
-  const SecretProgress progress = watch(client, kJoinTime, [&](const SecretProgress& now) {
-    if (now.trouble.starts_with("no secret in common")) ++refusals;
-    return is_in(now) || refusals > 3;
-  });
-  if (is_in(progress)) return "";
-  (void)client.take_back_join();
-  // weaver restarts as it was before; another try would not find it meanwhile.
-  (void)watch(client, kMeetTime, [](const SecretProgress& now) { return now.secrets == 0; });
-  return why_not_joined(peer, progress.trouble);
-}
-
-ExitCode join_mesh(const Context& context, const std::string& invitation) {
-  if (context.variable("KUBERNETES_SERVICE_HOST")) {
-    return context.fail("on Kubernetes a node joins with the cluster: see docs/kubernetes.md");
-  }
-  const std::size_t at = invitation.rfind('@');
-  const std::string secret(trim(std::string_view(invitation).substr(0, at)));
-  const std::string peer =
-      at == invitation.npos ? "" : std::string(trim(invitation.substr(at + 1)));
-  if (!trust::named_admin(as_bytes(secret)) || peer.empty()) {
-    context.err << "weave join: this is no invitation. `weave invite` on a host of the mesh prints "
-                   "the whole line, weft1-…-…@HOST\n";
-    return ExitCode::usage;
-  }
-  const auto running = find_weaver(context);
-  if (!running) {
-    const ExitCode launched = launch(context, {.arguments = {}, .joins = true});
-    if (launched != ExitCode::done) return launched;
-  }
-  const SecretClient client(context);
-  if (const std::string why = enter_mesh(client, secret, peer); !why.empty()) {
-    // Without a password it would let every host in.
-    if (!running) (void)stop(context);
-    return context.fail(why);
-  }
-  (void)watch(client, kFramesTime, [](const SecretProgress& now) { return now.established != 0; });
-  // It hears of the other hosts one after the other.
-  std::pair<std::size_t, std::size_t> before;
-  int looks_alike = 0;
-  const SecretProgress progress = watch(client, kMeetTime, [&](const SecretProgress& now) {
-    const auto found = std::pair(now.hosts, now.connections);
-    looks_alike = found == std::exchange(before, found) ? looks_alike + 1 : 0;
-    return looks_alike >= kLooksAlike && now.hosts > 1 && now.connections + 1 >= now.hosts;
-  });
-  if (progress.established != 0) {
-    context.out << "joined: " << progress.hosts << " hosts, " << progress.connections
-                << (progress.connections == 1 ? " connection" : " connections") << std::endl;
-  }
-  // Whoever runs weaver in another way starts it at boot in that way, too.
-  if (!running || running->under_systemd) start_at_boot(context, "weave launch");
-  if (progress.established != 0) return ExitCode::done;
-  return context.fail(
-      "this host is a member of the mesh now, but no container traffic passes: "
-      "UDP between it and " +
-      peer +
-      " is blocked. Open that port (6783 by "
-      "default) both ways. No new invitation is needed; weave status shows when "
-      "it works");
-}
-
-Action declare_join(CLI::App& app) {
-  auto invitation = std::make_shared<std::string>();
-  app.add_option("invitation", *invitation, "as `weave invite` prints it")->required();
-  return [invitation](const Context& context) {
-    return join_mesh(context, *invitation);
   };
 }
 
@@ -360,7 +243,7 @@ ExitCode revoke(const Context& context, const RevokeOptions& options) {
                         (options.keep_secret ? "" : ". It knows the secret: weave secret change"));
   }
   if (!options.keep_secret) context.out << secret << std::endl;
-  const auto spread = watch(client, kSpreadTime, [&host](const SecretProgress& now) {
+  const auto spread = client.watch(kSpreadTime, [&host](const SecretProgress& now) {
     return std::ranges::all_of(now.behind,
                                [&](const NamedHost& other) { return other.name == host.name; });
   });
@@ -374,7 +257,9 @@ ExitCode revoke(const Context& context, const RevokeOptions& options) {
 
 Action declare_revoke(CLI::App& app) {
   auto options = std::make_shared<RevokeOptions>();
-  app.add_option("host", options->host, "its nickname or name")->required();
+  app.add_option("host", options->host, "its nickname or name")
+      ->type_name(kHostArgument)
+      ->required();
   app.add_flag("--keep-secret", options->keep_secret,
                "do not change the secret, for the sake of peers without a host key");
   app.add_flag("--force", options->force, "even if that cuts such peers off");
@@ -389,7 +274,7 @@ Action declare_revoke(CLI::App& app) {
 std::vector<Command> member_commands() {
   return {
       {"invite", kMeshGroup, "Let one host join an encrypted mesh", declare_invite},
-      {"join", kMeshGroup, "Join an encrypted mesh by an invitation", declare_join},
+      join_command(),
       {"revoke", kMeshGroup, "Shut a host out for good, and change the password", declare_revoke},
   };
 }

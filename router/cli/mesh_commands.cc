@@ -12,6 +12,7 @@
 #include "base/text.h"
 #include "router/cli/api.h"
 #include "router/cli/command.h"
+#include "router/cli/completion.h"
 #include "router/cli/shared_nickname.h"
 #include "router/client/daemon_client.h"
 
@@ -210,7 +211,9 @@ ExitCode remove_peers(const Context& context, const RmpeerOptions& options) {
 
 Action declare_rmpeer(CLI::App& app) {
   auto options = std::make_shared<RmpeerOptions>();
-  app.add_option("peers", options->peers, "names or nicknames of dead peers")->required();
+  app.add_option("peers", options->peers, "names or nicknames of dead peers")
+      ->type_name(kHostArgument)
+      ->required();
   app.add_flag("--force", options->force, "even if the peer seems to be alive");
   return [options](const Context& context) {
     return remove_peers(context, *options);

@@ -33,6 +33,7 @@ struct PodOptions {
   bool no_multicast_route = false;
   std::string dns_name;
   bool without_dns = false;
+  bool names = false;
   // Weave's; they have no effect.
   bool rewrite_hosts = false;
   std::vector<std::string> added_hosts;
@@ -271,7 +272,8 @@ Action declare_detach(CLI::App& app) {
 ExitCode list(const Context& context, const PodOptions& options) {
   auto rows = list_pods(context, options.bridge);
   if (auto* complaint = std::get_if<Complaint>(&rows)) return context.fail(complaint->text);
-  const auto chosen_rows = filter_pods(std::get<std::vector<PodRow>>(rows), options.words);
+  auto chosen_rows = filter_pods(std::get<std::vector<PodRow>>(rows), options.words);
+  if (options.names) add_dns_names(context, chosen_rows);
   context.out << (context.json ? pods_json(chosen_rows) : pods_text(chosen_rows));
   if (chosen_rows.empty() && !context.json) {
     context.err << "weave: "
@@ -286,6 +288,7 @@ ExitCode list(const Context& context, const PodOptions& options) {
 Action declare_ps(CLI::App& app) {
   auto options = std::make_shared<PodOptions>();
   app.add_option("ids", options->words, "beginnings of container ids; all if left out");
+  app.add_flag("--names", options->names, "add each container's DNS names after its id");
   app.add_option("--bridge", options->bridge, "weaver's --weave-bridge (weave)");
   return [options](const Context& context) {
     return list(context, *options);

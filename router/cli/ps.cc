@@ -7,12 +7,14 @@
 #include "base/json/dump.h"
 #include "base/json/json.h"
 #include "base/printable.h"
+#include "base/text.h"
 #include "router/cli/addresses.h"
 #include "router/cli/docker_setup.h"
 #include "router/host/linux/addr.h"
 #include "router/host/linux/addresses_in_use.h"
 #include "router/host/linux/link.h"
 #include "router/host/linux/pod_link.h"
+#include "router/names/domain_name.h"
 
 namespace weft::cli {
 
@@ -61,19 +63,35 @@ std::optional<PodRow> bridge_row(const std::string& bridge) {
                 .netns = {}};
 }
 
+struct DnsEntry {
+  Ipv4Addr address;  // of IPv6: its last 32 bits
+  std::string container;
+  std::string name;
+};
+
+// Empty if weaver has no DNS.
+std::vector<DnsEntry> dns_entries(const Api& api) {
+  const auto answer = api.ask({.method = "GET", .target = "/name", .form = {}, .wants_json = true});
+  const auto* body = std::get_if<std::string>(&answer);
+  const auto entries = nlohmann::json::parse(body == nullptr ? "" : *body, nullptr, false);
+  std::vector<DnsEntry> out;
+  if (!entries.is_array()) return out;
+  for (const auto& entry : entries) {
+    const auto address = IpAddr::parse(entry.value("Addr", ""));
+    if (!address || entry.value("Tombstone", 0LL) != 0) continue;
+    out.push_back({.address = address->last_32_bits(),
+                   .container = entry.value("ContainerID", ""),
+                   .name = entry.value("Hostname", "")});
+  }
+  return out;
+}
+
 DockersOwn dockers_own(const Api& api) {
   DockersOwn out{.block = Cidr::parse(docker_block(api)), .containers = {}};
   if (!out.block) return out;
-  const auto answer = api.ask({.method = "GET", .target = "/name", .form = {}, .wants_json = true});
-  const auto* body = std::get_if<std::string>(&answer);
-  const auto names = nlohmann::json::parse(body == nullptr ? "" : *body, nullptr, false);
-  if (!names.is_array()) return out;
-  for (const auto& name : names) {
-    const auto address = Ipv4Addr::parse(name.value("Addr", ""));
-    if (!address || !out.block->contains(*address) || name.value("Tombstone", 0LL) != 0) continue;
-    const std::string container = name.value("ContainerID", "");
-    if (!container.ends_with(kOfDocker)) continue;
-    out.containers.emplace(*address, container.substr(0, container.size() - kOfDocker.size()));
+  for (const auto& [address, container, name] : dns_entries(api)) {
+    if (!out.block->contains(address) || !container.ends_with(kOfDocker)) continue;
+    out.containers.emplace(address, container.substr(0, container.size() - kOfDocker.size()));
   }
   return out;
 }
@@ -160,6 +178,22 @@ Answer<std::vector<PodRow>> list_pods(const Context& context, const std::string&
   return rows;
 }
 
+void add_dns_names(const Context& context, std::vector<PodRow>& rows) {
+  const Api api(context);
+  const auto domain = api.ask({.method = "GET", .target = "/domain", .form = {}});
+  const auto* suffix = std::get_if<std::string>(&domain);
+  std::map<Ipv4Addr, std::vector<std::string>> known;
+  for (const DnsEntry& entry : suffix != nullptr ? dns_entries(api) : std::vector<DnsEntry>())
+    known[entry.address].push_back(names::without_domain(entry.name, *suffix));
+  for (PodRow& row : rows) {
+    std::vector<std::string>& all = row.names.emplace();
+    for (const Cidr& address : numbers_in(row.addresses)) {
+      for (const std::string& name : known[address.addr()])
+        if (std::ranges::find(all, name) == all.end()) all.push_back(name);
+    }
+  }
+}
+
 std::vector<PodRow> filter_pods(std::vector<PodRow> rows,
                                 const std::vector<std::string>& prefixes) {
   if (prefixes.empty()) return rows;
@@ -177,6 +211,7 @@ std::string pods_text(const std::vector<PodRow>& rows) {
   std::string out;
   for (const PodRow& row : rows) {
     out += printable(row.ident.starts_with(kOwnIdents) ? row.ident : row.ident.substr(0, kIdSize));
+    if (row.names) out += " " + (row.names->empty() ? "-" : printable(join(*row.names, ",")));
     out += " " + (row.mac ? row.mac->text() : "-");
     for (const IpNet& address : row.addresses)
       out += " " + address.text();
@@ -196,6 +231,7 @@ std::string pods_json(const std::vector<PodRow>& rows) {
                    {"Addresses", std::move(addresses)},
                    {"Interface", row.interface},
                    {"Namespace", row.netns}});
+    if (row.names) out.back()["Names"] = *row.names;
   }
   return dump_json(out, 4) + "\n";
 }

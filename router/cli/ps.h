@@ -17,11 +17,15 @@ struct PodRow {
   std::vector<IpNet> addresses;
   std::string interface;
   std::string netns;
+  std::optional<std::vector<std::string>> names{};  // in DNS; none: nobody has asked
 };
 
 Answer<std::vector<PodRow>> list_pods(const Context& context, const std::string& bridge);
 // Those that have an interface; also without a daemon, which alone knows who owns an address.
 std::vector<PodRow> living_pods(const Context& context, const std::string& bridge);
+
+// Fills in the DNS names of each row's addresses.
+void add_dns_names(const Context& context, std::vector<PodRow>& rows);
 
 // Rows whose ident begins with one of `prefixes`; all rows if there are none.
 std::vector<PodRow> filter_pods(std::vector<PodRow> rows, const std::vector<std::string>& prefixes);

@@ -68,6 +68,7 @@ SecretProgress parse_progress(const std::string& text) {
           .undone = in.value("undone", std::uint64_t{0}),
           .address = in.at("address"),
           .trouble = in.at("trouble"),
+          .missing_options = in.value("missingOptions", std::map<std::string, std::string>()),
           .json = text};
 }
 
@@ -96,6 +97,21 @@ Answer<SecretProgress> SecretClient::progress() const {
   } catch (const SecretJson::exception&) {
     return Complaint{"weaver's answer makes no sense: are weave and weaver of one version?"};
   }
+}
+
+SecretProgress SecretClient::watch(std::chrono::seconds limit,
+                                   const std::function<bool(const SecretProgress&)>& over) const {
+  SecretProgress latest;
+  const auto end = std::chrono::steady_clock::now() + limit;
+  while (std::chrono::steady_clock::now() < end) {
+    std::this_thread::sleep_for(kLookInterval);
+    auto answer = progress();
+    if (auto* now = std::get_if<SecretProgress>(&answer)) {
+      latest = std::move(*now);
+      if (over(latest)) break;
+    }
+  }
+  return latest;
 }
 
 Answer<trust::Charter> SecretClient::draft() const {

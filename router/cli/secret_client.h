@@ -4,6 +4,7 @@
 #pragma once
 
 #include <functional>
+#include <map>
 #include <string>
 #include <vector>
 
@@ -36,13 +37,20 @@ struct SecretProgress {
   std::uint64_t undone = 0;     // the last charter that was signed here, if another has undone it
   std::string address;          // of this host, as others reach it
   std::string trouble;          // why a peer does not let this host in
-  std::string json;             // as the daemon told it
+  std::map<std::string, std::string> missing_options;  // that the inviting host has
+  std::string json;                                    // as the daemon told it
 };
+
+inline constexpr std::chrono::milliseconds kLookInterval{100};
 
 class SecretClient {
  public:
   explicit SecretClient(const Context& context);
   Answer<SecretProgress> progress() const;
+  // Asks for the progress until `over`, or until the time is up; weaver may be restarting
+  // meanwhile.
+  SecretProgress watch(std::chrono::seconds limit,
+                       const std::function<bool(const SecretProgress&)>& over) const;
   // The next charter, to be changed and signed.
   Answer<trust::Charter> draft() const;
   Answer<std::string> hand_over(const trust::Charter& charter) const;

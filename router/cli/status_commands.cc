@@ -22,6 +22,7 @@ constexpr std::string_view kNotReady = "weaver is not ready yet";
 struct StatusOptions {
   std::string view;
   bool check = false;
+  bool names = false;
 };
 
 // Prints the problems, one sentence a line, to stderr, where scripts that parse the text do not see
@@ -55,6 +56,11 @@ void explain_nothing(const Context& context, const std::string& view) {
       {"peers", "no peers"},
       {"paths", "no host is reached without a connection; weave status connections shows those"},
       {"ipam", "weaver runs without address allocation (--ipalloc-range)"}};
+  if (view == "ipam" && std::holds_alternative<std::vector<Api::Owned>>(Api(context).owned())) {
+    context.err << "weave: the range has not been divided among the hosts yet; that happens when "
+                   "the first container needs an address\n";
+    return;
+  }
   const auto reason = kReasons.find(view);
   if (reason != kReasons.end()) context.err << "weave: " << reason->second << "\n";
 }
@@ -62,7 +68,11 @@ void explain_nothing(const Context& context, const std::string& view) {
 ExitCode show_status(const Context& context, const StatusOptions& options) {
   const Api api(context);
   std::string target = options.view.empty() ? "/status" : "/status/" + options.view;
-  if (context.json) target += "?format=json";
+  if (options.names && options.view != "dns") {
+    context.err << "weave status: --names is an option of the view dns\n";
+    return ExitCode::usage;
+  }
+  target += context.json ? "?format=json" : options.names ? "?names=true" : "";
   bool ready = true;
   auto answer =
       api.read({.method = "GET", .target = target, .form = {}, .wants_json = context.json}, &ready);
@@ -84,6 +94,7 @@ Action declare_status(CLI::App& app) {
                  "connections, paths, peers, targets, ipam or dns; the overview if left out")
       ->check(CLI::IsMember({"connections", "paths", "peers", "targets", "ipam", "dns"}));
   app.add_flag("--check", options->check, "exit with 3 if anything is wrong, and say what");
+  app.add_flag("--names", options->names, "in the view dns, add each host's nickname");
   return [options](const Context& context) {
     return show_status(context, *options);
   };

@@ -5,7 +5,9 @@
 #include <filesystem>
 
 #include "base/text.h"
+#include "router/cli/systemd_unit.h"
 #include "router/config/settings.h"
+#include "router/config/text_file.h"
 
 namespace weft::cli {
 
@@ -17,6 +19,22 @@ std::optional<std::string> flag_value(const std::vector<std::string>& arguments,
     if (arguments[i].starts_with(flag + "=")) out = arguments[i].substr(flag.size() + 1);
   }
   return out;
+}
+
+std::string configuration_path(const Context& context) {
+  const auto unit = unit_text();
+  return unit ? WeaverOptions::of_unit(*unit).path()
+              : context.variable_or("WEFT_CONFIG", kOptionsFile);
+}
+
+Answer<std::string> configuration_text(const std::string& path) {
+  const auto bytes = config::read_file(path, config::kSettingsFileMax);
+  if (!bytes && bytes.error().code != Errc::not_found) {
+    return Complaint{path + ": " + to_string(bytes.error())};
+  }
+  auto text = config::decode_text(bytes ? *bytes : std::string());
+  if (!text) return Complaint{path + ": " + to_string(text.error())};
+  return std::move(*text);
 }
 
 WeaverOptions::WeaverOptions(std::string path) : path_(std::move(path)) {

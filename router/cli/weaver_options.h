@@ -8,7 +8,7 @@
 #include <string_view>
 #include <vector>
 
-#include "router/cli/context.h"
+#include "router/cli/api.h"
 
 namespace weft::cli {
 
@@ -18,6 +18,11 @@ inline constexpr std::string_view kOptionsFile = "/etc/weave/weaver.conf";
 // "--name value" or "--name=value"; the last one counts.
 std::optional<std::string> flag_value(const std::vector<std::string>& arguments,
                                       const std::string& flag);
+
+// The file that weaver reads when `weave launch` starts it; it need not exist.
+std::string configuration_path(const Context& context);
+// Its text as UTF-8; empty if there is no such file.
+Answer<std::string> configuration_text(const std::string& path);
 
 class WeaverOptions {
  public:

@@ -153,6 +153,7 @@ class Completion(unittest.TestCase):
         self.assertEqual(self.bash("weave", "--http-addr", "status", "ipam", "check", "--fi"),
                          {"--fix"})
         self.assertEqual(self.bash("weave", "reset", "--for"), {"--force"})
+        self.assertEqual(self.bash("weave", "help", "rmp"), {"rmpeer"})
         self.assertEqual(self.bash("weave", "nonsense", "zzz"), set())
 
     @unittest.skipUnless(shutil.which("fish"), "needs fish")

@@ -205,7 +205,8 @@ class Mesh(unittest.TestCase):
             for host in hosts:
                 host.sh(f"{APT} install ./weft.deb")
             start = time.monotonic()
-            hosts[0].sh("weave init")
+            hosts[0].sh("sed -i 's|^ipalloc-range =.*|ipalloc-range = 10.50.0.0/16|' "
+                        "/etc/weave/weaver.conf; weave init")
             for host in hosts[1:]:
                 hosts[0].sh("rm -f invited; weave invite >invited 2>&1 &")  # waits for its guest
                 host.sh(hosts[0].until(lambda: re.search(
@@ -213,6 +214,7 @@ class Mesh(unittest.TestCase):
             self.one_mesh(hosts)
             print(f"one mesh after {time.monotonic() - start:.1f} s")
             address = hosts[2].sh("weave expose").split()[0]
+            self.assertRegex(address, r"^10\.50\.", "the invitation brings the range")
         with self.booted(layers) as hosts:
             self.one_mesh(hosts)
             hosts[1].sh(f"weave expose; ping -c 1 -w 10 {address}")

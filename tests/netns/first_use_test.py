@@ -171,4 +171,58 @@ def by_init():
         check("without api-access the status advises it", "api-access" in weave("h2", "status")[1])
 
 
-main(by_invitation, by_init, said_at_launch, under_systemd)
+def invite_from(host):
+    invitation = begin(host, "invite", ADMIN_KEY)
+    return invitation, invitation.stdout.readline().split()[1:]
+
+
+def mesh_options():
+    with hosts(4):
+        on("h1", "sh", "-c", "printf 'ipalloc-range = 10.50.0.0/16\\ndns-domain = mesh.test\\n"
+           f"ipalloc-range6 = fd50::/64\\nnickname = one\\nstatus-addr = :6782\\n' > {CONFIG}")
+        weave("h1", "init", ADMIN_KEY)
+        check("before the first address, status ipam says why it is empty",
+              "has not been divided" in weave("h1", "status", "ipam")[2])
+        weave("h1", "expose", "-h", "gate")
+        on("h2", "sh", "-c", f"printf 'ipalloc-range = 10.32.0.0/12\\r\\n# mine' > {CONFIG}")
+        weave("h3", "launch", "--nickname", "$(three)")
+        for host, how in (("h2", "a stopped host"), ("h3", "a running host")):
+            invitation, line = invite_from("h1")
+            code, out, err = weave(host, *line)
+            invitation.communicate(timeout=30)
+            check(f"{how} joins a mesh with other options", code == 0 and "joined" in out, out + err)
+            weave(host, "stop")
+            weave(host, "launch", "--nickname", f"$({host})")
+            wait_for(f"{how} is connected after a restart", 15, connected(host))
+            addresses = weave(host, "expose")[1] + weave(host, "ps")[1]
+            check(f"{how} has the mesh's ranges", addresses.startswith("10.50.")
+                  and "fd50::" in addresses, addresses)
+            check(f"{how} has its domain", "gate" in weave(host, "status", "dns")[1]
+                  and weave(host, "report", "-f", "/DNS/Domain")[1] == "mesh.test.\n")
+            check(f"{how} has its api-access", 'api-access = "root"' in on(host, "cat", CONFIG)[1])
+        text = on("h2", "cat", CONFIG)[1]
+        check("the file keeps its other lines", "# mine" in text and "10.32." not in text, text)
+        listed = weave("h2", "status", "dns", "--names")[1] + weave("h1", "ps", "--names")[1]
+        check("--names adds nicknames and DNS names",
+              "(one)" in listed and "weave:expose gate " in listed, listed)
+        offered = on("h1", "bash", "-c", 'eval "$(weave completion bash)"; COMP_CWORD=2; '
+                     'COMP_WORDS=(weave rmpeer ""); _weave; echo "${COMPREPLY[@]}"')
+        check("bash completes hosts, and runs no nickname",
+              "one" in offered[1].split() and offered[1].count(":") == 10 and not offered[2],
+              str(offered))
+        remote = "import urllib.request as u; print(u.urlopen('http://10.99.0.1:6782/%s').read())"
+        report = on("h2", "python3", "-c", remote % "report?format=json")[1]
+        check("other machines are not shown DNS entries", "mesh.test" in report
+              and "gate" not in report.replace("gateway", "")
+              and "403" in on("h2", "python3", "-c", remote % "status/dns")[2], report[:80])
+
+        on("h4", "ip", "addr", "add", "10.50.0.9/24", "dev", "eth0")
+        invitation, line = invite_from("h1")
+        code, _, err = weave("h4", *line)
+        invitation.communicate(timeout=30)
+        check("a host whose own network is in the range is told so, and left as it was",
+              code == 1 and "10.50.0.9/24 is on this host" in err
+              and not on("h4", "cat", CONFIG)[1] and weave("h4", "status")[0] == 1, err)
+
+
+main(by_invitation, by_init, mesh_options, said_at_launch, under_systemd)

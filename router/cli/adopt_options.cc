@@ -1,0 +1,87 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "router/cli/adopt_options.h"
+
+#include <sstream>
+#include <vector>
+
+#include "base/text.h"
+#include "router/cli/docker_client.h"
+#include "router/cli/launch.h"
+#include "router/cli/weaver_options.h"
+#include "router/config/settings.h"
+
+namespace weft::cli {
+namespace {
+
+using Adopted = std::map<std::string, std::string>;
+
+std::string as_flags(const Adopted& options) {
+  std::vector<std::string> flags;
+  for (const auto& [name, value] : options)
+    flags.push_back(std::string("--").append(name).append("=").append(value));
+  return join(flags, " ");
+}
+
+// An argument would override the file.
+std::vector<std::string> without_flags(const std::vector<std::string>& arguments,
+                                       const Adopted& options) {
+  std::vector<std::string> out;
+  for (std::size_t i = 0; i < arguments.size(); ++i) {
+    const std::string& argument = arguments[i];
+    const std::size_t equals = argument.find('=');
+    if (!argument.starts_with("--") || !options.contains(argument.substr(2, equals - 2))) {
+      out.push_back(argument);
+    } else if (equals == std::string::npos) {
+      ++i;
+    }
+  }
+  return out;
+}
+
+// Returns what went wrong.
+std::string restart_weaver(const Context& context, std::vector<std::string> arguments) {
+  std::ostringstream said;
+  const Context quiet{said, said, context.variable, context.http_addr, context.status_addr};
+  const bool done =
+      stop(quiet) == ExitCode::done &&
+      launch(quiet, {.arguments = std::move(arguments), .joins = true}) == ExitCode::done;
+  return done ? "" : std::string(trim(said.str()));
+}
+
+}  // namespace
+
+std::string adopt_options(const Context& context, const Adopted& options) {
+  const std::string flags = as_flags(options);
+  const auto weaver = find_weaver(context);
+  const std::string path =
+      !weaver || !weaver->launched
+          ? ""
+          : flag_value(weaver->arguments, "--config").value_or(configuration_path(context));
+  if (path.empty()) {
+    if (options.contains(kRangeOption)) {
+      return "the mesh has another address range: start weaver with " + flags +
+             ", then join with a new invitation";
+    }
+    context.err << "weave: the mesh has other options than this host: restart weaver with " << flags
+                << "\n";
+    return "";
+  }
+  const std::string failed = "cannot adopt the mesh's options (" + flags + "): ";
+  const auto before = configuration_text(path);
+  if (const auto* complaint = std::get_if<Complaint>(&before)) return failed + complaint->text;
+  std::string text = std::get<std::string>(before);
+  for (const auto& [name, value] : options)
+    text = config::with_setting(text, name, value);
+  if (const std::string why = write_file(path, text); !why.empty()) return failed + why;
+  const auto arguments = weaver->under_systemd ? std::vector<std::string>() : weaver->arguments;
+  const std::string why = restart_weaver(context, without_flags(arguments, options));
+  if (why.empty()) {
+    context.err << "weave: wrote the mesh's options to " << path << ": " << flags << "\n";
+    return "";
+  }
+  (void)write_file(path, std::get<std::string>(before));
+  (void)restart_weaver(context, arguments);
+  return failed + why;
+}
+
+}  // namespace weft::cli

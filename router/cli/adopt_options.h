@@ -1,0 +1,20 @@
+// SPDX-License-Identifier: Apache-2.0
+// Gives a joining host the mesh's options: writes them to its configuration file and restarts
+// weaver.
+#pragma once
+
+#include <map>
+#include <string>
+
+#include "router/cli/context.h"
+
+namespace weft::cli {
+
+// The one option without which no connection lasts.
+inline constexpr const char* kRangeOption = "ipalloc-range";
+
+// Returns why this host cannot join, after restoring its file and its weaver; empty: it can.
+std::string adopt_options(const Context& context,
+                          const std::map<std::string, std::string>& options);
+
+}  // namespace weft::cli
