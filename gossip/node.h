@@ -108,6 +108,8 @@ class Node {
 
   // Channels owned by the composition.
   void broadcast(TimePoint now, Channel channel, Effects& out);  // our state, to all
+  // Sends the channel's hash to each neighbour that can compare it, and then fetch the state.
+  void compare(TimePoint now, Channel channel, Effects& out);
   // Relays our state, changed by a broadcast of `origin`, along its tree.
   void relay_broadcast(TimePoint now, Channel channel, PeerName origin, Effects& out);
   // Sends one message, of ours or of another `origin`, along the origin's tree: for channels whose

@@ -58,6 +58,14 @@ void Node::on_records(PeerLink& link, const Records& told) {
   if (!rebuilt.wanted.entries.empty()) outbox_.send_delta(link, rebuilt.wanted);
 }
 
+void Node::compare(TimePoint now, Channel channel, Effects& out) {
+  const EventScope event(*this, now, out);
+  for (const auto& [peer, id] : links_.table()) {
+    PeerLink& link = *links_.find(id);
+    if (link.delta) outbox_.gossip(link, to_string(channel), Datum{.everything = true});
+  }
+}
+
 void Node::on_channel_summary(PeerLink& link, const ChannelSummary& theirs) {
   const auto channel = find_owned(channels_, theirs.channel);
   const auto ours = channel ? channels_.hash(now_, *channel) : std::nullopt;

@@ -1,26 +1,38 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "plugin/cni/container_names.h"
 
+#include <algorithm>
+
 namespace weft::cni {
 namespace {
 
-// Podman tells the container's name as if it were a pod's, nerdctl its host name.
+// Podman tells the container's name as if it were a pod's, nerdctl its host name. Podman repeats
+// the name among the aliases.
 std::vector<std::string> names_of(const Call& call) {
-  std::vector<std::string> out = call.conf.aliases;
-  for (const std::string& name : {call.env.pod_name, call.env.host_name})
-    if (!name.empty()) out.push_back(name);
+  std::vector<std::string> out;
+  const auto add = [&out](const std::string& name) {
+    if (!name.empty() && std::ranges::find(out, name) == out.end()) out.push_back(name);
+  };
+  add(call.env.pod_name);
+  add(call.env.host_name);
+  std::ranges::for_each(call.conf.aliases, add);
   return out;
 }
 
 void give_names(const Call& call, const DaemonClient& client, const std::vector<IpNet>& addresses) {
-  for (const std::string& name : names_of(call)) {
+  const std::vector<std::string> all = names_of(call);
+  for (const std::string& name : all) {
+    const daemon_client::NameRole role{.alias = name != all.front(),
+                                       .internal = call.conf.internal};
     for (const IpNet& address : addresses) {
       // Of IPv6 the daemon knows its own addresses alone.
       if (address.family() == Family::ipv6 && call.conf.ipam.delegated()) continue;
-      const auto added = client.add_name(call.env.container_id, address.addr(), name);
+      const auto added = client.add_name(call.env.container_id, address.addr(), name, role);
       if (added) continue;
-      call.note("the container is not found by name: " + added.fault().msg);
-      return;
+      call.note("the container is not found by the name " + name + ": " + added.fault().msg);
+      // Further requests would only wait as long again.
+      if (added.fault().code == FaultCode::try_again) return;
+      break;
     }
   }
 }
@@ -35,7 +47,7 @@ void name_container(const Call& call, const DaemonClient& client,
   const auto server = client.name_server();
   if (!server) return;
   result.dns.nameservers = {server->address};
-  result.dns.search = {server->domain};
+  result.dns.search = server->search;
 }
 
 void unname_container(const Call& call, const DaemonClient& client,

@@ -125,8 +125,8 @@ Outcome<> DaemonClient::expose(Cidr address) const {
 }
 
 Outcome<> DaemonClient::add_name(const std::string& container, const IpAddr& address,
-                                 const std::string& name) const {
-  const auto body = ask(daemon_client::add_name(container, address, name), timeouts_.name);
+                                 const std::string& name, daemon_client::NameRole role) const {
+  const auto body = ask(daemon_client::add_name(container, address, name, role), timeouts_.name);
   // Without names there is none to give.
   if (body || body.fault().msg.starts_with(kUnknown)) return {};
   return body.fault();
@@ -142,7 +142,12 @@ std::optional<DaemonClient::NameServer> DaemonClient::name_server() const {
   if (!address) return std::nullopt;
   const auto domain = ask(daemon_client::name_domain(), timeouts_.name);
   if (!domain) return std::nullopt;
-  return NameServer{.address = std::string(trim(*address)), .domain = std::string(trim(*domain))};
+  NameServer out{.address = std::string(trim(*address)), .search = {std::string(trim(*domain))}};
+  // An older weaver does not know this request.
+  const auto others = ask(daemon_client::search_domains(), timeouts_.name);
+  for (const std::string_view other : split(others ? trim(*others) : "", ' '))
+    if (!other.empty()) out.search.emplace_back(other);
+  return out;
 }
 
 Outcome<> DaemonClient::ready() const {

@@ -10,6 +10,7 @@
 #include "base/spelling.h"
 #include "plugin/cni/core/fault.h"
 #include "plugin/cni/deadline.h"
+#include "router/client/daemon_client.h"
 #include "router/io/http_address.h"
 #include "router/io/http_client.h"
 
@@ -37,12 +38,13 @@ class DaemonClient {
   void release_unnamed(Ipv4Addr address) const;
   Outcome<SpeltNumber> default_subnet() const;
   Outcome<> expose(Cidr address) const;
-  Outcome<> add_name(const std::string& container, const IpAddr& address,
-                     const std::string& name) const;
+  Outcome<> add_name(const std::string& container, const IpAddr& address, const std::string& name,
+                     daemon_client::NameRole role) const;
   // All of the container, or those of one address.
   void remove_names(const std::string& container, std::optional<Ipv4Addr> address) const;
   struct NameServer {
-    std::string address, domain;
+    std::string address;
+    std::vector<std::string> search;  // the mesh's domain, then the host's
   };
   // None: nobody answers for names on this host.
   std::optional<NameServer> name_server() const;

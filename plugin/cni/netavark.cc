@@ -10,9 +10,9 @@
 #include "plugin/cni/core/netavark.h"
 #include "plugin/cni/delegate.h"
 #include "plugin/cni/verbs.h"
-#include "router/client/host_servers.h"
 #include "router/host/linux/addr.h"
 #include "router/host/linux/link.h"
+#include "router/host/linux/sysctl.h"
 #include "router/host/process/child.h"
 
 namespace weft::cni {
@@ -175,7 +175,9 @@ Outcome<std::string> setup_container(const Invocation& invocation, std::string& 
     if (auto undone = disconnect(*run); !undone) run->call.note(undone.fault().msg);
     return ok.fault();
   }
-  return print(status_block(run->wanted, *result, host_servers::read()));
+  // As podman's own driver does: without it, published ports answer only on this host.
+  if (run->call.conf.default_route) (void)linux_net::write_sysctl("net/ipv4/ip_forward", "1");
+  return print(status_block(run->wanted, *result));
 }
 
 Outcome<std::string> teardown_container(const Invocation& invocation, std::string& log) {

@@ -7,8 +7,8 @@
 #include "router/cli/addresses.h"
 #include "router/cli/command.h"
 #include "router/cli/names.h"
+#include "router/cli/runtime_setup.h"
 #include "router/client/daemon_client.h"
-#include "router/host/linux/sysctl.h"
 
 namespace weft::cli {
 
@@ -25,16 +25,6 @@ struct ExposeOptions {
 ExitCode no_address(const Context& context, const std::string& word) {
   context.err << "weave: \"" << word << "\" is no address; see weave help\n";
   return ExitCode::usage;
-}
-
-// The bridge has its address all the same, so this host reaches containers; but what they send
-// elsewhere goes nowhere.
-void tell_if_not_forwarding(const Context& context) {
-  const auto forwards = linux_net::read_sysctl("net/ipv4/ip_forward");
-  if (!forwards || *forwards != "0") return;
-  context.err << "weave: net.ipv4.ip_forward is 0: containers reach nothing outside the mesh, and "
-                 "ports that they publish answer on this host alone. Run: sysctl -w "
-                 "net.ipv4.ip_forward=1, and put it into /etc/sysctl.d\n";
 }
 
 ExitCode expose(const Context& context, const ExposeOptions& options) {

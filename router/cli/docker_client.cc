@@ -12,7 +12,6 @@
 
 #include "base/text.h"
 #include "router/config/file_access.h"
-#include "router/config/text_file.h"
 #include "router/io/http_client.h"
 
 namespace weft::cli {
@@ -23,7 +22,6 @@ namespace fs = std::filesystem;
 
 constexpr std::uint64_t kDockerAnswerMax = 16UL << 20;
 constexpr unsigned kDockerRefuses = 300;
-constexpr std::size_t kCommandLineMax = 64UL * 1024;
 
 // Docker's errors are {"message": "…"}.
 std::string message_in(const HttpResponse& reply, const nlohmann::json& body) {
@@ -67,26 +65,6 @@ Answer<nlohmann::json> DockerClient::ask(const std::string& method, const std::s
     return Complaint{"Docker says: " + message_in(*reply, answer), reply->status};
   }
   return answer;
-}
-
-std::optional<std::vector<std::string>> dockerd_arguments() {
-  std::error_code error;
-  for (fs::directory_iterator at("/proc", error), end; !error && at != end; at.increment(error)) {
-    const std::string folder = at->path();
-    const auto name = config::read_file(folder + "/comm", kCommandLineMax);
-    if (!name || trim(*name) != "dockerd") continue;
-    std::error_code gone;
-    if (fs::read_symlink(folder + "/ns/pid", gone) != fs::read_symlink("/proc/self/ns/pid", gone)) {
-      continue;
-    }
-    const auto line = config::read_file(folder + "/cmdline", kCommandLineMax);
-    if (!line) continue;
-    std::vector<std::string> out;
-    for (const std::string_view word : split(*line, '\0'))
-      out.emplace_back(word);
-    return out;
-  }
-  return std::nullopt;
 }
 
 std::string write_file(const std::string& path, const std::string& text) {

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// Docker as `weave setup docker` sees it: its API over a unix socket, the command line of the
-// running dockerd, and files that it reads.
+// Docker as `weave setup docker` sees it: its API over a unix socket, and files that it reads.
 #pragma once
 
 #include <optional>
@@ -24,9 +23,6 @@ class DockerClient {
  private:
   std::string socket_;
 };
-
-// What a dockerd of this host, not one in a container, was started with; nothing: none runs.
-std::optional<std::vector<std::string>> dockerd_arguments();
 
 // Replaces a file at once, and keeps its owner and mode; a link stays one. Makes its folder.
 // Returns why it cannot; empty: it is done.

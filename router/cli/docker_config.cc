@@ -2,6 +2,8 @@
 #include "router/cli/docker_config.h"
 
 #include <algorithm>
+#include <array>
+#include <optional>
 
 #include "base/text.h"
 #include "router/cli/docker_place.h"
@@ -35,28 +37,61 @@ std::string in_both(const std::string& key, const std::string& flag) {
          "\" in its file, too: move that setting from its command line into the file";
 }
 
-}  // namespace
+using Texts = std::vector<std::string>;
 
-std::vector<std::string> missing_servers(const json& config,
-                                         const std::vector<std::string>& wanted) {
-  const auto known = config.find("dns");
-  if (wanted.empty() || known == config.end() || known->empty()) return wanted;
-  if (std::find(known->begin(), known->end(), json(wanted.front())) != known->end()) return {};
-  return {wanted.front()};
+// The list under `key` without `others`; nothing if it is no list of texts.
+std::optional<Texts> list_without(const json& config, const char* key, const Texts& others) {
+  const auto known = config.find(key);
+  if (known == config.end()) return Texts();
+  if (!is_list_of_texts(*known)) return std::nullopt;
+  auto out = known->get<Texts>();
+  std::erase_if(out, [&](const std::string& one) { return std::ranges::count(others, one) != 0; });
+  return out;
 }
 
-std::string add_servers(config::JsonText& config, const std::vector<std::string>& servers,
-                        const std::vector<std::string>& arguments) {
-  if (servers.empty()) return "";
-  if (const std::string flag = flag_for("dns", arguments); !flag.empty()) {
+void set_list(config::JsonText& config, const char* key, const Texts& list) {
+  if (list_without(config.values(), key, {}) == list) return;
+  if (list.empty()) return config.remove(key);
+  config.set(key, list);
+}
+
+// Docker's own options replace the host's.
+bool has_ndots(const json& config, const SearchRules& host, const Texts& arguments) {
+  Texts options = list_without(config, "dns-opts", {}).value_or(Texts());
+  if (!flag_for("dns-opt", arguments).empty()) options = arguments;
+  if (options.empty()) return host.sets_ndots;
+  return std::ranges::any_of(
+      options, [](const std::string& one) { return one.find("ndots:") != std::string::npos; });
+}
+
+}  // namespace
+
+std::string add_dns(config::JsonText& config, const DnsWish& wish, DockerDns& added,
+                    const std::vector<std::string>& arguments) {
+  if (const std::string flag = flag_for("dns", arguments); !flag.empty())
     return in_both("dns", flag);
+  Texts ours = added.servers;
+  ours.push_back(wish.servers.front());
+  auto servers = list_without(config.values(), "dns", ours);
+  if (!servers) return R"("dns" is no list of addresses: write ["192.0.2.1"])";
+  auto search = list_without(config.values(), "dns-search", added.search);
+  if (!search) return R"("dns-search" is no list of domains: write ["example.com"])";
+  DockerDns now{.servers = servers->empty() ? wish.servers : Texts{wish.servers.front()},
+                .search = {}};
+  const Texts& effective = search->empty() ? wish.host.domains : *search;
+  if (!wish.domain.empty() && has_ndots(config.values(), wish.host, arguments) &&
+      std::ranges::count(effective, wish.domain) == 0) {
+    if (const std::string flag = flag_for("dns-search", arguments); !flag.empty()) {
+      return in_both("dns-search", flag);
+    }
+    if (search->empty()) now.search = wish.host.domains;
+    now.search.push_back(wish.domain);
   }
-  json all = servers;
-  if (const auto known = config.values().find("dns"); known != config.values().end()) {
-    if (!is_list_of_texts(*known)) return R"("dns" is no list of addresses: write ["192.0.2.1"])";
-    all.insert(all.end(), known->begin(), known->end());
-  }
-  config.set("dns", all);
+  servers->insert(servers->begin(), now.servers.begin(), now.servers.end());
+  search->insert(search->end(), now.search.begin(), now.search.end());
+  set_list(config, "dns", *servers);
+  set_list(config, "dns-search", *search);
+  added = std::move(now);
   return "";
 }
 
@@ -64,13 +99,23 @@ std::string add_bridge(config::JsonText& config, const DefaultBridge& bridge,
                        const std::vector<std::string>& arguments) {
   const json& now = config.values();
   if (has_bridge(now, bridge.name)) return "";
-  for (const char* key : {"bip", "bridge", "fixed-cidr"}) {
+  // These apply to the default bridge, whichever it is.
+  constexpr std::array kOfAnotherNetwork{
+      "bip",        "bip6",         "bridge", "default-gateway", "default-gateway-v6",
+      "fixed-cidr", "fixed-cidr-v6"};
+  for (const char* key : kOfAnotherNetwork) {
     if (now.contains(key)) {
       return "\"" + std::string(key) + "\" is another default network: take it out first";
     }
-  }
-  for (const char* key : {"bip", "bridge", "fixed-cidr", "mtu"}) {
     if (const std::string flag = flag_for(key, arguments); !flag.empty()) return in_both(key, flag);
+  }
+  if (const std::string flag = flag_for("mtu", arguments); !flag.empty())
+    return in_both("mtu", flag);
+  const auto icc = now.find("icc");
+  if ((icc != now.end() && *icc == false) || std::ranges::count(arguments, "--icc=false") != 0) {
+    return "with \"icc\" set to false, Docker would drop all traffic between the mesh's "
+           "containers: "
+           "take it out first, or leave out --default";
   }
   const auto mtu = now.find("mtu");
   if (mtu != now.end() && (!mtu->is_number_integer() || *mtu > bridge.mtu)) {
@@ -94,36 +139,36 @@ std::string fixed_block(const json& config, const std::string& bridge) {
   return known ? block->get<std::string>() : "";
 }
 
+bool drops_routed_packets(std::string_view api_version) {
+  return parse_u64(api_version.substr(api_version.find('.') + 1)).value_or(0) >= kGatewayModeApi;
+}
+
 json network_request(const DockerNetwork& network, std::string_view api_version) {
   json options{{std::string(kDockerBridgeOption), network.bridge},
                {"com.docker.network.driver.mtu", std::to_string(network.mtu)}};
-  const std::size_t minor = api_version.find('.') + 1;
-  if (parse_u64(api_version.substr(minor)).value_or(0) >= kGatewayModeApi) {
-    options["com.docker.network.bridge.gateway_mode_ipv4"] = "nat-unprotected";
+  const bool has_modes = drops_routed_packets(api_version);
+  if (has_modes) options["com.docker.network.bridge.gateway_mode_ipv4"] = "nat-unprotected";
+  json pools = json::array();
+  pools.push_back(
+      {{"Subnet", network.subnet}, {"IPRange", network.block}, {"Gateway", network.gateway}});
+  json out{{"Name", kDockerNetwork}, {"CheckDuplicate", true}, {"Driver", "bridge"}};
+  if (!network.subnet6.empty()) {
+    out["EnableIPv6"] = true;
+    pools.push_back(
+        {{"Subnet", network.subnet6}, {"IPRange", network.block6}, {"Gateway", network.gateway6}});
+    if (has_modes) options["com.docker.network.bridge.gateway_mode_ipv6"] = "nat-unprotected";
   }
-  const json pool{
-      {"Subnet", network.subnet}, {"IPRange", network.block}, {"Gateway", network.gateway}};
-  return {{"Name", kDockerNetwork},
-          {"CheckDuplicate", true},
-          {"Driver", "bridge"},
-          {"IPAM", {{"Driver", "default"}, {"Config", json::array({pool})}}},
-          {"Options", options}};
+  out["IPAM"] = {{"Driver", "default"}, {"Config", pools}};
+  out["Options"] = options;
+  return out;
 }
 
-void take_out(config::JsonText& config, const std::vector<std::string>& servers,
-              const std::string& bridge, int mtu) {
-  const auto known = config.values().find("dns");
-  if (known != config.values().end() && is_list_of_texts(*known)) {
-    json left = json::array();
-    for (const json& server : *known) {
-      const auto& text = server.get_ref<const std::string&>();
-      if (std::find(servers.begin(), servers.end(), text) == servers.end()) left.push_back(server);
-    }
-    if (left.empty()) {
-      config.remove("dns");
-    } else if (left != *known) {
-      config.set("dns", left);
-    }
+void take_out(config::JsonText& config, const DockerDns& added, const std::string& bridge,
+              int mtu) {
+  if (const auto left = list_without(config.values(), "dns", added.servers))
+    set_list(config, "dns", *left);
+  if (const auto left = list_without(config.values(), "dns-search", added.search)) {
+    set_list(config, "dns-search", *left);
   }
   if (!has_bridge(config.values(), bridge)) return;
   for (const char* key : {"bridge", "fixed-cidr"})

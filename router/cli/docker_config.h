@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "base/ip.h"
+#include "base/resolv_conf.h"
 #include "router/config/json_text.h"
 
 namespace weft::cli {
@@ -19,22 +20,30 @@ struct DefaultBridge {
   int mtu = 0;
 };
 
-// The name servers that "dns" lacks: of an empty list all, else the first alone, which knows our
-// names. Docker asks them in order.
-std::vector<std::string> missing_servers(const nlohmann::json& config,
-                                         const std::vector<std::string>& wanted);
+struct DockerDns {  // in "dns" and "dns-search"
+  std::vector<std::string> servers, search;
+};
 
 // Each returns why it cannot be, as a clause with the cure; empty: it is done. `arguments` are
 // those of a running dockerd, which does not start with the same setting in both places.
-std::string add_servers(config::JsonText& config, const std::vector<std::string>& servers,
-                        const std::vector<std::string>& arguments);
+// Puts the first of `servers`, weaver, in front of "dns". The others are a fallback for a list that
+// is empty. Docker does not pass on short names if ndots is set, so then `domain` is appended to
+// "dns-search". `added` is what an earlier call has added, which is replaced; it becomes what this
+// one has.
+struct DnsWish {
+  std::vector<std::string> servers;
+  std::string domain;  // without a final dot; empty: Docker passes on all names
+  SearchRules host;
+};
+std::string add_dns(config::JsonText& config, const DnsWish& wish, DockerDns& added,
+                    const std::vector<std::string>& arguments);
 std::string add_bridge(config::JsonText& config, const DefaultBridge& bridge,
                        const std::vector<std::string>& arguments);
 
-// Takes these servers out of "dns", and the bridge if it is of that name. "mtu" goes with it if it
-// is ours.
-void take_out(config::JsonText& config, const std::vector<std::string>& servers,
-              const std::string& bridge = "", int mtu = 0);
+// Takes these out of "dns" and "dns-search", and the bridge if it is of that name. "mtu" goes with
+// it if it is ours.
+void take_out(config::JsonText& config, const DockerDns& added, const std::string& bridge = "",
+              int mtu = 0);
 bool has_bridge(const nlohmann::json& config, const std::string& bridge);
 // The addresses that Docker gives out on it; empty: it is not named, or gives out all.
 std::string fixed_block(const nlohmann::json& config, const std::string& bridge);
@@ -43,7 +52,10 @@ std::string fixed_block(const nlohmann::json& config, const std::string& bridge)
 struct DockerNetwork {
   std::string bridge, subnet, block, gateway;
   int mtu = 0;
+  std::string subnet6{}, block6{}, gateway6{};  // empty: it has no IPv6
 };
+// Whether that Docker does, unless a network has the gateway mode "nat-unprotected".
+bool drops_routed_packets(std::string_view api_version);
 nlohmann::json network_request(const DockerNetwork& network, std::string_view api_version);
 
 // A drop-in of docker.service: dockerd does not start without the bridge that its file names, and

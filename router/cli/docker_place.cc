@@ -12,8 +12,14 @@ namespace {
 
 using nlohmann::json;
 
-constexpr std::string_view kConfigFile = "/etc/docker/daemon.json";
 constexpr unsigned kNoSuchPath = 404;
+
+std::vector<std::string> blank_separated(const std::string& text) {
+  std::vector<std::string> out;
+  for (const std::string_view word : split(text, ' '))
+    if (!word.empty()) out.emplace_back(word);
+  return out;
+}
 
 }  // namespace
 
@@ -33,10 +39,8 @@ Answer<DockerPlace> parse_docker_place(const Answer<std::string>& answer) {
                   .block = body.value("block", ""),
                   .mtu = body.value("mtu", 0),
                   .subnet = *subnet,
-                  .servers = {}};
-  const std::string servers = body.value("servers", "");
-  for (const std::string_view server : split(servers, ' '))
-    if (!server.empty()) out.servers.emplace_back(server);
+                  .servers = blank_separated(body.value("servers", "")),
+                  .search = blank_separated(body.value("search", ""))};
   return out;
 }
 
@@ -58,9 +62,10 @@ std::string block_of(const json& network) {
 }
 
 std::variant<DockerFile, std::string> read_docker_file() {
-  DockerFile out{.path = std::string(kConfigFile),
-                 .arguments = dockerd_arguments().value_or(std::vector<std::string>()),
-                 .text = {}};
+  DockerFile out{
+      .path = std::string(docker_files::kConfiguration),
+      .arguments = docker_files::dockerd_arguments().value_or(std::vector<std::string>()),
+      .text = {}};
   if (auto other = flag_value(out.arguments, "--config-file")) out.path = std::move(*other);
   const auto bytes = config::read_file(out.path, config::kSettingsFileMax);
   if (!bytes && bytes.error().code != Errc::not_found) {

@@ -11,6 +11,7 @@
 #include "base/ip.h"
 #include "router/cli/api.h"
 #include "router/cli/docker_client.h"
+#include "router/client/docker_files.h"
 #include "router/config/json_text.h"
 
 namespace weft::cli {
@@ -19,9 +20,6 @@ inline constexpr std::string_view kDockerNetwork = "weave";
 inline constexpr std::string_view kDockerBridgeOption = "com.docker.network.bridge.name";
 inline constexpr std::string_view kDockerUnitFile =
     "/etc/systemd/system/docker.service.d/50-weave.conf";
-// What Weave's plugin was called. Docker would look for it for 15 seconds.
-inline constexpr const char* kDockerSpecFiles[]{"/etc/docker/plugins/weavemesh.spec",
-                                                "/etc/docker/plugins/weave.spec"};
 
 struct DockerPlace {
   std::string api, plugin;  // paths of sockets: Docker's, and ours for its plugins
@@ -30,8 +28,7 @@ struct DockerPlace {
   int mtu = 0;
   Cidr subnet;
   std::vector<std::string> servers;  // that were added to Docker's "dns"
-
-  std::string spec() const { return "unix://" + plugin + "\n"; }
+  std::vector<std::string> search;   // and to its "dns-search"
 };
 
 // Parses weaver's answer to a request for /docker.

@@ -35,7 +35,7 @@ bool docker_is_installed() {
   std::vector<std::string> folders = process::path_folders();
   folders.insert(folders.end(), {"/usr/sbin", "/usr/bin", "/usr/local/bin", "/snap/bin"});
   return process::find_program(folders, "dockerd") ||
-         process::find_program(folders, "docker.dockerd") || dockerd_arguments();
+         process::find_program(folders, "docker.dockerd") || docker_files::dockerd_arguments();
 }
 
 class DockerRemoval {
@@ -106,7 +106,7 @@ std::string DockerRemoval::clean_file() {
   const std::string before = file_.text.bytes();
   std::vector<std::string> servers = place_.servers;
   servers.push_back(place_.gateway);  // weaver may have lost what it knew
-  take_out(file_.text, servers, place_.bridge, place_.mtu);
+  take_out(file_.text, {.servers = servers, .search = place_.search}, place_.bridge, place_.mtu);
   if (file_.text.bytes() == before) return "";
   if (!begins("take our settings out of", "took our settings out of", file_.path)) return "";
   if (std::string wrong = write_file(file_.path, file_.text.bytes()); !wrong.empty()) return wrong;
@@ -118,7 +118,7 @@ std::string DockerRemoval::clean_file() {
 
 std::string DockerRemoval::remove_files() {
   std::vector<std::string> ours{std::string(kDockerUnitFile)};
-  for (const char* path : kDockerSpecFiles) {
+  for (const char* path : docker_files::kPluginSpecs) {
     // Weaver's state may have moved since.
     const std::string text = text_of_file(path);
     if (text.starts_with("unix://") && text.ends_with("/weaver.sock\n")) ours.emplace_back(path);
@@ -146,12 +146,13 @@ std::string DockerRemoval::release() {
     return "Docker's containers have addresses of " + place_.block +
            " until it starts anew: systemctl restart docker, then run this again";
   }
-  if (place_.block.empty() || !begins("release", "released", "the addresses of " + place_.block))
-    return "";
+  const std::string what = "the addresses of " + place_.block;
+  // Without a block weaver may still be waiting to learn it from Docker.
+  if (place_.block.empty() ? print_ : !begins("release", "released", what)) return "";
   const auto released = api_.ask({.method = "DELETE", .target = "/docker", .form = {}});
   if (const auto* complaint = std::get_if<Complaint>(&released)) return complaint->text;
   const auto server = api_.ask({.method = "GET", .target = "/dns-address", .form = {}});
-  if (std::holds_alternative<std::string>(server) && !context_.json) {
+  if (std::holds_alternative<std::string>(server) && !place_.block.empty() && !context_.json) {
     context_.out << "Other containers still find names here; weave setup --remove ends that, too\n";
   }
   return "";
@@ -180,7 +181,7 @@ std::string dockers_addresses(const Api& api) {
     return "the addresses of " + block;
   // The file goes when the setting is taken back.
   std::error_code error;
-  return fs::exists(kDockerSpecFiles[0], error) ? "addresses of this host" : "";
+  return fs::exists(docker_files::kPluginSpecs[0], error) ? "addresses of this host" : "";
 }
 
 }  // namespace weft::cli

@@ -5,6 +5,7 @@
 
 #include "base/json/dump.h"
 #include "base/text.h"
+#include "router/cli/docker_checks.h"
 #include "router/cli/docker_config.h"
 #include "router/cli/docker_place.h"
 #include "router/cli/names.h"
@@ -24,13 +25,14 @@ constexpr unsigned kUsualSize = 24;
 class DockerPreparation {
  public:
   DockerPreparation(const Context& context, const DockerOptions& options, DockerPlace place,
-                    DockerFile file)
+                    DockerFile file, const Spelling& spelling)
       : context_(context),
         options_(options),
         api_(context),
         place_(std::move(place)),
         docker_(place_.api),
         file_(std::move(file)),
+        spelling_(spelling),
         as_default_(options.as_default || has_bridge(file_.text.values(), place_.bridge)) {}
 
   ExitCode run();
@@ -40,6 +42,7 @@ class DockerPreparation {
   std::string look_at_docker();
   std::string look_at_network();
   std::string check() const;
+  std::string check_settings() const;
   std::string open_names();
   std::string reserve();
   std::string name_servers();
@@ -57,12 +60,14 @@ class DockerPreparation {
             .block = Cidr::parse(place_.block).value_or(place_.subnet),
             .mtu = place_.mtu};
   }
+  DnsWish dns_wish(const std::string& server) const;
   unsigned size() const { return options_.size == 0 ? kUsualSize : options_.size; }
   void say(const std::string& what) const {
     if (!context_.json) context_.out << what << "\n";
   }
   void tell_plan() const;
   void tell_done() const;
+  void tell_limits() const;
 
   const Context& context_;
   const DockerOptions& options_;
@@ -70,11 +75,15 @@ class DockerPreparation {
   DockerPlace place_;
   DockerClient docker_;
   DockerFile file_;
+  Spelling spelling_;
   bool as_default_;
-  std::string api_version_;                                        // Docker's
-  std::optional<json> network_;                                    // Docker's, of our name
-  bool names_ = std::holds_alternative<Names>(Names::open(api_));  // weaver has them
+  std::string api_version_;      // Docker's
+  std::optional<json> network_;  // Docker's, of our name
+  Answer<Names> names_ = Names::open(api_);
+  // Docker's containers are to ask weaver.
+  bool sets_dns_ = std::holds_alternative<Names>(names_) && !options_.keep_dns;
   std::vector<std::string> written_;
+  bool live_restore_ = false;
   bool restart_ = false;  // Docker must
 };
 
@@ -89,7 +98,9 @@ std::string DockerPreparation::look_at_docker() {
   if (known.is_object()) api_version_ = known.value("ApiVersion", "");
   const auto info = docker_.ask("GET", "/info");
   const auto* about = std::get_if<json>(&info);
-  if (about != nullptr && about->is_object() && about->contains("SecurityOptions") &&
+  if (about == nullptr || !about->is_object()) return "";
+  live_restore_ = about->value("LiveRestoreEnabled", false);
+  if (about->contains("SecurityOptions") &&
       dump_json((*about)["SecurityOptions"]).find("rootless") != std::string::npos) {
     return "this Docker runs without root, and cannot use this host's bridge";
   }
@@ -134,24 +145,54 @@ std::string DockerPreparation::check() const {
   if (options_.size != 0 && !known.empty() && Cidr::parse(known)->prefix_len() != options_.size) {
     return "Docker gives out " + known + ": run weave setup docker --remove first";
   }
-  // It would have ours alone, which answers no others to those who are not on the bridge.
-  if (names_ && place_.servers.empty() && !file.contains("dns") && host_servers::read().empty()) {
-    return "this host has no name server that a container could ask: name one in " + file_.path +
-           ", such as \"dns\": [\"192.0.2.1\"]";
-  }
+  if (std::string wrong = check_settings(); !wrong.empty()) return wrong;
+  if (std::string wrong = sets_dns_ ? check_port_53(docker_) : ""; !wrong.empty()) return wrong;
+  return check_firewalld(context_, place_);
+}
+
+std::string DockerPreparation::check_settings() const {
   config::JsonText trial = file_.text;
   std::string wrong;
-  if (names_ && place_.servers.empty()) {
-    wrong = add_servers(trial, missing_servers(trial.values(), {"192.0.2.1"}), file_.arguments);
+  if (sets_dns_) {
+    DockerDns added{.servers = place_.servers, .search = place_.search};
+    wrong = add_dns(trial, dns_wish(place_.gateway), added, file_.arguments);
+    if (wrong.empty() && trial.values().at("dns").size() == 1) {
+      return "this host has no DNS server that a container could ask while weaver is stopped: name "
+             "one, as in --fallback-dns 192.0.2.1, or leave Docker's DNS alone with --keep-dns";
+    }
   }
   if (wrong.empty() && as_default_) wrong = add_bridge(trial, default_bridge(), file_.arguments);
   return wrong.empty() ? "" : file_.path + ": " + wrong;
 }
 
+DnsWish DockerPreparation::dns_wish(const std::string& server) const {
+  const std::string& domain = std::get<Names>(names_).domain();
+  DnsWish wish{.servers = servers_behind(server),
+               .domain = as_default_ ? "" : domain.substr(0, domain.size() - 1),
+               .host = host_servers::search_rules()};
+  if (wish.servers.size() > 1) return wish;
+  if (!options_.fallback_dns.empty()) {
+    wish.servers.push_back(options_.fallback_dns);
+  } else if (!place_.servers.empty()) {
+    wish.servers.insert(wish.servers.end(), place_.servers.begin() + 1, place_.servers.end());
+  }
+  return wish;
+}
+
+// Docker's settings stay as they are unless its containers get answers.
 std::string DockerPreparation::open_names() {
+  if (options_.keep_dns && !check_port_53(docker_).empty()) {
+    context_.err
+        << "weave: a container has port 53, so weaver answers no DNS queries on this host\n";
+    return "";
+  }
   const auto server = open_name_server(context_, api_);
-  const auto* complaint = std::get_if<Complaint>(&server);
-  return complaint == nullptr ? "" : complaint->text;
+  if (const auto* complaint = std::get_if<Complaint>(&server)) return complaint->text;
+  if (!sets_dns_) return "";
+  const auto address = Ipv4Addr::parse(std::get<std::string>(server));
+  if (address) return check_other_networks(context_, docker_, place_.bridge, *address);
+  return "weaver's DNS server does not run, so Docker's settings are unchanged; fix that, or add "
+         "--keep-dns";
 }
 
 std::string DockerPreparation::reserve() {
@@ -167,19 +208,16 @@ std::string DockerPreparation::reserve() {
 }
 
 std::string DockerPreparation::name_servers() {
-  const std::vector<std::string> wanted = servers_behind(place_.gateway);
-  if (missing_servers(file_.text.values(), wanted).empty()) return "";
-  // Ours of before, if the bridge has another address now.
-  if (!place_.servers.empty()) take_out(file_.text, {place_.servers.front()});
-  const std::vector<std::string> servers = missing_servers(file_.text.values(), wanted);
-  // So that --remove can tell them from those that were there before.
-  std::vector<std::string> ours = place_.servers;
-  if (!ours.empty()) ours.erase(ours.begin());
-  ours.insert(ours.begin(), servers.begin(), servers.end());
-  const auto stored =
-      api_.ask({.method = "PUT", .target = "/docker", .form = {{"servers", join(ours, " ")}}});
-  if (const auto* complaint = std::get_if<Complaint>(&stored)) return complaint->text;
-  return add_servers(file_.text, servers, file_.arguments);
+  DockerDns added{.servers = place_.servers, .search = place_.search};
+  std::string wrong = add_dns(file_.text, dns_wish(place_.gateway), added, file_.arguments);
+  if (!wrong.empty()) return wrong;
+  // So that weaver and --remove can tell them from the operator's own.
+  const auto stored = api_.ask(
+      {.method = "PUT",
+       .target = "/docker",
+       .form = {{"servers", join(added.servers, " ")}, {"search", join(added.search, " ")}}});
+  const auto* complaint = std::get_if<Complaint>(&stored);
+  return complaint == nullptr ? "" : complaint->text;
 }
 
 std::string DockerPreparation::put_default_bridge() {
@@ -192,12 +230,12 @@ std::string DockerPreparation::put_default_bridge() {
 
 std::string DockerPreparation::change_files() {
   const std::string before = file_.text.bytes();
-  std::string wrong = names_ ? name_servers() : "";
+  std::string wrong = sets_dns_ ? name_servers() : "";
   if (wrong.empty() && as_default_) wrong = put_default_bridge();
   if (wrong.empty() && file_.text.bytes() != before) wrong = put(file_.path, file_.text.bytes());
   restart_ = !written_.empty();
-  for (const char* path : kDockerSpecFiles)
-    if (wrong.empty()) wrong = put(path, place_.spec());
+  for (const char* path : docker_files::kPluginSpecs)
+    if (wrong.empty()) wrong = put(path, docker_files::plugin_spec(place_.plugin));
   return wrong;
 }
 
@@ -212,11 +250,18 @@ std::string DockerPreparation::put(const std::string& path, const std::string& t
 
 std::string DockerPreparation::make_network() {
   if (network_ || as_default_) return "";
-  const DockerNetwork wanted{.bridge = place_.bridge,
-                             .subnet = place_.subnet.text(),
-                             .block = place_.block,
-                             .gateway = place_.gateway,
-                             .mtu = place_.mtu};
+  DockerNetwork wanted{.bridge = place_.bridge,
+                       .subnet = place_.subnet.text(),
+                       .block = place_.block,
+                       .gateway = place_.gateway,
+                       .mtu = place_.mtu};
+  const std::string harm = spelling_.has(Family::ipv6) ? ipv6_forwarding_harm() : "";
+  if (!harm.empty()) context_.err << "weave: Docker's containers get no IPv6: " << harm << "\n";
+  if (spelling_.has(Family::ipv6) && harm.empty()) {
+    wanted.subnet6 = spelling_.in(Family::ipv6, place_.subnet).text();
+    wanted.block6 = spelling_.in(Family::ipv6, *Cidr::parse(place_.block)).text();
+    wanted.gateway6 = spelling_.in(Family::ipv6, *Ipv4Addr::parse(place_.gateway)).text();
+  }
   const auto made =
       docker_.ask("POST", "/networks/create", dump_json(network_request(wanted, api_version_)));
   if (const auto* complaint = std::get_if<Complaint>(&made)) return complaint->text;
@@ -233,7 +278,7 @@ void DockerPreparation::tell_plan() const {
   if (place_.block.empty()) {
     would("reserve " + std::to_string(1U << (32 - size())) + " addresses for Docker");
   }
-  if (names_ && place_.servers.empty()) {
+  if (sets_dns_ && place_.servers.empty()) {
     would("have Docker's containers ask for names here: \"dns\" in " + file_.path);
   }
   if (as_default_ && !has_bridge(file_.text.values(), place_.bridge)) {
@@ -241,7 +286,7 @@ void DockerPreparation::tell_plan() const {
           file_.path + ", and " + std::string(kDockerUnitFile));
   }
   if (!as_default_ && !network_) would("make Docker's network weave");
-  for (const char* path : kDockerSpecFiles)
+  for (const char* path : docker_files::kPluginSpecs)
     if (!std::filesystem::exists(path)) would("write " + std::string(path));
   if (context_.json) context_.out << dump_json(json{{"changes", plan}}, 4) << "\n";
 }
@@ -255,9 +300,36 @@ void DockerPreparation::tell_done() const {
   }
   say("Docker gives its containers addresses of " + place_.block +
       (as_default_ ? "." : ": docker run --network weave --name NAME IMAGE"));
-  if (!restart_) return;
-  say(std::string("Docker reads its settings when it starts: ") +
-      (as_default_ ? "systemctl daemon-reload && " : "") + "systemctl restart docker");
+  if (options_.keep_dns) say("To find names of other hosts, add: $(weave dns-args)");
+  if (restart_) {
+    say(std::string("Docker reads its settings when it starts: ") +
+        (as_default_ ? "systemctl daemon-reload && " : "") + "systemctl restart docker");
+  }
+  tell_limits();
+  verify_host(context_);
+}
+
+void DockerPreparation::tell_limits() const {
+  const auto note = [this](const char* what) {
+    context_.err << "weave: " << what << "\n";
+  };
+  if (as_default_ && restart_ && live_restore_) {
+    note(
+        "Docker has live-restore: stop all containers before the restart, or it keeps its old "
+        "network");
+  }
+  if (network_ && spelling_.has(Family::ipv6) && !network_->value("EnableIPv6", false)) {
+    note(
+        "Docker's network weave has no IPv6. To add it, remove its containers, then run: docker "
+        "network rm weave && weave setup docker");
+  }
+  const bool unprotected =
+      network_ ? dump_json(*network_).find("nat-unprotected") != std::string::npos : !as_default_;
+  if (drops_routed_packets(api_version_) && !unprotected) {
+    note(
+        "this version of Docker drops packets that are routed to its containers, as by BGP: see "
+        "docs/docker.md, \"Docker 28 and newer\"");
+  }
 }
 
 ExitCode DockerPreparation::run() {
@@ -272,6 +344,8 @@ ExitCode DockerPreparation::run() {
                           &DockerPreparation::make_network, &DockerPreparation::change_files}) {
     if (wrong.empty()) wrong = (this->*step)();
   }
+  // weaver reads Docker's settings with each such request.
+  if (wrong.empty()) wrong = reserve();
   if (!wrong.empty()) return context_.fail(wrong);
   tell_done();
   return ExitCode::done;
@@ -281,8 +355,8 @@ ExitCode DockerPreparation::run() {
 
 ExitCode set_up_docker(const Context& context, const DockerOptions& options) {
   const auto asked = Api(context).spelling();
-  if (const auto* spelling = std::get_if<Spelling>(&asked);
-      spelling != nullptr && !spelling->has(Family::ipv4)) {
+  const auto* spelling = std::get_if<Spelling>(&asked);
+  if (spelling != nullptr && !spelling->has(Family::ipv4)) {
     return context.fail(
         "Docker's network needs IPv4, and weaver runs with --ipalloc-families=ipv6");
   }
@@ -291,7 +365,8 @@ ExitCode set_up_docker(const Context& context, const DockerOptions& options) {
   auto file = read_docker_file();
   if (const auto* wrong = std::get_if<std::string>(&file)) return context.fail(*wrong);
   return DockerPreparation(context, options, std::get<DockerPlace>(std::move(place)),
-                           std::get<DockerFile>(std::move(file)))
+                           std::get<DockerFile>(std::move(file)),
+                           spelling != nullptr ? *spelling : Spelling())
       .run();
 }
 

@@ -45,10 +45,14 @@ void name_container(const Context& context, const Api& api, const std::string& c
                     const std::string& own) {
   if (wanted.empty() && own.empty()) return;
   const auto tell = [&](const Complaint& complaint) {
-    if (!wanted.empty()) context.err << "weave: no name is given: " << complaint.text << "\n";
+    context.err << "weave: no name is given: " << complaint.text << "\n";
   };
   const auto opened = Names::open(api);
-  if (const auto* complaint = std::get_if<Complaint>(&opened)) return tell(*complaint);
+  if (const auto* complaint = std::get_if<Complaint>(&opened)) {
+    // With --no-dns nobody expects a name that was not asked for.
+    if (!wanted.empty() || complaint->status != kNotFound) tell(*complaint);
+    return;
+  }
   const auto& names = std::get<Names>(opened);
   const auto name =
       wanted.empty() ? Answer<std::string>(names.of_container(own)) : names.whole(wanted);

@@ -58,10 +58,8 @@ std::string without_block(std::string_view toml) {
 std::string with_block(std::string_view toml, const NerdctlBlock& block) {
   std::string out(kBegin);
   if (!block.link.empty()) out += std::string(kLink) + block.link + "\n";
-  if (!block.servers.empty()) {
-    out += "dns = " + quoted_list(block.servers) + "\n";
-    out += "dns_search = " + quoted_list({block.domain}) + "\n";
-  }
+  // weaver answers short names, and "dns_search" would replace the host's domains on all networks.
+  if (!block.servers.empty()) out += "dns = " + quoted_list(block.servers) + "\n";
   return out + std::string(kEnd) + without_block(toml);
 }
 

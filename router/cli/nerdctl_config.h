@@ -13,7 +13,6 @@ namespace weft::cli {
 struct NerdctlBlock {
   std::string link;                  // to our plugin, where nerdctl looks; empty: we made none
   std::vector<std::string> servers;  // that containers ask for names; empty: nerdctl's own choice
-  std::string domain;
 };
 
 // Whether it reads name servers from its file, of what `nerdctl --version` prints. Older ones

@@ -5,7 +5,6 @@
 #include <filesystem>
 
 #include "base/text.h"
-#include "router/cli/names.h"
 #include "router/cli/nerdctl_config.h"
 #include "router/cli/runtime_setup.h"
 #include "router/config/settings.h"
@@ -79,18 +78,11 @@ std::string choose_servers(const Context& context, const NerdctlState& state,
                    "nerdctl run $(weave dns-args) …\n";
     return "";
   }
-  for (const char* key : {"dns", "dns_search"}) {
-    if (const std::size_t line = toml_line(state.toml, key); line != 0) {
-      return std::string(kNerdctlFile) + " has its own \"" + key +
-             "\": take that line out, and run this again";
-    }
+  if (toml_line(state.toml, "dns") != 0) {
+    return std::string(kNerdctlFile) +
+           " has its own \"dns\": take that line out, and run this again";
   }
-  const Api api(context);
-  const auto names = Names::open(api);
-  if (const auto* complaint = std::get_if<Complaint>(&names)) return complaint->text;
-  const std::string& domain = std::get<Names>(names).domain();
   block.servers = servers_behind(server);
-  block.domain = domain.substr(0, domain.find_last_not_of('.') + 1);
   return "";
 }
 

@@ -24,10 +24,6 @@ constexpr const char* kDefaultNetwork =
 constexpr const char* kOwnNetworkFile = "/etc/containers/networks/podman.json";
 constexpr const char* kOwnNetworkMade =
     "# So is /etc/containers/networks/podman.json, for containers of before.\n";
-constexpr const char* kByCni =
-    "network_backend = \"cni\"\n"
-    "cni_plugin_dirs = [\"/opt/cni/bin\", \"/usr/lib/cni\"]\n"
-    "network_config_dir = \"/etc/cni/net.d\"\n";
 
 struct PodmanKind {
   std::string version;
@@ -138,7 +134,8 @@ ExitCode set_up_podman(const Context& context, bool print) {
   }
   // The network comes first: podman would make up one of the default's name, of its own driver.
   std::string wrong = by_cni ? put_cni_network(steps) : make_podman_network(context, steps);
-  std::string more = kByCni;
+  // Every user's podman reads this file, so it sets nothing but the default network.
+  std::string more;
   if (wrong.empty() && !by_cni) {
     const auto own = made_own ? Answer<std::string>(kOwnNetworkMade) : keep_own_network(steps);
     if (const auto* complaint = std::get_if<Complaint>(&own)) return context.fail(complaint->text);

@@ -15,6 +15,7 @@
 #include "router/host/linux/link.h"
 #include "router/host/linux/pod_link.h"
 #include "router/names/domain_name.h"
+#include "router/names/marks.h"
 
 namespace weft::cli {
 
@@ -28,8 +29,6 @@ constexpr std::string_view kOwnIdents = "weave:";
 
 constexpr std::string_view kReservedIdent = "weave:reserved";
 constexpr std::string_view kDockerIdent = "weave:docker";
-// Behind the ID of a container that has its name from Docker.
-constexpr std::string_view kOfDocker = ":docker";
 
 using Holders = std::map<Cidr, std::string>;
 
@@ -64,7 +63,7 @@ std::optional<PodRow> bridge_row(const std::string& bridge) {
 }
 
 struct DnsEntry {
-  Ipv4Addr address;  // of IPv6: its last 32 bits
+  IpAddr address;
   std::string container;
   std::string name;
 };
@@ -76,12 +75,15 @@ std::vector<DnsEntry> dns_entries(const Api& api) {
   const auto entries = nlohmann::json::parse(body == nullptr ? "" : *body, nullptr, false);
   std::vector<DnsEntry> out;
   if (!entries.is_array()) return out;
+  std::ptrdiff_t own = 0;
   for (const auto& entry : entries) {
     const auto address = IpAddr::parse(entry.value("Addr", ""));
     if (!address || entry.value("Tombstone", 0LL) != 0) continue;
-    out.push_back({.address = address->last_32_bits(),
-                   .container = entry.value("ContainerID", ""),
-                   .name = entry.value("Hostname", "")});
+    // Own names come first.
+    out.insert(entry.value("Alias", false) ? out.end() : out.begin() + own++,
+               {.address = *address,
+                .container = entry.value("ContainerID", ""),
+                .name = entry.value("Hostname", "")});
   }
   return out;
 }
@@ -90,8 +92,9 @@ DockersOwn dockers_own(const Api& api) {
   DockersOwn out{.block = Cidr::parse(docker_block(api)), .containers = {}};
   if (!out.block) return out;
   for (const auto& [address, container, name] : dns_entries(api)) {
-    if (!out.block->contains(address) || !container.ends_with(kOfDocker)) continue;
-    out.containers.emplace(address, container.substr(0, container.size() - kOfDocker.size()));
+    if (!address.is_ipv4() || !container.ends_with(names::kOfDocker)) continue;
+    out.containers.emplace(address.last_32_bits(),
+                           container.substr(0, container.size() - names::kOfDocker.size()));
   }
   return out;
 }
@@ -159,8 +162,9 @@ Answer<std::vector<PodRow>> list_pods(const Context& context, const std::string&
   });
   const DockersOwn docker = may_be_dockers ? dockers_own(Api(context)) : DockersOwn();
   for (PodRow& row : rows) {
-    for (const Cidr& address : numbers_in(row.addresses)) {
-      const auto container = docker.containers.find(address.addr());
+    for (const IpNet& address : row.addresses) {
+      if (address.family() != Family::ipv4) continue;
+      const auto container = docker.containers.find(address.addr().last_32_bits());
       if (container != docker.containers.end()) row.ident = container->second;
     }
   }
@@ -182,12 +186,12 @@ void add_dns_names(const Context& context, std::vector<PodRow>& rows) {
   const Api api(context);
   const auto domain = api.ask({.method = "GET", .target = "/domain", .form = {}});
   const auto* suffix = std::get_if<std::string>(&domain);
-  std::map<Ipv4Addr, std::vector<std::string>> known;
+  std::map<IpAddr, std::vector<std::string>> known;
   for (const DnsEntry& entry : suffix != nullptr ? dns_entries(api) : std::vector<DnsEntry>())
     known[entry.address].push_back(names::without_domain(entry.name, *suffix));
   for (PodRow& row : rows) {
     std::vector<std::string>& all = row.names.emplace();
-    for (const Cidr& address : numbers_in(row.addresses)) {
+    for (const IpNet& address : row.addresses) {
       for (const std::string& name : known[address.addr()])
         if (std::ranges::find(all, name) == all.end()) all.push_back(name);
     }

@@ -7,10 +7,12 @@
 #include "base/json/json.h"
 #include "base/text.h"
 #include "router/cli/cni_network.h"
-#include "router/cli/docker_client.h"
+#include "router/cli/dns_probe.h"
+#include "router/cli/docker_place.h"
 #include "router/client/host_servers.h"
 #include "router/config/settings.h"
 #include "router/config/text_file.h"
+#include "router/host/linux/sysctl.h"
 #include "router/host/process/child.h"
 
 namespace weft::cli {
@@ -120,6 +122,20 @@ std::vector<std::string> servers_behind(const std::string& weaver) {
   for (const Ipv4Addr other : host_servers::read())
     if (other.text() != weaver) out.push_back(other.text());
   return out;
+}
+
+void tell_if_not_forwarding(const Context& context) {
+  const auto forwards = linux_net::read_sysctl("net/ipv4/ip_forward");
+  if (!forwards || *forwards != "0") return;
+  context.err << "weave: net.ipv4.ip_forward is 0: containers reach nothing outside the mesh, and "
+                 "ports that they publish answer on this host alone. Run: sysctl -w "
+                 "net.ipv4.ip_forward=1, and put it into /etc/sysctl.d\n";
+}
+
+void verify_host(const Context& context) {
+  tell_if_not_forwarding(context);
+  const auto place = docker_place(Api(context));  // where the bridge is told
+  if (const auto* known = std::get_if<DockerPlace>(&place)) verify_dns(context, known->bridge);
 }
 
 std::string put_cni_network(SetupSteps& steps) {

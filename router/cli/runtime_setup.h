@@ -47,6 +47,12 @@ std::string name_server_address(const Api& api);
 // What containers are to ask: weaver, then the host's own servers.
 std::vector<std::string> servers_behind(const std::string& weaver);
 
+// The bridge has its address all the same, so this host reaches containers; but what they send
+// elsewhere goes nowhere.
+void tell_if_not_forwarding(const Context& context);
+// Ends a setup: says what keeps containers from working.
+void verify_host(const Context& context);
+
 // Where runtimes look for plugins, in nerdctl's order: it takes the first folder that exists.
 inline constexpr const char* kCniFolders[] = {"/opt/cni/bin", "/usr/local/libexec/cni",
                                               "/usr/local/lib/cni", "/usr/libexec/cni",

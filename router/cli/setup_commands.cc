@@ -105,9 +105,10 @@ void tell_of_runtimes(const Context& context, const Api& api) {
 ExitCode set_up(const Context& context, const SetupOptions& options) {
   const bool about_docker = options.part == "docker";
   if ((!about_docker || options.remove) &&
-      (options.docker.as_default || options.docker.size != 0)) {
-    context.err
-        << "weave setup: --default and --size are for weave setup docker, without --remove\n";
+      (options.docker.as_default || options.docker.size != 0 || options.docker.keep_dns ||
+       !options.docker.fallback_dns.empty())) {
+    context.err << "weave setup: --default, --size, --keep-dns and --fallback-dns are for weave "
+                   "setup docker, without --remove\n";
     return ExitCode::usage;
   }
   if (about_docker) {
@@ -116,7 +117,10 @@ ExitCode set_up(const Context& context, const SetupOptions& options) {
   }
   for (const Runtime& runtime : kRuntimes) {
     if (runtime.name != options.part) continue;
-    return (options.remove ? runtime.remove : runtime.set_up)(context, options.docker.print);
+    if (options.remove) return runtime.remove(context, options.docker.print);
+    const ExitCode code = runtime.set_up(context, options.docker.print);
+    if (code == ExitCode::done && !options.docker.print) verify_host(context);
+    return code;
   }
   const Api api(context);
   const auto opened = Names::open(api);
@@ -137,6 +141,7 @@ ExitCode set_up(const Context& context, const SetupOptions& options) {
   if (options.remove) return remove_names_of_host(context, api);
   const ExitCode code = set_up_names(context, api, domain);
   if (options.part.empty()) tell_of_runtimes(context, api);
+  if (code == ExitCode::done) verify_host(context);
   return code;
 }
 
@@ -151,6 +156,14 @@ Action declare_setup(CLI::App& app) {
   app.add_option("--size", options->docker.size,
                  "docker: prefix length of its block of addresses, 22 to 28 (24)")
       ->check(CLI::Range(22, 28));
+  CLI::Option* keep =
+      app.add_flag("--keep-dns", options->docker.keep_dns,
+                   "docker: leave its DNS settings alone; containers then need $(weave dns-args)");
+  app.add_option(
+         "--fallback-dns", options->docker.fallback_dns,
+         "docker: DNS server for while weaver is stopped, if this host's are all on loopback")
+      ->check(CLI::ValidIPV4)
+      ->excludes(keep);
   app.add_flag("--print", options->docker.print, "say what it would do, and do nothing");
   app.add_flag("--remove", options->remove, "undo it");
   return [options](const Context& context) {

@@ -82,6 +82,18 @@ HttpCall add_name(std::string_view container, const IpAddr& address, std::string
   return out;
 }
 
+HttpCall add_name(std::string_view container, const IpAddr& address, std::string_view name,
+                  NameRole role) {
+  HttpCall out = add_name(container, address, name);
+  out.form.emplace_back("role", role.alias ? "alias" : "own");
+  if (role.internal) out.form.emplace_back("internal", "true");
+  return out;
+}
+
+HttpCall search_domains() {
+  return call("GET", "/dns-search");
+}
+
 HttpCall remove_names(std::string_view container, const std::optional<IpAddr>& address,
                       std::string_view name) {
   return call("DELETE", name_path(container, address) +

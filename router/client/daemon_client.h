@@ -30,6 +30,14 @@ HttpCall attached(std::string_view ident);
 
 // Names of containers; `name` is whole, or one of the mesh's domain.
 HttpCall add_name(std::string_view container, const IpAddr& address, std::string_view name);
+// The same for a container runtime, whose names may have dots.
+struct NameRole {
+  bool alias = false;     // not the container's own name
+  bool internal = false;  // its queries must not leave the mesh
+};
+HttpCall add_name(std::string_view container, const IpAddr& address, std::string_view name,
+                  NameRole role);
+HttpCall search_domains();
 // Removes what all given parts match.
 HttpCall remove_names(std::string_view container, const std::optional<IpAddr>& address = {},
                       std::string_view name = {});

@@ -4,8 +4,6 @@
 #include <fstream>
 #include <string>
 
-#include "base/resolv_conf.h"
-
 namespace weft::host_servers {
 namespace {
 
@@ -13,6 +11,14 @@ namespace {
 constexpr const char* kFiles[]{"/etc/resolv.conf", "/run/systemd/resolve/resolv.conf"};
 constexpr std::size_t kFileMax = 64UL * 1024;
 constexpr std::uint32_t kLoopback = 127;  // the first octet
+
+std::string resolver_file(const char* path) {
+  std::ifstream in(path, std::ios::binary);
+  std::string text(kFileMax, '\0');
+  in.read(text.data(), static_cast<std::streamsize>(text.size()));
+  text.resize(static_cast<std::size_t>(in.gcount()));
+  return text;
+}
 
 }  // namespace
 
@@ -27,14 +33,13 @@ std::vector<Ipv4Addr> parse(std::string_view resolv_conf) {
 }
 
 std::vector<Ipv4Addr> read() {
-  for (const char* path : kFiles) {
-    std::ifstream in(path, std::ios::binary);
-    std::string text(kFileMax, '\0');
-    in.read(text.data(), static_cast<std::streamsize>(text.size()));
-    text.resize(static_cast<std::size_t>(in.gcount()));
-    if (auto servers = parse(text); !servers.empty()) return servers;
-  }
+  for (const char* path : kFiles)
+    if (auto servers = parse(resolver_file(path)); !servers.empty()) return servers;
   return {};
+}
+
+SearchRules search_rules() {
+  return search_rules_in(resolver_file(kFiles[0]));
 }
 
 }  // namespace weft::host_servers

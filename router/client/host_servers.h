@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "base/ip.h"
+#include "base/resolv_conf.h"
 
 namespace weft::host_servers {
 
@@ -17,5 +18,6 @@ inline constexpr std::size_t kServersMax = 2;
 std::vector<Ipv4Addr> parse(std::string_view resolv_conf);
 // Those of this host.
 std::vector<Ipv4Addr> read();
+SearchRules search_rules();
 
 }  // namespace weft::host_servers

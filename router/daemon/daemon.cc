@@ -44,13 +44,14 @@ void tell_lacks(const PacketEdges& edges) {
 }  // namespace
 
 Daemon::Daemon(Options options, Identity identity, std::unique_ptr<Store> store, StoredState stored,
-               io::ServiceEnvironment service)
+               io::ServiceEnvironment service, io::SocketStore& sockets)
     : options_(std::move(options)),
       identity_(identity),
       store_(std::move(store)),
       stored_(std::move(stored)),
       state_(loop_, *store_),
       service_(loop_, std::move(service)),
+      sockets_(sockets),
       network_(options_, state_),
       route_table_(options_.bridge, options_.route_table, spelling_of(options_)) {}
 
@@ -118,6 +119,7 @@ void Daemon::watch_host() {
   network_.watch(*watcher_);
   route_table_.watch(*watcher_);
   names_->watch(*watcher_);
+  docker_->watch(*watcher_);
   watcher_->keep({.name = "capture", .interval = kUpkeepInterval, .pause = Duration::zero()},
                  {.links = true}, [this] { return check_capture(); });
   watcher_->keep({.name = "uplinks", .interval = kUpkeepInterval, .pause = kUplinkPause},
@@ -159,6 +161,7 @@ Daemon::End Daemon::run() {
             "; bridge and pods stay connected to one another");
     ready_ = false;
     service_.stopping();
+    if (!sockets_.managed()) docker_->on_stop();
     mesh_->close_all();
     loop_.post([this] { loop_.stop(); });
   });
@@ -444,6 +447,7 @@ void Daemon::on_upkeep() {
   }
   old_prefixes_.refresh();
   names_->on_upkeep();
+  docker_->on_upkeep();
   dataplane_->on_global_address(global_address(listening_));
   if (loop_.now() >= routes_at_) {
     look_at_routes();

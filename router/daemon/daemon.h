@@ -37,9 +37,10 @@ namespace weft::daemon {
 
 class Daemon final : public Control {
  public:
-  // `store` is open and `identity` adopted by it; `stored` is what it holds.
+  // `store` is open and `identity` adopted by it; `stored` is what it holds. `sockets` outlives
+  // this.
   Daemon(Options options, Identity identity, std::unique_ptr<Store> store, StoredState stored,
-         io::ServiceEnvironment service);
+         io::ServiceEnvironment service, io::SocketStore& sockets);
   ~Daemon() override;
 
   // Brings everything up; a Failure says what to do. Then call run(): it returns on a signal, or
@@ -110,6 +111,7 @@ class Daemon final : public Control {
   io::EventLoop loop_;
   StateWriter state_;
   io::ServiceManager service_;
+  io::SocketStore& sockets_;
   HostNetwork network_;
   RouteTable route_table_;
   OldPrefixes old_prefixes_{options_.bridge, spelling_of(options_)};

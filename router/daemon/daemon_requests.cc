@@ -107,6 +107,11 @@ std::optional<std::string> Daemon::expose(Cidr address, bool skip_nat) {
 }
 
 std::optional<std::string> Daemon::hide(Cidr address) {
+  if (docker_->has_gateway(address.addr())) {
+    return address.addr().text() +
+           " is the gateway of Docker's containers; to take this host off "
+           "the network, first run: weave setup docker --remove";
+  }
   auto refused = network_.hide(address);
   if (!refused) names_->on_hidden(address.addr());
   return refused;
@@ -121,10 +126,11 @@ void Daemon::start_names() {
                                                             .network = network_,
                                                             .state = state_,
                                                             .control = *this,
-                                                            .rng = rng_});
+                                                            .rng = rng_,
+                                                            .sockets = sockets_});
   docker_ = std::make_unique<DockerService>(DockerService::Parts{.options = options_,
                                                                  .stored = stored_,
-                                                                 .self = identity_.name,
+                                                                 .peer = *peer_,
                                                                  .loop = loop_,
                                                                  .control = *this,
                                                                  .network = network_,

@@ -64,6 +64,8 @@ Snapshot Daemon::snapshot() const {
         "every user of this host can change the mesh through the API; to allow only root, set "
         "api-access = \"root\" (--api-access=root)");
   }
+  if (s.dns) s.advice.insert(s.advice.end(), s.dns->advice.begin(), s.dns->advice.end());
+  if (s.docker) s.advice.insert(s.advice.end(), s.docker->advice.begin(), s.docker->advice.end());
   s.degraded = degraded(s);
   s.no_kernel_path = kernel_.why_not;
   if (options_.overlays_given && !kernel_.why_not.empty()) {

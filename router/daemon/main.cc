@@ -1,10 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 // weaver: reads the options, opens the state file, finds out who we are, and runs the daemon.
+#include <algorithm>
 #include <array>
 #include <csignal>
 #include <cstdio>
 #include <cstdlib>
 
+#include <sys/resource.h>
 #include <unistd.h>
 
 #include "base/version.h"
@@ -153,11 +155,12 @@ void log_encryption(const Options& options, const StoredState& stored) {
 
 int serve(Options options, OpenState state, const std::string& path) {
   const io::ServiceEnvironment service = io::ServiceEnvironment::take();
+  io::SocketStore sockets(service.notify_socket);
   for (;;) {
     log_encryption(options, state.stored);
     {
       Daemon daemon(options, state.identity, std::move(state.store), std::move(state.stored),
-                    service);
+                    service, sockets);
       if (auto failure = daemon.start()) return fail(*failure);
       if (daemon.run() == Daemon::End::stop) return 0;
       AcceptedPasswords held = daemon.passwords();
@@ -170,7 +173,17 @@ int serve(Options options, OpenState state, const std::string& path) {
   }
 }
 
+// Each DNS query that is forwarded has sockets of its own, and the usual limit is 1024.
+void raise_descriptor_limit() {
+  constexpr rlim_t kWanted = 16'384;
+  rlimit limit{};
+  if (::getrlimit(RLIMIT_NOFILE, &limit) != 0 || limit.rlim_cur >= kWanted) return;
+  limit.rlim_cur = std::min(kWanted, limit.rlim_max);
+  (void)::setrlimit(RLIMIT_NOFILE, &limit);
+}
+
 int run(const Options& options) {
+  raise_descriptor_limit();
   start_log(options.log_level);
   std::string path = options.db_prefix + "weft.db";
   if (options.print_peer_name) return print_peer_name(options, path);

@@ -22,6 +22,8 @@ class NameControl {
   virtual std::string domain() const = 0;
   // Where containers of this host find the name server; nothing: there is none.
   virtual std::optional<Endpoint> server() const = 0;
+  // The host's search domains, without final dots; none while the server is closed.
+  virtual std::vector<std::string> search_domains() const = 0;
   virtual std::vector<names::Entry> entries() const = 0;
 
   // `done` comes once, when the change is on disk. A name of another domain changes nothing.

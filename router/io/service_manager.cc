@@ -2,8 +2,10 @@
 #include "router/io/service_manager.h"
 
 #include <algorithm>
+#include <array>
 #include <cstddef>
 #include <cstdlib>
+#include <cstring>
 #include <utility>
 
 #include <sys/socket.h>
@@ -14,13 +16,6 @@
 
 namespace weft::io {
 namespace {
-
-std::string take_variable(const char* name) {
-  const char* value = std::getenv(name);
-  std::string text = value == nullptr ? "" : value;
-  ::unsetenv(name);
-  return text;
-}
 
 std::optional<Duration> interval_of(const ServiceEnvironment& environment) {
   const auto microseconds = parse_u64(environment.watchdog_usec);
@@ -33,6 +28,13 @@ std::optional<Duration> interval_of(const ServiceEnvironment& environment) {
 }
 
 }  // namespace
+
+std::string take_variable(const char* name) {
+  const char* value = std::getenv(name);
+  std::string text = value == nullptr ? "" : value;
+  ::unsetenv(name);
+  return text;
+}
 
 ServiceEnvironment ServiceEnvironment::take() {
   return {.notify_socket = take_variable("NOTIFY_SOCKET"),
@@ -61,17 +63,35 @@ void ServiceManager::feed() {
 }
 
 void ServiceManager::tell(std::string_view message) const {
+  notify_manager(socket_, std::string(message));
+}
+
+void notify_manager(const std::string& socket, std::string message, int passed_fd) {
   sockaddr_un to{};
-  if (socket_.empty() || socket_.size() >= sizeof to.sun_path) return;
+  if (socket.empty() || socket.size() >= sizeof to.sun_path) return;
   to.sun_family = AF_UNIX;
-  std::copy(socket_.begin(), socket_.end(), to.sun_path);
-  if (socket_[0] == '@') to.sun_path[0] = '\0';
+  std::copy(socket.begin(), socket.end(), to.sun_path);
+  if (socket[0] == '@') to.sun_path[0] = '\0';
   const int fd = ::socket(AF_UNIX, SOCK_DGRAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
   if (fd < 0) return;
-  const auto size = static_cast<socklen_t>(offsetof(sockaddr_un, sun_path) + socket_.size());
+  iovec text{.iov_base = message.data(), .iov_len = message.size()};
+  msghdr header{};
+  header.msg_name = &to;
+  header.msg_namelen = static_cast<socklen_t>(offsetof(sockaddr_un, sun_path) + socket.size());
+  header.msg_iov = &text;
+  header.msg_iovlen = 1;
+  alignas(cmsghdr) std::array<char, CMSG_SPACE(sizeof passed_fd)> control{};
+  if (passed_fd >= 0) {
+    header.msg_control = control.data();
+    header.msg_controllen = control.size();
+    cmsghdr* rights = CMSG_FIRSTHDR(&header);
+    rights->cmsg_level = SOL_SOCKET;
+    rights->cmsg_type = SCM_RIGHTS;
+    rights->cmsg_len = CMSG_LEN(sizeof passed_fd);
+    std::memcpy(CMSG_DATA(rights), &passed_fd, sizeof passed_fd);
+  }
   // We go on serving if the manager is gone, or does not read.
-  (void)::sendto(fd, message.data(), message.size(), MSG_NOSIGNAL,
-                 reinterpret_cast<const sockaddr*>(&to), size);
+  (void)::sendmsg(fd, &header, MSG_NOSIGNAL);
   ::close(fd);
 }
 

@@ -22,6 +22,11 @@ struct ServiceEnvironment {
   static ServiceEnvironment take();
 };
 
+// Reads a variable of this process and removes it; empty: absent.
+std::string take_variable(const char* name);
+// One datagram to the manager at `socket`, with a descriptor unless that is -1.
+void notify_manager(const std::string& socket, std::string message, int passed_fd = -1);
+
 class ServiceManager {
  public:
   ServiceManager(EventLoop& loop, ServiceEnvironment environment);

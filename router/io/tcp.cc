@@ -13,6 +13,7 @@
 #include "router/io/internal/acceptor.h"
 #include "router/io/internal/loop_context.h"
 #include "router/io/internal/socket.h"
+#include "router/io/socket_store.h"
 
 namespace weft::io {
 namespace {
@@ -233,9 +234,12 @@ Endpoint TcpListener::endpoint() const {
 }
 
 Result<std::unique_ptr<TcpListener>> TcpListener::open(EventLoop& loop, Endpoint at,
-                                                       OnAccept on_accept, TcpProfile profile) {
-  auto fd = listen_tcp(at);
+                                                       OnAccept on_accept, TcpProfile profile,
+                                                       SocketStore* store) {
+  const int kept = store != nullptr ? store->duplicate(SOCK_STREAM, at) : -1;
+  auto fd = kept >= 0 ? Result<OwnedFd>(OwnedFd(kept)) : listen_tcp(at);
   if (!fd) return fd.error();
+  if (store != nullptr) store->keep(SOCK_STREAM, at, fd->value());
   apply(profile, fd->value());
   auto state = std::make_shared<State>();
   state->endpoint = local_endpoint(fd->value());

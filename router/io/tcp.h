@@ -64,12 +64,16 @@ class TcpStream {
   std::shared_ptr<State> state_;
 };
 
+class SocketStore;
+
 class TcpListener {
  public:
   using OnAccept = std::function<void(std::unique_ptr<TcpStream>)>;
   // 0.0.0.0 is every address of IPv4, :: of both families; port 0 is any (see endpoint()).
+  // With `store` the socket is taken from there, or kept there.
   static Result<std::unique_ptr<TcpListener>> open(EventLoop& loop, Endpoint at, OnAccept on_accept,
-                                                   TcpProfile profile = TcpProfile::ordinary);
+                                                   TcpProfile profile = TcpProfile::ordinary,
+                                                   SocketStore* store = nullptr);
   ~TcpListener();
   Endpoint endpoint() const;
 

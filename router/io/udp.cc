@@ -16,6 +16,7 @@
 #include "base/ensure.h"
 #include "router/io/internal/loop_context.h"
 #include "router/io/internal/socket.h"
+#include "router/io/socket_store.h"
 
 namespace weft::io {
 namespace {
@@ -253,7 +254,11 @@ UdpSocket::~UdpSocket() {
   state_->descriptor.close(ignored);
 }
 
-Result<std::unique_ptr<UdpSocket>> UdpSocket::open(EventLoop& loop, Endpoint at) {
+Result<std::unique_ptr<UdpSocket>> UdpSocket::open(EventLoop& loop, Endpoint at,
+                                                   SocketStore* store) {
+  if (const int kept = store != nullptr ? store->duplicate(SOCK_DGRAM, at) : -1; kept >= 0) {
+    return std::make_unique<UdpSocket>(std::make_shared<State>(loop.context(), OwnedFd(kept)));
+  }
   auto fd = open_socket_for(SOCK_DGRAM, at.ip);
   if (!fd) return fd.error();
   set_dont_fragment(fd->value(), at.ip.family(), false);
@@ -261,6 +266,7 @@ Result<std::unique_ptr<UdpSocket>> UdpSocket::open(EventLoop& loop, Endpoint at)
   set_option(fd->value(), SOL_UDP, UDP_GRO, 1);
   enlarge_buffers(fd->value());
   if (auto bound = bind_socket(fd->value(), at); !bound) return bound.error();
+  if (store != nullptr) store->keep(SOCK_DGRAM, at, fd->value());
   return std::make_unique<UdpSocket>(std::make_shared<State>(loop.context(), std::move(*fd)));
 }
 

@@ -17,6 +17,8 @@
 
 namespace weft::io {
 
+class SocketStore;
+
 struct ReceivedDatagram {
   Endpoint from;
   ByteSpan bytes;  // may be changed in place; valid during the callback
@@ -45,8 +47,10 @@ class UdpSocket {
   // and the path MTU (of the IP packet) that the kernel knows, 0 if it knows none.
   using OnTooBig = std::function<void(std::size_t index, int path_mtu)>;
 
-  // 0.0.0.0 is every address of IPv4, :: of both families; port 0 is any.
-  static Result<std::unique_ptr<UdpSocket>> open(EventLoop& loop, Endpoint at);
+  // 0.0.0.0 is every address of IPv4, :: of both families; port 0 is any. With `store` the socket
+  // is taken from there, or kept there.
+  static Result<std::unique_ptr<UdpSocket>> open(EventLoop& loop, Endpoint at,
+                                                 SocketStore* store = nullptr);
   UdpSocket(const UdpSocket&) = delete;
   UdpSocket& operator=(const UdpSocket&) = delete;
   ~UdpSocket();

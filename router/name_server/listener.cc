@@ -19,16 +19,33 @@ constexpr int kAtOnceMax = 256;
 }  // namespace
 
 Result<> Listener::open(Endpoint at) {
-  auto udp = io::UdpSocket::open(parts_.loop, at);
-  if (!udp) return udp.error();
-  auto tcp = io::TcpListener::open(parts_.loop, at, [this](std::unique_ptr<io::TcpStream> stream) {
+  auto accept = [this](std::unique_ptr<io::TcpStream> stream) {
     on_connection(std::move(stream));
-  });
-  if (!tcp) return tcp.error();
+  };
+  auto udp = io::UdpSocket::open(parts_.loop, at, parts_.sockets);
+  if (!udp) return udp.error();
+  auto tcp =
+      io::TcpListener::open(parts_.loop, at, accept, io::TcpProfile::ordinary, parts_.sockets);
+  if (!tcp) {
+    if (parts_.sockets != nullptr) parts_.sockets->drop(at);
+    return tcp.error();
+  }
   udp_ = std::move(*udp);
   tcp_ = std::move(*tcp);
-  udp_->start([this](std::span<const io::ReceivedDatagram> batch) { on_datagrams(batch); });
   return {};
+}
+
+void Listener::start() {
+  udp_->start([this](std::span<const io::ReceivedDatagram> batch) { on_datagrams(batch); });
+}
+
+names::Client Listener::classify(const IpAddr& client) const {
+  if (!clients_) return names::Client::mesh;
+  // This host sends from the address that it sends to.
+  if (clients_->contains(client)) {
+    return client == udp_->endpoint().ip ? names::Client::host : names::Client::mesh;
+  }
+  return parts_.classify ? parts_.classify(client) : names::Client::stranger;
 }
 
 void Listener::on_datagrams(std::span<const io::ReceivedDatagram> batch) {
@@ -36,7 +53,8 @@ void Listener::on_datagrams(std::span<const io::ReceivedDatagram> batch) {
   places_.clear();
   for (const io::ReceivedDatagram& question : batch) {
     const std::size_t begin = answers_.size();
-    switch (parts_.zone.respond(question.bytes, false, answers_)) {
+    const Asker asker{.address = question.from.ip, .kind = classify(question.from.ip)};
+    switch (parts_.zone.respond(question.bytes, false, answers_, asker.kind)) {
       case Zone::Verdict::answered:
         ++counters_.local;
         places_.push_back({.to = question.from, .begin = begin, .end = answers_.size()});
@@ -44,7 +62,7 @@ void Listener::on_datagrams(std::span<const io::ReceivedDatagram> batch) {
       case Zone::Verdict::dropped:
         break;
       case Zone::Verdict::elsewhere:
-        pass_on(question.from.ip, false, question.bytes,
+        pass_on(asker, question.bytes,
                 [weak = weak_from_this(), to = question.from](ByteView answer) {
                   const auto living = weak.lock();
                   if (!living) return;
@@ -62,25 +80,34 @@ void Listener::on_datagrams(std::span<const io::ReceivedDatagram> batch) {
   udp_->send(outgoing_, nullptr);
 }
 
-void Listener::pass_on(IpAddr client, bool stream, ByteView message,
-                       std::function<void(ByteView)> reply) {
-  const auto refuse = [](ByteView question, names::Rcode why) {
-    Bytes out;
-    names::write_refusal(question, why, out);
-    return out;
+void Listener::pass_on(const Asker& asker, ByteView message, std::function<void(ByteView)> reply) {
+  using names::Unanswered;
+  // The mesh's answer in place of the other servers', or else `otherwise`.
+  const auto instead = [&zone = parts_.zone, asker](ByteView question, Unanswered why,
+                                                    names::Rcode otherwise) {
+    auto answer = zone.respond_instead(question, asker.stream, asker.kind, why);
+    if (!answer) names::write_refusal(question, otherwise, answer.emplace());
+    return std::move(*answer);
   };
-  if (clients_ && !clients_->contains(client)) {
-    return reply(refuse(message, names::Rcode::refused));
+  if (asker.kind == names::Client::stranger || parts_.zone.is_internal(asker.address)) {
+    return reply(instead(message, Unanswered::no_server, names::Rcode::refused));
   }
-  const Bytes failure = refuse(message, names::Rcode::server_failure);
-  const auto done = [weak = weak_from_this(), reply = std::move(reply),
-                     failure](std::optional<Bytes> answer) {
+  Upstream* own = parts_.upstream_of ? parts_.upstream_of(asker.address, asker.kind) : nullptr;
+  Upstream& upstream = own != nullptr ? *own : parts_.upstream;
+  const Unanswered failure = upstream.has_servers() ? Unanswered::failure : Unanswered::no_server;
+  const auto done = [weak = weak_from_this(), reply = std::move(reply), asker, instead, failure,
+                     question = to_bytes(message)](std::optional<Bytes> answer) {
     const auto living = weak.lock();
     if (!living) return;
     ++(answer ? living->counters_.forwarded : living->counters_.failed);
-    reply(answer ? *answer : failure);
+    if (!answer) return reply(instead(question, failure, names::Rcode::server_failure));
+    const auto ours = names::rcode_of(*answer) == names::Rcode::no_such_name
+                          ? living->parts_.zone.respond_instead(question, asker.stream, asker.kind,
+                                                                Unanswered::no_such_name)
+                          : std::nullopt;
+    reply(ours ? *ours : *answer);
   };
-  if (!parts_.upstream.ask(client, stream, message, done)) done(std::nullopt);
+  if (!upstream.ask(asker.address, asker.stream, message, done)) done(std::nullopt);
 }
 
 void Listener::on_connection(std::unique_ptr<io::TcpStream> stream) {
@@ -111,15 +138,16 @@ void Listener::on_bytes(const std::weak_ptr<Client>& from, ByteView bytes) {
   const auto reply = [from](ByteView answer) {
     if (const auto living = from.lock()) (void)living->stream->write(framed(answer));
   };
+  const Asker asker{.address = client->address, .kind = classify(client->address), .stream = true};
   int count = 0;
   while (const auto message = client->reader.next()) {
     Bytes answer;
-    const Zone::Verdict verdict = parts_.zone.respond(*message, true, answer);
+    const Zone::Verdict verdict = parts_.zone.respond(*message, true, answer, asker.kind);
     if (verdict == Zone::Verdict::answered) {
       ++counters_.local;
       reply(answer);
     } else if (verdict == Zone::Verdict::elsewhere) {
-      pass_on(client->address, true, *message, reply);
+      pass_on(asker, *message, reply);
     }
     const bool floods = ++count > kAtOnceMax || client->stream->queued() > kUnreadMax;
     if (floods || verdict == Zone::Verdict::dropped) return forget(from);

@@ -19,6 +19,7 @@ class Listener : public std::enable_shared_from_this<Listener> {
         idle_(parts.loop, [this] { close_idle(); }) {}
 
   Result<> open(Endpoint at);
+  void start();  // to read datagrams
 
  private:
   struct Client {
@@ -35,10 +36,16 @@ class Listener : public std::enable_shared_from_this<Listener> {
   void forget(const std::weak_ptr<Client>& client);
   void close_idle();
 
+  struct Asker {
+    IpAddr address;
+    names::Client kind = names::Client::stranger;
+    bool stream = false;
+  };
+  names::Client classify(const IpAddr& client) const;
   // Answers later by `reply`, or at once that nobody does.
-  void pass_on(IpAddr client, bool stream, ByteView message, std::function<void(ByteView)> reply);
+  void pass_on(const Asker& asker, ByteView message, std::function<void(ByteView)> reply);
 
-  Server::Parts parts_;
+  const Server::Parts& parts_;
   Counters& counters_;
   std::optional<IpNet> clients_;
   std::unique_ptr<io::UdpSocket> udp_;

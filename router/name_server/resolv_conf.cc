@@ -6,13 +6,11 @@
 
 #include <sys/stat.h>
 
-#include "base/resolv_conf.h"
-
 namespace weft::name_server {
 namespace {
 
 constexpr std::uint16_t kPort = 53;
-constexpr Duration kLookEvery = std::chrono::seconds(5);
+constexpr Duration kLookEvery = std::chrono::seconds(2);
 constexpr std::size_t kFileMax = 64UL * 1024;
 
 }  // namespace
@@ -47,6 +45,9 @@ const std::vector<io::StreamAddress>& ResolvConf::servers(TimePoint now) {
   if (trouble_ != 0) return servers_;
   text.resize(static_cast<std::size_t>(in.gcount()));
   servers_ = parse_resolv_conf(text);
+  search_ = search_rules_in(text);
+  // In UTF-16 no keyword is recognized.
+  names_servers_ = !name_servers_in(text).empty() || text.find('\0') != std::string::npos;
   changed_ = changed;
   return servers_;
 }

@@ -7,6 +7,7 @@
 #include <string_view>
 #include <vector>
 
+#include "base/resolv_conf.h"
 #include "base/time_point.h"
 #include "router/io/stream_address.h"
 
@@ -21,8 +22,11 @@ class ResolvConf {
  public:
   explicit ResolvConf(std::string path) : path_(std::move(path)) {}
 
-  // Reads the file again if it has changed; looks every five seconds at most.
+  // Reads the file again if it has changed; looks every two seconds at most.
   const std::vector<io::StreamAddress>& servers(TimePoint now);
+  // These two are of the last reading.
+  const SearchRules& search() const { return search_; }
+  bool names_servers() const { return names_servers_; }  // usable or not
   const std::string& path() const { return path_; }
   // Why it could not be read, as an errno; 0: it was.
   int trouble() const { return trouble_; }
@@ -30,6 +34,8 @@ class ResolvConf {
  private:
   std::string path_;
   std::vector<io::StreamAddress> servers_;
+  SearchRules search_;
+  bool names_servers_ = false;
   std::int64_t changed_ = -1;  // when it was, in nanoseconds since 1970
   TimePoint look_at_{};
   int trouble_ = 0;

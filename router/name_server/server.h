@@ -4,6 +4,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <memory>
 #include <optional>
@@ -11,6 +12,7 @@
 
 #include "base/endpoint.h"
 #include "router/io/event_loop.h"
+#include "router/io/socket_store.h"
 #include "router/name_server/upstream.h"
 #include "router/names/zone.h"
 
@@ -35,22 +37,31 @@ class Server {
     io::EventLoop& loop;
     const names::Zone& zone;
     Upstream& upstream;
+    // Who a client outside a listener's subnet is; empty: all are strangers.
+    std::function<names::Client(const IpAddr&)> classify{};
+    // The servers for a client that has others than `upstream`; empty or null: it has not.
+    std::function<Upstream*(const IpAddr&, names::Client)> upstream_of{};
+    io::SocketStore* sockets = nullptr;  // keeps the ports open while weaver restarts
   };
   explicit Server(Parts parts);
   Server(const Server&) = delete;
   Server& operator=(const Server&) = delete;
   ~Server();
 
-  // `clients`: who may ask for names that are not ours; none: everybody. An open resolver helps
-  // whoever forges the source of questions.
+  // `clients`: the subnet of the mesh's containers; none: everybody counts as one. Strangers get no
+  // other names: an open resolver helps whoever forges the source of questions.
   Result<> open(Endpoint at, std::optional<IpNet> clients);
   void close(Endpoint at);
+  // Between these two, datagrams wait in the sockets that are opened meanwhile.
+  void hold() { held_ = true; }
+  void release();
   std::vector<Endpoint> endpoints() const;
   const Counters& counters() const { return counters_; }
 
  private:
   Parts parts_;
   Counters counters_;
+  bool held_ = false;
   std::map<Endpoint, std::shared_ptr<Listener>> listeners_;
 };
 

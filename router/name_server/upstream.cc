@@ -18,7 +18,12 @@ Upstream::Upstream(Parts parts)
       }) {}
 
 bool Upstream::ask(IpAddr client, bool stream, ByteView message, Done done) {
+  if (message.size() > kQuerySizeMax) return false;
   Servers servers = parts_.servers();
+  if (servers != servers_) {
+    servers_ = servers;
+    forwarding_.on_new_servers();
+  }
   names::Forwarding::Steps steps;
   const auto question =
       forwarding_.on_question(parts_.loop.now(), client.last_32_bits(), servers.size(), steps);
@@ -92,9 +97,10 @@ void Upstream::on_answer(Asked asked, ByteView answer) {
   }
   Bytes out = to_bytes(answer);
   store_u16(out, found->second.client_id);
-  forwarding_.close(asked.question);
+  names::Forwarding::Steps steps;
+  forwarding_.on_answer(parts_.loop.now(), asked.question, asked.server, steps);
   finish(asked.question, std::move(out));
-  timer_.arm(forwarding_.next_deadline());
+  carry_out(std::move(steps));
 }
 
 void Upstream::on_failure(Asked asked) {

@@ -17,6 +17,9 @@
 
 namespace weft::name_server {
 
+// Of a query that is forwarded. Real ones have a tenth of it; it bounds the memory of the queue.
+inline constexpr std::size_t kQuerySizeMax = 4096;
+
 class Upstream {
  public:
   using Servers = std::vector<io::StreamAddress>;
@@ -33,9 +36,11 @@ class Upstream {
   Upstream(const Upstream&) = delete;
   Upstream& operator=(const Upstream&) = delete;
 
-  // `message` has a whole header. False: the client has too many questions open, or there is no
-  // server, and `done` is never called. Else it is called once, maybe from inside this call.
+  // `message` has a whole header. False: the client has too many questions waiting, the message is
+  // too long, or there is no server, and `done` is never called. Else it is called once, maybe from
+  // inside this call.
   bool ask(IpAddr client, bool stream, ByteView message, Done done);
+  bool has_servers() const { return !parts_.servers().empty(); }
   std::size_t open() const { return forwarding_.open(); }
 
  private:
@@ -68,6 +73,7 @@ class Upstream {
 
   Parts parts_;
   names::Forwarding forwarding_;
+  Servers servers_;  // of the latest question
   std::map<names::OpenQuestion, Pending> pending_;
   io::TcpConnector connector_;
   io::Timer timer_;

@@ -12,7 +12,7 @@ constexpr const char* kNotListed = "names: the directory lacks what the table ho
 
 }  // namespace
 
-void Directory::add(std::string_view name, const IpAddr& address) {
+void Directory::add(std::string_view name, const IpAddr& address, Marks marks) {
   auto found = names_.find(name);
   if (found == names_.end()) found = names_.emplace(name, Name()).first;
   Name& entry = found->second;
@@ -24,10 +24,11 @@ void Directory::add(std::string_view name, const IpAddr& address) {
     entry.addresses.insert(at, address);
     entry.holders.insert(entry.holders.begin() + index, 1);
   }
-  ++by_address_[address][std::string(name)];
+  ++by_address_[address][{marks.alias, std::string(name)}];
+  if (marks.internal) internal_.insert(address);
 }
 
-void Directory::remove(std::string_view name, const IpAddr& address) {
+void Directory::remove(std::string_view name, const IpAddr& address, Marks marks) {
   const auto found = names_.find(name);
   ensure(found != names_.end(), kNotListed);
   Name& entry = found->second;
@@ -40,10 +41,11 @@ void Directory::remove(std::string_view name, const IpAddr& address) {
   }
   const auto names = by_address_.find(address);
   ensure(names != by_address_.end(), kNotListed);
-  const auto count = names->second.find(name);
+  const auto count = names->second.find({marks.alias, std::string(name)});
   ensure(count != names->second.end(), kNotListed);
   if (--count->second == 0) names->second.erase(count);
   if (names->second.empty()) by_address_.erase(names);
+  if (marks.internal) internal_.extract(address);
   if (entry.addresses.empty()) names_.erase(found);
 }
 
@@ -54,7 +56,7 @@ const std::vector<IpAddr>* Directory::addresses(std::string_view name) const {
 
 const std::string* Directory::name_of(const IpAddr& address) const {
   const auto found = by_address_.find(address);
-  return found == by_address_.end() ? nullptr : &found->second.begin()->first;
+  return found == by_address_.end() ? nullptr : &found->second.begin()->first.second;
 }
 
 bool Directory::has_below(std::string_view name) const {

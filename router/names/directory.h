@@ -5,24 +5,28 @@
 
 #include <algorithm>
 #include <map>
+#include <set>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "base/ip_addr.h"
+#include "router/names/marks.h"
 
 namespace weft::names {
 
 class Directory {
  public:
   // `name` is in lower case.
-  void add(std::string_view name, const IpAddr& address);
-  void remove(std::string_view name, const IpAddr& address);
+  void add(std::string_view name, const IpAddr& address, Marks marks = {});
+  void remove(std::string_view name, const IpAddr& address, Marks marks = {});
 
   // Without repetitions; null: there is no such name.
   const std::vector<IpAddr>* addresses(std::string_view name) const;
-  // The first name of an address by the alphabet; null: it has none.
+  // The first name of an address by the alphabet, aliases last; null: it has none.
   const std::string* name_of(const IpAddr& address) const;
+  bool is_internal(const IpAddr& address) const { return internal_.contains(address); }
   // Whether there are names below this one, so that it exists, too (RFC 8020).
   bool has_below(std::string_view name) const;
 
@@ -38,10 +42,11 @@ class Directory {
     std::vector<IpAddr> addresses;  // sorted
     std::vector<unsigned> holders;  // of each
   };
-  using Counts = std::map<std::string, unsigned, std::less<>>;
+  using Counts = std::map<std::pair<bool, std::string>, unsigned>;  // by Marks::alias and name
 
   std::map<std::string, Name, FromTheEnd> names_;
   std::map<IpAddr, Counts> by_address_;
+  std::multiset<IpAddr> internal_;
 };
 
 }  // namespace weft::names

@@ -45,6 +45,13 @@ std::string without_domain(std::string_view name, std::string_view domain) {
   return std::string(name.substr(0, name.size() - domain.size() - 1));
 }
 
+std::string registered_name(std::string_view name, std::string_view domain) {
+  std::string whole = lower_case(with_dot(name));
+  if (is_below(whole, domain)) return whole;
+  if (!has_one_label(whole)) whole += "alias.";
+  return whole.append(domain);
+}
+
 bool has_one_label(std::string_view name) {
   return name.size() > 1 && name.find('.') == name.size() - 1;
 }

@@ -22,6 +22,11 @@ bool is_domain_name(std::string_view name);
 bool is_below(std::string_view name, std::string_view domain);
 // "web" for "web.weave.local." in "weave.local."; a name of another domain stays whole.
 std::string without_domain(std::string_view name, std::string_view domain);
+// The name in `domain` under which a container runtime's name is registered: "web.weave.local." for
+// "web", and "db.internal.alias.weave.local." for "db.internal". Directly in the domain, a name
+// with a dot would be found through the search list, before other DNS servers could be asked for
+// it.
+std::string registered_name(std::string_view name, std::string_view domain);
 // "web." has one label.
 bool has_one_label(std::string_view name);
 

@@ -20,7 +20,8 @@ constexpr std::uint8_t kPointerBits = 0xc0;
 constexpr std::uint16_t kPointer = 0xc000;
 constexpr std::size_t kWireNameMax = 255;
 constexpr std::size_t kEdnsSize = 11;
-constexpr std::size_t kBeforeAddress = 12;  // of a record with a pointer for its name
+constexpr std::uint32_t kDnssecOk = 0x8000;  // an answer repeats it (RFC 3225)
+constexpr std::size_t kBeforeAddress = 12;   // of a record with a pointer for its name
 constexpr std::uint16_t kFlagsAt = 2, kAnswersAt = 6, kAuthoritiesAt = 8;
 
 constexpr Error kMalformed{Errc::bad_value, 0, "dns: a malformed question"};
@@ -65,8 +66,9 @@ void read_edns(Reader in, unsigned records, Question& question, bool& malformed)
       return;
     }
     if (type != kTypeOpt) continue;
-    question.edns =
-        Question::Edns{.size = of_class, .version = static_cast<std::uint8_t>(ttl >> 16)};
+    question.edns = Question::Edns{.size = of_class,
+                                   .version = static_cast<std::uint8_t>(ttl >> 16),
+                                   .dnssec_ok = (ttl & kDnssecOk) != 0};
   }
 }
 
@@ -185,7 +187,8 @@ void write_answer(const Question& question, const Records& records, std::size_t 
   }
   if (!question.edns) return;
   const auto extended = static_cast<std::uint32_t>(records.rcode) >> 4;
-  Writer(out).u8(0).u16(kTypeOpt).u16(kUdpMax).u32(extended << 24).u16(0);
+  const std::uint32_t ttl = extended << 24 | (question.edns->dnssec_ok ? kDnssecOk : 0);
+  Writer(out).u8(0).u16(kTypeOpt).u16(kUdpMax).u32(ttl).u16(0);
 }
 
 // Resolvers in containers overlook an answer that does not repeat the question.

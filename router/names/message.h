@@ -50,6 +50,7 @@ struct Question {
   struct Edns {
     std::uint16_t size = 0;  // of the datagrams that the client takes
     std::uint8_t version = 0;
+    bool dnssec_ok = false;
   };
   std::optional<Edns> edns;
 };

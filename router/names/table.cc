@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "router/names/table.h"
 
+#include <algorithm>
 #include <tuple>
 
 #include "base/mix.h"
@@ -87,8 +88,9 @@ std::vector<Entry> Table::remove(UnixTime now, const Selection& which) {
   for (; at != end; ++at) {
     const auto& [key, held] = *at;
     const bool chosen = key.origin == self_ && held.tombstone == 0 &&
-                        key.container == which.container.value_or(key.container) &&
-                        (!which.address || key.address.last_32_bits() == which.address);
+                        (!which.address || key.address.last_32_bits() == which.address) &&
+                        (!which.container || key.container == which.container ||
+                         without_marks(key.container) == which.container);
     if (!chosen) continue;
     State state = held;
     state.tombstone = now;
@@ -102,7 +104,7 @@ std::vector<Entry> Table::remove(UnixTime now, const Selection& which) {
 std::set<std::string> Table::containers_here() const {
   std::set<std::string> out;
   for (const auto& [key, state] : entries_)
-    if (key.origin == self_ && state.tombstone == 0) out.insert(key.container);
+    if (key.origin == self_ && state.tombstone == 0) out.insert(without_marks(key.container));
   return out;
 }
 
@@ -178,6 +180,30 @@ void Table::forget(PeerName origin) {
     at = at->first.origin == origin ? erase(at) : std::next(at);
 }
 
+void Table::forget_but_linger(PeerName origin) {
+  if (!by_origin_.contains(origin)) return;
+  for (const auto& [key, state] : entries_) {
+    if (key.origin != origin || state.tombstone != 0 || !lingering_.insert(key).second) continue;
+    living_.add(key.name, key.address, marks_of(key.container));
+  }
+  forget(origin);
+}
+
+void Table::end_lingering(PeerName origin) {
+  std::erase_if(lingering_, [&](const Key& key) {
+    if (key.origin == origin) living_.remove(key.name, key.address, marks_of(key.container));
+    return key.origin == origin;
+  });
+}
+
+bool Table::full() const {
+  const auto at_limit = [](const auto& origin) {
+    return origin.second >= kEntriesOfOnePeerMax;
+  };
+  return entries_.size() >= kEntriesMax || text_ + kNameMax + kContainerIdMax > kTextMax ||
+         std::ranges::any_of(by_origin_, at_limit);
+}
+
 void Table::sweep(UnixTime now) {
   if (living_count_ == entries_.size()) return;
   for (auto at = entries_.begin(); at != entries_.end();) {
@@ -212,6 +238,7 @@ bool Table::make_room(const Key& key) {
 }
 
 void Table::insert(const Key& key, State state) {
+  if (lingering_.erase(key) != 0) living_.remove(key.name, key.address, marks_of(key.container));
   ++by_origin_[key.origin];
   text_ += key.name.size() + key.container.size();
   count_in(key, state);
@@ -245,7 +272,7 @@ void Table::count_in(const Key& key, const State& state) {
   if (state.tombstone != 0) return;
   hash_ += hash_of(key, state);
   ++living_count_;
-  living_.add(key.name, key.address);
+  living_.add(key.name, key.address, marks_of(key.container));
   if (key.origin == self_) ++own_addresses_[key.address.last_32_bits()];
 }
 
@@ -253,7 +280,7 @@ void Table::count_out(const Key& key, const State& state) {
   if (state.tombstone != 0) return;
   hash_ -= hash_of(key, state);
   --living_count_;
-  living_.remove(key.name, key.address);
+  living_.remove(key.name, key.address, marks_of(key.container));
   if (key.origin == self_) count_down(own_addresses_, key.address.last_32_bits());
 }
 

@@ -47,9 +47,9 @@ struct Entry {
 
 // Chooses entries; a part that is not given matches all.
 struct Selection {
-  std::optional<std::string> container;
-  std::optional<Ipv4Addr> address;  // a number: it matches both its spellings
-  std::optional<std::string> name;  // with a dot at the end
+  std::optional<std::string> container;  // with any marks
+  std::optional<Ipv4Addr> address;       // a number: it matches both its spellings
+  std::optional<std::string> name;       // with a dot at the end
 };
 
 class Table {
@@ -75,6 +75,9 @@ class Table {
   Merged merge(UnixTime now, const std::vector<Entry>& told, const Known& known);
   // Drops all entries of a host that has left the mesh.
   void forget(PeerName origin);
+  // The same, but living() keeps its names until end_lingering(), or until they are told again.
+  void forget_but_linger(PeerName origin);
+  void end_lingering(PeerName origin);
   // Drops old tombstones.
   void sweep(UnixTime now);
 
@@ -90,6 +93,8 @@ class Table {
   std::size_t size() const { return entries_.size(); }
   std::size_t living_count() const { return living_count_; }
   std::uint64_t ignored() const { return ignored_; }  // for want of room
+  // Whether a name of some host, or of this one, may find no room.
+  bool full() const;
   // Equal for tables with the same living names: who lacks a tombstone alone lacks nothing.
   std::uint64_t hash() const { return hash_; }
 
@@ -129,6 +134,7 @@ class Table {
   std::int64_t first_version_ = 0;
   Entries entries_;
   Directory living_;
+  std::set<Key> lingering_;
   std::map<PeerName, std::size_t> by_origin_;      // how many entries
   std::map<Ipv4Addr, std::size_t> own_addresses_;  // how many living names of this host
   std::size_t text_ = 0;

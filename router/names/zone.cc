@@ -13,6 +13,14 @@ namespace {
 constexpr std::string_view kReverse = ".in-addr.arpa.";
 
 constexpr std::string_view kReverse6 = ".ip6.arpa.";
+// Docker also finds a container as NAME.NETWORK.
+constexpr std::string_view kNetworkSuffix = "weave.";
+
+std::size_t size_for(const Question& question, bool stream) {
+  if (stream) return kMessageMax;
+  return question.edns ? std::clamp<std::size_t>(question.edns->size, kPlainUdpMax, kUdpMax)
+                       : kPlainUdpMax;
+}
 
 // "9.9.32.10.in-addr.arpa." is the question for the name of 10.32.9.9. IPv6 has a label for each
 // hexadecimal digit (RFC 3596).
@@ -56,26 +64,51 @@ Records Zone::nothing(Rcode rcode, std::string zone) const {
           .ttl = config_.ttl};
 }
 
-std::optional<Records> Zone::answer(const Question& question) const {
+std::optional<Records> Zone::answer(const Question& question, Client client) const {
   if (question.of_class != kClassIn) return std::nullopt;
   const std::string& name = question.name;
+  const std::string& domain = config_.domain;
   if (name.ends_with(kReverse) || name.ends_with(kReverse6)) return reverse(question);
-  // Engines' resolvers ask for "web" as it was typed, and some clients for nothing else.
-  const bool short_name = has_one_label(name) && name != config_.domain;
-  const std::string full = short_name ? name + config_.domain : name;
-  const bool apex = full == config_.domain;
-  if (!apex && !is_below(full, config_.domain)) return std::nullopt;
-  const bool for_address = question.type == kTypeA || question.type == kTypeAaaa;
-  const std::vector<IpAddr>* addresses = names_.addresses(full);
-  const std::string zone = short_name ? "." : config_.domain;
-  if (addresses == nullptr) {
-    // The root's own servers know who "com." is.
-    if (short_name && !for_address) return std::nullopt;
-    const bool exists = apex || names_.has_below(full);
-    return nothing(exists ? Rcode::ok : Rcode::no_such_name, zone);
+  if (name == domain) return nothing(Rcode::ok, domain);
+  if (is_below(name, domain)) {
+    if (client == Client::searching_container) return nothing(Rcode::no_such_name, domain);
+    if (auto found = look_up(name, question.type, domain)) return found;
+    return nothing(names_.has_below(name) ? Rcode::ok : Rcode::no_such_name, domain);
   }
-  auto found = shuffled(*addresses, question.type == kTypeA ? Family::ipv4 : Family::ipv6);
-  if (!for_address || found.empty()) return nothing(Rcode::ok, zone);
+  // Engines' resolvers ask for "web" as it was typed, and some clients for nothing else.
+  if (client != Client::mesh || !has_one_label(name)) return std::nullopt;
+  return look_up(name + domain, question.type, ".");
+}
+
+std::optional<Records> Zone::fallback(const Question& question, Client client,
+                                      Unanswered why) const {
+  const std::string& name = question.name;
+  if (question.of_class != kClassIn) return std::nullopt;
+  if (has_one_label(name)) {
+    // Resolvers such as systemd-resolved fail every query for a name of one label.
+    if (client == Client::host) return look_up(name + config_.domain, question.type, ".");
+    const bool for_address = question.type == kTypeA || question.type == kTypeAaaa;
+    if (client != Client::mesh || why == Unanswered::no_such_name || !for_address) {
+      return std::nullopt;
+    }
+    return nothing(Rcode::no_such_name, ".");
+  }
+  // A server that has failed may know the name.
+  if (client != Client::mesh || why == Unanswered::failure) return std::nullopt;
+  if (auto found = look_up(registered_name(name, config_.domain), question.type, ".")) return found;
+  if (!is_below(name, kNetworkSuffix)) return std::nullopt;
+  const std::string container = without_domain(name, kNetworkSuffix);
+  return look_up(registered_name(container, config_.domain), question.type, ".");
+}
+
+std::optional<Records> Zone::look_up(const std::string& name, std::uint16_t type,
+                                     std::string zone) const {
+  const std::vector<IpAddr>* addresses = names_.addresses(name);
+  if (addresses == nullptr) return std::nullopt;
+  auto found = shuffled(*addresses, type == kTypeA ? Family::ipv4 : Family::ipv6);
+  if ((type != kTypeA && type != kTypeAaaa) || found.empty()) {
+    return nothing(Rcode::ok, std::move(zone));
+  }
   return Records{.rcode = Rcode::ok,
                  .authoritative = true,
                  .addresses = std::move(found),
@@ -108,7 +141,7 @@ std::vector<IpAddr> Zone::shuffled(const std::vector<IpAddr>& addresses, Family 
   return out;
 }
 
-Zone::Verdict Zone::respond(ByteView message, bool stream, Bytes& out) const {
+Zone::Verdict Zone::respond(ByteView message, bool stream, Bytes& out, Client client) const {
   const auto question = parse_question(message);
   if (!question) {
     const Errc why = question.error().code;
@@ -117,18 +150,25 @@ Zone::Verdict Zone::respond(ByteView message, bool stream, Bytes& out) const {
                   out);
     return Verdict::answered;
   }
-  const std::size_t udp = question->edns
-                              ? std::clamp<std::size_t>(question->edns->size, kPlainUdpMax, kUdpMax)
-                              : kPlainUdpMax;
-  const std::size_t size_max = stream ? kMessageMax : udp;
+  const std::size_t size_max = size_for(*question, stream);
   if (question->edns && question->edns->version != 0) {
     write_answer(*question, nothing(Rcode::bad_version, ""), size_max, out);
     return Verdict::answered;
   }
-  const auto records = answer(*question);
+  const auto records = answer(*question, client);
   if (!records) return Verdict::elsewhere;
   write_answer(*question, *records, size_max, out);
   return Verdict::answered;
+}
+
+std::optional<Bytes> Zone::respond_instead(ByteView message, bool stream, Client client,
+                                           Unanswered why) const {
+  const auto question = parse_question(message);
+  const auto records = question ? fallback(*question, client, why) : std::nullopt;
+  if (!records) return std::nullopt;
+  Bytes out;
+  write_answer(*question, *records, size_for(*question, stream), out);
+  return out;
 }
 
 }  // namespace weft::names

@@ -10,7 +10,8 @@ namespace weft::peer {
 namespace {
 
 constexpr Duration kSweepEvery = std::chrono::minutes(1);
-// Who hears more names at once has just come, and tells them to nobody: others compare in a while.
+// Who hears more names at once has just come, and most of the mesh has them: it does not broadcast
+// them.
 constexpr std::size_t kPassedOnMax = 256;
 constexpr std::int64_t kClockStepMin = 60;                // seconds
 constexpr std::int64_t kTimeMax = std::int64_t{1} << 40;  // far beyond any clock, in seconds
@@ -96,8 +97,10 @@ NameNews::Heard NameNews::on_message(TimePoint now, PeerName from, ByteView mess
   return merge(now, told->entries, known);
 }
 
-void NameNews::on_peer_gone(PeerName peer) {
-  table_.forget(peer);
+void NameNews::on_peer_gone(TimePoint now, PeerName peer) {
+  const std::size_t before = table_.living_count();
+  table_.forget_but_linger(peer);
+  if (table_.living_count() != before) lingering_until_[peer] = now + kNamesLinger;
   if (skew_ && skew_->peer == peer) skew_.reset();
 }
 
@@ -115,17 +118,31 @@ NameNews::Heard NameNews::on_topology(TimePoint now, const Known& known) {
 NameNews::Heard NameNews::merge(TimePoint now, const Entries& told, const Known& known) {
   const bool knew_others = table_.knows_others();
   names::Table::Merged merged = table_.merge(unix_time(now), told, known);
-  if (!knew_others && merged.changed.size() > kPassedOnMax) merged.changed.clear();
+  const bool whole_table = !knew_others && merged.changed.size() > kPassedOnMax;
+  if (whole_table) merged.changed.clear();
   std::erase_if(strangers_, [&](const auto& stranger) { return stranger.first <= now; });
   for (names::Entry& stranger : merged.strangers) {
     if (strangers_.size() >= kStrangersMax) break;
     strangers_.emplace_back(now + kStrangersWait, std::move(stranger));
   }
   schedule_sweep(now);
-  return {.own = std::move(merged.corrected), .foreign = std::move(merged.changed)};
+  return {.own = std::move(merged.corrected),
+          .foreign = std::move(merged.changed),
+          .compare = whole_table};
+}
+
+std::optional<TimePoint> NameNews::next_deadline() const {
+  std::optional<TimePoint> next = sweep_at_;
+  for (const auto& [peer, until] : lingering_until_)
+    next = earliest(next, until);
+  return next;
 }
 
 void NameNews::on_deadline(TimePoint now) {
+  std::erase_if(lingering_until_, [&](const auto& entry) {
+    if (entry.second <= now) table_.end_lingering(entry.first);
+    return entry.second <= now;
+  });
   if (!sweep_at_ || now < *sweep_at_) return;
   table_.sweep(unix_time(now));
   sweep_at_.reset();

@@ -22,6 +22,10 @@ inline constexpr std::chrono::seconds kClockDifferenceMax{900};
 inline constexpr Duration kStrangersWait = std::chrono::seconds(10);
 inline constexpr std::size_t kStrangersMax = names::kEntriesOfOnePeerMax;
 
+// Names of a host that has left are still answered for this long: its weaver, or a relay's, may
+// only be restarting.
+inline constexpr Duration kNamesLinger = std::chrono::seconds(10);
+
 // A name of this host, to be stored, or removed if it is dead.
 struct StoreName {
   names::Entry entry;
@@ -61,16 +65,17 @@ class NameNews {
   Entries on_leases(TimePoint now, const std::vector<Cidr>& held, const Holder& holder);
 
   struct Heard {
-    Entries own;      // as above
-    Entries foreign;  // news of others, to be passed on
+    Entries own;           // as above
+    Entries foreign;       // news of others, to be passed on
+    bool compare = false;  // there is more news than that: neighbours should compare tables
   };
   Heard on_message(TimePoint now, PeerName from, ByteView message, const Known& known);
   // Hosts may have become known.
   Heard on_topology(TimePoint now, const Known& known);
-  void on_peer_gone(PeerName peer);
+  void on_peer_gone(TimePoint now, PeerName peer);
 
   void on_deadline(TimePoint now);
-  std::optional<TimePoint> next_deadline() const { return sweep_at_; }
+  std::optional<TimePoint> next_deadline() const;
 
   Bytes message(TimePoint now, Entries entries) const;
   // All there is; nothing if that is nothing.
@@ -89,6 +94,7 @@ class NameNews {
   names::Table table_;
   std::map<Ipv4Addr, std::string> leased_;  // addresses of own names, and who holds them
   std::vector<std::pair<TimePoint, names::Entry>> strangers_;  // until when they wait
+  std::map<PeerName, TimePoint> lingering_until_;
   std::optional<TimePoint> sweep_at_;
   std::optional<ClockSkew> skew_;
 };

@@ -263,7 +263,7 @@ void Peer::settle(TimePoint now, gossip::Effects& raised, PeerEffects& out) {
     }
     if (auto* gone = std::get_if<gossip::PeerGone>(&effect); gone != nullptr) {
       if (allocator_) allocator_->on_peer_gone(now, gone->peer);
-      if (name_news_) name_news_->on_peer_gone(gone->peer);
+      if (name_news_) name_news_->on_peer_gone(now, gone->peer);
     }
     if (name_news_ && std::holds_alternative<gossip::RoutesChanged>(effect)) {
       pass_on_names(now, node_.name(), name_news_->on_topology(now, known_peers()), raised, out);
@@ -344,6 +344,7 @@ void Peer::pass_on_names(TimePoint now, PeerName origin, NameNews::Heard heard,
     node_.broadcast_message(now, gossip::Channel::nameserver, origin,
                             name_news_->message(now, std::move(heard.foreign)), raised);
   }
+  if (heard.compare) node_.compare(now, gossip::Channel::nameserver, raised);
   tell_own_names(now, std::move(heard.own), raised, out);
 }
 

@@ -13,6 +13,10 @@ namespace {
 void respond(const Zone& zone, ByteView message, bool stream) {
   Bytes out;
   const Zone::Verdict verdict = zone.respond(message, stream, out);
+  if (const auto instead =
+          zone.respond_instead(message, stream, Client::mesh, Unanswered::no_server)) {
+    ensure(answers(message, *instead), "a fallback answer to another question");
+  }
   ensure((verdict == Zone::Verdict::answered) == !out.empty(), "an answer without a verdict");
   if (out.empty()) return;
   ensure(out.size() <= (stream ? kMessageMax : kUdpMax), "an answer that does not fit");

@@ -1,8 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
-// What Docker's API tells, and Docker's configuration, which people write.
+// What Docker's API tells, and Docker's configuration and resolv.conf, which people write.
 #include <cstdlib>
 
+#include "base/resolv_conf.h"
 #include "router/config/json_text.h"
+#include "router/daemon/docker/docker_host.h"
 #include "router/daemon/docker/docker_objects.h"
 
 namespace {
@@ -38,10 +40,17 @@ extern "C" int LLVMFuzzerTestOneInput(const unsigned char* data, std::size_t siz
   const daemon::NamedPlace place{.range = Cidr::parse("10.32.0.0/12")->range(),
                                  .domain = "weave.local."};
   (void)daemon::parse_containers(text, place.range);
-  if (const auto names = daemon::parse_container(text, place)) {
-    for (const auto& [address, name] : *names)
-      require(place.range.contains(address) && name.ends_with("." + place.domain));
+  if (const auto container = daemon::parse_container(text, place)) {
+    for (const daemon::NamedAddress& one : container->names) {
+      require(one.address.family() == Family::ipv6 ||
+              place.range.contains(one.address.last_32_bits()));
+      require(one.name.ends_with("." + place.domain));
+    }
   }
+  (void)daemon::parse_networks(text);
+  (void)daemon::parse_docker_settings(text, "weave");
+  for (const std::string& domain : search_rules_in(text).domains)
+    require(!domain.empty() && domain.find_first_of(" \t\r\n") == std::string::npos);
   daemon::DockerEvents events;
   for (const std::string_view piece : {text.substr(0, size / 2), text.substr(size / 2)}) {
     for (const std::string& id : events.feed(piece).containers)

@@ -30,7 +30,7 @@ void check_call(const NetavarkCall& call) {
                                  .domain = "",
                                  .search = {"weave.local.", "..."},
                                  .options = {}}};
-  const Json status = status_block(call, result, {Ipv4Addr{1}});
+  const Json status = status_block(call, result);
   ensure(status["interfaces"].contains(call.env.ifname), "a status without the interface");
   ensure(bool(parse_object(portmap_config(call, &result), "")), "portmap cannot read its ports");
 }

@@ -52,6 +52,7 @@ struct NetConf {
   int mtu = 0;  // 0: the bridge's
   bool hairpin = true;
   bool default_route = true;  // false: never set it, and need no gateway
+  bool internal = false;      // of podman: DNS queries do not leave the mesh either
   // The container may only send with its own MAC and IP addresses.
   bool anti_spoofing = true;
   // The interface's name if CNI_IFNAME belongs to a plugin before us in the chain.

@@ -144,7 +144,8 @@ NetConf read_network(const Json& json, const std::string& where, std::optional<F
   read_network_subnet(network, fault, conf);
   refuse_lists(network);
   refuse_other_ipam(network, fault);
-  if (network.boolean("internal").value_or(false)) conf.default_route = false;
+  conf.internal = network.boolean("internal").value_or(false);
+  if (conf.internal) conf.default_route = false;
   return conf;
 }
 
@@ -283,8 +284,7 @@ Outcome<NetavarkCall> parse_netavark_call(std::string_view text, const std::stri
   return call;
 }
 
-Json status_block(const NetavarkCall& call, const CniResult& result,
-                  const std::vector<Ipv4Addr>& other_servers) {
+Json status_block(const NetavarkCall& call, const CniResult& result) {
   Json interface {
     {"mac_address", ""}, { "subnets", Json::array() }
   };
@@ -301,8 +301,6 @@ Json status_block(const NetavarkCall& call, const CniResult& result,
   std::vector<std::string> domains;
   if (call.names && !result.dns.nameservers.empty()) {
     servers = result.dns.nameservers;
-    for (const Ipv4Addr server : other_servers)
-      if (server.text() != servers.front()) servers.push_back(server.text());
     for (const std::string& domain : result.dns.search)
       domains.push_back(domain.substr(0, domain.find_last_not_of('.') + 1));
   }

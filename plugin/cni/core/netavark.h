@@ -42,9 +42,9 @@ Json kept_network(Json network, Cidr subnet, std::optional<Ipv4Addr> gateway);
 // The input of `setup` and `teardown`. A fault: it does not say which container or interface.
 Outcome<NetavarkCall> parse_netavark_call(std::string_view text, const std::string& netns);
 
-// The answer to `setup`. `other_servers` are asked for names when weaver does not answer.
-Json status_block(const NetavarkCall& call, const CniResult& result,
-                  const std::vector<Ipv4Addr>& other_servers);
+// The answer to `setup`. It names no DNS server beside weaver: musl asks all at once, and another's
+// NXDOMAIN for a mesh name could come first.
+Json status_block(const NetavarkCall& call, const CniResult& result);
 
 // The configuration with which the CNI plugin portmap publishes the ports. `result` is that of the
 // container's ADD; none: they are to be closed.

@@ -15,7 +15,7 @@ namespace {
 constexpr std::size_t kServersSizeMax = 1024;
 
 HttpResponse docker_reply(const DockerPlace& place) {
-  const nlohmann::ordered_json body{
+  nlohmann::ordered_json body{
       {"api", place.api},
       {"plugin", place.plugin},
       {"bridge", place.bridge},
@@ -25,6 +25,7 @@ HttpResponse docker_reply(const DockerPlace& place) {
       {"block", place.block ? place.block->text() : ""},
       {"servers", place.servers},
   };
+  if (!place.search.empty()) body["search"] = place.search;
   return json_reply(compact_json_text(body) + "\n");
 }
 
@@ -56,9 +57,12 @@ std::optional<DockerWish> parse_wish(const ApiCall& call) {
     }
     out.prefix_len = static_cast<unsigned>(*size);
   }
-  out.servers = call.request().parameter("servers").value_or("");
-  if (out.servers.size() <= kServersSizeMax) return out;
-  call.reply(error_reply(400, "these are too many name servers"));
+  out.servers = call.request().parameter("servers");
+  if (out.servers == "") out.servers.reset();
+  out.search = call.request().parameter("search");
+  if (out.servers.value_or("").size() + out.search.value_or("").size() <= kServersSizeMax)
+    return out;
+  call.reply(error_reply(400, "these are too many name servers or search domains"));
   return std::nullopt;
 }
 

@@ -4,6 +4,7 @@
 #include <array>
 
 #include "base/json/json.h"
+#include "base/text.h"
 #include "router/daemon/status/format.h"
 #include "router/daemon/status/report_json.h"
 #include "router/names/domain_name.h"
@@ -27,7 +28,8 @@ std::function<void()> then_done(const ApiCall& call) {
   };
 }
 
-// Weave's parameter check-alive is accepted and ignored: names end with their addresses.
+// Weave's parameter check-alive is accepted and ignored: names end with their addresses. A
+// container runtime gives a `role`, and its names may have dots.
 void add_name(const ApiCall& call) {
   const auto address = parse_spelt(call, call.path[1]);
   if (!address) return;
@@ -37,9 +39,23 @@ void add_name(const ApiCall& call) {
                                     std::to_string(names::kContainerIdMax) + " bytes"));
     return;
   }
-  const std::string name = parse_name(call);
+  NameControl& service = *call.control.names();
+  const auto role = call.request().parameter("role");
+  if (role && *role != "own" && *role != "alias") {
+    return call.reply(error_reply(400, "role is own or alias"));
+  }
+  std::string name = parse_name(call);
   if (name.empty()) return call.reply(empty_reply(204));
-  const auto added = call.control.names()->add_name(container, *address, name, then_done(call));
+  if (role) name = names::registered_name(name, service.domain());
+  if (names::is_below(names::lower_case(name), service.domain()) && !names::is_domain_name(name)) {
+    return call.reply(error_reply(
+        400, printable(name) + " is not a valid DNS name: it may have 63 "
+                               "characters between two dots, 253 in all, and no spaces"));
+  }
+  const names::Marks marks{.alias = role == "alias",
+                           .internal = call.request().parameter("internal") == "true"};
+  const auto added = service.add_name(role ? names::with_marks(container, marks) : container,
+                                      *address, name, then_done(call));
   if (!added) call.reply(error_reply(400, to_string(added.error())));
 }
 
@@ -67,18 +83,23 @@ void list_names(const ApiCall& call) {
   nlohmann::ordered_json out = nlohmann::ordered_json::array();
   for (const names::Entry& entry : call.control.names()->entries()) {
     if (!wanted.empty() && names::lower_case(entry.name) != wanted) continue;
-    out.push_back({{"ContainerID", entry.container},
+    out.push_back({{"ContainerID", names::without_marks(entry.container)},
                    {"Origin", entry.origin.value()},
                    {"Addr", entry.address.text()},
                    {"Hostname", entry.name},
                    {"Version", entry.version},
                    {"Tombstone", entry.tombstone}});
+    if (names::marks_of(entry.container).alias) out.back()["Alias"] = true;
   }
   call.reply(text_reply(200, compact_json_text(out) + "\n"));
 }
 
 void serve_domain(const ApiCall& call) {
   call.reply(text_reply(200, call.control.names()->domain()));
+}
+
+void serve_search(const ApiCall& call) {
+  call.reply(text_reply(200, join(call.control.names()->search_domains(), " ") + "\n"));
 }
 
 void serve_address(const ApiCall& call) {
@@ -126,6 +147,7 @@ constexpr std::array kNameRoutes{
     about_names("GET", "/domain", serve_domain),
     about_names("GET", "/dns-address", serve_address),
     about_names("GET", "/dns-address-port", serve_address_and_port),
+    about_names("GET", "/dns-search", serve_search),
     about_names("PUT", "/dns", open_server),
     about_names("DELETE", "/dns", close_server),
 };

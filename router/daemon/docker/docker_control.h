@@ -22,12 +22,14 @@ struct DockerPlace {
   std::optional<Ipv4Addr> gateway;  // the bridge's address in the subnet
   std::optional<Cidr> block;        // whose addresses Docker gives out; none: nothing is set up
   std::string servers;              // that we have added to its "dns", between blanks
+  std::string search{};             // likewise, to its "dns-search"
 };
 
 struct DockerWish {
   std::optional<Cidr> block;  // of a network that is there; none: a free one
   unsigned prefix_len = 24;   // of a free one
-  std::string servers;        // empty: those that are known already
+  // As in DockerPlace; none: those that are known already.
+  std::optional<std::string> servers, search;
 };
 
 class DockerControl {

@@ -16,13 +16,22 @@ constexpr std::size_t kShortIdSize = 12;
 // Networks have names that users choose, but only below this depth.
 constexpr int kOwnKeysDepth = 2;
 
+constexpr const char* kComposeProject = "com.docker.compose.project";
+constexpr const char* kComposeService = "com.docker.compose.service";
+constexpr std::size_t kNetworksMax = 4096;
+
 // Leaves out what is large and not needed: a container may have megabytes of labels.
-DockerJson parse_lean(std::string_view text) {
+DockerJson parse_lean(std::string_view text, bool with_labels = false) {
   static const std::set<std::string, std::less<>> kUnwanted{
-      "Labels", "Mounts", "HostConfig", "GraphDriver", "Env", "Cmd", "Command", "Ports", "Args"};
-  const auto keep = [](int depth, DockerJson::parse_event_t event, const DockerJson& parsed) {
-    return event != DockerJson::parse_event_t::key || depth > kOwnKeysDepth ||
-           !kUnwanted.contains(parsed.get_ref<const std::string&>());
+      "Mounts", "HostConfig", "GraphDriver", "Env", "Cmd", "Command", "Ports", "Args"};
+  bool in_labels = false;
+  const auto keep = [&](int depth, DockerJson::parse_event_t event, const DockerJson& parsed) {
+    if (event != DockerJson::parse_event_t::key) return true;
+    const auto& key = parsed.get_ref<const std::string&>();
+    if (depth > kOwnKeysDepth)
+      return !in_labels || key == kComposeProject || key == kComposeService;
+    in_labels = key == "Labels";
+    return in_labels ? with_labels : !kUnwanted.contains(key);
   };
   return DockerJson::parse(text, keep, false);
 }
@@ -39,33 +48,81 @@ std::string docker_text(const DockerJson& value) {
   return value.is_string() ? value.get<std::string>() : std::string();
 }
 
-std::optional<Ipv4Addr> address_in(const DockerJson& network, const IpRange& range) {
-  const auto address = Ipv4Addr::parse(docker_text(docker_part(network, "IPAddress")));
+std::optional<Ipv4Addr> address_in(const DockerJson& text, const IpRange& range) {
+  const auto address = Ipv4Addr::parse(docker_text(text));
   return address && range.contains(*address) ? address : std::nullopt;
 }
 
-// "web" and "web.weave.local" are names of the domain, "web.example" is none. Docker itself gives
-// each container the beginning of its id as a name, which nobody types.
-std::optional<std::string> whole_name(std::string name, const std::string& id,
-                                      const std::string& domain) {
-  if (name.size() == kShortIdSize && id.starts_with(name)) return std::nullopt;
-  name = names::lower_case(names::with_dot(name));
-  if (names::has_one_label(name)) name += domain;
-  if (!names::is_domain_name(name) || !names::is_below(name, domain)) return std::nullopt;
-  return name;
+std::optional<Ipv4Addr> running_address(const DockerJson& network, const IpRange& range) {
+  return address_in(docker_part(network, "IPAddress"), range);
 }
 
-// Of all networks: the container's own name, and a host name that was chosen for it.
-std::vector<std::string> own_names(const DockerJson& container) {
-  const std::string name = docker_text(docker_part(container, "Name"));
-  return {name.substr(name.starts_with('/') ? 1 : 0),
-          docker_text(docker_part(docker_part(container, "Config"), "Hostname"))};
+std::optional<Ipv4Addr> fixed_address(const DockerJson& network, const IpRange& range) {
+  return address_in(docker_part(docker_part(network, "IPAMConfig"), "IPv4Address"), range);
+}
+
+// On all networks: a host name that was chosen for it, and PROJECT-SERVICE for Compose, whose
+// service names other projects have too.
+std::vector<std::string> common_aliases(const DockerJson& container) {
+  const DockerJson& config = docker_part(container, "Config");
+  const std::string host = docker_text(docker_part(config, "Hostname"));
+  const std::string domain = docker_text(docker_part(config, "Domainname"));
+  const std::string project =
+      docker_text(docker_part(docker_part(config, "Labels"), kComposeProject));
+  const std::string service =
+      docker_text(docker_part(docker_part(config, "Labels"), kComposeService));
+  std::vector<std::string> out{host};
+  if (!host.empty() && !domain.empty()) out.push_back(host + "." + domain);
+  if (!project.empty() && !service.empty()) out.push_back(project + "-" + service);
+  return out;
 }
 
 void add_docker_names(const DockerJson& list, std::vector<std::string>& names) {
   if (!list.is_array()) return;
   for (const DockerJson& name : list)
     if (names.size() < kNamesOfContainerMax) names.push_back(docker_text(name));
+}
+
+// The first of `given` is the container's own name. Docker also gives each container the beginning
+// of its id as a name, which nobody types.
+void add_named(const std::vector<std::string>& given, const IpAddr& address, const std::string& id,
+               const std::string& domain, std::set<NamedAddress>& out) {
+  const std::string own = names::registered_name(given.front(), domain);
+  for (const std::string& name : given) {
+    if (name.empty() || (name.size() == kShortIdSize && id.starts_with(name))) continue;
+    const std::string whole = names::registered_name(name, domain);
+    if (names::is_domain_name(whole))
+      out.insert({.address = address, .name = whole, .alias = whole != own});
+  }
+}
+
+DockerNet network_of(const DockerJson& network) {
+  constexpr std::string_view kOption = "com.docker.network.bridge.";
+  const auto option = [&](const char* name) {
+    return docker_text(
+        docker_part(docker_part(network, "Options"), std::string(kOption).append(name).c_str()));
+  };
+  DockerNet out{.name = docker_text(docker_part(network, "Name")),
+                .driver = docker_text(docker_part(network, "Driver")),
+                .bridge = option("name"),
+                .internal = docker_part(network, "Internal") == true,
+                .routable = option("gateway_mode_ipv4") == "nat-unprotected",
+                .subnets = {},
+                .block = {},
+                .gateway = {}};
+  const std::string id = docker_text(docker_part(network, "Id"));
+  if (out.driver == "bridge" && out.bridge.empty() && is_container_id(id)) {
+    out.bridge = "br-" + id.substr(0, kShortIdSize);
+  }
+  for (const DockerJson& pool : docker_part(docker_part(network, "IPAM"), "Config")) {
+    const auto subnet = IpNet::parse(docker_text(docker_part(pool, "Subnet")));
+    if (!subnet) continue;
+    out.subnets.push_back(subnet->subnet());
+    if (subnet->family() != Family::ipv4) continue;
+    out.block = Cidr::parse(docker_text(docker_part(pool, "IPRange")));
+    out.gateway = Ipv4Addr::parse(docker_text(docker_part(pool, "Gateway")));
+  }
+  return out;
 }
 
 // The container that an event is about; empty: none.
@@ -117,30 +174,48 @@ std::optional<std::vector<std::string>> parse_containers(std::string_view json_t
   for (const DockerJson& container : list) {
     const std::string id = docker_text(docker_part(container, "Id"));
     const DockerJson& networks = docker_part(docker_part(container, "NetworkSettings"), "Networks");
-    const bool is_here = std::any_of(
-        networks.begin(), networks.end(),
-        [&](const DockerJson& network) { return address_in(network, range).has_value(); });
+    const bool is_here =
+        std::any_of(networks.begin(), networks.end(), [&](const DockerJson& network) {
+          return running_address(network, range) || fixed_address(network, range);
+        });
     if (is_here && is_container_id(id) && out.size() < kContainersMax) out.push_back(id);
   }
   return out;
 }
 
-std::optional<std::set<NamedAddress>> parse_container(std::string_view json_text,
-                                                      const NamedPlace& place) {
-  const DockerJson container = parse_lean(json_text);
+std::optional<DockerContainer> parse_container(std::string_view json_text,
+                                               const NamedPlace& place) {
+  const DockerJson container = parse_lean(json_text, true);
   const std::string id = docker_text(docker_part(container, "Id"));
   if (!is_container_id(id)) return std::nullopt;
-  std::set<NamedAddress> out;
+  const std::string name = docker_text(docker_part(container, "Name"));
+  DockerContainer out{
+      .name = name.substr(name.starts_with('/') ? 1 : 0), .addresses = {}, .names = {}};
   for (const DockerJson& network :
        docker_part(docker_part(container, "NetworkSettings"), "Networks")) {
-    const auto address = address_in(network, place.range);
+    if (const auto fixed = fixed_address(network, place.range)) out.addresses.insert(*fixed);
+    const auto address = running_address(network, place.range);
     if (!address) continue;
-    std::vector<std::string> names = own_names(container);
+    out.addresses.insert(*address);
+    std::vector<std::string> names = common_aliases(container);
+    names.insert(names.begin(), out.name);
     add_docker_names(docker_part(network, "Aliases"), names);
     add_docker_names(docker_part(network, "DNSNames"), names);
-    for (const std::string& name : names)
-      if (const auto whole = whole_name(name, id, place.domain)) out.emplace(*address, *whole);
+    add_named(names, *address, id, place.domain, out.names);
+    const auto ipv6 = IpAddr::parse(docker_text(docker_part(network, "GlobalIPv6Address")));
+    if (ipv6 && place.range.contains(ipv6->last_32_bits())) {
+      add_named(names, *ipv6, id, place.domain, out.names);
+    }
   }
+  return out;
+}
+
+std::optional<std::vector<DockerNet>> parse_networks(std::string_view json_text) {
+  const DockerJson list = parse_lean(json_text);
+  if (!list.is_array()) return std::nullopt;
+  std::vector<DockerNet> out;
+  for (const DockerJson& network : list)
+    if (out.size() < kNetworksMax) out.push_back(network_of(network));
   return out;
 }
 

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
-// Decodes what Docker's API tells of containers, as far as their names need it: the stream of
-// /events (a JSON object a line), /containers/json, and /containers/ID/json. Docker is trusted, but
-// its users' labels may have any size and form. Pure.
+// Decodes what Docker's API tells of containers and networks: the stream of
+// /events (a JSON object a line), /networks, /containers/json, and /containers/ID/json. Docker is
+// trusted, but its users' labels may have any size and form. Pure.
 #pragma once
 
 #include <cstddef>
@@ -9,10 +9,9 @@
 #include <set>
 #include <string>
 #include <string_view>
-#include <utility>
 #include <vector>
 
-#include "base/ip.h"
+#include "base/ip_addr.h"
 
 namespace weft::daemon {
 
@@ -21,8 +20,29 @@ inline constexpr std::size_t kEventSizeMax = 256 * 1024;
 inline constexpr std::size_t kContainersMax = 4096;
 inline constexpr std::size_t kNamesOfContainerMax = 64;
 
-// "web.weave.local." and its address, in lower case.
-using NamedAddress = std::pair<Ipv4Addr, std::string>;
+struct NamedAddress {
+  IpAddr address;
+  std::string name;    // "web.weave.local.", in lower case
+  bool alias = false;  // not the container's own name
+  friend auto operator<=>(const NamedAddress&, const NamedAddress&) = default;
+};
+
+struct DockerContainer {
+  std::string name;  // as Docker shows it
+  // Of the mesh: those that it has, and those that it was given by --ip, also while it is stopped.
+  std::set<Ipv4Addr> addresses;
+  std::set<NamedAddress> names;
+};
+
+struct DockerNet {
+  std::string name, driver;
+  std::string bridge;     // its interface; empty: it has none
+  bool internal = false;  // it has no way out
+  bool routable = false;  // Docker 28 is told to let routed packets in
+  std::vector<IpNet> subnets;
+  std::optional<Cidr> block;  // the part of the IPv4 subnet whose addresses Docker assigns
+  std::optional<Ipv4Addr> gateway;
+};
 
 // What gets a name: addresses in the range, by names below the domain ("weave.local.").
 struct NamedPlace {
@@ -37,7 +57,7 @@ class DockerEvents {
  public:
   struct News {
     std::vector<std::string> containers;  // ids of those that have changed
-    bool missed = false;                  // one was too long or senseless: compare all
+    bool missed = false;  // one was about a network, too long or senseless: compare all
   };
   News feed(std::string_view bytes);
 
@@ -46,11 +66,12 @@ class DockerEvents {
   bool skips_ = false;  // the rest of a line that is too long
 };
 
-// The ids of running containers with an address in the range; nothing: it is no such list.
+// The ids of containers with an address in the range; nothing: it is no such list.
 std::optional<std::vector<std::string>> parse_containers(std::string_view json,
                                                          const IpRange& range);
-// The names of one container; nothing: it is no container.
-std::optional<std::set<NamedAddress>> parse_container(std::string_view json,
-                                                      const NamedPlace& place);
+// Nothing: it is no container.
+std::optional<DockerContainer> parse_container(std::string_view json, const NamedPlace& place);
+// Nothing: it is no list of networks.
+std::optional<std::vector<DockerNet>> parse_networks(std::string_view json);
 
 }  // namespace weft::daemon

@@ -1,51 +1,257 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "router/daemon/docker/docker_service.h"
 
+#include <algorithm>
 #include <utility>
 #include <vector>
 
+#include "base/ident.h"
+#include "base/text.h"
+#include "router/client/host_servers.h"
 #include "router/daemon/api/local_api.h"
 #include "router/daemon/docker/free_block.h"
 #include "router/daemon/log.h"
+#include "router/host/linux/addresses_in_use.h"
 
 namespace weft::daemon {
+namespace {
 
-// Requests for a block's addresses, under way together.
-struct DockerService::Claims {
-  std::size_t open = 1;  // so that none is the last before all are asked for
-  std::vector<Ipv4Addr> fresh;
-  std::vector<Ipv4Addr> living;  // of containers that weaver has found on the bridge
-  std::string why_not;
-  Done done;
-};
+// How often addresses that were refused are claimed again: at each upkeep, but not at each request.
+constexpr Duration kClaimInterval = std::chrono::seconds(9);
+constexpr std::uint16_t kDnsPort = 53;
+
+std::vector<std::string> setup_words(const std::string& text) {
+  std::vector<std::string> out;
+  for (const std::string_view word : split(text, ' '))
+    if (!word.empty()) out.emplace_back(word);
+  return out;
+}
+
+std::string bare_domain(const Options& options) {
+  return options.dns.domain.substr(0, options.dns.domain.size() - 1);
+}
+
+}  // namespace
 
 DockerService::DockerService(const Parts& parts)
     : options_(parts.options),
-      self_(parts.self),
+      peer_(parts.peer),
       loop_(parts.loop),
       control_(parts.control),
       network_(parts.network),
       names_(parts.names),
       state_(parts.state),
-      setup_(parts.stored.docker) {
-  follow();
+      setup_(parts.stored.docker),
+      leases_(parts.control, parts.peer),
+      process_(parts.options.docker_api),
+      helper_(parts.loop) {
+  // Docker goes on assigning addresses when the state file is lost.
+  if (setup_.block || docker_is_set_up(local_socket_path(options_.db_prefix))) follow();
 }
 
 void DockerService::follow() {
-  if (!setup_.block || !options_.ipam || !options_.dns.names || following_) return;
-  following_ =
-      std::make_unique<DockerNames>(DockerNames::Parts{.loop = loop_,
-                                                       .names = names_,
-                                                       .self = self_,
-                                                       .api = options_.docker_api,
-                                                       .range = options_.ipam->range.range()});
+  if (!options_.ipam || watch_) return;
+  if (options_.dns.names) container_names_.emplace(names_, peer_.node().name());
+  const auto recall = [this] {
+    std::set<std::string> ids = leases_.containers();
+    if (container_names_) ids.merge(container_names_->containers());
+    return ids;
+  };
+  watch_ = std::make_unique<DockerWatch>(DockerWatch::Parts{
+      .loop = loop_,
+      .api = options_.docker_api,
+      .place = {.range = options_.ipam->range.range(), .domain = options_.dns.domain},
+      .recall = recall,
+      .on_container = [this](const std::string& id,
+                             const DockerContainer& one) { on_container(id, one); },
+      .on_networks = [this] { on_networks(); },
+      .is_stopped =
+          [this] {
+            return process_.is_stopped();
+          }});
+}
+
+void DockerService::watch(host_watch::HostWatcher& watcher) {
+  watcher.keep({.name = "Docker's containers",
+                .interval = std::chrono::seconds(5),
+                .pause = std::chrono::seconds(1)},
+               {.links = true}, [this] {
+                 look_for_ended();
+                 return host_watch::Finding{};
+               });
+}
+
+void DockerService::on_upkeep() {
+  steer_queries();
+  if (watch_ && !changing_ && loop_.now() >= claim_at_) claim_all();
+}
+
+void DockerService::on_networks() {
+  steer_queries();
+  const DockerNet* network = network_on(watch_->state(), options_.bridge);
+  if (setup_.block || changing_ || network == nullptr || !network->block) return;
+  const Cidr block = *network->block;
+  if (!block.is_subnet() || block.prefix_len() < kBlockLenMin ||
+      !options_.ipam->range.contains(block.addr()))
+    return;
+  log(LogLevel::warning, "docker",
+      "Docker assigns the addresses of " + block.text() +
+          ", which the state file does not say: reserving them again");
+  DockerSetup found{.block = block, .servers = {}, .search = {}};
+  const std::string gateway = network->gateway ? network->gateway->text() : "";
+  if (std::ranges::count(settings_.dns, gateway) != 0) found.servers = gateway;
+  // Servers that are the host's own were most likely copied by `weave setup docker`.
+  for (const std::string& server : host_servers_) {
+    if (!found.servers.empty() && std::ranges::count(settings_.dns, server) != 0)
+      found.servers += " " + server;
+  }
+  change_setup(found);
+  if (!found.servers.empty() && options_.dns.names)
+    names_.open_server(false, [](const std::string&) {});
+  steer_queries();
+  claim_all();
+}
+
+void DockerService::claim_all() {
+  claim_at_ = loop_.now() + kClaimInterval;
+  for (const auto& [id, container] : watch_->state().containers)
+    if (!watch_->is_behind()) on_container(id, container);
+  if (!setup_.block) return;
+  claim_gateway();
+  leases_.reserve(*setup_.block, [this](const std::string&) {
+    if (!watch_) return;
+    for (const auto& [id, container] : watch_->state().containers)
+      give_names(id);
+  });
+}
+
+void DockerService::claim_gateway() {
+  const DockerNet* network = network_on(watch_->state(), options_.bridge);
+  if (network == nullptr || !network->gateway) return;
+  const Cidr gateway =
+      *Cidr::make(*network->gateway, control_.ipam_config().default_subnet.prefix_len());
+  if (std::ranges::count(network_.exposed(), gateway, &Exposed::address) != 0) return;
+  leases_.hold_gateway(gateway, [this, gateway](const std::string&) {
+    if (peer_.allocator()->holder(gateway.addr()) == kExposeIdent)
+      (void)control_.expose(gateway, false);
+  });
+}
+
+void DockerService::on_container(const std::string& id, const DockerContainer& container) {
+  std::set<Ipv4Addr> fixed = container.addresses;
+  if (setup_.block)
+    std::erase_if(fixed, [this](Ipv4Addr one) { return setup_.block->contains(one); });
+  leases_.set_fixed(id, fixed, [this, id](const std::string&) { give_names(id); });
+  if (container_names_) container_names_->set(id, container.names);
+}
+
+// A name ends when its address gets another holder, as it does when it is claimed for Docker.
+void DockerService::give_names(const std::string& id) {
+  if (!watch_ || watch_->is_behind() || !container_names_) return;
+  const auto found = watch_->state().containers.find(id);
+  if (found != watch_->state().containers.end()) container_names_->set(id, found->second.names);
+}
+
+// With live-restore, containers outlive Docker; without it they end before it can tell.
+void DockerService::look_for_ended() {
+  if (looking_ || !watch_ || !watch_->is_behind() || !container_names_ ||
+      container_names_->containers().empty()) {
+    return;
+  }
+  looking_ = helper_.run([this, bridge = options_.bridge]() -> io::HelperThread::Then {
+    return [this, found = linux_net::find_addresses_in_use(bridge)] {
+      looking_ = false;
+      if (!found || found->ports_unseen != 0 || !container_names_ || !watch_->is_behind()) return;
+      std::set<Ipv4Addr> in_use;
+      for (const linux_net::AddressInUse& one : found->addresses)
+        if (one.plugged) in_use.insert(one.address.addr());
+      container_names_->keep_only(in_use);
+    };
+  });
+}
+
+// Empty: Docker's containers are not told to ask weaver.
+std::string DockerService::own_server() const {
+  for (const Exposed& own : network_.exposed())
+    if (std::ranges::count(settings_.dns, own.address.addr().text()) != 0)
+      return own.address.addr().text();
+  return "";
+}
+
+void DockerService::steer_queries() {
+  settings_ = watch_ ? read_docker_settings(options_.bridge) : DockerSettings();
+  host_servers_.clear();
+  for (const Ipv4Addr server : watch_ ? host_servers::read() : std::vector<Ipv4Addr>())
+    host_servers_.push_back(server.text());
+  const auto server = Ipv4Addr::parse(own_server());
+  if (!server || !setup_.block || !names_.server()) {
+    names_.set_docker_clients({});
+    return queries_.keep(loop_.now(), std::nullopt);
+  }
+  const std::vector<std::string> added = setup_words(setup_.servers);
+  DockerClients clients{
+      .on_mesh = {*setup_.block},
+      .internal = {},
+      .servers = {},
+      .search_mesh = std::ranges::count(settings_.search, bare_domain(options_)) != 0};
+  linux_net::DnsRules rules{.server = *server,
+                            .bridges = {options_.bridge},
+                            .redirected_clients = *setup_.block,
+                            .redirected_servers = {}};
+  for (const std::string& other : settings_.dns) {
+    const auto address = io::StreamAddress::literal(other, kDnsPort);
+    if (!address || other == server->text()) continue;
+    if (std::ranges::count(added, other) == 0) clients.servers.push_back(*address);
+    // On its other networks Docker itself asks the servers in order.
+    const auto ipv4 = Ipv4Addr::parse(other);
+    if (ipv4 && settings_.default_bridge) rules.redirected_servers.push_back(*ipv4);
+  }
+  for (const DockerNet& network : watch_->state().networks.value_or(std::vector<DockerNet>())) {
+    if (network.internal) {
+      clients.internal.insert(clients.internal.end(), network.subnets.begin(),
+                              network.subnets.end());
+    } else if (network.bridge != options_.bridge && linux_net::is_plain_name(network.bridge)) {
+      rules.bridges.push_back(network.bridge);
+    }
+  }
+  std::ranges::sort(rules.bridges);
+  names_.set_docker_clients(std::move(clients));
+  queries_.keep(loop_.now(), rules);
+}
+
+bool DockerService::has_gateway(Ipv4Addr address) const {
+  if (!setup_.block || !watch_) return false;
+  const DockerNet* network = network_on(watch_->state(), options_.bridge);
+  return address == (network != nullptr && network->gateway ? network->gateway : place().gateway);
 }
 
 std::optional<DockerStatus> DockerService::status() const {
-  if (!setup_.block) return std::nullopt;
-  return DockerStatus{.api = options_.docker_api,
-                      .block = *setup_.block,
-                      .follows = following_ && following_->follows()};
+  if (!setup_.block && !watch_) return std::nullopt;
+  DockerStatus out{
+      .api = options_.docker_api, .block = setup_.block, .follows = watch_ && watch_->follows()};
+  if (!watch_ || changing_) return out;
+  DockerFacts facts{.bridge = options_.bridge,
+                    .block = setup_.block,
+                    .owned = control_.owned(),
+                    .exposed = {},
+                    .subnet6 = {},
+                    .docker = watch_->state(),
+                    .settings = settings_,
+                    .server = names_.server() ? own_server() : "",
+                    .added_servers = setup_words(setup_.servers),
+                    .added_search = setup_words(setup_.search),
+                    .host_servers = host_servers_,
+                    .host_search = host_servers::search_rules(),
+                    .domain = bare_domain(options_),
+                    .queries_dropped = queries_.dropped()};
+  for (const Exposed& own : network_.exposed())
+    facts.exposed.push_back(own.address);
+  const IpamOptions& ipam = *options_.ipam;
+  if (ipam.spelling.prefix()) facts.subnet6 = ipam.spelling.in(Family::ipv6, ipam.default_subnet);
+  DockerFindings findings = docker_findings(facts);
+  out.problems = std::move(findings.problems);
+  out.advice = std::move(findings.advice);
+  return out;
 }
 
 DockerPlace DockerService::place() const {
@@ -57,170 +263,80 @@ DockerPlace DockerService::place() const {
                   .subnet = subnet,
                   .gateway = {},
                   .block = setup_.block,
-                  .servers = setup_.servers};
+                  .servers = setup_.servers,
+                  .search = setup_.search};
   for (const Exposed& e : network_.exposed())
     if (!out.gateway && subnet.contains(e.address.addr())) out.gateway = e.address.addr();
   return out;
 }
 
 void DockerService::set_up(const DockerWish& wish, Done done) {
+  if (changing_) return done("another run of weave setup docker is under way");
   DockerSetup wanted = setup_;
-  if (!wish.servers.empty()) wanted.servers = wish.servers;
-  if (setup_.block && (!wish.block || wish.block == setup_.block)) {
-    // An older weaver or `weave ipam release` may have let go of some.
-    return claim(*setup_.block, [this, wanted, done](const std::string& why_not) {
-      why_not.empty() ? keep(wanted, done) : done(why_not);
-    });
-  }
+  if (wish.servers) wanted.servers = *wish.servers;
+  if (wish.search) wanted.search = *wish.search;
+  if (setup_.block && (!wish.block || wish.block == setup_.block)) return reserve(wanted, done);
   if (setup_.block) {
     return done("Docker's containers have addresses of " + setup_.block->text() + " already");
   }
   names_.need_address([this, wish, wanted, done = std::move(done)]() mutable {
-    if (setup_.block) return set_up(wish, done);  // by another request, meanwhile
-    wanted.block = wish.block ? wish.block : free_one(wish.prefix_len);
+    if (setup_.block || changing_) return set_up(wish, done);  // by another request, meanwhile
+    wanted.block = wish.block ? wish.block : leases_.free_one(wish.prefix_len);
     if (!wanted.block) {
       return done(
           "this host's share of addresses has no free block of that size: see weave "
           "status ipam, and ask for a smaller one, such as --size 26");
     }
-    claim(*wanted.block, [this, wanted, done](const std::string& why_not) {
-      if (!why_not.empty()) return done(why_not);
-      log(LogLevel::info, "docker", "Docker gives out the addresses of " + wanted.block->text());
-      keep(wanted, done);
-    });
+    if (const std::string other = leases_.other_holder(*wanted.block); !other.empty()) {
+      return done("Docker may not have the addresses of " + wanted.block->text() +
+                  ": among them is " + other);
+    }
+    log(LogLevel::info, "docker", "Docker gives out the addresses of " + wanted.block->text());
+    reserve(wanted, done);
   });
 }
 
-// What is not stored would be forgotten at a restart, and Docker's names with it.
-void DockerService::keep(const DockerSetup& setup, const Done& done) {
+// The block reaches the disk before its addresses do, and leaves it after them. So after a crash
+// there are no reserved addresses that nobody knows the purpose of.
+void DockerService::reserve(const DockerSetup& wanted, const Done& done) {
+  changing_ = true;
   const DockerSetup before = setup_;
-  if (setup == before) {
-    follow();
-    return done("");
-  }
-  change_setup(setup);
-  state_.when_settled([this, before, done](bool stored) {
-    if (stored) {
+  if (wanted != before) change_setup(wanted);
+  leases_.reserve(*wanted.block, [this, before, done](const std::string& refused) {
+    state_.when_settled([this, before, done, refused](bool stored) {
+      changing_ = false;
+      const bool lost = !stored && setup_ != before;
+      const std::string why = lost ? state_.problem() : refused;
+      if (!why.empty() && !before.block) return take_back([done, why] { done(why); });
+      if (lost) change_setup(before);
       follow();
-      return done("");
-    }
-    const std::string why = state_.problem();
-    if (!before.block) return take_back([done, why] { done(why); });
-    change_setup(before);
-    done(why);
+      on_upkeep();
+      done(why);
+    });
   });
 }
 
 void DockerService::change_setup(const DockerSetup& setup) {
   setup_ = setup;
+  network_.set_published(setup.block);
   state_.set(StateWriter::Setting::docker,
              [setup](Store& store) { return store.set_docker(setup); });
 }
 
-std::optional<Cidr> DockerService::free_one(unsigned prefix_len) const {
-  std::vector<IpRange> ours;
-  const Snapshot now = control_.snapshot();
-  for (const ipam::RingEntryStatus& entry : now.ipam->entries)
-    if (entry.peer == self_) ours.push_back({entry.token, entry.token + entry.size});
-  std::set<Ipv4Addr> held;
-  for (const auto& [owner, addresses] : control_.owned()) {
-    for (const Cidr address : addresses)
-      held.insert(address.addr());
-  }
-  return free_block(std::move(ours), held, control_.ipam_config().default_subnet, prefix_len);
-}
-
-std::set<Ipv4Addr> DockerService::reserved() const {
-  std::set<Ipv4Addr> out;
-  const auto held = control_.owned().find(ipam::kReservedOwner);
-  if (held == control_.owned().end()) return out;
-  for (const Cidr address : held->second)
-    out.insert(address.addr());
-  return out;
-}
-
-std::string DockerService::other_holder(Cidr block) const {
-  for (const auto& [owner, addresses] : control_.owned()) {
-    for (const Cidr address : addresses) {
-      const bool ours = owner == ipam::kReservedOwner || owner == address.addr().text();
-      if (!ours && block.contains(address.addr()))
-        return address.addr().text() + ", held by " + owner;
-    }
-  }
-  return "";
-}
-
-// Reserved like those of `weave ipam reserve`, which any version of weaver keeps.
-void DockerService::claim(Cidr block, Done done) {
-  if (claiming_) return done("another run of weave setup docker is under way");
-  if (const std::string other = other_holder(block); !other.empty()) {
-    return done("Docker may not have the addresses of " + block.text() + ": among them is " +
-                other);
-  }
-  claiming_ = true;
-  auto claims = std::make_shared<Claims>();
-  claims->done = std::move(done);
-  const auto answered = [this, claims] {
-    if (--claims->open != 0) return;
-    claiming_ = false;
-    if (!claims->why_not.empty()) {
-      for (const Ipv4Addr address : claims->fresh) {
-        (void)control_.ask(ipam::Release{.owner = ipam::kReservedOwner, .address = address},
-                           [](const ipam::Outcome&) {});
-      }
-      for (const Ipv4Addr address : claims->living) {
-        (void)control_.ask(ipam::Claim{.owner = address.text(),
-                                       .address = *Cidr::make(address, 32),
-                                       .no_error_on_unknown = true},
-                           [](const ipam::Outcome&) {});
-      }
-    }
-    claims->done(claims->why_not);
-  };
-  const std::set<Ipv4Addr> before = reserved();
-  const IpRange all = block.range();
-  for (Ipv4Addr address = all.start; address != all.end; address = address + 1) {
-    if (before.contains(address)) continue;
-    // Of a container whose network is older than our state: weaver has found it on the bridge.
-    if (control_.owned().contains(address.text())) {
-      claims->living.push_back(address);
-      (void)control_.ask(ipam::Release{.owner = address.text(), .address = address},
-                         [](const ipam::Outcome&) {});
-    }
-    ++claims->open;
-    (void)control_.ask(ipam::Claim{.owner = ipam::kReservedOwner,
-                                   .address = *Cidr::make(address, 32),
-                                   .no_error_on_unknown = true},
-                       [claims, address, answered](const ipam::Outcome& outcome) {
-                         if (const auto* refused = std::get_if<ipam::effect::Refused>(&outcome)) {
-                           claims->why_not = refused->reason;
-                         } else {
-                           claims->fresh.push_back(address);
-                         }
-                         answered();
-                       });
-  }
-  answered();
-}
-
 void DockerService::take_back(std::function<void()> done) {
-  if (following_) following_->remove_all();
-  following_.reset();
+  if (container_names_) container_names_->keep_only({});
+  container_names_.reset();
+  watch_.reset();
+  steer_queries();
+  for (const std::string& id : leases_.containers())
+    leases_.set_fixed(id, {}, {});
   if (!setup_.block) return done();
-  const std::set<Ipv4Addr> held = reserved();
-  const Cidr block = *setup_.block;
-  change_setup({});
-  auto open = std::make_shared<std::size_t>(1);
-  const auto answered = [open, done = std::move(done)] {
-    if (--*open == 0) done();
-  };
-  for (const Ipv4Addr address : held) {
-    if (!block.contains(address)) continue;
-    ++*open;
-    (void)control_.ask(ipam::Release{.owner = ipam::kReservedOwner, .address = address},
-                       [answered](const ipam::Outcome&) { answered(); });
-  }
-  answered();
+  changing_ = true;
+  leases_.release(*setup_.block, [this, done = std::move(done)] {
+    changing_ = false;
+    change_setup({});
+    done();
+  });
 }
 
 }  // namespace weft::daemon

@@ -1,17 +1,20 @@
 // SPDX-License-Identifier: Apache-2.0
-// Docker in the running weaver: reserves the block of addresses that Docker gives out by itself,
-// and has its containers named. Idle, and without a look at Docker, until `weave setup docker`.
+// Docker in the running weaver: reserves the addresses that Docker assigns by itself, gives its
+// containers names, and keeps both in step with what Docker has. Idle, and without a look at
+// Docker, until `weave setup docker`.
 #pragma once
 
 #include <functional>
 #include <memory>
 #include <optional>
-#include <set>
 #include <string>
 
 #include "router/daemon/control.h"
 #include "router/daemon/docker/docker_control.h"
+#include "router/daemon/docker/docker_findings.h"
+#include "router/daemon/docker/docker_leases.h"
 #include "router/daemon/docker/docker_names.h"
+#include "router/daemon/docker/docker_queries.h"
 #include "router/daemon/edges/host_network.h"
 #include "router/daemon/names/name_service.h"
 #include "router/daemon/options/options.h"
@@ -24,7 +27,7 @@ class DockerService final : public DockerControl {
   struct Parts {
     const Options& options;
     const StoredState& stored;
-    PeerName self;
+    const peer::Peer& peer;
     io::EventLoop& loop;
     Control& control;
     HostNetwork& network;
@@ -33,6 +36,13 @@ class DockerService final : public DockerControl {
   };
   explicit DockerService(const Parts& parts);
 
+  // Has `watcher` notice containers that end while Docker does not answer.
+  void watch(host_watch::HostWatcher& watcher);
+  // Every few seconds.
+  void on_upkeep();
+  // Nothing will answer DNS queries until the next start.
+  void on_stop() { queries_.keep(loop_.now(), std::nullopt); }
+  bool has_gateway(Ipv4Addr address) const;
   // Nothing while nothing is set up.
   std::optional<DockerStatus> status() const;
 
@@ -41,27 +51,37 @@ class DockerService final : public DockerControl {
   void take_back(std::function<void()> done) override;
 
  private:
-  struct Claims;
-
-  std::optional<Cidr> free_one(unsigned prefix_len) const;
-  std::set<Ipv4Addr> reserved() const;
-  // Who else has an address of the block; empty: nobody.
-  std::string other_holder(Cidr block) const;
-  void claim(Cidr block, Done done);
-  void keep(const DockerSetup& setup, const Done& done);
+  void reserve(const DockerSetup& wanted, const Done& done);
   void change_setup(const DockerSetup& setup);
   void follow();
+  void on_networks();
+  void on_container(const std::string& id, const DockerContainer& container);
+  void give_names(const std::string& id);
+  void claim_all();
+  void claim_gateway();
+  void look_for_ended();
+  std::string own_server() const;
+  void steer_queries();
 
   const Options& options_;
-  PeerName self_;
+  const peer::Peer& peer_;
   io::EventLoop& loop_;
   Control& control_;
   HostNetwork& network_;
   NameService& names_;
   StateWriter& state_;
   DockerSetup setup_;
-  bool claiming_ = false;
-  std::unique_ptr<DockerNames> following_;
+  DockerSettings settings_;  // of daemon.json
+  std::vector<std::string> host_servers_;
+  DockerLeases leases_;
+  DockerQueries queries_;
+  DockerProcess process_;
+  std::optional<DockerNames> container_names_;  // none with --no-dns
+  std::unique_ptr<DockerWatch> watch_;
+  bool changing_ = false;  // a request is under way
+  bool looking_ = false;
+  TimePoint claim_at_{};
+  io::HelperThread helper_;
 };
 
 }  // namespace weft::daemon

@@ -154,6 +154,7 @@ std::optional<Failure> HostNetwork::settle_addresses(const net::BridgeState& bri
     give_back(e, bridge.addresses);
   foreign_ = addresses.foreign;
   exposed_stored_ = stored.exposed;
+  published_ = stored.docker.block;
   const auto of_another_prefix = [this](const IpNet& address) {
     return !spelling_.number_of(address) &&
            std::ranges::count(exposed_, number_in(address), &Exposed::address) != 0;
@@ -310,6 +311,11 @@ void HostNetwork::set_local_ranges(std::vector<IpRange> ranges) {
   if (auto wrong = apply_rules()) log(LogLevel::error, "nft", *wrong);
 }
 
+void HostNetwork::set_published(std::optional<Cidr> block) {
+  if (std::exchange(published_, block) == block) return;
+  if (auto wrong = apply_rules()) log(LogLevel::error, "nft", *wrong);
+}
+
 std::optional<std::string> HostNetwork::apply_rules() {
   if (spelling_.has(Family::ipv6)) static_cast<void>(apply_rules(Family::ipv6));
   return apply_rules(Family::ipv4);
@@ -322,6 +328,7 @@ std::optional<std::string> HostNetwork::apply_rules(Family family) {
   net::HostRules rules{.exposed = {},
                        .no_masq_local = options_.no_masq_local,
                        .local_ranges = local_ranges_,
+                       .published = published_,
                        .family = family,
                        .spelling = spelling_};
   for (const Exposed& e : exposed_) {

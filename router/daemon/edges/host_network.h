@@ -48,6 +48,8 @@ class HostNetwork {
   std::optional<std::string> hide(Cidr address);
   // Ranges this host owns, for --no-masq-local.
   void set_local_ranges(std::vector<IpRange> ranges);
+  // Docker's block: clients of the published ports of its containers keep their addresses.
+  void set_published(std::optional<Cidr> block);
   // For a port that the bridge's plumbing cannot make by itself: called before the bridge is
   // mended.
   void make_port_by(std::function<Result<>()> ensure_port) {
@@ -105,6 +107,7 @@ class HostNetwork {
   std::vector<Cidr> foreign_;
   std::vector<Cidr> ipv4_at_start_;
   std::vector<IpRange> local_ranges_;
+  std::optional<Cidr> published_;
   netfilter::Forwarding forwarding_;
   PeerName name_;
   linux_net::CapturePort capture_ = linux_net::CapturePort::pair;

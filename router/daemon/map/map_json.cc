@@ -97,10 +97,14 @@ class Map {
       if (!entry.alive()) continue;
       const std::string name = names::without_domain(entry.name, snapshot_.dns->domain);
       const Ipv4Addr number = entry.address.last_32_bits();
+      // Docker numbers the two families independently, and its containers have IPv4.
+      if (!entry.address.is_ipv4() && entry.container.ends_with(names::kOfDocker)) continue;
       names_[number].insert(printable(name));
+      if (!names::marks_of(entry.container).alias) own_names_.try_emplace(number, printable(name));
       const bool here = entry.origin == snapshot_.mesh.name;
       if (entry.container.starts_with(kNoContainer) || held.contains(number)) continue;
-      if (here || tell_others) containers_[entry.origin][entry.container].insert(number);
+      if (!here && !tell_others) continue;
+      containers_[entry.origin][names::without_marks(entry.container)].insert(number);
     }
   }
 
@@ -125,13 +129,17 @@ class Map {
     if (known == containers_.end()) return nullptr;
     MapObject out = MapObject::array();
     for (const auto& [ident, addresses] : known->second) {
-      std::set<std::string> names;
+      std::vector<std::string> names;
       std::vector<std::string> texts;
       for (const Ipv4Addr address : addresses) {
         texts.push_back(address.text());
-        if (const auto given = names_.find(address); given != names_.end()) {
-          names.insert(given->second.begin(), given->second.end());
-        }
+        const auto given = names_.find(address);
+        if (given == names_.end()) continue;
+        const auto add = [&names](const std::string& name) {
+          if (std::ranges::find(names, name) == names.end()) names.push_back(name);
+        };
+        add(name_of(address));
+        std::ranges::for_each(given->second, add);
       }
       out.push_back({{"id", printable(ident)}, {"names", names}, {"addresses", texts}});
     }
@@ -233,6 +241,7 @@ class Map {
 
   // What people call who has the address; else the container's id, else the address.
   std::string name_of(Ipv4Addr address) const {
+    if (const auto own = own_names_.find(address); own != own_names_.end()) return own->second;
     const auto given = names_.find(address);
     if (given != names_.end()) return *given->second.begin();
     const auto ours = containers_.find(snapshot_.mesh.name);
@@ -247,6 +256,7 @@ class Map {
   std::vector<HostReach> hosts_;
   std::map<PeerName, Containers> containers_;        // of hosts where any are known
   std::map<Ipv4Addr, std::set<std::string>> names_;  // printable, never an empty set
+  std::map<Ipv4Addr, std::string> own_names_;        // the first of those that is no alias
   std::vector<Talk> talks_;
   std::map<PeerName, Exchanged> exchanged_;
 };

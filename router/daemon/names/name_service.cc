@@ -9,6 +9,7 @@
 #include "base/ident.h"
 #include "base/text.h"
 #include "router/client/guard_records.h"
+#include "router/daemon/docker/compose_names.h"
 #include "router/daemon/log.h"
 #include "router/daemon/names/host_resolver.h"
 #include "router/daemon/status/format.h"
@@ -27,46 +28,17 @@ constexpr std::uint16_t kPort = 53;
 constexpr Duration kContainersInterval = std::chrono::seconds(60);
 constexpr Duration kContainersPause = std::chrono::seconds(1);
 constexpr Duration kResolverInterval = std::chrono::seconds(60);
+// Less than the 2.5 s after which musl asks again.
+constexpr Duration kNamesAwaitedFor = std::chrono::seconds(2);
+constexpr Duration kNamesFollowWithin = std::chrono::milliseconds(300);
+constexpr Duration kNamesLookInterval = std::chrono::milliseconds(50);
 constexpr Duration kSkewLasts = std::chrono::minutes(2);
 
 }  // namespace
 
-struct NameService::Sockets {
-  Sockets(NameService& service, const names::Directory& directory)
-      : shuffling(service.rng_.next()),
-        zone({.domain = service.options_.domain,
-              .ttl = service.options_.ttl,
-              .range = service.range_,
-              .spelling = service.spelling_},
-             directory, shuffling),
-        resolv_conf(service.options_.resolv_conf),
-        upstream({.loop = service.loop_,
-                  .rng = service.rng_,
-                  .servers = [&service, this] { return others(service); },
-                  .patience = service.options_.patience}),
-        server({.loop = service.loop_, .zone = zone, .upstream = upstream}) {}
-
-  // The host may ask us itself, which is no reason to ask ourselves.
-  name_server::Upstream::Servers others(const NameService& service) {
-    name_server::Upstream::Servers out = resolv_conf.servers(service.loop_.now());
-    std::erase_if(out, [&](const io::StreamAddress& at) {
-      const auto* endpoint = std::get_if<Endpoint>(&at.where);
-      const auto ours = server.endpoints();
-      return endpoint != nullptr &&
-             std::ranges::any_of(ours, [&](Endpoint own) { return own.ip == endpoint->ip; });
-    });
-    return out;
-  }
-
-  SeededRng shuffling;  // the order of addresses is no secret
-  names::Zone zone;
-  name_server::ResolvConf resolv_conf;
-  name_server::Upstream upstream;
-  name_server::Server server;
-};
-
 NameService::NameService(const Parts& parts)
-    : options_(parts.options.dns),
+    : all_options_(parts.options),
+      options_(parts.options.dns),
       loop_(parts.loop),
       engine_(parts.engine),
       peer_(parts.peer),
@@ -74,16 +46,42 @@ NameService::NameService(const Parts& parts)
       state_(parts.state),
       control_(parts.control),
       rng_(parts.rng),
-      range_(parts.options.ipam ? std::optional(parts.options.ipam->range) : std::nullopt),
+      store_(parts.sockets),
       spelling_(spelling_of(parts.options)),
       bridge_(parts.options.bridge),
       switch_(parts.stored.name_server),
       containers_(net::attached_link_name, parts.stored.attached),
       containers_stored_(parts.stored.attached),
       cni_state_dir_(parts.options.cni_state_dir),
+      hold_(parts.loop, [this] { await_names(); }),
       helper_(parts.loop) {
-  if (!options_.names) return;
-  if (serves()) open_server(false, [](const std::string&) {});
+  if (!options_.names || !serves()) {
+    store_.drop_all_but({});
+    return;
+  }
+  if (!parts.stored.address_book.empty()) {
+    hold_until_ = loop_.now() + kNamesAwaitedFor;
+    hold_.arm(loop_.now() + kNamesLookInterval);
+  }
+  open_server(false, [](const std::string&) {});
+}
+
+// Other hosts' names are not stored, and without them the server would say that they do not exist.
+// They follow a connection at once, if there are any.
+void NameService::await_names() {
+  const TimePoint now = loop_.now();
+  if (peer_.node().routes().unicast().size() > 1) {
+    hold_until_ = std::min(*hold_until_, now + kNamesFollowWithin);
+  }
+  if (now < *hold_until_) return hold_.arm(now + kNamesLookInterval);
+  hold_until_.reset();
+  if (sockets_) sockets_->server().release();
+}
+
+std::vector<std::string> NameService::search_domains() const {
+  if (!sockets_) return {};
+  (void)sockets_->host_servers();  // reads the file
+  return sockets_->resolv_conf().search().domains;
 }
 
 NameService::~NameService() = default;
@@ -179,11 +177,21 @@ void NameService::close_server() {
   resolver_problem_.clear();
   if (serves()) return;
   sockets_.reset();
+  store_.drop_all_but({});
   closed_.clear();
 }
 
 void NameService::follow_addresses() {
-  if (!sockets_) sockets_ = std::make_unique<Sockets>(*this, peer_.names()->table().living());
+  if (!sockets_) {
+    sockets_ =
+        std::make_unique<DnsSockets>(DnsSockets::Parts{.options = all_options_,
+                                                       .loop = loop_,
+                                                       .rng = rng_,
+                                                       .directory = peer_.names()->table().living(),
+                                                       .docker = docker_,
+                                                       .store = store_});
+    if (hold_until_) sockets_->server().hold();
+  }
   std::map<Endpoint, std::optional<IpNet>> wanted;
   for (const Exposed& e : network_.exposed()) {
     const IpNet own = spelling_.first_of(e.address);
@@ -192,16 +200,17 @@ void NameService::follow_addresses() {
     wanted.emplace(Endpoint{.ip = e.address.addr(), .port = kPort}, e.address);
   }
   if (options_.listen) wanted.emplace(*options_.listen, std::nullopt);
-  const std::vector<Endpoint> open = sockets_->server.endpoints();
+  const std::vector<Endpoint> open = sockets_->server().endpoints();
   for (const Endpoint at : open)
-    if (!wanted.contains(at)) sockets_->server.close(at);
+    if (!wanted.contains(at)) sockets_->server().close(at);
   std::erase_if(closed_, [&](const auto& closed) { return !wanted.contains(closed.first); });
   for (const auto& [at, clients] : wanted)
     if (std::ranges::find(open, at) == open.end()) try_open(at, clients);
+  store_.drop_all_but(sockets_->server().endpoints());
 }
 
 void NameService::try_open(Endpoint at, std::optional<IpNet> clients) {
-  const auto opened = sockets_->server.open(at, clients);
+  const auto opened = sockets_->server().open(at, clients);
   if (opened) {
     closed_.erase(at);
     log(LogLevel::info, "dns", "names of " + options_.domain + " are answered on " + at.text());
@@ -233,7 +242,7 @@ std::string NameService::why_not_served(bool for_host) const {
 
 std::optional<Endpoint> NameService::server() const {
   if (!sockets_) return std::nullopt;
-  const std::vector<Endpoint> open = sockets_->server.endpoints();
+  const std::vector<Endpoint> open = sockets_->server().endpoints();
   if (open.empty()) return std::nullopt;
   // That of the subnet in which most containers are.
   const auto usual = [&](Endpoint at) {
@@ -255,6 +264,11 @@ Result<> NameService::add_name(const std::string& container, const IpAddr& addre
     engine_.with_peer([&](TimePoint now, auto& out) {
       added = peer_.add_name(now, container, address, name, out);
     });
+    if (!added && refused_ == 0) {
+      log(LogLevel::warning, "dns",
+          printable(name) + " is not registered: " + to_string(added.error()));
+    }
+    refused_ = added ? 0 : refused_ + 1;
   } else {
     log(LogLevel::info, "dns",
         printable(name) + " is no name of " + options_.domain + ", and not registered");
@@ -375,6 +389,12 @@ std::vector<std::string> NameService::problems() const {
                   " tells are ignored, for its clock is " + ahead +
                   " ours; set both right, best by NTP");
   }
+  if (refused_ != 0 && peer_.names()->table().full()) {
+    out.push_back(std::to_string(refused_) +
+                  " DNS names of this host were refused, because there are too many names (" +
+                  std::to_string(names::kEntriesOfOnePeerMax) +
+                  " per host); remove names or containers");
+  }
   out.insert(out.end(), options_.faults.begin(), options_.faults.end());
   if (!serves()) return out;
   out.insert(out.end(), options_.server_faults.begin(), options_.server_faults.end());
@@ -387,13 +407,18 @@ std::vector<std::string> NameService::server_problems() const {
   std::vector<std::string> out;
   for (const auto& [at, why] : closed_)
     out.push_back(why);
-  if (sockets_ && sockets_->server.endpoints().empty() && closed_.empty() && !awaits_address_) {
+  if (sockets_ && sockets_->server().endpoints().empty() && closed_.empty() && !awaits_address_) {
     out.emplace_back("containers find no names, for the bridge has no address: run weave expose");
   }
-  if (sockets_ && sockets_->resolv_conf.trouble() != 0) {
+  if (sockets_ && sockets_->resolv_conf().trouble() != 0) {
     out.push_back("names outside " + options_.domain +
-                  " are not found: " + sockets_->resolv_conf.path() + ": " +
-                  std::strerror(sockets_->resolv_conf.trouble()) + "; see --resolv-conf");
+                  " are not found: " + sockets_->resolv_conf().path() + ": " +
+                  std::strerror(sockets_->resolv_conf().trouble()) + "; see --resolv-conf");
+  } else if (sockets_ && sockets_->host_servers().empty() &&
+             sockets_->resolv_conf().names_servers()) {
+    out.push_back("names outside " + options_.domain +
+                  " are not found: " + sockets_->resolv_conf().path() +
+                  " has no usable DNS server other than weaver; see --resolv-conf");
   }
   if (!resolver_problem_.empty()) out.push_back(resolver_problem_);
   return out;
@@ -410,14 +435,24 @@ std::optional<DnsStatus> NameService::status() const {
                 .entries = table.entries(),
                 .ignored = table.ignored(),
                 .questions = {},
-                .problems = problems()};
+                .problems = problems(),
+                .full = table.full(),
+                .advice = {}};
+  if (std::string shared = shared_service_names(out.entries, out.domain); !shared.empty()) {
+    out.advice.push_back(std::move(shared));
+  }
   if (!out.serves && table.size() == 0 && out.problems.empty()) return std::nullopt;
   if (const auto at = server()) out.server = at->text();
   if (!sockets_) return out;
-  out.questions = sockets_->server.counters();
-  for (const io::StreamAddress& other : sockets_->others(*this)) {
+  out.questions = sockets_->server().counters();
+  for (const io::StreamAddress& other : sockets_->host_servers()) {
     const std::string text = other.text();
     out.upstream.push_back(text.substr(0, text.rfind(':')));
+  }
+  if (out.upstream.empty() && !sockets_->resolv_conf().names_servers() &&
+      sockets_->resolv_conf().trouble() == 0) {
+    out.advice.push_back(sockets_->resolv_conf().path() +
+                         " lists no DNS server, so containers find only names of the mesh");
   }
   return out;
 }

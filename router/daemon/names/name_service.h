@@ -15,11 +15,10 @@
 #include "router/daemon/engine.h"
 #include "router/daemon/name_control.h"
 #include "router/daemon/names/attached_containers.h"
+#include "router/daemon/names/dns_sockets.h"
 #include "router/daemon/options/options.h"
 #include "router/host/watch/host_watcher.h"
 #include "router/io/helper_thread.h"
-#include "router/name_server/resolv_conf.h"
-#include "router/name_server/server.h"
 
 namespace weft::daemon {
 
@@ -36,6 +35,7 @@ class NameService final : public NameControl {
     StateWriter& state;
     Control& control;
     Rng& rng;
+    io::SocketStore& sockets;
   };
   explicit NameService(const Parts& parts);
   ~NameService() override;
@@ -51,11 +51,13 @@ class NameService final : public NameControl {
   // Gives the bridge an address of the default subnet if it has none. `then` comes all the same if
   // there is none to have, and may come only when there are addresses.
   void need_address(std::function<void()> then);
+  void set_docker_clients(DockerClients clients) { docker_ = std::move(clients); }
   // Nothing while names are off, or nobody uses them.
   std::optional<DnsStatus> status() const;
 
   std::string domain() const override { return options_.domain; }
   std::optional<Endpoint> server() const override;
+  std::vector<std::string> search_domains() const override;
   std::vector<names::Entry> entries() const override;
   Result<> add_name(const std::string& container, const IpAddr& address, const std::string& name,
                     std::function<void()> done) override;
@@ -64,10 +66,9 @@ class NameService final : public NameControl {
   void close_server() override;
 
  private:
-  struct Sockets;  // the name server with all it needs
-
   bool serves() const { return options_.serve || switch_.on; }
   void store_switch();
+  void await_names();
   void give_up_on_host();
   void follow_addresses();
   void try_open(Endpoint at, std::optional<IpNet> clients);
@@ -81,6 +82,7 @@ class NameService final : public NameControl {
   void tend_host_resolver();
   void tell_skew();
 
+  const Options& all_options_;
   const DnsOptions& options_;
   io::EventLoop& loop_;
   Engine& engine_;
@@ -89,17 +91,21 @@ class NameService final : public NameControl {
   StateWriter& state_;
   Control& control_;
   Rng& rng_;
-  std::optional<Cidr> range_;
+  io::SocketStore& store_;
+  DockerClients docker_;
   Spelling spelling_;
   std::string bridge_;
   NameServerSwitch switch_;
-  std::unique_ptr<Sockets> sockets_;        // while the server is open
+  std::unique_ptr<DnsSockets> sockets_;     // while the server is open
   std::map<Endpoint, std::string> closed_;  // where it could not be opened, and why
   AttachedContainers containers_;
   std::set<std::string> containers_stored_;
   std::string cni_state_dir_;
-  bool looked_ = false;          // at the containers, since the start
-  bool awaits_address_ = false;  // for the bridge
+  bool looked_ = false;                  // at the containers, since the start
+  bool awaits_address_ = false;          // for the bridge
+  std::optional<TimePoint> hold_until_;  // queries wait for other hosts' names after the start
+  io::Timer hold_;
+  std::uint64_t refused_ = 0;  // own names, since one was last accepted
   // The host's own resolver.
   io::HelperThread helper_;
   bool resolver_asked_ = false;

@@ -245,10 +245,7 @@ void add_dns(const Snapshot& snapshot, std::vector<std::string>& out) {
   out.insert(out.end(), dns.problems.begin(), dns.problems.end());
   if (!dns.serves) return;
   std::map<PeerName, std::string> others;
-  std::map<PeerName, std::size_t> counts;
-  bool full = dns.entries.size() >= names::kEntriesMax;
   for (const names::Entry& entry : dns.entries) {
-    full = ++counts[entry.origin] >= names::kEntriesOfOnePeerMax || full;
     if (entry.alive() && !names::is_below(names::lower_case(entry.name), dns.domain)) {
       others.try_emplace(entry.origin, entry.name);
     }
@@ -259,10 +256,11 @@ void add_dns(const Snapshot& snapshot, std::vector<std::string>& out) {
              " is found here: it has " + printable(name) + ", and this host's domain is " +
              dns.domain + "; give all hosts the same --dns-domain");
   }
-  if (full && dns.ignored != 0) {
+  if (dns.full && dns.ignored != 0) {
     out.push_back(std::to_string(dns.ignored) + " times a name of another host was ignored, for " +
                   "there are too many: " + std::to_string(names::kEntriesOfOnePeerMax) +
-                  " of one host, " + std::to_string(names::kEntriesMax) + " together");
+                  " of one host, " + std::to_string(names::kEntriesMax) + " together, or " +
+                  std::to_string(names::kTextMax >> 20U) + " MiB of names and container ids");
   }
 }
 
@@ -275,6 +273,9 @@ std::vector<std::string> degraded(const Snapshot& snapshot) {
   if (snapshot.ipam) add_ipam(snapshot, out);
   add_other_prefixes(snapshot, out);
   if (snapshot.dns) add_dns(snapshot, out);
+  if (snapshot.docker) {
+    out.insert(out.end(), snapshot.docker->problems.begin(), snapshot.docker->problems.end());
+  }
   if (!snapshot.capture.lost.empty()) {
     out.push_back("pods are cut off: frames can no longer be read from " + snapshot.capture.lost +
                   "; restart weaver");

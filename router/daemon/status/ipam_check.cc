@@ -7,6 +7,7 @@
 
 #include "router/daemon/status/format.h"
 #include "router/daemon/status/living_claims.h"
+#include "router/names/marks.h"
 
 namespace weft::daemon {
 namespace {
@@ -75,7 +76,7 @@ class Comparison {
   }
 
   void look_at_addresses_in_use() {
-    std::map<Ipv4Addr, const AddressInUse*> first;
+    std::map<std::pair<Ipv4Addr, Family>, const AddressInUse*> first;
     std::set<Ipv4Addr> held;
     for (const auto& [owner, addresses] : in_.owned) {
       for (Cidr address : addresses)
@@ -84,11 +85,16 @@ class Comparison {
     for (const AddressInUse& at : in_.in_use->addresses) {
       if (!at.plugged || !in_.range.contains(at.address.addr())) continue;
       ++out_.in_use;
-      auto [known, fresh] = first.emplace(at.address.addr(), &at);
+      const AddressInUse* other = nullptr;
+      for (const Family family : {Family::ipv4, Family::ipv6}) {
+        if (!(family == Family::ipv4 ? at.as_ipv4 : at.as_ipv6)) continue;
+        const auto [known, fresh] = first.emplace(std::pair(at.address.addr(), family), &at);
+        if (!fresh) other = known->second;
+      }
       const std::string address = at.address.text();
-      if (!fresh) {
+      if (other != nullptr) {
         add(IpamFault::duplicate, at.netns, address,
-            address + " is on " + place_of(*known->second) + " and on " + place_of(at) +
+            address + " is on " + place_of(*other) + " and on " + place_of(at) +
                 "; restart one of the two containers");
       } else if (!held.contains(at.address.addr())) {
         add(IpamFault::unrecorded, at.netns, address,
@@ -103,7 +109,8 @@ class Comparison {
     for (const AddressInUse& at : in_.in_use->addresses)
       alive.insert(at.address.addr());
     for (const auto& [ident, addresses] : in_.owned) {
-      if (ident == ipam::kReservedOwner) continue;  // on no interface, or on one elsewhere
+      if (ident == ipam::kReservedOwner) continue;      // on no interface, or on one elsewhere
+      if (ident.ends_with(names::kOfDocker)) continue;  // a stopped container keeps its --ip
       for (Cidr address : addresses) {
         if (!in_.range.contains(address.addr()) || alive.contains(address.addr())) continue;
         const std::string holder =

@@ -234,7 +234,7 @@ Json dns(const DnsStatus& status) {
   for (const names::Entry& e : status.entries) {
     entries.push_back({{"Hostname", e.name},
                        {"Origin", e.origin.text()},
-                       {"ContainerID", e.container},
+                       {"ContainerID", names::without_marks(e.container)},
                        {"Address", e.address.text()},
                        {"Version", e.version},
                        {"Tombstone", e.tombstone}});
@@ -267,7 +267,7 @@ Json report(const Snapshot& snapshot) {
   if (snapshot.dns) out["DNS"] = dns(*snapshot.dns);
   if (snapshot.docker) {
     out["Docker"] = {{"API", snapshot.docker->api},
-                     {"Block", snapshot.docker->block.text()},
+                     {"Block", snapshot.docker->block ? snapshot.docker->block->text() : ""},
                      {"Follows", snapshot.docker->follows}};
   }
   out["Degraded"] = strings(snapshot.degraded);

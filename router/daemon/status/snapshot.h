@@ -59,12 +59,15 @@ struct DnsStatus {
   std::uint64_t ignored = 0;  // others' entries beyond our limits
   name_server::Counters questions;
   std::vector<std::string> problems;  // sentences with the cure
+  bool full = false;                  // the table of names is at a limit
+  std::vector<std::string> advice{};
 };
 
 struct DockerStatus {
-  std::string api;       // path of its socket
-  Cidr block;            // whose addresses it gives out
-  bool follows = false;  // its containers get their names
+  std::string api;            // path of its socket
+  std::optional<Cidr> block;  // whose addresses it gives out; none: Docker has not told it yet
+  bool follows = false;       // its containers get their names
+  std::vector<std::string> problems{}, advice{};
 };
 
 inline std::size_t living_names(const DnsStatus& dns) {

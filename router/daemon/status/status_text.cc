@@ -242,13 +242,16 @@ std::string status_ipam(const Snapshot& snapshot) {
            percent(share.size, snapshot.ipam->universe_size) + " of total) " + note + "\n";
   }
   const auto is_dockers = [&](Cidr address) {
-    return snapshot.docker && snapshot.docker->block.contains(address.addr());
+    return snapshot.docker && snapshot.docker->block &&
+           snapshot.docker->block->contains(address.addr());
   };
   std::string reserved;
   for (Cidr address : snapshot.ipam->reserved)
     if (!is_dockers(address)) reserved += " " + address.addr().text();
   if (!reserved.empty()) out += "reserved here:" + reserved + "\n";
-  if (snapshot.docker) out += "given out by Docker: " + snapshot.docker->block.text() + "\n";
+  if (snapshot.docker && snapshot.docker->block) {
+    out += "given out by Docker: " + snapshot.docker->block->text() + "\n";
+  }
   return out;
 }
 
@@ -260,7 +263,7 @@ std::string dns_rows(const Snapshot& snapshot, const std::map<PeerName, std::str
   for (const names::Entry& entry : snapshot.dns->entries) {
     if (!entry.alive()) continue;
     const std::string name = names::without_domain(entry.name, snapshot.dns->domain);
-    const std::string container = entry.container.substr(0, kContainerWidth);
+    const std::string container = names::without_marks(entry.container).substr(0, kContainerWidth);
     const auto label = labels.find(entry.origin);
     out += pad_right(printable(name), kNameWidth) + " " +
            pad_right(entry.address.text(), kIpWidth) + " " +

@@ -53,8 +53,17 @@ std::size_t add_namespace(const std::string& netns, const std::string& bridge,
     for (const PodInterface& interface : *interfaces) {
       if (interface.addresses.empty()) ++in_use.bare;
       for (Cidr address : numbers_in(interface.addresses)) {
-        out.push_back(
-            {.address = address, .netns = netns, .interface = interface.name, .plugged = true});
+        const auto has = [&](Family family) {
+          return std::ranges::any_of(interface.addresses, [&](const IpNet& one) {
+            return one.family() == family && number_in(one) == address;
+          });
+        };
+        out.push_back({.address = address,
+                       .netns = netns,
+                       .interface = interface.name,
+                       .plugged = true,
+                       .as_ipv4 = has(Family::ipv4),
+                       .as_ipv6 = has(Family::ipv6)});
       }
     }
   }

@@ -20,6 +20,8 @@ struct AddressInUse {
   std::string netns;      // path; empty: this one
   std::string interface;  // empty if it is not plugged into the bridge
   bool plugged = false;   // its interface's other end is a port of the bridge here
+  // Docker numbers the two families of an interface independently.
+  bool as_ipv4 = true, as_ipv6 = false;
 };
 
 struct AddressesInUse {

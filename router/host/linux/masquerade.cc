@@ -3,6 +3,8 @@
 
 #include <algorithm>
 
+#include "router/host/linux/dns_rules.h"
+
 namespace weft::linux_net {
 namespace {
 
@@ -59,6 +61,8 @@ std::string render_host_rules(const HostRules& rules) {
   out += "add chain" + table +
          " postrouting { type nat hook postrouting priority 100; policy accept; }\n";
   if (rules.no_masq_local) out += rule + to + "@local_ranges return\n";
+  if (rules.published)
+    out += rule + to + spelt(*rules.published).text() + " ct status dnat return\n";
   const auto rules_of = [&](const std::string& subnet) {
     return rule + from + subnet + " " + to + (ipv4 ? "224.0.0.0/4" : "ff00::/8") + " return\n" +
            rule + to + subnet + " " + from + "!= " + subnet + " masquerade\n" +  //
@@ -74,6 +78,7 @@ Result<> apply_host_rules(Nft& nft, const HostRules& rules) {
 }
 
 Result<> remove_host_rules(Nft& nft) {
+  if (auto gone = nft.delete_table(NftFamily::ip, kDnsTable); !gone) return gone;
   if (auto gone = nft.delete_table(NftFamily::ip, kNftTable); !gone) return gone;
   // A kernel without IPv6 holds no such table.
   auto gone = nft.delete_table(NftFamily::ip6, kNftTable);

@@ -4,6 +4,7 @@
 // router/host/netfilter does that.
 #pragma once
 
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -25,6 +26,8 @@ struct HostRules {
   // --no-masq-local: ranges this host owns; packets to them keep their source address.
   bool no_masq_local = false;
   std::vector<IpRange> local_ranges;
+  // Containers whose gateway is this host: clients of their published ports keep their addresses.
+  std::optional<Cidr> published{};
   // All of the above are numbers, and spelt in this family. Of IPv6 only unique local addresses
   // (RFC 4193) are masqueraded: global ones are meant to be routed.
   Family family = Family::ipv4;
@@ -36,7 +39,7 @@ NftFamily nft_family(Family family);
 // The commands that delete the table and make it anew, as one transaction. Pure.
 std::string render_host_rules(const HostRules& rules);
 Result<> apply_host_rules(Nft& nft, const HostRules& rules);
-// Of both families. Absent is a success.
+// Of both families, and the table of dns_rules.h. Absent is a success.
 Result<> remove_host_rules(Nft& nft);
 
 }  // namespace weft::linux_net

@@ -27,6 +27,15 @@ Result<NetNs> NetNs::current() {
   return open("/proc/self/task/" + std::to_string(::syscall(SYS_gettid)) + "/ns/net");
 }
 
+Result<NetNs> NetNs::create() {
+  const auto home = current();
+  if (!home) return home.error();
+  return run_in(*home, []() -> Result<NetNs> {
+    if (::unshare(CLONE_NEWNET) != 0) return sys_error(errno, "cannot create a network namespace");
+    return current();
+  });
+}
+
 bool NetNs::same_as(const NetNs& other) const {
   struct stat a {};
   struct stat b {};

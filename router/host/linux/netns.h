@@ -18,6 +18,8 @@ class NetNs {
   // bad_value if it is no network namespace.
   static Result<NetNs> open(const std::string& path);
   static Result<NetNs> current();
+  // A new one, which ends with this handle.
+  static Result<NetNs> create();
 
   int fd() const { return fd_.value(); }
   // True if both are the same namespace.

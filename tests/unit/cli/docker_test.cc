@@ -15,50 +15,70 @@ config::JsonText text_of(std::string_view bytes) {
 }
 
 const DefaultBridge kBridge{.name = "weave", .block = *Cidr::parse("10.40.1.0/24"), .mtu = 1410};
-const Texts kServers{"10.40.0.1", "192.0.2.1"};
+const DnsWish kWish{.servers = {"10.40.0.1", "192.0.2.1"}, .domain = "weave.local", .host = {}};
+
+nlohmann::json with_dns(std::string_view before, const DnsWish& wish = kWish,
+                        DockerDns added = {}) {
+  auto config = text_of(before);
+  CHECK(add_dns(config, wish, added, {}).empty());
+  return config.values();
+}
 
 }  // namespace
 
 TEST_CASE("docker config: dns: ours comes first, and the host's own only into an empty list") {
-  CHECK(missing_servers(text_of("{}").values(), kServers) == kServers);
-  CHECK(missing_servers(text_of(R"({"dns": []})").values(), kServers) == kServers);
-  CHECK(missing_servers(text_of(R"({"dns": ["8.8.8.8"]})").values(), kServers) ==
-        Texts{"10.40.0.1"});
-  CHECK(
-      missing_servers(text_of(R"({"dns": ["8.8.8.8", "10.40.0.1"]})").values(), kServers).empty());
-  auto config = text_of(R"({"dns": ["8.8.8.8"], "a": 1})");
-  CHECK(add_servers(config, {"10.40.0.1"}, {}).empty());
-  CHECK(config.bytes() == R"({"dns": ["10.40.0.1", "8.8.8.8"], "a": 1})");
-  take_out(config, {"10.40.0.1"});
-  CHECK(config.bytes() == R"({"dns": ["8.8.8.8"], "a": 1})");
+  CHECK(with_dns("{}") == nlohmann::json{{"dns", kWish.servers}});
+  CHECK(with_dns(R"({"dns": []})")["dns"].get<Texts>() == kWish.servers);
+  for (const char* chosen : {R"({"dns": ["8.8.8.8"]})", R"({"dns": ["8.8.8.8", "10.40.0.1"]})"})
+    CHECK(with_dns(chosen)["dns"].get<Texts>() == Texts{"10.40.0.1", "8.8.8.8"});
+}
+
+TEST_CASE("docker config: dns: another setup replaces the fallback servers of the one before") {
+  const DockerDns earlier{.servers = {"10.40.0.1", "192.0.2.9"}, .search = {}};
+  CHECK(with_dns(R"({"dns": ["10.40.0.1", "192.0.2.9"]})", kWish, earlier)["dns"].get<Texts>() ==
+        kWish.servers);
+}
+
+TEST_CASE("docker config: dns: with ndots, the mesh's domain follows the search domains") {
+  DnsWish wish = kWish;
+  wish.host = {.domains = {"corp.test"}, .sets_ndots = true};
+  CHECK(with_dns("{}", wish)["dns-search"].get<Texts>() == Texts{"corp.test", "weave.local"});
+  CHECK(with_dns(R"({"dns-search": ["a.test"]})", wish)["dns-search"].get<Texts>() ==
+        Texts{"a.test", "weave.local"});
+  CHECK_FALSE(with_dns(R"({"dns-opts": ["rotate"]})", wish).contains("dns-search"));
 }
 
 TEST_CASE("docker config: all that is added can be taken out again") {
   for (const std::string before :
        {"{\n  \"a\": 1\n}\n", R"({"dns": ["8.8.8.8"]})", R"({"mtu": 1300})"}) {
     auto config = text_of(before);
-    const Texts servers = missing_servers(config.values(), kServers);
-    CHECK(add_servers(config, servers, {}).empty());
+    DockerDns added;
+    DnsWish wish = kWish;
+    wish.host.sets_ndots = true;
+    CHECK(add_dns(config, wish, added, {}).empty());
     CHECK(add_bridge(config, kBridge, {"/usr/sbin/dockerd", "-H", "fd://"}).empty());
     CHECK(config.values()["fixed-cidr"] == "10.40.1.0/24");
     const std::string once = config.bytes();
     CHECK(add_bridge(config, kBridge, {}).empty());
     CHECK(config.bytes() == once);
     CHECK(fixed_block(config.values(), "weave") == "10.40.1.0/24");
-    take_out(config, servers, "weave", kBridge.mtu);
+    take_out(config, added, "weave", kBridge.mtu);
     CHECK(config.bytes() == before);
   }
 }
 
 TEST_CASE("docker config: what Docker would refuse at its next start is refused now") {
   auto config = text_of("{}");
-  CHECK(has(add_servers(config, kServers, {"dockerd", "--dns=8.8.8.8"}), "--dns"));
+  DockerDns added;
+  CHECK(has(add_dns(config, kWish, added, {"dockerd", "--dns=8.8.8.8"}), "--dns"));
   CHECK(has(add_bridge(config, kBridge, {"dockerd", "-b", "br0"}), "-b"));
   CHECK(has(add_bridge(config, kBridge, {"dockerd", "--mtu", "1400"}), "--mtu"));
   CHECK(config.bytes() == "{}");
   auto wrong = text_of(R"({"dns": "8.8.8.8", "bip": "10.9.0.1/24"})");
-  CHECK(has(add_servers(wrong, kServers, {}), "list"));
+  CHECK(has(add_dns(wrong, kWish, added, {}), "list"));
   CHECK(has(add_bridge(wrong, kBridge, {}), "\"bip\""));
+  auto routed = text_of(R"({"default-gateway": "172.17.0.9"})");
+  CHECK(has(add_bridge(routed, kBridge, {}), "default-gateway"));
   auto large = text_of(R"({"mtu": 9000})");
   CHECK(has(add_bridge(large, kBridge, {}), "\"mtu\""));
   auto small = text_of(R"({"mtu": 1300})");

@@ -97,7 +97,7 @@ TEST_CASE("cli setup: says where names are found, and what is left to do") {
   const Ran done = api.run({"setup", "host"});
   CHECK(done.code == 0);
   CHECK(has(done.out, "10.32.0.1"));
-  CHECK(done.err.empty());
+  CHECK_FALSE(has(done.err, "find names"));
   api.on("PUT /dns", 409, "this host itself does not find names: there is no resolvectl\n");
   const Ran half = api.run({"setup"});
   CHECK(half.code == 0);

@@ -10,9 +10,7 @@ using namespace weft::cli;
 
 namespace {
 
-const NerdctlBlock kBlock{.link = "/opt/cni/bin/weave-net",
-                          .servers = {"10.32.0.1", "192.0.2.1"},
-                          .domain = "weave.local"};
+const NerdctlBlock kBlock{.link = "/opt/cni/bin/weave-net", .servers = {"10.32.0.1", "192.0.2.1"}};
 
 }  // namespace
 
@@ -37,8 +35,7 @@ TEST_CASE("nerdctl config: our block stands first, once, and goes without a trac
     const std::string with = with_block(before, kBlock);
     CHECK(has_block(with));
     CHECK_FALSE(has_block(before));
-    CHECK(with.find("\ndns = [\"10.32.0.1\", \"192.0.2.1\"]\ndns_search = [\"weave.local\"]\n") !=
-          std::string::npos);
+    CHECK(with.find("\ndns = [\"10.32.0.1\", \"192.0.2.1\"]\n") != std::string::npos);
     CHECK(with.ends_with(before));
     CHECK(with_block(with, kBlock) == with);
     CHECK(link_in_block(with) == kBlock.link);

@@ -148,15 +148,14 @@ TEST_CASE("netavark: status: what podman puts into resolv.conf and shows of the 
       .routes = {},
       .dns = {
           .nameservers = {"10.32.0.1"}, .domain = "", .search = {"weave.local."}, .options = {}}};
-  const std::vector<Ipv4Addr> others{*Ipv4Addr::parse("10.32.0.1"), *Ipv4Addr::parse("192.0.2.53")};
   NetavarkCall call = good_call(kRecordedContainer);
-  CHECK(status_block(call, result, others) ==
+  CHECK(status_block(call, result) ==
         nlohmann::json::parse(
-            R"({"dns_search_domains":["weave.local"],"dns_server_ips":["10.32.0.1","192.0.2.53"],)"
+            R"({"dns_search_domains":["weave.local"],"dns_server_ips":["10.32.0.1"],)"
             R"("interfaces":{"eth0":{"mac_address":"0e:33:b1:54:9a:0d","subnets":)"
             R"([{"gateway":"10.32.0.1","ipnet":"10.32.0.5/12"}]}}})"));
   call.names = false;
-  const auto nameless = status_block(call, result, others);
+  const auto nameless = status_block(call, result);
   CHECK(nameless["dns_server_ips"].empty());
   CHECK(nameless["dns_search_domains"].empty());
 }

@@ -2,13 +2,17 @@
 // Names of Docker's containers, from a Docker that is played by a table of answers.
 #include "router/daemon/docker/docker_names.h"
 
+#include <array>
 #include <cstdlib>
 #include <filesystem>
 #include <map>
 
 #include <doctest/doctest.h>
+#include <sys/socket.h>
+#include <sys/un.h>
+#include <unistd.h>
 
-#include "router/io/http_server.h"
+#include "router/daemon/docker/docker_watch.h"
 #include "tests/unit/daemon/fake_names.h"
 #include "tests/unit/io/io_test.h"
 
@@ -27,31 +31,59 @@ struct PlayedDocker {
   PlayedDocker() {
     std::string pattern = std::filesystem::temp_directory_path() / "wf-docker-XXXXXX";
     folder = ::mkdtemp(pattern.data());
-    auto listening = io::HttpServer::listen(
-        loop, *io::HttpAddress::parse(folder + "/docker.sock"),
-        [this](const std::shared_ptr<io::HttpExchange>& exchange) {
-          const std::string& path = exchange->request().path;
-          ++asked[path];
-          const auto known = answers.find(path);
-          exchange->reply(known == answers.end() ? HttpResponse{.status = 404} : known->second);
-        });
-    REQUIRE(listening.has_value());
-    server = std::move(*listening);
+    sockaddr_un at{.sun_family = AF_UNIX, .sun_path = {}};
+    (folder + "/docker.sock").copy(at.sun_path, sizeof at.sun_path - 1);
+    REQUIRE(::bind(listener, reinterpret_cast<const sockaddr*>(&at), sizeof at) == 0);
+    REQUIRE(::listen(listener, SOMAXCONN) == 0);
   }
   PlayedDocker(const PlayedDocker&) = delete;
   PlayedDocker& operator=(const PlayedDocker&) = delete;
   ~PlayedDocker() {
-    server.reset();
+    for (const int fd : clients)
+      ::close(fd);
+    ::close(listener);
     std::error_code ignored;
     std::filesystem::remove_all(folder, ignored);
   }
 
-  DockerNames follow() {
-    return DockerNames({.loop = loop,
-                        .names = names,
-                        .self = kSelf,
-                        .api = folder + "/docker.sock",
-                        .range = Cidr::parse("10.32.0.0/12")->range()});
+  // By hand, because HttpServer cannot leave the stream of events open.
+  void serve() {
+    if (const int fd = ::accept4(listener, nullptr, nullptr, SOCK_NONBLOCK); fd >= 0)
+      clients.push_back(fd);
+    for (const int fd : clients) {
+      std::array<char, 4096> request{};
+      if (::read(fd, request.data(), request.size() - 1) <= 0) continue;
+      const std::string target = std::string(request.data()).substr(std::string("GET ").size());
+      const std::string path = target.substr(0, target.find_first_of("? "));
+      ++asked[path];
+      const HttpResponse answer =
+          answers.contains(path) ? answers[path] : HttpResponse{.status = 404};
+      const std::size_t size = answer.body.size() + (path == "/events" ? 1 : 0);
+      const std::string text = "HTTP/1.1 " + std::to_string(answer.status) +
+                               " X\r\nContent-Length: " + std::to_string(size) + "\r\n\r\n" +
+                               answer.body;
+      REQUIRE(::write(fd, text.data(), text.size()) == std::ssize(text));
+    }
+  }
+  bool serve_until(const std::function<bool()>& holds) {
+    return io::run_until(loop, [&] {
+      serve();
+      return holds();
+    });
+  }
+
+  DockerWatch follow() {
+    given.emplace(names, kSelf);
+    return DockerWatch(
+        {.loop = loop,
+         .api = folder + "/docker.sock",
+         .place = {.range = Cidr::parse("10.32.0.0/12")->range(), .domain = names.domain()},
+         .recall = [this] { return given->containers(); },
+         .on_container = [this](const std::string& id,
+                                const DockerContainer& one) { given->set(id, one.names); },
+         .on_networks =
+             [] {
+             }});
   }
   // "web.weave.local. 10.40.1.2"
   std::vector<std::string> living() const {
@@ -63,10 +95,12 @@ struct PlayedDocker {
 
   io::EventLoop loop;
   std::string folder;
-  std::unique_ptr<io::HttpServer> server;
-  std::map<std::string, HttpResponse> answers;
+  int listener = ::socket(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK, 0);
+  std::vector<int> clients;
+  std::map<std::string, HttpResponse> answers{{"/networks", {.status = 200, .body = "[]"}}};
   std::map<std::string, int> asked;
   fake::FakeNames names{kSelf};
+  std::optional<DockerNames> given;
 };
 
 }  // namespace
@@ -80,11 +114,11 @@ TEST_CASE("docker: following: all are compared at the connection, and others' na
   docker.answers["/events"] = {.status = 200, .body = "\n"};
   docker.answers["/containers/json"] = {.status = 200, .body = "[" + container(kWeb, "web") + "]"};
   docker.answers["/containers/" + kWeb + "/json"] = {.status = 200, .body = container(kWeb, "web")};
-  DockerNames following = docker.follow();
+  const DockerWatch following = docker.follow();
   const std::vector<std::string> wanted{"mine.weave.local. 10.40.1.9",
                                         "web.weave.local. 10.40.1.2"};
-  CHECK(io::run_until(docker.loop, [&] { return docker.living() == wanted; }));
-  following.remove_all();
+  CHECK(docker.serve_until([&] { return docker.living() == wanted; }));
+  docker.given->keep_only({});
   CHECK(docker.living() == std::vector<std::string>{"mine.weave.local. 10.40.1.9"});
 }
 
@@ -94,9 +128,9 @@ TEST_CASE("docker: following: an event has its container asked for") {
                                .body = R"({"Type":"container","Actor":{"ID":")" + kWeb + "\"}}\n"};
   docker.answers["/containers/json"] = {.status = 200, .body = "[]"};
   docker.answers["/containers/" + kWeb + "/json"] = {.status = 200, .body = container(kWeb, "web")};
-  const DockerNames following = docker.follow();
+  const DockerWatch following = docker.follow();
   const std::vector<std::string> wanted{"web.weave.local. 10.40.1.2"};
-  CHECK(io::run_until(docker.loop, [&] { return docker.living() == wanted; }));
+  CHECK(docker.serve_until([&] { return docker.living() == wanted; }));
 }
 
 TEST_CASE("docker: following: hostile: senseless answers change nothing") {
@@ -106,9 +140,10 @@ TEST_CASE("docker: following: hostile: senseless answers change nothing") {
   docker.answers["/events"] = {.status = 200, .body = "{}\nwords\n"};
   docker.answers["/containers/json"] = {.status = 200, .body = "{"};
   docker.answers["/containers/" + kGone + "/json"] = {.status = 500, .body = "no"};
-  const DockerNames following = docker.follow();
-  CHECK(io::run_until(docker.loop, [&] { return docker.asked["/containers/json"] > 0; }));
-  docker.loop.run_for(std::chrono::milliseconds(50));
+  const DockerWatch following = docker.follow();
+  CHECK(docker.serve_until([&] { return docker.asked["/containers/json"] > 0; }));
+  const TimePoint end = docker.loop.now() + std::chrono::milliseconds(50);
+  CHECK(docker.serve_until([&] { return docker.loop.now() >= end; }));
   CHECK(docker.living() == std::vector<std::string>{"a.weave.local. 10.40.1.9"});
 }
 

@@ -38,8 +38,8 @@ std::vector<std::string> names_in(const std::string& json) {
   std::vector<std::string> out;
   const auto found = parse_container(json, kPlace);
   REQUIRE(found);
-  for (const auto& [address, name] : *found)
-    out.push_back(address.text() + " " + name);
+  for (const NamedAddress& one : found->names)
+    out.push_back(one.address.text() + " " + one.name);
   return out;
 }
 
@@ -102,7 +102,8 @@ TEST_CASE("docker: names: name and aliases, in lower case, for addresses of the 
   CHECK(names_in(container(R"("Aliases":null,"DNSNames":["Web","www",")" + kId.substr(0, 12) +
                            R"("])")) == both);
   CHECK(names_in(container(R"("Aliases":["db.weave.local","db.example","a b","",7])")) ==
-        Names{"10.40.1.2 db.weave.local.", "10.40.1.2 web.weave.local."});
+        Names{"10.40.1.2 db.example.alias.weave.local.", "10.40.1.2 db.weave.local.",
+              "10.40.1.2 web.weave.local."});
 }
 
 TEST_CASE("docker: lists: those with an address of the mesh") {

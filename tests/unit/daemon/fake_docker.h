@@ -15,7 +15,8 @@ class FakeDocker final : public DockerControl {
   void set_up(const DockerWish& wish, Done done) override {
     wished = wish;
     if (why_not.empty()) at.block = wish.block ? wish.block : Cidr::parse("10.40.1.0/24");
-    if (!wish.servers.empty()) at.servers = wish.servers;
+    if (wish.servers) at.servers = *wish.servers;
+    if (wish.search) at.search = *wish.search;
     done(why_not);
   }
   void take_back(std::function<void()> done) override {

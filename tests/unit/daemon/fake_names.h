@@ -19,6 +19,7 @@ class FakeNames final : public NameControl {
 
   std::string domain() const override { return "weave.local."; }
   std::optional<Endpoint> server() const override { return at; }
+  std::vector<std::string> search_domains() const override { return search; }
   std::vector<names::Entry> entries() const override { return table.entries(); }
   Result<> add_name(const std::string& container, const IpAddr& address, const std::string& name,
                     std::function<void()> done) override {
@@ -42,6 +43,7 @@ class FakeNames final : public NameControl {
   names::Table table;
   names::UnixTime now = 1'795'373'905;  // of the recording
   std::optional<Endpoint> at;
+  std::vector<std::string> search;
   std::string why_closed;
   bool asked_for_host = false;
 };

@@ -36,6 +36,18 @@ TEST_CASE("resolv.conf: the first three servers count, of both families, and not
   CHECK(parse_resolv_conf("").empty());
 }
 
+TEST_CASE("resolv.conf: any line ending, and a byte order mark") {
+  for (const std::string end : {"\n", "\r\n", "\r"}) {
+    std::string text = "\xef\xbb\xbf";
+    for (const char* line : {"nameserver 10.0.0.1", "domain old.test",
+                             "search a.test. b.test # c.test", "options rotate ndots:2"})
+      text.append(line).append(end);
+    CHECK(texts(parse_resolv_conf(text)) == std::vector<std::string>{"10.0.0.1:53"});
+    CHECK(search_rules_in(text) ==
+          SearchRules{.domains = {"a.test", "b.test"}, .sets_ndots = true});
+  }
+}
+
 TEST_CASE("resolv.conf: a new file counts within seconds, and a missing one changes nothing") {
   std::string folder = std::filesystem::temp_directory_path() / "weft-resolv-XXXXXX";
   REQUIRE(::mkdtemp(folder.data()) != nullptr);

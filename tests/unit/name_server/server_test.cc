@@ -63,9 +63,11 @@ TEST_CASE("name server: UDP: own names are answered, others by another server, a
   CHECK(world.server.endpoints() == std::vector{world.at});
 }
 
-TEST_CASE("name server: strangers learn our names, and are refused others'") {
+TEST_CASE("name server: strangers learn our full names, and are refused others") {
   World world(Cidr::parse("10.32.0.0/12"));
-  CHECK(to_hex(world.ask(question(kWeb))).ends_with("00040a200001"));
+  const std::string full = "03776562057765617665056c6f63616c00";  // web.weave.local
+  CHECK(to_hex(world.ask(question(full))).ends_with("00040a200001"));
+  CHECK(names::rcode_of(world.ask(question(kWeb))) == names::Rcode::refused);
   CHECK(names::rcode_of(world.ask(question(kExample))) == names::Rcode::refused);
   CHECK(world.other.asked == 0);
 }

@@ -102,11 +102,11 @@ TEST_CASE("upstream: an answer to another question does not count") {
   CHECK(world.loop.now() - start >= 1s);
 }
 
-TEST_CASE("upstream: limits: a client's seventeenth open question is refused at once") {
+TEST_CASE("upstream: limits: a query beyond a client's places and queue is refused at once") {
   World world({silence});
   const auto ignore = [](const std::optional<Bytes>&) {
   };
-  for (std::size_t i = 0; i < names::kOpenOfOneClientMax; ++i)
+  for (std::size_t i = 0; i < names::kOpenOfOneClientMax + names::kQueuedOfOneClientMax; ++i)
     CHECK(world.upstream.ask(kClient, false, question(kExample), ignore));
   CHECK_FALSE(world.upstream.ask(kClient, false, question(kExample), ignore));
   CHECK(world.upstream.ask(kClient + 1, false, question(kExample), ignore));

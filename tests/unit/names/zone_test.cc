@@ -5,6 +5,8 @@
 
 #include <doctest/doctest.h>
 
+#include "router/names/domain_name.h"
+
 using namespace weft;
 using namespace weft::names;
 
@@ -22,6 +24,13 @@ struct World {
   std::optional<Records> ask(const std::string& name, std::uint16_t type = kTypeA,
                              std::uint16_t of_class = kClassIn) const {
     return zone.answer({.name = name, .type = type, .of_class = of_class, .section = {}});
+  }
+  // Whether that client gets a mesh address: at once, or when other servers have said `why`.
+  bool finds(const std::string& name, Client client, std::optional<Unanswered> why = {}) const {
+    const Question question{.name = name, .type = kTypeA, .of_class = kClassIn, .section = {}};
+    auto records = zone.answer(question, client);
+    if (!records && why) records = zone.fallback(question, client, *why);
+    return records && !records->addresses.empty();
   }
   Directory names;
   SeededRng rng{1};
@@ -73,7 +82,7 @@ TEST_CASE("zone: what a name lacks is no error, and what does not exist is one")
     CHECK(records->addresses.empty());
     CHECK_FALSE(records->zone.empty());
   }
-  for (const char* missing : {"nope.weave.local.", "nope.", "b.web.weave.local."}) {
+  for (const char* missing : {"nope.weave.local.", "b.web.weave.local."}) {
     const auto records = world.ask(missing);
     CAPTURE(missing);
     REQUIRE(records.has_value());
@@ -84,7 +93,7 @@ TEST_CASE("zone: what a name lacks is no error, and what does not exist is one")
 
 TEST_CASE("zone: what is not ours is for other servers") {
   const World world;
-  for (const char* other : {"example.test.", "else.where.", "local.", "."})
+  for (const char* other : {"example.test.", "else.where.", "local.", "nope.", "."})
     CHECK_FALSE(world.ask(other, kTypePtr).has_value());
   CHECK_FALSE(world.ask("com.", 43).has_value());  // DS
   CHECK_FALSE(world.ask("web.weave.local.", kTypeA, 3).has_value());
@@ -118,4 +127,46 @@ TEST_CASE("zone: messages: what cannot be read is refused, and answers are not a
   const Bytes newer = *from_hex("0001010000010000000000010377656200000100010000290200000100000000");
   CHECK(world.zone.respond(newer, false, out) == Zone::Verdict::answered);
   CHECK(to_hex(out).ends_with("00002904d0010000000000"));
+}
+
+TEST_CASE("zone: short names are for the mesh, and for the host if no other server has them") {
+  const World world;
+  CHECK(world.finds("web.", Client::mesh));
+  CHECK_FALSE(world.finds("web.", Client::host));
+  CHECK(world.finds("web.", Client::host, Unanswered::no_such_name));
+  for (const Client other : {Client::container, Client::stranger}) {
+    CHECK_FALSE(world.finds("web.", other, Unanswered::no_such_name));
+    CHECK(world.finds("web.weave.local.", other));
+  }
+  CHECK_FALSE(world.finds("web.weave.local.", Client::searching_container));
+}
+
+TEST_CASE("zone: a name with dots never shadows one that another server may know") {
+  World world;
+  world.names.add(registered_name("DB.internal", "weave.local."), kWeb);
+  CHECK_FALSE(world.finds("db.internal.", Client::mesh));
+  CHECK_FALSE(world.finds("db.internal.weave.local.", Client::mesh));  // by a search list
+  CHECK_FALSE(world.finds("db.internal.", Client::mesh, Unanswered::failure));
+  CHECK(world.finds("db.internal.", Client::mesh, Unanswered::no_such_name));
+  CHECK(world.finds("db.internal.", Client::mesh, Unanswered::no_server));
+  CHECK(world.finds("web.weave.", Client::mesh, Unanswered::no_such_name));
+  for (const Client other : {Client::host, Client::container, Client::stranger})
+    CHECK_FALSE(world.finds("db.internal.", other, Unanswered::no_such_name));
+}
+
+TEST_CASE("zone: a reverse lookup gives a container's own name before its aliases") {
+  World world;
+  world.names.add("app.weave.local.", kOther, {.alias = true, .internal = true});
+  CHECK(world.ask("2.0.32.10.in-addr.arpa.", kTypePtr).value().pointer == "web.weave.local.");
+  CHECK(world.zone.is_internal(kOther));
+  world.names.remove("app.weave.local.", kOther, {.alias = true, .internal = true});
+  CHECK_FALSE(world.zone.is_internal(kOther));
+}
+
+TEST_CASE("marks: they survive as suffixes of a container id") {
+  CHECK(with_marks("c1:docker", {.alias = true, .internal = true}) == "c1:internal:alias:docker");
+  CHECK(without_marks("c1:internal:alias:docker") == "c1:docker");
+  CHECK(marks_of("c1:alias").alias);
+  CHECK_FALSE(marks_of("c1:alias").internal);
+  CHECK_FALSE(marks_of("alias").alias);
 }

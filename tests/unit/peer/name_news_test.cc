@@ -49,10 +49,29 @@ TEST_CASE("name news: a name reaches another host once, and goes when its host g
   CHECK(b.on_message(kStart, kA, told(), kAll).foreign.size() == 1);
   CHECK(b.on_message(kStart, kA, told(), kAll).foreign.empty());
   CHECK(living(b) == 1);
-  b.on_peer_gone(kA);
+  b.on_peer_gone(kStart, kA);
   CHECK(living(b) == 0);
   CHECK_FALSE(b.state(kStart).has_value());
   CHECK_FALSE(b.hash().has_value());
+}
+
+TEST_CASE("name news: the names of a host that has gone are answered a little longer") {
+  NameNews b(kB, kWall);
+  const auto answered = [&b] {
+    return b.table().living().addresses("web.x.") != nullptr;
+  };
+  (void)b.on_message(kStart, kA, told(), kAll);
+  b.on_peer_gone(kStart, kA);
+  CHECK(answered());
+  CHECK(b.next_deadline() == kStart + kNamesLinger);
+  bool comes_back = false;
+  SUBCASE("it stays away") {}
+  SUBCASE("it comes back") {
+    comes_back = !b.on_message(kStart, kA, told(), kAll).foreign.empty();
+    CHECK(comes_back);
+  }
+  b.on_deadline(kStart + kNamesLinger);
+  CHECK(answered() == comes_back);
 }
 
 TEST_CASE("name news: a clock that is far off costs the names, and is remembered") {

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "router/host/linux/internal/nft_expressions.h"
 
+#include <linux/netfilter.h>
+
 namespace weft::linux_net {
 namespace {
 
@@ -147,6 +149,14 @@ void NftExpressions::counter() {
 
 void NftExpressions::masquerade() {
   expression("masq", [] {});
+}
+
+void NftExpressions::dnat_to_ipv4() {
+  expression("nat", [&] {
+    out_.u32(NFTA_NAT_TYPE, NFT_NAT_DNAT)
+        .u32(NFTA_NAT_FAMILY, NFPROTO_IPV4)
+        .u32(NFTA_NAT_REG_ADDR_MIN, kRegister);
+  });
 }
 
 void NftExpressions::limit(std::uint64_t packets, std::uint64_t seconds, U32 burst) {

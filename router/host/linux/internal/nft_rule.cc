@@ -47,6 +47,7 @@ class RuleReader {
   void statement();
   void counter() { out_.counter(); }
   void masquerade() { out_.masquerade(); }
+  void dnat();
   void comment_text();
   void limit();
   void log();
@@ -82,8 +83,9 @@ void RuleReader::statement() {
     string_view word;
     void (RuleReader::*read)();
   };
-  static constexpr std::array<Statement, 6> kStatements{{{"counter", &RuleReader::counter},
+  static constexpr std::array<Statement, 7> kStatements{{{"counter", &RuleReader::counter},
                                                          {"masquerade", &RuleReader::masquerade},
+                                                         {"dnat to", &RuleReader::dnat},
                                                          {"comment", &RuleReader::comment_text},
                                                          {"limit rate", &RuleReader::limit},
                                                          {"log", &RuleReader::log},
@@ -106,6 +108,12 @@ void RuleReader::statement() {
   }
   if (const NftField* field = read_nft_field(line_)) return about(*field);
   line_.refuse("unknown in a rule", line_.word());
+}
+
+void RuleReader::dnat() {
+  if (command_.family != NFPROTO_IPV4) return line_.refuse("dnat needs a table of the family ip");
+  out_.load(value(*find_nft_type("ipv4_addr")));
+  out_.dnat_to_ipv4();
 }
 
 void RuleReader::comment_text() {

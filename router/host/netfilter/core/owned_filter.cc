@@ -17,7 +17,7 @@ std::string advice_for_owned(std::string_view table, std::string_view bridge) {
   const std::string out = name + "-out";  // a policy and a zone cannot share a name
   const std::string policy = set + "--policy=" + out + " ";
   return "firewalld lets nobody else change its rules; let " + name +
-         " out by a zone of its own: " +
+         " out by a zone of its own (with Docker, see docs/docker.md instead): " +
          join({set + "--new-zone=" + name, set + "--zone=" + name + " --add-interface=" + name,
                set + "--new-policy=" + out, policy + "--add-ingress-zone=" + name,
                policy + "--add-egress-zone=ANY", policy + "--set-target=ACCEPT",

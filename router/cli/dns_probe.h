@@ -1,0 +1,28 @@
+// SPDX-License-Identifier: Apache-2.0
+// Tests whether a container's DNS queries reach weaver, as a container would: from a network
+// namespace of its own, through a bridge and this host's firewall.
+#pragma once
+
+#include <string>
+
+#include "base/ip.h"
+#include "router/cli/api.h"
+
+namespace weft::cli {
+
+struct DnsProbe {
+  std::string bridge;
+  Cidr address;  // one that no container has
+  Ipv4Addr gateway, server;
+};
+
+// Whether an answer came. An error: the test could not be set up.
+Result<bool> probe_dns(const DnsProbe& probe);
+
+// The command that lets containers' queries through this host's firewall.
+std::string firewall_rule_for(const std::string& server);
+
+// Tests the mesh's bridge with an address that is borrowed from weaver, and says the result.
+void verify_dns(const Context& context, const std::string& bridge);
+
+}  // namespace weft::cli

@@ -1,0 +1,26 @@
+// SPDX-License-Identifier: Apache-2.0
+// What `weave setup docker` looks at on this host before it changes anything. Each check returns
+// why it must not go on, with the command that fixes it; empty: it may.
+#pragma once
+
+#include <string>
+
+#include "router/cli/docker_place.h"
+
+namespace weft::cli {
+
+// A container that publishes port 53 on all addresses would not start again beside weaver.
+std::string check_port_53(const DockerClient& docker);
+
+// Docker puts the bridge into its own firewalld zone, and fails if another zone has it. That zone
+// opens the host to the mesh, which is only warned about.
+std::string check_firewalld(const Context& context, const DockerPlace& place);
+
+// Containers on Docker's other networks will ask `server` first, so they must get an answer.
+std::string check_other_networks(const Context& context, const DockerClient& docker,
+                                 const std::string& bridge, Ipv4Addr server);
+
+// Docker turns IPv6 forwarding on for a network with IPv6. Returns why that would harm this host.
+std::string ipv6_forwarding_harm();
+
+}  // namespace weft::cli

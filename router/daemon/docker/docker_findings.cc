@@ -1,0 +1,175 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "router/daemon/docker/docker_findings.h"
+
+#include <algorithm>
+#include <map>
+
+#include "base/printable.h"
+#include "base/text.h"
+#include "router/names/marks.h"
+
+namespace weft::daemon {
+namespace {
+
+constexpr std::size_t kContainersListedMax = 8;
+// From this version of its API on, Docker drops what others route to containers.
+constexpr std::uint64_t kDropsRoutedSince = 48;
+constexpr const char* kSetUpAgain = "run: weave setup docker, then restart Docker";
+
+bool lists(const std::vector<std::string>& all, const std::string& one) {
+  return std::ranges::find(all, one) != all.end();
+}
+
+void compare_network(const DockerFacts& facts, DockerFindings& out) {
+  if (!facts.docker.networks) {
+    if (facts.block) return;
+    out.problems.emplace_back(
+        "Docker was set up on this host, but weaver's state does not say which addresses it "
+        "assigns, and Docker does not answer; start Docker");
+    return;
+  }
+  const DockerNet* network = network_on(facts.docker, facts.bridge);
+  if (network == nullptr) {
+    out.problems.emplace_back(
+        facts.settings.default_bridge
+            ? "Docker's containers do not join the mesh, because Docker has not applied its new "
+              "settings; restart Docker, and with live-restore stop all containers first"
+            : "Docker has no network weave, as after docker system prune; run: weave setup docker "
+              "(or, if it is not wanted, weave setup docker --remove)");
+    return;
+  }
+  const std::string name = "Docker's network " + printable(network->name);
+  const std::string recreate =
+      "; remove its containers, then run: weave setup docker --remove && weave setup docker";
+  if (!network->block || network->block != facts.block) {
+    out.problems.push_back(name + " assigns addresses that are not reserved for it (" +
+                           (network->block ? network->block->text() : "its whole subnet") +
+                           "), so other containers may get the same" + recreate);
+  }
+  const auto is_gateway = [network](const Cidr& own) {
+    return own.addr() == network->gateway;
+  };
+  if (network->gateway && std::ranges::none_of(facts.exposed, is_gateway)) {
+    out.problems.push_back(name + " has the gateway " + network->gateway->text() +
+                           ", which this host cannot claim, so it may be another container's" +
+                           recreate);
+  }
+  for (const IpNet& subnet : network->subnets) {
+    if (subnet.family() != Family::ipv6 || subnet == facts.subnet6) continue;
+    out.problems.push_back(std::string(name)
+                               .append(" has the IPv6 subnet ")
+                               .append(subnet.text())
+                               .append(", which is not the mesh's")
+                               .append(recreate));
+  }
+  if (facts.docker.api_minor >= kDropsRoutedSince && !network->routable) {
+    out.advice.push_back("this version of Docker drops packets that are routed to " + name +
+                         ", as by BGP; see docs/docker.md, \"Docker 28 and newer\"");
+  }
+}
+
+void compare_addresses(const DockerFacts& facts, DockerFindings& out) {
+  std::map<Ipv4Addr, std::string_view> holders;
+  for (const auto& [holder, addresses] : facts.owned) {
+    for (const Cidr address : addresses)
+      holders.emplace(address.addr(), holder);
+  }
+  if (facts.block) {
+    const IpRange all = facts.block->range();
+    const auto reserved = std::ranges::count_if(holders, [&](const auto& held) {
+      return all.contains(held.first) && held.second == ipam::kReservedOwner;
+    });
+    if (const auto missing = all.size() - static_cast<std::uint32_t>(reserved); missing != 0) {
+      out.problems.push_back(
+          "Docker assigns the addresses of " + facts.block->text() + ", but " +
+          std::to_string(missing) +
+          " of them are not reserved for it, so other containers may get the same; if this "
+          "host has lost its state, run weave rmpeer with its old name; otherwise see weave status "
+          "ipam");
+    }
+  }
+  std::vector<std::string> listed;
+  for (const auto& [id, container] : facts.docker.containers) {
+    for (const Ipv4Addr address : container.addresses) {
+      const auto held = holders.find(address);
+      const bool own = held != holders.end() && held->second == id + std::string(names::kOfDocker);
+      if (own || (facts.block && facts.block->contains(address))) continue;
+      if (listed.size() < kContainersListedMax)
+        listed.push_back(printable(container.name) + " (" + address.text() + ")");
+    }
+  }
+  if (listed.empty()) return;
+  out.problems.push_back(
+      "these Docker containers have an address that is not reserved for them, and may be another "
+      "container's: " +
+      join(listed, ", ") + "; recreate them with another --ip, or without one");
+}
+
+void compare_search(const DockerFacts& facts, DockerFindings& out) {
+  const DockerSettings& settings = facts.settings;
+  const auto is_ndots = [](const std::string& option) {
+    return option.starts_with("ndots:");
+  };
+  const bool ndots = settings.options.empty() ? facts.host_search.sets_ndots
+                                              : std::ranges::any_of(settings.options, is_ndots);
+  const auto& search = settings.search.empty() ? facts.host_search.domains : settings.search;
+  if (ndots && !settings.default_bridge && !lists(search, facts.domain)) {
+    out.problems.push_back(
+        std::string("Docker's containers do not find short names of other hosts, because the "
+                    "resolver option ndots is set; ") +
+        kSetUpAgain);
+  }
+  std::vector<std::string> current = facts.host_search.domains;
+  current.push_back(facts.domain);
+  // If the list is the operator's, the host's domains do not count.
+  if (!facts.added_search.empty() && facts.added_search == settings.search &&
+      settings.search != current) {
+    out.problems.push_back(
+        std::string("Docker's containers do not have this host's current search domains; ") +
+        kSetUpAgain);
+  }
+}
+
+void compare_dns(const DockerFacts& facts, DockerFindings& out) {
+  if (facts.server.empty()) return;
+  if (facts.queries_dropped) {
+    out.problems.push_back(
+        "a firewall drops DNS queries from Docker's containers to " + facts.server +
+        " port 53, so their lookups are slow or fail; weave setup docker prints the rule to add");
+  }
+  compare_search(facts, out);
+  const auto is_fallback = [&](const std::string& server) {
+    return lists(facts.added_servers, server);
+  };
+  if (facts.added_servers.size() > 1 && !facts.host_servers.empty() &&
+      std::ranges::none_of(facts.host_servers, is_fallback)) {
+    out.advice.push_back(std::string("while weaver is stopped, Docker's containers ask DNS servers "
+                                     "that this host no longer uses; ") +
+                         kSetUpAgain);
+  }
+  for (const DockerNet& network : facts.docker.networks.value_or(std::vector<DockerNet>())) {
+    if (network.driver != "macvlan" && network.driver != "ipvlan") continue;
+    out.advice.push_back("containers on Docker's network " + printable(network.name) +
+                         " cannot reach this host, so their DNS lookups are slow; start them with "
+                         "--dns, or see --keep-dns in docs/docker.md");
+    break;
+  }
+}
+
+}  // namespace
+
+const DockerNet* network_on(const DockerState& docker, const std::string& bridge) {
+  if (!docker.networks) return nullptr;
+  const auto found = std::ranges::find(*docker.networks, bridge, &DockerNet::bridge);
+  return found == docker.networks->end() ? nullptr : &*found;
+}
+
+DockerFindings docker_findings(const DockerFacts& facts) {
+  DockerFindings out;
+  compare_network(facts, out);
+  compare_addresses(facts, out);
+  compare_dns(facts, out);
+  return out;
+}
+
+}  // namespace weft::daemon

@@ -1,0 +1,66 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "router/daemon/docker/docker_host.h"
+
+#include <filesystem>
+
+#include "base/json/json.h"
+#include "router/client/docker_files.h"
+#include "router/config/settings.h"
+#include "router/config/text_file.h"
+
+namespace weft::daemon {
+namespace {
+
+std::string small_file(std::string_view path) {
+  const auto bytes = config::read_file(std::string(path), config::kSettingsFileMax);
+  return bytes ? *bytes : std::string();
+}
+
+bool path_exists(const char* path) {
+  std::error_code error;
+  return std::filesystem::exists(path, error);
+}
+
+}  // namespace
+
+DockerSettings parse_docker_settings(std::string_view text, std::string_view bridge) {
+  const auto file = nlohmann::json::parse(text, nullptr, false);
+  if (!file.is_object()) return {};
+  const auto texts = [&file](const char* key) {
+    std::vector<std::string> out;
+    const auto list = file.find(key);
+    if (list == file.end()) return out;
+    for (const nlohmann::json& one : *list)
+      if (one.is_string()) out.push_back(one.get<std::string>());
+    return out;
+  };
+  const std::vector<std::string> named = texts("bridge");
+  return {.dns = texts("dns"),
+          .search = texts("dns-search"),
+          .options = texts("dns-opts"),
+          .default_bridge = named.size() == 1 && named.front() == bridge};
+}
+
+DockerSettings read_docker_settings(std::string_view bridge) {
+  return parse_docker_settings(small_file(docker_files::kConfiguration), bridge);
+}
+
+bool docker_is_set_up(const std::string& plugin_socket) {
+  return small_file(docker_files::kPluginSpecs[0]) == docker_files::plugin_spec(plugin_socket);
+}
+
+DockerProcess::DockerProcess(const std::string& api)
+    : usual_socket_(api == "/var/run/docker.sock" || api == "/run/docker.sock") {}
+
+bool DockerProcess::is_stopped() {
+  if (!usual_socket_) return false;
+  if (path_exists("/run/docker.pid")) {
+    wrote_pid_file_ = true;
+    return false;
+  }
+  // Some packages keep that file elsewhere.
+  return wrote_pid_file_ ||
+         (path_exists("/run/systemd/system") && !docker_files::dockerd_arguments());
+}
+
+}  // namespace weft::daemon

@@ -1,0 +1,36 @@
+// SPDX-License-Identifier: Apache-2.0
+// What this host's files and processes say about Docker, without asking it.
+#pragma once
+
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "base/ip.h"
+
+namespace weft::daemon {
+
+struct DockerSettings {
+  std::vector<std::string> dns, search, options;  // "dns", "dns-search" and "dns-opts"
+  bool default_bridge = false;                    // "bridge" is ours
+};
+
+// Of the text of daemon.json. What cannot be read is empty: Docker does not start with it. Pure.
+DockerSettings parse_docker_settings(std::string_view text, std::string_view bridge);
+DockerSettings read_docker_settings(std::string_view bridge);
+
+// Whether `weave setup docker` has pointed Docker at this socket of ours, whatever the state says.
+bool docker_is_set_up(const std::string& plugin_socket);
+
+// With systemd's socket activation, a call to a stopped Docker would start it again.
+class DockerProcess {
+ public:
+  explicit DockerProcess(const std::string& api);
+  bool is_stopped();
+
+ private:
+  bool usual_socket_;
+  bool wrote_pid_file_ = false;
+};
+
+}  // namespace weft::daemon

@@ -1,0 +1,44 @@
+// SPDX-License-Identifier: Apache-2.0
+// Holds in the allocator what Docker assigns by itself: its block of addresses, and the addresses
+// outside it that containers were given by --ip.
+#pragma once
+
+#include <functional>
+#include <set>
+#include <string>
+
+#include "router/daemon/control.h"
+#include "router/daemon/docker/docker_objects.h"
+#include "router/peer/peer.h"
+
+namespace weft::daemon {
+
+class DockerLeases {
+ public:
+  // Gets why an address was refused; empty: none was. A claim that waits for another host goes on.
+  using Done = std::function<void(const std::string& why_not)>;
+
+  // Both outlive this.
+  DockerLeases(Control& control, const peer::Peer& peer) : control_(control), peer_(peer) {}
+
+  std::optional<Cidr> free_one(unsigned prefix_len) const;
+  // Who else has an address of the block; empty: nobody.
+  std::string other_holder(Cidr block) const;
+  // Claims what is missing of it.
+  void reserve(Cidr block, Done done);
+  void release(Cidr block, const std::function<void()>& done);
+
+  void hold_gateway(Cidr gateway, Done done);
+
+  // The container is to hold these addresses and no others. `done` comes only if any are claimed.
+  void set_fixed(const std::string& id, const std::set<Ipv4Addr>& addresses, Done done);
+  std::set<std::string> containers() const;  // that hold any
+
+ private:
+  void claim(const std::string& holder, const std::vector<Cidr>& addresses, Done done);
+
+  Control& control_;
+  const peer::Peer& peer_;
+};
+
+}  // namespace weft::daemon
