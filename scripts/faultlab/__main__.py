@@ -57,8 +57,8 @@ def play(mesh: Mesh, events: list[Event], seconds: int) -> Judge:
     return judge
 
 
-def run(lab: Lab, events: list[Event], seconds: int) -> Judge:
-    mesh = Mesh(lab)
+def run(lab: Lab, events: list[Event], seconds: int, docker: bool) -> Judge:
+    mesh = Mesh(lab, docker)
     capture = f"{lab.settings.folder}/wire.pcap"
     with subprocess.Popen(netns.command(mesh.switch, "tcpdump", "-i", "br0", "-Z", "root", "-w",
                                         capture), stderr=subprocess.DEVNULL) as tcpdump:
@@ -67,6 +67,8 @@ def run(lab: Lab, events: list[Event], seconds: int) -> Judge:
         finally:
             tcpdump.terminate()
             mesh.containers.close()
+            if mesh.docker:
+                mesh.docker.close()
     with open(capture, "rb") as file:
         if CANARY in file.read():
             judge.violate("plaintext", "the switch", "it has seen the containers' text")
@@ -88,9 +90,13 @@ def main() -> int:
                                      formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--seed", type=int, default=1, help="chooses the faults (1)")
     parser.add_argument("--seconds", type=int, default=120, help="of faults (120)")
+    parser.add_argument("--docker", action="store_true",
+                        help="also run Docker on one host, and restart and prune it")
     parser.add_argument("--dry-run", action="store_true", help="only print the schedule")
     options = parser.parse_args()
     events = schedule.make(options.seed, options.seconds)
+    if options.docker:
+        events = schedule.with_docker(events, options.seed, options.seconds)
     if options.dry_run:
         print(*events, sep="\n")
         return 0
@@ -101,7 +107,7 @@ def main() -> int:
     Lab(settings).down()
     lab = Lab(settings)
     try:
-        judge = run(lab, events, options.seconds)
+        judge = run(lab, events, options.seconds, options.docker)
         logs = keep_logs(lab, options.seed) if any(judge.violations.values()) else ""
     finally:
         lab.down()

@@ -3,9 +3,10 @@
 import contextlib
 import itertools
 import re
+import subprocess
 import time
 
-from . import schedule
+from . import docker, schedule
 from .mesh import Mesh
 from .schedule import HOSTS
 
@@ -51,6 +52,8 @@ class Judge:
             if live[a].address == live[b].address:
                 self.violate("addresses", f"h{a} and h{b}", live[a].address)
             self._look_at_pair(a, b, max(live[a].since, live[b].since))
+        if mesh.docker and mesh.docker.address in (one.address for one in live.values()):
+            self.violate("addresses", "Docker's container", mesh.docker.address)
         if time.monotonic() > self._names_seen + STATUS_SECONDS:
             self._names_seen = time.monotonic()
             for number in running:
@@ -58,9 +61,19 @@ class Judge:
 
     def all_talk(self) -> bool:
         answered = self._mesh.containers.answered
-        return len(self._mesh.containers.live) == len(HOSTS) and all(
+        return self._docker_is_reached() and len(self._mesh.containers.live) == len(HOSTS) and all(
             time.monotonic() - answered.get((source, target), 0) < 1
             for source, target in itertools.permutations(HOSTS, 2))
+
+    def _docker_is_reached(self) -> bool:
+        """By its name, from another host."""
+        mesh = self._mesh
+        if not mesh.docker:
+            return True
+        address = mesh.docker.address
+        ping = mesh.hosts[1].command("ping", "-c1", "-W1", address)
+        return (bool(address) and mesh.weave(1, "dns-lookup", docker.NAME).stdout.strip() == address
+                and subprocess.run(ping, capture_output=True, check=False).returncode == 0)
 
     def problems(self, number: int) -> str:
         """What a failing `weave status --check` prints; empty if it succeeds."""

@@ -12,14 +12,15 @@ from netlab.lab import Lab
 
 from . import schedule, shim
 from .containers import Containers
-from .schedule import HOSTS, Fault
+from .docker import DockerHost
+from .schedule import DOCKER_HOST, HOSTS, Fault
 
 NAMES = 100  # enough for gossip messages that fill a TCP segment
 BLACK_HOLE_MTU = 1400
 
 
 class Mesh:
-    def __init__(self, lab: Lab) -> None:
+    def __init__(self, lab: Lab, docker: bool) -> None:
         self.lab = lab
         self.switch = f"{lab.settings.prefix}sw"
         self.active: list[Fault] = []
@@ -39,6 +40,7 @@ class Mesh:
         self._names = {n: self.weave(n, "report", "-f", "/Router/Name").stdout.strip()
                        for n in HOSTS}
         self.containers = Containers(self.hosts, lab.settings.bin, lab.settings.prefix)
+        self.docker = DockerHost(self.hosts[DOCKER_HOST], lab.settings.bin) if docker else None
 
     def weave(self, number: int, *words: str) -> subprocess.CompletedProcess[str]:
         return subprocess.run(self.hosts[number].command(f"{self.lab.settings.bin}/weave", *words),
@@ -49,6 +51,8 @@ class Mesh:
         return underlay.address(number + 100 * moved)
 
     def apply(self, fault: Fault) -> None:
+        if fault.kind in schedule.OF_DOCKER:
+            return self._disturb_docker(fault.kind)
         if fault.kind == "reboot":
             self.apply(Fault("power-off", fault.hosts))
             time.sleep(1)
@@ -65,6 +69,16 @@ class Mesh:
         self._filter()
         for number in fault.hosts:
             self._switch(fault.kind, number, False)
+        self.changed = time.monotonic()
+
+    def _disturb_docker(self, kind: str) -> None:
+        if not self.docker or DOCKER_HOST in schedule.having(self.active, schedule.NO_CONTAINER):
+            return
+        if kind == "docker-prune":
+            self.docker.prune()
+        else:
+            self.docker.stop()
+            self.docker.start()
         self.changed = time.monotonic()
 
     def _switch(self, kind: str, number: int, on: bool) -> None:
@@ -102,6 +116,8 @@ class Mesh:
         if kind not in schedule.NO_CONTAINER:
             return
         self.containers.stop(number)
+        if self.docker and number == DOCKER_HOST:
+            self.docker.stop()
         netns.sh("ip", "-n", host.ns, "link", "del", "weave", check=False)
         netns.sh(*netns.command(host.ns, "nft", "flush", "ruleset"))
         for path in glob.glob(f"{host.folder}/weft.db*") if kind == "wiped-disk" else ():
@@ -116,6 +132,8 @@ class Mesh:
             threading.Thread(target=self._remove_peer, args=(helper, self._names[number]),
                              daemon=True).start()
         self.containers.start(number)
+        if self.docker and number == DOCKER_HOST and kind in schedule.NO_CONTAINER:
+            self.docker.start()
 
     def _remove_peer(self, number: int, name: str) -> None:
         """As an operator does it: once the rest of the mesh is together, so that no two parts

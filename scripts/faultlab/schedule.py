@@ -8,6 +8,8 @@ HOSTS = (1, 2, 3, 4, 5)
 ACTIVE_MAX = 3
 # Over as soon as they have happened.
 INSTANT = ("reboot", "flushed-rules", "new-container")
+OF_DOCKER = ("docker-restart", "docker-prune")
+DOCKER_HOST = 3
 # A host has one of these at a time: weaver cannot start on a disk that stalls.
 OF_THE_MACHINE = ("kill", "power-off", "wiped-disk", "stalled-disk", "full-disk", "clock-jump",
                   *INSTANT)
@@ -61,6 +63,15 @@ def make(seed: int, seconds: int) -> list[Event]:
         at += dice.choice((1, 3, 7, 15, 15, 18))
     active.sort(key=lambda fault: fault.kind == "wiped-disk")
     return events + [Event(seconds, fault, True) for fault in active]
+
+
+def with_docker(events: list[Event], seed: int, seconds: int) -> list[Event]:
+    """Adds faults of Docker, in turn. A seed has the same other faults with and without them."""
+    dice = random.Random(f"docker {seed}")
+    times = sorted(dice.sample(range(2, seconds - 5), max(2, seconds // 30)))
+    added = [Event(at, Fault(OF_DOCKER[(seed + turn) % 2], (DOCKER_HOST,)), False)
+             for turn, at in enumerate(times)]
+    return sorted(events + added, key=lambda event: event.at)
 
 
 def _new_fault(dice: random.Random, active: list[Fault]) -> Fault:

@@ -140,6 +140,16 @@ class Package(unittest.TestCase):
         self.assertLess(away, 10)  # a fraction of a second, unless the machine is busy
         self.host.sh("ping -c 1 -w 10 $(weave ps c1 | grep -o '10[0-9.]*' | head -1)")
 
+    def test_2b_a_restart_fails_no_lookup(self):
+        server = re.search(r"10\.\d+\.\d+\.\d+", self.host.sh("weave setup"))[0]
+        said = self.host.sh(
+            f"mkdir -p /etc/netns/c1; echo 'nameserver {server}' >/etc/netns/c1/resolv.conf;"
+            "(for _ in 1 2 3; do systemctl restart weaver; sleep 1; done; touch restarted) &"
+            "ip netns exec c1 timeout 60 sh -c 'until [ -e restarted ]; do "
+            "getent hosts c1.weave.local >/dev/null && echo found || echo failed; done'; wait;"
+            "rm -r /etc/netns")
+        self.assertEqual(set(said.split()), {"found"})
+
     @unittest.skipUnless(RELEASED, "no WEFT_RELEASED_DEB")
     def test_3_back_to_the_version_before_and_forward_again(self):
         addresses = self.host.sh("weave ps")
@@ -147,6 +157,7 @@ class Package(unittest.TestCase):
             self.host.sh(f"{APT} install --reinstall ./{deb}.deb; systemctl restart weaver")
             self.serving()
             self.assertEqual(self.host.sh("weave ps"), addresses)
+            self.assertNotIn("no names are answered", self.host.sh("weave status"))
 
     def test_4_removing_stops_it_and_says_what_stays(self):
         pid = self.serving()

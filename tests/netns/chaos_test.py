@@ -7,4 +7,4 @@ from harness import ROOT
 
 SEED = "1"
 
-os.execv(f"{ROOT}/scripts/chaos", ["chaos", "--seed", SEED])
+os.execv(f"{ROOT}/scripts/chaos", ["chaos", "--seed", SEED, "--docker"])

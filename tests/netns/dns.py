@@ -1,16 +1,19 @@
 # SPDX-License-Identifier: Apache-2.0
 """A DNS client that sees each answer as it is, and servers that answer as a test wants. They share
 no code with the product."""
+import collections
 import contextlib
 import os
 import socket
 import struct
 import threading
+import time
 
 from harness import netns
 
 TYPES = {"A": 1, "SOA": 6, "PTR": 12, "AAAA": 28}
 NAMES = {number: name for name, number in TYPES.items()}
+SO_RCVBUFFORCE = 33
 RCODES = {0: "NOERROR", 2: "SERVFAIL", 3: "NXDOMAIN", 5: "REFUSED"}
 
 
@@ -124,3 +127,57 @@ def serving(ns, address, value):
             netns.inside(ns, lambda: socket.socket(socket.AF_INET, socket.SOCK_DGRAM)
                          .sendto(b"", (address, 53)))
             thread.join(5)
+
+
+@contextlib.contextmanager
+def site(ns, address, names, delay=0.0):
+    """A server that knows `names`, name → IPv4 address, and says NXDOMAIN to others after `delay`
+    seconds. "*" stands for any first label. Yields the names that it is asked for."""
+    made = netns.inside(ns, lambda: socket.socket(socket.AF_INET, socket.SOCK_DGRAM))
+    made.setsockopt(socket.SOL_SOCKET, SO_RCVBUFFORCE, 8 << 20)
+    made.bind((address, 53))
+    asked, due, over = [], collections.deque(), threading.Event()
+
+    def answer(message):
+        name, end = _read_name(message, 12)
+        asked.append(name := name.rstrip(".").lower())
+        value = names.get(name) or names.get("*." + name.partition(".")[2])
+        record = b""
+        if value and message[end + 1] == TYPES["A"]:
+            record = b"\xc0\x0c" + struct.pack(">HHIH", 1, 1, 60, 4) + socket.inet_aton(value)
+        return (message[:2] + struct.pack(">5H", 0x8180 if value else 0x8183, 1, bool(record), 0, 0)
+                + message[12:end + 4] + record)
+
+    def work():
+        while not over.is_set():
+            made.settimeout(max(due[0][0] - time.monotonic(), 0.001) if due else 0.1)
+            with contextlib.suppress(OSError):
+                message, client = made.recvfrom(4096)
+                due.append((time.monotonic() + delay, answer(message), client))
+            while due and due[0][0] <= time.monotonic():
+                with contextlib.suppress(OSError):
+                    made.sendto(*due.popleft()[1:])
+
+    thread = threading.Thread(target=work, daemon=True)
+    thread.start()
+    try:
+        yield asked
+    finally:
+        over.set()
+        thread.join(5)
+        made.close()
+
+
+def ask_many(ns, server, names, seconds=10):
+    """Sends all queries at once, and none again; returns the answers that have come."""
+    with netns.inside(ns, lambda: socket.socket(socket.AF_INET, socket.SOCK_DGRAM)) as made:
+        made.setsockopt(socket.SOL_SOCKET, SO_RCVBUFFORCE, 8 << 20)
+        made.settimeout(seconds)
+        made.connect((server, 53))
+        for name, kind in names:
+            made.send(question(name, kind))
+        answers = []
+        with contextlib.suppress(TimeoutError):
+            while len(answers) < len(names):
+                answers.append(Answer(made.recv(65536)))
+        return answers

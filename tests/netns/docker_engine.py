@@ -1,120 +1,32 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Docker as Debian has it, unpacked for the tests and never installed, on a host of the lab. The
-host gets a /etc of its own, and Docker is told nothing but by the files there.
-
-WEFT_DOCKER=trixie takes the Docker of that Debian, and its docker-compose."""
+"""The lab's Docker, with checks that it and its containers come up."""
 import os
-import shutil
-import subprocess
+import sys
 
-from harness import wait_for  # sets the path by which the next two are found
-import roots
-from netlab.netns import LabError
-from runtimes import BUSYBOX
+from harness import wait_for  # sets the path by which the next one is found
+from netlab.dockerd import IMAGE, SOCKET, Dockerd, programs
+from runtimes import missing
 
-SOCKET = "/var/run/docker.sock"
-IMAGE = "weft-test"
-APPLETS = ("sh", "httpd", "nslookup", "ping", "sleep", "wget")
-# The kernel refuses an upper folder on an overlay, as a container's disk is one.
-OWN_ETC = """
-mkdir -p /run/etc && mount -t tmpfs tmpfs /run/etc && mkdir /run/etc/upper /run/etc/work
-mount -t overlay overlay -o lowerdir=/etc,upperdir=/run/etc/upper,workdir=/run/etc/work /etc
-rm -rf /etc/docker /etc/resolv.conf
-"""
+__all__ = ["IMAGE", "SOCKET", "Docker", "programs", "require"]
 
 
-PROGRAMS = ("docker.io", "containerd", "runc", "tini")
+def require(test, *more):
+    """Ends a test on a machine that lacks what Docker or the test needs."""
+    if why := missing("busybox", "iptables", "curl", *more):
+        print(f"{'FAIL' if os.environ.get('CI') else 'SKIP'}: {test}: {why}")
+        sys.exit(0)
 
 
-def programs():
-    release = os.environ.get("WEFT_DOCKER")
-    if not release:
-        return roots.unpacked(*PROGRAMS)
-    return roots.made(f"docker-{release}", lambda root: _unpack(release, root))
-
-
-def _unpack(release, root):
-    """Another Debian's run here, save runc, which wants a newer glibc than this one's."""
-    packages = " ".join({*PROGRAMS, "docker-cli", "docker-compose"} - {"runc"})
-    with roots.layer(roots.debian(release)) as top:
-        shutil.copy("/etc/resolv.conf", f"{top}/etc/resolv.conf")
-        subprocess.run(["chroot", top, "sh", "-ec", "apt-get -qq update; mkdir /debs; cd /debs; "
-                        f"apt-get -qq -o APT::Sandbox::User=root download {packages}"], check=True)
-        for name in os.listdir(f"{top}/debs"):
-            subprocess.run(["dpkg-deb", "-x", f"{top}/debs/{name}", root], check=True)
-    shutil.copy(f"{roots.unpacked(*PROGRAMS)}/usr/sbin/runc", f"{root}/usr/sbin/runc")
-
-
-class Docker:
-    def __init__(self, host, bin_dir):
-        self.host = host
-        root = programs()
-        path = f"{bin_dir}:{root}/usr/bin:{root}/usr/sbin:{os.environ['PATH']}"
-        self.environment = dict(os.environ, PATH=path, DOCKER_HOST=f"unix://{SOCKET}",
-                                DOCKER_CONFIG=host.folder, WEFT_CONFIG="/nonexistent")
-        self.run("sh", "-ec", OWN_ETC)
-
-    def run(self, *argv, check=True, seconds=60, **variables):
-        """A command on the host: (exit code, stdout, stderr)."""
-        done = subprocess.run(self.host.command(*argv), capture_output=True, text=True,
-                              timeout=seconds, check=False, stdin=subprocess.DEVNULL,
-                              env=dict(self.environment, **variables))
-        if check and done.returncode != 0:
-            raise LabError(f"{self.host.name}: {' '.join(argv)}: {done.stderr}{done.stdout}")
-        return done.returncode, done.stdout, done.stderr
-
-    def docker(self, *words, check=True):
-        return self.run("docker", *words, check=check)[1].strip()
-
-    def weave(self, *words):
-        return self.run("weave", *words, check=False)
-
-    def read(self, path):
-        """With the line ends that it has; "" if there is no such file."""
-        done = subprocess.run(self.host.command("cat", path), capture_output=True, timeout=10,
-                              check=False)
-        return done.stdout.decode()
-
-    def write(self, path, text):
-        self.run("sh", "-c", 'mkdir -p "$(dirname "$1")" && printf %s "$2" >"$1"', "sh", path, text)
-
+class Docker(Dockerd):
     def start(self, statement):
-        """dockerd, as its unit would start it; a check that it answers soon."""
-        with open(f"{self.host.folder}/dockerd.log", "a", encoding="utf-8") as log:
-            subprocess.Popen(self.host.command("dockerd", "-H", f"unix://{SOCKET}",
-                                               "--storage-driver", "vfs"),
-                             env=self.environment, stdin=subprocess.DEVNULL, stdout=log, stderr=log)
-        if not wait_for(f"{self.host.name}: {statement}", 30,
-                        lambda: self.run("docker", "version", check=False)[0] == 0):
-            with open(log.name, encoding="utf-8", errors="replace") as file:
+        self.launch()
+        if not wait_for(f"{self.host.name}: {statement}", 30, self.answers):
+            with open(self.log, encoding="utf-8", errors="replace") as file:
                 print("".join(file.readlines()[-15:]))
-
-    def stop(self, signal="TERM"):
-        """Its shims and what they hold live on after a KILL, as they do elsewhere."""
-        self.run("sh", "-c", f'pid=$(cat /run/docker.pid) && kill -{signal} $pid && '
-                             'while kill -0 $pid 2>/dev/null; do sleep 0.05; done')
 
     def restart(self, statement, signal="TERM"):
         self.stop(signal)
         self.start(statement)
-
-    def serve(self, name, *options):
-        """A container that lives until it is ended, and ends at once then."""
-        self.docker("run", "-d", "--name", name, "--stop-signal", "KILL", *options, IMAGE, "sleep",
-                    "1000")
-
-    def make_image(self):
-        folder = f"{self.host.folder}/image"
-        os.makedirs(f"{folder}/bin", exist_ok=True)
-        shutil.copy(BUSYBOX, f"{folder}/bin/busybox")
-        for applet in APPLETS:
-            if not os.path.lexists(f"{folder}/bin/{applet}"):
-                os.symlink("busybox", f"{folder}/bin/{applet}")
-        self.run("sh", "-c", f"tar -C {folder} -c . | docker import - {IMAGE}")
-
-    def address(self, name, network="weave"):
-        place = f'(index .NetworkSettings.Networks "{network}").IPAddress'
-        return self.docker("inspect", "-f", f"{{{{{place}}}}}", name)
 
     def wait_up(self, statement, name, seconds):
         return wait_for(statement, seconds, lambda: self.docker(

@@ -6,13 +6,11 @@ import ipaddress
 import json
 import os
 import re
-import sys
 import time
 
 import dns
-from docker_engine import IMAGE, Docker
+from docker_engine import IMAGE, Docker, require
 from harness import PREFIX, ROOT, check, main, running, state, wait_for
-from runtimes import missing
 
 CONFIG = "/etc/docker/daemon.json"
 UNIT = "/etc/systemd/system/docker.service.d/50-weave.conf"
@@ -134,6 +132,7 @@ def compose(one, two):
     up = one.run("docker-compose", "-f", "/run/demo/compose.yaml", "up", "-d", check=False)
     wait_for("compose: a service is found by its name and alias on the other host", 2,
              lambda: found(two, "web") == found(two, "www") == [one.address("demo-web-1")])
+    check("compose: and by a name with its project", found(two, "demo-web") == found(two, "web"))
     down = one.run("docker-compose", "-f", "/run/demo/compose.yaml", "down", "-t0", check=False)
     check("compose: up and down", up[0] == down[0] == 0, up[2] + down[2])
 
@@ -192,6 +191,9 @@ def scripts_of_weave(one):
                               DOCKER_HOST="unix:///var/run/weave/weave.sock")
     check("eval $(weave env): the client talks to Docker", code == 0 and "CONTAINER" in out
           and said.count("\n") == 1, out + said)
+    code, _, said = one.weave("hide")
+    check("hide is refused while the address is Docker's gateway",
+          code == 1 and "weave setup docker --remove" in said, said)
     code, _, said = one.weave("reset")
     check("reset is refused while Docker gives out addresses", code == 1
           and "weave setup docker --remove" in said and "weave" in one.run("ip", "link")[1], said)
@@ -256,9 +258,7 @@ def containers():
         by_default(one, two)
 
 
-if why := missing("busybox", "iptables", "curl"):
-    print(f"{'FAIL' if os.environ.get('CI') else 'SKIP'}: docker: {why}")
-    sys.exit(0)
+require("docker")
 if "WEFT_DOCKER" not in os.environ:
     print("SKIP: docker: a newer one than this Debian's: WEFT_DOCKER=trixie")
 main(containers)

@@ -190,7 +190,8 @@ def mesh_options():
             invitation, line = invite_from("h1")
             code, out, err = weave(host, *line)
             invitation.communicate(timeout=30)
-            check(f"{how} joins a mesh with other options", code == 0 and "joined" in out, out + err)
+            check(f"{how} joins a mesh with other options", code == 0 and "joined" in out,
+                  out + err)
             weave(host, "stop")
             weave(host, "launch", "--nickname", f"$({host})")
             wait_for(f"{how} is connected after a restart", 15, connected(host))

@@ -218,6 +218,25 @@ def other_servers():
     check("questions are counted", metric("h1", 'weft_dns_queries_total{result="forwarded"}') == 1)
 
 
+def parallel_lookups():
+    queries = [(f"n{number}.example.test", kind) for number in range(500) for kind in ("A", "AAAA")]
+    with dns.site(H1, "127.0.0.2", {"*.example.test": "192.0.2.80"}, 0.05):
+        got = Counter(answer.rcode for answer in dns.ask_many(FIRST, server("h1"), queries))
+    check("500 lookups at once succeed, with an upstream that takes 50 ms",
+          got == {"NOERROR": len(queries)}, str(got))
+
+
+def limits():
+    code, said = state().host("h1").http("PUT", f"/name/long/10.32.9.8?fqdn={'x' * 64}")
+    check("a label of 64 characters is refused", code == 400 and "63" in said, f"{code} {said}")
+    on("h1", "curl", "-s", "-Z", "-X", "PUT", "127.0.0.1:6784/name/c[1-4096]/10.100.0.1?fqdn=full")
+    said = weave("h1", "attach", THIRD)[2] + weave("h1", "status", "--check")[2]
+    check("at the limit of names, attach and the status say so",
+          "no name is given: there are too many" in said and "were refused" in said, said)
+    weave("h1", "detach", THIRD)
+    state().host("h1").http("DELETE", "/name?fqdn=full")
+
+
 def taken_port():
     host = state().host("h2")
     weave("h2", "dns-add", "10.32.9.7", "-h", "theirs")
@@ -261,7 +280,11 @@ def programs():
         os.environ["PATH"] = f"{folder}:{os.environ['PATH']}"
         for host in ("h1", "h2"):
             os.environ[f"WEFT_LAB_WEAVER_{host}"] = f"{folder}/weaver"
-        yield folder
+        try:
+            yield folder
+        finally:
+            for host in ("h1", "h2"):
+                del os.environ[f"WEFT_LAB_WEAVER_{host}"]
 
 
 def names():
@@ -280,11 +303,30 @@ def names():
             other_servers()
             check("idle: under 20 MB", resident_mb("h1") < 20, f"{resident_mb('h1'):.1f} MB")
             taken_port()
+            parallel_lookups()
+            limits()
             undo()
         finally:
             for ns in (FIRST, SECOND, THIRD):
                 netns.delete(ns)
 
 
+def relay_restarts():
+    """h2 and h3 reach each other through h1. More names than one host broadcasts."""
+    with running("--hosts", "3", "--topology", "star", "--", "--dns"):
+        on("h3", "curl", "-s", "-Z", "-X", "PUT",
+           "127.0.0.1:6784/name/c[1-300]/10.100.0.1?fqdn=web")
+        at = server("h2")
+        wait_for("relay: the names arrive", 10, lambda: len(entries("h2")) == 1
+                 and metric("h2", "weave_dns_entries") == 300)
+        lab("stop", "h1")
+        wait_for("relay: h2 has dropped them", 15, lambda: metric("h2", "weave_dns_entries") == 0)
+        check("relay: but still answers them",
+              dns.ask(f"{PREFIX}p2", at, "web").values() == ["10.100.0.1"])
+        lab("start", "h1")
+        wait_for("relay: they are back at once", 8,
+                 lambda: metric("h2", "weave_dns_entries") == 300)
+
+
 if __name__ == "__main__":
-    main(names)
+    main(names, relay_restarts)

@@ -61,8 +61,8 @@ def containers(one, two):
         check(f"{name} reaches {other} by its name", pings(host, name, other))
     resolv = one.podman("exec", "a", "/bin/busybox", "cat", "/etc/resolv.conf")
     server = one.host.http("GET", "/dns-address")[1]
-    check("resolv.conf has our domain, and our server first", "search weave.local\n" in resolv
-          and resolv.index("nameserver") == resolv.index(f"nameserver {server}\n"), resolv)
+    check("resolv.conf has our domain, and our server alone", "search weave.local\n" in resolv
+          and resolv.count("nameserver") == 1 and server in resolv.split(), resolv)
     asked = two.serve("asked", "--ip", "10.32.77.7", "--mac-address", "0e:11:22:33:44:55")
     check("an address that is asked for is given", asked == "10.32.77.7", asked)
     two.podman("rm", "-f", "-t0", "asked")

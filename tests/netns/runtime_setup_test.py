@@ -6,7 +6,7 @@ import os
 import subprocess
 
 from harness import check, main, running, state
-from docker_engine import OWN_ETC  # which wants the path that harness sets
+from netlab.dockerd import OWN_ETC  # which wants the path that harness sets
 from runtimes import missing
 
 CONFIG, NETWORK = "/etc/nerdctl/nerdctl.toml", "/etc/cni/net.d/10-weave.conflist"
@@ -59,7 +59,7 @@ def nerdctl():
         server = one.host.http("GET", "/dns-address")[1]
         config = one.read(CONFIG)
         check("containers ask weaver for names, then the host's own server", code == 0
-              and f'dns = ["{server}", "192.0.2.53"]\ndns_search = ["weave.local"]\n' in config
+              and f'dns = ["{server}", "192.0.2.53"]\n' in config and "dns_search" not in config
               and config.endswith(BEFORE), out + said + config)
         check("the network and the plugin are where nerdctl looks",
               '"name": "weave"' in one.read(NETWORK) and one.run("test", "-x", LINK)[0] == 0)
