@@ -300,7 +300,7 @@ class AddOperation {
   Outcome<> unguard() {
     record_.guard.reset();
     write_record();
-    if (auto ok = sweep_guards(); !ok) return ok;
+    if (auto ok = drop_guard(record_.host_link); !ok) return ok;
     return guard_container(call_);
   }
 

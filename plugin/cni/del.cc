@@ -133,7 +133,8 @@ Outcome<> del(const Call& call) {
     found = addresses_of(call, record);
     if (auto ok = unplug(call, record, call.env.netns); !ok) return ok.fault();
     withdraw_policies(call, record);
-    if (auto ok = sweep_guards(); !ok) return ok.fault();
+    const std::string host_link = record ? record->host_link : host_link_of(call.attachment());
+    if (auto ok = drop_guard(host_link); !ok) return ok.fault();
     if (is_container(call.env.netns)) pass_on_default_route(call);
   }
   const bool delegated = call.role == Role::network && call.conf.ipam.delegated();

@@ -18,6 +18,7 @@ Outcome<> collect(const Call& call, const AttachmentRecord& record, const Deadli
     // Use the host's end alone: the namespace's path may lead to another container by now.
     if (auto ok = unplug(call, record, ""); !ok) return ok;
     withdraw_policies(call, record);
+    if (auto ok = drop_guard(record.host_link); !ok) return ok;
   }
   if (!record.ident.empty()) {
     if (auto ok = release_or_queue(call, record.ident, deadline); !ok) return ok;
@@ -59,7 +60,6 @@ Outcome<> gc(const Call& call) {
     if (!mine || call.conf.valid_attachments->contains(record.attachment)) continue;
     keep_first(collect(call, record, deadline));
   }
-  if (call.role == Role::network) keep_first(sweep_guards());
   keep_first(ask_delegate(call, deadline.left(call.timeouts.delegate)));
   catch_up(call);
   call.state.sweep();

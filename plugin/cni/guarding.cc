@@ -67,12 +67,12 @@ Outcome<> leave_unguarded(const std::string& host_link) {
                  nft ? nft->last_message() : "");
 }
 
-Outcome<> sweep_guards() {
+Outcome<> drop_guard(const std::string& host_link) {
   auto nft = net::Nft::open();
-  auto swept = nft ? net::sweep_guards(*nft) : Result<>(nft.error());
-  if (!swept && !impossible_here(swept.error())) {
+  auto gone = nft ? net::unguard_if_gone(*nft, host_link) : Result<>(nft.error());
+  if (!gone && !impossible_here(gone.error())) {
     return Fault{FaultCode::try_again,
-                 "removing the rules against spoofing: " + to_string(swept.error()),
+                 "removing the rules against spoofing: " + to_string(gone.error()),
                  nft ? nft->last_message() : ""};
   }
   return {};

@@ -13,9 +13,9 @@ namespace weft::cni {
 Outcome<> guard_container(const Call& call, const AttachmentRecord* own = nullptr);
 // Removes the rules for this host's end.
 Outcome<> leave_unguarded(const std::string& host_link);
-// Removes the rules of interfaces that are gone, and the addresses they added to others of the
-// container. A kernel without support for such rules is a success: it has none.
-Outcome<> sweep_guards();
+// Removes the rules of an interface that is gone. A kernel without support for such rules is a
+// success: it has none.
+Outcome<> drop_guard(const std::string& host_link);
 // CHECK: verifies that the rules exist, and allow these addresses and no others.
 Outcome<> check_guard(const Call& call, const AttachmentRecord& record, MacAddr mac);
 

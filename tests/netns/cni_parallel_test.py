@@ -102,7 +102,9 @@ def at_once(host, bin_dir):
               len(during.links) == len(before.links) + AT_ONCE
               and during.elements == before.elements + 3 * AT_ONCE,
               f"{len(during.links)} links, {during.elements} elements")
+        start = time.monotonic()
         list(pool.map(lambda c: pod.call(host, bin_dir, "DEL", *c), containers))
+        print(f"{AT_ONCE} DELs: {time.monotonic() - start:.1f} s", flush=True)
     with concurrent.futures.ThreadPoolExecutor(8) as pool:
         list(pool.map(lambda c: netns.delete(c[1]), containers))
     settle(host, before, "at once: DEL of all leaves nothing")

@@ -237,25 +237,18 @@ Result<bool> unguard_pod(Nft& nft, std::string_view host_name) {
   return was_there;
 }
 
-Result<> sweep_guards(Nft& nft) {
+Result<> unguard_if_gone(Nft& nft, const std::string& host_name) {
   const auto listing = list_guard_table(nft);
   if (!listing) return listing.error();
-  const GuardTable table = read_guard_table(*listing);
-  if (table.guards.empty()) return {};
   auto nl = Netlink::open();
   if (!nl) return nl.error();
-  // Links are listed after the guards, since a container's interface is made before its guard.
-  const auto links = list_links(*nl);
-  if (!links) return links.error();
-  for (const PodGuard& guard : table.guards) {
-    const bool there = std::any_of(links->begin(), links->end(),
-                                   [&](const Link& link) { return link.name == guard.host_name; });
-    if (there) continue;
-    // Deletes only the guard that we saw: if it has changed meanwhile, somebody is working on it.
-    auto gone = change(nft, *listing, guard.host_name, nullptr);
-    if (!gone && gone.error().code != Errc::not_found) return gone;
-  }
-  return {};
+  // The link is looked for after the guards, since an interface is made before its guard.
+  const auto link = find_link(*nl, host_name);
+  if (link) return {};
+  if (link.error().code != Errc::not_found) return link.error();
+  // Deletes only the guard that we saw: if it has changed meanwhile, somebody is working on it.
+  auto gone = change(nft, *listing, host_name, nullptr);
+  return gone || gone.error().code == Errc::not_found ? Result<>() : gone;
 }
 
 Result<> remove_guards(Nft& nft) {

@@ -62,8 +62,9 @@ Result<> guard_pod(Nft& nft, const PodGuard& guard,
                    const std::function<std::vector<PodGuard>()>& others);
 // False: there was none.
 Result<bool> unguard_pod(Nft& nft, std::string_view host_name);
-// Removes the guards of host's ends that no longer exist, for whatever reason.
-Result<> sweep_guards(Nft& nft);
+// The same in one transaction, unless an interface has that name: it would be another container's.
+// Guards of interfaces that vanish without a DEL are removed by weaver.
+Result<> unguard_if_gone(Nft& nft, const std::string& host_name);
 // Absent is a success.
 Result<> remove_guards(Nft& nft);
 

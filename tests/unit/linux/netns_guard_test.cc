@@ -81,15 +81,16 @@ TEST_CASE("pod guard: kernel: a flushed table is made again, with everybody's gu
   }
 }
 
-TEST_CASE("pod guard: kernel: a sweep removes those whose interface is gone, and no other") {
+TEST_CASE("pod guard: kernel: one whose interface is gone is removed, and no other") {
   if (!can_make_namespaces()) return;
   Host host;
-  REQUIRE(sweep_guards(host.nft));
+  REQUIRE(unguard_if_gone(host.nft, "vethwepl2"));
   REQUIRE(make_link(host.nl, "vethwepl1"));
   for (std::uint32_t n : {1U, 2U, 3U})
     REQUIRE(guard_pod(host.nft, guard("vethwepl" + std::to_string(n), n), none));
-  REQUIRE(sweep_guards(host.nft));
-  CHECK(host.guards() == std::vector{guard("vethwepl1", 1)});
+  for (const char* name : {"vethwepl1", "vethwepl2"})
+    REQUIRE(unguard_if_gone(host.nft, name));
+  CHECK(host.guards() == std::vector{guard("vethwepl1", 1), guard("vethwepl3", 3)});
 }
 
 TEST_CASE("pod guard: names that would leave their quotes are refused") {
