@@ -62,6 +62,26 @@ Result<MeshReport> parse_report(std::string_view text) {
   return report;
 }
 
+std::set<PeerName> cluster_peers(const MeshReport& report, const PeerList& list,
+                                 const std::set<std::string>& nodes) {
+  std::set<PeerName> out;
+  std::set<std::string_view> taken;
+  for (const ListedPeer& listed : list.peers) {
+    if (const auto peer = PeerName::parse(listed.peer_name)) out.insert(*peer);
+    taken.insert(listed.node_name);
+  }
+  // Two peers of one name may be of two clusters, and it is not known which is ours.
+  std::map<std::string_view, std::size_t> named;
+  for (const auto& [peer, nickname] : report.alive)
+    ++named[nickname];
+  for (const auto& [peer, nickname] : report.alive) {
+    if (nodes.contains(nickname) && !taken.contains(nickname) && named[nickname] == 1) {
+      out.insert(peer);
+    }
+  }
+  return out;
+}
+
 std::map<PeerName, Departed> departed_peers(const MeshReport& report, const PeerList& list,
                                             const std::set<std::string>& nodes) {
   std::set<std::string> served;  // nodes on which a peer of the mesh runs

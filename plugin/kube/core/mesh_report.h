@@ -39,6 +39,11 @@ struct Departed {
   bool listed = false;      // in the list of peers
   friend bool operator==(const Departed&, const Departed&) = default;
 };
+// The peers that run or ran on a node of this cluster: the listed ones, and live ones that are
+// named after a node which no listed peer has, as when the list is full. Other peers are standalone
+// hosts or another cluster's nodes, which may be offline for any time.
+std::set<PeerName> cluster_peers(const MeshReport& report, const PeerList& list,
+                                 const std::set<std::string>& nodes);
 // Returns owners and listed peers, minus those whose node exists. A dead peer with an unknown host
 // may belong to any node that has no peer, so it has departed only when there is no such node.
 std::map<PeerName, Departed> departed_peers(const MeshReport& report, const PeerList& list,

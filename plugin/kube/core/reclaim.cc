@@ -106,7 +106,12 @@ void Reclaim::evaluate(TimePoint now, Effects& out) {
 }
 
 void Reclaim::watch_departed(TimePoint now) {
+  std::erase_if(ours_, [this](PeerName peer) {
+    return !report_->owners.contains(peer) && !report_->alive.contains(peer);
+  });
+  ours_.merge(cluster_peers(*report_, list_, nodes_));
   auto departed = departed_peers(*report_, list_, nodes_);
+  std::erase_if(departed, [this](const auto& entry) { return !ours_.contains(entry.first); });
   std::erase_if(watched_, [&](const auto& entry) { return !departed.contains(entry.first); });
   for (auto& [peer, state] : departed) {
     auto [at, fresh] = watched_.try_emplace(

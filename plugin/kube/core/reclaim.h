@@ -137,6 +137,7 @@ class Reclaim {
   std::string listed_in_;                  // UID of the ConfigMap that lists us
   bool evicted_ = false;
   std::string list_full_;
+  std::set<PeerName> ours_;  // cluster_peers() at any time, while the mesh knows them
   std::map<PeerName, Watched> watched_;
   std::optional<TimePoint> lease_at_;  // when to ask for it
   std::optional<Job> job_;

@@ -74,6 +74,20 @@ TEST_CASE(
   CHECK(names(departed_peers(report, {}, {"n1"})) == std::set{peer_of(3)});
 }
 
+TEST_CASE("reclaim: a peer that never was a node keeps its addresses, also under a node's name") {
+  for (const std::string& nickname : {std::string("standalone"), std::string(), node_of(2)}) {
+    Cluster c(1, 0);
+    for (int i = 1; i <= 3; ++i)
+      c.add_node(i);
+    c.mesh.owners[peer_of(9)] = nickname;
+    c.run(minutes(2));
+    c.delete_node(3);
+    c.run(minutes(10));
+    CHECK(all_back(c, {3}));
+    CHECK(c.mesh.owners.contains(peer_of(9)));
+  }
+}
+
 TEST_CASE("reclaim: five nodes deleted at once: all space is back within two minutes, once each") {
   for (std::uint64_t seed = 1; seed <= 10; ++seed) {
     CAPTURE(seed);
