@@ -42,7 +42,7 @@ void check_records(Json object) {
 void check_lean(std::string_view text, Json whole) {
   constexpr std::array<std::string_view, 1> kFields{"metadata.name"};
   auto lean = parse_lean(text, kObjectTextMax, {.fields = kFields});
-  if (!lean) return ensure(lean.error().code == Errc::too_large, "JSON that is refused");
+  ensure(lean.has_value(), "JSON that is refused");
   for (Json* object : {&whole, &*lean})
     object_in(*object, "metadata").erase("name");
   ensure(*lean == whole, "another field has changed");

@@ -54,6 +54,37 @@ def older_api(lab):
              lambda: "cluster-wide policies are not enforced" in npc.logged())
 
 
+def odd_objects(lab):
+    """Objects that the API server accepts affect nothing else, by watch and by list."""
+    deep = {}
+    for _ in range(200):
+        deep = {"f:x": deep}
+    meta = {"namespace": "y", "managedFields": [{"fieldsV1": deep}]}
+    long = {"containers": [{"name": "c", "env": [{"name": "E", "value": "\x01" * 1_400_000}]}]}
+    odd = [("networkpolicies", {"metadata": {**meta, "name": "deep"},
+                                "spec": {"podSelector": {"matchLabels": {"no": "body"}}}}),
+           ("pods", {"metadata": {**meta, "name": "deep"}, "spec": {"new": deep}}),
+           *(("pods", {"metadata": {"namespace": "y", "name": f"long{n}"}, "spec": long})
+             for n in range(4))]
+    lab.drop_policies()
+    lab.policy("p", {"podSelector": {"matchLabels": {"shut": "yes"}}})
+    for kind, thing in odd:
+        lab.api.store.put(kind, thing)
+    many = {f"{n:063}": "v" * 63 for n in range(2100)}
+    for how, shut in (("watch", "yes"), ("list", "no")):
+        lab.put_pod("x/b", shut=shut, **many)
+        wait_for(f"odd objects, by {how}: a label change is enforced", 15,
+                 lambda is_open=shut == "no": bool(reached(lab, [("x/a", "x/b", 80)])) == is_open)
+        for npc in lab.npc.values():
+            check("and nothing is behind", npc.metrics()["weavenpc_behind"] == 0)
+            npc.stop()
+            npc.start()
+        wait_for("it starts among them", PATIENCE, lambda: all(
+            npc.ask("GET", "/status")[0] == 200 for npc in lab.npc.values()))
+    for kind, thing in odd:
+        lab.api.store.delete(kind, thing["metadata"]["name"], "y")
+
+
 def many_pods(lab):
     for npc in lab.npc.values():
         npc.stop()
@@ -72,7 +103,7 @@ def many_pods(lab):
 
 def agent():
     with Lab() as lab:
-        for part in (only_living_connections_count, hangup, older_api, many_pods):
+        for part in (only_living_connections_count, hangup, older_api, odd_objects, many_pods):
             part(lab)
 
 

@@ -382,6 +382,19 @@ def ends_while_it_waits(host, npc):
     check("and ends when its container is asked to", idle.wait(5) == 0, idle.returncode)
 
 
+def falls_behind(cluster, host, npc):
+    cluster.api.fault(r"GET /api/v1/pods", 403, times=10_000)
+    cluster.api.drop_watches()
+    wait_for("an enforcer that cannot follow pods shows in `weave status`", 30,
+             lambda: "may not be enforced: pods: " in host.operator("status")[1])
+    wait_for("and in an Event", 10, lambda: "PolicyDegraded" in cluster.api.reasons(host.name))
+    said = netns.sh(*host.host.command(
+        "env", f"WEFT_NPC_DIR={npc.folder}", f"{cluster.lab.settings.bin}/weave", "policy", "test",
+        "10.32.0.1", "10.32.0.2", "tcp/80"))
+    check("`weave policy test` says that its answer may be stale", "may be stale" in said, said)
+    cluster.api.faults.clear()
+
+
 def tells(host, npc):
     done = subprocess.run(host.host.command(f"{host.cluster.lab.settings.bin}/weave", "policy",
                                             "off"), capture_output=True, text=True, timeout=30,
@@ -408,6 +421,7 @@ def test_nodes():
             sender = never_open(cluster, hosts)
             comes_back(cluster, hosts, npcs[0], sender)
             ends_while_it_waits(hosts[0], npcs[0])
+            falls_behind(cluster, hosts[1], npcs[1])
             tells(hosts[0], npcs[0])
         finally:
             for npc in npcs:

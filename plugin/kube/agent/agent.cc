@@ -145,7 +145,10 @@ int Agent::run() {
     if (!own) return 1;
     host_.run();
     if (options_.launch.expect_npc) {
-      policy_probe_.emplace(loop_, beside_state(options_.launch.db_prefix, "npc.sock"));
+      policy_probe_.emplace(loop_, beside_state(options_.launch.db_prefix, "npc.sock"),
+                            [this](const std::string& why) {
+                              status_.event({true, "PolicyDegraded", why});
+                            });
     }
     start_machines(*own);
     leadership_timer_.arm(loop_.now());

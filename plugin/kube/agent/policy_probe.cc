@@ -10,21 +10,20 @@ namespace weft::kube {
 
 namespace {
 
-// Prefix of the lines in its status that report problems.
-constexpr std::string_view kComplaint = "Problem: ";
-
-std::vector<std::string> complaints_in(std::string_view status) {
+// The rest of those lines of its status that begin with `prefix`.
+std::vector<std::string> lines_after(std::string_view prefix, std::string_view status) {
   std::vector<std::string> out;
   for (const std::string_view line : split(status, '\n')) {
-    if (line.starts_with(kComplaint)) out.emplace_back(line.substr(kComplaint.size()));
+    if (line.starts_with(prefix)) out.emplace_back(line.substr(prefix.size()));
   }
   return out;
 }
 
 }  // namespace
 
-PolicyProbe::PolicyProbe(io::EventLoop& loop, const std::string& socket)
+PolicyProbe::PolicyProbe(io::EventLoop& loop, const std::string& socket, OnComplaint on_complaint)
     : loop_(loop),
+      on_complaint_(std::move(on_complaint)),
       caller_(loop, {.server = io::UnixPath{socket}, .filter = nullptr}),
       timer_(loop, [this] { look(); }) {
   look();
@@ -38,7 +37,7 @@ void PolicyProbe::look() {
   caller_.start({.what = std::move(call), .stream = false},
                 {.on_response =
                      [this](const HttpResponse& response) {
-                       complaints_ = complaints_in(response.body);
+                       on_status(response.body);
                        std::string why(trim(response.body));
                        std::replace(why.begin(), why.end(), '\n', ' ');
                        on_answer(response.status == kOk ? "" : "weave-npc is not ready: " + why);
@@ -50,6 +49,17 @@ void PolicyProbe::look() {
                      [this](const Failure& failure) {
                        on_answer("weave-npc does not answer: " + failure.text());
                      }});
+}
+
+void PolicyProbe::on_status(std::string_view status) {
+  const bool had_none = complaints_.empty();
+  complaints_ = lines_after("Problem: ", status);
+  const std::vector<std::string> behind = lines_after("Behind: ", status);
+  if (behind.empty() || !current_at_) current_at_ = loop_.now();
+  if (loop_.now() - *current_at_ >= kPatience) {
+    complaints_.push_back("changes of pods and policies may not be enforced: " + behind.front());
+  }
+  if (had_none && !complaints_.empty()) on_complaint_(complaints_.front());
 }
 
 void PolicyProbe::on_answer(const std::string& why) {

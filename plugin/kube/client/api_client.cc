@@ -116,7 +116,8 @@ void ApiClient::fail(RequestId id, const Failure& failure, bool streaming) {
     return answers_.on_stream_end(id, StreamEnd::silent);
   }
   std::string why = failure.text();
-  if (why != trouble_) {
+  // An answer that is too long is still an answer; lists ask for smaller pages.
+  if (why != trouble_ && failure.error.code != Errc::too_large) {
     trouble_ = std::move(why);
     log_({.level = LogLevel::warning,
           .component = "api",

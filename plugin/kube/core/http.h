@@ -57,9 +57,9 @@ inline constexpr std::chrono::milliseconds kRequestTimeout{15'000};
 // A machine gives up by itself this long after the client should have, in case the client's answer
 // is lost.
 inline constexpr std::chrono::seconds kAnswerGrace{5};
-// Longest body of a plain answer that a client accepts: a page of nodes with long image lists. A
+// Longest body of a plain answer that a client accepts: room for the largest object. A
 // longer one is on_failure with Errc::too_large, after which lists ask for smaller pages.
-inline constexpr std::size_t kResponseBodyMax = std::size_t{16} * 1024 * 1024;
+inline constexpr std::size_t kResponseBodyMax = std::size_t{24} * 1024 * 1024;
 // The longest Retry-After that is heeded: after that time asking again is always worth it.
 inline constexpr std::chrono::seconds kRetryAfterMax{300};
 

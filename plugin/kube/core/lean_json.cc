@@ -23,24 +23,26 @@ class Cutter {
       if (c == '"') {
         on_string();
       } else if (c == '{' || c == '[') {
-        if (closers_.size() >= kJsonDepthMax) {
-          return Error{Errc::too_large, 0, "the JSON text is nested too deeply"};
-        }
+        if (closers_.size() == kDeepest && !cut_from_) deep_from_ = at_ - 1;
         closers_.push_back(c == '{' ? '}' : ']');
       } else if (c == '}' || c == ']') {
         if (closers_.empty() || closers_.back() != c) break;
         on_member_end();
         closers_.pop_back();
+        on_closed();
       } else if (c == ',') {
         on_member_end();
       } else if (c == ':') {
         on_key();
       }
     }
+    if (!closers_.empty()) return Error{Errc::bad_value, 0, "this is no valid JSON"};
     return kept_.append(text_.substr(copied_));
   }
 
  private:
+  static constexpr std::size_t kDeepest = kJsonDepthMax + 1;  // open brackets
+
   bool among_fields() const { return closers_.size() == out_.around + 2; }
 
   void on_string() {
@@ -63,6 +65,13 @@ class Cutter {
     cut_from_.reset();
   }
 
+  void on_closed() {
+    if (!deep_from_ || closers_.size() != kDeepest) return;
+    kept_.append(text_.substr(copied_, *deep_from_ - copied_)).append(R"("nested too deeply")");
+    copied_ = at_;
+    deep_from_.reset();
+  }
+
   bool unwanted(std::string_view name) const {
     return std::ranges::any_of(out_.fields, [&](std::string_view field) {
       return field.size() == part_.size() + 1 + name.size() && field.starts_with(part_) &&
@@ -73,11 +82,12 @@ class Cutter {
   std::string_view text_;
   const LeaveOut& out_;
   std::size_t at_ = 0;
-  std::string closers_;                  // of the open objects and arrays, from the outermost
-  std::string_view string_;              // the last one, as it is written
-  std::string_view part_;                // of the API object: "metadata", "spec", …
-  std::optional<std::size_t> cut_from_;  // where the unwanted value that we are in begins
-  std::string kept_;                     // of the text before copied_
+  std::string closers_;                   // of the open objects and arrays, from the outermost
+  std::string_view string_;               // the last one, as it is written
+  std::string_view part_;                 // of the API object: "metadata", "spec", …
+  std::optional<std::size_t> cut_from_;   // where the unwanted value that we are in begins
+  std::optional<std::size_t> deep_from_;  // likewise of one that is nested too deeply
+  std::string kept_;                      // of the text before copied_
   std::size_t copied_ = 0;
 };
 

@@ -42,7 +42,7 @@ std::string advice(unsigned status) {
 }  // namespace
 
 ListWatch::ListWatch(Config config, Rng& rng, RequestIds& ids)
-    : config_(std::move(config)), rng_(rng), ids_(ids) {}
+    : config_(std::move(config)), rng_(rng), ids_(ids), page_limit_(config_.page_limit) {}
 
 void ListWatch::start(TimePoint now, Effects& out) {
   list_page(now, out);
@@ -55,7 +55,7 @@ void ListWatch::list_page(TimePoint now, Effects& out) {
   }
   phase_ = Phase::listing;
   request_ = ids_.next();
-  std::string target = config_.path + "?limit=" + std::to_string(config_.page_limit);
+  std::string target = config_.path + "?limit=" + std::to_string(page_limit_);
   if (!continue_.empty()) target += "&continue=" + percent_encode(continue_);
   deadline_ = now + kRequestTimeout + kAnswerGrace;
   out.emplace_back(Send{request_, api_request({.target = std::move(target)})});
@@ -75,6 +75,9 @@ void ListWatch::on_response(TimePoint now, RequestId id, const HttpResponse& res
   auto page =
       parse_lean(response.body, kResponseBodyMax, {.fields = config_.leave_out, .around = 2});
   if (!page) return give_up(now, {.why = "listing: " + to_string(page.error())}, out);
+  if (response.body.size() < kResponseBodyMax / 8) {
+    page_limit_ = std::min(2 * page_limit_, config_.page_limit);
+  }
   take_page(now, std::move(*page), out);
 }
 
@@ -264,8 +267,10 @@ void ListWatch::on_failure(TimePoint now, RequestId id, const Error& error, Effe
   if (id != request_) return;
   request_ = {};
   if (phase_ == Phase::listing) {
-    const bool too_large = error.code == Errc::too_large && config_.page_limit > 1;
-    if (too_large) config_.page_limit /= 2;
+    if (error.code == Errc::too_large && page_limit_ > 1) {
+      page_limit_ /= 2;
+      return list_page(now, out);
+    }
     return give_up(now, {.why = "listing: " + to_string(error)}, out);
   }
   give_up(now, {.why = "watching: " + to_string(error), .then = Then::watch}, out);

@@ -36,7 +36,7 @@ class ListWatch {
   struct Config {
     Resource resource = Resource::nodes;
     std::string path;                  // "/api/v1/nodes"
-    std::size_t page_limit = 250;      // objects a page; halved when a page is too long
+    std::size_t page_limit = 250;      // objects a page
     std::size_t objects_max = 50'000;  // beyond it there is an error instead of more memory
     Duration too_many_wait = std::chrono::minutes(5);  // until the list is read again after that
     // Left out of the objects; see lean_json.h. The array outlives the ListWatch.
@@ -93,6 +93,7 @@ class ListWatch {
   Config config_;
   Rng& rng_;
   RequestIds& ids_;
+  std::size_t page_limit_;  // less than the configured one while objects are large
   Phase phase_ = Phase::idle;
   Then then_ = Then::list;
   RequestId request_;

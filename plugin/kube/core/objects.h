@@ -17,8 +17,9 @@ namespace weft::kube {
 // The API server's own limits: a name is a DNS label or subdomain.
 inline constexpr std::size_t kNameMax = 253;
 inline constexpr std::size_t kAddressesMax = 256;
-// Limit of an object's JSON text. In etcd it has 1.5 MB at most; managed fields are included here.
-inline constexpr std::size_t kObjectTextMax = std::size_t{4} * 1024 * 1024;
+// Limit of an object's JSON text. The API server accepts requests of 3 MiB, and writes a byte such
+// as `<` as six.
+inline constexpr std::size_t kObjectTextMax = std::size_t{20} * 1024 * 1024;
 
 struct ObjectMeta {
   std::string name;

@@ -67,10 +67,11 @@ Result<> WatchLines::feed(ByteView bytes) {
   scanned_ -= begin_;
   begin_ = 0;
   buffer_.append(as_text(bytes));
-  const std::size_t last_end = buffer_.rfind('\n');
-  const std::size_t unfinished =
-      last_end == std::string::npos ? buffer_.size() : buffer_.size() - last_end - 1;
-  if (unfinished > kLineMax) return Error{Errc::too_large, 0, "a watch event is too long"};
+  // Only the new piece is searched: a long line comes in a thousand of them.
+  const std::size_t last_end = as_text(bytes).rfind('\n');
+  unfinished_ =
+      last_end == std::string::npos ? unfinished_ + bytes.size() : bytes.size() - last_end - 1;
+  if (unfinished_ > kLineMax) return Error{Errc::too_large, 0, "a watch event is too long"};
   return {};
 }
 

@@ -35,8 +35,9 @@ class WatchLines {
 
  private:
   std::string buffer_;
-  std::size_t begin_ = 0;    // start of the data that next() has not returned
-  std::size_t scanned_ = 0;  // there is no line end before this
+  std::size_t begin_ = 0;       // start of the data that next() has not returned
+  std::size_t scanned_ = 0;     // there is no line end before this
+  std::size_t unfinished_ = 0;  // bytes after the last line end
 };
 
 }  // namespace weft::kube

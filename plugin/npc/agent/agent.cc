@@ -224,6 +224,11 @@ std::vector<std::string> Agent::problems() const {
   for (const std::string* problem :
        {&bridge_.problem(), &enforcer_.trouble(), &log_problem_, &ports_problem_})
     if (!problem->empty()) out.push_back(*problem);
+  const Summary summary = enforcer_.policy().summary();
+  for (const std::string& name : summary.without_subject) {
+    out.push_back("the subject of ClusterNetworkPolicy " + name +
+                  " cannot be read, so at most an earlier version of it is enforced");
+  }
   if (enforcer_.stopped()) {
     out.emplace_back("policies are switched off on this node by `weave policy off`");
   }

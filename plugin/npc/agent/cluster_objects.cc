@@ -6,6 +6,7 @@
 
 #include "base/http/http_text.h"
 #include "base/text.h"
+#include "plugin/kube/core/lean_json.h"
 #include "plugin/kube/core/objects.h"
 #include "plugin/npc/core/policy_api.h"
 
@@ -181,7 +182,7 @@ void ClusterObjects::fetch_pod(const PodRef& pod, std::function<void(const std::
         if (answer->status != kube::kOk) {
           return done("the API server says: " + kube::refusal_text(answer->status, answer->body));
         }
-        auto object = kube::parse_object(answer->body, kube::kObjectTextMax);
+        auto object = kube::parse_lean(answer->body, kube::kObjectTextMax, {.fields = kNotOfPods});
         if (!object) return done("the API server's answer: " + to_string(object.error()));
         handlers_.on_object(Kind::pods, key, *object);
         done("");

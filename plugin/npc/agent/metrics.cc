@@ -64,6 +64,10 @@ std::string metrics_text(Agent& agent, WallOffset wall) {
               agent.enforcer().counters().errors);
   write_sizes(agent.enforcer().policy().summary(), out);
   write_work(agent, wall, out);
+  out.gauge("weavenpc_behind", "Reasons why changes of pods or policies may not be known.",
+            agent.behind().size());
+  out.gauge("weavenpc_problems", "Reasons why the known policies may not be in force.",
+            agent.problems().size());
   return out.take();
 }
 

@@ -46,11 +46,14 @@ HttpResponse refuse(const Error& error, const std::string& about) {
 
 HttpResponse words_of(const Agent& agent, Answer answer, const HttpRequest& request) {
   const std::string why_not = not_enforced(agent);
+  const std::string stale = join(agent.behind(), "; ");
   if (value(request, "format") != "json") {
+    if (!stale.empty()) answer.text += "this answer may be stale: " + stale + "\n";
     if (!why_not.empty()) answer.text += "but this node enforces nothing: " + why_not + "\n";
     return page(200, answer.text);
   }
   answer.json["enforced"] = why_not.empty();
+  if (!stale.empty()) answer.json["stale"] = stale;
   return {
       .status = 200, .content_type = "application/json", .body = kube::print(answer.json) + "\n"};
 }

@@ -51,7 +51,7 @@ class ClusterPolicyReader {
     if (subject != nullptr && unknown_field(*subject, {"namespaces", "pods"}).empty()) {
       policy_.subject = selection(*subject);
     }
-    if (!policy_.subject) note("spec.subject", "this; the policy concerns no pod, since it");
+    if (!policy_.subject) note("spec.subject", "something in it");
   }
 
   // {"namespaces": selector} or {"pods": {"namespaceSelector": …, "podSelector": …}}

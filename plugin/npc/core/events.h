@@ -102,6 +102,8 @@ struct Summary {
   std::size_t isolated_ingress = 0, isolated_egress = 0;  // pods of this node
   bool ipv6 = false;                                      // a pod of this node has an IPv6 address
   std::uint64_t unsupported = 0;  // parts of policies that were not understood, since the start
+  std::vector<std::string>
+      without_subject{};  // ClusterNetworkPolicies whose subject cannot be read
 };
 
 }  // namespace weft::npc

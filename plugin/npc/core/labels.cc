@@ -88,36 +88,45 @@ Labels::Labels(std::vector<std::pair<std::string, std::string>> pairs) {
   for (std::size_t i = 0; i < pairs.size(); ++i) {
     if (i + 1 < pairs.size() && pairs[i + 1].first == pairs[i].first) continue;
     text_.append(pairs[i].first).push_back('\0');
-    text_.append(pairs[i].second).push_back('\0');
+    text_.append(pairs[i].second).push_back('\n');
   }
   text_.shrink_to_fit();
 }
 
-Result<Labels> Labels::parse(const Json& object) {
+Labels Labels::parse(const Json& object) {
+  constexpr std::string_view kSeparators("\0\n", 2);
   std::vector<std::pair<std::string, std::string>> pairs;
-  std::size_t bytes = 0;
   const Json* meta = kube::member(object, "metadata");
   const Json* labels = meta != nullptr ? kube::member(*meta, "labels") : nullptr;
-  if (labels == nullptr || !labels->is_object()) return Labels();
+  if (labels == nullptr || !labels->is_object()) return {};
   for (const auto& [key, value] : labels->items()) {
     if (!value.is_string()) continue;
     auto text = value.get<std::string>();
-    bytes += key.size() + text.size();
-    if (bytes > kLabelsBytesMax) return Error{Errc::too_large, 0, "the object has too many labels"};
-    // The API server allows no NUL in labels, and ours end at one.
-    if (key.find('\0') != std::string::npos || text.find('\0') != std::string::npos) continue;
+    // The API server allows neither in labels.
+    if ((key + text).find_first_of(kSeparators) != std::string::npos) continue;
     pairs.emplace_back(key, std::move(text));
   }
   return Labels(std::move(pairs));
 }
 
+std::pair<std::string_view, std::string_view> Labels::pair_at(std::size_t at) const {
+  const std::string_view key(text_.data() + at);
+  const std::string_view rest = std::string_view(text_).substr(at + key.size() + 1);
+  return {key, rest.substr(0, rest.find('\n'))};
+}
+
+// A binary search, so that one pod with a megabyte of labels does not slow down all selectors.
 std::optional<std::string_view> Labels::find(std::string_view key) const {
-  for (std::size_t at = 0; at < text_.size();) {
-    const std::string_view found(text_.data() + at);
-    const std::string_view value(found.data() + found.size() + 1);
+  for (std::size_t low = 0, high = text_.size(); low < high;) {
+    const std::size_t before = std::string_view(text_).substr(0, (low + high) / 2).rfind('\n');
+    const std::size_t at = before == std::string_view::npos ? 0 : before + 1;
+    const auto [found, value] = pair_at(at);
     if (found == key) return value;
-    if (found > key) return std::nullopt;
-    at += found.size() + value.size() + 2;
+    if (found > key) {
+      high = at;
+    } else {
+      low = at + found.size() + value.size() + 2;
+    }
   }
   return std::nullopt;
 }

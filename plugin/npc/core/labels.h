@@ -15,8 +15,6 @@ namespace weft::npc {
 
 using kube::Json;
 
-// More than the labels of any object that the API server can store.
-inline constexpr std::size_t kLabelsBytesMax = std::size_t{256} * 1024;
 inline constexpr std::size_t kRequirementsMax = 1000;
 inline constexpr std::size_t kValuesMax = 100'000;
 
@@ -29,16 +27,15 @@ class Labels {
   Labels() = default;
   // A later pair replaces an earlier one of the same key.
   explicit Labels(std::vector<std::pair<std::string, std::string>> pairs);
-  // Reads `metadata.labels`, and leaves out values that are not text.
-  static Result<Labels> parse(const Json& object);
+  // Reads `metadata.labels`, however many, and leaves out values that are not text.
+  static Labels parse(const Json& object);
 
   std::optional<std::string_view> find(std::string_view key) const;
   // Calls use(key, value) for each, by key.
   template <class Use>
   void each(Use use) const {
     for (std::size_t at = 0; at < text_.size();) {
-      const std::string_view key(text_.data() + at);
-      const std::string_view value(key.data() + key.size() + 1);
+      const auto [key, value] = pair_at(at);
       use(key, value);
       at += key.size() + value.size() + 2;
     }
@@ -46,7 +43,9 @@ class Labels {
   friend bool operator==(const Labels&, const Labels&) = default;
 
  private:
-  std::string text_;  // key NUL value NUL, by key
+  std::pair<std::string_view, std::string_view> pair_at(std::size_t at) const;
+
+  std::string text_;  // key NUL value LF, by key
 };
 
 struct Requirement {

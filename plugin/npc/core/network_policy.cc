@@ -16,14 +16,15 @@ class NetworkPolicyReader {
   explicit NetworkPolicyReader(Policy& policy) : policy_(policy) {}
 
   void read(const Json& spec) {
-    read_subject(spec);
+    const bool has_subject = read_subject(spec);
     const std::string unknown =
         unknown_field(spec, {"podSelector", "policyTypes", "ingress", "egress"});
     if (!unknown.empty()) note("spec", unknown);
     const auto [ingress, egress] = directions(spec);
-    if (ingress)
-      policy_.ingress = rules(unknown.empty() ? spec : Json::object(), "ingress", "from");
-    if (egress) policy_.egress = rules(unknown.empty() ? spec : Json::object(), "egress", "to");
+    const Json none = Json::object();
+    const Json& allowing = has_subject && unknown.empty() ? spec : none;
+    if (ingress) policy_.ingress = rules(allowing, "ingress", "from");
+    if (egress) policy_.egress = rules(allowing, "egress", "to");
   }
 
  private:
@@ -32,17 +33,18 @@ class NetworkPolicyReader {
   }
 
   // No selector, null and {} select all pods of the namespace. So does one that is not understood:
-  // the policy's pods must be closed, and nobody knows which these are.
-  void read_subject(const Json& spec) {
-    PodSelection subject{.name_space = policy_.name_space};
-    if (const Json* pods = kube::member(spec, "podSelector")) {
-      if (auto selector = Selector::parse(*pods)) {
-        subject.pods = std::move(*selector);
-      } else {
-        note("spec.podSelector", "something in it");
-      }
+  // the policy's pods must be closed, and nobody knows which these are. Then this returns false:
+  // its rules must not open pods that they were not meant for.
+  bool read_subject(const Json& spec) {
+    policy_.subject = PodSelection{.name_space = policy_.name_space};
+    const Json* pods = kube::member(spec, "podSelector");
+    auto selector = pods == nullptr ? Selector() : Selector::parse(*pods);
+    if (selector) {
+      policy_.subject->pods = std::move(*selector);
+    } else {
+      note("spec.podSelector", "something in it");
     }
-    policy_.subject = std::move(subject);
+    return selector.has_value();
   }
 
   // Ingress always, and egress if there are rules for it, unless `policyTypes` says otherwise.

@@ -91,11 +91,35 @@ Result<> NodePolicy::State::put_object(TimePoint now, Kind kind, const Json& obj
         cluster_wide ? parse_cluster_network_policy(object) : parse_network_policy(object);
     if (!policy) return policy.error();
     key = cluster_wide ? policy->name : policy->title();
-    policy_texts[text_key(kind, key)] = policy_text(kind, *policy, object);
-    put_policy(now, std::move(*policy));
+    if (!cluster_wide || !keep_readable_version(*policy)) {
+      policy_texts[text_key(kind, key)] = policy_text(kind, *policy, object);
+      put_policy(now, std::move(*policy));
+    } else {
+      touch(now);  // for the notice
+    }
   }
   unconfirmed[static_cast<std::size_t>(kind)].erase(key);
   return {};
+}
+
+// Without its subject a ClusterNetworkPolicy would protect nobody.
+bool NodePolicy::State::keep_readable_version(const Policy& next) {
+  if (next.subject) {
+    without_subject.erase(next.name);
+    return false;
+  }
+  const bool is_news = without_subject.insert(next.name).second;
+  const bool kept = std::ranges::any_of(cluster.cluster_policies(), [&](const Policy& known) {
+    return known.name == next.name && known.uid == next.uid && known.subject;
+  });
+  if (kept && is_news) {
+    notices.push_back({.cluster_wide = true,
+                       .policy = {.name_space = "", .name = next.name, .uid = next.uid},
+                       .reason = "PolicyNotUnderstood",
+                       .text = "spec.subject is not supported; the last readable version of the "
+                               "policy stays in force"});
+  }
+  return kept;
 }
 
 // Addresses from this node or the mesh stay, as long as it is the same pod.
@@ -218,6 +242,7 @@ void NodePolicy::State::erase(TimePoint now, Kind kind, const std::string& key) 
     case Kind::network_policies:
     case Kind::cluster_network_policies:
       policy_texts.erase(text_key(kind, key));
+      without_subject.erase(key);
       const Tier tier = kind == Kind::network_policies ? Tier::network_policy : Tier::admin;
       if (!cluster.erase_policy(tier, key)) return;
       compiler.forget();

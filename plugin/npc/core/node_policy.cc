@@ -65,6 +65,7 @@ const Cluster& NodePolicy::cluster() const {
 
 Summary NodePolicy::summary() const {
   Summary out = state_->counts;
+  out.without_subject.assign(state_->without_subject.begin(), state_->without_subject.end());
   out.synced = state_->synced();
   out.pods = state_->cluster.pod_count();
   out.announced = state_->cluster.announced_count();

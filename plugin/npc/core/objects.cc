@@ -46,9 +46,7 @@ void add_ports(const Json& container, std::vector<NamedPort>& out) {
     const std::string protocol = kube::text_of(port, "protocol");
     const auto known = parse_protocol(protocol.empty() ? "TCP" : protocol);
     std::string name = kube::text_of(port, "name");
-    if (name.empty() || !known || number < 1 || number > 65535 || out.size() >= kPodPortsMax) {
-      continue;
-    }
+    if (name.empty() || !known || number < 1 || number > 65535) continue;
     out.push_back({std::move(name), *known, static_cast<std::uint16_t>(number)});
   }
 }
@@ -119,8 +117,6 @@ std::optional<Protocol> parse_protocol(std::string_view text) {
 Result<Pod> parse_pod(const Json& object) {
   auto meta = kube::parse_meta(object);
   if (!meta) return meta.error();
-  auto labels = Labels::parse(object);
-  if (!labels) return labels.error();
   const Json& spec = object_at(object, "spec");
   const Json& status = object_at(object, "status");
   const std::string phase = kube::text_of(status, "phase");
@@ -129,7 +125,7 @@ Result<Pod> parse_pod(const Json& object) {
           .name = std::move(meta->name),
           .uid = mirror_of.empty() ? meta->uid : mirror_of,
           .node = kube::text_of(spec, "nodeName"),
-          .labels = std::move(*labels),
+          .labels = Labels::parse(object),
           .ports = named_ports(spec),
           .created = kube::text_of(object_at(object, "metadata"), "creationTimestamp"),
           .host_network = kube::flag_of(spec, "hostNetwork"),
@@ -151,10 +147,8 @@ Labels labels_of_unknown(const std::string& name_space) {
 Result<Namespace> parse_namespace(const Json& object) {
   auto meta = kube::parse_meta(object);
   if (!meta) return meta.error();
-  auto labels = Labels::parse(object);
-  if (!labels) return labels.error();
   std::vector<std::pair<std::string, std::string>> pairs;
-  labels->each(
+  Labels::parse(object).each(
       [&](std::string_view key, std::string_view value) { pairs.emplace_back(key, value); });
   pairs.emplace_back(kNamespaceNameLabel, meta->name);
   return Namespace{.name = meta->name, .labels = Labels(std::move(pairs))};
@@ -163,9 +157,7 @@ Result<Namespace> parse_namespace(const Json& object) {
 Result<Node> parse_node(const Json& object) {
   auto meta = kube::parse_meta(object);
   if (!meta) return meta.error();
-  auto labels = Labels::parse(object);
-  if (!labels) return labels.error();
-  Node node{.name = std::move(meta->name), .labels = std::move(*labels)};
+  Node node{.name = std::move(meta->name), .labels = Labels::parse(object)};
   for (const Json& entry : list_at(object_at(object, "status"), "addresses"))
     add_address(kube::text_of(entry, "address"), kNodeAddressesMax, node.addresses);
   std::sort(node.addresses.begin(), node.addresses.end());

@@ -14,7 +14,6 @@
 namespace weft::npc {
 
 inline constexpr std::size_t kPodAddressesMax = 32;  // 16 interfaces with both families
-inline constexpr std::size_t kPodPortsMax = 1000;
 inline constexpr std::size_t kNodeAddressesMax = 256;
 
 // IP protocol numbers; `any` is none of them.

@@ -40,6 +40,8 @@ struct NodePolicy::State {
   Result<> put_object(TimePoint now, Kind kind, const Json& object);
   void put_pod(TimePoint now, Pod pod);
   void put_policy(TimePoint now, Policy policy);
+  // Of a ClusterNetworkPolicy. True: the version that is known stays in place of `next`.
+  bool keep_readable_version(const Policy& next);
   void erase(TimePoint now, Kind kind, const std::string& key);
   // nullptr: it is gone.
   void change_pod(TimePoint now, const std::string& key, const KnownPod* next);
@@ -106,6 +108,7 @@ struct NodePolicy::State {
   std::array<bool, kKinds> kind_synced{};
   std::array<std::set<std::string>, kKinds> unconfirmed;  // known from an earlier run only
   std::map<std::string, std::string> policy_texts;        // by kind and key, as save() writes them
+  std::set<std::string> without_subject;                  // see Summary
   std::map<IpAddr, Port> ports;
   // All interfaces of pods, and whether they are routers; none: nobody has looked yet.
   std::optional<std::map<std::string, bool>> interfaces;

@@ -59,8 +59,19 @@ TEST_CASE("kube: json: fields that nobody uses are left out, and only where they
   CHECK(print(*parse_lean(object, kObjectTextMax, {})) == print(json(object)));
   CHECK(parse_lean(R"({"metadata":{"managedFields":[}})", 99, {.fields = fields}).error().code ==
         Errc::bad_value);
-  const std::string deep = R"({"metadata":{"managedFields":)" + std::string(kJsonDepthMax - 1, '[');
-  CHECK(parse_lean(deep, kObjectTextMax, {.fields = fields}).error().code == Errc::too_large);
+}
+
+TEST_CASE("kube: json: a deeply nested value costs only itself") {
+  const std::array<std::string_view, 1> fields{"metadata.managedFields"};
+  const std::string deep = std::string(10'000, '[') + std::string(10'000, ']');
+  const std::string list = R"({"items":[{"metadata":{"managedFields":)" + deep + R"(},"spec":)" +
+                           deep + R"(,"a":1},{"b":2}]})";
+  const std::string kept =
+      print(parse_lean(list, kObjectTextMax, {.fields = fields, .around = 2}).value());
+  CHECK(kept.starts_with(R"({"items":[{"a":1,"metadata":{"managedFields":null},"spec":[[)"));
+  CHECK(kept.find(R"(["nested too deeply"])") != std::string::npos);
+  CHECK(kept.ends_with(R"(]]},{"b":2}]})"));
+  CHECK_FALSE(parse_lean(std::string(10'000, '['), kObjectTextMax, {}).has_value());
 }
 
 TEST_CASE("kube: json: what strings hold does not end a field that is left out, or begin one") {

@@ -240,16 +240,22 @@ TEST_CASE("list-watch: list: a continuation that expires begins the list again")
   CHECK(b.copy == std::map<std::string, std::string>{{"b", "2"}});
 }
 
-TEST_CASE("list-watch: list: a page that is too long is asked for in halves") {
+TEST_CASE("list-watch: list: a page that is too long is asked for in halves, at once") {
   Bench b;
+  b.reply({.status = 200, .body = page({node("a", 1)}, 10, "t")});
   b.fail(Errc::too_large);
-  b.wait();
-  CHECK(b.last().target == "/api/v1/nodes?limit=2");
+  CHECK(b.last().target == "/api/v1/nodes?limit=2&continue=t");
   b.fail(Errc::too_large);
-  b.wait();
-  b.fail(Errc::too_large);
-  b.wait();
-  CHECK(b.last().target == "/api/v1/nodes?limit=1");
+  CHECK(b.last().target == "/api/v1/nodes?limit=1&continue=t");
+  CHECK(b.machine.status().last_error.empty());
+  SUBCASE("and larger ones again after it") {
+    b.reply({.status = 200, .body = page({node("b", 2)}, 10, "u")});
+    CHECK(b.last().target == "/api/v1/nodes?limit=2&continue=u");
+  }
+  SUBCASE("one object that is too long is an error") {
+    b.fail(Errc::too_large);
+    CHECK_FALSE(b.machine.status().last_error.empty());
+  }
 }
 
 TEST_CASE("list-watch: list: more objects than it may keep are asked for again after minutes") {
