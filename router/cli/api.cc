@@ -215,4 +215,12 @@ Answer<std::vector<Api::Owned>> Api::owned() const {
   return out;
 }
 
+io::HttpAddress policy_socket(const Context& context) {
+  return {io::UnixPath{context.variable_or("WEFT_NPC_DIR", "/var/lib/weave") + "/npc.sock"}};
+}
+
+std::string weaver_log_file(const Context& context) {
+  return context.variable_or("WEFT_LOG_DIR", "/var/log") + "/weaver.log";
+}
+
 }  // namespace weft::cli

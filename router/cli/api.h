@@ -31,6 +31,11 @@ struct Complaint {
 template <class T>
 using Answer = std::variant<T, Complaint>;
 
+// weave-npc's socket.
+io::HttpAddress policy_socket(const Context& context);
+// Where a weaver logs that systemd does not run.
+std::string weaver_log_file(const Context& context);
+
 class Api {
  public:
   explicit Api(const Context& context) : context_(context) {}

@@ -16,7 +16,8 @@ class App;
 
 namespace weft::cli {
 
-// The heading in the help of commands from two files.
+// Headings in the help of commands from two files.
+inline constexpr std::string_view kStatusGroup = "Looking";
 inline constexpr std::string_view kMeshGroup = "The mesh";
 
 using Action = std::function<ExitCode(const Context&)>;
@@ -30,6 +31,7 @@ struct Command {
 
 std::vector<Command> status_commands();
 std::vector<Command> map_commands();
+std::vector<Command> support_commands();
 std::vector<Command> init_commands();
 std::vector<Command> mesh_commands();
 std::vector<Command> address_commands();

@@ -43,7 +43,7 @@ struct Files {
 
 Files files(const Context& context) {
   return {context.variable_or("WEFT_RUN_DIR", "/run/weave") + "/weaver.pid",
-          context.variable_or("WEFT_LOG_DIR", "/var/log") + "/weaver.log"};
+          weaver_log_file(context)};
 }
 
 std::string read_file(const std::string& path) {

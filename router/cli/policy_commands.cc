@@ -17,14 +17,9 @@ namespace weft::cli {
 namespace {
 
 constexpr std::string_view kPolicyGroup = "Kubernetes";
-constexpr std::string_view kPolicyFolder = "/var/lib/weave";
 constexpr unsigned kPolicyOk = 200;
 // Short, since weave-npc answers from memory.
 constexpr Duration kPolicyTimeout = std::chrono::seconds(5);
-
-io::HttpAddress policy_socket(const Context& context) {
-  return {io::UnixPath{context.variable_or("WEFT_NPC_DIR", kPolicyFolder) + "/npc.sock"}};
-}
 
 bool nobody_answers(const Error& error) {
   return error.code == Errc::refused || error.code == Errc::not_found;

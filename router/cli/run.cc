@@ -34,9 +34,9 @@ constexpr std::string_view kFooter =
 std::vector<Command> all_commands() {
   std::vector<Command> out;
   for (auto group :
-       {status_commands, map_commands, ipam_commands, init_commands, mesh_commands, secret_commands,
-        member_commands, address_commands, pod_commands, name_commands, setup_commands,
-        proxy_commands, policy_commands, host_commands}) {
+       {status_commands, map_commands, support_commands, ipam_commands, init_commands,
+        mesh_commands, secret_commands, member_commands, address_commands, pod_commands,
+        name_commands, setup_commands, proxy_commands, policy_commands, host_commands}) {
     const std::vector<Command> more = group();
     out.insert(out.end(), more.begin(), more.end());
   }

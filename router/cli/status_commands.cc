@@ -16,7 +16,6 @@ namespace weft::cli {
 
 namespace {
 
-constexpr std::string_view kStatusGroup = "Looking";
 constexpr std::string_view kNotReady = "weaver is not ready yet";
 
 struct StatusOptions {

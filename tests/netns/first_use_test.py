@@ -86,6 +86,34 @@ def by_invitation():
             wait_for(f"{host} is in the encrypted mesh again", 30, connected(host))
 
 
+def support_bundle():
+    with hosts(2):
+        make_password("h1")
+        weave("h1", "launch")
+        invitation, line = invite_from("h1")
+        weave("h2", *line)
+        invitation.communicate(timeout=30)
+        password = on("h1", "cat", "/var/lib/password")[1].strip()
+        secrets = [password, line[-1], on("h1", "cat", "/var/lib/admin.key")[1].split()[-1]]
+        weave("h2", "stop")
+        weave("h2", "launch", f"--password={password}")
+        for host in ("h1", "h2"):
+            code, out, said = weave(host, "support-bundle", "/run/b.tar")
+            names = {name.split("/")[1] for name in on(host, "tar", "tf", "/run/b.tar")[1].split()}
+            check(f"{host}: the bundle has status, report, log, rules, routes and versions",
+                  code == 0 and names >= {"status.txt", "report.json", "weaver.log", "nftables.txt",
+                                          "routes.txt", "versions.txt"}, f"{out} {said} {names}")
+            text = on(host, "tar", "xOf", "/run/b.tar")[1]
+            check(f"{host}: and no password, invitation or key", "weaver 0." in text and
+                  all(len(secret) > 20 and secret not in text for secret in secrets))
+        check("only its owner reads it", on("h1", "stat", "-c%a", "/run/b.tar")[1] == "600\n")
+        check("no file is overwritten", weave("h1", "support-bundle", "/run/b.tar")[0] == 1)
+        weave("h1", "stop")
+        text = on("h1", "sh", "-c", "weave support-bundle - | tar xO weft-support/missing.txt")[1]
+        check("without weaver it is written too, and says what is missing",
+              "report.json: " in text and "weaver.log" not in text, text)
+
+
 def said_at_launch():
     with hosts(3):
         for wrong in ("--nosuch", "--neither"):
@@ -226,4 +254,4 @@ def mesh_options():
               and not on("h4", "cat", CONFIG)[1] and weave("h4", "status")[0] == 1, err)
 
 
-main(by_invitation, by_init, mesh_options, said_at_launch, under_systemd)
+main(by_invitation, support_bundle, by_init, mesh_options, said_at_launch, under_systemd)

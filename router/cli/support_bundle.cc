@@ -1,0 +1,179 @@
+// SPDX-License-Identifier: Apache-2.0
+// weave support-bundle: one archive with what a bug report needs. It reads no configuration, state
+// or password file and no process's environment, since those hold the secrets.
+#include <algorithm>
+#include <cerrno>
+#include <cstring>
+#include <ctime>
+#include <fstream>
+#include <memory>
+
+#include <CLI/CLI.hpp>
+#include <fcntl.h>
+#include <sys/utsname.h>
+#include <unistd.h>
+
+#include "base/json/dump.h"
+#include "base/text.h"
+#include "base/version.h"
+#include "router/cli/api.h"
+#include "router/cli/command.h"
+#include "router/cli/tar.h"
+#include "router/host/process/child.h"
+
+namespace weft::cli {
+namespace {
+
+constexpr Duration kPartPatience = std::chrono::seconds(5);
+constexpr std::size_t kPartSizeMax = std::size_t{16} * 1024 * 1024;
+
+// A part that cannot be had is noted and left out: the bundle is for hosts that are in trouble.
+class Bundle {
+ public:
+  explicit Bundle(const Context& context) : context_(context) {}
+
+  void add_pages() {
+    for (const std::string view : {"", "connections", "peers", "paths", "ipam", "dns"}) {
+      add_page(view.empty() ? "status.txt" : "status-" + view + ".txt",
+               {.target = view.empty() ? "/status" : "/status/" + view, .form = {}});
+    }
+    add_page("report.json", {.target = "/report", .form = {}, .wants_json = true});
+    add_page("metrics.txt", {.target = "/metrics", .form = {}});
+    const auto policy =
+        io::fetch(policy_socket(context_), {.target = "/status", .timeout = kPartPatience});
+    if (policy) add("policy.txt", policy->body);  // only nodes of Kubernetes have it
+  }
+
+  void add_host() {
+    utsname host{};
+    (void)::uname(&host);
+    add("versions.txt",
+        "weave " + version() + "\nLinux " + host.release + " " + host.machine + "\n");
+    add_file("os-release.txt", "/etc/os-release");
+    add_file("weaver.log", weaver_log_file(context_));
+    add_output("journal.txt", {"journalctl", "-u", "weaver", "-n", "10000", "--no-pager"});
+    add_output("nftables.txt", {"nft", "list", "ruleset"});
+    add_output("iptables.txt", {"iptables-save"});
+    add_output("links.txt", {"ip", "-d", "-s", "address"});
+    add_output("routes.txt", {"ip", "route", "show", "table", "all"});
+    add_output("routing-rules.txt", {"ip", "rule"});
+    // For the image, which has no ip.
+    add_file("proc-route.txt", "/proc/net/route");
+    add_file("proc-ipv6-route.txt", "/proc/net/ipv6_route");
+  }
+
+  const std::vector<std::string>& missing() const { return missing_; }
+  std::string archive() {
+    if (!missing_.empty()) add("missing.txt", join(missing_, "\n") + "\n");
+    return tar_of(files_, static_cast<std::uint32_t>(std::time(nullptr)));
+  }
+
+ private:
+  void add(const std::string& name, std::string text) {
+    files_["weft-support/" + name] = std::move(text);
+  }
+  void lack(const std::string& name, const std::string& why) {
+    missing_.push_back(name + ": " + why);
+  }
+
+  void add_page(const std::string& name, Api::Request request) {
+    if (hangs_) return lack(name, "weaver does not answer");
+    request.timeout = kPartPatience;
+    bool ready = true;
+    auto answer = Api(context_).read(request, &ready);
+    const auto* complaint = std::get_if<Complaint>(&answer);
+    if (complaint == nullptr) return add(name, std::get<std::string>(std::move(answer)));
+    hangs_ = complaint->timed_out;
+    lack(name, complaint->text);
+  }
+
+  // Of a long file its end.
+  void add_file(const std::string& name, const std::string& path) {
+    std::ifstream in(path, std::ios::binary);
+    if (!in) return lack(name, path + ": " + std::strerror(errno));
+    in.seekg(-static_cast<std::streamoff>(kPartSizeMax), std::ios::end);
+    in.clear();  // it is shorter
+    std::string text(kPartSizeMax, '\0');
+    in.read(text.data(), std::ssize(text));
+    add(name, text.substr(0, static_cast<std::size_t>(in.gcount())));
+  }
+
+  void add_output(const std::string& name, const std::vector<std::string>& command) {
+    const auto program = process::find_program(process::path_folders(), command.front());
+    if (!program) return lack(name, command.front() + " is not installed");
+    auto end = process::run_child({.program = *program,
+                                   .arguments = {command.begin() + 1, command.end()},
+                                   .environment = {},
+                                   .input = "",
+                                   .timeout = kPartPatience,
+                                   .output_max = kPartSizeMax});
+    if (!end) return lack(name, to_string(end.error()));
+    if (end->exit_code != 0) return lack(name, std::string(trim(end->err)));
+    add(name, std::move(end->out));
+  }
+
+  const Context& context_;
+  std::map<std::string, std::string> files_;
+  std::vector<std::string> missing_;
+  bool hangs_ = false;
+};
+
+// Returns why not; empty: it is written.
+std::string write_new_file(const std::string& path, std::string_view bytes) {
+  const int fd = ::open(path.c_str(), O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
+  if (fd < 0) return std::strerror(errno);
+  std::string wrong;
+  while (!bytes.empty() && wrong.empty()) {
+    const ssize_t written = ::write(fd, bytes.data(), bytes.size());
+    if (written < 0) wrong = std::strerror(errno);
+    bytes.remove_prefix(static_cast<std::size_t>(std::max<ssize_t>(written, 0)));
+  }
+  if (::close(fd) != 0 && wrong.empty()) wrong = std::strerror(errno);
+  if (!wrong.empty()) ::unlink(path.c_str());
+  return wrong;
+}
+
+ExitCode write_bundle(const Context& context, const std::string& path) {
+  if (path == "-" && context.json) {
+    context.err << "weave support-bundle: -o needs a file for the archive\n";
+    return ExitCode::usage;
+  }
+  Bundle bundle(context);
+  bundle.add_pages();
+  bundle.add_host();
+  if (path == "-") {
+    context.out << bundle.archive();
+    return ExitCode::done;
+  }
+  const std::string wrong = write_new_file(path, bundle.archive());
+  if (!wrong.empty()) return context.fail("cannot write " + path + ": " + wrong);
+  if (context.json) {
+    context.out << dump_json(nlohmann::json{{"file", path}, {"missing", bundle.missing()}}, 4)
+                << "\n";
+    return ExitCode::done;
+  }
+  for (const std::string& part : bundle.missing())
+    context.err << "weave: left out " << part << "\n";
+  context.out
+      << "wrote " << path
+      << ". It has no secrets, but addresses, names, logs and this host's firewall rules.\n";
+  return ExitCode::done;
+}
+
+Action declare_support_bundle(CLI::App& app) {
+  auto path = std::make_shared<std::string>("weft-support.tar");
+  app.add_option("file", *path, "the archive to create, or - for stdout (weft-support.tar)");
+  return [path](const Context& context) {
+    return write_bundle(context, *path);
+  };
+}
+
+}  // namespace
+
+std::vector<Command> support_commands() {
+  return {{"support-bundle", kStatusGroup,
+           "Write status, logs, rules and routes into an archive for a bug report",
+           declare_support_bundle}};
+}
+
+}  // namespace weft::cli
