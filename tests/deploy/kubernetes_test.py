@@ -21,7 +21,7 @@ from schema import faults  # noqa: E402
 from template import TemplateError, render, to_yaml  # noqa: E402
 
 TEMPLATES = ("serviceaccount", "clusterrole", "role", "configmap", "lease", "secret", "service",
-             "daemonset")
+             "daemonset", "podmonitor", "alerts")
 # A value unlike the default for each option, and what must be set besides for it to matter.
 OTHER = {"image.pullPolicy": "Always", "image.pullSecrets": [{"name": "x"}],
          "ipam.range": "10.40.0.0/16", "mtu": 9000, "connectionLimit": 7, "peers": ["10.0.0.1"],
@@ -30,7 +30,7 @@ OTHER = {"image.pullPolicy": "Always", "image.pullSecrets": [{"name": "x"}],
          "policy.mode": "audit", "policy.established": "keep", "policy.ownNode": "enforce",
          "policy.metricsPort": 7781, "policy.resources": {"limits": {}},
          "standby.port": 7786, "standby.resources": {"limits": {"cpu": 1}},
-         "nodeSelector": {"net": "weft"},
+         "nodeSelector": {"net": "weft"}, "metrics.labels": {"release": "x"},
          "tolerations": [{"operator": "Exists", "effect": "NoSchedule"}], "maxUnavailable": "10%",
          "resources": {"limits": {"cpu": 2}}, "seccompProfile": {"type": "Unconfined"},
          "seLinuxOptions": {"type": "spc_t"}}
@@ -38,6 +38,7 @@ OTHER = {"image.pullPolicy": "Always", "image.pullSecrets": [{"name": "x"}],
 STANDBY = "weave-net-standby"
 GO = shutil.which("go") or shutil.which("go", path="/usr/lib/go-1.19/bin")
 BESIDES = {"apiServer.port": {"apiServer.host": "10.0.0.1"},
+           "metrics.labels": {"metrics.podMonitor": True, "metrics.alerts": True},
            "moveFromWeave": {"policy.enabled": False},
            **{f"policy.{name}": {"policy.enabled": True}
               for name in ("mode", "established", "ownNode", "metricsPort", "resources")}}
@@ -127,6 +128,7 @@ class OneSource(unittest.TestCase):
                        with_value("cni.chain", [{"type": "tuning", "mtu": 1}]),
                        with_value("standby.enabled", False), with_value("metrics.enabled", False),
                        with_value("nodeSelector", {"gpu": True, "zone": 1}),
+                       with_value("metrics.labels", {"release": "x"}),
                        with_value("apiServer.host", "api.example")):
             with tempfile.TemporaryDirectory() as folder:
                 with open(f"{folder}/dot.json", "w", encoding="utf-8") as file:
@@ -147,6 +149,14 @@ class Values(unittest.TestCase):
                 value = not option.default if isinstance(option.default, bool) else "/other/x"
             usual = chart(with_value(option.path, option.default))
             self.assertNotEqual(chart(with_value(option.path, value)), usual, option.path)
+
+    def test_the_operator_gets_the_pods_ports_and_the_rules_of_standalone_hosts(self):
+        made = {part["kind"]: part for part in chart(with_value("metrics.labels", {"a": "b"}))}
+        self.assertEqual(made["PrometheusRule"]["spec"],
+                         yaml.safe_load(read(f"{HERE}/../monitoring/alerts.yaml")))
+        ports = {port["name"] for container in pod()["containers"] for port in container["ports"]}
+        self.assertEqual({one["port"] for one in made["PodMonitor"]["spec"]["podMetricsEndpoints"]},
+                         ports - {"weave"})
 
     def test_without_metrics_nothing_is_served_beyond_loopback(self):
         made = chart(with_value("metrics.enabled", False))

@@ -122,6 +122,12 @@ OPTIONS = [
            "Make the headless Service weave-net with the ports weave-net-metrics, "
            "weave-kube-metrics and, with policies, weave-npc-metrics, by which Prometheus finds "
            "all nodes."),
+    Option("metrics.podMonitor", False, SWITCH,
+           "Create a PodMonitor for the Prometheus Operator, which must be installed."),
+    Option("metrics.alerts", False, SWITCH, "Create a PrometheusRule with Weft's alerts."),
+    Option("metrics.labels", {}, LABELS,
+           "More labels of both, by which your Prometheus selects them, such as "
+           "`release: kube-prometheus-stack`."),
     Option("paths.cniBin", "/opt/cni/bin", FOLDER,
            "Where the node's runtime looks for plugins; /home/kubernetes/bin on GKE."),
     Option("paths.cniConfig", "/etc/cni/net.d", FOLDER, "Where it looks for their configuration."),

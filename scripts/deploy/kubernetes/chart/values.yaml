@@ -101,6 +101,13 @@ metrics:
   # Make the headless Service weave-net with the ports weave-net-metrics, weave-kube-metrics and,
   # with policies, weave-npc-metrics, by which Prometheus finds all nodes.
   service: true
+  # Create a PodMonitor for the Prometheus Operator, which must be installed.
+  podMonitor: false
+  # Create a PrometheusRule with Weft's alerts.
+  alerts: false
+  # More labels of both, by which your Prometheus selects them, such as `release:
+  # kube-prometheus-stack`.
+  labels: {}
 paths:
   # Where the node's runtime looks for plugins; /home/kubernetes/bin on GKE.
   cniBin: /opt/cni/bin
