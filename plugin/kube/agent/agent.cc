@@ -78,6 +78,7 @@ NodeNetwork::Handlers Agent::network_handlers() {
           .on_state = [this](bool up, const std::string& why) { on_state(up, why); },
           .on_event = [this](const EventText& text) { status_.event(text); },
           .obstacle = [this] { return host_.obstacle(); },
+          .offer_cni_1_1 = [this] { return host_.chain_has_cni_1_1(); },
           .log = log_};
 }
 

@@ -89,6 +89,7 @@ std::vector<Problem> Agent::problems() const {
   add(Source::plugin, host_.findings().of(Source::plugin));
   add(Source::portmap, host_.findings().of(Source::portmap));
   add(Source::cni_config, network_.config_fault());
+  add(Source::kernel_options, host_.findings().of(Source::kernel_options));
   add(Source::bridge_filter, host_.findings().of(Source::bridge_filter));
   add(Source::ip_forward, host_.findings().of(Source::ip_forward));
   add(Source::services, host_.findings().of(Source::services));

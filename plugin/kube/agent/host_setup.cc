@@ -7,6 +7,7 @@
 #include "base/version.h"
 #include "plugin/kube/host/bridge_filter.h"
 #include "plugin/kube/host/ip_forward.h"
+#include "plugin/kube/host/kernel_options.h"
 #include "plugin/kube/host/plugin_binaries.h"
 #include "plugin/kube/host/stale_policies.h"
 
@@ -82,6 +83,7 @@ void HostSetup::install() {
                                            : why_plugin_fails(options_.cni_bin_dir))) {
     handlers_.note(LogLevel::error, {true, "PluginDoesNotRun", obstacle()});
   }
+  chain_has_cni_1_1_ = chain_supports("1.1.0", options_.cni_bin_dir, options_.launch.cni_chain);
   if (!report->changed.empty()) {
     handlers_.log(
         line(LogLevel::info, "cni",
@@ -102,6 +104,16 @@ void HostSetup::check_kernel() {
     if (!findings_.update(source, std::move(now))) return;
     handlers_.note(LogLevel::warning, {true, reason, findings_.of(source)});
   };
+  if (!has_kernel_options_) {
+    const auto missing = missing_kernel_option(needed_kernel_options(
+        options_.launch.anti_spoofing != AntiSpoofing::off, options_.launch.expect_npc));
+    if (!missing) {
+      handlers_.log(line(LogLevel::info, "node",
+                         "the kernel's options were not checked: " + to_string(missing.error())));
+    }
+    has_kernel_options_ = !missing || missing->empty();
+    look(Source::kernel_options, missing ? *missing : "", "KernelOptionMissing");
+  }
   const Spelling& pods = options_.launch.spelling;
   std::string unfiltered;
   for (const Family family : kFamilies) {

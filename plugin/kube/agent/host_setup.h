@@ -29,6 +29,7 @@ class HostSetup {
   const Findings& findings() const { return findings_; }
   // Why runtimes must not be pointed to the plugin yet; empty: nothing.
   const std::string& obstacle() const { return findings_.of(Problem::Source::plugin); }
+  bool chain_has_cni_1_1() const { return chain_has_cni_1_1_; }
 
  private:
   void install();
@@ -41,6 +42,8 @@ class HostSetup {
   io::Timer timer_;
   Findings findings_;
   bool unenforced_ = false;
+  bool has_kernel_options_ = false;  // or they cannot be checked
+  bool chain_has_cni_1_1_ = false;
 };
 
 }  // namespace weft::kube

@@ -86,7 +86,7 @@ void NodeNetwork::keep_config() {
   if (const std::string obstacle = handlers_.obstacle(); !obstacle.empty()) {
     return handlers_.on_state(false, obstacle);
   }
-  auto report = cni_.ensure();
+  auto report = cni_.ensure(handlers_.offer_cni_1_1());
   if (!report) {
     const std::string why = "cannot write " + cni_.path() + ": " + to_string(report.error());
     if (why != last_complaint_) note(LogLevel::error, {true, "CniConfigFailed", why});

@@ -38,6 +38,7 @@ class NodeNetwork {
     std::function<void(const EventText&)> on_event;
     // Why runtimes must not be pointed to us yet though weaver is ready; empty: nothing.
     std::function<std::string()> obstacle;
+    std::function<bool()> offer_cni_1_1;  // see cni_config_text
     Log log;
   };
   NodeNetwork(io::EventLoop& loop, DaemonApi& daemon, CniConfig cni,

@@ -25,6 +25,7 @@ const char* label(Problem::Source source) {
     case cni_config:
     case shadowed_config:
       return "CNI configuration: ";
+    case kernel_options:
     case bridge_filter:
     case ip_forward:
       return "kernel: ";

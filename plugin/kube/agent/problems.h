@@ -20,6 +20,7 @@ struct Problem {
     plugin,
     portmap,
     cni_config,
+    kernel_options,
     bridge_filter,
     ip_forward,
     services,

@@ -31,7 +31,7 @@ bool read_by_runtimes(const std::string& name) {
 
 }  // namespace
 
-std::string cni_config_text(const CniConfigOptions& options) {
+std::string cni_config_text(const CniConfigOptions& options, bool offer_1_1) {
   Json net = {{"type", "weave-net"}, {"hairpinMode", options.hairpin}};
   if (!options.anti_spoofing) net["antiSpoofing"] = false;
   for (const char* capability : kCapabilities)
@@ -44,7 +44,8 @@ std::string cni_config_text(const CniConfigOptions& options) {
   Json plugins = Json::array({net, portmap});
   const Json chain = Json::parse(options.chain, nullptr, /*allow_exceptions=*/false);
   if (chain.is_array()) plugins.insert(plugins.end(), chain.begin(), chain.end());
-  const Json list = {{"cniVersion", kVersion}, {"name", "weave"}, {"plugins", plugins}};
+  Json list = {{"cniVersion", kVersion}, {"name", "weave"}, {"plugins", plugins}};
+  if (offer_1_1) list["cniVersions"] = Json::array({kVersion, "1.1.0"});
   return list.dump(2) + "\n";
 }
 
@@ -55,14 +56,16 @@ std::vector<std::string> sorted_before_ours(const std::vector<std::string>& name
   return out;
 }
 
-Result<CniConfig::Report> CniConfig::ensure() {
+Result<CniConfig::Report> CniConfig::ensure(bool offer_1_1) {
+  const std::string& text = offer_1_1 ? text_1_1_ : text_;
   Report report;
   auto there = read_file(path(), kCniFileMax);
-  const bool right = there && *there == text_;
+  const bool right = there && *there == text;
   if (!right) {
     ::mkdir(folder_.c_str(), kFolderMode);
-    if (auto written = replace_file(path(), text_, kFileMode); !written) return written.error();
-    report.outcome = seen_ ? Report::Outcome::mended : Report::Outcome::written;
+    if (auto written = replace_file(path(), text, kFileMode); !written) return written.error();
+    const bool ours = there && (*there == text_ || *there == text_1_1_);
+    report.outcome = seen_ && !ours ? Report::Outcome::mended : Report::Outcome::written;
   }
   seen_ = true;
   ::unlink((folder_ + "/" + std::string(kCniFileOfOld)).c_str());

@@ -23,8 +23,9 @@ struct CniConfigOptions {
   std::string daemon_address;          // of the HTTP API, if it is not the plugin's default
   std::string policy_socket;  // weave-npc's, as the host sees it; empty: the plugin asks nobody
 };
-// The text of the file.
-std::string cni_config_text(const CniConfigOptions& options);
+// The text of the file. `offer_1_1`: a runtime that supports CNI 1.1.0 is to use it, and so to call
+// STATUS and GC. It does so whether or not the other plugins support that version.
+std::string cni_config_text(const CniConfigOptions& options, bool offer_1_1 = false);
 
 // Runtimes use the file that sorts first. Returns those of `names` that come before ours.
 std::vector<std::string> sorted_before_ours(const std::vector<std::string>& names);
@@ -32,7 +33,9 @@ std::vector<std::string> sorted_before_ours(const std::vector<std::string>& name
 class CniConfig {
  public:
   CniConfig(std::string folder, const CniConfigOptions& options)
-      : folder_(std::move(folder)), text_(cni_config_text(options)) {}
+      : folder_(std::move(folder)),
+        text_(cni_config_text(options)),
+        text_1_1_(cni_config_text(options, true)) {}
 
   struct Report {
     enum class Outcome { unchanged, written, mended };
@@ -40,12 +43,12 @@ class CniConfig {
     std::vector<std::string> before_ours;  // files of other plugins: pods get no network from us
   };
   // Writes the file if it is absent or has another content. `mended`: it had been there before.
-  Result<Report> ensure();
+  Result<Report> ensure(bool offer_1_1 = false);
   std::string path() const { return folder_ + "/" + std::string(kCniFile); }
 
  private:
   std::string folder_;
-  std::string text_;
+  std::string text_, text_1_1_;
   bool seen_ = false;
 };
 

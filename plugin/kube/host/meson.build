@@ -1,5 +1,5 @@
 kube_host_lib = static_library('weft_kube_host', ['bridge_filter.cc', 'cni_config.cc',
-  'ip_forward.cc', 'leftovers.cc', 'plugin_binaries.cc', 'stale_policies.cc'],
+  'ip_forward.cc', 'kernel_options.cc', 'leftovers.cc', 'plugin_binaries.cc', 'stale_policies.cc'],
   override_options: control_plane,
   include_directories: root_inc,
   dependencies: [kube_files_dep, json_dep, linux_dep, netfilter_dep, process_dep])

@@ -1,12 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "plugin/kube/host/plugin_binaries.h"
 
+#include <algorithm>
 #include <array>
 #include <string_view>
 
 #include <sys/stat.h>
 #include <sys/statvfs.h>
 
+#include "base/json/json.h"
 #include "base/text.h"
 #include "plugin/kube/files/files.h"
 #include "router/host/process/child.h"
@@ -46,7 +48,33 @@ Result<> lend_portmap(const PluginBinaries& binaries, InstallReport& report) {
   return {};
 }
 
+Result<process::ChildEnd> ask_version(const std::string& program) {
+  return process::run_child({.program = program,
+                             .arguments = {},
+                             .environment = std::vector<std::string>{kAskVersion},
+                             .input = "",
+                             .timeout = std::chrono::seconds(5)});
+}
+
 }  // namespace
+
+bool chain_supports(const std::string& version, const std::string& folder,
+                    const std::string& chain) {
+  using nlohmann::json;
+  json plugins = json::parse(chain, nullptr, /*allow_exceptions=*/false);
+  if (!plugins.is_array()) plugins = json::array();
+  plugins.push_back({{"type", "portmap"}});
+  return std::all_of(plugins.begin(), plugins.end(), [&](const json& plugin) {
+    if (!plugin.contains("type") || !plugin["type"].is_string()) return false;
+    const auto type = plugin["type"].get<std::string>();
+    if (type.find('/') != std::string::npos) return false;
+    const auto end = ask_version(folder + "/" + type);
+    const json said = json::parse(end ? end->out : "", nullptr, /*allow_exceptions=*/false);
+    if (!said.contains("supportedVersions")) return false;
+    const json& versions = said["supportedVersions"];
+    return std::find(versions.begin(), versions.end(), json(version)) != versions.end();
+  });
+}
 
 Result<InstallReport> install_plugin(const PluginBinaries& binaries) {
   InstallReport report;
@@ -70,12 +98,7 @@ Result<InstallReport> install_plugin(const PluginBinaries& binaries) {
 }
 
 std::string why_plugin_fails(const std::string& folder) {
-  constexpr Duration kPatience = std::chrono::seconds(5);
-  const auto end = process::run_child({.program = folder + "/" + std::string(kNames[0]),
-                                       .arguments = {},
-                                       .environment = std::vector<std::string>{kAskVersion},
-                                       .input = "",
-                                       .timeout = kPatience});
+  const auto end = ask_version(folder + "/" + std::string(kNames[0]));
   if (end && end->exit_code == 0) return "";
   const std::string what = "the plugin in " + folder + " does not run, so no pod can start: ";
   if (mounted_noexec(folder)) {

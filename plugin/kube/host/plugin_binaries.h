@@ -28,4 +28,9 @@ Result<InstallReport> install_plugin(const PluginBinaries& binaries);
 // else why it does not.
 std::string why_plugin_fails(const std::string& folder);
 
+// Whether portmap and all plugins of `chain`, a JSON list or empty, say that they support this
+// version of CNI.
+bool chain_supports(const std::string& version, const std::string& folder,
+                    const std::string& chain);
+
 }  // namespace weft::kube

@@ -12,8 +12,10 @@
 #include "plugin/kube/host/bridge_filter.h"
 #include "plugin/kube/host/cni_config.h"
 #include "plugin/kube/host/ip_forward.h"
+#include "plugin/kube/host/kernel_options.h"
 #include "plugin/kube/host/leftovers.h"
 #include "plugin/kube/host/plugin_binaries.h"
+#include "router/host/linux/netns.h"
 #include "tests/unit/ipam/bolt_file.h"
 #include "tests/unit/result_text.h"
 
@@ -100,6 +102,43 @@ TEST_CASE("cni configuration: written once, mended when changed or gone, Weave's
   fs::remove(config.path());
   CHECK(config.ensure()->outcome == Outcome::mended);
   CHECK(names_in(folder.path + "/net.d") == std::vector<std::string>{"10-weave.conflist"});
+}
+
+TEST_CASE("cni configuration: CNI 1.1 is offered only if all plugins of the chain support it") {
+  const Folder folder;
+  const auto install = [&folder](const std::string& name, const std::string& version) {
+    folder.write(name, "#!/bin/sh\necho '{\"supportedVersions\":[\"" + version + "\"]}'\n", 0755);
+  };
+  const std::string chain = R"([{"type": "tuning"}])";
+  CHECK_FALSE(chain_supports("1.1.0", folder.path, ""));
+  install("portmap", "1.0.0");
+  CHECK_FALSE(chain_supports("1.1.0", folder.path, ""));
+  install("portmap", "1.1.0");
+  CHECK(chain_supports("1.1.0", folder.path, ""));
+  CHECK_FALSE(chain_supports("1.1.0", folder.path, chain));
+  install("tuning", "1.1.0");
+  CHECK(chain_supports("1.1.0", folder.path, chain));
+
+  CniConfig config(folder.path + "/net.d", {});
+  for (const bool offered : {false, true, false}) {
+    CHECK(config.ensure(offered)->outcome == CniConfig::Report::Outcome::written);
+    const auto file = nlohmann::json::parse(folder.read("net.d/10-weave.conflist"));
+    CHECK(file["cniVersion"] == "0.4.0");
+    CHECK(file.contains("cniVersions") == offered);
+  }
+}
+
+TEST_CASE("kernel options: this kernel has them all, and the first that is missing is named") {
+  if (!linux_net::NetNs::create()) return;  // not root
+  auto options = needed_kernel_options(true, true);
+  CHECK(missing_kernel_option(options).value().empty());
+  int why = EOPNOTSUPP;
+  options.push_back({"CONFIG_OTHER", [&why]() -> Result<> {
+                       return Error{Errc::unsupported, why, "no"};
+                     }});
+  CHECK(missing_kernel_option(options).value().starts_with("CONFIG_OTHER is missing"));
+  why = EPERM;
+  CHECK_FALSE(missing_kernel_option(options).has_value());
 }
 
 TEST_CASE("cni configuration: files that sort before ours are told of, others are not") {
