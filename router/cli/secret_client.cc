@@ -173,8 +173,8 @@ Answer<std::string> SecretClient::take_back_join() const {
 std::string Signer::prepare() {
   // There the Secret decides, and a new node would be given what it holds.
   if (context_.variable("KUBERNETES_SERVICE_HOST")) {
-    return "on Kubernetes the password is in the Secret weave-passwd: change it there, see "
-           "docs/kubernetes.md";
+    return "on Kubernetes the password is in the Secret weave-passwd: change it there, and give it "
+           "to a host that is to join; see docs/kubernetes.md";
   }
   auto answer = client_.draft();
   if (auto* complaint = std::get_if<Complaint>(&answer)) return complaint->text;

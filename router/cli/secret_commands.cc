@@ -61,10 +61,11 @@ void print_progress(const Context& context, const SecretProgress& progress,
     out << "                    not by " << labels_of(progress.behind) << "\n";
   if (progress.secrets > 1) {
     const std::string users = users_of_older(progress);
-    out << "           older    "
-        << (users.empty() ? "needed by nobody: `weave secret finish` ends it"
-                          : "needed by " + users)
-        << "\n";
+    // On Kubernetes the Secret decides, and that command is refused.
+    const std::string unused = context.variable("KUBERNETES_SERVICE_HOST")
+                                   ? "nobody"
+                                   : "nobody: `weave secret finish` ends it";
+    out << "           older    needed by " << (users.empty() ? unused : users) << "\n";
   }
   out << "door       " << progress.door;
   if (progress.door == "weave" && progress.keyless.empty()) {
