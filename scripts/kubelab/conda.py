@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Kubernetes' programs of a version that Debian does not have, from conda-forge by micromamba."""
+"""Programs that Debian does not have in the wanted version, from conda-forge by micromamba."""
 import os
 import re
 import shutil
@@ -14,15 +14,28 @@ def make(cache: str, version: str) -> str:
     """The folder of the programs of that version ("1.34"), fetched once into the cache."""
     if not re.fullmatch(r"1\.\d+(\.\d+)?", version):
         raise netns.LabError(f"WEFT_KUBERNETES={version}: is no version, as 1.34 is one")
-    folder = f"{cache}/kubernetes-{version}"
-    if not os.path.exists(f"{folder}/bin/kube-apiserver"):
+    return _fetch(f"{cache}/kubernetes-{version}", [f"{name}={version}" for name in PACKAGES],
+                  "without WEFT_KUBERNETES Debian's Kubernetes is built")
+
+
+def helm(cache: str, major: int) -> str:
+    """The path of the newest Helm of that major version, which Debian does not have."""
+    return _fetch(f"{cache}/helm-{major}", [f"kubernetes-helm={major}"],
+                  "Debian has no Helm") + "/helm"
+
+
+def actionlint(cache: str) -> str:
+    return _fetch(f"{cache}/actionlint", ["actionlint"], "Debian has none") + "/actionlint"
+
+
+def _fetch(folder: str, packages: list[str], otherwise: str) -> str:
+    if not os.path.exists(f"{folder}/bin"):
         if shutil.which("micromamba") is None:
-            raise netns.LabError(f"WEFT_KUBERNETES={version}: micromamba fetches it, and is not "
-                                 "installed; without the variable Debian's Kubernetes is built")
+            raise netns.LabError(f"micromamba fetches {packages[0]}, and is not installed; "
+                                 f"{otherwise}")
         shutil.rmtree(folder, ignore_errors=True)
         subprocess.run(["micromamba", "create", "--quiet", "--yes", "--prefix", f"{folder}.new",
-                        "--override-channels", "--channel", "conda-forge",
-                        *(f"{name}={version}" for name in PACKAGES)], check=True,
+                        "--override-channels", "--channel", "conda-forge", *packages], check=True,
                        stdin=subprocess.DEVNULL)
         os.rename(f"{folder}.new", folder)
     return f"{folder}/bin"

@@ -15,7 +15,7 @@ sys.path.insert(0, f"{ROOT}/scripts")
 
 from kubelab import api as api_of  # noqa: E402  (the path comes first)
 from kubelab import cluster as cluster_of  # noqa: E402
-from kubelab import images, weft  # noqa: E402
+from kubelab import conda, images, weft  # noqa: E402
 from netlab import netns  # noqa: E402
 
 SYSTEM = "kube-system"
@@ -69,6 +69,13 @@ def api():
 
 def kubectl(*arguments, stdin=None, check=True):
     return cluster().kubectl(*arguments, stdin=stdin, check=check)
+
+
+def helm(major, *arguments):
+    """Runs the newest Helm of that major version as the cluster's administrator."""
+    program = conda.helm(cluster().settings.cache, major)
+    netns.sh(*(program if word.endswith("/kubectl") else word
+               for word in cluster().control_plane().kubectl("--namespace", SYSTEM, *arguments)))
 
 
 def apply(*objects):
