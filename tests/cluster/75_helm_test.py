@@ -1,0 +1,45 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: Apache-2.0
+"""The Helm commands of docs/kubernetes.md, with the real Helm 3 and 4."""
+from harness import (READY_SECONDS, ROOT, SYSTEM, all_ready, check, cluster, ensure_installed, helm,
+                     kubectl, main, wait_for, weft)
+
+CHART = f"{ROOT}/scripts/deploy/kubernetes/chart"
+TAKE_OVER = {3: ["--take-ownership"], 4: ["--take-ownership", "--server-side=false"]}
+
+
+def password():
+    return kubectl("-n", SYSTEM, "get", "secret", "weave-passwd", "-o", "jsonpath={.data}")
+
+
+def daemon_set():
+    return kubectl("-n", SYSTEM, "get", "ds", "weave-net", "-o",
+                   "jsonpath={.spec.template.spec.containers[0]['image','env']}")
+
+
+def with_helm(major):
+    ensure_installed()
+    before = password()
+    tag = "--set=image.tag=" + daemon_set().split()[0].rpartition(":")[2]
+    helm(major, "install", "weft", CHART, tag, *TAKE_OVER[major])
+    helm(major, "upgrade", "weft", CHART, tag, "--set=connectionLimit=150")
+    check(f"Helm {major} takes over and upgrades, and the password stays",
+          password() == before and '"150"' in daemon_set())
+    kubectl("-n", SYSTEM, "rollout", "status", "ds/weave-net", "--timeout=300s")
+    helm(major, "uninstall", "weft", "--cascade=foreground", "--wait")
+    weft.uninstall(cluster())
+    helm(major, "install", "weft", CHART, tag)
+    wait_for(f"Helm {major} installs", 2 * READY_SECONDS, all_ready)
+    helm(major, "uninstall", "weft", "--cascade=foreground", "--wait")
+    weft.uninstall(cluster())
+
+
+def helm_3():
+    with_helm(3)
+
+
+def helm_4():
+    with_helm(4)
+
+
+main(helm_3, helm_4)
