@@ -102,11 +102,14 @@ void tell_of_runtimes(const Context& context, const Api& api) {
   }
 }
 
+bool has_docker_options(const DockerOptions& options) {
+  return options.as_default || options.size != 0 || options.keep_dns ||
+         !options.fallback_dns.empty();
+}
+
 ExitCode set_up(const Context& context, const SetupOptions& options) {
   const bool about_docker = options.part == "docker";
-  if ((!about_docker || options.remove) &&
-      (options.docker.as_default || options.docker.size != 0 || options.docker.keep_dns ||
-       !options.docker.fallback_dns.empty())) {
+  if ((!about_docker || options.remove) && has_docker_options(options.docker)) {
     context.err << "weave setup: --default, --size, --keep-dns and --fallback-dns are for weave "
                    "setup docker, without --remove\n";
     return ExitCode::usage;

@@ -14,6 +14,7 @@
 #include <unistd.h>
 
 #include "base/json/dump.h"
+#include "base/json/json.h"
 #include "base/text.h"
 #include "base/version.h"
 #include "router/cli/api.h"

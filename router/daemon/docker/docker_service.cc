@@ -172,9 +172,10 @@ void DockerService::look_for_ended() {
 
 // Empty: Docker's containers are not told to ask weaver.
 std::string DockerService::own_server() const {
-  for (const Exposed& own : network_.exposed())
-    if (std::ranges::count(settings_.dns, own.address.addr().text()) != 0)
-      return own.address.addr().text();
+  for (const Exposed& own : network_.exposed()) {
+    std::string address = own.address.addr().text();
+    if (std::ranges::count(settings_.dns, address) != 0) return address;
+  }
   return "";
 }
 
