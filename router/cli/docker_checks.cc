@@ -92,11 +92,10 @@ std::string check_firewalld(const Context& context, const DockerPlace& place) {
   context.err << "weave: Docker puts the bridge into firewalld's zone docker, which opens all "
                  "ports of this host to all "
                  "containers of the mesh. To keep them closed, run: "
-              << join({set + "--new-zone=weave",
-                       set + "--zone=weave --add-source=" + subnet + " --add-service=dns",
-                       set + "--new-policy=weave-out", policy + "--add-ingress-zone=weave",
-                       policy + "--add-egress-zone=ANY", policy + "--set-target=ACCEPT",
-                       "firewall-cmd --reload"},
+              << join({set + "--new-zone=weave", set + "--zone=weave --add-source=" + subnet,
+                       set + "--zone=weave --add-service=dns", set + "--new-policy=weave-out",
+                       policy + "--add-ingress-zone=weave", policy + "--add-egress-zone=ANY",
+                       policy + "--set-target=ACCEPT", "firewall-cmd --reload"},
                       " && ")
               << "\n";
   return "";
