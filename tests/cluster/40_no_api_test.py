@@ -70,7 +70,7 @@ def test_nodes_rebooted():
     names = [node.name for node in cluster().nodes()]
     for name in names:
         cluster().power_off(name)
-    wait_for("the cluster sees its nodes gone", 90, lambda: not api().nodes_ready())
+    wait_for("the cluster sees its nodes gone", SECONDS, lambda: not api().nodes_ready())
     one = cluster()
     one.boot(*names, before_kubelet=lambda node: netns.sh(
         *netns.command(node.ns, "nft", "-f", "-"), stdin=HIDE))
