@@ -30,6 +30,7 @@ class Cutter {
         on_member_end();
         closers_.pop_back();
         on_closed();
+        if (closers_.empty()) break;  // what may follow is for the parser to judge
       } else if (c == ',') {
         on_member_end();
       } else if (c == ':') {
