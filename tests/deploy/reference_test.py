@@ -220,7 +220,8 @@ class Words(unittest.TestCase):
 
     def test_troubleshooting_names_metrics_flags_variables_and_events_that_there_are(self):
         reference = "".join(read(f"docs/{name}") for name in (
-            "reference/metrics.md", "reference/weave-kube.md", "reference/weaver.md", "cli.md"))
+            "reference/metrics.md", "reference/weave-kube.md", "reference/weaver.md", "cli.md",
+            "monitoring.md"))
         known = set(re.findall(r"[\w-]+", reference))
         page = read("docs/troubleshooting.md")
         for pattern in (r"\b(?:weft|weave|process)_\w+", r"(?<![\w-])--[a-z][a-z-]+",

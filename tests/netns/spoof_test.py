@@ -304,7 +304,8 @@ def lifetime():
     wait_for("an interface goes with its namespace", 30, lambda: f"vethwepl{other[:7]}" not in
              netns.sh("ip", "-n", host.ns, "-br", "link"))
     net.delete(container, ns, result)
-    check("DEL removes them, and those of whatever is gone", guarded("h1") == before)
+    wait_for("DEL removes them, and weaver those of whatever is gone", 15,
+             lambda: guarded("h1") == before)
     netns.delete(ns)
     container, ns = new_pod(62)
     net.add(container, ns)

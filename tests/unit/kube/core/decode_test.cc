@@ -193,10 +193,10 @@ TEST_CASE("kube: watch lines: pieces of any size make the same lines") {
 TEST_CASE("kube: watch lines: a line without end is refused and not kept") {
   WatchLines lines;
   const std::string piece(1 << 20, 'x');
-  int taken = 0;
+  std::size_t taken = 0;
   while (lines.feed(as_bytes(piece)))
-    REQUIRE(++taken < 10);
-  CHECK(taken == 4);
+    REQUIRE(++taken < 100);
+  CHECK(taken == kObjectTextMax / piece.size());
 }
 
 TEST_CASE("kube: watch event: types are known and an event without version is none") {
