@@ -13,7 +13,7 @@ import time
 
 import real_weave
 import released
-from harness import (check, in_pod, lab, lab_of, main, metric, netns, ping, pod_address,
+from harness import (PREFIX, check, in_pod, lab, lab_of, main, metric, netns, ping, pod_address,
                      running, state, status, wait_for)
 
 KINDS = ("open", "masq", "drop", "random", "fw", "cgn")
@@ -51,6 +51,15 @@ def routers():
                     re.search(r"relayed  by h3: .*another port; next try in \d+s", way_to(*ends))
                     for ends in (("h1", "h2"), ("h2", "h1"))))
     print(f"{count} of {len(pairs)} pairs of routers are direct")
+
+
+def one_segment():
+    """No TTL stops a probe between routers that have no other between them."""
+    with running("--hosts", "3", "--nat", "masq,masq"):
+        netns.sh(*netns.command(f"{PREFIX}sw", "nft", "delete", "table", "bridge", "hops"))
+        ping("p1", pod_address("p2"), 20, 0.1)
+        wait_for("two routers on one segment that answer strangers: direct", OPENS_WITHIN,
+                 lambda: " direct " in way_to("h1", "h2"))
 
 
 class Pings:
@@ -192,17 +201,18 @@ def office():
 
 
 def versions():
-    """A host of an earlier version is relayed, as it always was."""
+    """A host of an earlier version finds a direct path if it can, and is relayed otherwise."""
     with tempfile.TemporaryDirectory() as folder:
         old = released.program("weaver", folder)
         if old is None:
             print("SKIP: versions: WEFT_RELEASED names no folder of a released version")
             return
+        direct = released.has_ipv6_and_direct_paths(folder)
         os.environ["WEFT_LAB_WEAVER_h2"] = old
         with running("--hosts", "3", "--nat", NAT):
             check("an older host: no ping is lost", ping("p1", pod_address("p2"), 20, 0.1) == 100)
-            check("an older host: why it is relayed", re.search(
-                "relayed  by h3: it finds no direct paths", way_to("h1", "h2")), way_to("h1", "h2"))
+            expected = " direct " if direct else "relayed  by h3: it finds no direct paths"
+            check("an older host: its path", expected in way_to("h1", "h2"), way_to("h1", "h2"))
             check("an older host has nothing to warn of", "level=warn" not in lab("log", "h2"))
         del os.environ["WEFT_LAB_WEAVER_h2"]
 
@@ -221,4 +231,5 @@ def workers():
     return int(re.search(r"(\d+) workers", status("h1"))[1])
 
 
-main(routers, deaths, strangers, load, relay_gone, office, versions, weave_host, switched_off)
+main(routers, one_segment, deaths, strangers, load, relay_gone, office, versions, weave_host,
+     switched_off)

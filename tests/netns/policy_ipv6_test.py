@@ -220,7 +220,7 @@ def _names(npc):
 
 
 def test_versions():
-    """The older version cannot open IPv6 to a closed pod, and must not."""
+    """An older version without IPv6 cannot open that to a closed pod, and must not."""
     if not released.FOLDER or not released.has("weave-npc"):
         print("SKIP: WEFT_RELEASED names no released version with weave-npc")
         return
@@ -239,13 +239,18 @@ def test_versions():
         lab.api.stop()
         npc.program = older
         restart(npc)
-        holds(lab, "the older version goes on with that file, and lets no IPv6 in",
-              ipv4, ipv6 + refused)
-        check("its sets and its chains of policies are among ours",
-              _names(npc) and _names(npc) < ours)
-        lab.api_up()
-        restart(npc)
-        wait_for("it saves what it knows", PATIENCE, lambda: B6 not in npc.saved())
+        if released.has_ipv6_and_direct_paths(lab.folder):
+            holds(lab, "the older version goes on with that file", ipv4 + ipv6, refused)
+            check("its sets and its chains of policies are ours", _names(npc) == ours)
+            lab.api_up()
+        else:
+            holds(lab, "the older version goes on with that file, and lets no IPv6 in",
+                  ipv4, ipv6 + refused)
+            check("its sets and its chains of policies are among ours",
+                  _names(npc) and _names(npc) < ours)
+            lab.api_up()
+            restart(npc)
+            wait_for("it saves what it knows", PATIENCE, lambda: B6 not in npc.saved())
         npc.program = newer
         restart(npc)
         holds(lab, "this version takes over again", ipv4 + ipv6, refused)

@@ -4,6 +4,7 @@ with bin/weaver, or bin/weaver.xz; without it such tests say that they are skipp
 import lzma
 import os
 import shutil
+import subprocess
 
 FOLDER = os.environ.get("WEFT_RELEASED", "")
 
@@ -23,3 +24,9 @@ def program(name, to):
         shutil.copyfileobj(packed, out)
     os.chmod(path, 0o755)
     return path
+
+
+def has_ipv6_and_direct_paths(folder):
+    """Both came with one release."""
+    return "--ipalloc-range6" in subprocess.run(
+        [program("weaver", folder), "--help"], capture_output=True, text=True).stdout

@@ -21,8 +21,13 @@ namespace {
 // Time to wait for a full socket buffer, in ms, before a train is dropped.
 constexpr int kBufferWait = 1;
 
-constexpr std::size_t kControlSize =
-    CMSG_SPACE(sizeof(in6_pktinfo)) + CMSG_SPACE(sizeof(std::uint16_t)) + CMSG_SPACE(sizeof(int));
+// An IPv4 timestamp option without room, whose overflow count is 14. Each node increments that
+// count, and the one at which it would exceed 15 discards the datagram (RFC 791).
+constexpr std::array<std::uint8_t, 4> kOneHopLeft{68, 4, 5, 14 << 4};
+
+constexpr std::size_t kControlSize = CMSG_SPACE(sizeof(in6_pktinfo)) +
+                                     CMSG_SPACE(sizeof(std::uint16_t)) + CMSG_SPACE(sizeof(int)) +
+                                     CMSG_SPACE(sizeof kOneHopLeft);
 
 // The control messages of one call: the source address, the size of each datagram, and its time to
 // live.
@@ -54,6 +59,7 @@ struct Envelope {
     // The other end may have moved to the other family: then the kernel chooses.
     if (!train.local.any() && train.local.is_ipv4() == ipv4) add_source(train.local);
     if (segment_size != 0) control.add(SOL_UDP, UDP_SEGMENT, segment_size);
+    if (train.first_hop_only && ipv4) control.add(SOL_IP, IP_RETOPTS, kOneHopLeft);
     if (train.time_to_live == 0) return;
     control.add(ipv4 ? SOL_IP : SOL_IPV6, ipv4 ? IP_TTL : IPV6_HOPLIMIT, int{train.time_to_live});
   }

@@ -132,6 +132,7 @@ Sealed Channel::seal_probe(const Probe& probe, const ProbeWay& way, Output& out)
   if (config_.behind_relays || way.direct) model.from = SourcePort::direct;
   if (way.to.port != 0) model.to = way.to;
   model.time_to_live = way.time_to_live;
+  model.first_hop_only = way.first_hop_only;
   model.mtu_probe = padded;
   write_datagram(probe_, trains_.slot(kOuterSize + size + tag_size(), model, out), out);
   trains_.close(out);

@@ -11,6 +11,15 @@ bool is_answer(const Probe& probe) {
   return probe.kind == ProbeKind::echo || probe.kind == ProbeKind::mtu_echo;
 }
 
+// Both routers' outside addresses are in one /24, so probably no router is between them.
+bool on_one_segment(const Candidates& ours, Endpoint theirs) {
+  const auto other = theirs.ip.ipv4();
+  return other && std::ranges::any_of(ours.outside(), [&](const Endpoint& own) {
+           const auto address = own.ip.ipv4();
+           return address && *address != *other && (address->value ^ other->value) >> 8 == 0;
+         });
+}
+
 }  // namespace
 
 Meeting::Meeting(bool asks, PathConfig path) : asks_(asks), path_config_(std::move(path)) {
@@ -112,10 +121,13 @@ void Meeting::heartbeat(Endpoint to, std::uint8_t time_to_live, MeetingEffects& 
   ++number_;
   // Those that open our router leave by the worker that names our addresses, and so before these.
   const bool opens = time_to_live != 0;
+  // Some routers drop all packets with IP options, so later attempts do without.
+  const bool adjacent = opens && knock_choice_ == 0 && on_one_segment(ours_, to);
   out.knocks.push_back(
       {.stream = opens ? kNamingStream : static_cast<std::uint8_t>(number_ % streams),
        .probe = {.main_port = true, .number = number_},
-       .way = {.to = to, .direct = true, .time_to_live = time_to_live}});
+       .way = {
+           .to = to, .direct = true, .time_to_live = time_to_live, .first_hop_only = adjacent}});
 }
 
 void Meeting::on_probe(TimePoint now, std::uint8_t stream, Endpoint from, const Probe& probe,

@@ -19,6 +19,7 @@ struct ProbeWay {
   Endpoint to;                    // port 0: the tunnel's other end
   bool direct = false;            // from the port of direct paths
   std::uint8_t time_to_live = 0;  // 0: as usual
+  bool first_hop_only = false;    // see Train
 };
 
 struct ProbeOut {  // for the worker with that stream, by Forwarder::on_probe

@@ -210,6 +210,20 @@ TEST_CASE("meeting: the asked one: tries another time to live after each failure
   }
 }
 
+TEST_CASE("meeting: the asked one: stops its first probe short of a router on the same segment") {
+  Host host(false);
+  std::uint64_t number = 0;
+  for (const bool first_attempt : {true, false}) {
+    host.hear(named({"192.0.2.77:45000", "198.51.100.1:45000"}), false, ++number);
+    host.tell_addresses();
+    REQUIRE(host.out.knocks.size() == 2);
+    CHECK(host.out.knocks.front().way.first_hop_only == first_attempt);
+    CHECK_FALSE(host.out.knocks.back().way.first_hop_only);
+    const auto sent = host.pass(2min);
+    CHECK_FALSE(sent.knocks.at(sent.knocks.size() - 2).way.first_hop_only);
+  }
+}
+
 TEST_CASE("meeting: the asked one: answers the early attempts that follow the loss of a path") {
   Host host(false);
   const Endpoint far = at("198.51.100.1:45000");
