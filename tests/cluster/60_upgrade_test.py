@@ -25,6 +25,11 @@ def replaced(before):
     return all_ready() and not set(before.values()) & set(weave_pods().values())
 
 
+def pod_template():
+    return api().call(
+        "GET", f"/apis/apps/v1/namespaces/{SYSTEM}/daemonsets/weave-net")["spec"]["template"]
+
+
 def new_pod_works(when):
     """A pod that starts now gets its network, and reaches the web server of every node."""
     node = cluster().nodes()[-1].name
@@ -64,9 +69,13 @@ def test_manifest():
     with Flows(list(all_web_pods().values())) as flows:
         check("traffic flows between the pods of all nodes", flows.all_move())
         before = weave_pods()
+        template = pod_template()
         weft.apply(cluster())
-        wait_for("new manifest: all pods of weave-net are replaced", READY_AGAIN_SECONDS,
-                 lambda: replaced(before))
+        if pod_template() == template:
+            check("new manifest, same pod template: all pods stay", weave_pods() == before)
+        else:
+            wait_for("new manifest: all pods of weave-net are replaced", READY_AGAIN_SECONDS,
+                     lambda: replaced(before))
         flows.check("new manifest", SILENCE_SECONDS_MAX)
         sources = list(all_web_pods().values())
         wait_for("a policy of before is in force on all nodes", 30,
