@@ -46,10 +46,15 @@ SearchRules search_rules_in(std::string_view resolv_conf) {
     for (std::size_t i = 1; i < words.size(); ++i) {
       const std::string_view domain = words[i].substr(0, words[i].find_last_not_of('.') + 1);
       if (lists_domains && !domain.empty()) out.domains.emplace_back(domain);
-      out.sets_ndots |= words[0] == "options" && words[i].starts_with("ndots:");
+      if (words[0] == "options") out.options.emplace_back(words[i]);
     }
   }
   return out;
+}
+
+bool sets_ndots(const std::vector<std::string>& options) {
+  return std::ranges::any_of(
+      options, [](const std::string& one) { return one.find("ndots:") != std::string::npos; });
 }
 
 }  // namespace weft

@@ -14,9 +14,10 @@ std::vector<std::string_view> name_servers_in(std::string_view resolv_conf);
 // How a resolver completes names.
 struct SearchRules {
   std::vector<std::string> domains;  // without a final dot
-  bool sets_ndots = false;
+  std::vector<std::string> options;  // such as "ndots:2"
   friend bool operator==(const SearchRules&, const SearchRules&) = default;
 };
 SearchRules search_rules_in(std::string_view resolv_conf);
+bool sets_ndots(const std::vector<std::string>& options);
 
 }  // namespace weft

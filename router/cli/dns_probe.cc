@@ -2,10 +2,12 @@
 #include "router/cli/dns_probe.h"
 
 #include <array>
+#include <thread>
 
 #include <unistd.h>
 
 #include "router/cli/addresses.h"
+#include "router/cli/firewalld.h"
 #include "router/cli/runtime_setup.h"
 #include "router/host/linux/addr.h"
 #include "router/host/linux/bridge.h"
@@ -42,7 +44,10 @@ Result<bool> ask_from_inside(const DnsProbe& probe) {
                                                  answered = answer.has_value();
                                                  if (answered) loop.stop();
                                                });
+    // A firewall that is being reloaded rejects for a moment, which ends the loop at once.
+    const auto next_try = std::chrono::steady_clock::now() + kProbeWait;
     loop.run_for(kProbeWait);
+    if (!answered) std::this_thread::sleep_until(next_try);
   }
   return answered;
 }
@@ -77,7 +82,7 @@ std::string firewall_rule_for(const std::string& server) {
   if (text_of_file("/etc/ufw/ufw.conf").find("\nENABLED=yes") != std::string::npos) {
     return "ufw allow to " + server + " port 53";
   }
-  if (std::holds_alternative<std::string>(run_program("firewall-cmd", {"--state"}))) {
+  if (firewalld_runs()) {
     return "firewall-cmd --permanent --zone=weave --add-service=dns && firewall-cmd --reload "
            "(docs/install.md shows how to create that zone)";
   }

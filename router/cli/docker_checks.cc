@@ -28,12 +28,6 @@ std::vector<nlohmann::json> docker_list(const DockerClient& docker, const std::s
   return out;
 }
 
-// Empty: firewalld does not run, or has no such zone.
-std::string firewalld_zone(const std::string& query) {
-  const auto zone = run_program("firewall-cmd", {query});
-  return std::holds_alternative<std::string>(zone) ? std::get<std::string>(zone) : "";
-}
-
 // On one of Docker's other bridges, with the address that Docker would assign last.
 std::optional<DnsProbe> other_bridge(const DockerClient& docker, const std::string& ours,
                                      Ipv4Addr server) {
@@ -72,32 +66,6 @@ std::string check_port_53(const DockerClient& docker) {
              "setup docker --keep-dns";
     }
   }
-  return "";
-}
-
-std::string check_firewalld(const Context& context, const DockerPlace& place) {
-  if (firewalld_zone("--state") != "running") return "";
-  const std::string set = "firewall-cmd --permanent ";
-  const std::string subnet = place.subnet.text();
-  const std::string zone = firewalld_zone("--get-zone-of-interface=" + place.bridge);
-  if (!zone.empty() && zone != "docker") {
-    return "firewalld has the bridge " + place.bridge + " in the zone " + zone +
-           ", and Docker needs it in its own. Let the zone match the containers' addresses "
-           "instead: " +
-           set + "--zone=" + zone + " --remove-interface=" + place.bridge + " && " + set +
-           "--zone=" + zone + " --add-source=" + subnet + " && firewall-cmd --reload";
-  }
-  if (!firewalld_zone("--get-zone-of-source=" + subnet).empty()) return "";
-  const std::string policy = set + "--policy=weave-out ";
-  context.err << "weave: Docker puts the bridge into firewalld's zone docker, which opens all "
-                 "ports of this host to all "
-                 "containers of the mesh. To keep them closed, run: "
-              << join({set + "--new-zone=weave", set + "--zone=weave --add-source=" + subnet,
-                       set + "--zone=weave --add-service=dns", set + "--new-policy=weave-out",
-                       policy + "--add-ingress-zone=weave", policy + "--add-egress-zone=ANY",
-                       policy + "--set-target=ACCEPT", "firewall-cmd --reload"},
-                      " && ")
-              << "\n";
   return "";
 }
 

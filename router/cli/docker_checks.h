@@ -12,10 +12,6 @@ namespace weft::cli {
 // A container that publishes port 53 on all addresses would not start again beside weaver.
 std::string check_port_53(const DockerClient& docker);
 
-// Docker puts the bridge into its own firewalld zone, and fails if another zone has it. That zone
-// opens the host to the mesh, which is only warned about.
-std::string check_firewalld(const Context& context, const DockerPlace& place);
-
 // Containers on Docker's other networks will ask `server` first, so they must get an answer.
 std::string check_other_networks(const Context& context, const DockerClient& docker,
                                  const std::string& bridge, Ipv4Addr server);

@@ -55,15 +55,6 @@ void set_list(config::JsonText& config, const char* key, const Texts& list) {
   config.set(key, list);
 }
 
-// Docker's own options replace the host's.
-bool has_ndots(const json& config, const SearchRules& host, const Texts& arguments) {
-  Texts options = list_without(config, "dns-opts", {}).value_or(Texts());
-  if (!flag_for("dns-opt", arguments).empty()) options = arguments;
-  if (options.empty()) return host.sets_ndots;
-  return std::ranges::any_of(
-      options, [](const std::string& one) { return one.find("ndots:") != std::string::npos; });
-}
-
 }  // namespace
 
 std::string add_dns(config::JsonText& config, const DnsWish& wish, DockerDns& added,
@@ -77,10 +68,20 @@ std::string add_dns(config::JsonText& config, const DnsWish& wish, DockerDns& ad
   auto search = list_without(config.values(), "dns-search", added.search);
   if (!search) return R"("dns-search" is no list of domains: write ["example.com"])";
   DockerDns now{.servers = servers->empty() ? wish.servers : Texts{wish.servers.front()},
-                .search = {}};
+                .search = {},
+                .options = {}};
+  auto options = list_without(config.values(), "dns-opts", {});
+  if (!options) return R"("dns-opts" is no list of options: write ["rotate"])";
+  if (*options == added.options) options->clear();
+  // Docker's own options replace the host's.
+  const Texts& own_options = flag_for("dns-opt", arguments).empty() ? *options : arguments;
+  const bool ndots = sets_ndots(own_options.empty() ? wish.host.options : own_options);
+  if (!wish.domain.empty() && !ndots && own_options.empty()) {
+    now.options = docker_files::pinned_options(wish.host.options);
+    options = now.options;
+  }
   const Texts& effective = search->empty() ? wish.host.domains : *search;
-  if (!wish.domain.empty() && has_ndots(config.values(), wish.host, arguments) &&
-      std::ranges::count(effective, wish.domain) == 0) {
+  if (!wish.domain.empty() && ndots && std::ranges::count(effective, wish.domain) == 0) {
     if (const std::string flag = flag_for("dns-search", arguments); !flag.empty()) {
       return in_both("dns-search", flag);
     }
@@ -91,6 +92,7 @@ std::string add_dns(config::JsonText& config, const DnsWish& wish, DockerDns& ad
   search->insert(search->end(), now.search.begin(), now.search.end());
   set_list(config, "dns", *servers);
   set_list(config, "dns-search", *search);
+  set_list(config, "dns-opts", *options);
   added = std::move(now);
   return "";
 }
@@ -170,6 +172,8 @@ void take_out(config::JsonText& config, const DockerDns& added, const std::strin
   if (const auto left = list_without(config.values(), "dns-search", added.search)) {
     set_list(config, "dns-search", *left);
   }
+  if (list_without(config.values(), "dns-opts", {}) == added.options)
+    set_list(config, "dns-opts", {});
   if (!has_bridge(config.values(), bridge)) return;
   for (const char* key : {"bridge", "fixed-cidr"})
     config.remove(key);

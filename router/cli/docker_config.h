@@ -20,16 +20,17 @@ struct DefaultBridge {
   int mtu = 0;
 };
 
-struct DockerDns {  // in "dns" and "dns-search"
-  std::vector<std::string> servers, search;
+struct DockerDns {  // in "dns", "dns-search" and "dns-opts"
+  std::vector<std::string> servers, search, options;
 };
 
 // Each returns why it cannot be, as a clause with the cure; empty: it is done. `arguments` are
 // those of a running dockerd, which does not start with the same setting in both places.
 // Puts the first of `servers`, weaver, in front of "dns". The others are a fallback for a list that
 // is empty. Docker does not pass on short names if ndots is set, so then `domain` is appended to
-// "dns-search". `added` is what an earlier call has added, which is replaced; it becomes what this
-// one has.
+// "dns-search". Otherwise the host's options are copied into an empty "dns-opts", so that an ndots
+// which the host gets later does not reach containers. `added` is what an earlier call has added,
+// which is replaced; it becomes what this one has.
 struct DnsWish {
   std::vector<std::string> servers;
   std::string domain;  // without a final dot; empty: Docker passes on all names
@@ -40,7 +41,7 @@ std::string add_dns(config::JsonText& config, const DnsWish& wish, DockerDns& ad
 std::string add_bridge(config::JsonText& config, const DefaultBridge& bridge,
                        const std::vector<std::string>& arguments);
 
-// Takes these out of "dns" and "dns-search", and the bridge if it is of that name. "mtu" goes with
+// Takes these out of Docker's DNS settings, and the bridge if it is of that name. "mtu" goes with
 // it if it is ours.
 void take_out(config::JsonText& config, const DockerDns& added, const std::string& bridge = "",
               int mtu = 0);

@@ -40,7 +40,8 @@ Answer<DockerPlace> parse_docker_place(const Answer<std::string>& answer) {
                   .mtu = body.value("mtu", 0),
                   .subnet = *subnet,
                   .servers = blank_separated(body.value("servers", "")),
-                  .search = blank_separated(body.value("search", ""))};
+                  .search = blank_separated(body.value("search", "")),
+                  .options = blank_separated(body.value("options", ""))};
   return out;
 }
 

@@ -29,6 +29,7 @@ struct DockerPlace {
   Cidr subnet;
   std::vector<std::string> servers;  // that were added to Docker's "dns"
   std::vector<std::string> search;   // and to its "dns-search"
+  std::vector<std::string> options;  // and to its "dns-opts"
 };
 
 // Parses weaver's answer to a request for /docker.

@@ -106,7 +106,8 @@ std::string DockerRemoval::clean_file() {
   const std::string before = file_.text.bytes();
   std::vector<std::string> servers = place_.servers;
   servers.push_back(place_.gateway);  // weaver may have lost what it knew
-  take_out(file_.text, {.servers = servers, .search = place_.search}, place_.bridge, place_.mtu);
+  take_out(file_.text, {.servers = servers, .search = place_.search, .options = place_.options},
+           place_.bridge, place_.mtu);
   if (file_.text.bytes() == before) return "";
   if (!begins("take our settings out of", "took our settings out of", file_.path)) return "";
   if (std::string wrong = write_file(file_.path, file_.text.bytes()); !wrong.empty()) return wrong;

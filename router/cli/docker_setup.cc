@@ -8,6 +8,7 @@
 #include "router/cli/docker_checks.h"
 #include "router/cli/docker_config.h"
 #include "router/cli/docker_place.h"
+#include "router/cli/firewalld.h"
 #include "router/cli/names.h"
 #include "router/cli/runtime_setup.h"
 #include "router/client/host_servers.h"
@@ -45,6 +46,7 @@ class DockerPreparation {
   std::string check_settings() const;
   std::string open_names();
   std::string reserve();
+  std::string put_zone();
   std::string name_servers();
   std::string put_default_bridge();
   std::string change_files();
@@ -61,6 +63,7 @@ class DockerPreparation {
             .mtu = place_.mtu};
   }
   DnsWish dns_wish(const std::string& server) const;
+  std::vector<std::string> subnets() const;
   unsigned size() const { return options_.size == 0 ? kUsualSize : options_.size; }
   void say(const std::string& what) const {
     if (!context_.json) context_.out << what << "\n";
@@ -146,15 +149,29 @@ std::string DockerPreparation::check() const {
     return "Docker gives out " + known + ": run weave setup docker --remove first";
   }
   if (std::string wrong = check_settings(); !wrong.empty()) return wrong;
-  if (std::string wrong = sets_dns_ ? check_port_53(docker_) : ""; !wrong.empty()) return wrong;
-  return check_firewalld(context_, place_);
+  return sets_dns_ ? check_port_53(docker_) : "";
+}
+
+std::vector<std::string> DockerPreparation::subnets() const {
+  std::vector<std::string> out{place_.subnet.text()};
+  if (spelling_.has(Family::ipv6)) out.push_back(spelling_.in(Family::ipv6, place_.subnet).text());
+  return out;
+}
+
+std::string DockerPreparation::put_zone() {
+  const auto change = put_firewalld_zone(place_.bridge, subnets(), false);
+  if (const auto* complaint = std::get_if<Complaint>(&change)) return complaint->text;
+  if (const auto& text = std::get<std::string>(change); !text.empty()) say(text);
+  const std::string warning = firewalld_warning(place_.bridge, subnets());
+  if (!warning.empty()) context_.err << "weave: " << warning << "\n";
+  return "";
 }
 
 std::string DockerPreparation::check_settings() const {
   config::JsonText trial = file_.text;
   std::string wrong;
   if (sets_dns_) {
-    DockerDns added{.servers = place_.servers, .search = place_.search};
+    DockerDns added{.servers = place_.servers, .search = place_.search, .options = place_.options};
     wrong = add_dns(trial, dns_wish(place_.gateway), added, file_.arguments);
     if (wrong.empty() && trial.values().at("dns").size() == 1) {
       return "this host has no DNS server that a container could ask while weaver is stopped: name "
@@ -208,14 +225,15 @@ std::string DockerPreparation::reserve() {
 }
 
 std::string DockerPreparation::name_servers() {
-  DockerDns added{.servers = place_.servers, .search = place_.search};
+  DockerDns added{.servers = place_.servers, .search = place_.search, .options = place_.options};
   std::string wrong = add_dns(file_.text, dns_wish(place_.gateway), added, file_.arguments);
   if (!wrong.empty()) return wrong;
   // So that weaver and --remove can tell them from the operator's own.
-  const auto stored = api_.ask(
-      {.method = "PUT",
-       .target = "/docker",
-       .form = {{"servers", join(added.servers, " ")}, {"search", join(added.search, " ")}}});
+  const auto stored = api_.ask({.method = "PUT",
+                                .target = "/docker",
+                                .form = {{"servers", join(added.servers, " ")},
+                                         {"search", join(added.search, " ")},
+                                         {"options", join(added.options, " ")}}});
   const auto* complaint = std::get_if<Complaint>(&stored);
   return complaint == nullptr ? "" : complaint->text;
 }
@@ -285,6 +303,9 @@ void DockerPreparation::tell_plan() const {
     would("put all of Docker's containers on the bridge " + place_.bridge + ": \"bridge\" in " +
           file_.path + ", and " + std::string(kDockerUnitFile));
   }
+  const auto zone = put_firewalld_zone(place_.bridge, subnets(), true);
+  if (const auto* text = std::get_if<std::string>(&zone); text != nullptr && !text->empty())
+    would(*text);
   if (!as_default_ && !network_) would("make Docker's network weave");
   for (const char* path : docker_files::kPluginSpecs)
     if (!std::filesystem::exists(path)) would("write " + std::string(path));
@@ -340,8 +361,9 @@ ExitCode DockerPreparation::run() {
     tell_plan();
     return ExitCode::done;
   }
-  for (const auto step : {&DockerPreparation::open_names, &DockerPreparation::reserve,
-                          &DockerPreparation::make_network, &DockerPreparation::change_files}) {
+  for (const auto step :
+       {&DockerPreparation::open_names, &DockerPreparation::reserve, &DockerPreparation::put_zone,
+        &DockerPreparation::make_network, &DockerPreparation::change_files}) {
     if (wrong.empty()) wrong = (this->*step)();
   }
   // weaver reads Docker's settings with each such request.

@@ -21,4 +21,10 @@ inline std::string plugin_spec(const std::string& socket) {
 // What a dockerd of this host, not one in a container, was started with; nothing: none runs.
 std::optional<std::vector<std::string>> dockerd_arguments();
 
+// The "dns-opts" that give containers the host's present resolver options, and no later ones.
+// Docker ignores an empty list, so that becomes an option with its default value.
+inline std::vector<std::string> pinned_options(const std::vector<std::string>& host) {
+  return host.empty() ? std::vector<std::string>{"attempts:2"} : host;
+}
+
 }  // namespace weft::docker_files

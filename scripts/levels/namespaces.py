@@ -18,7 +18,7 @@ ALONE = ("cni_parallel", "cni_status", "overload", "pods", "reference", "swift",
          "swift_peers", "thousand")
 AT_ONCE = int(os.environ.get("WEFT_TESTS_AT_ONCE", "6"))
 # Minutes of a core, or a Debian 13 of its own: only with --all, or by name.
-LARGE = ("fastdp_product", "firewalld", "netavark", "overload", "thousand")
+LARGE = ("docker_firewalls", "fastdp_product", "firewalld", "netavark", "overload", "thousand")
 # What makes others take as long, with --all.
 LARGE_VARIABLES = {"WEFT_NAT": "all", "WEFT_NODES": "all", "WEFT_POLICY_CASES": "all"}
 LARGE_TIMEOUT_SECONDS = 3600

@@ -155,7 +155,10 @@ def new_resolver(host):
 
 def ndots(host, before):
     host.write(RESOLV, f"nameserver {SITE}\nsearch corp.test\noptions ndots:2\n")
-    check("ndots: the status says what to do", "ndots" in problems(host), problems(host))
+    check("ndots: short mesh names are still found",
+          resolves(host, "weave", ["web"]) == {"web": MESH})
+    check("ndots: the status advises to run setup again",
+          "resolver options" in host.weave("status")[1] and not problems(host), problems(host))
     set_up(host)
     found = resolves(host, "weave", ["web", "db", "db.internal"])
     check("ndots: then short mesh names are found, after the host's search domains", found

@@ -59,7 +59,8 @@ def set_up(one, two):
     config = one.read(CONFIG)
     check("daemon.json keeps its form, and has our name server before the host's",
           config.startswith(f'{BEFORE[:-5]},\r\n\t"dns": ["10.')
-          and config.endswith(f'", "{OTHER}"]{BEFORE[-5:]}'), repr(config))
+          and config.endswith(f'", "{OTHER}"],\r\n\t"dns-opts": ["attempts:2"]{BEFORE[-5:]}'),
+          repr(config))
     code, out, said = one.weave("setup", "docker")
     check("a second time nothing is written",
           code == 0 and "wrote" not in out and "made" not in out and one.read(CONFIG) == config,

@@ -2,64 +2,18 @@
 # SPDX-License-Identifier: Apache-2.0
 """Beside the firewalld of Debian 13, which lets nobody else change its rules: the status names the
 commands that let pods through, and these do, without opening the host to pods."""
-import os
 import re
-import socket
-import subprocess
 
-from harness import (PREFIX, ROOT, check, lab, main, netns, ping, pod_address, running, state,
-                     status, wait_for)
+from firewalld import H1, PACKAGES, Firewalld, host_answers
+from harness import ROOT, check, lab, main, ping, pod_address, running, status, wait_for
 import roots  # found by the path that harness has set
 
-PACKAGES = ("dbus", "firewalld", "iproute2", "iputils-ping", "nftables")
-H1 = f"{PREFIX}h1"
 OUTSIDE = "10.99.0.2"  # the other host, by its address on the wire
-
-
-class Firewalld:
-    """With a D-Bus of its own, in a host's network. Both end with the host."""
-
-    def __init__(self, host, root):
-        self._enter = netns.command(host, "chroot", root)
-        os.makedirs(f"{root}/run/dbus", exist_ok=True)
-        self.run("dbus-uuidgen --ensure")
-        with open(f"{root}/var/log/bus", "w") as log:
-            self._bus = self._start(log, "dbus-daemon", "--system", "--nofork", "--nopidfile")
-        wait_for("D-Bus is there", 30,
-                 lambda: os.path.exists(f"{root}/run/dbus/system_bus_socket"))
-        with open(f"{root}/var/log/firewalld", "w") as log:
-            self._daemon = self._start(log, "firewalld", "--nofork", "--nopid")
-        wait_for("firewalld is there", 60, lambda: self.run("firewall-cmd --state") == 0)
-
-    def _start(self, log, *argv):
-        return subprocess.Popen([*self._enter, *argv], stdout=log, stderr=subprocess.STDOUT)
-
-    def run(self, command):
-        return subprocess.run([*self._enter, "sh", "-c", command], capture_output=True).returncode
-
-    def stop(self):
-        for process in (self._daemon, self._bus):
-            process.terminate()
-            process.wait(30)
 
 
 def degraded():
     """What the status advises about another firewall."""
     return "".join(re.findall(r"another firewall.*", status("h1")))
-
-
-def host_answers(address, port):
-    """Whether a pod is let in to a port of its host that somebody serves."""
-    server = netns.inside(H1, lambda: socket.create_server(("", port)))
-
-    def connect():
-        try:
-            socket.create_connection((address, port), timeout=2).close()
-            return True
-        except OSError:
-            return False
-    with server:
-        return netns.inside(state().pod("p1")["netns"], connect)
 
 
 def firewalld():

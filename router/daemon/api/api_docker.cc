@@ -26,6 +26,7 @@ HttpResponse docker_reply(const DockerPlace& place) {
       {"servers", place.servers},
   };
   if (!place.search.empty()) body["search"] = place.search;
+  if (!place.options.empty()) body["options"] = place.options;
   return json_reply(compact_json_text(body) + "\n");
 }
 
@@ -60,9 +61,11 @@ std::optional<DockerWish> parse_wish(const ApiCall& call) {
   out.servers = call.request().parameter("servers");
   if (out.servers == "") out.servers.reset();
   out.search = call.request().parameter("search");
-  if (out.servers.value_or("").size() + out.search.value_or("").size() <= kServersSizeMax)
-    return out;
-  call.reply(error_reply(400, "these are too many name servers or search domains"));
+  out.options = call.request().parameter("options");
+  const std::string all =
+      out.servers.value_or("") + out.search.value_or("") + out.options.value_or("");
+  if (all.size() <= kServersSizeMax) return out;
+  call.reply(error_reply(400, "too many DNS servers, search domains or resolver options"));
   return std::nullopt;
 }
 

@@ -23,13 +23,14 @@ struct DockerPlace {
   std::optional<Cidr> block;        // whose addresses Docker gives out; none: nothing is set up
   std::string servers;              // that we have added to its "dns", between blanks
   std::string search{};             // likewise, to its "dns-search"
+  std::string options{};            // and to its "dns-opts"
 };
 
 struct DockerWish {
   std::optional<Cidr> block;  // of a network that is there; none: a free one
   unsigned prefix_len = 24;   // of a free one
   // As in DockerPlace; none: those that are known already.
-  std::optional<std::string> servers, search;
+  std::optional<std::string> servers, search, options;
 };
 
 class DockerControl {

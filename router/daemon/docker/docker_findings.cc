@@ -6,6 +6,7 @@
 
 #include "base/printable.h"
 #include "base/text.h"
+#include "router/client/docker_files.h"
 #include "router/names/marks.h"
 
 namespace weft::daemon {
@@ -107,11 +108,14 @@ void compare_addresses(const DockerFacts& facts, DockerFindings& out) {
 
 void compare_search(const DockerFacts& facts, DockerFindings& out) {
   const DockerSettings& settings = facts.settings;
-  const auto is_ndots = [](const std::string& option) {
-    return option.starts_with("ndots:");
-  };
-  const bool ndots = settings.options.empty() ? facts.host_search.sets_ndots
-                                              : std::ranges::any_of(settings.options, is_ndots);
+  const auto& host_options = facts.host_search.options;
+  const bool ndots = sets_ndots(settings.options.empty() ? host_options : settings.options);
+  if (!facts.added_options.empty() && facts.added_options == settings.options &&
+      settings.options != docker_files::pinned_options(host_options)) {
+    out.advice.push_back(
+        std::string("Docker's containers do not have this host's current resolver options; ") +
+        kSetUpAgain);
+  }
   const auto& search = settings.search.empty() ? facts.host_search.domains : settings.search;
   if (ndots && !settings.default_bridge && !lists(search, facts.domain)) {
     out.problems.push_back(

@@ -23,8 +23,9 @@ struct DockerFacts {
 
   DockerSettings settings;
   std::string server;  // weaver's in "dns"; empty: Docker's containers do not ask it
-  std::vector<std::string> added_servers, added_search;  // by setup, weaver's among them
-  std::vector<std::string> host_servers;                 // that a container could ask
+  std::vector<std::string> added_servers, added_search,
+      added_options;                      // by setup, weaver's among them
+  std::vector<std::string> host_servers;  // that a container could ask
   SearchRules host_search;
   std::string domain;  // without a final dot
   bool queries_dropped = false;

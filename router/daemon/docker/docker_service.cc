@@ -241,6 +241,7 @@ std::optional<DockerStatus> DockerService::status() const {
                     .server = names_.server() ? own_server() : "",
                     .added_servers = setup_words(setup_.servers),
                     .added_search = setup_words(setup_.search),
+                    .added_options = setup_words(setup_.options),
                     .host_servers = host_servers_,
                     .host_search = host_servers::search_rules(),
                     .domain = bare_domain(options_),
@@ -265,7 +266,8 @@ DockerPlace DockerService::place() const {
                   .gateway = {},
                   .block = setup_.block,
                   .servers = setup_.servers,
-                  .search = setup_.search};
+                  .search = setup_.search,
+                  .options = setup_.options};
   for (const Exposed& e : network_.exposed())
     if (!out.gateway && subnet.contains(e.address.addr())) out.gateway = e.address.addr();
   return out;
@@ -276,6 +278,7 @@ void DockerService::set_up(const DockerWish& wish, Done done) {
   DockerSetup wanted = setup_;
   if (wish.servers) wanted.servers = *wish.servers;
   if (wish.search) wanted.search = *wish.search;
+  if (wish.options) wanted.options = *wish.options;
   if (setup_.block && (!wish.block || wish.block == setup_.block)) return reserve(wanted, done);
   if (setup_.block) {
     return done("Docker's containers have addresses of " + setup_.block->text() + " already");

@@ -12,6 +12,7 @@ constexpr const char* kMakeSwitch =
     "CREATE TABLE IF NOT EXISTS name_server(is_on INTEGER, for_host INTEGER)";
 constexpr const char* kMakeDocker = "CREATE TABLE IF NOT EXISTS docker(block TEXT, servers TEXT)";
 constexpr const char* kMakeSearch = "CREATE TABLE IF NOT EXISTS docker_search(domains TEXT)";
+constexpr const char* kMakeOptions = "CREATE TABLE IF NOT EXISTS docker_options(options TEXT)";
 constexpr const char* kMakeAttached =
     "CREATE TABLE IF NOT EXISTS attached(ident TEXT PRIMARY KEY) WITHOUT ROWID";
 
@@ -56,6 +57,11 @@ Result<> read_names(sqlite3* db, StoredState& state) {
         if (state.docker.block) state.docker.search = row.text(0);
       });
   if (!read) return read;
+  read = each_row(db, "docker_options", "SELECT options FROM docker_options",
+                  [&](const Statement& row) {
+                    if (state.docker.block) state.docker.options = row.text(0);
+                  });
+  if (!read) return read;
   return each_row(db, "attached", "SELECT ident FROM attached",
                   [&](const Statement& row) { state.attached.insert(row.text(0)); });
 }
@@ -82,14 +88,17 @@ bool put_name_server(sqlite3* db, const NameServerSwitch& wanted) {
 }
 
 bool put_docker(sqlite3* db, const DockerSetup& setup) {
-  if (!run_all(db, {kMakeDocker, "DELETE FROM docker", kMakeSearch, "DELETE FROM docker_search"}))
+  if (!run_all(db, {kMakeDocker, "DELETE FROM docker", kMakeSearch, "DELETE FROM docker_search",
+                    kMakeOptions, "DELETE FROM docker_options"}))
     return false;
   if (!setup.block) return true;
   Statement insert(db, "INSERT INTO docker VALUES(?1, ?2)");
   insert.bind(1, setup.block->text()).bind(2, setup.servers).step();
   Statement search(db, "INSERT INTO docker_search VALUES(?1)");
   search.bind(1, setup.search).step();
-  return !insert.failed() && !search.failed();
+  Statement options(db, "INSERT INTO docker_options VALUES(?1)");
+  options.bind(1, setup.options).step();
+  return !insert.failed() && !search.failed() && !options.failed();
 }
 
 bool put_attached(sqlite3* db, const std::set<std::string>& idents) {

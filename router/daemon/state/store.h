@@ -37,6 +37,7 @@ struct DockerSetup {
   std::optional<Cidr> block;  // whose addresses Docker gives out; none: it is not prepared
   std::string servers;        // that we have added to its "dns", between blanks
   std::string search{};       // likewise, to its "dns-search"
+  std::string options{};      // and to its "dns-opts"
   friend bool operator==(const DockerSetup&, const DockerSetup&) = default;
 };
 

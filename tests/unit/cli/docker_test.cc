@@ -27,25 +27,40 @@ nlohmann::json with_dns(std::string_view before, const DnsWish& wish = kWish,
 }  // namespace
 
 TEST_CASE("docker config: dns: ours comes first, and the host's own only into an empty list") {
-  CHECK(with_dns("{}") == nlohmann::json{{"dns", kWish.servers}});
+  CHECK(with_dns("{}")["dns"].get<Texts>() == kWish.servers);
   CHECK(with_dns(R"({"dns": []})")["dns"].get<Texts>() == kWish.servers);
   for (const char* chosen : {R"({"dns": ["8.8.8.8"]})", R"({"dns": ["8.8.8.8", "10.40.0.1"]})"})
     CHECK(with_dns(chosen)["dns"].get<Texts>() == Texts{"10.40.0.1", "8.8.8.8"});
 }
 
 TEST_CASE("docker config: dns: another setup replaces the fallback servers of the one before") {
-  const DockerDns earlier{.servers = {"10.40.0.1", "192.0.2.9"}, .search = {}};
+  const DockerDns earlier{.servers = {"10.40.0.1", "192.0.2.9"}, .search = {}, .options = {}};
   CHECK(with_dns(R"({"dns": ["10.40.0.1", "192.0.2.9"]})", kWish, earlier)["dns"].get<Texts>() ==
         kWish.servers);
 }
 
 TEST_CASE("docker config: dns: with ndots, the mesh's domain follows the search domains") {
   DnsWish wish = kWish;
-  wish.host = {.domains = {"corp.test"}, .sets_ndots = true};
+  wish.host = {.domains = {"corp.test"}, .options = {"ndots:2"}};
   CHECK(with_dns("{}", wish)["dns-search"].get<Texts>() == Texts{"corp.test", "weave.local"});
   CHECK(with_dns(R"({"dns-search": ["a.test"]})", wish)["dns-search"].get<Texts>() ==
         Texts{"a.test", "weave.local"});
   CHECK_FALSE(with_dns(R"({"dns-opts": ["rotate"]})", wish).contains("dns-search"));
+}
+
+TEST_CASE("docker config: dns: without ndots, the host's resolver options are pinned") {
+  CHECK(with_dns("{}") ==
+        nlohmann::json{{"dns", kWish.servers}, {"dns-opts", Texts{"attempts:2"}}});
+  DnsWish wish = kWish;
+  wish.host.options = {"edns0"};
+  const DockerDns earlier{.servers = {}, .search = {}, .options = {"attempts:2"}};
+  const std::string pinned = R"({"dns-opts": ["attempts:2"]})";
+  CHECK(with_dns(pinned, wish, earlier)["dns-opts"].get<Texts>() == Texts{"edns0"});
+  CHECK(with_dns(pinned, wish)["dns-opts"].get<Texts>() == Texts{"attempts:2"});  // the user's
+  wish.host.options = {"ndots:2"};
+  const auto again = with_dns(pinned, wish, earlier);
+  CHECK_FALSE(again.contains("dns-opts"));
+  CHECK(again.contains("dns-search"));
 }
 
 TEST_CASE("docker config: all that is added can be taken out again") {
@@ -54,7 +69,7 @@ TEST_CASE("docker config: all that is added can be taken out again") {
     auto config = text_of(before);
     DockerDns added;
     DnsWish wish = kWish;
-    wish.host.sets_ndots = true;
+    if (before.starts_with("{\n")) wish.host.options = {"ndots:2"};
     CHECK(add_dns(config, wish, added, {}).empty());
     CHECK(add_bridge(config, kBridge, {"/usr/sbin/dockerd", "-H", "fd://"}).empty());
     CHECK(config.values()["fixed-cidr"] == "10.40.1.0/24");

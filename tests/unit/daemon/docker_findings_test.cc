@@ -75,7 +75,7 @@ TEST_CASE("docker: findings: each way to a duplicate address or a lost name is a
     expected = "db (10.32.0.9)";
   }
   SUBCASE("ndots was set after setup") {
-    facts.host_search.sets_ndots = true;
+    facts.host_search.options = {"ndots:2"};
     expected = "ndots";
   }
   SUBCASE("a firewall drops queries") {
@@ -90,6 +90,15 @@ TEST_CASE("docker: findings: outdated fallback servers are advice") {
   facts.host_servers = {"192.0.2.2"};
   CHECK(docker_findings(facts).problems.empty());
   CHECK(has_one_with(docker_findings(facts).advice, "no longer uses"));
+}
+
+TEST_CASE("docker: findings: resolver options that the host got after setup are advice") {
+  DockerFacts facts = healthy_docker();
+  facts.added_options = facts.settings.options = {"attempts:2"};
+  CHECK(docker_findings(facts).advice.empty());
+  facts.host_search.options = {"ndots:2"};
+  CHECK(docker_findings(facts).problems.empty());
+  CHECK(has_one_with(docker_findings(facts).advice, "resolver options"));
 }
 
 TEST_CASE("docker: compose: advice only if different projects share a service name") {

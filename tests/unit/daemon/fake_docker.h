@@ -17,6 +17,7 @@ class FakeDocker final : public DockerControl {
     if (why_not.empty()) at.block = wish.block ? wish.block : Cidr::parse("10.40.1.0/24");
     if (wish.servers) at.servers = *wish.servers;
     if (wish.search) at.search = *wish.search;
+    if (wish.options) at.options = *wish.options;
     done(why_not);
   }
   void take_back(std::function<void()> done) override {

@@ -44,7 +44,7 @@ TEST_CASE("resolv.conf: any line ending, and a byte order mark") {
       text.append(line).append(end);
     CHECK(texts(parse_resolv_conf(text)) == std::vector<std::string>{"10.0.0.1:53"});
     CHECK(search_rules_in(text) ==
-          SearchRules{.domains = {"a.test", "b.test"}, .sets_ndots = true});
+          SearchRules{.domains = {"a.test", "b.test"}, .options = {"rotate", "ndots:2"}});
   }
 }
 
