@@ -125,10 +125,11 @@ class Node {
   void on_channel_error(TimePoint now, LinkId link, std::string_view reason, Effects& out);
 
   // Who belongs to the mesh: see TrustExchange.
-  Result<> take_charter(TimePoint now, trust::Charter charter, Effects& out);
+  Result<> take_document(TimePoint now, trust::MembershipDocument document, Effects& out);
   void on_undone_told(TimePoint now, Effects& out);
-  void follow_cluster(TimePoint now, trust::Charter charter, std::size_t forms, Effects& out);
-  bool take_strikes(TimePoint now, const trust::Strikes& strikes, Effects& out);
+  void follow_cluster(TimePoint now, trust::MembershipDocument document, std::size_t forms,
+                      Effects& out);
+  bool take_revocations(TimePoint now, const trust::Revocations& revocations, Effects& out);
   Result<> invite(TimePoint now, crypto::Password secret, Duration valid, Effects& out);
   void withdraw_invitation(TimePoint now, Effects& out);
 

@@ -20,15 +20,15 @@ void RecordSigning::sign_own() {
   if (active()) topology_.sign_own(*options_.host);
 }
 
-bool RecordSigning::door_open() const {
-  return trust_.members().charter().door == trust::Door::weave;
+bool RecordSigning::weave_may_join() const {
+  return trust_.members().document().join_policy == trust::JoinPolicy::weave;
 }
 
 RecordSigning::Findings RecordSigning::sift(TimePoint now, PeerName from,
                                             std::vector<PeerRecord>& records) {
   if (!active()) return {};
   const PeerName self = topology_.self().name;
-  const bool open = door_open();
+  const bool open = weave_may_join();
   bool lied = false;
   std::vector<PeerRecord> forged;
   std::erase_if(records, [&](PeerRecord& record) {
@@ -73,7 +73,7 @@ RecordSigning::Findings RecordSigning::report(TimePoint now,
 bool RecordSigning::vouched_for(PeerName from, const PeerRecord& record) const {
   const auto* stored = topology_.find(record.name);
   const bool signs = stored != nullptr && stored->signer;
-  const bool open = door_open();
+  const bool open = weave_may_join();
   if (!record.signature) {
     // Others only tell that there is a host of that name.
     const bool bare = record.version == 0 && record.connections.empty();

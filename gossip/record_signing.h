@@ -49,7 +49,7 @@ class RecordSigning {
   std::uint64_t forged_count() const { return forged_count_; }
 
  private:
-  bool door_open() const;
+  bool weave_may_join() const;
   bool vouched_for(PeerName from, const PeerRecord& record) const;
   Findings report(TimePoint now, const std::vector<PeerRecord>& forged);
 

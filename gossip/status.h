@@ -13,7 +13,7 @@
 #include "base/peer_name.h"
 #include "base/time_point.h"
 #include "gossip/link_id.h"
-#include "gossip/trust/charter.h"
+#include "gossip/trust/membership_document.h"
 #include "gossip/trust/secret_text.h"
 
 namespace weft::gossip {
@@ -48,10 +48,10 @@ std::string_view to_string(LinkState state);
 
 // How a peer was authenticated.
 enum class LinkTrust : std::uint8_t {
-  none,     // the mesh has no password
-  keyless,  // a secret alone: Weave, or Weft before it had host keys
-  secret,   // its host key, and the proof of a secret
-  roll,     // its host key, which the charter names
+  none,         // the mesh has no password
+  keyless,      // a secret alone: Weave, or Weft before it had host keys
+  secret,       // its host key, and the proof of a secret
+  member_list,  // its host key, which the charter names
 };
 std::string_view to_string(LinkTrust trust);
 
@@ -104,14 +104,14 @@ struct NodeLoad {
 // Which hosts have the newest secret, and who still needs an older one.
 struct SecretStatus {
   std::uint64_t number = 0;  // of the charter; 0: nobody has signed one
-  trust::Door door = trust::Door::weave;
+  trust::JoinPolicy join_policy = trust::JoinPolicy::weave;
   std::optional<trust::Fingerprint> admin;  // none: anybody's first charter counts
   std::size_t secrets = 0;                  // accepted; 0: the mesh has no password
   std::size_t hosts = 0;                    // reachable, with a key; this one included
   std::size_t holders = 0;                  // those of them that have the newest secret
   std::vector<PeerName> behind;             // the others
   std::vector<PeerName> away;               // on the roll, and out of reach
-  std::vector<PeerName> roll;               // of the charter
+  std::vector<PeerName> member_list;        // of the charter
   std::vector<PeerName> newcomers;          // would be on the next one's, too
   std::vector<PeerName> struck_on_roll;     // see trust::Members
   std::vector<PeerName> keyless;            // reachable peers without a key

@@ -48,7 +48,7 @@ void TopologyExchange::on_neighbour(TimePoint now, Neighbour neighbour) {
                                              .signatures = neighbour.signatures,
                                              .since = now});
   if (neighbour.delta) ++delta_count_;
-  mend_short_id(now);
+  repair_short_id(now);
   note_change(now);
   note_own_change(now, name);
 }
@@ -87,14 +87,14 @@ void TopologyExchange::note_own_change(TimePoint now, PeerName about) {
   timers_.arm_unless_armed(Timer::own_update, now + kOwnUpdateDelay);
 }
 
-void TopologyExchange::mend_short_id(TimePoint now) {
+void TopologyExchange::repair_short_id(TimePoint now) {
   if (topology_.reassign_short_id(rng_)) note_own_change(now, topology_.self().name);
 }
 
 void TopologyExchange::on_applied(TimePoint now, PeerName from, const Topology::Applied& applied) {
   if (!applied.changed.empty() || applied.own_outdated) note_change(now);
   if (applied.own_outdated) note_own_change(now, topology_.self().name);
-  if (applied.own_short_id_lost) mend_short_id(now);
+  if (applied.own_short_id_lost) repair_short_id(now);
   if (applied.outdated.empty()) return;
   // Two runs of one peer are known. The new run can outbid the old one only when it hears of it, so
   // this goes back to the sender at once instead of in the next round of gossip.

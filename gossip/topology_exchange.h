@@ -88,7 +88,7 @@ class TopologyExchange {
   void tell_along_tree(PeerName except, const News& news);
 
   // Picks another short ID, if a peer with a lower name has ours.
-  void mend_short_id(TimePoint now);
+  void repair_short_id(TimePoint now);
 
   // To be called with settled routes.
   void on_deadline(TimePoint now);

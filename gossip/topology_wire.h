@@ -23,7 +23,7 @@ struct ConnectionRecord {
 
 // What a host that signs its records says of itself.
 struct Signer {
-  // It can agree on keys with a host behind a relay (router/dataplane/swift/core/pairs.h).
+  // It can agree on keys with a host behind a relay (router/dataplane/swift/core/nat/pairs.h).
   static constexpr std::uint8_t kPairs = 1;
   // With such a host it can find a direct path beside the relays (meeting.h there).
   static constexpr std::uint8_t kDirectPaths = 2;

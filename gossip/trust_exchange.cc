@@ -58,23 +58,23 @@ std::optional<TrustExchange::Order> TrustExchange::next() {
 
 void TrustExchange::take(Step step) {
   switch (step) {
-    case Step::ask_for_charter:
-      return ask_for_charter();
+    case Step::ask_for_document:
+      return ask_for_document();
     case Step::pass_on_statements:
       return pass_on_statements();
     case Step::compare:
       return compare();
     case Step::tell_state:
       return tell_all(state());
-    case Step::tell_strikes:
-      return tell_all(members_.strikes());
+    case Step::tell_revocations:
+      return tell_all(members_.revocations());
   }
 }
 
 void TrustExchange::on_deadline(TimePoint now) {
   now_ = now;
   timers_.run_expired(now, [this](Timer timer) {
-    if (timer == Timer::charter) steps_.push_back(Step::ask_for_charter);
+    if (timer == Timer::document) steps_.push_back(Step::ask_for_document);
     if (timer == Timer::statements) steps_.push_back(Step::pass_on_statements);
     if (timer == Timer::comparison) steps_.push_back(Step::compare);
   });
@@ -88,7 +88,7 @@ void TrustExchange::on_event_end() {
 
 std::optional<LinkSecurity> TrustExchange::security(TimePoint now, bool outbound) {
   if (!encrypts()) return std::nullopt;
-  auto secrets = members_.charter().secrets;
+  auto secrets = members_.document().secrets;
   if (!outbound && invites(now)) secrets.push_back(invitation_->secret);
   return LinkSecurity{.secrets = std::move(secrets),
                       .keys = crypto::KeyPair::generate(rng_),
@@ -119,7 +119,7 @@ std::optional<LinkSecurity> TrustExchange::call_back_security(TimePoint now) {
 void TrustExchange::recognise_guest(TimePoint now, Peer& peer) const {
   auto& who = peer.who;
   who.invited = invites(now) && who.secret == invitation_->digest && who.key;
-  if (who.invited) who.secret = trust::digest_of(members_.charter().secrets.front());
+  if (who.invited) who.secret = trust::digest_of(members_.document().secrets.front());
 }
 
 bool TrustExchange::admits(TimePoint now, Peer peer) {
@@ -169,30 +169,30 @@ void TrustExchange::on_neighbour_gone(PeerName peer) {
 
 // A charter is drafted, then signed by another program. If one that it does not know of has come
 // meanwhile, it would undo that, whose signer has been told that all is well.
-Result<> TrustExchange::take_charter(trust::Charter charter) {
-  if (members_.has_signed_charter() && charter.number <= members_.charter().number) {
+Result<> TrustExchange::take_document(trust::MembershipDocument document) {
+  if (members_.has_signed_document() && document.number <= members_.document().number) {
     return Error{.code = Errc::conflict,
                  .what =
                      "another change was signed a moment ago, and this one does not know of it: "
                      "see weave secret, and run this again if it is still wanted"};
   }
-  const std::uint64_t number = charter.number;
-  if (auto taken = members_.offer(std::move(charter)); !taken) return taken;
+  const std::uint64_t number = document.number;
+  if (auto taken = members_.offer(std::move(document)); !taken) return taken;
   signed_here_ = number;
   undone_.reset();
   on_members_changed();
   return {};
 }
 
-void TrustExchange::follow_cluster(trust::Charter charter, std::size_t forms) {
-  if (members_.follow(std::move(charter), forms)) on_members_changed();
+void TrustExchange::follow_cluster(trust::MembershipDocument document, std::size_t forms) {
+  if (members_.follow(std::move(document), forms)) on_members_changed();
 }
 
 // New ones go on to all neighbours but the struck.
-bool TrustExchange::take_strikes(const trust::Strikes& strikes) {
-  if (!members_.offer(strikes)) return false;
+bool TrustExchange::take_revocations(const trust::Revocations& revocations) {
+  if (!members_.offer(revocations)) return false;
   on_members_changed();
-  steps_.push_back(Step::tell_strikes);
+  steps_.push_back(Step::tell_revocations);
   return true;
 }
 
@@ -200,9 +200,9 @@ Result<> TrustExchange::invite(TimePoint now, crypto::Password secret, Duration 
   const auto refused = [](std::string_view why) -> Result<> {
     return Error{.code = Errc::refused, .what = why};
   };
-  const auto& charter = members_.charter();
-  if (charter.number == 0) return refused("there is no admin key yet: run weave secret change");
-  if (charter.secrets.size() >= trust::kSecretsMax) {
+  const auto& document = members_.document();
+  if (document.number == 0) return refused("there is no admin key yet: run weave secret change");
+  if (document.secrets.size() >= trust::kSecretsMax) {
     return refused("too many secrets are accepted: first weave secret finish");
   }
   if (invites(now)) {
@@ -214,13 +214,14 @@ Result<> TrustExchange::invite(TimePoint now, crypto::Password secret, Duration 
 }
 
 void TrustExchange::on_members_changed() {
-  const auto& charter = members_.charter();
-  orders_.emplace_back(LogLine{LogLevel::info, "mesh", "", "",
-                               "charter " + std::to_string(charter.number) +
-                                   ": secrets accepted: " + std::to_string(charter.secrets.size()) +
-                                   ", door: " + std::string(trust::to_string(charter.door)) +
-                                   ", hosts: " + std::to_string(charter.roll.size())});
-  timers_.cancel(Timer::charter);
+  const auto& document = members_.document();
+  orders_.emplace_back(
+      LogLine{LogLevel::info, "mesh", "", "",
+              "charter " + std::to_string(document.number) +
+                  ": secrets accepted: " + std::to_string(document.secrets.size()) +
+                  ", door: " + std::string(trust::to_string(document.join_policy)) +
+                  ", hosts: " + std::to_string(document.member_list.size())});
+  timers_.cancel(Timer::document);
   ask_again_after_ = {};
   for (const auto& [name, neighbour] : neighbours_) {
     const auto verdict = trust::judge(members_.knowledge(), neighbour.peer.who);
@@ -268,7 +269,7 @@ std::optional<crypto::HostKey> TrustExchange::key_of(PeerName neighbour) const {
   return found == neighbours_.end() ? std::nullopt : found->second.peer.who.key;
 }
 
-bool TrustExchange::may_see_charter(const Neighbour& neighbour) const {
+bool TrustExchange::may_see_document(const Neighbour& neighbour) const {
   const auto& who = neighbour.peer.who;
   return trust::gives(members_.knowledge(), who.name, *who.key);
 }
@@ -276,7 +277,7 @@ bool TrustExchange::may_see_charter(const Neighbour& neighbour) const {
 // A host with a key says itself what it has; of others we know what they came in by.
 bool TrustExchange::has_newest(const Neighbour& neighbour) const {
   const auto& who = neighbour.peer.who;
-  if (who.key && members_.charter().number != 0) return members_.has_newest(who.name);
+  if (who.key && members_.document().number != 0) return members_.has_newest(who.name);
   return who.secret && members_.is_newest(*who.secret);
 }
 
@@ -293,19 +294,20 @@ bool TrustExchange::undone(TimePoint now) const {
 }
 
 SecretStatus TrustExchange::status() const {
-  const auto& charter = members_.charter();
-  SecretStatus status{
-      .number = charter.number, .door = charter.door, .secrets = charter.secrets.size()};
-  if (charter.secrets.empty()) return status;
+  const auto& document = members_.document();
+  SecretStatus status{.number = document.number,
+                      .join_policy = document.join_policy,
+                      .secrets = document.secrets.size()};
+  if (document.secrets.empty()) return status;
   // The newest password can be there in two forms: cleaned, and as it was given.
-  const auto newest = std::ranges::count_if(charter.secrets, [&](const crypto::Password& secret) {
+  const auto newest = std::ranges::count_if(document.secrets, [&](const crypto::Password& secret) {
     return members_.is_newest(trust::digest_of(secret));
   });
   status.secrets -= static_cast<std::size_t>(newest) - 1;
-  if (members_.has_signed_charter()) {
-    status.admin = trust::fingerprint(charter.admin);
+  if (members_.has_signed_document()) {
+    status.admin = trust::fingerprint(document.admin);
   } else {
-    status.admin = trust::named_admin(charter.secrets.front().reveal());
+    status.admin = trust::named_admin(document.secrets.front().reveal());
   }
   for (const auto& [name, record] : topology_.peers()) {
     const auto statement = members_.statements().find(name);
@@ -324,8 +326,8 @@ SecretStatus TrustExchange::status() const {
       status.need_older_elsewhere[name] = statement->second.older;
     }
   }
-  for (const auto& [name, key] : charter.roll) {
-    status.roll.push_back(name);
+  for (const auto& [name, key] : document.member_list) {
+    status.member_list.push_back(name);
     if (!knows(name)) status.away.push_back(name);
   }
   status.newcomers = members_.newcomers();
@@ -335,7 +337,7 @@ SecretStatus TrustExchange::status() const {
   for (const auto& [name, neighbour] : neighbours_) {
     const bool has_key = neighbour.peer.who.key.has_value();
     ++status.connections;
-    if (has_key && may_see_charter(neighbour) && neighbour.told.charter != ours.charter) {
+    if (has_key && may_see_document(neighbour) && neighbour.told.document != ours.document) {
       ++status.spreading;
     }
     if (has_newest(neighbour)) {

@@ -94,20 +94,20 @@ class TrustExchange {
 
   // Takes a charter that the operator has signed on this host. Refused if another one has come
   // since it was drafted.
-  Result<> take_charter(trust::Charter charter);
+  Result<> take_document(trust::MembershipDocument document);
   // The operator knows that another charter has undone the last one that was signed here.
   void on_undone_told() { undone_.reset(); }
   // See trust::Members::follow.
-  void follow_cluster(trust::Charter charter, std::size_t forms);
+  void follow_cluster(trust::MembershipDocument document, std::size_t forms);
   // Returns whether one of them was new, and signed by the right key.
-  bool take_strikes(const trust::Strikes& strikes);
+  bool take_revocations(const trust::Revocations& revocations);
   // Lets one host in that proves `secret` in the next time, as if it had proved the newest one.
   Result<> invite(TimePoint now, crypto::Password secret, Duration valid);
   void withdraw_invitation() { invitation_.reset(); }
   bool invites(TimePoint now) const { return invitation_ && now < invitation_->until; }
 
   const trust::Members& members() const { return members_; }
-  bool encrypts() const { return !members_.charter().secrets.empty(); }
+  bool encrypts() const { return !members_.document().secrets.empty(); }
   bool has_newest(PeerName neighbour) const { return has_newest(neighbours_.at(neighbour)); }
   // That a neighbour has shown on its link.
   std::optional<crypto::HostKey> key_of(PeerName neighbour) const;
@@ -120,18 +120,18 @@ class TrustExchange {
  private:
   // Expired timers run in this order.
   enum class Timer : std::uint8_t {
-    charter,     // when to ask again for a greater charter
+    document,    // when to ask again for a greater charter
     statements,  // when news of others' secrets is passed on
     comparison,  // with a neighbour
     count
   };
   // What is worked out only when the orders before it have been carried out.
   enum class Step : std::uint8_t {
-    ask_for_charter,
+    ask_for_document,
     pass_on_statements,
     compare,
     tell_state,
-    tell_strikes
+    tell_revocations
   };
 
   struct Neighbour {
@@ -157,7 +157,7 @@ class TrustExchange {
   void on_refused(const Neighbour& from, const trust::Refused& refused);
   void on_state(Neighbour& from, const trust::State& theirs);
   void on_wanted(const Neighbour& from, const trust::Wanted& wanted);
-  void on_charter(const Neighbour& from, const trust::Charter& charter);
+  void on_document(const Neighbour& from, const trust::MembershipDocument& document);
   void on_statements(Neighbour& from, const trust::Statements& statements);
   void on_sums(const Neighbour& from, const trust::Sums& theirs);
   void on_traces(const Neighbour& from, const trust::Traces& traces);
@@ -165,7 +165,7 @@ class TrustExchange {
   void on_members_changed();
   void note_undone(const Neighbour& by, std::uint64_t number);
   void remind_of_own(const Neighbour& host, const trust::Statements& told);
-  void ask_for_charter();
+  void ask_for_document();
   void ask_for_past(const Neighbour& from);
   void ask_for_statements(Neighbour& from);
   void pass_on_statements();
@@ -176,7 +176,7 @@ class TrustExchange {
   void tell_all(trust::Message message);
   // Only they understand these messages.
   std::vector<LinkId> neighbours_with_key() const;
-  bool may_see_charter(const Neighbour& neighbour) const;
+  bool may_see_document(const Neighbour& neighbour) const;
   bool has_newest(const Neighbour& neighbour) const;
   trust::State state() const { return members_.state(in_reach()); }
   trust::Members::Known in_reach() const;

@@ -11,8 +11,8 @@ namespace {
 
 // A neighbour with a greater charter is asked for it at once, and again after this time, which
 // doubles: not everybody may be given it.
-constexpr std::chrono::seconds kAskForCharterFirst{1};
-constexpr std::chrono::seconds kAskForCharterMax{30};
+constexpr std::chrono::seconds kAskForDocumentFirst{1};
+constexpr std::chrono::seconds kAskForDocumentMax{30};
 // A host asks a neighbour which secrets the mesh has had, less and less often: some neighbours know
 // only a part, or are of an older version and do not answer.
 constexpr std::chrono::seconds kAskForPastFirst{30};
@@ -28,7 +28,7 @@ constexpr std::chrono::seconds kTrustComparisonDelay{3};
 
 // Whether the neighbour's charter is greater, as far as it has told.
 bool holds_greater(const trust::State& theirs, const trust::State& ours) {
-  return std::pair(theirs.number, theirs.charter) > std::pair(ours.number, ours.charter);
+  return std::pair(theirs.number, theirs.document) > std::pair(ours.number, ours.document);
 }
 
 std::string our_refusal(trust::Verdict why) {
@@ -69,8 +69,8 @@ void TrustExchange::on_message(TimePoint now, PeerName from, ByteView body) {
                  [&](const trust::Refused& told) { on_refused(link, told); },
                  [&](const trust::State& told) { on_state(link, told); },
                  [&](const trust::Wanted& told) { on_wanted(link, told); },
-                 [&](const trust::Charter& told) { on_charter(link, told); },
-                 [&](const trust::Strikes& told) { (void)take_strikes(told); },
+                 [&](const trust::MembershipDocument& told) { on_document(link, told); },
+                 [&](const trust::Revocations& told) { (void)take_revocations(told); },
                  [&](const trust::Statements& told) { on_statements(link, told); },
                  [&](const trust::Sums& told) { on_sums(link, told); },
                  [&](const trust::Traces& told) { on_traces(link, told); },
@@ -86,11 +86,11 @@ void TrustExchange::on_refused(const Neighbour& from, const trust::Refused& refu
 void TrustExchange::on_state(Neighbour& from, const trust::State& theirs) {
   from.told = theirs;
   const auto ours = state();
-  if (theirs.strikes != ours.strikes && !members_.strikes().empty()) {
-    tell(from, members_.strikes());
+  if (theirs.revocations != ours.revocations && !members_.revocations().empty()) {
+    tell(from, members_.revocations());
   }
-  if (holds_greater(theirs, ours) && !timers_.armed(Timer::charter)) ask_for_charter();
-  if (theirs.charter == ours.charter) ask_for_past(from);
+  if (holds_greater(theirs, ours) && !timers_.armed(Timer::document)) ask_for_document();
+  if (theirs.document == ours.document) ask_for_past(from);
   // Who knows of fewer hosts asks; with as many, one of the two.
   const auto knowledge = [](const trust::State& state) {
     return std::pair(state.statements, state.statements_hash);
@@ -100,10 +100,10 @@ void TrustExchange::on_state(Neighbour& from, const trust::State& theirs) {
 }
 
 void TrustExchange::on_wanted(const Neighbour& from, const trust::Wanted& wanted) {
-  if (wanted.what == trust::Wanted::What::charter) {
-    const bool given = members_.has_signed_charter() && may_see_charter(from);
+  if (wanted.what == trust::Wanted::What::document) {
+    const bool given = members_.has_signed_document() && may_see_document(from);
     if (!given) return;
-    tell(from, members_.charter());
+    tell(from, members_.document());
     tell(from, members_.traces());
     return;
   }
@@ -114,10 +114,10 @@ void TrustExchange::on_wanted(const Neighbour& from, const trust::Wanted& wanted
   tell(from, std::move(all));
 }
 
-void TrustExchange::on_charter(const Neighbour& from, const trust::Charter& charter) {
-  const std::uint64_t held = members_.charter().number;
-  const bool undoes = members_.undoes(charter);
-  if (auto taken = members_.offer(charter); !taken) {
+void TrustExchange::on_document(const Neighbour& from, const trust::MembershipDocument& document) {
+  const std::uint64_t held = members_.document().number;
+  const bool undoes = members_.undoes(document);
+  if (auto taken = members_.offer(document); !taken) {
     if (taken.error().code == Errc::refused) {
       orders_.emplace_back(warning(from.peer, "not taken: " + to_string(taken.error())));
     }
@@ -148,11 +148,11 @@ void TrustExchange::on_sums(const Neighbour& from, const trust::Sums& theirs) {
 
 // News is passed on: a neighbour may have asked before we knew.
 void TrustExchange::on_traces(const Neighbour& from, const trust::Traces& traces) {
-  if (!members_.has_signed_charter() || !may_see_charter(from)) return;
+  if (!members_.has_signed_document() || !may_see_document(from)) return;
   if (!members_.offer(traces)) return;
   std::vector<LinkId> others;
   for (const auto& [name, other] : neighbours_) {
-    if (&other != &from && other.peer.who.key && may_see_charter(other)) {
+    if (&other != &from && other.peer.who.key && may_see_document(other)) {
       others.push_back(other.peer.link);
     }
   }
@@ -161,7 +161,7 @@ void TrustExchange::on_traces(const Neighbour& from, const trust::Traces& traces
 
 void TrustExchange::note_undone(const Neighbour& by, std::uint64_t number) {
   orders_.emplace_back(
-      warning(by.peer, "charter " + std::to_string(members_.charter().number) +
+      warning(by.peer, "charter " + std::to_string(members_.document().number) +
                            " was signed without knowledge of " + std::to_string(number) +
                            ", and counts in its place: what that one changed is undone"));
   if (number == signed_here_) undone_ = Undone{.at = now_, .number = number};
@@ -177,7 +177,7 @@ void TrustExchange::remind_of_own(const Neighbour& host, const trust::Statements
   tell(host, trust::Statements{.all = {held->second}});
 }
 
-void TrustExchange::ask_for_charter() {
+void TrustExchange::ask_for_document() {
   const auto ours = state();
   std::vector<LinkId> holders;
   for (const auto& [name, neighbour] : neighbours_) {
@@ -186,19 +186,19 @@ void TrustExchange::ask_for_charter() {
   }
   if (holders.empty()) return;
   orders_.emplace_back(
-      Tell{{holders[rng_.below(holders.size())]}, trust::Wanted{trust::Wanted::What::charter}});
+      Tell{{holders[rng_.below(holders.size())]}, trust::Wanted{trust::Wanted::What::document}});
   ask_again_after_ =
-      std::clamp<Duration>(2 * ask_again_after_, kAskForCharterFirst, kAskForCharterMax);
-  timers_.arm(Timer::charter, now_ + ask_again_after_);
+      std::clamp<Duration>(2 * ask_again_after_, kAskForDocumentFirst, kAskForDocumentMax);
+  timers_.arm(Timer::document, now_ + ask_again_after_);
 }
 
 // It comes with the charter, so who has that already asks for it once more.
 void TrustExchange::ask_for_past(const Neighbour& from) {
-  if (!members_.has_signed_charter() || now_ < ask_for_past_at_) return;
+  if (!members_.has_signed_document() || now_ < ask_for_past_at_) return;
   ask_for_past_after_ =
       std::clamp<Duration>(2 * ask_for_past_after_, kAskForPastFirst, kAskForPastMax);
   ask_for_past_at_ = now_ + ask_for_past_after_;
-  tell(from, trust::Wanted{trust::Wanted::What::charter});
+  tell(from, trust::Wanted{trust::Wanted::What::document});
 }
 
 // Not right after the link has opened, since statements of unknown hosts are dropped, and the

@@ -4,6 +4,7 @@
 
 Also keeps the libraries that belong to one folder (sodium, OpenSSL, Asio) inside it, and the pure
 libraries free of clocks, threads, sockets and randomness of the operating system."""
+import graphlib
 import pathlib
 import re
 import sys
@@ -19,7 +20,7 @@ CONFINED = {  # header prefix: folders that may include it
     "openssl/": ("plugin/kube/client", "crypto"),
     "boost/asio": ("router/io",),
     "boost/beast": ("router/io",),
-    "sqlite3": ("router/daemon",),
+    "sqlite3": ("router/daemon/state",),
     "pcap": ("router/dataplane/capture",),
     "netlink/": ("router/host/linux",),
 }
@@ -66,6 +67,8 @@ def faults_in(text, me, allowed, pure, libraries):
 
 def main():
     allowed, pure = read_rules()
+    # Raises CycleError, which names the libraries, if the rules allow includes in a circle.
+    graphlib.TopologicalSorter({me: others - {me} for me, others in allowed.items()}).prepare()
     libraries = sorted(allowed, key=len, reverse=True)
     bad = 0
     for top in ("base", "crypto", "gossip", "ipam-crdt", "router", "plugin"):

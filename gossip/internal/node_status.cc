@@ -13,8 +13,8 @@ namespace {
 LinkTrust link_trust(const PeerLink& link, const trust::Members& members) {
   if (!link.stream->key()) return LinkTrust::none;
   if (!link.stream->peer()) return LinkTrust::keyless;
-  const bool on_roll = members.on_roll(link.theirs->name, *link.stream->peer());
-  return on_roll ? LinkTrust::roll : LinkTrust::secret;
+  const bool on_member_list = members.on_member_list(link.theirs->name, *link.stream->peer());
+  return on_member_list ? LinkTrust::member_list : LinkTrust::secret;
 }
 
 LinkStatus status_of(const PeerLink& link, const TrustExchange& trust) {
@@ -58,7 +58,7 @@ std::string_view to_string(LinkTrust trust) {
       return "keyless";
     case LinkTrust::secret:
       return "secret";
-    case LinkTrust::roll:
+    case LinkTrust::member_list:
       return "roll";
   }
   return "";

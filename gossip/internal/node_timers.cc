@@ -130,7 +130,7 @@ void Node::collect_peers() {
         LogLine{LogLevel::info, "mesh", peer.text(), "", "peer removed: unreachable"});
     out_->emplace_back(PeerGone{peer});
   }
-  exchange_.mend_short_id(now_);
+  exchange_.repair_short_id(now_);
   request_routes();
 }
 

@@ -8,9 +8,9 @@
 
 namespace weft::gossip {
 
-Result<> Node::take_charter(TimePoint now, trust::Charter charter, Effects& out) {
+Result<> Node::take_document(TimePoint now, trust::MembershipDocument document, Effects& out) {
   const EventScope event(*this, now, out);
-  return trust_.take_charter(std::move(charter));
+  return trust_.take_document(std::move(document));
 }
 
 void Node::on_undone_told(TimePoint now, Effects& out) {
@@ -18,14 +18,15 @@ void Node::on_undone_told(TimePoint now, Effects& out) {
   trust_.on_undone_told();
 }
 
-void Node::follow_cluster(TimePoint now, trust::Charter charter, std::size_t forms, Effects& out) {
+void Node::follow_cluster(TimePoint now, trust::MembershipDocument document, std::size_t forms,
+                          Effects& out) {
   const EventScope event(*this, now, out);
-  trust_.follow_cluster(std::move(charter), forms);
+  trust_.follow_cluster(std::move(document), forms);
 }
 
-bool Node::take_strikes(TimePoint now, const trust::Strikes& strikes, Effects& out) {
+bool Node::take_revocations(TimePoint now, const trust::Revocations& revocations, Effects& out) {
   const EventScope event(*this, now, out);
-  return trust_.take_strikes(strikes);
+  return trust_.take_revocations(revocations);
 }
 
 Result<> Node::invite(TimePoint now, crypto::Password secret, Duration valid, Effects& out) {
@@ -52,7 +53,7 @@ void Node::carry_out_trust() {
                    },
                    [&](TrustExchange::PassOn& order) { pass_on_statements(order.statements); },
                    [&](TrustChanged& effect) {
-                     const bool all = std::holds_alternative<trust::StoreCharter>(effect.change);
+                     const bool all = std::holds_alternative<trust::StoreDocument>(effect.change);
                      out_->emplace_back(std::move(effect));
                      // Who is struck now may have a path that needs no route.
                      if (all) out_->emplace_back(RoutesChanged{});

@@ -67,21 +67,22 @@ Sums sum_up(const std::vector<const Statement*>& statements, unsigned bits) {
 
 }  // namespace
 
-StoreCharter joining(const crypto::Password& invitation) {
+StoreDocument joining(const crypto::Password& invitation) {
   Bytes text{kInvitationVersion};
   append(text, invitation.reveal());
-  return {.charter = std::move(text), .given = digest_of_all({}), .strikes = {}, .earlier = {}};
+  return {
+      .document = std::move(text), .given = digest_of_all({}), .revocations = {}, .earlier = {}};
 }
 
 bool has_joined(const StoredTrust& stored) {
-  if (!stored.charter || stored.charter->given != digest_of_all({})) return false;
-  const Bytes& text = stored.charter->charter;
-  return invitation_in(text) || parse_charter(text);
+  if (!stored.document || stored.document->given != digest_of_all({})) return false;
+  const Bytes& text = stored.document->document;
+  return invitation_in(text) || parse_document(text);
 }
 
 bool has_left(const StoredTrust& stored) {
-  return stored.charter &&
-         (stored.charter->charter.empty() || stored.charter->given != digest_of_all({}));
+  return stored.document &&
+         (stored.document->document.empty() || stored.document->given != digest_of_all({}));
 }
 
 Members::Members(Options options)
@@ -89,59 +90,59 @@ Members::Members(Options options)
       host_(options.host),
       given_(digest_of_all(options.given)),
       newest_forms_(options.newest_forms),
-      charter_{.secrets = std::move(options.given)},
+      document_{.secrets = std::move(options.given)},
       met_(std::move(options.stored.met)) {
-  if (options.stored.charter && host_ != nullptr) take_stored(*options.stored.charter);
+  if (options.stored.document && host_ != nullptr) take_stored(*options.stored.document);
   settle_secrets();
 }
 
 // A stored charter counts as long as the host is started with the same passwords, or with one that
 // this mesh has had. To write another one into the file is the way out if the admin key is lost.
-void Members::take_stored(const StoreCharter& stored) {
-  if (auto invitation = invitation_in(stored.charter); invitation && stored.given == given_) {
-    charter_.secrets = {std::move(*invitation)};
+void Members::take_stored(const StoreDocument& stored) {
+  if (auto invitation = invitation_in(stored.document); invitation && stored.given == given_) {
+    document_.secrets = {std::move(*invitation)};
     invited_ = true;
     return;
   }
-  auto charter = parse_charter(stored.charter);
-  if (!charter) return;
+  auto document = parse_document(stored.document);
+  if (!document) return;
   Past past(stored.earlier, stored.traces);
-  for (const auto& secret : charter->secrets)
+  for (const auto& secret : document->secrets)
     past.add(digest_of(secret));
-  const auto ours =
-      charter_.secrets.empty() ? std::nullopt : std::optional(digest_of(charter_.secrets.front()));
-  if (stored.given != given_ && (!ours || !past.has_had(*ours, charter->admin))) {
+  const auto ours = document_.secrets.empty() ? std::nullopt
+                                              : std::optional(digest_of(document_.secrets.front()));
+  if (stored.given != given_ && (!ours || !past.has_had(*ours, document->admin))) {
     // A number that nobody reaches by signing is a trick, by which no other charter could follow.
-    if (charter->number < kNumberBelieved) last_number_ = charter->number;
+    if (document->number < kNumberBelieved) last_number_ = document->number;
     return;
   }
-  last_number_ = charter->number;
+  last_number_ = document->number;
   past_ = std::move(past);
   if (ours) past_.add(*ours);
-  replace_charter(std::move(*charter));
-  strikes_ = stored.strikes;
-  for (const Strike& strike : strikes_)
-    struck_.insert(strike.key);
+  replace_document(std::move(*document));
+  revocations_ = stored.revocations;
+  for (const Revocation& revocation : revocations_)
+    struck_.insert(revocation.key);
 }
 
 void Members::settle_secrets() {
   secrets_.clear();
-  for (const auto& secret : charter_.secrets) {
+  for (const auto& secret : document_.secrets) {
     secrets_.push_back(digest_of(secret));
     if (!invited_) past_.add(secrets_.back());
   }
-  const std::size_t forms = has_signed_charter() ? 1 : newest_forms_;
+  const std::size_t forms = has_signed_document() ? 1 : newest_forms_;
   newest_ = {secrets_.begin(),
              secrets_.begin() + static_cast<std::ptrdiff_t>(std::min(forms, secrets_.size()))};
 }
 
-void Members::replace_charter(Charter next) {
+void Members::replace_document(MembershipDocument next) {
   if (!std::exchange(invited_, false)) {
-    std::ranges::move(charter_.secrets, std::back_inserter(retired_));
+    std::ranges::move(document_.secrets, std::back_inserter(retired_));
   }
-  charter_ = std::move(next);
+  document_ = std::move(next);
   std::set<SecretDigest> seen;
-  for (const auto& secret : charter_.secrets)
+  for (const auto& secret : document_.secrets)
     seen.insert(digest_of(secret));
   std::erase_if(retired_, [&seen](const auto& old) { return !seen.insert(digest_of(old)).second; });
   // The first one is the likeliest: it is in the password files.
@@ -154,35 +155,35 @@ bool Members::remembers_all() const {
                              [](const auto& one) { return one.secret.has_value(); });
 }
 
-void Members::store_charter() {
-  changes_.emplace_back(StoreCharter{.charter = write(charter_),
-                                     .given = given_,
-                                     .strikes = strikes_,
-                                     .earlier = past_.secrets(),
-                                     .traces = past_.traces()});
+void Members::store_document() {
+  changes_.emplace_back(StoreDocument{.document = write(document_),
+                                      .given = given_,
+                                      .revocations = revocations_,
+                                      .earlier = past_.secrets(),
+                                      .traces = past_.traces()});
 }
 
 std::uint64_t Members::next_number() const {
-  const std::uint64_t last = std::max(charter_.number, last_number_);
+  const std::uint64_t last = std::max(document_.number, last_number_);
   return last < kNumberBelieved ? last + 1 : 1;
 }
 
-bool Members::on_roll(PeerName name, const crypto::HostKey& key) const {
-  const auto entry = charter_.roll.find(name);
-  return entry != charter_.roll.end() && entry->second == key;
+bool Members::on_member_list(PeerName name, const crypto::HostKey& key) const {
+  const auto entry = document_.member_list.find(name);
+  return entry != document_.member_list.end() && entry->second == key;
 }
 
 std::vector<PeerName> Members::newcomers() const {
   std::vector<PeerName> names;
-  for (const auto& [name, key] : next_roll(knowledge(), newest_)) {
-    if (!on_roll(name, key)) names.push_back(name);
+  for (const auto& [name, key] : next_member_list(knowledge(), newest_)) {
+    if (!on_member_list(name, key)) names.push_back(name);
   }
   return names;
 }
 
 std::vector<PeerName> Members::struck_on_roll() const {
   std::vector<PeerName> names;
-  for (const auto& [name, key] : charter_.roll) {
+  for (const auto& [name, key] : document_.member_list) {
     if (struck_.contains(key)) names.push_back(name);
   }
   return names;
@@ -192,13 +193,13 @@ std::size_t Members::age(const SecretDigest& secret) const {
   return static_cast<std::size_t>(std::ranges::find(secrets_, secret) - secrets_.begin());
 }
 
-Result<Charter> Members::draft() const {
-  Charter next{.number = std::max(charter_.number, last_number_) + 1,
-               .door = charter_.door,
-               .admin = charter_.admin,
-               .secrets = charter_.secrets,
-               .roll = next_roll(knowledge(), newest_)};
-  if (host_ != nullptr) next.roll.insert_or_assign(name_, host_->public_key());
+Result<MembershipDocument> Members::draft() const {
+  MembershipDocument next{.number = std::max(document_.number, last_number_) + 1,
+                          .join_policy = document_.join_policy,
+                          .admin = document_.admin,
+                          .secrets = document_.secrets,
+                          .member_list = next_member_list(knowledge(), newest_)};
+  if (host_ != nullptr) next.member_list.insert_or_assign(name_, host_->public_key());
   if (std::ranges::any_of(next.secrets, [](const auto& secret) {
         return secret.reveal().size() > kSecretSizeMax;
       })) {
@@ -222,66 +223,66 @@ void Members::note(PeerName name, const Met& met) {
   changes_.emplace_back(StoreMet{.name = name, .met = met});
 }
 
-bool Members::follow(Charter charter, std::size_t forms) {
+bool Members::follow(MembershipDocument document, std::size_t forms) {
   follows_cluster_ = true;
   // Without a roll names are not protected, as while there is no charter.
-  charter.number = charter.door == Door::weave ? 0 : next_number();
+  document.number = document.join_policy == JoinPolicy::weave ? 0 : next_number();
   std::vector<SecretDigest> digests;
-  for (const auto& secret : charter.secrets)
+  for (const auto& secret : document.secrets)
     digests.push_back(digest_of(secret));
-  if (digests == secrets_ && charter.door == charter_.door && charter.roll == charter_.roll &&
-      charter_.admin == crypto::HostKey{}) {
+  if (digests == secrets_ && document.join_policy == document_.join_policy &&
+      document.member_list == document_.member_list && document_.admin == crypto::HostKey{}) {
     return false;
   }
   newest_forms_ = forms;
-  const bool had_roll = charter_.number != 0;
-  replace_charter(std::move(charter));
+  const bool had_roll = document_.number != 0;
+  replace_document(std::move(document));
   // Strikes are signed by an admin key, and a cluster has none.
-  strikes_.clear();
+  revocations_.clear();
   struck_.clear();
-  last_number_ = std::max(last_number_, charter_.number);
+  last_number_ = std::max(last_number_, document_.number);
   settle_secrets();
-  if (charter_.number != 0) {
-    store_charter();
+  if (document_.number != 0) {
+    store_document();
   } else if (had_roll) {
     // Else the closed door would count again after a restart, until the cluster speaks.
     changes_.emplace_back(
-        StoreCharter{.charter = {}, .given = given_, .strikes = {}, .earlier = {}});
+        StoreDocument{.document = {}, .given = given_, .revocations = {}, .earlier = {}});
   }
   for (const auto& [name, statement] : statements_)
     learn_from(statement);
   return true;
 }
 
-Result<> Members::offer(Charter charter) {
+Result<> Members::offer(MembershipDocument document) {
   if (follows_cluster_) {
     return Error{.code = Errc::conflict, .what = "the cluster decides who belongs to the mesh"};
   }
-  if (auto taken = take(charter_, charter); !taken) return taken;
-  replace_charter(std::move(charter));
-  last_number_ = charter_.number;
+  if (auto taken = take(document_, document); !taken) return taken;
+  replace_document(std::move(document));
+  last_number_ = document_.number;
   settle_secrets();
-  store_charter();
+  store_document();
   for (const auto& [name, statement] : statements_)
     learn_from(statement);
   return {};
 }
 
-bool Members::undoes(const Charter& offered) const {
-  if (!has_signed_charter()) return false;
+bool Members::undoes(const MembershipDocument& offered) const {
+  if (!has_signed_document()) return false;
   const bool counts_again = std::ranges::any_of(offered.secrets, [this](const auto& secret) {
     const auto digest = digest_of(secret);
     return past_.has_seen(digest) && !contains(secrets_, digest);
   });
-  return counts_again || !may_follow(charter_, offered);
+  return counts_again || !may_follow(document_, offered);
 }
 
 void Members::trace_past() {
-  if (past_.make_traces(charter_.admin, secrets_)) store_charter();
+  if (past_.make_traces(document_.admin, secrets_)) store_document();
 }
 
 Traces Members::traces() {
-  if (!has_signed_charter()) return {};
+  if (!has_signed_document()) return {};
   trace_past();
   Traces out;
   for (const KnownTrace& known : past_.traces()) {
@@ -291,32 +292,32 @@ Traces Members::traces() {
 }
 
 bool Members::offer(const Traces& told) {
-  if (!has_signed_charter()) return false;
+  if (!has_signed_document()) return false;
   trace_past();
   if (!past_.learn(told.all)) return false;
-  store_charter();
+  store_document();
   return true;
 }
 
-bool Members::offer(const Strikes& strikes) {
+bool Members::offer(const Revocations& revocations) {
   bool news = false;
-  for (const Strike& strike : strikes) {
-    if (charter_.number == 0 || strikes_.size() >= kStrikesMax) break;
-    if (struck_.contains(strike.key) || !is_signed(strike, charter_.admin)) continue;
-    struck_.insert(strike.key);
-    strikes_.push_back(strike);
+  for (const Revocation& revocation : revocations) {
+    if (document_.number == 0 || revocations_.size() >= kRevocationsMax) break;
+    if (struck_.contains(revocation.key) || !is_signed(revocation, document_.admin)) continue;
+    struck_.insert(revocation.key);
+    revocations_.push_back(revocation);
     news = true;
   }
   if (!news) return false;
-  std::ranges::sort(strikes_, {}, &Strike::key);
-  store_charter();
+  std::ranges::sort(revocations_, {}, &Revocation::key);
+  store_document();
   return true;
 }
 
 bool Members::may_have(PeerName name, const crypto::HostKey& key, bool in_use) const {
   if (struck_.contains(key)) return false;
-  if (charter_.number == 0) return true;
-  if (const auto entry = charter_.roll.find(name); entry != charter_.roll.end()) {
+  if (document_.number == 0) return true;
+  if (const auto entry = document_.member_list.find(name); entry != document_.member_list.end()) {
     return entry->second == key || struck_.contains(entry->second);
   }
   const auto noted = met_.find(name);
@@ -348,9 +349,12 @@ std::vector<PeerName> Members::offer(const Statements& statements, const Known& 
 // not enough to belong to the mesh.
 void Members::learn_from(const Statement& statement) {
   if (statement.name == name_) return;
-  if (charter_.door == Door::invited && !on_roll(statement.name, statement.key)) return;
-  for (std::size_t i = 0; i < charter_.secrets.size(); ++i) {
-    if (secret_id(charter_.secrets[i], statement.name, statement.key) != statement.secret) continue;
+  if (document_.join_policy == JoinPolicy::invited &&
+      !on_member_list(statement.name, statement.key))
+    return;
+  for (std::size_t i = 0; i < document_.secrets.size(); ++i) {
+    if (secret_id(document_.secrets[i], statement.name, statement.key) != statement.secret)
+      continue;
     return note(statement.name, {.key = statement.key, .secret = secrets_[i]});
   }
 }
@@ -370,13 +374,13 @@ void Members::on_own_name(const Statement& heard) {
 }
 
 bool Members::state_own(std::uint8_t older) {
-  if (host_ == nullptr || charter_.secrets.empty()) return false;
+  if (host_ == nullptr || document_.secrets.empty()) return false;
   const auto held = statements_.find(name_);
   const std::uint64_t last = held == statements_.end() ? 0 : held->second.version;
   Statement ours{.name = name_,
                  .key = host_->public_key(),
                  .version = std::max(last, outbid_) + 1,
-                 .secret = secret_id(charter_.secrets.front(), name_, host_->public_key()),
+                 .secret = secret_id(document_.secrets.front(), name_, host_->public_key()),
                  .older = older};
   if (held != statements_.end() && same_content(held->second, ours) && outbid_ < last) return false;
   sign(ours, *host_);
@@ -386,20 +390,20 @@ bool Members::state_own(std::uint8_t older) {
 
 bool Members::has_newest(PeerName name) const {
   const auto held = statements_.find(name);
-  return held != statements_.end() && !charter_.secrets.empty() &&
-         held->second.secret == secret_id(charter_.secrets.front(), name, held->second.key);
+  return held != statements_.end() && !document_.secrets.empty() &&
+         held->second.secret == secret_id(document_.secrets.front(), name, held->second.key);
 }
 
 State Members::state(const Known& known) const {
   State state;
-  if (has_signed_charter()) {
-    state.number = charter_.number;
-    state.charter = short_hash(write(charter_));
+  if (has_signed_document()) {
+    state.number = document_.number;
+    state.document = short_hash(write(document_));
   }
   Bytes text;
-  for (const Strike& strike : strikes_)
-    append(text, strike.key.bytes);
-  if (!strikes_.empty()) state.strikes = short_hash(text);
+  for (const Revocation& revocation : revocations_)
+    append(text, revocation.key.bytes);
+  if (!revocations_.empty()) state.revocations = short_hash(text);
   text.clear();
   for (const Statement* one : compared(known)) {
     Writer(text).u48(one->name.value()).u64(one->version);

@@ -12,10 +12,10 @@
 namespace weft::trust {
 
 // Changes to be stored before anybody is told of them.
-struct StoreCharter {
-  Bytes charter;
+struct StoreDocument {
+  Bytes document;
   SecretDigest given{};  // of the passwords that weaver was started with
-  std::vector<Strike> strikes;
+  std::vector<Revocation> revocations;
   std::vector<SecretDigest> earlier;  // secrets that have counted on this host, the latest last
   std::vector<KnownTrace> traces{};   // see Past
 };
@@ -23,18 +23,18 @@ struct StoreMet {
   PeerName name;
   Met met;
 };
-using Change = std::variant<StoreCharter, StoreMet>;
+using Change = std::variant<StoreDocument, StoreMet>;
 
 // The same, as read at the start.
 struct StoredTrust {
-  std::optional<StoreCharter> charter;
+  std::optional<StoreDocument> document;
   Notes met;
   bool revoked = false;  // this host, as a peer last told it
 };
 
 // What a host stores to join a mesh by an invitation, though it was started without a password:
 // from its next start on it encrypts. The charter that it is given brings the secrets.
-StoreCharter joining(const crypto::Password& invitation);
+StoreDocument joining(const crypto::Password& invitation);
 bool has_joined(const StoredTrust& stored);
 // Whether a host that had joined belongs to no mesh by invitation any more: it has taken that back,
 // or was started with a password since. If the charter is missing or damaged, nobody knows.
@@ -52,9 +52,9 @@ class Members {
   explicit Members(Options options);
 
   // Number 0 if there is none; then its secrets are those given.
-  const Charter& charter() const { return charter_; }
-  Knowledge knowledge() const { return {.charter = charter_, .struck = struck_, .met = met_}; }
-  bool on_roll(PeerName name, const crypto::HostKey& key) const;
+  const MembershipDocument& document() const { return document_; }
+  Knowledge knowledge() const { return {.document = document_, .struck = struck_, .met = met_}; }
+  bool on_member_list(PeerName name, const crypto::HostKey& key) const;
   bool is_newest(const SecretDigest& secret) const { return newest_.contains(secret); }
   // Whether, by all that is known here, the host of that name may have this key. `in_use`: a host
   // with another key has the name now.
@@ -70,29 +70,29 @@ class Members {
   // host may have been given the secrets of one of them.
   std::vector<PeerName> struck_on_roll() const;
   // Unsigned: the next charter if nothing is changed but the roll. Error: a secret is too long.
-  Result<Charter> draft() const;
+  Result<MembershipDocument> draft() const;
 
   // Where a cluster decides who belongs to it: takes its word, as an unsigned charter, in place of
   // any that somebody signs. `forms`: how many of the secrets are forms of the newest. Returns
   // whether that changes anything.
-  bool follow(Charter charter, std::size_t forms);
+  bool follow(MembershipDocument document, std::size_t forms);
   bool follows_cluster() const { return follows_cluster_; }
   std::size_t newest_forms() const { return newest_forms_; }
   // What others may have of it: a cluster's word is for this host alone.
-  bool has_signed_charter() const {
-    return charter_.number != 0 && charter_.admin != crypto::HostKey{};
+  bool has_signed_document() const {
+    return document_.number != 0 && document_.admin != crypto::HostKey{};
   }
 
   // A peer has proved a secret to us.
   void note(PeerName name, const Met& met);
   // Returns why the charter was not taken.
-  Result<> offer(Charter charter);
+  Result<> offer(MembershipDocument document);
   // Whether it would undo what the held one has changed: see may_follow(). A secret that counts
   // again tells of that, too.
-  bool undoes(const Charter& offered) const;
+  bool undoes(const MembershipDocument& offered) const;
   // Returns whether any of them was new.
-  bool offer(const Strikes& strikes);
-  const Strikes& strikes() const { return strikes_; }
+  bool offer(const Revocations& revocations);
+  const Revocations& revocations() const { return revocations_; }
 
   // Of the secrets that the mesh has had, for hosts that are given the charter. Slow when one has
   // stopped to count since the last call.
@@ -120,11 +120,11 @@ class Members {
  private:
   // Those that count when hosts compare what they have: our own, and those of `known` hosts.
   std::vector<const Statement*> compared(const Known& known) const;
-  void take_stored(const StoreCharter& stored);
+  void take_stored(const StoreDocument& stored);
   void trace_past();
-  void replace_charter(Charter next);
+  void replace_document(MembershipDocument next);
   void settle_secrets();
-  void store_charter();
+  void store_document();
   // Of a charter that is for this host alone.
   std::uint64_t next_number() const;
   void learn_from(const Statement& statement);
@@ -137,14 +137,14 @@ class Members {
   SecretDigest given_{};
   std::size_t newest_forms_;
   bool follows_cluster_ = false;
-  Charter charter_;
+  MembershipDocument document_;
   std::uint64_t last_number_ = 0;          // of any charter held, so that the next one is greater
   std::vector<SecretDigest> secrets_;      // of the charter's, in their order
   Past past_;                              // those, and the ones before
   std::vector<crypto::Password> retired_;  // the latest last
   bool invited_ = false;                   // our secret is an invitation, not the mesh's
   std::set<SecretDigest> newest_;
-  Strikes strikes_;  // by key
+  Revocations revocations_;  // by key
   Struck struck_;
   Notes met_;
   std::map<PeerName, Statement> statements_;

@@ -13,8 +13,8 @@ enum class Kind : std::uint8_t {
   refused = 0,  // 1 to 3 are the proof of a secret, before the link is open
   state = 4,
   wanted = 5,
-  charter = 6,
-  strikes = 7,
+  document = 6,
+  revocations = 7,
   statements = 8,
   sums = 10,
   traces = 11,
@@ -58,8 +58,8 @@ Result<Message> read_refused(Reader& reader) {
 
 Result<Message> read_state(Reader& reader) {
   State state{.number = reader.u64(),
-              .charter = read_array<ShortHash>(reader),
-              .strikes = read_array<ShortHash>(reader),
+              .document = read_array<ShortHash>(reader),
+              .revocations = read_array<ShortHash>(reader),
               .statements = reader.u32(),
               .statements_hash = read_array<ShortHash>(reader)};
   return finished(reader, state);
@@ -148,10 +148,10 @@ Result<Message> parse_message(ByteView in) {
       return read_state(reader);
     case Kind::wanted:
       return read_wanted(reader);
-    case Kind::charter:
-      return as_message(parse_charter(reader.rest()));
-    case Kind::strikes:
-      return as_message(parse_strikes(reader.rest()));
+    case Kind::document:
+      return as_message(parse_document(reader.rest()));
+    case Kind::revocations:
+      return as_message(parse_revocations(reader.rest()));
     case Kind::statements:
       return read_statements(reader);
     case Kind::sums:
@@ -168,38 +168,41 @@ Bytes write_message(const Message& message) {
   const auto begin = [&](Kind kind) -> Writer& {
     return writer.u8(static_cast<std::uint8_t>(kind));
   };
-  std::visit(Overloaded{
-                 [&](const Refused& refused) {
-                   begin(Kind::refused).u8(static_cast<std::uint8_t>(refused.why));
-                 },
-                 [&](const State& state) {
-                   begin(Kind::state).u64(state.number).bytes(state.charter).bytes(state.strikes);
-                   writer.u32(state.statements).bytes(state.statements_hash);
-                 },
-                 [&](const Wanted& wanted) {
-                   begin(Kind::wanted).u8(static_cast<std::uint8_t>(wanted.what));
-                 },
-                 [&](const Charter& charter) { begin(Kind::charter).bytes(write(charter)); },
-                 [&](const Strikes& strikes) { begin(Kind::strikes).bytes(write(strikes)); },
-                 [&](const Statements& statements) {
-                   begin(Kind::statements).u32(static_cast<std::uint32_t>(statements.all.size()));
-                   for (const Statement& one : statements.all) {
-                     write_unsigned(writer, one);
-                     writer.bytes(one.signature);
-                   }
-                 },
-                 [&](const Sums& sums) {
-                   begin(Kind::sums).u8(static_cast<std::uint8_t>(sums.bits));
-                   for (const std::uint32_t sum : sums.buckets)
-                     writer.u32(sum);
-                 },
-                 [&](const Traces& traces) {
-                   begin(Kind::traces).u8(static_cast<std::uint8_t>(traces.all.size()));
-                   for (const Trace& trace : traces.all)
-                     writer.bytes(trace);
-                 },
-             },
-             message);
+  std::visit(
+      Overloaded{
+          [&](const Refused& refused) {
+            begin(Kind::refused).u8(static_cast<std::uint8_t>(refused.why));
+          },
+          [&](const State& state) {
+            begin(Kind::state).u64(state.number).bytes(state.document).bytes(state.revocations);
+            writer.u32(state.statements).bytes(state.statements_hash);
+          },
+          [&](const Wanted& wanted) {
+            begin(Kind::wanted).u8(static_cast<std::uint8_t>(wanted.what));
+          },
+          [&](const MembershipDocument& document) { begin(Kind::document).bytes(write(document)); },
+          [&](const Revocations& revocations) {
+            begin(Kind::revocations).bytes(write(revocations));
+          },
+          [&](const Statements& statements) {
+            begin(Kind::statements).u32(static_cast<std::uint32_t>(statements.all.size()));
+            for (const Statement& one : statements.all) {
+              write_unsigned(writer, one);
+              writer.bytes(one.signature);
+            }
+          },
+          [&](const Sums& sums) {
+            begin(Kind::sums).u8(static_cast<std::uint8_t>(sums.bits));
+            for (const std::uint32_t sum : sums.buckets)
+              writer.u32(sum);
+          },
+          [&](const Traces& traces) {
+            begin(Kind::traces).u8(static_cast<std::uint8_t>(traces.all.size()));
+            for (const Trace& trace : traces.all)
+              writer.bytes(trace);
+          },
+      },
+      message);
   return out;
 }
 

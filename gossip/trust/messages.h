@@ -25,8 +25,8 @@ struct Refused {
 // What the sender has, for the receiver to ask for what it lacks.
 struct State {
   std::uint64_t number = 0;
-  ShortHash charter{};
-  ShortHash strikes{};
+  ShortHash document{};
+  ShortHash revocations{};
   std::uint32_t statements = 0;
   ShortHash statements_hash{};
   friend auto operator<=>(const State&, const State&) = default;
@@ -34,8 +34,8 @@ struct State {
 
 // | 5 | what 1 |
 struct Wanted {
-  enum class What : std::uint8_t { charter = 1, statements = 2 };
-  What what = What::charter;
+  enum class What : std::uint8_t { document = 1, statements = 2 };
+  What what = What::document;
 };
 
 // A host's own word on which secret is the newest it has. | name 6 | key 32 | version 8 |
@@ -58,7 +58,7 @@ bool is_signed(const Statement& statement);
 struct Statements {
   std::vector<Statement> all;
 };
-using Strikes = std::vector<Strike>;
+using Revocations = std::vector<Revocation>;
 
 // | 10 | bits 1 | 2^bits × sum 4 |
 // The statements that the sender has, summed up by buckets, for the receiver to answer with its own
@@ -78,7 +78,8 @@ struct Traces {
   std::vector<Trace> all;
 };
 
-using Message = std::variant<Refused, State, Wanted, Charter, Strikes, Statements, Sums, Traces>;
+using Message =
+    std::variant<Refused, State, Wanted, MembershipDocument, Revocations, Statements, Sums, Traces>;
 Result<Message> parse_message(ByteView in);
 Bytes write_message(const Message& message);
 

@@ -9,7 +9,7 @@
 #include <optional>
 #include <set>
 
-#include "gossip/trust/charter.h"
+#include "gossip/trust/membership_document.h"
 
 namespace weft::trust {
 
@@ -28,7 +28,7 @@ using Struck = std::set<crypto::HostKey>;
 
 // What a host knows when it decides.
 struct Knowledge {
-  const Charter& charter;
+  const MembershipDocument& document;
   const Struck& struck;
   const Notes& met;
 };
@@ -56,16 +56,16 @@ bool recognises(const Knowledge& known, const crypto::HostKey& key);
 
 // Whether `offered` replaces the held charter. Error: its signature or its admin key is not the
 // right one, or there is a newer one.
-Result<> take(const Charter& held, const Charter& offered);
+Result<> take(const MembershipDocument& held, const MembershipDocument& offered);
 // Whether who signed `next` may have known `held`. If not, what `held` changed is undone by it: two
 // were signed at once, or in two parts of the mesh. Each command changes one thing, so this can be
 // said of neighbouring numbers only.
-bool may_follow(const Charter& held, const Charter& next);
+bool may_follow(const MembershipDocument& held, const MembershipDocument& next);
 // Whether a peer may see the charter, and so its secrets: never one that was let in by an older
 // secret, which may have leaked.
 bool gives(const Knowledge& known, PeerName name, const crypto::HostKey& key);
 // The roll of the next charter: this one's, and all that have proved the newest secret, whether
 // they are here or away, less the struck. `newest` are the forms of that secret.
-Roll next_roll(const Knowledge& known, const std::set<SecretDigest>& newest);
+MemberList next_member_list(const Knowledge& known, const std::set<SecretDigest>& newest);
 
 }  // namespace weft::trust

@@ -179,10 +179,10 @@ class AddOperation {
 
   Outcome<IpamOutcome> allocate_built_in() {
     // Only an allocation tells by itself how numbers are spelt.
-    const auto usual = call_.conf.ips.empty() ? SpeltNumber{} : client_.default_subnet();
+    const auto usual = call_.conf.ips.empty() ? Allocation{} : client_.default_subnet();
     if (!usual) return usual.fault();
     const auto wanted = wanted_numbers(
-        call_.conf.ips, call_.conf.ipam.subnet.value_or(usual->number), usual->spelling);
+        call_.conf.ips, call_.conf.ipam.subnet.value_or(usual->number), usual->mapping);
     if (!wanted) return wanted.fault();
     const auto subnet = wanted->empty()
                             ? call_.conf.ipam.subnet
@@ -197,12 +197,12 @@ class AddOperation {
     if (wanted->empty()) {
       auto address = client_.allocate(ident_, subnet);
       if (!address) return address.fault();
-      return built_in_outcome(call_.conf, {address->number}, address->spelling);
+      return built_in_outcome(call_.conf, {address->number}, address->mapping);
     }
     for (const Cidr& address : *wanted) {
       if (auto ok = client_.claim(ident_, address); !ok) return ok.fault();
     }
-    return built_in_outcome(call_.conf, *wanted, usual->spelling);
+    return built_in_outcome(call_.conf, *wanted, usual->mapping);
   }
 
   // Returns an address of the bridge that a container with the address `pod` can use as gateway,
@@ -221,7 +221,7 @@ class AddOperation {
                                     in_default_subnet ? std::nullopt : number_in(pod.subnet()));
     if (!exposed) return exposed.fault();
     if (auto ok = client_.expose(exposed->number); !ok) return ok.fault();
-    return of_family(exposed->spelling.of(exposed->number.addr()), pod.family());
+    return of_family(exposed->mapping.of(exposed->number.addr()), pod.family());
   }
 
   Outcome<std::vector<IpNet>> bridge_addresses() const {

@@ -24,14 +24,14 @@ Fault odd_reply(const std::string& target, const std::string& body) {
           "is it weaver that listens there?"};
 }
 
-Outcome<SpeltNumber> parse_cidr(const std::string& target, const std::string& body) {
+Outcome<Allocation> parse_cidr(const std::string& target, const std::string& body) {
   if (daemon_client::is_cancelled(body)) {
     return Fault{FaultCode::try_again, "the daemon cancelled the allocation",
                  "it is shutting down or restarting"};
   }
   auto cidr = daemon_client::parse_address(body);
   if (!cidr) return odd_reply(target, body);
-  return SpeltNumber{.number = *cidr, .spelling = *daemon_client::parse_spelling(body)};
+  return Allocation{.number = *cidr, .mapping = *daemon_client::parse_mapping(body)};
 }
 
 }  // namespace
@@ -71,8 +71,8 @@ Outcome<std::string> DaemonClient::ask(HttpCall call, Duration cap) const {
                ""};
 }
 
-Outcome<SpeltNumber> DaemonClient::allocate(const std::string& ident,
-                                            std::optional<Cidr> subnet) const {
+Outcome<Allocation> DaemonClient::allocate(const std::string& ident,
+                                           std::optional<Cidr> subnet) const {
   const HttpCall call = daemon_client::allocate(ident, subnet);
   auto body = ask(call, timeouts_.allocate);
   if (!body) return body.fault();
@@ -111,7 +111,7 @@ void DaemonClient::release_unnamed(Ipv4Addr address) const {
   (void)ask(daemon_client::release(address.text(), address), timeouts_.call);
 }
 
-Outcome<SpeltNumber> DaemonClient::default_subnet() const {
+Outcome<Allocation> DaemonClient::default_subnet() const {
   const HttpCall call = daemon_client::default_subnet();
   auto body = ask(call, timeouts_.call);
   if (!body) return body.fault();

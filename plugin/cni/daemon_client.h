@@ -7,7 +7,7 @@
 #include <string>
 #include <vector>
 
-#include "base/spelling.h"
+#include "base/address_mapping.h"
 #include "plugin/cni/core/fault.h"
 #include "plugin/cni/deadline.h"
 #include "router/client/daemon_client.h"
@@ -17,9 +17,9 @@
 namespace weft::cni {
 
 // A number of the ring, or a subnet of them, and how the daemon spells it.
-struct SpeltNumber {
+struct Allocation {
   Cidr number;
-  Spelling spelling;
+  AddressMapping mapping;
 };
 
 class DaemonClient {
@@ -29,14 +29,14 @@ class DaemonClient {
       : address_(std::move(address)), timeouts_(timeouts), deadline_(deadline) {}
 
   // Without a subnet it uses the default one.
-  Outcome<SpeltNumber> allocate(const std::string& ident, std::optional<Cidr> subnet) const;
+  Outcome<Allocation> allocate(const std::string& ident, std::optional<Cidr> subnet) const;
   Outcome<> claim(const std::string& ident, Cidr address) const;
   Outcome<std::vector<Cidr>> lookup(const std::string& ident, std::optional<Cidr> subnet) const;
   // Releases all addresses of the ident. False: the daemon knows of none.
   Outcome<bool> release(const std::string& ident) const;
   // Releases an address if the daemon has claimed it without knowing for whom.
   void release_unnamed(Ipv4Addr address) const;
-  Outcome<SpeltNumber> default_subnet() const;
+  Outcome<Allocation> default_subnet() const;
   Outcome<> expose(Cidr address) const;
   Outcome<> add_name(const std::string& container, const IpAddr& address, const std::string& name,
                      daemon_client::NameRole role) const;

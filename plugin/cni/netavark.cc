@@ -22,8 +22,8 @@ namespace {
 constexpr std::string_view kNetavarkApi = "1.0.0";
 constexpr std::string_view kPortmap = "portmap";
 // Where podman looks for CNI plugins, too. Netavark names no folder.
-constexpr const char* kPluginFolders[] = {"/opt/cni/bin", "/usr/lib/cni", "/usr/libexec/cni",
-                                          "/usr/local/lib/cni", "/usr/local/libexec/cni"};
+constexpr const char* kPluginDirectories[] = {"/opt/cni/bin", "/usr/lib/cni", "/usr/libexec/cni",
+                                              "/usr/local/lib/cni", "/usr/local/libexec/cni"};
 
 // One run with the container's options decoded.
 struct ContainerRun {
@@ -31,13 +31,13 @@ struct ContainerRun {
   Call call;
 };
 
-std::vector<std::string> plugin_folders(const Lookup& variable) {
+std::vector<std::string> plugin_directories(const Lookup& variable) {
   std::vector<std::string> out;
   const std::string path = variable("CNI_PATH").value_or("");
   for (const std::string_view folder : split(path, ':'))
     if (!folder.empty()) out.emplace_back(folder);
   out.push_back(process::own_folder());
-  out.insert(out.end(), std::begin(kPluginFolders), std::end(kPluginFolders));
+  out.insert(out.end(), std::begin(kPluginDirectories), std::end(kPluginDirectories));
   return out;
 }
 
@@ -100,7 +100,7 @@ Outcome<ContainerRun> read_run(const Invocation& invocation, Verb verb, std::str
     log += "teardown goes on in spite of: " + wanted->fault->msg + "\n";
   }
   wanted->env.verb = verb;
-  wanted->env.path = plugin_folders(invocation.variable);
+  wanted->env.path = plugin_directories(invocation.variable);
   auto call = make_call(invocation, wanted->env, wanted->conf, log);
   if (!call) return call.fault();
   // A CNI network may have the same name, and its runtime's GC does not list podman's containers.

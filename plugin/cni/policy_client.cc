@@ -14,7 +14,7 @@ constexpr unsigned kDone = 200;
 constexpr std::uint64_t kWhyMax = 64 * 1024;
 // Pause between attempts while weave-npc is away: a restart takes less than a second.
 constexpr Duration kPause = std::chrono::milliseconds(100);
-constexpr const char* kCure =
+constexpr const char* kRemedy =
     "see the log of the container weave-npc in weave-net's pod of this node";
 
 }  // namespace
@@ -48,7 +48,7 @@ Outcome<> PolicyClient::enforce(const PolicyPod& pod) const {
     if (deadline.passed()) {
       return Fault{FaultCode::try_again,
                    "NetworkPolicy for " + pod.name_space + "/" + pod.name + " is not ready: " + why,
-                   kCure};
+                   kRemedy};
     }
     std::this_thread::sleep_for(deadline.left(kPause));
   }
@@ -69,7 +69,7 @@ Outcome<> PolicyClient::ready() const {
   call.timeout = timeouts_.status_total;
   const std::string why = ask(std::move(call));
   if (why.empty()) return {};
-  return Fault{FaultCode::not_available, "NetworkPolicy is not ready: " + why, kCure};
+  return Fault{FaultCode::not_available, "NetworkPolicy is not ready: " + why, kRemedy};
 }
 
 }  // namespace weft::cni

@@ -15,7 +15,7 @@
 
 namespace weft::cni {
 
-inline constexpr std::string_view kDefaultStateDir = releases::kDefaultFolder;
+inline constexpr std::string_view kDefaultStateDir = releases::kDefaultDirectory;
 
 struct AttachmentRecord {
   Attachment attachment;

@@ -7,7 +7,7 @@
 #include "router/cli/addresses.h"
 #include "router/cli/command.h"
 #include "router/cli/names.h"
-#include "router/cli/runtime_setup.h"
+#include "router/cli/setup/runtime_setup.h"
 #include "router/client/daemon_client.h"
 
 namespace weft::cli {
@@ -29,13 +29,13 @@ ExitCode no_address(const Context& context, const std::string& word) {
 
 ExitCode expose(const Context& context, const ExposeOptions& options) {
   const Api api(context);
-  std::vector<AddressWish> wishes;
+  std::vector<AddressRequest> wishes;
   for (const std::string& word : options.words) {
     if (auto bare = parse_bare_address(word)) {
       context.err << "weave: " << lacks_length(api, *bare) << "\n";
       return ExitCode::usage;
     }
-    auto wish = parse_wish(word);
+    auto wish = parse_request(word);
     if (!wish) return no_address(context, word);
     wishes.push_back(*wish);
   }
@@ -78,10 +78,11 @@ Answer<std::vector<Cidr>> exposed(const Api& api) {
 }
 
 // The addresses that a word means. A subnet, or an address without its length, is looked up.
-Answer<std::vector<Cidr>> meant(const Api& api, const Spelling& spelling, const std::string& word) {
+Answer<std::vector<Cidr>> meant(const Api& api, const AddressMapping& mapping,
+                                const std::string& word) {
   if (const auto spelt = parse_bare_address(word)) {
-    const auto bare = spelling.number_of(*spelt);
-    if (!bare) return Complaint{spelling.why_no_number(IpNet::single(*spelt))};
+    const auto bare = mapping.number_of(*spelt);
+    if (!bare) return Complaint{mapping.why_no_number(IpNet::single(*spelt))};
     auto there = exposed(api);
     if (auto* complaint = std::get_if<Complaint>(&there)) return *complaint;
     auto& addresses = std::get<std::vector<Cidr>>(there);
@@ -90,21 +91,21 @@ Answer<std::vector<Cidr>> meant(const Api& api, const Spelling& spelling, const 
     if (addresses.empty()) return std::vector{*Cidr::make(*bare, 32)};
     return addresses;
   }
-  const auto wish = parse_wish(word);
+  const auto wish = parse_request(word);
   const auto* fixed = std::get_if<FixedAddress>(&*wish);
   const auto given = fixed != nullptr ? fixed->cidr : std::get<AnyAddress>(*wish).subnet;
-  const auto number = given ? spelling.number_of(*given) : std::nullopt;
-  if (given && !number) return Complaint{spelling.why_no_number(*given)};
+  const auto number = given ? mapping.number_of(*given) : std::nullopt;
+  if (given && !number) return Complaint{mapping.why_no_number(*given)};
   if (fixed != nullptr) return std::vector{*number};
   return api.lookup(std::string(kExposeIdent), number);
 }
 
-Answer<std::vector<Cidr>> to_hide(const Api& api, const Spelling& spelling,
+Answer<std::vector<Cidr>> to_hide(const Api& api, const AddressMapping& mapping,
                                   const std::vector<std::string>& words) {
   if (words.empty()) return exposed(api);
   std::vector<Cidr> out;
   for (const std::string& word : words) {
-    auto more = meant(api, spelling, word);
+    auto more = meant(api, mapping, word);
     if (auto* complaint = std::get_if<Complaint>(&more)) return *complaint;
     const auto& addresses = std::get<std::vector<Cidr>>(more);
     out.insert(out.end(), addresses.begin(), addresses.end());
@@ -114,12 +115,12 @@ Answer<std::vector<Cidr>> to_hide(const Api& api, const Spelling& spelling,
 
 ExitCode hide(const Context& context, const std::vector<std::string>& words) {
   for (const std::string& word : words)
-    if (!parse_wish(word) && !parse_bare_address(word)) return no_address(context, word);
+    if (!parse_request(word) && !parse_bare_address(word)) return no_address(context, word);
   const Api api(context);
-  const auto asked = api.spelling();
+  const auto asked = api.mapping();
   if (const auto* complaint = std::get_if<Complaint>(&asked)) return context.fail(complaint->text);
-  const auto& spelling = std::get<Spelling>(asked);
-  auto addresses = to_hide(api, spelling, words);
+  const auto& mapping = std::get<AddressMapping>(asked);
+  auto addresses = to_hide(api, mapping, words);
   if (auto* complaint = std::get_if<Complaint>(&addresses)) return context.fail(complaint->text);
   const auto& list = std::get<std::vector<Cidr>>(addresses);
   for (const Cidr& address : list) {
@@ -132,7 +133,7 @@ ExitCode hide(const Context& context, const std::vector<std::string>& words) {
       return context.fail(complaint->text);
     }
   }
-  print_addresses(context, spelling.of(list));
+  print_addresses(context, mapping.of(list));
   return ExitCode::done;
 }
 

@@ -10,7 +10,7 @@
 
 namespace weft::cli {
 
-std::optional<AddressWish> parse_wish(std::string_view text) {
+std::optional<AddressRequest> parse_request(std::string_view text) {
   if (text.starts_with("net:")) {
     text.remove_prefix(4);
     if (text == "default") return AnyAddress{};
@@ -34,21 +34,21 @@ std::string lacks_length(const Api& api, const IpAddr& address) {
   const auto* text = std::get_if<std::string>(&answer);
   const auto subnet = text != nullptr ? daemon_client::parse_address(*text) : std::nullopt;
   const bool inside = subnet && subnet->contains(address.last_32_bits());
-  const unsigned length =
-      (address.is_ipv4() ? 0 : Spelling::kPrefixLenMax) + (inside ? subnet->prefix_len() : 24U);
+  const unsigned length = (address.is_ipv4() ? 0 : AddressMapping::kPrefixLenMax) +
+                          (inside ? subnet->prefix_len() : 24U);
   return address.text() + " lacks its prefix length: write " + address.text() + "/" +
          std::to_string(length) + (inside ? "" : ", or the length of its subnet");
 }
 
 Answer<Acquired> Acquired::acquire(const Api& api, const std::string& ident,
-                                   const std::vector<AddressWish>& wishes) {
+                                   const std::vector<AddressRequest>& wishes) {
   Acquired out;
   out.ident_ = ident;
-  const auto spelling = api.spelling();
-  if (const auto* complaint = std::get_if<Complaint>(&spelling)) return *complaint;
-  out.spelling_ = std::get<Spelling>(spelling);
-  const std::vector<AddressWish> any{AnyAddress{}};
-  for (const AddressWish& wish : wishes.empty() ? any : wishes) {
+  const auto mapping = api.mapping();
+  if (const auto* complaint = std::get_if<Complaint>(&mapping)) return *complaint;
+  out.mapping_ = std::get<AddressMapping>(mapping);
+  const std::vector<AddressRequest> any{AnyAddress{}};
+  for (const AddressRequest& wish : wishes.empty() ? any : wishes) {
     if (auto complaint = out.take(api, wish)) {
       out.undo(api);
       return *complaint;
@@ -57,7 +57,7 @@ Answer<Acquired> Acquired::acquire(const Api& api, const std::string& ident,
   return out;
 }
 
-std::optional<Complaint> Acquired::take(const Api& api, const AddressWish& wish) {
+std::optional<Complaint> Acquired::take(const Api& api, const AddressRequest& wish) {
   const auto* fixed = std::get_if<FixedAddress>(&wish);
   const auto given = fixed != nullptr ? fixed->cidr : std::get<AnyAddress>(wish).subnet;
   // Each refusal names the word that caused it.
@@ -66,7 +66,7 @@ std::optional<Complaint> Acquired::take(const Api& api, const AddressWish& wish)
     const std::string word = (fixed != nullptr ? "" : "net:") + given->text();
     return Complaint{word + ": " + complaint.text, complaint.status};
   };
-  if (given && !spelling_.number_of(*given)) return Complaint{spelling_.why_no_number(*given)};
+  if (given && !mapping_.number_of(*given)) return Complaint{mapping_.why_no_number(*given)};
   if (given && fixed == nullptr && !given->is_subnet()) {
     return Complaint{"net:" + given->text() +
                      " is no subnet, for it has host bits: write net:" + given->subnet().text()};

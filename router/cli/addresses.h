@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // Weave's notation for addresses on a command line: "10.2.1.1/24" and "ip:10.2.1.1/24" are that
 // address, "net:10.2.1.0/24" is any address of that subnet, "net:default" or nothing any of the
-// default subnet. Each may be written as IPv6, and means the number in it (base/spelling.h).
+// default subnet. Each may be written as IPv6, and means the number in it (base/address_mapping.h).
 #pragma once
 
 #include <optional>
@@ -21,10 +21,10 @@ struct FixedAddress {
 struct AnyAddress {
   std::optional<IpNet> subnet;  // none: the default one
 };
-using AddressWish = std::variant<FixedAddress, AnyAddress>;
+using AddressRequest = std::variant<FixedAddress, AnyAddress>;
 
 // nullopt: not an address at all (it may be a container's name).
-std::optional<AddressWish> parse_wish(std::string_view text);
+std::optional<AddressRequest> parse_request(std::string_view text);
 
 // An address alone, as expose and attach print it: enough to find an existing one, but not to claim
 // one, since the subnet is missing.
@@ -37,16 +37,16 @@ class Acquired {
  public:
   // Without any wish it asks for one address of any kind. On a Complaint nothing is kept.
   static Answer<Acquired> acquire(const Api& api, const std::string& ident,
-                                  const std::vector<AddressWish>& wishes);
+                                  const std::vector<AddressRequest>& requests);
   const std::vector<Cidr>& numbers() const { return numbers_; }
-  std::vector<IpNet> addresses() const { return spelling_.of(numbers_); }
+  std::vector<IpNet> addresses() const { return mapping_.of(numbers_); }
   void undo(const Api& api) const;
 
  private:
-  std::optional<Complaint> take(const Api& api, const AddressWish& wish);
+  std::optional<Complaint> take(const Api& api, const AddressRequest& request);
 
   std::string ident_;
-  Spelling spelling_;
+  AddressMapping mapping_;
   std::vector<Cidr> numbers_;
   std::vector<Cidr> fresh_;
 };

@@ -5,8 +5,8 @@
 #include <vector>
 
 #include "base/text.h"
-#include "router/cli/docker_client.h"
 #include "router/cli/launch.h"
+#include "router/cli/setup/docker_client.h"
 #include "router/cli/weaver_options.h"
 #include "router/config/settings.h"
 

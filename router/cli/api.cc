@@ -151,14 +151,14 @@ Answer<std::vector<Cidr>> Api::lookup(const std::string& ident, std::optional<Ci
   return std::move(*addresses);
 }
 
-Answer<Spelling> Api::spelling() const {
+Answer<AddressMapping> Api::mapping() const {
   auto answer = send(daemon_client::default_subnet());
-  if (without_ipam(answer)) return Spelling();
+  if (without_ipam(answer)) return AddressMapping();
   if (auto* complaint = std::get_if<Complaint>(&answer)) return *complaint;
   const std::string& body = std::get<std::string>(answer);
-  const auto spelling = daemon_client::parse_spelling(body);
-  if (!spelling) return senseless(body);
-  return *spelling;
+  const auto mapping = daemon_client::parse_mapping(body);
+  if (!mapping) return senseless(body);
+  return *mapping;
 }
 
 Answer<Cidr> Api::allocate(const std::string& ident, std::optional<Cidr> subnet) const {

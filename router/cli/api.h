@@ -9,7 +9,7 @@
 #include <variant>
 #include <vector>
 
-#include "base/spelling.h"
+#include "base/address_mapping.h"
 #include "router/cli/context.h"
 #include "router/io/http.h"
 #include "router/io/http_client.h"
@@ -62,7 +62,7 @@ class Api {
   // If address allocation is off, no address is held, and fixed ones need no claim; only allocate()
   // is a Complaint then.
   Answer<std::vector<Cidr>> lookup(const std::string& ident, std::optional<Cidr> subnet) const;
-  Answer<Spelling> spelling() const;
+  Answer<AddressMapping> mapping() const;
   Answer<Cidr> allocate(const std::string& ident, std::optional<Cidr> subnet) const;
   Answer<std::string> claim(const std::string& ident, Cidr address) const;
   Answer<std::string> release(const std::string& ident, Ipv4Addr address) const;

@@ -11,9 +11,9 @@
 
 #include "crypto/sodium_rng.h"
 #include "router/cli/command.h"
-#include "router/cli/docker_client.h"
 #include "router/cli/launch.h"
 #include "router/cli/secret_client.h"
+#include "router/cli/setup/docker_client.h"
 #include "router/cli/systemd_unit.h"
 #include "router/cli/weaver_options.h"
 #include "router/config/settings.h"

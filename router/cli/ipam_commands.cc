@@ -101,9 +101,9 @@ std::optional<std::vector<Cidr>> parse_addresses(const Context& context,
     const auto spelt = bare ? IpNet::single(*bare) : IpNet::parse(text);
     auto address = spelt ? spelt->ipv4() : std::nullopt;
     if (spelt && !address) {
-      const auto asked = Api(context).spelling();
-      if (const auto* spelling = std::get_if<Spelling>(&asked))
-        address = spelling->number_of(*spelt);
+      const auto asked = Api(context).mapping();
+      if (const auto* mapping = std::get_if<AddressMapping>(&asked))
+        address = mapping->number_of(*spelt);
     }
     if (!address) {
       context.err << "weave: \"" << word << "\" is no address: write 10.32.0.9\n";

@@ -40,7 +40,7 @@ std::string why_not_joined(const std::string& peer, const std::string& trouble) 
 }
 
 bool is_member(const SecretProgress& now) {
-  return now.charter != 0 && now.connections != 0;
+  return now.document != 0 && now.connections != 0;
 }
 
 // Returns why this host is not in the mesh; empty: it is.

@@ -8,7 +8,7 @@
 #include "router/cli/api.h"
 #include "router/cli/command.h"
 #include "router/cli/map_text.h"
-#include "router/cli/state_folder.h"
+#include "router/cli/state_directory.h"
 #include "router/io/http_client.h"
 
 namespace weft::cli {
@@ -32,7 +32,7 @@ std::optional<std::uint16_t> local_port(const Context& context) {
 std::string map_token(const Context& context) {
   const auto given = context.variable("WEFT_LOCAL_SOCKET");
   const io::HttpAddress socket{
-      io::UnixPath{given ? *given : state_folder(context) + "weaver.sock"}};
+      io::UnixPath{given ? *given : state_directory(context) + "weaver.sock"}};
   const auto reply = io::fetch(socket, {.target = "/map-token", .timeout = kTokenTimeout});
   return reply && reply->status == kTokenTold ? std::string(trim(reply->body)) : "";
 }

@@ -56,7 +56,7 @@ void add_key_option(CLI::App& app, std::string& key_file) {
 std::string sign_present(const Context& context, const std::string& key_file) {
   Signer signer(context, key_file);
   if (std::string why = signer.prepare(); !why.empty()) return why;
-  return signer.insist([](trust::Charter&) {});
+  return signer.insist([](trust::MembershipDocument&) {});
 }
 
 ExitCode invite(const Context& context, const InviteOptions& options) {
@@ -76,8 +76,8 @@ ExitCode invite(const Context& context, const InviteOptions& options) {
         "where does the new host reach this one? Name it: --address HOST. If this host has IPv6 "
         "only, start weaver with --host=::");
   }
-  const bool needs_roll = progress.door == "invited";
-  if (progress.charter == 0 || needs_roll) {
+  const bool needs_roll = progress.join_policy == "invited";
+  if (progress.document == 0 || needs_roll) {
     if (const std::string why = sign_present(context, options.key_file); !why.empty()) {
       return context.fail(why);
     }
@@ -86,7 +86,8 @@ ExitCode invite(const Context& context, const InviteOptions& options) {
   auto draft = client.draft();
   if (auto* complaint = std::get_if<Complaint>(&draft)) return context.fail(complaint->text);
   crypto::SodiumRng rng;
-  const std::string secret = trust::make_secret(std::get<trust::Charter>(draft).admin, rng);
+  const std::string secret =
+      trust::make_secret(std::get<trust::MembershipDocument>(draft).admin, rng);
   auto open = client.invite(secret, std::chrono::seconds(options.seconds));
   if (auto* complaint = std::get_if<Complaint>(&open)) return context.fail(complaint->text);
   context.out << "weave join " << secret << "@" << address << std::endl;
@@ -133,7 +134,7 @@ std::variant<NamedHost, std::string> chosen_host(const SecretProgress& progress,
 // The host of that name or nickname; a sentence if there is not exactly one.
 std::variant<NamedHost, std::string> choose(const SecretProgress& progress,
                                             const std::string& wanted) {
-  std::vector<NamedHost> hosts = progress.roll;
+  std::vector<NamedHost> hosts = progress.member_list;
   hosts.insert(hosts.end(), progress.newcomers.begin(), progress.newcomers.end());
   const auto is_in = [](const std::vector<NamedHost>& list, const std::string& name) {
     return std::ranges::any_of(list, [&](const NamedHost& host) { return host.name == name; });
@@ -200,7 +201,7 @@ ExitCode revoke(const Context& context, const RevokeOptions& options) {
   auto answer = client.progress();
   if (auto* complaint = std::get_if<Complaint>(&answer)) return context.fail(complaint->text);
   const auto& before = std::get<SecretProgress>(answer);
-  if (before.charter == 0) {
+  if (before.document == 0) {
     return context.fail(
         "nobody can be revoked yet, since no charter says who belongs to the mesh: "
         "first weave secret change");
@@ -218,11 +219,11 @@ ExitCode revoke(const Context& context, const RevokeOptions& options) {
   }
   Signer signer(context, options.key_file);
   if (const std::string why = signer.prepare(); !why.empty()) return context.fail(why);
-  const auto& roll = signer.charter().roll;
-  const auto entry = roll.find(PeerName::parse(host.name).value_or(PeerName{}));
-  if (entry == roll.end()) return context.fail(full_name(host) + " is gone already");
+  const auto& member_list = signer.document().member_list;
+  const auto entry = member_list.find(PeerName::parse(host.name).value_or(PeerName{}));
+  if (entry == member_list.end()) return context.fail(full_name(host) + " is gone already");
   const auto [name, key] = *entry;
-  auto struck = client.strike(trust::strike(key, signer.admin()));
+  auto struck = client.revocation(trust::revocation(key, signer.admin()));
   if (auto* complaint = std::get_if<Complaint>(&struck)) {
     const bool unchanged = complaint->status == kNotStoredYet && !options.keep_secret;
     return context.fail(
@@ -234,9 +235,9 @@ ExitCode revoke(const Context& context, const RevokeOptions& options) {
   }
   crypto::SodiumRng rng;
   const std::string secret = trust::make_secret(signer.admin().public_key(), rng);
-  const std::string why = signer.insist([&, gone = name](trust::Charter& charter) {
-    charter.roll.erase(gone);
-    if (!options.keep_secret) charter.secrets = {crypto::Password(secret)};
+  const std::string why = signer.insist([&, gone = name](trust::MembershipDocument& document) {
+    document.member_list.erase(gone);
+    if (!options.keep_secret) document.secrets = {crypto::Password(secret)};
   });
   if (!why.empty()) {
     return context.fail(full_name(host) + " is out, but the rest of this is not done: " + why +

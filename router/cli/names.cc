@@ -3,7 +3,7 @@
 
 #include "base/text.h"
 #include "router/client/daemon_client.h"
-#include "router/names/domain_name.h"
+#include "router/dns/core/domain_name.h"
 
 namespace weft::cli {
 
@@ -19,15 +19,15 @@ Answer<Names> Names::open(const Api& api) {
 }
 
 Answer<std::string> Names::whole(const std::string& name) const {
-  const std::string with_dot = names::with_dot(name);
-  const std::string full = names::has_one_label(with_dot) ? with_dot + domain_ : with_dot;
-  if (names::is_domain_name(full) && names::is_below(names::lower_case(full), domain_)) return full;
+  const std::string with_dot = dns::with_dot(name);
+  const std::string full = dns::has_one_label(with_dot) ? with_dot + domain_ : with_dot;
+  if (dns::is_domain_name(full) && dns::is_below(dns::lower_case(full), domain_)) return full;
   return Complaint{"\"" + name + "\" is no name of " + domain_ + ", so nobody would find it"};
 }
 
 std::string Names::of_container(const std::string& name) const {
-  const std::string full = names::with_dot(name);
-  return names::is_below(names::lower_case(full), domain_) ? full : full + domain_;
+  const std::string full = dns::with_dot(name);
+  return dns::is_below(dns::lower_case(full), domain_) ? full : full + domain_;
 }
 
 std::optional<Complaint> Names::add(const std::string& container,

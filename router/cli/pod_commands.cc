@@ -41,7 +41,7 @@ struct PodOptions {
 
 struct PodCommand {
   PodTarget target;
-  std::vector<AddressWish> wishes;
+  std::vector<AddressRequest> wishes;
   std::vector<IpAddr> bare;  // without prefix length
 };
 
@@ -51,7 +51,7 @@ std::variant<PodCommand, ExitCode> parse(const Context& context, const PodOption
   PodCommand out;
   std::vector<std::string> names;
   for (const std::string& word : options.words) {
-    if (auto wish = parse_wish(word)) {
+    if (auto wish = parse_request(word)) {
       out.wishes.push_back(*wish);
     } else if (auto address = parse_bare_address(word)) {
       out.bare.push_back(*address);
@@ -175,15 +175,15 @@ Action declare_attach(CLI::App& app) {
 // The interface's addresses to detach: all of them, or those that match a wish.
 // An address goes with its other spelling.
 std::vector<IpNet> chosen(const std::vector<IpNet>& present, const PodCommand& command) {
-  const std::vector<AddressWish>& wishes = command.wishes;
+  const std::vector<AddressRequest>& wishes = command.wishes;
   if (wishes.empty() && command.bare.empty()) return present;
   std::vector<IpNet> named;
   // IPv4 is the number itself, so it names an address of either family.
-  std::vector<IpNet> spellings = present;
+  std::vector<IpNet> mappings = present;
   for (const Cidr number : numbers_in(present))
-    spellings.emplace_back(number);
-  for (const IpNet& address : spellings) {
-    const auto matches = [&](const AddressWish& wish) {
+    mappings.emplace_back(number);
+  for (const IpNet& address : mappings) {
+    const auto matches = [&](const AddressRequest& wish) {
       if (const auto* fixed = std::get_if<FixedAddress>(&wish)) return fixed->cidr == address;
       const auto& subnet = std::get<AnyAddress>(wish).subnet;
       return !subnet || subnet->contains(address.addr());

@@ -9,13 +9,13 @@
 #include "base/printable.h"
 #include "base/text.h"
 #include "router/cli/addresses.h"
-#include "router/cli/docker_setup.h"
+#include "router/cli/setup/docker_setup.h"
+#include "router/dns/core/domain_name.h"
+#include "router/dns/core/marks.h"
 #include "router/host/linux/addr.h"
 #include "router/host/linux/addresses_in_use.h"
 #include "router/host/linux/link.h"
 #include "router/host/linux/pod_link.h"
-#include "router/names/domain_name.h"
-#include "router/names/marks.h"
 
 namespace weft::cli {
 
@@ -92,9 +92,9 @@ DockersOwn dockers_own(const Api& api) {
   DockersOwn out{.block = Cidr::parse(docker_block(api)), .containers = {}};
   if (!out.block) return out;
   for (const auto& [address, container, name] : dns_entries(api)) {
-    if (!address.is_ipv4() || !container.ends_with(names::kOfDocker)) continue;
+    if (!address.is_ipv4() || !container.ends_with(dns::kOfDocker)) continue;
     out.containers.emplace(address.last_32_bits(),
-                           container.substr(0, container.size() - names::kOfDocker.size()));
+                           container.substr(0, container.size() - dns::kOfDocker.size()));
   }
   return out;
 }
@@ -188,7 +188,7 @@ void add_dns_names(const Context& context, std::vector<PodRow>& rows) {
   const auto* suffix = std::get_if<std::string>(&domain);
   std::map<IpAddr, std::vector<std::string>> known;
   for (const DnsEntry& entry : suffix != nullptr ? dns_entries(api) : std::vector<DnsEntry>())
-    known[entry.address].push_back(names::without_domain(entry.name, *suffix));
+    known[entry.address].push_back(dns::without_domain(entry.name, *suffix));
   for (PodRow& row : rows) {
     std::vector<std::string>& all = row.names.emplace();
     for (const IpNet& address : row.addresses) {

@@ -7,7 +7,7 @@
 
 #include "base/json/json.h"
 #include "base/text.h"
-#include "router/cli/state_folder.h"
+#include "router/cli/state_directory.h"
 
 namespace weft::cli {
 namespace {
@@ -27,7 +27,7 @@ constexpr std::size_t kNamedMax = 10;
 
 std::string trust_socket(const Context& context) {
   if (auto given = context.variable("WEFT_TRUST_SOCKET")) return *given;
-  return state_folder(context) + "trust.sock";
+  return state_directory(context) + "trust.sock";
 }
 
 NamedHost host_in(const SecretJson& one) {
@@ -47,8 +47,8 @@ std::vector<NamedHost> hosts_in(const SecretJson& list) {
 
 SecretProgress parse_progress(const std::string& text) {
   const SecretJson in = SecretJson::parse(text);
-  return {.charter = in.at("charter"),
-          .door = in.at("door"),
+  return {.document = in.at("charter"),
+          .join_policy = in.at("door"),
           .admin_key = in.at("adminKey"),
           .secrets = in.at("secrets"),
           .hosts = in.at("hosts"),
@@ -58,7 +58,7 @@ SecretProgress parse_progress(const std::string& text) {
           .keyless = hosts_in(in.at("keyless")),
           .need_older = hosts_in(in.at("needOlder")),
           .need_older_elsewhere = hosts_in(in.at("needOlderElsewhere")),
-          .roll = hosts_in(in.at("roll")),
+          .member_list = hosts_in(in.at("roll")),
           .newcomers = hosts_in(in.at("newcomers")),
           .struck_on_roll = hosts_in(in.at("struckOnRoll")),
           .connections = in.at("connections"),
@@ -114,28 +114,28 @@ SecretProgress SecretClient::watch(std::chrono::seconds limit,
   return latest;
 }
 
-Answer<trust::Charter> SecretClient::draft() const {
+Answer<trust::MembershipDocument> SecretClient::draft() const {
   auto answer = ask({.target = "/trust/draft"});
   if (auto* complaint = std::get_if<Complaint>(&answer)) return std::move(*complaint);
-  auto charter = trust::parse_charter(as_bytes(std::get<std::string>(answer)));
-  if (!charter) {
+  auto document = trust::parse_document(as_bytes(std::get<std::string>(answer)));
+  if (!document) {
     return Complaint{
         "weaver's draft of a charter makes no sense: are weave and weaver of one "
         "version?"};
   }
-  return std::move(*charter);
+  return std::move(*document);
 }
 
-Answer<std::string> SecretClient::hand_over(const trust::Charter& charter) const {
+Answer<std::string> SecretClient::hand_over(const trust::MembershipDocument& document) const {
   return ask({.method = "PUT",
               .target = "/trust/charter",
-              .body = std::string(as_text(trust::write(charter)))});
+              .body = std::string(as_text(trust::write(document)))});
 }
 
-Answer<std::string> SecretClient::strike(const trust::Strike& strike) const {
+Answer<std::string> SecretClient::revocation(const trust::Revocation& revocation) const {
   return ask({.method = "POST",
               .target = "/trust/strikes",
-              .body = std::string(as_text(trust::write({strike})))});
+              .body = std::string(as_text(trust::write({revocation})))});
 }
 
 void SecretClient::forget_undone() const {
@@ -178,7 +178,7 @@ std::string Signer::prepare() {
   }
   auto answer = client_.draft();
   if (auto* complaint = std::get_if<Complaint>(&answer)) return complaint->text;
-  charter_ = std::move(std::get<trust::Charter>(answer));
+  document_ = std::move(std::get<trust::MembershipDocument>(answer));
   admin_ = read_admin_key(key_file_);
   if (!admin_.problem.empty()) return admin_.problem;
   const auto wanted = expected_key();
@@ -192,8 +192,8 @@ std::string Signer::prepare() {
 }
 
 std::string Signer::hand_over() {
-  trust::sign(charter_, *admin_.key);
-  auto answer = client_.hand_over(charter_);
+  trust::sign(document_, *admin_.key);
+  auto answer = client_.hand_over(document_);
   auto* complaint = std::get_if<Complaint>(&answer);
   return complaint == nullptr ? settle() : complaint->text;
 }
@@ -214,25 +214,25 @@ std::string Signer::settle() {
 }
 
 std::string Signer::undone(const SecretProgress& now) const {
-  if (now.undone != charter_.number) return "";
+  if (now.undone != document_.number) return "";
   client_.forget_undone();
   return std::string(kOvertaken);
 }
 
 bool Signer::accepts(const std::string& secret) const {
   const auto answer = client_.draft();
-  const auto* next = std::get_if<trust::Charter>(&answer);
-  return next == nullptr || next->number <= charter_.number ||
+  const auto* next = std::get_if<trust::MembershipDocument>(&answer);
+  return next == nullptr || next->number <= document_.number ||
          std::ranges::any_of(next->secrets, [&secret](const crypto::Password& one) {
            return as_text(one.reveal()) == secret;
          });
 }
 
-std::string Signer::insist(const std::function<void(trust::Charter&)>& change) {
+std::string Signer::insist(const std::function<void(trust::MembershipDocument&)>& change) {
   std::string why;
   for (int i = 0; i < kTriesMax; ++i) {
     if (i > 0 && !prepare().empty()) break;
-    change(charter_);
+    change(document_);
     why = hand_over();
     if (why.empty()) break;
   }
@@ -241,8 +241,8 @@ std::string Signer::insist(const std::function<void(trust::Charter&)>& change) {
 
 // The key that has signed before, or that the password names; nothing: the first may sign.
 std::optional<trust::Fingerprint> Signer::expected_key() const {
-  if (charter_.admin != crypto::HostKey{}) return trust::fingerprint(charter_.admin);
-  return trust::named_admin(charter_.secrets.front().reveal());
+  if (document_.admin != crypto::HostKey{}) return trust::fingerprint(document_.admin);
+  return trust::named_admin(document_.secrets.front().reveal());
 }
 
 AdminKey make_announced_key(const Context& context, const std::string& path) {
@@ -272,7 +272,7 @@ std::string labels_of(const std::vector<NamedHost>& hosts) {
 }
 
 void tell_newcomers(const Context& context, const SecretProgress& before) {
-  if (before.charter == 0 || before.newcomers.empty()) return;
+  if (before.document == 0 || before.newcomers.empty()) return;
   context.err << "New since the last change: " << labels_of(before.newcomers)
               << ". Not yours? weave revoke\n";
 }

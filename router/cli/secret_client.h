@@ -8,7 +8,7 @@
 #include <string>
 #include <vector>
 
-#include "gossip/trust/charter.h"
+#include "gossip/trust/membership_document.h"
 #include "gossip/trust/secret_text.h"
 #include "router/cli/admin_key.h"
 #include "router/cli/api.h"
@@ -23,12 +23,12 @@ struct NamedHost {
 };
 
 struct SecretProgress {
-  std::uint64_t charter = 0;  // its number; 0: nobody has signed any
-  std::string door, admin_key;
+  std::uint64_t document = 0;  // its number; 0: nobody has signed any
+  std::string join_policy, admin_key;
   std::size_t secrets = 0;
   std::size_t hosts = 0, holders = 0;
   std::vector<NamedHost> behind, away, keyless, need_older, need_older_elsewhere;
-  std::vector<NamedHost> roll;            // of the charter
+  std::vector<NamedHost> member_list;     // of the charter
   std::vector<NamedHost> newcomers;       // would be on the next one's, too
   std::vector<NamedHost> struck_on_roll;  // revoked, but may have been told the secrets
   std::size_t connections = 0, connections_newest = 0;
@@ -52,9 +52,9 @@ class SecretClient {
   SecretProgress watch(std::chrono::seconds limit,
                        const std::function<bool(const SecretProgress&)>& over) const;
   // The next charter, to be changed and signed.
-  Answer<trust::Charter> draft() const;
-  Answer<std::string> hand_over(const trust::Charter& charter) const;
-  Answer<std::string> strike(const trust::Strike& strike) const;
+  Answer<trust::MembershipDocument> draft() const;
+  Answer<std::string> hand_over(const trust::MembershipDocument& document) const;
+  Answer<std::string> revocation(const trust::Revocation& revocation) const;
   // The operator has been told what `undone` says.
   void forget_undone() const;
 
@@ -86,7 +86,7 @@ class Signer {
   // Reads draft and key; makes the key if nobody has signed yet. Returns why this host cannot sign;
   // empty: it can.
   std::string prepare();
-  trust::Charter& charter() { return charter_; }
+  trust::MembershipDocument& document() { return document_; }
   const crypto::HostKeyPair& admin() const { return *admin_.key; }
   const SecretClient& client() const { return client_; }
   // Signs and gives it to the daemon, and waits until the neighbours have it, for two admins may
@@ -99,7 +99,7 @@ class Signer {
   bool accepts(const std::string& secret) const;
   // As hand_over(), and tries again on top of whatever came first: for what is to hold in any case.
   // `change` is applied to each draft.
-  std::string insist(const std::function<void(trust::Charter&)>& change);
+  std::string insist(const std::function<void(trust::MembershipDocument&)>& change);
   // Whether all neighbours had the charter before hand_over() gave up waiting.
   bool settled() const { return settled_; }
 
@@ -110,7 +110,7 @@ class Signer {
   const Context& context_;
   const std::string& key_file_;
   SecretClient client_;
-  trust::Charter charter_;
+  trust::MembershipDocument document_;
   AdminKey admin_;
   bool settled_ = false;
 };

@@ -26,7 +26,7 @@ constexpr std::chrono::milliseconds kSpreadInterval{100};
 
 struct SecretOptions {
   std::string key_file{kAdminKeyFile};
-  std::string door;
+  std::string join_policy;
   bool force = false;
 };
 
@@ -67,8 +67,8 @@ void print_progress(const Context& context, const SecretProgress& progress,
                                    : "nobody: `weave secret finish` ends it";
     out << "           older    needed by " << (users.empty() ? unused : users) << "\n";
   }
-  out << "door       " << progress.door;
-  if (progress.door == "weave" && progress.keyless.empty()) {
+  out << "door       " << progress.join_policy;
+  if (progress.join_policy == "weave" && progress.keyless.empty()) {
     out << "    (no Weave peer left? `weave secret door secret`)";
   }
   if (context.variable("KUBERNETES_SERVICE_HOST")) {
@@ -103,7 +103,7 @@ ExitCode show_progress(const Context& context, const SecretOptions& options) {
 ExitCode show_newest(const Context& context) {
   auto answer = SecretClient(context).draft();
   if (auto* complaint = std::get_if<Complaint>(&answer)) return context.fail(complaint->text);
-  const auto& secrets = std::get<trust::Charter>(answer).secrets;
+  const auto& secrets = std::get<trust::MembershipDocument>(answer).secrets;
   context.out << as_text(secrets.front().reveal()) << "\n";
   return ExitCode::done;
 }
@@ -153,7 +153,7 @@ ExitCode change_secret(const Context& context, const SecretOptions& options) {
   auto answer = signer.client().progress();
   if (auto* complaint = std::get_if<Complaint>(&answer)) return context.fail(complaint->text);
   const auto& before = std::get<SecretProgress>(answer);
-  auto& secrets = signer.charter().secrets;
+  auto& secrets = signer.document().secrets;
   const bool known_to_revoked = !before.struck_on_roll.empty();
   if (known_to_revoked) secrets.clear();
   if (secrets.size() >= trust::kSecretsMax) {
@@ -186,7 +186,7 @@ ExitCode finish_change(const Context& context, const SecretOptions& options) {
   auto answer = signer.client().progress();
   if (auto* complaint = std::get_if<Complaint>(&answer)) return context.fail(complaint->text);
   const auto& progress = std::get<SecretProgress>(answer);
-  if (progress.charter == 0) {
+  if (progress.document == 0) {
     return context.fail("there is nothing to finish: begin with `weave secret change`");
   }
   if (const std::string why = signer.prepare(); !why.empty()) return context.fail(why);
@@ -195,7 +195,7 @@ ExitCode finish_change(const Context& context, const SecretOptions& options) {
         std::to_string(users) + (users == 1 ? " peer still uses" : " peers still use") +
         " the older secret: " + users_of_older(progress) + ". Give them the newest, or --force");
   }
-  auto& secrets = signer.charter().secrets;
+  auto& secrets = signer.document().secrets;
   secrets.erase(secrets.begin() + 1, secrets.end());
   if (const std::string why = signer.hand_over(); !why.empty()) return context.fail(why);
   context.err << "Only the newest secret is accepted now.\n";
@@ -207,7 +207,7 @@ ExitCode finish_change(const Context& context, const SecretOptions& options) {
   std::vector<NamedHost> lost = progress.behind;
   std::erase_if(lost, [&](const NamedHost& host) {
     const auto name = PeerName::parse(host.name);
-    return name && signer.charter().roll.contains(*name);
+    return name && signer.document().member_list.contains(*name);
   });
   if (!lost.empty()) {
     context.err << "Cut off, since they joined by the older one: " << labels_of(lost)
@@ -217,19 +217,20 @@ ExitCode finish_change(const Context& context, const SecretOptions& options) {
   return ExitCode::done;
 }
 
-ExitCode set_door(const Context& context, const SecretOptions& options) {
+ExitCode set_join_policy(const Context& context, const SecretOptions& options) {
   Signer signer(context, options.key_file);
   if (const std::string why = signer.prepare(); !why.empty()) return context.fail(why);
   auto answer = signer.client().progress();
   if (auto* complaint = std::get_if<Complaint>(&answer)) return context.fail(complaint->text);
   const auto& before = std::get<SecretProgress>(answer);
   const auto& keyless = before.keyless;
-  const bool cuts_off = options.door != "weave" && !keyless.empty();
+  const bool cuts_off = options.join_policy != "weave" && !keyless.empty();
   if (cuts_off && !options.force) {
     return context.fail("this would cut off " + labels_of(keyless) +
                         " (Weave, or an older Weft). If that is meant: --force");
   }
-  signer.charter().door = trust::parse_door(options.door).value_or(signer.charter().door);
+  signer.document().join_policy =
+      trust::parse_join_policy(options.join_policy).value_or(signer.document().join_policy);
   if (const std::string why = signer.hand_over(); !why.empty()) return context.fail(why);
   if (cuts_off) context.err << "Cut off: " << labels_of(keyless) << ".\n";
   tell_newcomers(context, before);
@@ -245,19 +246,21 @@ Action declare_secret(CLI::App& app) {
   CLI::App* change = app.add_subcommand("change", "make a new one and give it to all hosts");
   CLI::App* finish = app.add_subcommand("finish", "accept only the newest from now on");
   finish->add_flag("--force", options->force, "even if that cuts peers off");
-  CLI::App* door = app.add_subcommand("door", "who may enter beside the hosts that belong to us");
-  door->add_option("who", options->door,
+  CLI::App* join_policy =
+      app.add_subcommand("door", "who may enter beside the hosts that belong to us");
+  join_policy
+      ->add_option("who", options->join_policy,
                    "weave: who has a secret; secret: only with a host key; invited: nobody")
       ->required()
       ->check(CLI::IsMember({"weave", "secret", "invited"}));
-  door->add_flag("--force", options->force, "even if that cuts peers off");
+  join_policy->add_flag("--force", options->force, "even if that cuts peers off");
   app.require_subcommand(0, 1);
-  return [options, fresh, show, change, finish, door](const Context& context) {
+  return [options, fresh, show, change, finish, join_policy](const Context& context) {
     if (fresh->parsed()) return make_first(context, *options);
     if (show->parsed()) return show_newest(context);
     if (change->parsed()) return change_secret(context, *options);
     if (finish->parsed()) return finish_change(context, *options);
-    if (door->parsed()) return set_door(context, *options);
+    if (join_policy->parsed()) return set_join_policy(context, *options);
     return show_progress(context, *options);
   };
 }

@@ -35,14 +35,14 @@ std::string noun_of(const std::string& name) {
   return name;
 }
 
-struct Place {
+struct Position {
   const CLI::App* app;
   std::string path;  // "weave ipam"
 };
 
 // The command or subcommand that was reached.
-Place reached(const CLI::App& root) {
-  Place at{.app = &root, .path = "weave"};
+Position reached(const CLI::App& root) {
+  Position at{.app = &root, .path = "weave"};
   for (auto parsed = root.get_subcommands(); !parsed.empty(); parsed = at.app->get_subcommands()) {
     at.app = parsed.back();
     at.path += " " + at.app->get_name();
@@ -87,7 +87,7 @@ std::string there_is_no(const std::string& word, const std::vector<std::string>&
          (near.empty() ? "give " + alternatives(known) : "did you mean " + near + "?");
 }
 
-std::string unknown_option(const CLI::App& root, const Place& at, const std::string& word) {
+std::string unknown_option(const CLI::App& root, const Position& at, const std::string& word) {
   const std::string name = word.substr(0, word.find('='));
   const std::string near = name.starts_with("--")
                                ? config::nearest_name(name.substr(2), option_names(root, *at.app))
@@ -173,7 +173,7 @@ std::string no_such_command(const CLI::App& root, const std::string& word) {
 
 std::string usage_error(const CLI::App& root, const CLI::ParseError& error,
                         const std::vector<std::string>& arguments) {
-  const Place at = reached(root);
+  const Position at = reached(root);
   const std::string prefix = at.path + ": ";
   const std::vector<std::string> unused = left_over(root, arguments);
   const auto option = std::find_if(unused.begin(), unused.end(), [](const std::string& word) {

@@ -10,7 +10,7 @@ namespace {
 // Versions that know no IPv6, and Weave, ignore it.
 constexpr const char* kAllFamilies = "?family=all";
 
-std::optional<std::vector<IpNet>> parse_spelt(std::string_view body) {
+std::optional<std::vector<IpNet>> parse_client_address(std::string_view body) {
   std::vector<IpNet> out;
   for (std::string_view text : split(trim(body), ' ')) {
     if (text.empty()) continue;
@@ -123,17 +123,17 @@ HttpCall take_over(std::string_view peer, bool force) {
 }
 
 std::optional<Cidr> parse_address(std::string_view body) {
-  const auto spelt = parse_spelt(body);
-  return spelt && Spelling::shown_by(*spelt) ? number_in(spelt->front()) : std::nullopt;
+  const auto spelt = parse_client_address(body);
+  return spelt && AddressMapping::shown_by(*spelt) ? number_in(spelt->front()) : std::nullopt;
 }
 
-std::optional<Spelling> parse_spelling(std::string_view body) {
-  const auto spelt = parse_spelt(body);
-  return spelt ? Spelling::shown_by(*spelt) : std::nullopt;
+std::optional<AddressMapping> parse_mapping(std::string_view body) {
+  const auto spelt = parse_client_address(body);
+  return spelt ? AddressMapping::shown_by(*spelt) : std::nullopt;
 }
 
 std::optional<std::vector<Cidr>> parse_addresses(std::string_view body) {
-  const auto spelt = parse_spelt(body);
+  const auto spelt = parse_client_address(body);
   if (!spelt) return std::nullopt;
   std::vector<Cidr> out;
   for (const IpNet& address : *spelt) {

@@ -8,12 +8,13 @@
 #include <string_view>
 #include <vector>
 
+#include "base/address_mapping.h"
 #include "base/http/http.h"
-#include "base/spelling.h"
 
 namespace weft::daemon_client {
 
-// Addresses of an owner, as numbers (base/spelling.h). The default subnet is used if none is given.
+// Addresses of an owner, as numbers (base/address_mapping.h). The default subnet is used if none is
+// given.
 HttpCall lookup(std::string_view ident, std::optional<Cidr> subnet);
 HttpCall allocate(std::string_view ident, std::optional<Cidr> subnet);
 HttpCall claim(std::string_view ident, Cidr address);
@@ -53,7 +54,7 @@ HttpCall take_over(std::string_view peer, bool force);
 // Parses the answer to allocate() or default_subnet(); nothing: it is not an address.
 std::optional<Cidr> parse_address(std::string_view body);
 // The same answers tell how weaver spells numbers.
-std::optional<Spelling> parse_spelling(std::string_view body);
+std::optional<AddressMapping> parse_mapping(std::string_view body);
 // Parses the answer to lookup().
 std::optional<std::vector<Cidr>> parse_addresses(std::string_view body);
 // True if allocate() or claim() was answered with status 200 because weaver is shutting down.

@@ -6,8 +6,8 @@
 #include <fstream>
 #include <utility>
 
+#include "base/address_mapping.h"
 #include "base/json/json.h"
-#include "base/spelling.h"
 
 namespace weft::attachments {
 namespace {

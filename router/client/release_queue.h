@@ -11,7 +11,7 @@
 
 namespace weft::releases {
 
-inline constexpr std::string_view kDefaultFolder = "/var/lib/weave/cni";
+inline constexpr std::string_view kDefaultDirectory = "/var/lib/weave/cni";
 
 class ReleaseQueue {
  public:

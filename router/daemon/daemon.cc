@@ -7,8 +7,8 @@
 
 #include "base/text.h"
 #include "router/config/file_access.h"
+#include "router/daemon/control/log.h"
 #include "router/daemon/edges/listening.h"
-#include "router/daemon/log.h"
 #include "router/daemon/options/mesh_options.h"
 #include "router/daemon/state/startup_memory.h"
 #include "router/host/netfilter/core/forward_gate.h"
@@ -53,7 +53,7 @@ Daemon::Daemon(Options options, Identity identity, std::unique_ptr<Store> store,
       service_(loop_, std::move(service)),
       sockets_(sockets),
       network_(options_, state_),
-      route_table_(options_.bridge, options_.route_table, spelling_of(options_)) {}
+      route_table_(options_.bridge, options_.route_table, mapping_of(options_)) {}
 
 Daemon::~Daemon() = default;
 
@@ -175,7 +175,7 @@ Daemon::End Daemon::run() {
 AcceptedPasswords Daemon::passwords() const {
   const trust::Members& members = peer_->node().members();
   AcceptedPasswords out;
-  out.passwords = members.follows_cluster() ? members.charter().secrets : options_.passwords;
+  out.passwords = members.follows_cluster() ? members.document().secrets : options_.passwords;
   out.newest_forms =
       members.follows_cluster() ? members.newest_forms() : options_.newest_password_forms;
   return out;
@@ -199,7 +199,7 @@ peer::PeerConfig Daemon::peer_config() {
                           .allocator = std::nullopt,
                           .nicknames = stored_.nicknames};
   config.address_book = stored_.address_book;
-  config.node.pods6 = spelling_of(options_).prefix();
+  config.node.pods6 = mapping_of(options_).prefix();
   config.node.families = families();
   config.node.options = mesh_options(options_);
   // Names of before --no-dns are removed at the start: nobody would keep them up.
@@ -325,7 +325,7 @@ std::optional<Failure> Daemon::start_packets() {
                             .rekey_interval = options_.rekey_interval,
                             .host_key = peer_->node().own_keys(),
                             .direct_port = edges_.direct_port,
-                            .pods = options_.ipam ? options_.ipam->spelling.of(options_.ipam->range)
+                            .pods = options_.ipam ? options_.ipam->mapping.of(options_.ipam->range)
                                                   : std::vector<IpNet>(),
                             .families = families()},
                            rng_);

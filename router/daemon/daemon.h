@@ -11,20 +11,20 @@
 #include "crypto/sodium_rng.h"
 #include "router/daemon/api/api.h"
 #include "router/daemon/api/ipam_inspector.h"
-#include "router/daemon/api/local_api.h"
 #include "router/daemon/api/status_renderer.h"
-#include "router/daemon/api/trust_api.h"
-#include "router/daemon/control.h"
+#include "router/daemon/control/control.h"
+#include "router/daemon/dns/name_service.h"
 #include "router/daemon/docker/docker_service.h"
+#include "router/daemon/edges/engine.h"
 #include "router/daemon/edges/host_network.h"
 #include "router/daemon/edges/kernel_edge.h"
 #include "router/daemon/edges/old_prefixes.h"
 #include "router/daemon/edges/packet_edges.h"
 #include "router/daemon/edges/route_table.h"
-#include "router/daemon/engine.h"
 #include "router/daemon/map/traffic_watch.h"
-#include "router/daemon/membership.h"
-#include "router/daemon/names/name_service.h"
+#include "router/daemon/membership/local_api.h"
+#include "router/daemon/membership/membership.h"
+#include "router/daemon/membership/trust_api.h"
 #include "router/daemon/options/options.h"
 #include "router/daemon/options/passwords.h"
 #include "router/daemon/state/identity.h"
@@ -84,7 +84,7 @@ class Daemon final : public Control {
   void open_local_api();
   Result<> announce_pod(const peer::AnnouncedPod& pod);
   std::string nickname(PeerName peer) const;
-  TrafficReader::Place traffic_place() const;
+  TrafficReader::Sources traffic_sources() const;
   std::string make_map_token();
   ApiOptions api_options();
   // With a password, or because this host has joined a mesh that has one.
@@ -114,7 +114,7 @@ class Daemon final : public Control {
   io::SocketStore& sockets_;
   HostNetwork network_;
   RouteTable route_table_;
-  OldPrefixes old_prefixes_{options_.bridge, spelling_of(options_)};
+  OldPrefixes old_prefixes_{options_.bridge, mapping_of(options_)};
   Endpoint listening_;
   PacketEdges edges_;  // until start_packets() hands them over
   KernelEdge kernel_;  // likewise
@@ -125,14 +125,14 @@ class Daemon final : public Control {
   std::unique_ptr<Engine> engine_;
   std::unique_ptr<MeshDriver> mesh_;
   std::unique_ptr<PacketDriver> packets_;
-  TrafficWatch traffic_{loop_, traffic_place()};
+  TrafficWatch traffic_{loop_, traffic_sources()};
   StatusRenderer renderer_{loop_, *this};
   std::string map_token_ = make_map_token();
   Api api_{*this, api_options()};
   LocalApi local_api_{
       {.announce = [this](const peer::AnnouncedPod& pod) { return announce_pod(pod); },
        .news = [this](std::uint64_t since) { return peer_->pod_news(loop_.now(), since); },
-       .spelling = spelling_of(options_)},
+       .mapping = mapping_of(options_)},
       map_token_};
   std::unique_ptr<Membership> membership_;
   std::unique_ptr<TrustApi> trust_api_;

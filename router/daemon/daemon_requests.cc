@@ -7,9 +7,9 @@
 
 #include "base/ident.h"
 #include "base/text.h"
+#include "router/daemon/control/log.h"
 #include "router/daemon/daemon.h"
 #include "router/daemon/edges/listening.h"
-#include "router/daemon/log.h"
 #include "router/host/linux/tcp_sockets.h"
 
 namespace weft::daemon {
@@ -63,12 +63,12 @@ void Daemon::open_ipv6_if_asked() {
   engine_->after_commit([this] { open_ipv6_.arm(loop_.now() + kTimeToAnswer); });
 }
 
-TrafficReader::Place Daemon::traffic_place() const {
+TrafficReader::Sources Daemon::traffic_sources() const {
   const std::string folder = options_.db_prefix.substr(0, options_.db_prefix.rfind('/') + 1);
   return {.bridge = options_.bridge,
           .range = options_.ipam ? std::optional(options_.ipam->range) : std::nullopt,
           .policy_socket = folder + "npc.sock",
-          .spelling = spelling_of(options_)};
+          .mapping = mapping_of(options_)};
 }
 
 // Another one after each start: a browser that has it is of somebody who was root then.
@@ -88,7 +88,7 @@ ApiOptions Daemon::api_options() {
       .any_host = at && at->is_unix(),
       .map_token = map_token_,
       .ask_traffic = [this](TrafficWatch::Answer answer) { traffic_.ask(std::move(answer)); },
-      .spelling = spelling_of(options_),
+      .mapping = mapping_of(options_),
       .after_commit =
           [this](std::function<void()> done) { engine_->after_commit(std::move(done)); },
       .unsaved = [this](Saved what) { return is_unsaved(state_, what) ? state_.problem() : ""; },

@@ -50,7 +50,7 @@ Snapshot Daemon::snapshot() const {
   s.forwarding_problems = network_.forwarding().problems;
   s.forwarding_off = network_.forwarding_off();
   if (s.ipam) s.ipv6_problems = old_prefixes_.problems(owned());
-  s.spelling = spelling_of(options_);
+  s.mapping = mapping_of(options_);
   s.range_overlaps = range_overlaps_;
   s.route_table = route_table_.status();
   if (watcher_) s.host_problems = watcher_->problems();

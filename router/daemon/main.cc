@@ -10,8 +10,8 @@
 #include <unistd.h>
 
 #include "base/version.h"
+#include "router/daemon/control/log.h"
 #include "router/daemon/daemon.h"
-#include "router/daemon/log.h"
 #include "router/daemon/state/joined_note.h"
 #include "router/daemon/state/weave_migration.h"
 #include "router/io/hang_up.h"

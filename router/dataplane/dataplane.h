@@ -34,9 +34,9 @@
 #include "router/dataplane/output.h"
 #include "router/dataplane/sleeve/tunnel.h"
 #include "router/dataplane/status.h"
-#include "router/dataplane/swift/core/pairs.h"
+#include "router/dataplane/swift/core/nat/pairs.h"
 #include "router/dataplane/swift/core/spec.h"
-#include "router/dataplane/swift/core/tunnel.h"
+#include "router/dataplane/swift/core/tunnel/tunnel.h"
 
 namespace weft::dataplane {
 

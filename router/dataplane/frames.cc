@@ -6,7 +6,7 @@
 #include "router/dataplane/dataplane.h"
 #include "router/dataplane/packet/headers.h"
 #include "router/dataplane/pass_on.h"
-#include "router/dataplane/swift/core/sealed_frame.h"
+#include "router/dataplane/swift/core/packets/sealed_frame.h"
 
 namespace weft::dataplane {
 namespace {

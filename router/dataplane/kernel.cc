@@ -8,8 +8,8 @@
 #include "router/dataplane/fastdp/core/relayed.h"
 #include "router/dataplane/packet/headers.h"
 #include "router/dataplane/pass_on.h"
-#include "router/dataplane/swift/core/sealed_frame.h"
-#include "router/dataplane/swift/core/segment.h"
+#include "router/dataplane/swift/core/packets/sealed_frame.h"
+#include "router/dataplane/swift/core/packets/segment.h"
 
 namespace weft::dataplane {
 

@@ -14,9 +14,9 @@
 #include "base/log.h"
 #include "gossip/link_id.h"
 #include "router/dataplane/fastdp/core/maps.h"
-#include "router/dataplane/swift/core/forwarder.h"
+#include "router/dataplane/swift/core/nat/pairs.h"
 #include "router/dataplane/swift/core/output.h"
-#include "router/dataplane/swift/core/pairs.h"
+#include "router/dataplane/swift/core/packets/forwarder.h"
 #include "router/dataplane/swift/core/spec.h"
 
 namespace weft::dataplane {

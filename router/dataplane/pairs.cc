@@ -4,7 +4,7 @@
 #include <algorithm>
 
 #include "router/dataplane/dataplane.h"
-#include "router/dataplane/swift/core/sealed_frame.h"
+#include "router/dataplane/swift/core/packets/sealed_frame.h"
 
 namespace weft::dataplane {
 
@@ -175,18 +175,18 @@ void Dataplane::add_direct(RelayedPeer& host) const {
     host.why_relayed = "it finds no direct paths";
     return;
   }
-  const swift::Meeting* meeting = pairs_->meeting(host.peer);
-  if (meeting == nullptr) return;
-  if (meeting->up()) {
+  const swift::HolePunch* hole_punch = pairs_->hole_punch(host.peer);
+  if (hole_punch == nullptr) return;
+  if (hole_punch->up()) {
     host.direct =
-        DirectPath{.to = meeting->remote(),
-                   .mtu = meeting->mtu() - swift::overhead_max(meeting->remote().ip.family()),
-                   .round_trip = meeting->round_trip(),
-                   .since = meeting->up_since()};
+        DirectPath{.to = hole_punch->remote(),
+                   .mtu = hole_punch->mtu() - swift::overhead_max(hole_punch->remote().ip.family()),
+                   .round_trip = hole_punch->round_trip(),
+                   .since = hole_punch->up_since()};
     return;
   }
-  host.why_relayed = meeting->trouble();
-  host.retry = meeting->retry();
+  host.why_relayed = hole_punch->trouble();
+  host.retry = hole_punch->retry();
 }
 
 }  // namespace weft::dataplane

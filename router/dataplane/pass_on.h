@@ -4,7 +4,7 @@
 #pragma once
 
 #include "router/dataplane/dataplane.h"
-#include "router/dataplane/swift/core/sealed_frame.h"
+#include "router/dataplane/swift/core/packets/sealed_frame.h"
 
 namespace weft::dataplane {
 

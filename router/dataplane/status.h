@@ -12,7 +12,7 @@
 #include "base/peer_name.h"
 #include "base/time_point.h"
 #include "router/dataplane/forwarding/drops.h"
-#include "router/dataplane/swift/core/tunnel.h"
+#include "router/dataplane/swift/core/tunnel/tunnel.h"
 
 namespace weft::dataplane {
 

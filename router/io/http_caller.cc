@@ -12,7 +12,7 @@
 namespace weft::io {
 namespace {
 
-std::string host_header(const HttpPlace& server) {
+std::string host_header(const HttpTarget& server) {
   if (std::holds_alternative<UnixPath>(server)) return "localhost";
   return std::get<HostAndPort>(server).text();
 }

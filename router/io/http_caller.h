@@ -25,10 +25,10 @@ struct HostAndPort {
   std::string text() const;  // "host:port"; an IPv6 literal in brackets
 };
 
-using HttpPlace = std::variant<HostAndPort, UnixPath>;
+using HttpTarget = std::variant<HostAndPort, UnixPath>;
 
 struct HttpCallerOptions {
-  HttpPlace server;
+  HttpTarget server;
   // Makes the filter of each new connection, such as TLS; none: plain HTTP.
   std::function<Result<std::unique_ptr<StreamFilter>>()> filter;
   Duration connect_timeout = std::chrono::seconds(10);  // for each of the server's addresses

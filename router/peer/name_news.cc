@@ -4,7 +4,7 @@
 #include <algorithm>
 #include <cstdlib>
 
-#include "router/names/table_wire.h"
+#include "router/dns/core/table_wire.h"
 
 namespace weft::peer {
 namespace {
@@ -26,7 +26,7 @@ std::optional<Bytes> NameNews::set_clock(TimePoint now, WallOffset wall) {
   if (skew_ && std::abs(skew_->seconds) <= kClockDifferenceMax.count()) skew_.reset();
   if (table_.size() == 0) return std::nullopt;
   Entries own = table_.entries();
-  std::erase_if(own, [&](const names::Entry& entry) { return entry.origin != self_; });
+  std::erase_if(own, [&](const dns::Entry& entry) { return entry.origin != self_; });
   return message(now, std::move(own));
 }
 
@@ -54,7 +54,7 @@ Result<NameNews::Entries> NameNews::add(const std::string& container, const IpAd
   return *added ? Entries{std::move(**added)} : Entries();
 }
 
-NameNews::Entries NameNews::remove(TimePoint now, const names::Selection& which) {
+NameNews::Entries NameNews::remove(TimePoint now, const dns::Selection& which) {
   Entries removed = table_.remove(unix_time(now), which);
   schedule_sweep(now);
   return removed;
@@ -83,14 +83,14 @@ NameNews::Entries NameNews::on_leases(TimePoint now, const std::vector<Cidr>& he
 NameNews::Heard NameNews::on_message(TimePoint now, PeerName from, ByteView message,
                                      const Known& known) {
   // Whoever sent it may only have relayed it, so the link is not to blame.
-  const auto told = names::parse_table(message);
+  const auto told = dns::parse_table(message);
   if (!told) return {};
   const std::int64_t ahead = std::clamp<std::int64_t>(told->sent, 0, kTimeMax) - unix_time(now);
   if (std::abs(ahead) > kClockDifferenceMax.count()) {
     skew_ = {.peer = from, .seconds = ahead, .heard = now};
     // Removals count all the same: a dead container's address may soon be another's.
     Entries removed = told->entries;
-    std::erase_if(removed, [](const names::Entry& entry) { return entry.alive(); });
+    std::erase_if(removed, [](const dns::Entry& entry) { return entry.alive(); });
     return merge(now, removed, known);
   }
   if (skew_ && skew_->peer == from) skew_.reset();
@@ -117,11 +117,11 @@ NameNews::Heard NameNews::on_topology(TimePoint now, const Known& known) {
 
 NameNews::Heard NameNews::merge(TimePoint now, const Entries& told, const Known& known) {
   const bool knew_others = table_.knows_others();
-  names::Table::Merged merged = table_.merge(unix_time(now), told, known);
+  dns::Table::Merged merged = table_.merge(unix_time(now), told, known);
   const bool whole_table = !knew_others && merged.changed.size() > kPassedOnMax;
   if (whole_table) merged.changed.clear();
   std::erase_if(strangers_, [&](const auto& stranger) { return stranger.first <= now; });
-  for (names::Entry& stranger : merged.strangers) {
+  for (dns::Entry& stranger : merged.strangers) {
     if (strangers_.size() >= kStrangersMax) break;
     strangers_.emplace_back(now + kStrangersWait, std::move(stranger));
   }
@@ -154,13 +154,13 @@ void NameNews::schedule_sweep(TimePoint now) {
 }
 
 Bytes NameNews::message(TimePoint now, Entries entries) const {
-  return names::write_table({.sent = unix_time(now), .entries = std::move(entries)});
+  return dns::write_table({.sent = unix_time(now), .entries = std::move(entries)});
 }
 
 std::optional<Bytes> NameNews::state(TimePoint now) const {
   if (table_.size() == 0) return std::nullopt;
   // Hosts that do without names relay what differs from before: let it be the same for a minute.
-  return names::write_table({.sent = unix_time(now) / 60 * 60, .entries = table_.entries()});
+  return dns::write_table({.sent = unix_time(now) / 60 * 60, .entries = table_.entries()});
 }
 
 std::optional<std::uint64_t> NameNews::hash() const {

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// The names of containers (names::Table) as a part of gossip: which messages count, what is passed
+// The names of containers (dns::Table) as a part of gossip: which messages count, what is passed
 // on, and that a name ends when this host's allocator has released its address. Channel
 // "nameserver": docs/wire/names.md.
 #pragma once
@@ -12,7 +12,7 @@
 #include <vector>
 
 #include "base/time_point.h"
-#include "router/names/table.h"
+#include "router/dns/core/table.h"
 
 namespace weft::peer {
 
@@ -20,7 +20,7 @@ namespace weft::peer {
 inline constexpr std::chrono::seconds kClockDifferenceMax{900};
 // Names of a host that the topology does not have yet wait for it.
 inline constexpr Duration kStrangersWait = std::chrono::seconds(10);
-inline constexpr std::size_t kStrangersMax = names::kEntriesOfOnePeerMax;
+inline constexpr std::size_t kStrangersMax = dns::kEntriesOfOnePeerMax;
 
 // Names of a host that has left are still answered for this long: its weaver, or a relay's, may
 // only be restarting.
@@ -28,7 +28,7 @@ inline constexpr Duration kNamesLinger = std::chrono::seconds(10);
 
 // A name of this host, to be stored, or removed if it is dead.
 struct StoreName {
-  names::Entry entry;
+  dns::Entry entry;
   std::string holder;  // who has its address from this host's allocator; empty: nobody
   friend bool operator==(const StoreName&, const StoreName&) = default;
 };
@@ -42,8 +42,8 @@ struct ClockSkew {
 
 class NameNews {
  public:
-  using Entries = std::vector<names::Entry>;
-  using Known = names::Table::Known;
+  using Entries = std::vector<dns::Entry>;
+  using Known = dns::Table::Known;
   // For whom on this host the allocator holds an address; empty: for nobody.
   using Holder = std::function<std::string(Ipv4Addr)>;
 
@@ -59,7 +59,7 @@ class NameNews {
   Entries restore(TimePoint now, const std::vector<StoreName>& stored, const Holder& holder);
   Result<Entries> add(const std::string& container, const IpAddr& address, const std::string& name,
                       const Holder& holder);
-  Entries remove(TimePoint now, const names::Selection& which);
+  Entries remove(TimePoint now, const dns::Selection& which);
   // The addresses of somebody on this host have changed, and are now `held`: removes names whose
   // address is not held any more by who held it.
   Entries on_leases(TimePoint now, const std::vector<Cidr>& held, const Holder& holder);
@@ -81,19 +81,19 @@ class NameNews {
   // All there is; nothing if that is nothing.
   std::optional<Bytes> state(TimePoint now) const;
   std::optional<std::uint64_t> hash() const;
-  const names::Table& table() const { return table_; }
+  const dns::Table& table() const { return table_; }
   const std::optional<ClockSkew>& skew() const { return skew_; }
 
  private:
   Heard merge(TimePoint now, const Entries& told, const Known& known);
   void schedule_sweep(TimePoint now);
-  names::UnixTime unix_time(TimePoint now) const { return wall_.unix_seconds(now); }
+  dns::UnixTime unix_time(TimePoint now) const { return wall_.unix_seconds(now); }
 
   PeerName self_;
   WallOffset wall_;
-  names::Table table_;
+  dns::Table table_;
   std::map<Ipv4Addr, std::string> leased_;  // addresses of own names, and who holds them
-  std::vector<std::pair<TimePoint, names::Entry>> strangers_;  // until when they wait
+  std::vector<std::pair<TimePoint, dns::Entry>> strangers_;  // until when they wait
   std::map<PeerName, TimePoint> lingering_until_;
   std::optional<TimePoint> sweep_at_;
   std::optional<ClockSkew> skew_;

@@ -133,7 +133,7 @@ Result<> Peer::add_name(TimePoint now, const std::string& container, const IpAdd
   return {};
 }
 
-void Peer::remove_names(TimePoint now, const names::Selection& which, PeerEffects& out) {
+void Peer::remove_names(TimePoint now, const dns::Selection& which, PeerEffects& out) {
   ensure(name_news_.has_value(), "a name while names are off");
   gossip::Effects raised;
   tell_own_names(now, name_news_->remove(now, which), raised, out);
@@ -351,7 +351,7 @@ void Peer::pass_on_names(TimePoint now, PeerName origin, NameNews::Heard heard,
 void Peer::tell_own_names(TimePoint now, NameNews::Entries changed, gossip::Effects& raised,
                           PeerEffects& out) {
   if (changed.empty()) return;
-  for (const names::Entry& entry : changed)
+  for (const dns::Entry& entry : changed)
     out.store.emplace_back(StoreName{entry, holder()(entry.address.last_32_bits())});
   node_.broadcast_message(now, gossip::Channel::nameserver, node_.name(),
                           name_news_->message(now, std::move(changed)), raised);

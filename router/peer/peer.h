@@ -30,9 +30,9 @@ struct StoreNicknames {  // of all other peers that own addresses
 struct StoreAddressBook {
   gossip::PeerAddresses addresses;
 };
-using StoreOp =
-    std::variant<ipam::effect::StoreRing, ipam::effect::StoreOwned, StoreTargets,
-                 trust::StoreCharter, trust::StoreMet, StoreNicknames, StoreName, StoreAddressBook>;
+using StoreOp = std::variant<ipam::effect::StoreRing, ipam::effect::StoreOwned, StoreTargets,
+                             trust::StoreDocument, trust::StoreMet, StoreNicknames, StoreName,
+                             StoreAddressBook>;
 
 struct PeerEffects {
   std::vector<StoreOp> store;
@@ -112,7 +112,7 @@ class Peer final : private gossip::ChannelStates, private ipam::MeshView {
   // beyond a limit.
   Result<> add_name(TimePoint now, const std::string& container, const IpAddr& address,
                     const std::string& name, PeerEffects& out);
-  void remove_names(TimePoint now, const names::Selection& which, PeerEffects& out);
+  void remove_names(TimePoint now, const dns::Selection& which, PeerEffects& out);
   // Call it now and then: somebody may set the clock.
   void set_clock(TimePoint now, WallOffset wall, PeerEffects& out);
 

@@ -7,10 +7,10 @@
 #include <benchmark/benchmark.h>
 
 #include "router/dataplane/forwarding/mac_table.h"
-#include "router/dataplane/swift/core/coalesce.h"
-#include "router/dataplane/swift/core/replay_window.h"
-#include "router/dataplane/swift/core/segment.h"
-#include "tests/unit/swift/hosts.h"
+#include "router/dataplane/swift/core/packets/coalesce.h"
+#include "router/dataplane/swift/core/packets/replay_window.h"
+#include "router/dataplane/swift/core/packets/segment.h"
+#include "tests/unit/router/dataplane/swift/core/packets/hosts.h"
 
 namespace weft::test {
 namespace {

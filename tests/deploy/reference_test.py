@@ -232,7 +232,7 @@ class Words(unittest.TestCase):
 
     def test_what_troubleshooting_quotes_of_the_log_is_said(self):
         sources = " ".join(re.sub(r'"\s*"', "", read(path)) for path in (
-            "router/host/watch/core/upkeep.cc", "router/daemon/edges/host_upkeep.cc",
+            "router/host/watch/core/reconciler.cc", "router/daemon/edges/host_upkeep.cc",
             "router/daemon/edges/host_network.cc",
             "plugin/kube/core/troubles.h"))
         page = read("docs/troubleshooting.md")

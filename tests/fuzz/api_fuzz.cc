@@ -6,7 +6,7 @@
 
 #include "base/bytes.h"
 #include "router/daemon/api/api.h"
-#include "tests/unit/daemon/fake_control.h"
+#include "tests/unit/router/daemon/fake_control.h"
 
 namespace {
 

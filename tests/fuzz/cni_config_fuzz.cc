@@ -29,7 +29,7 @@ void check_conf(const NetConf& conf, const Environment& env) {
   ensure(valid_interface_name(interface_name(conf, env)), "an interface that cannot exist");
   if (conf.prev_result) check_result(*conf.prev_result);
   const Cidr number = *Cidr::parse("10.32.0.5/12");
-  const Spelling both = *Spelling::both(*IpNet::parse("fd10:32::/64"));
+  const AddressMapping both = *AddressMapping::both(*IpNet::parse("fd10:32::/64"));
   static_cast<void>(wanted_numbers(conf.ips, number, both));
   const IpamOutcome ipam = built_in_outcome(conf, {number}, both);
   std::vector<PodPlan> plans;

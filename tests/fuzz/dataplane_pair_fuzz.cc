@@ -6,9 +6,9 @@
 
 #include "base/ensure.h"
 #include "tests/fuzz/input.h"
-#include "tests/unit/dataplane/frames.h"
-#include "tests/unit/dataplane/topology.h"
-#include "tests/unit/dataplane/world.h"
+#include "tests/unit/router/dataplane/frames.h"
+#include "tests/unit/router/dataplane/topology.h"
+#include "tests/unit/router/dataplane/world.h"
 
 using namespace weft;
 using namespace weft::test;

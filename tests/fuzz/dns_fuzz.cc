@@ -2,11 +2,11 @@
 // Any datagram to the name server: an answer is one to the question, fits its client, and goes to
 // no answer. The same bytes as an upstream server's answer.
 #include "base/ensure.h"
-#include "router/names/zone.h"
+#include "router/dns/core/zone.h"
 #include "tests/fuzz/input.h"
 
 using namespace weft;
-using namespace weft::names;
+using namespace weft::dns;
 
 namespace {
 

@@ -37,14 +37,14 @@ void change(std::string_view text) {
 
 extern "C" int LLVMFuzzerTestOneInput(const unsigned char* data, std::size_t size) {
   const std::string_view text(reinterpret_cast<const char*>(data), size);
-  const daemon::NamedPlace place{.range = Cidr::parse("10.32.0.0/12")->range(),
-                                 .domain = "weave.local."};
-  (void)daemon::parse_containers(text, place.range);
-  if (const auto container = daemon::parse_container(text, place)) {
+  const daemon::NameScope scope{.range = Cidr::parse("10.32.0.0/12")->range(),
+                                .domain = "weave.local."};
+  (void)daemon::parse_containers(text, scope.range);
+  if (const auto container = daemon::parse_container(text, scope)) {
     for (const daemon::NamedAddress& one : container->names) {
       require(one.address.family() == Family::ipv6 ||
-              place.range.contains(one.address.last_32_bits()));
-      require(one.name.ends_with("." + place.domain));
+              scope.range.contains(one.address.last_32_bits()));
+      require(one.name.ends_with("." + scope.domain));
     }
   }
   (void)daemon::parse_networks(text);

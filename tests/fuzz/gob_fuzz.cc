@@ -9,7 +9,7 @@
 #include "gossip/gob/decoder.h"
 #include "gossip/gob/encoder.h"
 #include "tests/fuzz/input.h"
-#include "tests/unit/gob/samples.h"
+#include "tests/unit/gossip/gob/samples.h"
 
 using namespace weft;
 using namespace weft::gob;

@@ -4,12 +4,12 @@
 #include <algorithm>
 
 #include "base/ensure.h"
-#include "router/names/domain_name.h"
-#include "router/names/table_wire.h"
+#include "router/dns/core/domain_name.h"
+#include "router/dns/core/table_wire.h"
 #include "tests/fuzz/input.h"
 
 using namespace weft;
-using namespace weft::names;
+using namespace weft::dns;
 
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
   const auto message = parse_table(fuzz::view(data, size));

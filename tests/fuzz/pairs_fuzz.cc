@@ -6,7 +6,7 @@
 #include <deque>
 
 #include "base/ensure.h"
-#include "router/dataplane/swift/core/pairs.h"
+#include "router/dataplane/swift/core/nat/pairs.h"
 #include "tests/fuzz/input.h"
 
 using namespace weft;

@@ -6,10 +6,10 @@
 #include <map>
 
 #include "base/ensure.h"
-#include "router/dataplane/swift/core/coalesce.h"
-#include "router/dataplane/swift/core/segment.h"
+#include "router/dataplane/swift/core/packets/coalesce.h"
+#include "router/dataplane/swift/core/packets/segment.h"
 #include "tests/fuzz/input.h"
-#include "tests/unit/packet/samples.h"
+#include "tests/unit/router/dataplane/packet/samples.h"
 
 namespace {
 

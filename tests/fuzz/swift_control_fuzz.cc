@@ -5,7 +5,7 @@
 // let pass, at least nothing grows and nothing is sent in the clear.
 #include "base/ensure.h"
 #include "tests/fuzz/input.h"
-#include "tests/unit/swift/control/two_ends.h"
+#include "tests/unit/router/dataplane/swift/core/tunnel/two_ends.h"
 
 using namespace weft;
 using namespace weft::swift;

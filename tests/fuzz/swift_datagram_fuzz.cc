@@ -3,7 +3,7 @@
 // forwarder. The plain one lets every text reach the parsers. What is to be injected or sent must
 // lie where it says, whatever came in.
 #include "base/ensure.h"
-#include "router/dataplane/swift/core/forwarder.h"
+#include "router/dataplane/swift/core/packets/forwarder.h"
 #include "tests/fuzz/input.h"
 
 namespace {

@@ -6,10 +6,10 @@
 
 #include "base/ensure.h"
 #include "router/dataplane/packet/checksum.h"
-#include "router/dataplane/swift/core/forwarder.h"
-#include "router/dataplane/swift/core/segment.h"
+#include "router/dataplane/swift/core/packets/forwarder.h"
+#include "router/dataplane/swift/core/packets/segment.h"
 #include "tests/fuzz/input.h"
-#include "tests/unit/packet/segmenter.h"
+#include "tests/unit/router/dataplane/packet/segmenter.h"
 
 namespace {
 

@@ -18,11 +18,11 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
                           .host = &host,
                           .given = {crypto::Password("a")},
                           .stored = {}});
-  if (auto* charter = std::get_if<trust::Charter>(&*message)) {
-    const bool good = trust::is_signed(*charter);
-    ensure(members.offer(std::move(*charter)).has_value() == good, "signed charters are taken");
-  } else if (const auto* strikes = std::get_if<trust::Strikes>(&*message)) {
-    ensure(!members.offer(*strikes), "without a charter nobody is struck");
+  if (auto* document = std::get_if<trust::MembershipDocument>(&*message)) {
+    const bool good = trust::is_signed(*document);
+    ensure(members.offer(std::move(*document)).has_value() == good, "signed charters are taken");
+  } else if (const auto* revocations = std::get_if<trust::Revocations>(&*message)) {
+    ensure(!members.offer(*revocations), "without a charter nobody is struck");
   } else if (const auto* traces = std::get_if<trust::Traces>(&*message)) {
     ensure(!members.offer(*traces), "without a charter there is no past");
     trust::Past past;

@@ -7,13 +7,13 @@
 #include <sstream>
 
 #include "base/text.h"
-#include "router/names/domain_name.h"
-#include "router/names/table_wire.h"
-#include "router/names/zone.h"
+#include "router/dns/core/domain_name.h"
+#include "router/dns/core/table_wire.h"
+#include "router/dns/core/zone.h"
 #include "tests/golden/golden.h"
 
 using namespace weft;
-using namespace weft::names;
+using namespace weft::dns;
 
 namespace {
 

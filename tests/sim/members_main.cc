@@ -49,7 +49,7 @@ struct Host {
   unsigned side = 0;
 
   HostKey key() const { return pair.public_key(); }
-  const std::vector<Password>& secrets() const { return members.charter().secrets; }
+  const std::vector<Password>& secrets() const { return members.document().secrets; }
 };
 
 // A host that an attacker makes up: it has a key, and all secrets that the attacker knows.
@@ -88,7 +88,7 @@ class World {
     Knowledge known = host.members.knowledge();
     static const Struck kNobody;
     if (mutant("struck_ignored")) {
-      return judge({.charter = known.charter, .struck = kNobody, .met = known.met}, who);
+      return judge({.document = known.document, .struck = kNobody, .met = known.met}, who);
     }
     if (mutant("old_proof_counts") && who.key && !known.struck.contains(*who.key)) {
       const auto noted = known.met.find(who.name);
@@ -134,10 +134,10 @@ class World {
     }
   }
   static void tell(const Host& from, Host& to) {
-    if (from.members.charter().number != 0 && tells(from, to.name, to.key())) {
-      (void)to.members.offer(from.members.charter());
+    if (from.members.document().number != 0 && tells(from, to.name, to.key())) {
+      (void)to.members.offer(from.members.document());
     }
-    (void)to.members.offer(from.members.strikes());
+    (void)to.members.offer(from.members.revocations());
   }
   // A link between two hosts; true if it stays.
   bool meet(Host& a, Host& b) const {
@@ -168,7 +168,7 @@ class World {
   std::vector<std::uint64_t> numbers() const {
     std::vector<std::uint64_t> out;
     for (const auto& host : hosts_)
-      out.push_back(host->members.charter().number + host->members.strikes().size() * 1000);
+      out.push_back(host->members.document().number + host->members.revocations().size() * 1000);
     return out;
   }
 
@@ -217,16 +217,16 @@ class World {
 
   // As `weave secret` and `revoke` do it.
   void sign(std::vector<Password> secrets) {
-    auto charter = *admin().members.draft();
+    auto document = *admin().members.draft();
     if (mutant("away_left_off")) {
       for (const auto& host : hosts_) {
-        if (!host->up) charter.roll.erase(host->name);
+        if (!host->up) document.member_list.erase(host->name);
       }
     }
     if (!admin().members.struck_on_roll().empty()) secrets.resize(1, Password(""));
-    charter.secrets = std::move(secrets);
-    trust::sign(charter, admin_key());
-    (void)admin().members.offer(charter);
+    document.secrets = std::move(secrets);
+    trust::sign(document, admin_key());
+    (void)admin().members.offer(document);
   }
   Password new_secret() { return Password("secret " + std::to_string(++made_)); }
 
@@ -248,12 +248,12 @@ class World {
   // revoked can come back under a new name, so the attacker does not try that.
   void revoke() {
     Host& host = *hosts_[1 + rng_.below(hosts_.size() - 1)];
-    const auto& roll = admin().members.charter().roll;
+    const auto& member_list = admin().members.document().member_list;
     const auto revoked = std::ranges::count_if(hosts_, [](const auto& h) { return h->out; });
-    if (host.out || revoked == 2 || !roll.contains(host.name)) return;
+    if (host.out || revoked == 2 || !member_list.contains(host.name)) return;
     known_.merge(digests(host));
     host.out = true;
-    (void)admin().members.offer(Strikes{strike(host.key(), admin_key())});
+    (void)admin().members.offer(Revocations{revocation(host.key(), admin_key())});
     kept_ = admin().secrets().size() == 1 && rng_.below(3) == 0;
     Password secret = kept_ ? admin().secrets().front() : new_secret();
     keyless_.assign(keyless_.size(), digest_of(secret));
@@ -331,7 +331,7 @@ class World {
     }
     kept_ = false;
     for (const Stranger& stranger : strangers_) {
-      const bool listed = admin().members.charter().roll.contains(stranger.name);
+      const bool listed = admin().members.document().member_list.contains(stranger.name);
       if (listed) return "a stranger is on the roll";
       for (const auto& host : hosts_) {
         if (!host->out && lets_in(*host, stranger)) return host->name.text() + " keeps a stranger";
@@ -342,7 +342,7 @@ class World {
         return open[0].text() + " lets the attacker in";
     }
     for (const auto& host : hosts_) {
-      if (!host->out && host->members.charter().number != admin().members.charter().number) {
+      if (!host->out && host->members.document().number != admin().members.document().number) {
         return host->name.text() + " has another charter";
       }
     }

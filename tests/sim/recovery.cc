@@ -9,7 +9,7 @@ namespace {
 using namespace std::chrono_literals;
 
 // Operators look at the refusals that status shows, start some hosts over, and look again.
-constexpr int kMendingsMax = 4;
+constexpr int kRepairsMax = 4;
 
 class Recovery {
  public:
@@ -18,7 +18,7 @@ class Recovery {
   void run() {
     heal();
     bool agreed = settle(World::Owners::may_be_gone);
-    for (int i = 0; !agreed && i < kMendingsMax && may_mend() && fine(); ++i) {
+    for (int i = 0; !agreed && i < kRepairsMax && may_mend() && fine(); ++i) {
       mend();
       agreed = settle(World::Owners::may_be_gone);
     }

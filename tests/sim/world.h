@@ -74,7 +74,7 @@ class World final : private Endpoints {
   void wait_for_ring(HostId id);
   void announce_pods(HostId id);  // clients as pods, as weave-npc tells of them
   void add_name(HostId id, const std::string& name, Ipv4Addr address);
-  void remove_names(HostId id, const names::Selection& which);
+  void remove_names(HostId id, const dns::Selection& which);
   std::size_t held() const;
   std::size_t held(HostId host) const { return hosts_[host].held.size(); }
   std::size_t waiting() const;

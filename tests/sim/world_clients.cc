@@ -74,7 +74,7 @@ void World::add_name(HostId id, const std::string& name, Ipv4Addr address) {
   });
 }
 
-void World::remove_names(HostId id, const names::Selection& which) {
+void World::remove_names(HostId id, const dns::Selection& which) {
   call(id, [&](peer::Peer& peer, auto& out) { peer.remove_names(now(), which, out); });
 }
 

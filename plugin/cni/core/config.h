@@ -9,8 +9,8 @@
 #include <utility>
 #include <vector>
 
+#include "base/address_mapping.h"
 #include "base/mac.h"
-#include "base/spelling.h"
 #include "plugin/cni/core/environment.h"
 #include "plugin/cni/core/result.h"
 
@@ -27,7 +27,7 @@ struct ConfRoute {
 
 struct IpamConf {
   std::string type;  // empty: built in
-  // Numbers: they hold for both families (base/spelling.h).
+  // Numbers: they hold for both families (base/address_mapping.h).
   std::optional<Cidr> subnet;
   std::optional<Ipv4Addr> gateway;
   std::vector<ConfRoute> routes;

@@ -204,7 +204,7 @@ std::vector<PublishedPort> read_port_mappings(Fields& top, std::optional<Fault>&
   return out;
 }
 
-void read_container_wishes(Fields& options, std::optional<Fault>& fault, NetConf& into) {
+void read_container_options(Fields& options, std::optional<Fault>& fault, NetConf& into) {
   read_options(options, fault, into);
   for (const std::string& text : options.texts("static_ips")) {
     const auto address = IpAddr::parse(text);
@@ -274,7 +274,7 @@ Outcome<NetavarkCall> parse_netavark_call(std::string_view text, const std::stri
                  "the input has no valid container_id, or no valid interface_name", ""};
   }
   call.conf = read_network(*network, "network.", call.fault);
-  read_container_wishes(wishes, call.fault, call.conf);
+  read_container_options(wishes, call.fault, call.conf);
   call.names = Fields(*network, "network.", call.fault).boolean("dns_enabled").value_or(true);
   if (call.names) {
     call.env.pod_name = top.text("container_name");

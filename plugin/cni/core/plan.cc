@@ -30,16 +30,16 @@ Fault delegate_fault(const std::string& plugin, const std::string& what) {
 }
 
 // An address without a prefix length gets that of the subnet.
-std::optional<Cidr> number_of(const WantedIp& ip, Cidr subnet, const Spelling& spelling) {
-  if (ip.cidr) return spelling.number_of(*ip.cidr);
-  const auto bare = spelling.number_of(ip.addr);
+std::optional<Cidr> number_of(const WantedIp& ip, Cidr subnet, const AddressMapping& mapping) {
+  if (ip.cidr) return mapping.number_of(*ip.cidr);
+  const auto bare = mapping.number_of(ip.addr);
   return bare ? Cidr::make(*bare, subnet.prefix_len()) : std::nullopt;
 }
 
 }  // namespace
 
 Outcome<std::vector<Cidr>> wanted_numbers(const std::vector<WantedIp>& wanted, Cidr subnet,
-                                          const Spelling& spelling) {
+                                          const AddressMapping& mapping) {
   const auto refuse = [](const std::string& why) {
     return Fault{FaultCode::bad_config, "the wanted address " + why, ""};
   };
@@ -48,12 +48,12 @@ Outcome<std::vector<Cidr>> wanted_numbers(const std::vector<WantedIp>& wanted, C
   for (const Family family : kFamilies) {
     for (const WantedIp& ip : wanted) {
       if (ip.addr.family() != family) continue;
-      const auto number = number_of(ip, subnet, spelling);
-      if (!number) return refuse(spelling.why_no_number(ip.cidr.value_or(IpNet::single(ip.addr))));
+      const auto number = number_of(ip, subnet, mapping);
+      if (!number) return refuse(mapping.why_no_number(ip.cidr.value_or(IpNet::single(ip.addr))));
       if (std::ranges::count(out, number->addr(), &Cidr::addr) != 0) continue;
       if (family == Family::ipv6 && first_ipv4) {
         return refuse(ip.addr.text() + " does not go with " + first_ipv4->addr().text() + ": " +
-                      spelling.in(family, first_ipv4->addr()).text() + " would fit");
+                      mapping.in(family, first_ipv4->addr()).text() + " would fit");
       }
       if (family == Family::ipv4 && !first_ipv4) first_ipv4 = number;
       out.push_back(*number);
@@ -63,13 +63,13 @@ Outcome<std::vector<Cidr>> wanted_numbers(const std::vector<WantedIp>& wanted, C
 }
 
 IpamOutcome built_in_outcome(const NetConf& conf, const std::vector<Cidr>& numbers,
-                             const Spelling& spelling) {
+                             const AddressMapping& mapping) {
   IpamOutcome out{
-      .addresses = spelling.of(numbers), .gateways = {}, .routes = conf.ipam.routes, .dns = {}};
+      .addresses = mapping.of(numbers), .gateways = {}, .routes = conf.ipam.routes, .dns = {}};
   // One configuration serves hosts with IPv6 and hosts without.
   std::erase_if(out.routes,
-                [&](const ConfRoute& route) { return !spelling.has(route.dst.family()); });
-  if (conf.ipam.gateway) out.gateways = spelling.of(*conf.ipam.gateway);
+                [&](const ConfRoute& route) { return !mapping.has(route.dst.family()); });
+  if (conf.ipam.gateway) out.gateways = mapping.of(*conf.ipam.gateway);
   return out;
 }
 

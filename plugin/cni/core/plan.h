@@ -21,11 +21,11 @@ struct IpamOutcome {
 
 // The numbers that `wanted` asks for. One without a length belongs to `subnet`.
 Outcome<std::vector<Cidr>> wanted_numbers(const std::vector<WantedIp>& wanted, Cidr subnet,
-                                          const Spelling& spelling);
+                                          const AddressMapping& mapping);
 
 // The result of the built-in allocation, with the ipam section's gateway and routes.
 IpamOutcome built_in_outcome(const NetConf& conf, const std::vector<Cidr>& numbers,
-                             const Spelling& spelling);
+                             const AddressMapping& mapping);
 
 // Checks a delegate's result. Refuses one without an address.
 Outcome<IpamOutcome> delegated_outcome(const CniResult& result, const std::string& plugin);

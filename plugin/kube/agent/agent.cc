@@ -58,7 +58,7 @@ Agent::Agent(io::EventLoop& loop, AgentOptions options, std::vector<std::string>
       mesh_(machines_, rng_, {.api = daemon_, .trust = trust_},
             {.node = options_.launch.node_name,
              .named_peers = options_.launch.named_peers,
-             .door = options_.door,
+             .join_policy = options_.join_policy,
              .name_space = options_.name_space},
             mesh_handlers()),
       policies_(
@@ -296,8 +296,8 @@ void Agent::on_daemon_up() {
 void Agent::on_state(bool up, const std::string& why) {
   const std::optional<Cidr> bridge = network_.exposed();
   const auto spelt = [&](Family family) {
-    const Spelling& spelling = options_.launch.spelling;
-    return bridge && spelling.has(family) ? spelling.in(family, bridge->addr()).text() : "";
+    const AddressMapping& mapping = options_.launch.mapping;
+    return bridge && mapping.has(family) ? mapping.in(family, bridge->addr()).text() : "";
   };
   status_.on_state({.up = up,
                     .message = why,

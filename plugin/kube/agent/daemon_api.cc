@@ -16,7 +16,7 @@ constexpr Duration kCallTimeout = std::chrono::seconds(10);
 // A takeover rewrites the ring and stores it.
 constexpr Duration kRemovalCallTimeout = std::chrono::seconds(20);
 
-io::HttpPlace place_of(const io::HttpAddress& at) {
+io::HttpTarget place_of(const io::HttpAddress& at) {
   if (const auto* path = std::get_if<io::UnixPath>(&at.where)) return *path;
   const Endpoint endpoint = std::get<Endpoint>(at.where);
   // Call a daemon that listens on all addresses over loopback, where it accepts changes.
@@ -130,7 +130,7 @@ void DaemonApi::admit(const Admit& members, std::function<void(bool)> done) {
   HttpCall call;
   call.method = "PUT";
   call.target = "/trust/cluster";
-  call.form.emplace_back("door", members.door);
+  call.form.emplace_back("door", members.join_policy);
   for (const std::string& password : members.passwords)
     call.form.emplace_back("password", password);
   for (const std::string& host : members.hosts)

@@ -19,7 +19,7 @@ using Source = Problem::Source;
 // Period of the checks, and the delay after a failure.
 constexpr Duration kSetupPeriod = std::chrono::minutes(5);
 constexpr Duration kSetupRetry = std::chrono::seconds(10);
-constexpr const char* kPortmapFolder = "/usr/lib/cni";
+constexpr const char* kPortmapDirectory = "/usr/lib/cni";
 constexpr const char* kIpv6Services =
     "they have IPv6 addresses first, and pods have IPv4 alone: pods reach neither cluster DNS nor "
     "the API server. Name an IPv4 range first in --service-cluster-ip-range, or set IPALLOC_RANGE6";
@@ -69,7 +69,7 @@ void HostSetup::install() {
                                                : install_plugin({.source = options_.plugin,
                                                                  .folder = options_.cni_bin_dir,
                                                                  .version = version(),
-                                                                 .portmap_dir = kPortmapFolder});
+                                                                 .portmap_dir = kPortmapDirectory});
   if (!report) {
     const bool news = findings_.update(Source::plugin, "the plugin cannot be installed in " +
                                                            options_.cni_bin_dir + ": " +
@@ -114,7 +114,7 @@ void HostSetup::check_kernel() {
     has_kernel_options_ = !missing || missing->empty();
     look(Source::kernel_options, missing ? *missing : "", "KernelOptionMissing");
   }
-  const Spelling& pods = options_.launch.spelling;
+  const AddressMapping& pods = options_.launch.mapping;
   std::string unfiltered;
   for (const Family family : kFamilies) {
     if (!unfiltered.empty() || !pods.has(family)) continue;

@@ -11,7 +11,7 @@
 namespace weft::kube {
 namespace {
 
-using Place = TurnFile::Place;
+using Slot = TurnFile::Slot;
 
 // A rollout without trouble takes a quarter of this.
 constexpr Duration kBridgingLong = std::chrono::minutes(1);
@@ -70,7 +70,7 @@ int LeaderElector::run(const std::function<int()>& serve) {
     if (!handed_over_) return code;
     serving_since_.reset();
     displaced_ = false;
-    file_->leave(Place::serving);
+    file_->leave(Slot::serving);
     log_(line(LogLevel::info, "turn", "handed over to weave-net's new pod"));
   }
 }
@@ -97,7 +97,7 @@ void LeaderElector::renew_file(TimePoint now) {
   if (!file) return;
   file_ = std::move(*file);
   leadership_.forget(now);
-  displaced_ = serving_since_ && !file_->take(Place::serving);
+  displaced_ = serving_since_ && !file_->take(Slot::serving);
   log_(line(LogLevel::warning, "turn", path_ + " was removed by somebody, and made anew"));
 }
 
@@ -105,12 +105,12 @@ void LeaderElector::observe(TimePoint now) {
   if (!file_) return;
   if (file_->stale()) renew_file(now);
   // Others must not count on a standby that was asked to end.
-  if (config_.role == Role::standby && leadership_.end_asked()) file_->leave(Place::standby);
-  if (config_.role == Role::standby && !leadership_.end_asked()) file_->take(Place::standby);
-  leadership_.on_look(now, {.serving = file_->taken(Place::serving),
-                            .heir = file_->taken(Place::heir),
-                            .standby = file_->taken(Place::standby),
-                            .leaving = file_->taken(Place::leaving)});
+  if (config_.role == Role::standby && leadership_.end_asked()) file_->leave(Slot::standby);
+  if (config_.role == Role::standby && !leadership_.end_asked()) file_->take(Slot::standby);
+  leadership_.on_look(now, {.serving = file_->taken(Slot::serving),
+                            .heir = file_->taken(Slot::heir),
+                            .standby = file_->taken(Slot::standby),
+                            .leaving = file_->taken(Slot::leaving)});
 }
 
 void LeaderElector::heed_history(TimePoint now) {
@@ -124,13 +124,13 @@ bool LeaderElector::try_to_lead(TimePoint now) {
   if (!file_) return config_.role == Role::primary && !leadership_.end_asked();
   heed_history(now);
   observe(now);
-  if (leadership_.may_serve(now) && file_->take(Place::serving)) {
-    file_->leave(Place::heir);
+  if (leadership_.may_serve(now) && file_->take(Slot::serving)) {
+    file_->leave(Slot::heir);
     serving_since_ = now;
     fresh_ = leadership_.fresh(now);
     return true;
   }
-  if (config_.role == Role::primary && !leadership_.end_asked()) file_->take(Place::heir);
+  if (config_.role == Role::primary && !leadership_.end_asked()) file_->take(Slot::heir);
   return false;
 }
 
@@ -195,10 +195,10 @@ LeaderElector::Verdict LeaderElector::look(TimePoint now) {
   if (!file_) return Verdict::end;
   // A standby that is asked to end at this moment either sees this and stays, or is gone at our
   // second look.
-  file_->take(Place::leaving);
+  file_->take(Slot::leaving);
   observe(now);
   if (leadership_.may_end(now)) return Verdict::end;
-  file_->leave(Place::leaving);
+  file_->leave(Slot::leaving);
   return Verdict::go_on;
 }
 

@@ -22,7 +22,7 @@ MeshUpkeep::MeshUpkeep(Machines& machines, Rng& rng, Weaver weaver, Config confi
                            .own_addresses = host_addresses(),
                            .named = config_.named_peers},
              rng),
-      members_(MeshMembers::Config{.door = config_.door}, rng) {
+      members_(MeshMembers::Config{.join_policy = config_.join_policy}, rng) {
   machines_.add(nodes_);
   machines_.add(peers_);
   machines_.add(members_);

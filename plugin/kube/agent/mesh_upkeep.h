@@ -27,7 +27,7 @@ class MeshUpkeep {
   struct Config {
     std::string node;                      // ours
     std::vector<std::string> named_peers;  // by the operator
-    std::string door;                      // see MeshMembers
+    std::string join_policy;               // see MeshMembers
     std::string name_space;                // of ConfigMap and Lease
   };
   struct Handlers {

@@ -180,9 +180,10 @@ std::variant<AgentOptions, UninstallOptions, EarlyExit> parse_options(
   const std::string status = take(left, "WEFT_KUBE_STATUS_ADDR");
   out.password_secret = take(left, "WEFT_PASSWORD_SECRET");
   out.password_file = take(left, "WEFT_PASSWORD_FILE");
-  if (const std::string door = take(left, "WEFT_DOOR"); !door.empty()) out.door = door;
-  if (out.door != "weave" && out.door != "secret" && out.door != "invited") {
-    return fault("WEFT_DOOR=" + out.door + ": it is weave, secret or invited");
+  if (const std::string join_policy = take(left, "WEFT_DOOR"); !join_policy.empty())
+    out.join_policy = join_policy;
+  if (out.join_policy != "weave" && out.join_policy != "secret" && out.join_policy != "invited") {
+    return fault("WEFT_DOOR=" + out.join_policy + ": it is weave, secret or invited");
   }
   out.pod_name = take(left, "POD_NAME");
   out.pod_uid = take(left, "POD_UID");

@@ -27,7 +27,7 @@ struct AgentOptions {
   std::string pod_name, pod_uid;           // ours, for Events; empty: not known
   std::string password_secret;             // holds the password if none is given
   std::string password_file;               // its content overrides the password that is given
-  std::string door = "weave";              // who may enter the mesh beside the nodes
+  std::string join_policy = "weave";       // who may enter the mesh beside the nodes
   std::string weaver, plugin;              // programs
   std::string cni_conf_dir, cni_bin_dir;
   bool ipv6_services = false;  // Services have IPv6 addresses first

@@ -55,7 +55,7 @@ bool pods_are_here(const std::string& db_prefix) {
   const std::string path = turn_file_of(db_prefix);
   if (!std::filesystem::exists(path)) return false;
   auto file = TurnFile::open(path);
-  using enum TurnFile::Place;
+  using enum TurnFile::Slot;
   return file && (file->taken(serving) || file->taken(heir) || file->taken(standby));
 }
 

@@ -11,7 +11,7 @@
 namespace weft::kube {
 
 struct UninstallOptions {
-  HostPlaces places;
+  HostPaths places;
   std::string weave;   // the program
   std::string daemon;  // weaver's API
   bool stay = false;   // then wait for SIGTERM: a DaemonSet's container that ends is restarted

@@ -61,7 +61,7 @@ struct RemovePeer {
 // To the daemon, by its trust.sock: who belongs to the mesh. Answer with MeshMembers::on_told.
 struct Admit {
   std::vector<std::string> passwords;  // the newest first
-  std::string door;
+  std::string join_policy;
   std::vector<std::string> hosts;  // "name key"
   friend bool operator==(const Admit&, const Admit&) = default;
 };

@@ -276,11 +276,11 @@ class LaunchReader {
       refuse("IPALLOC_RANGE", range, cidr.error().what, "write it as 10.32.0.0/12");
     }
     const std::string range6 = line_.value("--ipalloc-range6");
-    const auto spelling = Spelling::of_options(range6, line_.value("--ipalloc-families"));
-    if (const auto* wrong = std::get_if<std::string>(&spelling)) {
+    const auto mapping = AddressMapping::of_options(range6, line_.value("--ipalloc-families"));
+    if (const auto* wrong = std::get_if<std::string>(&mapping)) {
       refuse("IPALLOC_RANGE6", range6, "it or IPALLOC_FAMILIES cannot be used", *wrong);
     } else {
-      out_.spelling = std::get<Spelling>(spelling);
+      out_.mapping = std::get<AddressMapping>(mapping);
     }
     out_.http_addr = line_.value("--http-addr");
     out_.db_prefix = line_.value("--db-prefix");

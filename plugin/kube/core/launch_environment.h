@@ -10,8 +10,8 @@
 #include <variant>
 #include <vector>
 
+#include "base/address_mapping.h"
 #include "base/result.h"
-#include "base/spelling.h"
 
 namespace weft::kube {
 
@@ -25,7 +25,7 @@ struct LaunchSettings {
   std::string forced_init;               // IPALLOC_INIT; empty: Seed decides
   std::vector<std::string> named_peers;  // KUBE_PEERS and positional arguments
   Cidr range;                            // IPALLOC_RANGE
-  Spelling spelling;                     // IPALLOC_RANGE6, IPALLOC_FAMILIES
+  AddressMapping mapping;                // IPALLOC_RANGE6, IPALLOC_FAMILIES
   std::string node_name;                 // HOSTNAME
   std::string http_addr;                 // of the daemon's API
   std::string db_prefix;                 // DB_PREFIX: path prefix of the state

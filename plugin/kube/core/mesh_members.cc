@@ -65,11 +65,11 @@ void MeshMembers::drop_replaced(TimePoint now) {
 
 std::optional<Admit> MeshMembers::wanted() const {
   if (passwords_.empty()) return std::nullopt;
-  Admit admit{.passwords = passwords_, .door = config_.door, .hosts = {}};
+  Admit admit{.passwords = passwords_, .join_policy = config_.join_policy, .hosts = {}};
   for (const Replaced& old : replaced_)
     admit.passwords.push_back(old.password);
   if (admit.passwords.size() > kPasswordsMax) admit.passwords.resize(kPasswordsMax);
-  if (config_.door == "weave") return admit;
+  if (config_.join_policy == "weave") return admit;
   if (!synced_) return std::nullopt;
   for (const auto& [name, identity] : nodes_) {
     if (!identity.empty()) admit.hosts.push_back(identity);

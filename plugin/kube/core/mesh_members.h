@@ -26,7 +26,7 @@ class MeshMembers {
   struct Config {
     // Who may enter beside the cluster's nodes: "weave", "secret" or "invited" (docs/secrets.md).
     // While it is "weave", hosts without a key are welcome, and nodes are not told apart.
-    std::string door = "weave";
+    std::string join_policy = "weave";
   };
   // `rng` outlives this.
   MeshMembers(Config config, Rng& rng) : config_(std::move(config)), rng_(rng) {}

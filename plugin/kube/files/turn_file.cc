@@ -10,7 +10,7 @@
 namespace weft::kube {
 namespace {
 
-struct flock lock_of(TurnFile::Place place, short kind) {
+struct flock lock_of(TurnFile::Slot place, short kind) {
   struct flock lock {};
   lock.l_type = kind;
   lock.l_whence = SEEK_SET;
@@ -25,7 +25,7 @@ Result<TurnFile> TurnFile::open(const std::string& path) {
   const int fd = ::open(path.c_str(), O_RDWR | O_CREAT | O_CLOEXEC, 0600);
   if (fd < 0) return Error{Errc::system, errno, "the file of turns cannot be opened"};
   TurnFile file(fd, path);
-  struct flock look = lock_of(Place::serving, F_WRLCK);
+  struct flock look = lock_of(Slot::serving, F_WRLCK);
   if (::fcntl(fd, F_OFD_GETLK, &look) != 0) {
     return Error{Errc::system, errno, "the file of turns cannot be locked"};
   }
@@ -45,12 +45,12 @@ TurnFile::~TurnFile() {
   if (fd_ >= 0) ::close(fd_);
 }
 
-bool TurnFile::take(Place place) const {
+bool TurnFile::take(Slot place) const {
   struct flock lock = lock_of(place, F_WRLCK);
   return ::fcntl(fd_, F_OFD_SETLK, &lock) == 0;
 }
 
-void TurnFile::leave(Place place) const {
+void TurnFile::leave(Slot place) const {
   struct flock lock = lock_of(place, F_UNLCK);
   ::fcntl(fd_, F_OFD_SETLK, &lock);
 }
@@ -62,7 +62,7 @@ bool TurnFile::stale() const {
   return ours.st_ino != now.st_ino || ours.st_dev != now.st_dev;
 }
 
-bool TurnFile::taken(Place place) const {
+bool TurnFile::taken(Slot place) const {
   struct flock lock = lock_of(place, F_WRLCK);
   return ::fcntl(fd_, F_OFD_GETLK, &lock) == 0 && lock.l_type != F_UNLCK;
 }

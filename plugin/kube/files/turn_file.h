@@ -14,7 +14,7 @@ namespace weft::kube {
 
 class TurnFile {
  public:
-  enum class Place : std::uint8_t { serving = 0, heir = 1, standby = 2, leaving = 3 };
+  enum class Slot : std::uint8_t { serving = 0, heir = 1, standby = 2, leaving = 3 };
 
   // Creates the file if need be, mode 0600. system: the kernel's error.
   static Result<TurnFile> open(const std::string& path);
@@ -25,10 +25,10 @@ class TurnFile {
   ~TurnFile();
 
   // Returns false if another process holds it. Taking one's own again succeeds.
-  bool take(Place place) const;
-  void leave(Place place) const;
+  bool take(Slot slot) const;
+  void leave(Slot slot) const;
   // Whether another process holds it.
-  bool taken(Place place) const;
+  bool taken(Slot slot) const;
   // Whether somebody has removed the file, so that later processes have another one.
   bool stale() const;
 

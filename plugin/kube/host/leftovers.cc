@@ -20,7 +20,7 @@ bool is_plugin(const std::string& name) {
   return name == "weave-net" || name == "weave-ipam" || name.starts_with("weave-plugin-");
 }
 
-std::vector<std::string> leftovers(const HostPlaces& places) {
+std::vector<std::string> leftovers(const HostPaths& places) {
   std::vector<std::string> out{places.cni_conf_dir + "/" + std::string(kCniFile),
                                places.db_prefix + "weft-kube.json",
                                places.db_prefix + "weft-kube.turn"};
@@ -47,7 +47,7 @@ std::vector<std::string> leftovers(const HostPlaces& places) {
 
 }  // namespace
 
-Result<std::vector<std::string>> remove_leftovers(const HostPlaces& places) {
+Result<std::vector<std::string>> remove_leftovers(const HostPaths& places) {
   std::vector<std::string> removed;
   for (const std::string& path : leftovers(places)) {
     std::error_code failed;

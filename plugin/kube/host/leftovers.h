@@ -10,7 +10,7 @@
 
 namespace weft::kube {
 
-struct HostPlaces {
+struct HostPaths {
   std::string cni_conf_dir;
   std::string cni_bin_dir;
   std::string db_prefix;  // of the state; the agent's is `<prefix>weft-kube.json`
@@ -19,6 +19,6 @@ struct HostPlaces {
 // Removes the CNI configuration, the plugin of every version under all of its names, and the state
 // of the agent and of weave-npc. A database of Weave's stays, with the note by which weaver
 // recognises it. Absent files are no error. Returns the removed paths.
-Result<std::vector<std::string>> remove_leftovers(const HostPlaces& places);
+Result<std::vector<std::string>> remove_leftovers(const HostPaths& paths);
 
 }  // namespace weft::kube

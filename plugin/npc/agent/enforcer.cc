@@ -80,7 +80,7 @@ bool Enforcer::update_kernel() {
     trouble_.clear();
     troubled_since_.reset();
   }
-  if (policy_.tables_intact()) note_mended();
+  if (policy_.tables_intact()) note_repaired();
   if (!update.steps.empty() || update.permissions_taken)
     handlers_.on_changed(update.permissions_taken);
   return true;
@@ -127,7 +127,7 @@ void Enforcer::on_tables() {
                       (changed_since_ ? "they are being mended" : "they are mended")));
 }
 
-void Enforcer::note_mended() {
+void Enforcer::note_repaired() {
   if (!changed_since_) return;
   open_ += loop_.now() - *changed_since_;
   changed_since_.reset();
@@ -144,7 +144,7 @@ Duration Enforcer::open_time() const {
 
 Result<> Enforcer::stop() {
   stopped_ = true;
-  note_mended();
+  note_repaired();
   arm();
   return kernel_.remove_tables();
 }

@@ -73,7 +73,7 @@ class Enforcer {
   Result<> carry_out(const Step& step);
   void on_refused(const Error& why, const Step& step);
   void on_tables();
-  void note_mended();
+  void note_repaired();
 
   io::EventLoop& loop_;
   kube::Log log_;

@@ -15,7 +15,7 @@ namespace weft::npc {
 namespace {
 
 constexpr int kUsageError = 2;
-constexpr const char* kFolder = "/var/lib/weave";
+constexpr const char* kDirectory = "/var/lib/weave";
 constexpr const char* kAbout =
     "weave-npc enforces the cluster's NetworkPolicy and ClusterNetworkPolicy objects on this node.";
 constexpr const char* kVariables = R"(
@@ -79,7 +79,7 @@ std::optional<EarlyExit> read_variables(const kube::Environ& environ, Options& o
   const std::string expected = environ("EXPECT_NPC");
   out.expected = expected.empty() || parse_bool(expected).value_or(true);
   out.folder = environ("WEFT_NPC_DIR");
-  if (out.folder.empty()) out.folder = kFolder;
+  if (out.folder.empty()) out.folder = kDirectory;
   out.pod_name = environ("POD_NAME");
   if (!environ("IPTABLES_BACKEND").empty()) {
     out.warnings.emplace_back("IPTABLES_BACKEND has no effect: policies are rules of nftables");

@@ -22,8 +22,8 @@ constexpr int kElementsEvery = 10;
 constexpr std::chrono::seconds kFailurePauseMax{10};
 constexpr int kFailuresToRemake = 3;
 // The same while others' changes are mended, since pods may be open.
-constexpr std::chrono::seconds kMendingPauseMax{1};
-constexpr int kMendingFailuresToRemake = 1;
+constexpr std::chrono::seconds kRepairPauseMax{1};
+constexpr int kRepairFailuresToRemake = 1;
 constexpr std::chrono::minutes kReasonsKept{1};
 
 std::string key_of(const IpAddr& address) {
@@ -233,7 +233,7 @@ void NodePolicy::on_listed(TimePoint now, KernelTables tables) {
   const bool restoring = !s.kernel.has_base(tables) && !s.wanted.local.empty();
   if (s.stale && s.listing_elements && !restoring) s.recompile(now);
   s.kernel.on_listed(std::move(tables), s.listing_elements, s.wanted, s.members);
-  const int enough = s.mending ? kMendingFailuresToRemake : kFailuresToRemake;
+  const int enough = s.mending ? kRepairFailuresToRemake : kFailuresToRemake;
   if (s.failure_count >= enough) s.kernel.distrust(s.failure_count > enough);
   s.next_check = now + kCheckEvery;
   s.due_by(now);
@@ -245,7 +245,7 @@ void NodePolicy::on_refused(TimePoint now) {
   s.kernel.doubt();
   ++s.failure_count;
   const auto pause = kBetweenUpdates * (1 << std::min(s.failure_count, 7));
-  s.due = now + std::min<Duration>(pause, s.mending ? kMendingPauseMax : kFailurePauseMax);
+  s.due = now + std::min<Duration>(pause, s.mending ? kRepairPauseMax : kFailurePauseMax);
   s.next_check.reset();
 }
 

@@ -10,7 +10,7 @@
 #include "router/daemon/api/api_ipam.h"
 #include "router/daemon/api/api_names.h"
 #include "router/daemon/api/api_status.h"
-#include "router/daemon/map/map_routes.h"
+#include "router/daemon/api/map_routes.h"
 
 namespace weft::daemon {
 namespace {

@@ -60,26 +60,26 @@ HttpResponse not_found_reply() {
 
 std::optional<Cidr> parse_number(const ApiCall& call, const std::string& text,
                                  const std::string& unreadable, const std::string& doing) {
-  const Spelling& spelling = call.options.spelling;
+  const AddressMapping& mapping = call.options.mapping;
   const auto address = IpNet::parse(text);
-  if (const auto number = address ? spelling.number_of(*address) : std::nullopt) return number;
-  const bool told = address && spelling.has(Family::ipv6);
-  call.reply(error_reply(400, told ? doing + spelling.why_no_number(*address) : unreadable + text));
+  if (const auto number = address ? mapping.number_of(*address) : std::nullopt) return number;
+  const bool told = address && mapping.has(Family::ipv6);
+  call.reply(error_reply(400, told ? doing + mapping.why_no_number(*address) : unreadable + text));
   return std::nullopt;
 }
 
-std::optional<IpAddr> parse_spelt(const ApiCall& call, const std::string& text) {
-  const Spelling& spelling = call.options.spelling;
+std::optional<IpAddr> parse_client_address(const ApiCall& call, const std::string& text) {
+  const AddressMapping& mapping = call.options.mapping;
   const auto address = IpAddr::parse(text);
-  if (address && spelling.number_of(*address)) return address;
-  const bool told = address && spelling.has(Family::ipv6);
+  if (address && mapping.number_of(*address)) return address;
+  const bool told = address && mapping.has(Family::ipv6);
   call.reply(error_reply(
-      400, told ? spelling.why_no_number(IpNet::single(*address)) : "invalid IP Address: " + text));
+      400, told ? mapping.why_no_number(IpNet::single(*address)) : "invalid IP Address: " + text));
   return std::nullopt;
 }
 
-std::vector<std::string> spelt_for(const ApiCall& call, const std::vector<Cidr>& numbers) {
-  std::vector<IpNet> spelt = call.options.spelling.of(numbers);
+std::vector<std::string> addresses_for(const ApiCall& call, const std::vector<Cidr>& numbers) {
+  std::vector<IpNet> spelt = call.options.mapping.of(numbers);
   if (call.request().parameter("family") != "all") spelt.resize(numbers.size());
   std::vector<std::string> out;
   out.reserve(spelt.size());

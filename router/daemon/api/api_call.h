@@ -11,9 +11,9 @@
 #include <string_view>
 #include <vector>
 
-#include "base/spelling.h"
+#include "base/address_mapping.h"
 #include "router/daemon/api/status_renderer.h"
-#include "router/daemon/control.h"
+#include "router/daemon/control/control.h"
 #include "router/daemon/status/process_stats.h"
 #include "router/io/http.h"
 
@@ -36,7 +36,7 @@ struct ApiOptions {
   std::string map_token;
   // Answers now or later.
   std::function<void(std::function<void(const Traffic&)>)> ask_traffic;
-  Spelling spelling{};
+  AddressMapping mapping{};
   // Runs a function when all changes so far are on disk, or were refused.
   std::function<void(std::function<void()>)> after_commit = [](const auto& done) {
     done();
@@ -99,9 +99,9 @@ HttpResponse not_found_reply();
 std::optional<Cidr> parse_number(const ApiCall& call, const std::string& text,
                                  const std::string& unreadable, const std::string& doing = "");
 // The same of an address without a length; it is returned as it was spelt.
-std::optional<IpAddr> parse_spelt(const ApiCall& call, const std::string& text);
+std::optional<IpAddr> parse_client_address(const ApiCall& call, const std::string& text);
 // A number in the one family that older clients expect, or in all for whoever asks `family=all`.
-std::vector<std::string> spelt_for(const ApiCall& call, const std::vector<Cidr>& numbers);
+std::vector<std::string> addresses_for(const ApiCall& call, const std::vector<Cidr>& numbers);
 
 // Sends a request to the allocator; `word` turns its outcome into an answer. The request is
 // cancelled if the client leaves first.

@@ -14,29 +14,29 @@ namespace {
 
 constexpr std::size_t kServersSizeMax = 1024;
 
-HttpResponse docker_reply(const DockerPlace& place) {
+HttpResponse docker_reply(const DockerInfo& info) {
   nlohmann::ordered_json body{
-      {"api", place.api},
-      {"plugin", place.plugin},
-      {"bridge", place.bridge},
-      {"mtu", place.mtu},
-      {"subnet", place.subnet.text()},
-      {"gateway", place.gateway ? place.gateway->text() : ""},
-      {"block", place.block ? place.block->text() : ""},
-      {"servers", place.servers},
+      {"api", info.api},
+      {"plugin", info.plugin},
+      {"bridge", info.bridge},
+      {"mtu", info.mtu},
+      {"subnet", info.subnet.text()},
+      {"gateway", info.gateway ? info.gateway->text() : ""},
+      {"block", info.block ? info.block->text() : ""},
+      {"servers", info.servers},
   };
-  if (!place.search.empty()) body["search"] = place.search;
-  if (!place.options.empty()) body["options"] = place.options;
+  if (!info.search.empty()) body["search"] = info.search;
+  if (!info.options.empty()) body["options"] = info.options;
   return json_reply(compact_json_text(body) + "\n");
 }
 
 void tell_docker(const ApiCall& call) {
-  call.reply(docker_reply(call.control.docker().place()));
+  call.reply(docker_reply(call.control.docker().info()));
 }
 
 // What a request asks for, or nothing after an answer was sent.
-std::optional<DockerWish> parse_wish(const ApiCall& call) {
-  DockerWish out;
+std::optional<DockerRequest> parse_request(const ApiCall& call) {
+  DockerRequest out;
   if (const auto text = call.request().parameter("block")) {
     out.block = Cidr::parse(*text);
     const Cidr subnet = call.control.ipam_config().default_subnet;
@@ -70,11 +70,11 @@ std::optional<DockerWish> parse_wish(const ApiCall& call) {
 }
 
 void set_up_docker(const ApiCall& call) {
-  const auto wish = parse_wish(call);
-  if (!wish) return;
+  const auto request = parse_request(call);
+  if (!request) return;
   DockerControl& docker = call.control.docker();
-  docker.set_up(*wish, [&docker, exchange = call.exchange](const std::string& why_not) {
-    exchange->reply(why_not.empty() ? docker_reply(docker.place()) : error_reply(409, why_not));
+  docker.set_up(*request, [&docker, exchange = call.exchange](const std::string& why_not) {
+    exchange->reply(why_not.empty() ? docker_reply(docker.info()) : error_reply(409, why_not));
   });
 }
 

@@ -78,7 +78,7 @@ void allocate(const ApiCall& call) {
                 [call](const ipam::Outcome& outcome) {
                   const auto* given = std::get_if<ipam::effect::Allocated>(&outcome);
                   if (given == nullptr) return answer(200)(outcome);
-                  return text_reply(200, join(spelt_for(call, {given->address}), " "));
+                  return text_reply(200, join(addresses_for(call, {given->address}), " "));
                 });
 }
 
@@ -99,13 +99,13 @@ void lookup(const ApiCall& call) {
   const auto subnet = parse_subnet(call);
   if (!subnet) return;
   const auto held = ipam::held_in(call.control.owned(), call.path[0], *subnet);
-  call.reply(text_reply(200, join(spelt_for(call, held), " ")));
+  call.reply(text_reply(200, join(addresses_for(call, held), " ")));
 }
 
 void list_owned(const ApiCall& call) {
   nlohmann::ordered_json owned;  // null when nobody owns anything, as in Weave
   for (const auto& [owner, held] : call.control.owned()) {
-    owned.push_back({{"containerid", owner}, {"addrs", spelt_for(call, held)}});
+    owned.push_back({{"containerid", owner}, {"addrs", addresses_for(call, held)}});
   }
   const nlohmann::ordered_json body = {{"owned", std::move(owned)}};
   call.reply(json_reply(compact_json_text(body) + "\n"));
@@ -116,7 +116,7 @@ void release_all(const ApiCall& call) {
 }
 
 void release_one(const ApiCall& call) {
-  const auto address = parse_spelt(call, call.path[1]);
+  const auto address = parse_client_address(call, call.path[1]);
   if (!address) return;
   ask_allocator(call, ipam::Release{.owner = call.path[0], .address = address->last_32_bits()},
                 answer(204, "Unable to free: "));
@@ -128,7 +128,7 @@ void wait_for_ring(const ApiCall& call) {
 
 void serve_default_subnet(const ApiCall& call) {
   call.reply(
-      text_reply(200, join(spelt_for(call, {call.control.ipam_config().default_subnet}), " ")));
+      text_reply(200, join(addresses_for(call, {call.control.ipam_config().default_subnet}), " ")));
 }
 
 void serve_tracker(const ApiCall& call) {

@@ -7,7 +7,7 @@
 #include "base/text.h"
 #include "router/daemon/status/format.h"
 #include "router/daemon/status/report_json.h"
-#include "router/names/domain_name.h"
+#include "router/dns/core/domain_name.h"
 
 namespace weft::daemon {
 namespace {
@@ -18,8 +18,8 @@ constexpr std::string_view kNoServer = "this host answers no questions for names
 std::string parse_name(const ApiCall& call) {
   const std::string given = call.request().parameter("fqdn").value_or("");
   if (given.empty()) return "";
-  const std::string name = names::with_dot(given);
-  return names::has_one_label(name) ? name + call.control.names()->domain() : name;
+  const std::string name = dns::with_dot(given);
+  return dns::has_one_label(name) ? name + call.control.names()->domain() : name;
 }
 
 std::function<void()> then_done(const ApiCall& call) {
@@ -31,12 +31,12 @@ std::function<void()> then_done(const ApiCall& call) {
 // Weave's parameter check-alive is accepted and ignored: names end with their addresses. A
 // container runtime gives a `role`, and its names may have dots.
 void add_name(const ApiCall& call) {
-  const auto address = parse_spelt(call, call.path[1]);
+  const auto address = parse_client_address(call, call.path[1]);
   if (!address) return;
   const std::string& container = call.path[0];
-  if (container.size() > names::kContainerIdMax) {
+  if (container.size() > dns::kContainerIdMax) {
     call.reply(error_reply(400, "the container's ID is longer than " +
-                                    std::to_string(names::kContainerIdMax) + " bytes"));
+                                    std::to_string(dns::kContainerIdMax) + " bytes"));
     return;
   }
   NameControl& service = *call.control.names();
@@ -46,25 +46,25 @@ void add_name(const ApiCall& call) {
   }
   std::string name = parse_name(call);
   if (name.empty()) return call.reply(empty_reply(204));
-  if (role) name = names::registered_name(name, service.domain());
-  if (names::is_below(names::lower_case(name), service.domain()) && !names::is_domain_name(name)) {
+  if (role) name = dns::registered_name(name, service.domain());
+  if (dns::is_below(dns::lower_case(name), service.domain()) && !dns::is_domain_name(name)) {
     return call.reply(error_reply(
         400, printable(name) + " is not a valid DNS name: it may have 63 "
                                "characters between two dots, 253 in all, and no spaces"));
   }
-  const names::Marks marks{.alias = role == "alias",
-                           .internal = call.request().parameter("internal") == "true"};
-  const auto added = service.add_name(role ? names::with_marks(container, marks) : container,
+  const dns::Marks marks{.alias = role == "alias",
+                         .internal = call.request().parameter("internal") == "true"};
+  const auto added = service.add_name(role ? dns::with_marks(container, marks) : container,
                                       *address, name, then_done(call));
   if (!added) call.reply(error_reply(400, to_string(added.error())));
 }
 
 // "_" is any container, as in requests for addresses.
 void remove_names(const ApiCall& call) {
-  names::Selection which;
+  dns::Selection which;
   if (!call.path.empty() && call.path[0] != "_") which.container = call.path[0];
   if (call.path.size() > 1) {
-    const auto address = parse_spelt(call, call.path[1]);
+    const auto address = parse_client_address(call, call.path[1]);
     if (!address) return;
     which.address = address->last_32_bits();
   }
@@ -79,17 +79,17 @@ void list_names(const ApiCall& call) {
   if (accept == headers.end() || !mentions(accept->second, "application/json")) {
     return call.reply(empty_reply(405));
   }
-  const std::string wanted = names::lower_case(parse_name(call));
+  const std::string wanted = dns::lower_case(parse_name(call));
   nlohmann::ordered_json out = nlohmann::ordered_json::array();
-  for (const names::Entry& entry : call.control.names()->entries()) {
-    if (!wanted.empty() && names::lower_case(entry.name) != wanted) continue;
-    out.push_back({{"ContainerID", names::without_marks(entry.container)},
+  for (const dns::Entry& entry : call.control.names()->entries()) {
+    if (!wanted.empty() && dns::lower_case(entry.name) != wanted) continue;
+    out.push_back({{"ContainerID", dns::without_marks(entry.container)},
                    {"Origin", entry.origin.value()},
                    {"Addr", entry.address.text()},
                    {"Hostname", entry.name},
                    {"Version", entry.version},
                    {"Tombstone", entry.tombstone}});
-    if (names::marks_of(entry.container).alias) out.back()["Alias"] = true;
+    if (dns::marks_of(entry.container).alias) out.back()["Alias"] = true;
   }
   call.reply(text_reply(200, compact_json_text(out) + "\n"));
 }

@@ -6,7 +6,7 @@
 
 #include "ipam-crdt/gossip_state_wire.h"
 #include "ipam-crdt/ring_wire.h"
-#include "router/daemon/log.h"
+#include "router/daemon/control/log.h"
 #include "router/daemon/status/format.h"
 
 namespace weft::daemon {
@@ -156,7 +156,7 @@ void IpamInspector::claim(const IpamFinding& finding, std::function<void(bool)> 
                      });
 }
 
-void IpamInspector::store_again(const MendingPtr& mending, std::size_t at) {
+void IpamInspector::store_again(const RepairPtr& mending, std::size_t at) {
   const ipam::Allocator& allocator = *peer_.allocator();
   const std::string& ident = mending->report.findings[at].ident;
   if (!ident.empty()) {
@@ -178,8 +178,8 @@ void IpamInspector::store_again(const MendingPtr& mending, std::size_t at) {
 
 void IpamInspector::check(bool fix, Done done) {
   IpamCheckReport report = look();
-  if (!fix || mendings_.size() >= kMendingsMax) return done(report);
-  auto mending = std::make_shared<Mending>();
+  if (!fix || mendings_.size() >= kRepairsMax) return done(report);
+  auto mending = std::make_shared<Repair>();
   for (const IpamFinding& finding : report.findings) {
     if (finding.fault == IpamFault::leaked) mending->gone.push_back(finding);
   }
@@ -190,8 +190,8 @@ void IpamInspector::check(bool fix, Done done) {
   mending->second_look = after(around_.look_again_after, mending, &IpamInspector::look_again);
 }
 
-std::unique_ptr<io::Timer> IpamInspector::after(Duration wait, const MendingPtr& mending,
-                                                void (IpamInspector::*then)(const MendingPtr&)) {
+std::unique_ptr<io::Timer> IpamInspector::after(Duration wait, const RepairPtr& mending,
+                                                void (IpamInspector::*then)(const RepairPtr&)) {
   auto timer = std::make_unique<io::Timer>(loop_, [this, then, weak = std::weak_ptr(mending)] {
     if (auto held = weak.lock()) (this->*then)(held);
   });
@@ -199,12 +199,12 @@ std::unique_ptr<io::Timer> IpamInspector::after(Duration wait, const MendingPtr&
   return timer;
 }
 
-void IpamInspector::look_again(const MendingPtr& mending) {
+void IpamInspector::look_again(const RepairPtr& mending) {
   mending->report = look();
   mend(mending);
 }
 
-void IpamInspector::mend(const MendingPtr& mending) {
+void IpamInspector::mend(const RepairPtr& mending) {
   ++mending->asked;  // so that none of them is the last before all are asked for
   for (std::size_t i = 0; i < mending->report.findings.size(); ++i) {
     switch (mending->report.findings[i].fault) {
@@ -226,7 +226,7 @@ void IpamInspector::mend(const MendingPtr& mending) {
   answered(mending);
 }
 
-void IpamInspector::claim_unrecorded(const MendingPtr& mending, std::size_t at) {
+void IpamInspector::claim_unrecorded(const RepairPtr& mending, std::size_t at) {
   ++mending->asked;
   claim(mending->report.findings[at], [this, mending, at](bool done) {
     mending->report.findings[at].fixed = done;
@@ -235,7 +235,7 @@ void IpamInspector::claim_unrecorded(const MendingPtr& mending, std::size_t at) 
 }
 
 // Releases an address that was unused at both looks. The answer comes when the release is on disk.
-void IpamInspector::release_gone(const MendingPtr& mending, std::size_t at) {
+void IpamInspector::release_gone(const RepairPtr& mending, std::size_t at) {
   const IpamFinding& finding = mending->report.findings[at];
   auto same = [&](const IpamFinding& f) {
     return f.same_as(finding);
@@ -252,12 +252,12 @@ void IpamInspector::release_gone(const MendingPtr& mending, std::size_t at) {
                      });
 }
 
-void IpamInspector::answered(const MendingPtr& mending) {
+void IpamInspector::answered(const RepairPtr& mending) {
   if (--mending->asked == 0) end(mending);
 }
 
 // Reports once: when all is answered, or when that takes too long.
-void IpamInspector::end(const MendingPtr& mending) {
+void IpamInspector::end(const RepairPtr& mending) {
   if (!mending->done) return;
   const IpamCheckReport now = look();
   for (IpamFinding& finding : mending->report.findings) {

@@ -12,7 +12,7 @@
 #include <string>
 #include <vector>
 
-#include "router/daemon/control.h"
+#include "router/daemon/control/control.h"
 #include "router/daemon/state/state_writer.h"
 #include "router/daemon/status/ipam_check.h"
 #include "router/daemon/status/living_claims.h"
@@ -28,9 +28,9 @@ namespace weft::daemon {
 inline constexpr Duration kLookAgainAfter = std::chrono::seconds(10);
 // The caller gets the result after this time at the latest. Claims may go on after it, if another
 // peer has yet to give away an address that is in use here.
-inline constexpr Duration kMendedWithin = std::chrono::seconds(10);
+inline constexpr Duration kRepairedWithin = std::chrono::seconds(10);
 // The number of requests to mend that may wait at once; further ones only get the report.
-inline constexpr std::size_t kMendingsMax = 16;
+inline constexpr std::size_t kRepairsMax = 16;
 
 class IpamInspector {
  public:
@@ -38,7 +38,7 @@ class IpamInspector {
   struct Surroundings {
     std::function<Result<linux_net::AddressesInUse>()> in_use;
     Duration look_again_after = kLookAgainAfter;
-    Duration mended_within = kMendedWithin;
+    Duration mended_within = kRepairedWithin;
   };
 
   // All outlive the inspector, which is made before anything is written; ports of `bridge` count as
@@ -60,12 +60,12 @@ class IpamInspector {
   void release_left_behind();
   bool looking() const { return looking_; }  // until the result is there
   // Calls `done` once: at once, or with `fix` when all is mended that can be, after kLookAgainAfter
-  // if there is something to release, and kMendedWithin later at the latest.
+  // if there is something to release, and kRepairedWithin later at the latest.
   void check(bool fix, std::function<void(const IpamCheckReport&)> done);
 
  private:
   using Done = std::function<void(const IpamCheckReport&)>;
-  struct Mending {
+  struct Repair {
     std::vector<IpamFinding> gone;  // at the first look
     Done done;
     std::unique_ptr<io::Timer> second_look;
@@ -73,28 +73,28 @@ class IpamInspector {
     IpamCheckReport report;
     std::size_t asked = 0;  // claims and releases under way
   };
-  using MendingPtr = std::shared_ptr<Mending>;
+  using RepairPtr = std::shared_ptr<Repair>;
 
   IpamCheckReport look() const;
   void claim(const IpamFinding& finding, std::function<void(bool)> ended);
   void drop_outdated_holders();
   void on_addresses(const Result<linux_net::AddressesInUse>& in_use);
-  void store_again(const MendingPtr& mending, std::size_t at);
-  std::unique_ptr<io::Timer> after(Duration wait, const MendingPtr& mending,
-                                   void (IpamInspector::*then)(const MendingPtr&));
-  void look_again(const MendingPtr& mending);
-  void mend(const MendingPtr& mending);
-  void claim_unrecorded(const MendingPtr& mending, std::size_t at);
-  void release_gone(const MendingPtr& mending, std::size_t at);
-  void answered(const MendingPtr& mending);
-  void end(const MendingPtr& mending);
+  void store_again(const RepairPtr& mending, std::size_t at);
+  std::unique_ptr<io::Timer> after(Duration wait, const RepairPtr& mending,
+                                   void (IpamInspector::*then)(const RepairPtr&));
+  void look_again(const RepairPtr& mending);
+  void mend(const RepairPtr& mending);
+  void claim_unrecorded(const RepairPtr& mending, std::size_t at);
+  void release_gone(const RepairPtr& mending, std::size_t at);
+  void answered(const RepairPtr& mending);
+  void end(const RepairPtr& mending);
 
   Control& control_;
   const peer::Peer& peer_;
   StateWriter& state_;
   io::EventLoop& loop_;
   Surroundings around_;
-  std::vector<MendingPtr> mendings_;
+  std::vector<RepairPtr> mendings_;
   std::map<Ipv4Addr, std::string> given_;  // by Weave, to containers
   std::set<Ipv4Addr> claims_stored_;
   LivingClaims claims_;

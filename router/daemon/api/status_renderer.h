@@ -11,7 +11,7 @@
 #include <string>
 #include <vector>
 
-#include "router/daemon/control.h"
+#include "router/daemon/control/control.h"
 #include "router/io/helper_thread.h"
 #include "router/io/http.h"
 

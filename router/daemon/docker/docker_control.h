@@ -13,7 +13,7 @@
 namespace weft::daemon {
 
 // All by which `weave setup docker` makes Docker's network.
-struct DockerPlace {
+struct DockerInfo {
   std::string api;     // path of Docker's socket
   std::string plugin;  // path of ours, which answers for Weave's plugin
   std::string bridge;
@@ -26,10 +26,10 @@ struct DockerPlace {
   std::string options{};            // and to its "dns-opts"
 };
 
-struct DockerWish {
+struct DockerRequest {
   std::optional<Cidr> block;  // of a network that is there; none: a free one
   unsigned prefix_len = 24;   // of a free one
-  // As in DockerPlace; none: those that are known already.
+  // As in DockerInfo; none: those that are known already.
   std::optional<std::string> servers, search, options;
 };
 
@@ -43,10 +43,10 @@ class DockerControl {
   // Gets why it is not done; empty: it is.
   using Done = std::function<void(const std::string& why_not)>;
 
-  virtual DockerPlace place() const = 0;
+  virtual DockerInfo info() const = 0;
   // Reserves a block, and gives Docker's containers names from now on, also after a restart. It may
   // take until there are addresses.
-  virtual void set_up(const DockerWish& wish, Done done) = 0;
+  virtual void set_up(const DockerRequest& request, Done done) = 0;
   // Takes both back.
   virtual void take_back(std::function<void()> done) = 0;
 };

@@ -7,7 +7,7 @@
 #include "base/printable.h"
 #include "base/text.h"
 #include "router/client/docker_files.h"
-#include "router/names/marks.h"
+#include "router/dns/core/marks.h"
 
 namespace weft::daemon {
 namespace {
@@ -93,7 +93,7 @@ void compare_addresses(const DockerFacts& facts, DockerFindings& out) {
   for (const auto& [id, container] : facts.docker.containers) {
     for (const Ipv4Addr address : container.addresses) {
       const auto held = holders.find(address);
-      const bool own = held != holders.end() && held->second == id + std::string(names::kOfDocker);
+      const bool own = held != holders.end() && held->second == id + std::string(dns::kOfDocker);
       if (own || (facts.block && facts.block->contains(address))) continue;
       if (listed.size() < kContainersListedMax)
         listed.push_back(printable(container.name) + " (" + address.text() + ")");

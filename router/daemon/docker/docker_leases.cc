@@ -6,7 +6,7 @@
 
 #include "base/ident.h"
 #include "router/daemon/docker/free_block.h"
-#include "router/names/marks.h"
+#include "router/dns/core/marks.h"
 
 namespace weft::daemon {
 namespace {
@@ -108,7 +108,7 @@ void DockerLeases::release(Cidr block, const std::function<void()>& done) {
 
 void DockerLeases::set_fixed(const std::string& id, const std::set<Ipv4Addr>& addresses,
                              Done done) {
-  const std::string holder = id + std::string(names::kOfDocker);
+  const std::string holder = id + std::string(dns::kOfDocker);
   for (const Cidr held : held_by(control_.owned(), holder)) {
     if (addresses.contains(held.addr())) continue;
     (void)control_.ask(ipam::Release{.owner = holder, .address = held.addr()}, ignore_outcome);
@@ -124,8 +124,8 @@ void DockerLeases::set_fixed(const std::string& id, const std::set<Ipv4Addr>& ad
 std::set<std::string> DockerLeases::containers() const {
   std::set<std::string> out;
   for (const auto& [holder, addresses] : control_.owned()) {
-    if (!holder.ends_with(names::kOfDocker)) continue;
-    const std::string id = holder.substr(0, holder.size() - names::kOfDocker.size());
+    if (!holder.ends_with(dns::kOfDocker)) continue;
+    const std::string id = holder.substr(0, holder.size() - dns::kOfDocker.size());
     if (is_container_id(id)) out.insert(id);
   }
   return out;

@@ -7,7 +7,7 @@
 #include <set>
 #include <string>
 
-#include "router/daemon/control.h"
+#include "router/daemon/control/control.h"
 #include "router/daemon/docker/docker_objects.h"
 #include "router/peer/peer.h"
 

@@ -7,19 +7,19 @@
 namespace weft::daemon {
 
 DockerNames::DockerNames(NameControl& names, PeerName self) : names_(names) {
-  for (const names::Entry& entry : names_.entries()) {
-    if (entry.origin != self || !entry.alive() || !entry.container.ends_with(names::kOfDocker))
+  for (const dns::Entry& entry : names_.entries()) {
+    if (entry.origin != self || !entry.alive() || !entry.container.ends_with(dns::kOfDocker))
       continue;
-    const std::string holder = names::without_marks(entry.container);
-    given_[holder.substr(0, holder.size() - names::kOfDocker.size())].insert(
+    const std::string holder = dns::without_marks(entry.container);
+    given_[holder.substr(0, holder.size() - dns::kOfDocker.size())].insert(
         {.address = entry.address,
          .name = entry.name,
-         .alias = names::marks_of(entry.container).alias});
+         .alias = dns::marks_of(entry.container).alias});
   }
 }
 
 void DockerNames::set(const std::string& id, const std::set<NamedAddress>& wanted) {
-  const std::string container = id + std::string(names::kOfDocker);
+  const std::string container = id + std::string(dns::kOfDocker);
   for (const NamedAddress& old : std::exchange(given_[id], wanted)) {
     if (wanted.contains(old)) continue;
     names_.remove_names(
@@ -27,7 +27,7 @@ void DockerNames::set(const std::string& id, const std::set<NamedAddress>& wante
   }
   // The status reports names that are refused.
   for (const auto& [address, name, alias] : wanted)
-    (void)names_.add_name(names::with_marks(container, {.alias = alias}), address, name, [] {});
+    (void)names_.add_name(dns::with_marks(container, {.alias = alias}), address, name, [] {});
   if (wanted.empty()) given_.erase(id);
 }
 

@@ -6,8 +6,8 @@
 #include <set>
 #include <string>
 
+#include "router/daemon/control/name_control.h"
 #include "router/daemon/docker/docker_objects.h"
-#include "router/daemon/name_control.h"
 
 namespace weft::daemon {
 

@@ -4,7 +4,7 @@
 #include <algorithm>
 
 #include "base/json/json.h"
-#include "router/names/domain_name.h"
+#include "router/dns/core/domain_name.h"
 
 namespace weft::daemon {
 namespace {
@@ -87,11 +87,11 @@ void add_docker_names(const DockerJson& list, std::vector<std::string>& names) {
 // of its id as a name, which nobody types.
 void add_named(const std::vector<std::string>& given, const IpAddr& address, const std::string& id,
                const std::string& domain, std::set<NamedAddress>& out) {
-  const std::string own = names::registered_name(given.front(), domain);
+  const std::string own = dns::registered_name(given.front(), domain);
   for (const std::string& name : given) {
     if (name.empty() || (name.size() == kShortIdSize && id.starts_with(name))) continue;
-    const std::string whole = names::registered_name(name, domain);
-    if (names::is_domain_name(whole))
+    const std::string whole = dns::registered_name(name, domain);
+    if (dns::is_domain_name(whole))
       out.insert({.address = address, .name = whole, .alias = whole != own});
   }
 }
@@ -183,8 +183,7 @@ std::optional<std::vector<std::string>> parse_containers(std::string_view json_t
   return out;
 }
 
-std::optional<DockerContainer> parse_container(std::string_view json_text,
-                                               const NamedPlace& place) {
+std::optional<DockerContainer> parse_container(std::string_view json_text, const NameScope& scope) {
   const DockerJson container = parse_lean(json_text, true);
   const std::string id = docker_text(docker_part(container, "Id"));
   if (!is_container_id(id)) return std::nullopt;
@@ -193,18 +192,18 @@ std::optional<DockerContainer> parse_container(std::string_view json_text,
       .name = name.substr(name.starts_with('/') ? 1 : 0), .addresses = {}, .names = {}};
   for (const DockerJson& network :
        docker_part(docker_part(container, "NetworkSettings"), "Networks")) {
-    if (const auto fixed = fixed_address(network, place.range)) out.addresses.insert(*fixed);
-    const auto address = running_address(network, place.range);
+    if (const auto fixed = fixed_address(network, scope.range)) out.addresses.insert(*fixed);
+    const auto address = running_address(network, scope.range);
     if (!address) continue;
     out.addresses.insert(*address);
     std::vector<std::string> names = common_aliases(container);
     names.insert(names.begin(), out.name);
     add_docker_names(docker_part(network, "Aliases"), names);
     add_docker_names(docker_part(network, "DNSNames"), names);
-    add_named(names, *address, id, place.domain, out.names);
+    add_named(names, *address, id, scope.domain, out.names);
     const auto ipv6 = IpAddr::parse(docker_text(docker_part(network, "GlobalIPv6Address")));
-    if (ipv6 && place.range.contains(ipv6->last_32_bits())) {
-      add_named(names, *ipv6, id, place.domain, out.names);
+    if (ipv6 && scope.range.contains(ipv6->last_32_bits())) {
+      add_named(names, *ipv6, id, scope.domain, out.names);
     }
   }
   return out;

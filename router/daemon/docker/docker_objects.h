@@ -45,7 +45,7 @@ struct DockerNet {
 };
 
 // What gets a name: addresses in the range, by names below the domain ("weave.local.").
-struct NamedPlace {
+struct NameScope {
   IpRange range;
   std::string domain;
 };
@@ -70,7 +70,7 @@ class DockerEvents {
 std::optional<std::vector<std::string>> parse_containers(std::string_view json,
                                                          const IpRange& range);
 // Nothing: it is no container.
-std::optional<DockerContainer> parse_container(std::string_view json, const NamedPlace& place);
+std::optional<DockerContainer> parse_container(std::string_view json, const NameScope& scope);
 // Nothing: it is no list of networks.
 std::optional<std::vector<DockerNet>> parse_networks(std::string_view json);
 

@@ -3,7 +3,7 @@
 
 #include <utility>
 
-#include "router/daemon/log.h"
+#include "router/daemon/control/log.h"
 #include "router/host/linux/nft.h"
 #include "router/host/linux/nft_elements.h"
 

@@ -8,9 +8,8 @@
 #include "base/ident.h"
 #include "base/text.h"
 #include "router/client/host_servers.h"
-#include "router/daemon/api/local_api.h"
+#include "router/daemon/control/log.h"
 #include "router/daemon/docker/free_block.h"
-#include "router/daemon/log.h"
 #include "router/host/linux/addresses_in_use.h"
 
 namespace weft::daemon {
@@ -60,7 +59,7 @@ void DockerService::follow() {
   watch_ = std::make_unique<DockerWatch>(DockerWatch::Parts{
       .loop = loop_,
       .api = options_.docker_api,
-      .place = {.range = options_.ipam->range.range(), .domain = options_.dns.domain},
+      .scope = {.range = options_.ipam->range.range(), .domain = options_.dns.domain},
       .recall = recall,
       .on_container = [this](const std::string& id,
                              const DockerContainer& one) { on_container(id, one); },
@@ -223,7 +222,7 @@ void DockerService::steer_queries() {
 bool DockerService::has_gateway(Ipv4Addr address) const {
   if (!setup_.block || !watch_) return false;
   const DockerNet* network = network_on(watch_->state(), options_.bridge);
-  return address == (network != nullptr && network->gateway ? network->gateway : place().gateway);
+  return address == (network != nullptr && network->gateway ? network->gateway : info().gateway);
 }
 
 std::optional<DockerStatus> DockerService::status() const {
@@ -249,43 +248,44 @@ std::optional<DockerStatus> DockerService::status() const {
   for (const Exposed& own : network_.exposed())
     facts.exposed.push_back(own.address);
   const IpamOptions& ipam = *options_.ipam;
-  if (ipam.spelling.prefix()) facts.subnet6 = ipam.spelling.in(Family::ipv6, ipam.default_subnet);
+  if (ipam.mapping.prefix()) facts.subnet6 = ipam.mapping.in(Family::ipv6, ipam.default_subnet);
   DockerFindings findings = docker_findings(facts);
   out.problems = std::move(findings.problems);
   out.advice = std::move(findings.advice);
   return out;
 }
 
-DockerPlace DockerService::place() const {
+DockerInfo DockerService::info() const {
   const Cidr subnet = control_.ipam_config().default_subnet;
-  DockerPlace out{.api = options_.docker_api,
-                  .plugin = local_socket_path(options_.db_prefix),
-                  .bridge = options_.bridge,
-                  .mtu = network_.mtu(),
-                  .subnet = subnet,
-                  .gateway = {},
-                  .block = setup_.block,
-                  .servers = setup_.servers,
-                  .search = setup_.search,
-                  .options = setup_.options};
+  DockerInfo out{.api = options_.docker_api,
+                 .plugin = local_socket_path(options_.db_prefix),
+                 .bridge = options_.bridge,
+                 .mtu = network_.mtu(),
+                 .subnet = subnet,
+                 .gateway = {},
+                 .block = setup_.block,
+                 .servers = setup_.servers,
+                 .search = setup_.search,
+                 .options = setup_.options};
   for (const Exposed& e : network_.exposed())
     if (!out.gateway && subnet.contains(e.address.addr())) out.gateway = e.address.addr();
   return out;
 }
 
-void DockerService::set_up(const DockerWish& wish, Done done) {
+void DockerService::set_up(const DockerRequest& request, Done done) {
   if (changing_) return done("another run of weave setup docker is under way");
   DockerSetup wanted = setup_;
-  if (wish.servers) wanted.servers = *wish.servers;
-  if (wish.search) wanted.search = *wish.search;
-  if (wish.options) wanted.options = *wish.options;
-  if (setup_.block && (!wish.block || wish.block == setup_.block)) return reserve(wanted, done);
+  if (request.servers) wanted.servers = *request.servers;
+  if (request.search) wanted.search = *request.search;
+  if (request.options) wanted.options = *request.options;
+  if (setup_.block && (!request.block || request.block == setup_.block))
+    return reserve(wanted, done);
   if (setup_.block) {
     return done("Docker's containers have addresses of " + setup_.block->text() + " already");
   }
-  names_.need_address([this, wish, wanted, done = std::move(done)]() mutable {
-    if (setup_.block || changing_) return set_up(wish, done);  // by another request, meanwhile
-    wanted.block = wish.block ? wish.block : leases_.free_one(wish.prefix_len);
+  names_.need_address([this, request, wanted, done = std::move(done)]() mutable {
+    if (setup_.block || changing_) return set_up(request, done);  // by another request, meanwhile
+    wanted.block = request.block ? request.block : leases_.free_one(request.prefix_len);
     if (!wanted.block) {
       return done(
           "this host's share of addresses has no free block of that size: see weave "

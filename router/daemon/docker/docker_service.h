@@ -9,14 +9,14 @@
 #include <optional>
 #include <string>
 
-#include "router/daemon/control.h"
+#include "router/daemon/control/control.h"
+#include "router/daemon/dns/name_service.h"
 #include "router/daemon/docker/docker_control.h"
 #include "router/daemon/docker/docker_findings.h"
 #include "router/daemon/docker/docker_leases.h"
 #include "router/daemon/docker/docker_names.h"
 #include "router/daemon/docker/docker_queries.h"
 #include "router/daemon/edges/host_network.h"
-#include "router/daemon/names/name_service.h"
 #include "router/daemon/options/options.h"
 
 namespace weft::daemon {
@@ -46,8 +46,8 @@ class DockerService final : public DockerControl {
   // Nothing while nothing is set up.
   std::optional<DockerStatus> status() const;
 
-  DockerPlace place() const override;
-  void set_up(const DockerWish& wish, Done done) override;
+  DockerInfo info() const override;
+  void set_up(const DockerRequest& request, Done done) override;
   void take_back(std::function<void()> done) override;
 
  private:

@@ -5,7 +5,7 @@
 
 #include "base/http/http_text.h"
 #include "base/text.h"
-#include "router/daemon/log.h"
+#include "router/daemon/control/log.h"
 
 namespace weft::daemon {
 namespace {
@@ -134,7 +134,7 @@ void DockerWatch::on_network_list(const HttpResponse& answer) {
 
 void DockerWatch::on_container_list(const HttpResponse& answer) {
   const auto containers =
-      answer.status == kDockerOk ? parse_containers(answer.body, parts_.place.range) : std::nullopt;
+      answer.status == kDockerOk ? parse_containers(answer.body, parts_.scope.range) : std::nullopt;
   if (!containers) return on_failed("the containers", "status " + std::to_string(answer.status));
   // Those that are gone are asked for, too: an event may have overtaken the list.
   std::set<std::string> all = parts_.recall();
@@ -178,7 +178,7 @@ void DockerWatch::ask_next() {
 void DockerWatch::on_container(const std::string& id, const HttpResponse& answer) {
   std::optional<DockerContainer> container;
   if (answer.status == kDockerNotFound) container.emplace();
-  if (answer.status == kDockerOk) container = parse_container(answer.body, parts_.place);
+  if (answer.status == kDockerOk) container = parse_container(answer.body, parts_.scope);
   if (!container) return on_failed("a container", "status " + std::to_string(answer.status));
   state_.containers.erase(id);
   if (!container->addresses.empty()) state_.containers.emplace(id, *container);

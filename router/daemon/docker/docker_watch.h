@@ -26,7 +26,7 @@ class DockerWatch {
   struct Parts {
     io::EventLoop& loop;
     std::string api;  // path of Docker's socket
-    NamedPlace place;
+    NameScope scope;
     // Containers that may be gone: those that have something from weaver.
     std::function<std::set<std::string>()> recall;
     // One that is gone has no addresses and names.

@@ -16,18 +16,18 @@ const net::Link* find(const std::vector<net::Link>& links, std::string_view name
   return at == links.end() ? nullptr : &*at;
 }
 
-std::vector<std::string> faults_of_bridge(const BridgeOught& ought, const net::Link* bridge) {
+std::vector<std::string> faults_of_bridge(const DesiredBridge& desired, const net::Link* bridge) {
   if (bridge == nullptr) return {"the bridge"};
   std::vector<std::string> out;
   if (!bridge->up) out.emplace_back("up state");
-  if (bridge->mtu != ought.mtu) out.push_back("MTU " + std::to_string(ought.mtu));
-  if (bridge->mac != ought.mac) out.push_back("MAC " + ought.mac.text());
+  if (bridge->mtu != desired.mtu) out.push_back("MTU " + std::to_string(desired.mtu));
+  if (bridge->mac != desired.mac) out.push_back("MAC " + desired.mac.text());
   return out;
 }
 
-std::vector<std::string> faults_of_port(const BridgeOught& ought, const net::Link* port,
+std::vector<std::string> faults_of_port(const DesiredBridge& desired, const net::Link* port,
                                         net::IfIndex bridge) {
-  const std::string name(ought.overlay_port);
+  const std::string name(desired.overlay_port);
   if (port == nullptr) return {name};
   std::vector<std::string> out;
   if (port->master != bridge) out.push_back(name + " as a port");
@@ -43,16 +43,16 @@ bool was_changed(const net::Link& pod_end, net::IfIndex bridge) {
 
 }  // namespace
 
-BridgeDrift compare_bridge(const BridgeOught& ought, const std::vector<net::Link>& links,
+BridgeDrift compare_bridge(const DesiredBridge& desired, const std::vector<net::Link>& links,
                            const std::vector<net::IfAddr>& addresses) {
   BridgeDrift out;
-  const net::Link* bridge = find(links, ought.name);
+  const net::Link* bridge = find(links, desired.name);
   const net::IfIndex index = bridge == nullptr ? net::IfIndex{} : bridge->index;
-  out.texts = faults_of_bridge(ought, bridge);
-  for (std::string& fault : faults_of_port(ought, find(links, ought.overlay_port), index))
+  out.texts = faults_of_bridge(desired, bridge);
+  for (std::string& fault : faults_of_port(desired, find(links, desired.overlay_port), index))
     out.texts.push_back(std::move(fault));
   out.plumbing = !out.texts.empty();
-  for (const IpNet& address : ought.addresses) {
+  for (const IpNet& address : desired.addresses) {
     const bool there = std::any_of(addresses.begin(), addresses.end(), [&](const net::IfAddr& a) {
       return a.link == index && a.address == address;
     });

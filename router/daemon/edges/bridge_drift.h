@@ -13,7 +13,7 @@
 
 namespace weft::daemon {
 
-struct BridgeOught {
+struct DesiredBridge {
   std::string name;
   MacAddr mac;
   int mtu = 0;
@@ -29,7 +29,7 @@ struct BridgeDrift {
   std::map<linux_net::IfIndex, bool> hairpin;  // of containers' ends that are in the bridge
 };
 
-BridgeDrift compare_bridge(const BridgeOught& ought, const std::vector<linux_net::Link>& links,
+BridgeDrift compare_bridge(const DesiredBridge& desired, const std::vector<linux_net::Link>& links,
                            const std::vector<linux_net::IfAddr>& addresses);
 
 }  // namespace weft::daemon

@@ -56,7 +56,7 @@ GuardEntries in_both(const GuardEntries& a, const GuardEntries& b) {
 
 }  // namespace
 
-std::string GuardMending::text() const {
+std::string GuardRepair::text() const {
   std::set<std::string> names;
   for (const GuardEntries* entries : {&remove, &add}) {
     for (const net::GuardEntry& entry : *entries)
@@ -68,14 +68,14 @@ std::string GuardMending::text() const {
   return "those of " + join({names.begin(), names.end()}, " and ");
 }
 
-GuardMending GuardDrift::look(const net::GuardEntryListing& table,
-                              const std::vector<attachments::GuardRecord>& records,
-                              const std::vector<net::Link>& links) {
+GuardRepair GuardDrift::look(const net::GuardEntryListing& table,
+                             const std::vector<attachments::GuardRecord>& records,
+                             const std::vector<net::Link>& links) {
   auto present = by_interface(table.entries);
   const auto recorded = recorded_guards(records);
   Known known;
   GuardEntries is;
-  GuardEntries ought;
+  GuardEntries desired;
   GuardEntries stale = table.entries;
   for (const net::Link& link : links) {
     for (const net::GuardEntry& entry : present[link.name])
@@ -93,17 +93,17 @@ GuardMending GuardDrift::look(const net::GuardEntryListing& table,
       right = seen->second;  // an interface keeps its MAC, but may get further addresses
     }
     is.insert(held.begin(), held.end());
-    ought.insert(right.begin(), right.end());
+    desired.insert(right.begin(), right.end());
   }
   known_ = std::move(known);
-  const GuardEntries surplus = without(is, ought);
-  const GuardEntries missing = without(ought, is);
-  const bool rules6 = !table.intact6 && net::needs_ipv6(ought);
-  GuardMending out{.rules = (!table.intact && !ought.empty()) || rules6,
-                   .rules6 = rules6,
-                   .remove = in_both(surplus, removable_),
-                   .add = table.intact && !rules6 ? in_both(missing, addable_) : missing,
-                   .stale = in_both(stale, stale_)};
+  const GuardEntries surplus = without(is, desired);
+  const GuardEntries missing = without(desired, is);
+  const bool rules6 = !table.intact6 && net::needs_ipv6(desired);
+  GuardRepair out{.rules = (!table.intact && !desired.empty()) || rules6,
+                  .rules6 = rules6,
+                  .remove = in_both(surplus, removable_),
+                  .add = table.intact && !rules6 ? in_both(missing, addable_) : missing,
+                  .stale = in_both(stale, stale_)};
   removable_ = without(surplus, out.remove);
   addable_ = without(missing, out.add);
   stale_ = without(stale, out.stale);

@@ -14,7 +14,7 @@
 
 namespace weft::daemon {
 
-struct GuardMending {
+struct GuardRepair {
   bool rules = false;   // chains and sets, too
   bool rules6 = false;  // and those of IPv6
   linux_net::GuardEntries remove;
@@ -31,9 +31,9 @@ class GuardDrift {
  public:
   // The table must have been listed before `records` were read, and those before `links`.
   // Differences count when two looks in a row have found them; a table that is not whole at once.
-  GuardMending look(const linux_net::GuardEntryListing& table,
-                    const std::vector<attachments::GuardRecord>& records,
-                    const std::vector<linux_net::Link>& links);
+  GuardRepair look(const linux_net::GuardEntryListing& table,
+                   const std::vector<attachments::GuardRecord>& records,
+                   const std::vector<linux_net::Link>& links);
 
  private:
   using Known = std::map<linux_net::IfIndex, linux_net::GuardEntries>;

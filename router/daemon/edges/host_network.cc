@@ -4,7 +4,7 @@
 #include <algorithm>
 
 #include "base/text.h"
-#include "router/daemon/log.h"
+#include "router/daemon/control/log.h"
 #include "router/dataplane/packet/icmp.h"
 #include "router/host/linux/addr.h"
 #include "router/host/linux/route.h"
@@ -113,7 +113,7 @@ std::optional<Failure> HostNetwork::prepare(PeerName name, const StoredState& st
   }
   name_ = name;
   capture_ = capture;
-  const int floor = spelling_.has(Family::ipv6) ? kMtuFloor6 : kMtuFloor;
+  const int floor = mapping_.has(Family::ipv6) ? kMtuFloor6 : kMtuFloor;
   net::BridgeSpec spec{.bridge = options_.bridge,
                        .name = name,
                        .mtu_if_new = std::max(floor, mtu_for_pods(*nl, families)),
@@ -132,7 +132,7 @@ std::optional<Failure> HostNetwork::prepare(PeerName name, const StoredState& st
   log(LogLevel::info, "bridge",
       std::string(state->created ? "made " : "adopted ") + options_.bridge + ", MTU " +
           std::to_string(mtu_));
-  if (spelling_.has(Family::ipv6) && mtu_ < kMtuFloor6) {
+  if (mapping_.has(Family::ipv6) && mtu_ < kMtuFloor6) {
     return Failure{.error = {.code = Errc::conflict, .what = "IPv6 needs an MTU of 1280"},
                    .subject = "bridge " + options_.bridge,
                    .hint = "it has " + std::to_string(mtu_) + ": give --mtu=1280"};
@@ -146,7 +146,7 @@ std::optional<Failure> HostNetwork::settle_addresses(const net::BridgeState& bri
   std::vector<IpNet> ours;
   for (const IpNet& address : bridge.addresses) {
     if (const auto ipv4 = address.ipv4()) ipv4_at_start_.push_back(*ipv4);
-    if (spelling_.number_of(address)) ours.push_back(address);
+    if (mapping_.number_of(address)) ours.push_back(address);
   }
   const BridgeAddresses addresses =
       sort_addresses(numbers_in(ours), stored, bridge.bridge.alias == net::kOurAlias);
@@ -156,10 +156,10 @@ std::optional<Failure> HostNetwork::settle_addresses(const net::BridgeState& bri
   exposed_stored_ = stored.exposed;
   published_ = stored.docker.block;
   const auto of_another_prefix = [this](const IpNet& address) {
-    return !spelling_.number_of(address) &&
+    return !mapping_.number_of(address) &&
            std::ranges::count(exposed_, number_in(address), &Exposed::address) != 0;
   };
-  if (spelling_.has(Family::ipv6)) static_cast<void>(remove_addresses(of_another_prefix));
+  if (mapping_.has(Family::ipv6)) static_cast<void>(remove_addresses(of_another_prefix));
   if (auto wrong = apply_rules()) {
     return Failure{.error = {.code = Errc::system, .what = "the nftables rules were refused"},
                    .subject = *wrong,
@@ -170,10 +170,10 @@ std::optional<Failure> HostNetwork::settle_addresses(const net::BridgeState& bri
 
 // One that lacks its second family is exposed all the same: the watcher goes on, and says so.
 void HostNetwork::give_back(const Exposed& exposed, const std::vector<IpNet>& present) {
-  for (const IpNet& address : spelling_.of(exposed.address)) {
+  for (const IpNet& address : mapping_.of(exposed.address)) {
     if (std::ranges::count(present, address) != 0) continue;
     const auto added = net::add_bridge_address(options_.bridge, address);
-    if (added || address != spelling_.first_of(exposed.address)) continue;
+    if (added || address != mapping_.first_of(exposed.address)) continue;
     log(LogLevel::warning, "bridge",
         "cannot give " + address.text() + " back to " + options_.bridge + ": " +
             to_string(added.error()) + "; 'weave expose' gives another");
@@ -197,7 +197,7 @@ Result<> HostNetwork::remove_addresses(const std::function<bool(const IpNet&)>& 
 }
 
 std::optional<Failure> HostNetwork::check_range(Cidr range) const {
-  const auto covered = address_within(spelling_.of(range), options_.bridge);
+  const auto covered = address_within(mapping_.of(range), options_.bridge);
   if (!covered) return std::nullopt;
   const bool ipv4 = covered->family() == Family::ipv4;
   return Failure{.error = {.code = Errc::conflict, .what = "the range covers this host's address"},
@@ -211,7 +211,7 @@ std::vector<std::string> HostNetwork::range_overlaps(Cidr range) const {
   if (!nl) return out;
   net::IfIndex bridge{};
   if (auto link = net::find_link(*nl, options_.bridge)) bridge = link->index;
-  for (const IpNet& spelt : spelling_.of(range)) {
+  for (const IpNet& spelt : mapping_.of(range)) {
     const auto routes = net::overlapping_routes(*nl, spelt, bridge);
     for (const net::Route& route : routes ? *routes : std::vector<net::Route>()) {
       // A site routes its whole prefix somewhere, of which pods have a part.
@@ -224,18 +224,18 @@ std::vector<std::string> HostNetwork::range_overlaps(Cidr range) const {
 }
 
 bool HostNetwork::has_as_ipv4(Cidr number) const {
-  return spelling_.has(Family::ipv4) || std::ranges::count(ipv4_at_start_, number) != 0;
+  return mapping_.has(Family::ipv4) || std::ranges::count(ipv4_at_start_, number) != 0;
 }
 
 bool HostNetwork::forwarding_off() const {
-  if (!spelling_.has(Family::ipv4) || (exposed_.empty() && foreign_.empty())) return false;
+  if (!mapping_.has(Family::ipv4) || (exposed_.empty() && foreign_.empty())) return false;
   const auto value = net::read_sysctl("net/ipv4/ip_forward");
   return value && *value == "0";
 }
 
 void HostNetwork::add_ipv6_findings(std::vector<std::string>& problems,
                                     std::vector<std::string>& advice) const {
-  if (!spelling_.has(Family::ipv6)) return;
+  if (!mapping_.has(Family::ipv6)) return;
   const auto forwards = net::read_sysctl("net/ipv6/conf/all/forwarding");
   if (!forwards) {
     problems.emplace_back(
@@ -255,11 +255,11 @@ std::optional<std::string> HostNetwork::expose(Cidr address, bool skip_nat) {
   const bool known = std::any_of(exposed_.begin(), exposed_.end(),
                                  [&](const Exposed& e) { return e.address == address; });
   if (const auto covered =
-          known ? std::nullopt : address_within(spelling_.of(address), options_.bridge)) {
+          known ? std::nullopt : address_within(mapping_.of(address), options_.bridge)) {
     return "the range " + address.text() + " covers this host's address: " + covered->text() +
            " is on this host: choose another range";
   }
-  for (const IpNet& spelt : spelling_.of(address)) {
+  for (const IpNet& spelt : mapping_.of(address)) {
     const auto added = net::add_bridge_address(options_.bridge, spelt);
     if (added) continue;
     if (!known) static_cast<void>(net::delete_bridge_address(options_.bridge, address));
@@ -317,7 +317,7 @@ void HostNetwork::set_published(std::optional<Cidr> block) {
 }
 
 std::optional<std::string> HostNetwork::apply_rules() {
-  if (spelling_.has(Family::ipv6)) static_cast<void>(apply_rules(Family::ipv6));
+  if (mapping_.has(Family::ipv6)) static_cast<void>(apply_rules(Family::ipv6));
   return apply_rules(Family::ipv4);
 }
 
@@ -330,7 +330,7 @@ std::optional<std::string> HostNetwork::apply_rules(Family family) {
                        .local_ranges = local_ranges_,
                        .published = published_,
                        .family = family,
-                       .spelling = spelling_};
+                       .mapping = mapping_};
   for (const Exposed& e : exposed_) {
     rules.exposed.push_back({.address = e.address, .nat = !e.skip_nat});
   }

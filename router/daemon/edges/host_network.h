@@ -30,7 +30,7 @@ inline constexpr int kWeaveMtu = 1376;
 class HostNetwork {
  public:
   HostNetwork(const Options& options, StateWriter& state)
-      : options_(options), spelling_(spelling_of(options)), state_(state) {}
+      : options_(options), mapping_(mapping_of(options)), state_(state) {}
 
   // The bridge that exists before we start. Its MAC is the name of the peer that made it.
   static std::optional<linux_net::FoundBridge> existing_bridge(const std::string& bridge);
@@ -92,7 +92,7 @@ class HostNetwork {
   std::optional<std::string> apply_rules(Family family);
   linux_net::BridgeSpec bridge_spec() const;
   Result<BridgeDrift> bridge_drift(linux_net::Netlink& nl) const;
-  std::string mend_bridge(linux_net::Netlink& nl, const BridgeDrift& drift);
+  std::string repair_bridge(linux_net::Netlink& nl, const BridgeDrift& drift);
   host_watch::Finding restore_bridge();
   host_watch::Finding restore_rules(Family family);
   host_watch::Finding restore_guards();
@@ -100,7 +100,7 @@ class HostNetwork {
   void on_forwarding(netfilter::Forwarding now);
 
   const Options& options_;
-  Spelling spelling_;
+  AddressMapping mapping_;
   StateWriter& state_;
   std::vector<Exposed> exposed_;
   std::vector<Exposed> exposed_stored_;

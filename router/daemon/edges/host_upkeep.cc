@@ -5,8 +5,8 @@
 #include <utility>
 
 #include "base/text.h"
+#include "router/daemon/control/log.h"
 #include "router/daemon/edges/host_network.h"
-#include "router/daemon/log.h"
 #include "router/host/linux/addr.h"
 #include "router/host/linux/tap.h"
 #include "router/host/netfilter/iptables.h"
@@ -51,7 +51,7 @@ void HostNetwork::watch(host_watch::HostWatcher& watcher) {
                {.links = true, .addresses = true}, [this] { return restore_bridge(); });
   watcher.keep({.name = "table ip weft of nftables", .interval = kInterval, .pause = kPause},
                {.own_rules = true}, [this] { return restore_rules(Family::ipv4); });
-  if (spelling_.has(Family::ipv6)) {
+  if (mapping_.has(Family::ipv6)) {
     watcher.keep({.name = "table ip6 weft of nftables", .interval = kInterval, .pause = kPause},
                  {.own_rules = true}, [this] { return restore_rules(Family::ipv6); });
   }
@@ -82,14 +82,14 @@ Result<BridgeDrift> HostNetwork::bridge_drift(net::Netlink& nl) const {
   const auto addresses = net::list_addrs(nl);
   if (!addresses) return addresses.error();
   const bool tap = capture_ == net::CapturePort::tap;
-  BridgeOught ought{.name = options_.bridge,
-                    .mac = MacAddr::of(name_),
-                    .mtu = mtu_,
-                    .overlay_port = tap ? net::kTapEnd : net::kBridgeEnd,
-                    .addresses = {}};
+  DesiredBridge desired{.name = options_.bridge,
+                        .mac = MacAddr::of(name_),
+                        .mtu = mtu_,
+                        .overlay_port = tap ? net::kTapEnd : net::kBridgeEnd,
+                        .addresses = {}};
   for (const Exposed& e : exposed_)
-    std::ranges::copy(spelling_.of(e.address), std::back_inserter(ought.addresses));
-  return compare_bridge(ought, *links, *addresses);
+    std::ranges::copy(mapping_.of(e.address), std::back_inserter(desired.addresses));
+  return compare_bridge(desired, *links, *addresses);
 }
 
 Finding HostNetwork::restore_bridge() {
@@ -101,7 +101,7 @@ Finding HostNetwork::restore_bridge() {
     hairpin_ = before->hairpin;
     return {};
   }
-  const std::string why = mend_bridge(*nl, *before);
+  const std::string why = repair_bridge(*nl, *before);
   const auto after = bridge_drift(*nl);
   if (!after) return wrong(to_string(after.error()));
   Finding out;
@@ -118,7 +118,7 @@ Finding HostNetwork::restore_bridge() {
 }
 
 // Returns why something could not be put back; empty if all went well.
-std::string HostNetwork::mend_bridge(net::Netlink& nl, const BridgeDrift& drift) {
+std::string HostNetwork::repair_bridge(net::Netlink& nl, const BridgeDrift& drift) {
   std::string why;
   const auto note = [&](const auto& done) {
     if (!done) why = to_string(done.error());
@@ -161,7 +161,7 @@ Finding HostNetwork::restore_guards() {
   auto nl = net::Netlink::open();
   const auto links = nl ? net::list_links(*nl) : Result<std::vector<net::Link>>(nl.error());
   if (!links) return wrong(to_string(links.error()));
-  const GuardMending mending = guard_drift_.look(*table, records, *links);
+  const GuardRepair mending = guard_drift_.look(*table, records, *links);
   Finding out{.put_back = {}, .wrong = {}, .unsure = mending.unsure};
   if (!mending.any()) return out;
   const auto done = nft->apply((mending.rules ? net::render_guard_rules() : "") +

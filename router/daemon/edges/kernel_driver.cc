@@ -4,7 +4,7 @@
 #include <cstring>
 #include <utility>
 
-#include "router/daemon/engine.h"
+#include "router/daemon/edges/engine.h"
 #include "router/host/linux/bridge_plumbing.h"
 #include "router/host/linux/traffic_control.h"
 

@@ -9,7 +9,7 @@
 #include "router/daemon/edges/kernel_edge.h"
 #include "router/dataplane/dataplane.h"
 #include "router/dataplane/swift/tap_queue.h"
-#include "router/host/watch/core/upkeep.h"
+#include "router/host/watch/core/reconciler.h"
 #include "router/io/readable_fd.h"
 
 namespace weft::daemon {

@@ -6,7 +6,7 @@
 #include <utility>
 #include <variant>
 
-#include "router/daemon/log.h"
+#include "router/daemon/control/log.h"
 #include "router/dataplane/fastdp/core/tunnel.h"
 #include "router/host/linux/bridge_plumbing.h"
 #include "router/host/linux/ovs_datapath.h"

@@ -27,7 +27,7 @@ Endpoint listening_at(const Options& options, const std::vector<std::string>& pe
     return {.ip = ip.value(), .port = options.port};
   }
   const bool asked =
-      spelling_of(options).has(Family::ipv6) || std::ranges::any_of(peers, is_ipv6_peer);
+      mapping_of(options).has(Family::ipv6) || std::ranges::any_of(peers, is_ipv6_peer);
   const Family widest = asked && io::kernel_has_ipv6() ? Family::ipv6 : Family::ipv4;
   return {.ip = IpAddr::unspecified(widest), .port = options.port};
 }

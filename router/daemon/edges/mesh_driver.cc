@@ -6,7 +6,7 @@
 #include <utility>
 #include <vector>
 
-#include "router/daemon/engine.h"
+#include "router/daemon/edges/engine.h"
 #include "router/io/udp.h"
 
 namespace weft::daemon {

@@ -25,9 +25,9 @@ std::string holder_of(const IpNet& address, const ipam::OwnedMap& owned) {
 
 }  // namespace
 
-OldPrefixes::OldPrefixes(std::string bridge, Spelling spelling)
-    : bridge_(std::move(bridge)), spelling_(spelling) {
-  if (!spelling_.prefix()) return;
+OldPrefixes::OldPrefixes(std::string bridge, AddressMapping mapping)
+    : bridge_(std::move(bridge)), mapping_(mapping) {
+  if (!mapping_.prefix()) return;
   for (const auto& [inode, path] : linux_net::all_namespaces())
     outdated_.try_emplace(path);
 }
@@ -44,7 +44,7 @@ std::vector<IpNet> OldPrefixes::outdated_in(const std::string& netns) const {
   if (!interfaces) return out;
   for (const linux_net::PodInterface& interface : *interfaces) {
     for (const IpNet& address : interface.addresses)
-      if (number_in(address) && !spelling_.number_of(address)) out.push_back(address);
+      if (number_in(address) && !mapping_.number_of(address)) out.push_back(address);
   }
   return out;
 }

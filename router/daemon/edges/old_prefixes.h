@@ -7,14 +7,14 @@
 #include <string>
 #include <vector>
 
-#include "base/spelling.h"
+#include "base/address_mapping.h"
 #include "ipam-crdt/allocator.h"
 
 namespace weft::daemon {
 
 class OldPrefixes {
  public:
-  OldPrefixes(std::string bridge, Spelling spelling);
+  OldPrefixes(std::string bridge, AddressMapping mapping);
 
   // The first call visits all network namespaces. The prefix changes only with a restart, so later
   // calls visit only those that had such an address.
@@ -25,7 +25,7 @@ class OldPrefixes {
   std::vector<IpNet> outdated_in(const std::string& netns) const;
 
   std::string bridge_;
-  Spelling spelling_;
+  AddressMapping mapping_;
   std::map<std::string, std::vector<IpNet>> outdated_;  // by the path of the namespace
 };
 

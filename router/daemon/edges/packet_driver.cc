@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "router/daemon/edges/packet_driver.h"
 
-#include "router/daemon/engine.h"
-#include "router/daemon/log.h"
+#include "router/daemon/control/log.h"
+#include "router/daemon/edges/engine.h"
 
 namespace weft::daemon {
 namespace {

@@ -39,7 +39,7 @@ void RouteTable::watch(host_watch::HostWatcher& watcher) {
 bool RouteTable::on_ring(const ipam::RingData& ring, PeerName us) {
   if (table_ == 0 || (prefixes_ && ring.entries == entries_)) return true;
   entries_ = ring.entries;
-  prefixes_ = spelling_.of(ipam::prefixes_to(ring, us));
+  prefixes_ = mapping_.of(ipam::prefixes_to(ring, us));
   new_prefixes_ = true;
   return restore().wrong.empty();
 }

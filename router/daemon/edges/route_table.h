@@ -22,8 +22,8 @@ ipam::RingData owners_in(const ipam::AllocatorStatus& status);
 class RouteTable {
  public:
   // `table` 0: none is wanted.
-  RouteTable(std::string bridge, std::uint32_t table, const Spelling& spelling)
-      : bridge_(std::move(bridge)), table_(table), spelling_(spelling) {}
+  RouteTable(std::string bridge, std::uint32_t table, const AddressMapping& mapping)
+      : bridge_(std::move(bridge)), table_(table), mapping_(mapping) {}
 
   // Has `watcher` maintain the routes; if none are wanted, removes those of an earlier run. Call it
   // after the bridge's part, which must be mended first. Outlives `watcher`.
@@ -42,7 +42,7 @@ class RouteTable {
 
   std::string bridge_;
   std::uint32_t table_;
-  Spelling spelling_;
+  AddressMapping mapping_;
   std::vector<ipam::RingEntry> entries_;        // of the ring that `prefixes_` come from
   std::optional<std::vector<IpNet>> prefixes_;  // none: the ring is not known yet
   bool withdrawn_ = false;

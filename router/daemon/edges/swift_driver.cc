@@ -4,8 +4,8 @@
 #include <cstring>
 #include <utility>
 
-#include "router/daemon/engine.h"
-#include "router/daemon/log.h"
+#include "router/daemon/control/log.h"
+#include "router/daemon/edges/engine.h"
 
 namespace weft::daemon {
 

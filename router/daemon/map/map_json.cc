@@ -11,7 +11,7 @@
 #include "router/daemon/status/format.h"
 #include "router/daemon/status/link_format.h"
 #include "router/daemon/status/report_json.h"
-#include "router/names/domain_name.h"
+#include "router/dns/core/domain_name.h"
 
 namespace weft::daemon {
 namespace {
@@ -93,18 +93,18 @@ class Map {
     }
     if (!snapshot_.dns) return;
     const bool tell_others = living_names(*snapshot_.dns) <= kNamesToldMax;
-    for (const names::Entry& entry : snapshot_.dns->entries) {
+    for (const dns::Entry& entry : snapshot_.dns->entries) {
       if (!entry.alive()) continue;
-      const std::string name = names::without_domain(entry.name, snapshot_.dns->domain);
+      const std::string name = dns::without_domain(entry.name, snapshot_.dns->domain);
       const Ipv4Addr number = entry.address.last_32_bits();
       // Docker numbers the two families independently, and its containers have IPv4.
-      if (!entry.address.is_ipv4() && entry.container.ends_with(names::kOfDocker)) continue;
+      if (!entry.address.is_ipv4() && entry.container.ends_with(dns::kOfDocker)) continue;
       names_[number].insert(printable(name));
-      if (!names::marks_of(entry.container).alias) own_names_.try_emplace(number, printable(name));
+      if (!dns::marks_of(entry.container).alias) own_names_.try_emplace(number, printable(name));
       const bool here = entry.origin == snapshot_.mesh.name;
       if (entry.container.starts_with(kNoContainer) || held.contains(number)) continue;
       if (!here && !tell_others) continue;
-      containers_[entry.origin][names::without_marks(entry.container)].insert(number);
+      containers_[entry.origin][dns::without_marks(entry.container)].insert(number);
     }
   }
 

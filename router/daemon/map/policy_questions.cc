@@ -40,20 +40,20 @@ bool flag_in(const PolicyJson& object, const char* key, bool absent) {
   return found != object.end() && found->is_boolean() ? found->get<bool>() : absent;
 }
 
-std::optional<Ipv4Addr> number_from(std::string_view text, const Spelling& spelling) {
+std::optional<Ipv4Addr> number_from(std::string_view text, const AddressMapping& mapping) {
   const auto address = IpAddr::parse(text);
-  return address ? spelling.number_of(*address) : std::nullopt;
+  return address ? mapping.number_of(*address) : std::nullopt;
 }
 
 // False: nobody answers, so there is no more to be asked.
-bool add_refused(const std::string& socket, const Spelling& spelling,
+bool add_refused(const std::string& socket, const AddressMapping& mapping,
                  std::vector<Conversation>& all) {
   const PolicyJson refused = ask_npc(socket, {.target = "/refused"});
   if (!refused.is_array()) return false;
   for (const PolicyJson& one : refused) {
-    const auto from = number_from(text_in(one, "from"), spelling);
+    const auto from = number_from(text_in(one, "from"), mapping);
     const auto to = Endpoint::parse(text_in(one, "to"));
-    if (!from || !to || !spelling.number_of(to->ip)) continue;
+    if (!from || !to || !mapping.number_of(to->ip)) continue;
     // The client repeats its first packet meanwhile, if it is of this host.
     std::erase_if(all, [&](const Conversation& other) {
       return other.state == Conversation::State::unanswered && other.from == *from &&
@@ -72,12 +72,12 @@ bool add_refused(const std::string& socket, const Spelling& spelling,
 }
 
 // A policy of the server's may refuse what a client here asks, on the server's host.
-void explain_silence(const std::string& socket, const Spelling& spelling,
+void explain_silence(const std::string& socket, const AddressMapping& mapping,
                      std::vector<Conversation>& all) {
   std::size_t asked = 0;
   for (Conversation& one : all) {
     if (one.state != Conversation::State::unanswered || ++asked > kVerdictsMax) continue;
-    const IpAddr from = spelling.in(one.to.ip.family(), one.from);
+    const IpAddr from = mapping.in(one.to.ip.family(), one.from);
     const PolicyJson verdict = ask_npc(
         socket, {.target = "/verdict?" + form_text({{"from", from.text()},
                                                     {"to", one.to.ip.text()},
@@ -94,7 +94,7 @@ void explain_silence(const std::string& socket, const Spelling& spelling,
   }
 }
 
-void add_names(const std::string& socket, const Spelling& spelling,
+void add_names(const std::string& socket, const AddressMapping& mapping,
                const std::vector<ContainerSockets>& here, Traffic& traffic) {
   std::set<Ipv4Addr> addresses;
   for (const ContainerSockets& container : here) {
@@ -107,24 +107,24 @@ void add_names(const std::string& socket, const Spelling& spelling,
   }
   Parameters form;
   for (const Ipv4Addr address : addresses)
-    form.emplace_back("address", spelling.of(address).front().text());
+    form.emplace_back("address", mapping.of(address).front().text());
   const PolicyJson names =
       ask_npc(socket, {.method = "POST", .target = "/names", .form = std::move(form)});
   if (!names.is_object()) return;
   for (const auto& [text, name] : names.items()) {
-    const auto address = number_from(text, spelling);
+    const auto address = number_from(text, mapping);
     if (address && name.is_string()) traffic.names[*address] = name.get<std::string>();
   }
 }
 
 }  // namespace
 
-void ask_policies(const std::string& socket, const Spelling& spelling,
+void ask_policies(const std::string& socket, const AddressMapping& mapping,
                   const std::vector<ContainerSockets>& here, Traffic& traffic) {
-  if (!add_refused(socket, spelling, traffic.conversations)) return;
-  explain_silence(socket, spelling, traffic.conversations);
+  if (!add_refused(socket, mapping, traffic.conversations)) return;
+  explain_silence(socket, mapping, traffic.conversations);
   settle(traffic.conversations);  // so that names are asked for what will be told
-  add_names(socket, spelling, here, traffic);
+  add_names(socket, mapping, here, traffic);
 }
 
 }  // namespace weft::daemon

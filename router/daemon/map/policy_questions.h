@@ -5,14 +5,14 @@
 
 #include <string>
 
-#include "base/spelling.h"
+#include "base/address_mapping.h"
 #include "router/daemon/map/conversations.h"
 
 namespace weft::daemon {
 
 // Blocks, a second for each question at most. Adds the names of those who talk and of the
 // containers here, and the conversations that were refused.
-void ask_policies(const std::string& socket, const Spelling& spelling,
+void ask_policies(const std::string& socket, const AddressMapping& mapping,
                   const std::vector<ContainerSockets>& here, Traffic& traffic);
 
 }  // namespace weft::daemon

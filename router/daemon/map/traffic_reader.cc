@@ -41,15 +41,15 @@ void read_sockets(ContainerSockets& container) {
 
 // Puts the backend in place of a Service's address, which this host's rules translate.
 void follow_services(std::vector<ContainerSockets>& containers, Cidr range,
-                     const Spelling& spelling) {
+                     const AddressMapping& mapping) {
   auto flows = linux_net::FlowTable::open();
   if (!flows) return;
   std::size_t asked = 0;
   for (ContainerSockets& container : containers) {
     for (linux_net::TcpSocket& socket : container.sockets) {
-      const auto number = spelling.number_of(socket.remote.ip);
+      const auto number = mapping.number_of(socket.remote.ip);
       if (socket.listens || (number && range.contains(*number))) continue;
-      if (!spelling.number_of(socket.local.ip)) continue;
+      if (!mapping.number_of(socket.local.ip)) continue;
       if (++asked > kServicesMax) return;
       const auto server = flows->tcp_server(socket.local, socket.remote);
       if (server) socket.remote = *server;
@@ -68,15 +68,15 @@ std::string namespace_name(const std::string& netns) {
 }  // namespace
 
 Traffic TrafficReader::read() {
-  std::vector<ContainerSockets> now = containers_on(place_.bridge);
+  std::vector<ContainerSockets> now = containers_on(sources_.bridge);
   for (ContainerSockets& container : now)
     read_sockets(container);
-  if (place_.range) follow_services(now, *place_.range, place_.spelling);
+  if (sources_.range) follow_services(now, *sources_.range, sources_.mapping);
   // The map knows the ends of a connection by their numbers.
   for (ContainerSockets& container : now) {
     std::erase_if(container.sockets, [this](const linux_net::TcpSocket& socket) {
-      return !place_.spelling.number_of(socket.local.ip) ||
-             !place_.spelling.number_of(socket.remote.ip);
+      return !sources_.mapping.number_of(socket.local.ip) ||
+             !sources_.mapping.number_of(socket.remote.ip);
     });
   }
   Traffic out{.conversations = compare(before_, now), .names = {}};
@@ -86,7 +86,7 @@ Traffic TrafficReader::read() {
     for (const Ipv4Addr address : container.addresses)
       out.names.emplace(address, name);
   }
-  ask_policies(place_.policy_socket, place_.spelling, now, out);
+  ask_policies(sources_.policy_socket, sources_.mapping, now, out);
   settle(out.conversations);
   before_ = std::move(now);
   ++readings_;

@@ -7,28 +7,28 @@
 #include <string>
 #include <vector>
 
-#include "base/spelling.h"
+#include "base/address_mapping.h"
 #include "router/daemon/map/conversations.h"
 
 namespace weft::daemon {
 
 class TrafficReader {
  public:
-  struct Place {
+  struct Sources {
     std::string bridge;
     std::optional<Cidr>
         range;  // of containers' addresses; elsewhere a Service may hide its backend
     std::string policy_socket;  // weave-npc's
-    Spelling spelling{};
+    AddressMapping mapping{};
   };
-  explicit TrafficReader(Place place) : place_(std::move(place)) {}
+  explicit TrafficReader(Sources sources) : sources_(std::move(sources)) {}
 
   // Blocks. Nothing has a speed at the first reading, for want of another to compare it with.
   Traffic read();
   bool compared() const { return readings_ > 1; }
 
  private:
-  Place place_;
+  Sources sources_;
   std::vector<ContainerSockets> before_;
   std::uint64_t readings_ = 0;
 };

@@ -24,8 +24,11 @@ Duration thread_time() {
 
 }  // namespace
 
-TrafficWatch::TrafficWatch(io::EventLoop& loop, TrafficReader::Place place)
-    : loop_(loop), place_(std::move(place)), helper_(loop), timer_(loop, [this] { on_timer(); }) {}
+TrafficWatch::TrafficWatch(io::EventLoop& loop, TrafficReader::Sources sources)
+    : loop_(loop),
+      sources_(std::move(sources)),
+      helper_(loop),
+      timer_(loop, [this] { on_timer(); }) {}
 
 void TrafficWatch::ask(Answer answer) {
   asked_at_ = loop_.now();
@@ -33,7 +36,7 @@ void TrafficWatch::ask(Answer answer) {
   if (waiting_.size() >= kAskersMax) return answer(latest_.value_or(Traffic{}));
   waiting_.push_back(std::move(answer));
   if (reader_ && !latest_) return;  // the second reading is under way, or the timer brings it
-  if (!reader_) reader_ = std::make_shared<TrafficReader>(place_);
+  if (!reader_) reader_ = std::make_shared<TrafficReader>(sources_);
   read();
 }
 

@@ -20,7 +20,7 @@ class TrafficWatch {
   using Answer = std::function<void(const Traffic&)>;
 
   // `loop` outlives this.
-  TrafficWatch(io::EventLoop& loop, TrafficReader::Place place);
+  TrafficWatch(io::EventLoop& loop, TrafficReader::Sources sources);
   TrafficWatch(const TrafficWatch&) = delete;
   TrafficWatch& operator=(const TrafficWatch&) = delete;
 
@@ -34,7 +34,7 @@ class TrafficWatch {
   void on_read(Duration took, Traffic traffic, bool compared);
 
   io::EventLoop& loop_;
-  TrafficReader::Place place_;
+  TrafficReader::Sources sources_;
   std::shared_ptr<TrafficReader> reader_;  // used by the helper thread alone; none: nobody asks
   std::optional<Traffic> latest_;
   TimePoint fresh_until_, asked_at_;

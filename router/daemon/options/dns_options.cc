@@ -7,7 +7,7 @@
 #include <CLI/CLI.hpp>
 
 #include "base/text.h"
-#include "router/names/domain_name.h"
+#include "router/dns/core/domain_name.h"
 
 namespace weft::daemon {
 namespace {
@@ -44,8 +44,8 @@ std::optional<milliseconds> parse_duration(const std::string& text) {
 }
 
 void take_domain(const std::string& text, DnsOptions& out) {
-  const std::string domain = names::lower_case(names::with_dot(text));
-  if (names::is_domain_name(domain)) {
+  const std::string domain = dns::lower_case(dns::with_dot(text));
+  if (dns::is_domain_name(domain)) {
     out.domain = domain;
   } else {
     out.faults.push_back(

@@ -10,7 +10,7 @@ bool accepts_option(const Options& options, std::string_view name) {
   if (!options.ipam) return false;
   // Hosts of one mesh may differ in these two, so a host keeps what it has chosen.
   if (name == "ipalloc-default-subnet") return options.ipam->default_subnet == options.ipam->range;
-  if (name == "ipalloc-families") return !options.ipam->spelling.prefix();
+  if (name == "ipalloc-families") return !options.ipam->mapping.prefix();
   return name == "ipalloc-range" || name == "ipalloc-range6";
 }
 
@@ -24,8 +24,8 @@ gossip::MeshOptions mesh_options(const Options& options) {
   const IpamOptions& ipam = *options.ipam;
   out["ipalloc-range"] = ipam.range.text();
   if (ipam.default_subnet != ipam.range) out["ipalloc-default-subnet"] = ipam.default_subnet.text();
-  if (const auto& prefix = ipam.spelling.prefix()) out["ipalloc-range6"] = prefix->text();
-  if (!ipam.spelling.has(Family::ipv4)) out["ipalloc-families"] = "ipv6";
+  if (const auto& prefix = ipam.mapping.prefix()) out["ipalloc-range6"] = prefix->text();
+  if (!ipam.mapping.has(Family::ipv4)) out["ipalloc-families"] = "ipv6";
   return out;
 }
 

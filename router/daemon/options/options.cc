@@ -264,10 +264,10 @@ Fault take_subnet(const std::string& flag, const std::string& text, Cidr& into) 
   return std::nullopt;
 }
 
-Fault take_spelling(const GivenTexts& given, int mtu, Spelling& into) {
-  const auto spelling = Spelling::of_options(given.ipalloc_range6, given.ipalloc_families);
-  if (const auto* wrong = std::get_if<std::string>(&spelling)) return *wrong;
-  into = std::get<Spelling>(spelling);
+Fault take_mapping(const GivenTexts& given, int mtu, AddressMapping& into) {
+  const auto mapping = AddressMapping::of_options(given.ipalloc_range6, given.ipalloc_families);
+  if (const auto* wrong = std::get_if<std::string>(&mapping)) return *wrong;
+  into = std::get<AddressMapping>(mapping);
   if (into.has(Family::ipv6) && mtu != 0 && mtu < static_cast<int>(packet::kIpv6MtuMin)) {
     return "--mtu must be at least 1280 with IPv6";
   }
@@ -297,7 +297,7 @@ Fault check_ipam(const GivenTexts& given, Options& options) {
   auto init = ipam::parse_init_mode(given.ipalloc_init);
   if (!init) return "--ipalloc-init '" + given.ipalloc_init + "': " + to_string(init.error());
   ipam.init = *init;
-  if (auto wrong = take_spelling(given, options.mtu, ipam.spelling)) return wrong;
+  if (auto wrong = take_mapping(given, options.mtu, ipam.mapping)) return wrong;
   options.ipam = std::move(ipam);
   return std::nullopt;
 }
@@ -384,6 +384,10 @@ std::variant<Options, EarlyExit> parse_options(const std::vector<std::string>& a
   }
   options.summary = summarise(app, options);
   return options;
+}
+
+std::string local_socket_path(const std::string& db_prefix) {
+  return db_prefix.substr(0, db_prefix.find_last_of('/') + 1) + "weaver.sock";
 }
 
 }  // namespace weft::daemon

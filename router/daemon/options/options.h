@@ -9,10 +9,10 @@
 #include <variant>
 #include <vector>
 
+#include "base/address_mapping.h"
 #include "base/ip_addr.h"
 #include "base/log.h"
 #include "base/peer_name.h"
-#include "base/spelling.h"
 #include "crypto/packet_aead.h"
 #include "crypto/secret.h"
 #include "ipam-crdt/allocator.h"
@@ -25,7 +25,7 @@ struct IpamOptions {
   Cidr range;
   Cidr default_subnet;
   ipam::InitMode init{};
-  Spelling spelling{};
+  AddressMapping mapping{};
 };
 
 enum class CaptureKind { automatic, tap, pcap };
@@ -53,7 +53,7 @@ struct Options {
   DnsOptions dns;
   std::string docker_api = "/var/run/docker.sock";  // read only after `weave setup docker`
   std::vector<IpNet> trusted_subnets;
-  std::string cni_state_dir{releases::kDefaultFolder};
+  std::string cni_state_dir{releases::kDefaultDirectory};
   std::string db_prefix = "/weavedb/weave";
   std::string bridge = "weave";
   bool resume = false;
@@ -98,8 +98,8 @@ std::optional<std::string> peer_fault(const std::string& peer);
 // A sentence for each file with a password that every user of this host can read now.
 std::vector<std::string> open_secrets(const Options& options);
 
-inline Spelling spelling_of(const Options& options) {
-  return options.ipam ? options.ipam->spelling : Spelling();
+inline AddressMapping mapping_of(const Options& options) {
+  return options.ipam ? options.ipam->mapping : AddressMapping();
 }
 
 // The text of --help.
@@ -108,5 +108,8 @@ std::string usage();
 // Returns valid options, or a text and code to exit with.
 std::variant<Options, EarlyExit> parse_options(const std::vector<std::string>& arguments,
                                                const Environment& environment);
+
+// The path of the local API socket, beside the state file.
+std::string local_socket_path(const std::string& db_prefix);
 
 }  // namespace weft::daemon

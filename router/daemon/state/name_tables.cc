@@ -35,11 +35,11 @@ Result<> read_names(sqlite3* db, StoredState& state) {
                        [&](const Statement& row) {
                          const auto address = IpAddr::parse(row.text(2));
                          if (!address) return;
-                         names::Entry entry{.container = row.text(1),
-                                            .origin = state.name.value_or(PeerName()),
-                                            .address = *address,
-                                            .name = row.text(0),
-                                            .version = row.number(3)};
+                         dns::Entry entry{.container = row.text(1),
+                                          .origin = state.name.value_or(PeerName()),
+                                          .address = *address,
+                                          .name = row.text(0),
+                                          .version = row.number(3)};
                          state.names.push_back({std::move(entry), row.text(4)});
                        });
   if (!read) return read;
@@ -67,7 +67,7 @@ Result<> read_names(sqlite3* db, StoredState& state) {
 }
 
 bool put_name(sqlite3* db, const peer::StoreName& stored) {
-  const names::Entry& entry = stored.entry;
+  const dns::Entry& entry = stored.entry;
   if (!run_all(db, {kMakeNames})) return false;
   if (!entry.alive()) {
     Statement erase(db, "DELETE FROM names WHERE name = ?1 AND container = ?2 AND address = ?3");

@@ -5,7 +5,7 @@
 #include <utility>
 
 #include "router/config/file_access.h"
-#include "router/daemon/log.h"
+#include "router/daemon/control/log.h"
 #include "router/daemon/status/format.h"
 
 namespace weft::daemon {

@@ -7,7 +7,7 @@
 #include <string>
 
 #include "router/client/release_queue.h"
-#include "router/daemon/control.h"
+#include "router/daemon/control/control.h"
 
 namespace weft::daemon {
 

@@ -206,7 +206,7 @@ class Store::Core {
     }
     return true;
   }
-  bool apply(const trust::StoreCharter& stored) { return put_charter(handle(), stored); }
+  bool apply(const trust::StoreDocument& stored) { return put_document(handle(), stored); }
   bool apply(const trust::StoreMet& stored) { return put_met(handle(), stored); }
   bool apply(const peer::StoreNicknames& stored) { return put_nicknames(handle(), stored); }
   bool apply(const peer::StoreAddressBook& stored) { return put_address_book(handle(), stored); }

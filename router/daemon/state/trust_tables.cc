@@ -13,17 +13,17 @@ bool copy_exactly(const Bytes& from, Array& to) {
   return true;
 }
 
-Result<> read_charter(sqlite3* db, trust::StoredTrust& out) {
+Result<> read_document(sqlite3* db, trust::StoredTrust& out) {
   Statement row(db, "SELECT charter, given, strikes FROM charter");
   if (!row.step()) {
     if (row.failed()) return row.error();
     return {};
   }
-  trust::StoreCharter stored{.charter = row.blob(0)};
-  auto strikes = trust::parse_strikes(row.blob(2));
-  if (!strikes || !copy_exactly(row.blob(1), stored.given)) return {};
-  stored.strikes = std::move(*strikes);
-  out.charter = std::move(stored);
+  trust::StoreDocument stored{.document = row.blob(0)};
+  auto revocations = trust::parse_revocations(row.blob(2));
+  if (!revocations || !copy_exactly(row.blob(1), stored.given)) return {};
+  stored.revocations = std::move(*revocations);
+  out.document = std::move(stored);
   return {};
 }
 
@@ -31,7 +31,7 @@ Result<> read_earlier(sqlite3* db, trust::StoredTrust& out) {
   Statement row(db, "SELECT digest FROM earlier_secrets ORDER BY place");
   while (row.step()) {
     trust::SecretDigest digest{};
-    if (out.charter && copy_exactly(row.blob(0), digest)) out.charter->earlier.push_back(digest);
+    if (out.document && copy_exactly(row.blob(0), digest)) out.document->earlier.push_back(digest);
   }
   if (row.failed()) return row.error();
   return {};
@@ -43,8 +43,8 @@ Result<> read_traces(sqlite3* db, trust::StoredTrust& out) {
     trust::KnownTrace known;
     trust::SecretDigest digest{};
     if (copy_exactly(row.blob(1), digest)) known.secret = digest;
-    if (out.charter && copy_exactly(row.blob(0), known.trace)) {
-      out.charter->traces.push_back(known);
+    if (out.document && copy_exactly(row.blob(0), known.trace)) {
+      out.document->traces.push_back(known);
     }
   }
   if (row.failed()) return row.error();
@@ -105,23 +105,23 @@ Result<trust::StoredTrust> read_trust(sqlite3* db) {
     if (!exists) return exists.error();
     return *exists ? read(db, out) : Result<>();
   };
-  if (auto done = read_if_there("charter", read_charter); !done) return done.error();
+  if (auto done = read_if_there("charter", read_document); !done) return done.error();
   if (auto done = read_if_there("earlier_secrets", read_earlier); !done) return done.error();
   if (auto done = read_if_there("secret_traces", read_traces); !done) return done.error();
   if (auto done = read_if_there("met", read_met); !done) return done.error();
   return out;
 }
 
-bool put_charter(sqlite3* db, const trust::StoreCharter& stored) {
+bool put_document(sqlite3* db, const trust::StoreDocument& stored) {
   if (!run_all(db, {"CREATE TABLE IF NOT EXISTS charter(charter BLOB, given BLOB, strikes BLOB)",
                     "DELETE FROM charter"})) {
     return false;
   }
-  const Bytes strikes = trust::write(stored.strikes);
+  const Bytes revocations = trust::write(stored.revocations);
   Statement insert(db, "INSERT INTO charter VALUES(?1, ?2, ?3)");
-  insert.bind(1, ByteView(stored.charter))
+  insert.bind(1, ByteView(stored.document))
       .bind(2, ByteView(stored.given))
-      .bind(3, ByteView(strikes));
+      .bind(3, ByteView(revocations));
   insert.step();
   return !insert.failed() && put_earlier(db, stored.earlier) && put_traces(db, stored.traces);
 }

@@ -12,7 +12,7 @@ namespace weft::daemon {
 // Charter, struck keys and hosts met; what is damaged is left out, since others tell it again.
 Result<trust::StoredTrust> read_trust(sqlite3* db);
 // Both return false if a statement failed.
-bool put_charter(sqlite3* db, const trust::StoreCharter& stored);
+bool put_document(sqlite3* db, const trust::StoreDocument& stored);
 bool put_met(sqlite3* db, const trust::StoreMet& stored);
 
 }  // namespace weft::daemon

@@ -9,7 +9,7 @@
 #include "router/daemon/status/format.h"
 #include "router/daemon/status/ipam_format.h"
 #include "router/daemon/status/link_format.h"
-#include "router/names/domain_name.h"
+#include "router/dns/core/domain_name.h"
 
 namespace weft::daemon {
 namespace {
@@ -230,7 +230,7 @@ void add_ipam(const Snapshot& snapshot, std::vector<std::string>& out) {
 // Names of another domain travel and are never found.
 // Hosts without a prefix are as their owners want them.
 void add_other_prefixes(const Snapshot& snapshot, std::vector<std::string>& out) {
-  const auto& ours = snapshot.spelling.prefix();
+  const auto& ours = snapshot.mapping.prefix();
   Kind kind(out, "hosts give pods IPv6 addresses of other prefixes");
   for (const gossip::LinkStatus& link : snapshot.mesh.links) {
     if (!ours || !link.pods6 || link.pods6 == ours) continue;
@@ -245,8 +245,8 @@ void add_dns(const Snapshot& snapshot, std::vector<std::string>& out) {
   out.insert(out.end(), dns.problems.begin(), dns.problems.end());
   if (!dns.serves) return;
   std::map<PeerName, std::string> others;
-  for (const names::Entry& entry : dns.entries) {
-    if (entry.alive() && !names::is_below(names::lower_case(entry.name), dns.domain)) {
+  for (const dns::Entry& entry : dns.entries) {
+    if (entry.alive() && !dns::is_below(dns::lower_case(entry.name), dns.domain)) {
       others.try_emplace(entry.origin, entry.name);
     }
   }
@@ -258,9 +258,9 @@ void add_dns(const Snapshot& snapshot, std::vector<std::string>& out) {
   }
   if (dns.full && dns.ignored != 0) {
     out.push_back(std::to_string(dns.ignored) + " times a name of another host was ignored, for " +
-                  "there are too many: " + std::to_string(names::kEntriesOfOnePeerMax) +
-                  " of one host, " + std::to_string(names::kEntriesMax) + " together, or " +
-                  std::to_string(names::kTextMax >> 20U) + " MiB of names and container ids");
+                  "there are too many: " + std::to_string(dns::kEntriesOfOnePeerMax) +
+                  " of one host, " + std::to_string(dns::kEntriesMax) + " together, or " +
+                  std::to_string(dns::kTextMax >> 20U) + " MiB of names and container ids");
   }
 }
 

@@ -7,7 +7,7 @@
 
 #include "router/daemon/status/format.h"
 #include "router/daemon/status/living_claims.h"
-#include "router/names/marks.h"
+#include "router/dns/core/marks.h"
 
 namespace weft::daemon {
 namespace {
@@ -109,8 +109,8 @@ class Comparison {
     for (const AddressInUse& at : in_.in_use->addresses)
       alive.insert(at.address.addr());
     for (const auto& [ident, addresses] : in_.owned) {
-      if (ident == ipam::kReservedOwner) continue;      // on no interface, or on one elsewhere
-      if (ident.ends_with(names::kOfDocker)) continue;  // a stopped container keeps its --ip
+      if (ident == ipam::kReservedOwner) continue;    // on no interface, or on one elsewhere
+      if (ident.ends_with(dns::kOfDocker)) continue;  // a stopped container keeps its --ip
       for (Cidr address : addresses) {
         if (!in_.range.contains(address.addr()) || alive.contains(address.addr())) continue;
         const std::string holder =

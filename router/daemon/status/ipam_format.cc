@@ -85,9 +85,9 @@ std::string range_text(const ipam::AllocatorStatus& status) {
   return status.universe_text.empty() ? status.universe.text() : status.universe_text;
 }
 
-std::string range6_text(const ipam::AllocatorStatus& status, const Spelling& spelling) {
+std::string range6_text(const ipam::AllocatorStatus& status, const AddressMapping& mapping) {
   const auto range = Cidr::parse(range_text(status));
-  return range && spelling.has(Family::ipv6) ? spelling.in(Family::ipv6, *range).text() : "";
+  return range && mapping.has(Family::ipv6) ? mapping.in(Family::ipv6, *range).text() : "";
 }
 
 }  // namespace weft::daemon

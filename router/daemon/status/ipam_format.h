@@ -5,7 +5,7 @@
 #include <string>
 #include <vector>
 
-#include "base/spelling.h"
+#include "base/address_mapping.h"
 #include "gossip/status.h"
 #include "ipam-crdt/status.h"
 
@@ -40,6 +40,6 @@ std::string ipam_state(const ipam::AllocatorStatus& status);
 // "10.32.0.0/12", even if only the numbers are known.
 std::string range_text(const ipam::AllocatorStatus& status);
 // The same as IPv6, "fd10:32::a20:0/108"; empty: pods have none.
-std::string range6_text(const ipam::AllocatorStatus& status, const Spelling& spelling);
+std::string range6_text(const ipam::AllocatorStatus& status, const AddressMapping& mapping);
 
 }  // namespace weft::daemon

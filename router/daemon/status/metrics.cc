@@ -90,7 +90,7 @@ void add_dns(const Snapshot& snapshot, MetricsText& out) {
   if (!snapshot.dns) return;
   out.gauge("weave_dns_entries", "Number of DNS entries.", living_names(*snapshot.dns));
   if (!snapshot.dns->serves) return;
-  const name_server::Counters& questions = snapshot.dns->questions;
+  const dns::Counters& questions = snapshot.dns->questions;
   out.family("weft_dns_queries_total", "counter", "Questions for names, by who answered.");
   add_counts(out, "result",
              {{"local", questions.local},

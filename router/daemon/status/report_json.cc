@@ -224,17 +224,17 @@ Json route_table(const RouteTableStatus& status) {
 // What is there only where it is in use.
 void add_to_ipam(const Snapshot& snapshot, Json& out) {
   if (snapshot.route_table) out["IPAM"]["RouteTable"] = route_table(*snapshot.route_table);
-  if (!snapshot.ipam || !snapshot.spelling.has(Family::ipv6)) return;
-  out["IPAM"]["Range6"] = range6_text(*snapshot.ipam, snapshot.spelling);
-  out["IPAM"]["Families"] = snapshot.spelling.has(Family::ipv4) ? "both" : "ipv6";
+  if (!snapshot.ipam || !snapshot.mapping.has(Family::ipv6)) return;
+  out["IPAM"]["Range6"] = range6_text(*snapshot.ipam, snapshot.mapping);
+  out["IPAM"]["Families"] = snapshot.mapping.has(Family::ipv4) ? "both" : "ipv6";
 }
 
 Json dns(const DnsStatus& status) {
   Json entries = Json::array();
-  for (const names::Entry& e : status.entries) {
+  for (const dns::Entry& e : status.entries) {
     entries.push_back({{"Hostname", e.name},
                        {"Origin", e.origin.text()},
-                       {"ContainerID", names::without_marks(e.container)},
+                       {"ContainerID", dns::without_marks(e.container)},
                        {"Address", e.address.text()},
                        {"Version", e.version},
                        {"Tombstone", e.tombstone}});

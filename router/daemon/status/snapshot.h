@@ -9,15 +9,15 @@
 #include <string>
 #include <vector>
 
-#include "base/spelling.h"
+#include "base/address_mapping.h"
 #include "gossip/address_book.h"
 #include "gossip/status.h"
 #include "ipam-crdt/status.h"
 #include "router/dataplane/dataplane.h"
 #include "router/dataplane/fastdp/programs/layout.h"
 #include "router/dataplane/swift/worker_link.h"
-#include "router/name_server/server.h"
-#include "router/names/table.h"
+#include "router/dns/core/table.h"
+#include "router/dns/server.h"
 
 namespace weft::daemon {
 
@@ -55,9 +55,9 @@ struct DnsStatus {
   bool serves = false;  // a server is wanted here
   std::vector<std::string> upstream;
   std::uint32_t ttl = 0;
-  std::vector<names::Entry> entries;
+  std::vector<dns::Entry> entries;
   std::uint64_t ignored = 0;  // others' entries beyond our limits
-  name_server::Counters questions;
+  dns::Counters questions;
   std::vector<std::string> problems;  // sentences with the cure
   bool full = false;                  // the table of names is at a limit
   std::vector<std::string> advice{};
@@ -71,7 +71,7 @@ struct DockerStatus {
 };
 
 inline std::size_t living_names(const DnsStatus& dns) {
-  return static_cast<std::size_t>(std::ranges::count_if(dns.entries, &names::Entry::alive));
+  return static_cast<std::size_t>(std::ranges::count_if(dns.entries, &dns::Entry::alive));
 }
 
 struct Snapshot {
@@ -104,7 +104,7 @@ struct Snapshot {
   std::vector<std::string> forwarding_accepted_in;
   std::vector<std::string> forwarding_problems;  // filters where we could not add them
   bool forwarding_off = false;                   // the bridge is exposed, and the host is no router
-  Spelling spelling;                             // of the numbers of `ipam`
+  AddressMapping mapping;                        // of the numbers of `ipam`
   std::vector<std::string> ipv6_problems;        // this host's settings that pods' IPv6 lacks
   std::vector<std::string> range_overlaps;       // the host's routes that overlap the range
   std::vector<std::string> host_problems;        // parts of our setup that are wrong now

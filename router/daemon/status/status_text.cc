@@ -10,7 +10,7 @@
 #include "router/daemon/status/ipam_format.h"
 #include "router/daemon/status/link_format.h"
 #include "router/daemon/status/paths_format.h"
-#include "router/names/domain_name.h"
+#include "router/dns/core/domain_name.h"
 
 namespace weft::daemon {
 namespace {
@@ -180,9 +180,8 @@ std::string status_overview(const Snapshot& snapshot) {
     out += "\n" + labelled("Service", "ipam") + labelled("Status", ipam_state(*snapshot.ipam)) +
            labelled("Range", range_text(*snapshot.ipam)) +
            labelled("DefaultSubnet", snapshot.ipam->default_subnet);
-    if (const std::string range6 = range6_text(*snapshot.ipam, snapshot.spelling);
-        !range6.empty()) {
-      out += labelled("Range6", range6 + (snapshot.spelling.has(Family::ipv4) ? "" : " (no IPv4)"));
+    if (const std::string range6 = range6_text(*snapshot.ipam, snapshot.mapping); !range6.empty()) {
+      out += labelled("Range6", range6 + (snapshot.mapping.has(Family::ipv4) ? "" : " (no IPv4)"));
     }
     out += route_table_line(snapshot);
   }
@@ -260,10 +259,10 @@ namespace {
 std::string dns_rows(const Snapshot& snapshot, const std::map<PeerName, std::string>& labels) {
   if (!snapshot.dns) return "";
   std::string out;
-  for (const names::Entry& entry : snapshot.dns->entries) {
+  for (const dns::Entry& entry : snapshot.dns->entries) {
     if (!entry.alive()) continue;
-    const std::string name = names::without_domain(entry.name, snapshot.dns->domain);
-    const std::string container = names::without_marks(entry.container).substr(0, kContainerWidth);
+    const std::string name = dns::without_domain(entry.name, snapshot.dns->domain);
+    const std::string container = dns::without_marks(entry.container).substr(0, kContainerWidth);
     const auto label = labels.find(entry.origin);
     out += pad_right(printable(name), kNameWidth) + " " +
            pad_right(entry.address.text(), kIpWidth) + " " +

@@ -9,8 +9,8 @@
 
 #include <sys/uio.h>
 
-#include "router/dataplane/swift/core/forwarder.h"
 #include "router/dataplane/swift/core/output.h"
+#include "router/dataplane/swift/core/packets/forwarder.h"
 
 namespace weft::swift {
 

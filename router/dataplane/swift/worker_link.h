@@ -14,7 +14,7 @@
 
 #include "base/endpoint.h"
 #include "router/dataplane/swift/byte_ring.h"
-#include "router/dataplane/swift/core/forwarder.h"
+#include "router/dataplane/swift/core/packets/forwarder.h"
 #include "router/dataplane/swift/doorbell.h"
 #include "router/dataplane/swift/mailbox.h"
 #include "router/dataplane/swift/tap_queue.h"

@@ -5,7 +5,7 @@
 #include <utility>
 
 #include "base/ensure.h"
-#include "router/dataplane/swift/core/sealed_frame.h"
+#include "router/dataplane/swift/core/packets/sealed_frame.h"
 
 namespace weft::swift {
 namespace {

@@ -7,7 +7,7 @@
 
 #include <sys/stat.h>
 
-#include "base/spelling.h"
+#include "base/address_mapping.h"
 #include "base/text.h"
 #include "router/host/linux/addr.h"
 #include "router/host/linux/bridge.h"

@@ -16,7 +16,7 @@ namespace weft::linux_net {
 std::map<unsigned long, std::string> all_namespaces();
 
 struct AddressInUse {
-  Cidr address;           // of IPv6: the number in it (base/spelling.h)
+  Cidr address;           // of IPv6: the number in it (base/address_mapping.h)
   std::string netns;      // path; empty: this one
   std::string interface;  // empty if it is not plugged into the bridge
   bool plugged = false;   // its interface's other end is a port of the bridge here

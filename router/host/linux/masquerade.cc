@@ -11,7 +11,7 @@ namespace {
 bool is_masqueraded(const HostRules& rules) {
   if (std::ranges::none_of(rules.exposed, &ExposedCidr::nat)) return false;
   if (rules.family == Family::ipv4) return true;
-  return IpNet::parse("fc00::/7")->contains(rules.spelling.in(rules.family, Ipv4Addr{}));
+  return IpNet::parse("fc00::/7")->contains(rules.mapping.in(rules.family, Ipv4Addr{}));
 }
 
 // The kernel refuses overlapping intervals; adjacent ones are merged for a smaller set.
@@ -44,7 +44,7 @@ std::string render_host_rules(const HostRules& rules) {
   std::string out = "add table" + table + "\ndelete table" + table + "\nadd table" + table + "\n";
   if (!is_masqueraded(rules)) return out;
   const auto spelt = [&](auto number) {
-    return rules.spelling.in(rules.family, number);
+    return rules.mapping.in(rules.family, number);
   };
   const std::string rule = "add rule" + table + " postrouting ";
   const std::string from = ip + " saddr ", to = ip + " daddr ";

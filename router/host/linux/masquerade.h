@@ -8,7 +8,7 @@
 #include <string>
 #include <vector>
 
-#include "base/spelling.h"
+#include "base/address_mapping.h"
 #include "router/host/linux/nft.h"
 
 namespace weft::linux_net {
@@ -31,7 +31,7 @@ struct HostRules {
   // All of the above are numbers, and spelt in this family. Of IPv6 only unique local addresses
   // (RFC 4193) are masqueraded: global ones are meant to be routed.
   Family family = Family::ipv4;
-  Spelling spelling{};
+  AddressMapping mapping{};
 };
 
 NftFamily nft_family(Family family);

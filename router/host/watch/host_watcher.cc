@@ -50,19 +50,19 @@ void HostWatcher::add(Part part, Entry entry) {
 }
 
 void HostWatcher::on_changes(const linux_net::HostChanges& changes) {
-  for (Upkeep::Id id = 0; id < entries_.size(); ++id) {
+  for (Reconciler::Id id = 0; id < entries_.size(); ++id) {
     if (entries_[id].concerns.overlap(changes)) upkeep_.on_change(loop_.now(), id);
   }
   timer_.arm(upkeep_.next_deadline());
 }
 
 void HostWatcher::look() {
-  for (const Upkeep::Id id : upkeep_.take_due(loop_.now()))
+  for (const Reconciler::Id id : upkeep_.take_due(loop_.now()))
     look_at(id);
   timer_.arm(upkeep_.next_deadline());
 }
 
-void HostWatcher::look_at(Upkeep::Id id) {
+void HostWatcher::look_at(Reconciler::Id id) {
   if (entries_[id].restore) return on_finding(id, entries_[id].restore());
   const bool taken =
       helper_.run([this, id, work = entries_[id].slow_restore]() -> io::HelperThread::Then {
@@ -74,7 +74,7 @@ void HostWatcher::look_at(Upkeep::Id id) {
   if (!taken) on_finding(id, {.put_back = {}, .wrong = {"too much is waiting to be looked at"}});
 }
 
-void HostWatcher::on_finding(Upkeep::Id id, Finding finding) {
+void HostWatcher::on_finding(Reconciler::Id id, Finding finding) {
   for (LogLine& line : upkeep_.on_finding(loop_.now(), id, std::move(finding)))
     log_(std::move(line));
   if (settled_ && upkeep_.settled()) std::exchange(settled_, nullptr)();

@@ -9,7 +9,7 @@
 #include <vector>
 
 #include "router/host/linux/change_monitor.h"
-#include "router/host/watch/core/upkeep.h"
+#include "router/host/watch/core/reconciler.h"
 #include "router/io/helper_thread.h"
 #include "router/io/readable_fd.h"
 
@@ -50,12 +50,12 @@ class HostWatcher {
   void listen(Result<linux_net::ChangeMonitor> monitor);
   void add(Part part, Entry entry);
   void look();
-  void look_at(Upkeep::Id id);
-  void on_finding(Upkeep::Id id, Finding finding);
+  void look_at(Reconciler::Id id);
+  void on_finding(Reconciler::Id id, Finding finding);
 
   io::EventLoop& loop_;
   std::function<void(LogLine)> log_;
-  Upkeep upkeep_;
+  Reconciler upkeep_;
   std::vector<Entry> entries_;  // by Upkeep::Id
   std::vector<std::unique_ptr<Ear>> ears_;
   std::function<void()> settled_;

@@ -20,7 +20,7 @@ namespace weft::io {
 class HttpSession {
  public:
   using Clock = std::chrono::steady_clock;
-  using Place = std::list<std::shared_ptr<HttpSession>>::iterator;
+  using Position = std::list<std::shared_ptr<HttpSession>>::iterator;
 
   HttpSession() = default;
   HttpSession(const HttpSession&) = delete;
@@ -35,7 +35,7 @@ class HttpSession {
   // idleness.
   virtual bool has_input() = 0;
 
-  Place place;  // among the server's sessions
+  Position place;  // among the server's sessions
   Clock::time_point idle_since = Clock::now();
 };
 

@@ -5,8 +5,8 @@
 #include <arpa/inet.h>
 #include <doctest/doctest.h>
 
+#include "base/address_mapping.h"
 #include "base/rng.h"
-#include "base/spelling.h"
 
 using namespace weft;
 
@@ -99,24 +99,24 @@ TEST_CASE("ip prefix: holds addresses of its own family alone") {
 }
 
 TEST_CASE("spelling: a number is spelt behind the prefix, and read back from either spelling") {
-  const Spelling both = *Spelling::both(net_of("fd10:32::/64"));
+  const AddressMapping both = *AddressMapping::both(net_of("fd10:32::/64"));
   const Cidr number = *Cidr::parse("10.32.0.5/12");
   CHECK(both.of(number) == std::vector<IpNet>{number, net_of("fd10:32::a20:5/108")});
   CHECK(numbers_in(both.of(number)) == std::vector{number});
   CHECK(!both.number_of(net_of("fd10:32::1:a20:5/108")));
   CHECK(!both.number_of(net_of("fd10:32::a20:5/64")));
-  CHECK(!Spelling().number_of(net_of("fd10:32::a20:5/108")));
+  CHECK(!AddressMapping().number_of(net_of("fd10:32::a20:5/108")));
 
-  const Spelling alone = *Spelling::ipv6_alone(net_of("fd10:32::/48"));
+  const AddressMapping alone = *AddressMapping::ipv6_alone(net_of("fd10:32::/48"));
   CHECK(alone.of(number) == std::vector{net_of("fd10:32::a20:5/108")});
-  for (const Spelling& spelling : {Spelling(), both, alone})
-    CHECK(Spelling::shown_by(spelling.of(number)) == spelling);
-  CHECK(!Spelling::shown_by({number, net_of("fd10:32::a20:6/108")}));
+  for (const AddressMapping& mapping : {AddressMapping(), both, alone})
+    CHECK(AddressMapping::shown_by(mapping.of(number)) == mapping);
+  CHECK(!AddressMapping::shown_by({number, net_of("fd10:32::a20:6/108")}));
 }
 
 TEST_CASE("spelling: options: a typing error is told with its cure") {
   const auto said = [](const char* range6, const char* families = "") {
-    const auto read = Spelling::of_options(range6, families);
+    const auto read = AddressMapping::of_options(range6, families);
     return std::holds_alternative<std::string>(read) ? std::get<std::string>(read) : "";
   };
   CHECK(said("fd10:32::1/64").ends_with("the subnet it lies in is fd10:32::/64"));
@@ -125,15 +125,16 @@ TEST_CASE("spelling: options: a typing error is told with its cure") {
   CHECK(said("10.0.0.0/8").ends_with("is IPv4: that is --ipalloc-range"));
   CHECK(said("", "both").ends_with("needs --ipalloc-range6"));
   CHECK(said("fd10:32::/64", "6").ends_with("write ipv4, ipv6 or both"));
-  CHECK(std::get<Spelling>(Spelling::of_options(" FD10:32::/64 ", "IPv6")) ==
-        *Spelling::ipv6_alone(net_of("fd10:32::/96")));
-  CHECK(std::get<Spelling>(Spelling::of_options("fd10:32::/64", "ipv4")) == Spelling());
+  CHECK(std::get<AddressMapping>(AddressMapping::of_options(" FD10:32::/64 ", "IPv6")) ==
+        *AddressMapping::ipv6_alone(net_of("fd10:32::/96")));
+  CHECK(std::get<AddressMapping>(AddressMapping::of_options("fd10:32::/64", "ipv4")) ==
+        AddressMapping());
 }
 
 TEST_CASE("spelling: a prefix that pods cannot have is refused") {
   for (const char* text :
        {"fd10:32::1/64", "fd10:32::/97", "ff02::/64", "fe80::/64", "::/64", "10.0.0.0/8"}) {
     CAPTURE(text);
-    CHECK(Spelling::both(net_of(text)).has_error());
+    CHECK(AddressMapping::both(net_of(text)).has_error());
   }
 }

@@ -44,7 +44,7 @@ class Neighbour {
  public:
   Neighbour(Mesh& mesh, const std::string& extensions)
       : mesh_(mesh),
-        id_(*mesh.knock(1, weft::gossip::testing::address_of(7, 999))),
+        id_(*mesh.punch(1, weft::gossip::testing::address_of(7, 999))),
         link_(mesh.now(),
               {.outbound = true,
                .features = {{"PeerNameFlavour", "mac"},
@@ -312,7 +312,7 @@ TEST_CASE("gossip: overlay control: arrives at the other end's overlay as it was
 TEST_CASE("gossip: overlay control: a peer that names no overlays is spoken to without index") {
   Mesh mesh;
   mesh.start(1);
-  auto id = mesh.knock(1, weft::gossip::testing::address_of(7, 999));
+  auto id = mesh.punch(1, weft::gossip::testing::address_of(7, 999));
   Bytes sent;
   Link peer(mesh.now(),
             {.outbound = true,

@@ -239,7 +239,7 @@ class Mesh {
   }
   std::size_t wires() const { return wires_.size(); }
   // Raw access to a host's listener, for hostile clients: what arrives there as from a stranger.
-  std::optional<LinkId> knock(unsigned i, Endpoint from) {
+  std::optional<LinkId> punch(unsigned i, Endpoint from) {
     std::optional<LinkId> id;
     act(i, [&](Node& node, Effects& out) { id = node.on_accept(now_, address_of(i), from, out); });
     return id;
@@ -325,7 +325,7 @@ class Mesh {
     if (auto* met = std::get_if<trust::StoreMet>(&changed.change)) {
       stored.met.insert_or_assign(met->name, met->met);
     } else {
-      stored.charter = std::get<trust::StoreCharter>(changed.change);
+      stored.document = std::get<trust::StoreDocument>(changed.change);
     }
   }
   void carry_out(unsigned i, Joined& joined, Effects&) { host(i).joined.push_back(joined.peer); }

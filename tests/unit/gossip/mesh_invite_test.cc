@@ -23,13 +23,15 @@ const crypto::HostKeyPair& admin() {
   return kPair;
 }
 
-Result<> sign_on(Mesh& mesh, unsigned host, const std::function<void(trust::Charter&)>& change) {
-  auto charter = *mesh.node(host).members().draft();
-  change(charter);
-  trust::sign(charter, admin());
+Result<> sign_on(Mesh& mesh, unsigned host,
+                 const std::function<void(trust::MembershipDocument&)>& change) {
+  auto document = *mesh.node(host).members().draft();
+  change(document);
+  trust::sign(document, admin());
   Result<> taken;
-  mesh.act(host,
-           [&](Node& node, Effects& out) { taken = node.take_charter(mesh.now(), charter, out); });
+  mesh.act(host, [&](Node& node, Effects& out) {
+    taken = node.take_document(mesh.now(), document, out);
+  });
   return taken;
 }
 
@@ -40,17 +42,18 @@ HostOptions member(unsigned host) {
 // As `weave join` leaves a host, and weaver starts it again.
 HostOptions joining(const std::string& token, std::uint64_t key) {
   HostOptions options{.discovery = false, .key = key};
-  options.stored.charter = trust::joining(crypto::Password(token));
+  options.stored.document = trust::joining(crypto::Password(token));
   return options;
 }
 
 // Hosts 1 and 2 with a charter. Host 3 is for the test.
-void start_pair(Mesh& mesh, trust::Door door = trust::Door::weave) {
+void start_pair(Mesh& mesh, trust::JoinPolicy join_policy = trust::JoinPolicy::weave) {
   mesh.start(1, member(1));
   mesh.start(2, member(2), {"10.99.0.1"});
   REQUIRE(mesh.run_until([&] { return mesh.linked(1, 2); }, 5s));
   mesh.run_for(2s);
-  REQUIRE(sign_on(mesh, 1, [&](trust::Charter& charter) { charter.door = door; }));
+  REQUIRE(sign_on(
+      mesh, 1, [&](trust::MembershipDocument& document) { document.join_policy = join_policy; }));
   mesh.run_for(2s);
 }
 
@@ -63,8 +66,8 @@ std::string invite(Mesh& mesh, unsigned host, Duration valid = 10min) {
 }
 
 bool is_member(Mesh& mesh, unsigned host) {
-  const auto& ours = mesh.node(1).members().charter();
-  const auto& theirs = mesh.node(host).members().charter();
+  const auto& ours = mesh.node(1).members().document();
+  const auto& theirs = mesh.node(host).members().document();
   return theirs.number == ours.number && ours.number != 0;
 }
 
@@ -76,7 +79,7 @@ TEST_CASE("invite: who has the token joins, is given the secrets, and comes back
   mesh.start(3, joining(invite(mesh, 1), 3), {"10.99.0.1"});
   REQUIRE(mesh.run_until([&] { return is_member(mesh, 3); }, 3s));
   CHECK(mesh.host(1).joined == std::vector{name_of(3)});
-  CHECK(mesh.node(3).members().charter().secrets.front().reveal().size() ==
+  CHECK(mesh.node(3).members().document().secrets.front().reveal().size() ==
         std::string_view(kPassword).size());
   // With what it has stored it gets in anywhere, and onto the next roll.
   const auto stored = mesh.host(3).stored;
@@ -85,8 +88,8 @@ TEST_CASE("invite: who has the token joins, is given the secrets, and comes back
   again.stored = stored;
   mesh.start(3, again, {"10.99.0.2"});
   CHECK(mesh.run_until([&] { return mesh.linked(2, 3); }, 3s));
-  REQUIRE(sign_on(mesh, 1, [](trust::Charter&) {}));
-  CHECK(mesh.node(1).members().charter().roll.contains(name_of(3)));
+  REQUIRE(sign_on(mesh, 1, [](trust::MembershipDocument&) {}));
+  CHECK(mesh.node(1).members().document().member_list.contains(name_of(3)));
 }
 
 TEST_CASE("invite: a token serves once, for a while, on one host, and until it is withdrawn") {
@@ -126,7 +129,7 @@ TEST_CASE("invite: only one at a time, and only where somebody signs") {
     return done;
   };
   CHECK_FALSE(attempt());
-  REQUIRE(sign_on(mesh, 1, [](trust::Charter&) {}));
+  REQUIRE(sign_on(mesh, 1, [](trust::MembershipDocument&) {}));
   CHECK(attempt());
   CHECK_FALSE(attempt());
   mesh.run_for(1min);
@@ -135,11 +138,11 @@ TEST_CASE("invite: only one at a time, and only where somebody signs") {
 
 TEST_CASE("invite: through a door that is open to the roll alone the newcomer gets onto it") {
   Mesh mesh;
-  start_pair(mesh, trust::Door::invited);
+  start_pair(mesh, trust::JoinPolicy::invited);
   mesh.start(3, joining(invite(mesh, 1), 3), {"10.99.0.1"});
   REQUIRE(mesh.run_until([&] { return !mesh.host(1).joined.empty(); }, 3s));
   CHECK(mesh.node(1).members().newcomers() == std::vector{name_of(3)});
-  REQUIRE(sign_on(mesh, 1, [](trust::Charter&) {}));
+  REQUIRE(sign_on(mesh, 1, [](trust::MembershipDocument&) {}));
   CHECK(mesh.run_until([&] { return is_member(mesh, 3) && is_member(mesh, 2); }, 3s));
   mesh.connect(3, {"10.99.0.2"});
   CHECK(mesh.run_until([&] { return mesh.linked(2, 3); }, 3s));
@@ -152,20 +155,20 @@ TEST_CASE("revoke: neither its key nor any secret that it had lets it in again")
   mesh.start(3, member(3), {"10.99.0.1", "10.99.0.2"});
   REQUIRE(mesh.run_until([&] { return is_member(mesh, 3); }, 3s));
   mesh.run_for(2s);
-  REQUIRE(sign_on(mesh, 1, [](trust::Charter&) {}));
+  REQUIRE(sign_on(mesh, 1, [](trust::MembershipDocument&) {}));
   mesh.run_for(2s);
-  const auto key = mesh.node(1).members().charter().roll.at(name_of(3));
+  const auto key = mesh.node(1).members().document().member_list.at(name_of(3));
   mesh.act(1, [&](Node& node, Effects& out) {
-    CHECK(node.take_strikes(mesh.now(), {trust::strike(key, admin())}, out));
+    CHECK(node.take_revocations(mesh.now(), {trust::revocation(key, admin())}, out));
   });
-  REQUIRE(sign_on(mesh, 1, [](trust::Charter& charter) {
-    CHECK_FALSE(charter.roll.contains(name_of(3)));
-    charter.secrets = {crypto::Password("another")};
+  REQUIRE(sign_on(mesh, 1, [](trust::MembershipDocument& document) {
+    CHECK_FALSE(document.member_list.contains(name_of(3)));
+    document.secrets = {crypto::Password("another")};
   }));
   CHECK(mesh.run_until([&] { return !mesh.linked(1, 3) && !mesh.linked(2, 3); }, 1s));
   mesh.run_for(1min);
   CHECK(mesh.error(3, 1) == kRevoked);
-  CHECK(mesh.node(3).members().charter().secrets.front().reveal().size() != 7);
+  CHECK(mesh.node(3).members().document().secrets.front().reveal().size() != 7);
   // A new key, and all that it ever knew.
   mesh.kill(3);
   mesh.start(3, member(33), {"10.99.0.1", "10.99.0.2"});
@@ -181,17 +184,17 @@ TEST_CASE("revoke: on both sides of a cut: both stay out, and the next charter f
     mesh.start(i, member(i), {"10.99.0.1", "10.99.0.2"});
   REQUIRE(mesh.run_until([&] { return mesh.converged(); }, 15s));
   mesh.run_for(5s);
-  REQUIRE(sign_on(mesh, 1, [](trust::Charter&) {}));
+  REQUIRE(sign_on(mesh, 1, [](trust::MembershipDocument&) {}));
   mesh.run_for(2s);
-  REQUIRE(mesh.node(2).members().charter().roll.size() == 4);
+  REQUIRE(mesh.node(2).members().document().member_list.size() == 4);
   mesh.cut(1, 2);
   const auto revoke = [&](unsigned on, unsigned whom) {
-    const auto key = mesh.node(on).members().charter().roll.at(name_of(whom));
+    const auto key = mesh.node(on).members().document().member_list.at(name_of(whom));
     mesh.act(on, [&](Node& node, Effects& out) {
-      CHECK(node.take_strikes(mesh.now(), {trust::strike(key, admin())}, out));
+      CHECK(node.take_revocations(mesh.now(), {trust::revocation(key, admin())}, out));
     });
-    REQUIRE(sign_on(mesh, on, [&](trust::Charter& charter) {
-      charter.secrets = {crypto::Password("by " + std::to_string(on))};
+    REQUIRE(sign_on(mesh, on, [&](trust::MembershipDocument& document) {
+      document.secrets = {crypto::Password("by " + std::to_string(on))};
     }));
   };
   // Each is connected with one side only.
@@ -210,7 +213,7 @@ TEST_CASE("revoke: on both sides of a cut: both stay out, and the next charter f
     CHECK_FALSE(mesh.linked(on, 4));
     CHECK(mesh.node(on).status(mesh.now()).struck_on_roll.size() == 1);
   }
-  REQUIRE(sign_on(mesh, 1, [](trust::Charter&) {}));
+  REQUIRE(sign_on(mesh, 1, [](trust::MembershipDocument&) {}));
   mesh.run_for(2s);
   CHECK(mesh.node(2).status(mesh.now()).struck_on_roll.empty());
 }

@@ -382,7 +382,7 @@ TEST_CASE("links: garbage: a stranger who talks nonsense is closed and harms nob
   REQUIRE(mesh.run_until([&] { return mesh.converged(); }, 5s));
   Bytes noise(4096);
   for (unsigned attempt = 0; attempt < 200; ++attempt) {
-    auto id = mesh.knock(1, address_of(77, static_cast<std::uint16_t>(attempt + 1)));
+    auto id = mesh.punch(1, address_of(77, static_cast<std::uint16_t>(attempt + 1)));
     if (!id) {
       mesh.run_for(1s);
       continue;
@@ -407,13 +407,13 @@ TEST_CASE("links: garbage: a stranger who talks nonsense is closed and harms nob
 TEST_CASE("links: half open: silence ends in a refusal within the limits") {
   Mesh mesh;
   mesh.start(1);
-  auto id = mesh.knock(1, address_of(77, 1));
+  auto id = mesh.punch(1, address_of(77, 1));
   REQUIRE(id.has_value());
   mesh.run_for(9s);
   CHECK(mesh.error(1, 77).empty());
   mesh.run_for(2s);
   CHECK(mesh.error(1, 77) == "no protocol header within 10 s");
-  id = mesh.knock(1, address_of(78, 1));
+  id = mesh.punch(1, address_of(78, 1));
   mesh.act(1, [&](Node& node, Effects& out) {
     Bytes header;
     Writer(header).bytes(as_bytes("weave")).u8(1).u8(2);
@@ -429,9 +429,9 @@ TEST_CASE("links: flood: who knocks too often from one address keeps nobody else
   mesh.run_for(10s);
   unsigned accepted = 0;
   for (std::uint16_t port = 1; port <= 1000; ++port) {
-    if (mesh.knock(1, address_of(77, port))) ++accepted;
+    if (mesh.punch(1, address_of(77, port))) ++accepted;
     mesh.run_for(1ms);
-    if (port % 100 == 0) CHECK(mesh.knock(1, address_of(78, port)));
+    if (port % 100 == 0) CHECK(mesh.punch(1, address_of(78, port)));
   }
   CHECK(accepted >= 18);
   CHECK(accepted <= 31);

@@ -28,24 +28,26 @@ HostOptions with(const std::string& password, unsigned host, trust::StoredTrust 
   return options;
 }
 
-trust::Charter drafted(Mesh& mesh, unsigned host, const std::vector<std::string>& secrets) {
-  auto charter = *mesh.node(host).members().draft();
-  charter.secrets.clear();
+trust::MembershipDocument drafted(Mesh& mesh, unsigned host,
+                                  const std::vector<std::string>& secrets) {
+  auto document = *mesh.node(host).members().draft();
+  document.secrets.clear();
   for (const auto& secret : secrets)
-    charter.secrets.emplace_back(secret);
-  trust::sign(charter, signer());
-  return charter;
+    document.secrets.emplace_back(secret);
+  trust::sign(document, signer());
+  return document;
 }
 
-Result<> hand_over(Mesh& mesh, unsigned host, const trust::Charter& charter) {
+Result<> hand_over(Mesh& mesh, unsigned host, const trust::MembershipDocument& document) {
   Result<> taken;
-  mesh.act(host,
-           [&](Node& node, Effects& out) { taken = node.take_charter(mesh.now(), charter, out); });
+  mesh.act(host, [&](Node& node, Effects& out) {
+    taken = node.take_document(mesh.now(), document, out);
+  });
   return taken;
 }
 
 std::uint64_t number_at(Mesh& mesh, unsigned host) {
-  return mesh.node(host).members().charter().number;
+  return mesh.node(host).members().document().number;
 }
 
 // Hosts 1 to n in a line; the password has been changed from "old" to "new", unless it is only one.
@@ -103,7 +105,7 @@ TEST_CASE("past: a host whose weaver did not know of traces asks for them, and p
   for (const unsigned host : {4U, 3U}) {
     auto stored = mesh.host(host).stored;
     mesh.kill(host);
-    stored.charter->traces.clear();
+    stored.document->traces.clear();
     mesh.start(host, with("new", host, stored), {"10.99.0." + std::to_string(host - 1)});
   }
   mesh.run_for(10min);

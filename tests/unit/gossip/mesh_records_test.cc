@@ -49,7 +49,7 @@ class Member {
                                     .overlays = {"sleeve"},
                                     .delta = true,
                                     .signatures = true});
-    id_ = *mesh.knock(at, address_of(99, 5'000));
+    id_ = *mesh.punch(at, address_of(99, 5'000));
     Bytes hello;
     link_.emplace(mesh.now(), std::move(options), hello);
     tell(hello);
@@ -85,13 +85,13 @@ class Member {
   std::optional<Link> link_;
 };
 
-void close_door(Mesh& mesh, trust::Door door) {
+void require_invitations(Mesh& mesh, trust::JoinPolicy join_policy) {
   static const auto kAdmin = crypto::HostKeyPair::from_seed({});
-  auto charter = *mesh.node(1).members().draft();
-  charter.door = door;
-  trust::sign(charter, kAdmin);
+  auto document = *mesh.node(1).members().draft();
+  document.join_policy = join_policy;
+  trust::sign(document, kAdmin);
   mesh.act(1, [&](Node& node, Effects& out) {
-    REQUIRE(node.take_charter(mesh.now(), std::move(charter), out));
+    REQUIRE(node.take_document(mesh.now(), std::move(document), out));
   });
 }
 
@@ -160,7 +160,7 @@ TEST_CASE("records: a signature holds for all that the record says") {
 TEST_CASE("records: with the door closed a member cannot speak for another host") {
   Mesh mesh;
   start_pair(mesh);
-  close_door(mesh, trust::Door::secret);
+  require_invitations(mesh, trust::JoinPolicy::secret);
   const auto refused = [&](const auto& vouch) {
     mesh.run_for(61s);  // or it would not be told again
     const auto before = known_h2(mesh);
@@ -196,7 +196,7 @@ TEST_CASE("records: with the door closed a member cannot speak for another host"
 TEST_CASE("records: with the door closed nobody but a host itself may bring its unsigned record") {
   Mesh mesh;
   start_pair(mesh);
-  close_door(mesh, trust::Door::secret);
+  require_invitations(mesh, trust::JoinPolicy::secret);
   mesh.run_for(5s);
   // A host that nobody has heard of, so nothing says that it signs.
   PeerRecord unknown{.name = name_of(7), .nickname = "h7", .uid = PeerUid{7}, .version = 5};
@@ -211,13 +211,13 @@ TEST_CASE("records: with the door closed nobody but a host itself may bring its 
 }
 
 TEST_CASE("records: a host that comes back with another key outbids what its old one has signed") {
-  for (const auto door : {trust::Door::weave, trust::Door::secret}) {
+  for (const auto join_policy : {trust::JoinPolicy::weave, trust::JoinPolicy::secret}) {
     Mesh mesh;
     mesh.start(1, {.password = "p", .discovery = false});
     for (unsigned i = 2; i <= 4; ++i)
       mesh.start(i, {.password = "p", .discovery = false}, {address_of(i - 1).ip.text()});
     REQUIRE(mesh.run_until([&] { return mesh.converged(); }, 30s));
-    close_door(mesh, door);
+    require_invitations(mesh, join_policy);
     // Host 5 is on nobody's roll. Its record reaches a high version.
     mesh.start(5, {.password = "p", .discovery = false}, {"10.99.0.4"});
     for (int i = 0; i < 6; ++i) {

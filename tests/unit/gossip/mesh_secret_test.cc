@@ -29,25 +29,26 @@ HostOptions with_old(unsigned host) {
 
 // As `weave secret change` and `finish` do it.
 Result<> sign_on(Mesh& mesh, unsigned host, const std::vector<std::string>& secrets) {
-  auto charter = *mesh.node(host).members().draft();
-  charter.secrets.clear();
+  auto document = *mesh.node(host).members().draft();
+  document.secrets.clear();
   for (const auto& secret : secrets)
-    charter.secrets.emplace_back(secret);
-  trust::sign(charter, admin());
+    document.secrets.emplace_back(secret);
+  trust::sign(document, admin());
   Result<> taken;
-  mesh.act(host,
-           [&](Node& node, Effects& out) { taken = node.take_charter(mesh.now(), charter, out); });
+  mesh.act(host, [&](Node& node, Effects& out) {
+    taken = node.take_document(mesh.now(), document, out);
+  });
   return taken;
 }
 
-std::uint64_t charter_at(Mesh& mesh, unsigned host) {
-  return mesh.node(host).members().charter().number;
+std::uint64_t document_at(Mesh& mesh, unsigned host) {
+  return mesh.node(host).members().document().number;
 }
 
 bool all_hold(Mesh& mesh, unsigned hosts, std::uint64_t number) {
   for (unsigned i = 1; i <= hosts; ++i) {
     const auto status = mesh.node(i).secret_status();
-    if (charter_at(mesh, i) != number || status.hosts != hosts || status.holders != hosts) {
+    if (document_at(mesh, i) != number || status.hosts != hosts || status.holders != hosts) {
       return false;
     }
   }
@@ -83,7 +84,7 @@ TEST_CASE("secret: change: a line of hosts has it within seconds, and no link en
     CHECK(mesh.run_until([&] { return all_hold(mesh, 5, 2); }, 3s));
     mesh.run_for(60s);
     CHECK(lost_links(mesh, 5) == 0);
-    CHECK(mesh.node(3).members().charter().roll.size() == 5);
+    CHECK(mesh.node(3).members().document().member_list.size() == 5);
   }
 }
 
@@ -101,7 +102,7 @@ TEST_CASE("secret: away: a host comes back by its key and is given the new one")
   options.stored = stored;
   mesh.start(3, options, {"10.99.0.2"});
   CHECK(mesh.run_until([&] { return all_hold(mesh, 3, 2); }, 5s));
-  CHECK(mesh.node(2).status(mesh.now()).links.back().trust == LinkTrust::roll);
+  CHECK(mesh.node(2).status(mesh.now()).links.back().trust == LinkTrust::member_list);
   // With another password file it begins anew, and what was given does not count.
   const auto later = mesh.host(3).stored;
   mesh.kill(3);
@@ -112,7 +113,7 @@ TEST_CASE("secret: away: a host comes back by its key and is given the new one")
   mesh.run_for(5s);
   CHECK_FALSE(mesh.linked(3, 2));
   CHECK(mesh.error(3, 2) == kNoCommonSecret);
-  CHECK(charter_at(mesh, 3) == 0);
+  CHECK(document_at(mesh, 3) == 0);
   CHECK(mesh.node(3).members().draft()->number == 3);
 }
 
@@ -143,7 +144,7 @@ TEST_CASE("secret: a leaked one: who comes in by it is not given the new one, an
   mesh.start(3, with_old(3), {"10.99.0.2"});
   CHECK(mesh.run_until([&] { return mesh.linked(3, 2); }, 2s));
   mesh.run_for(60s);
-  CHECK(charter_at(mesh, 3) == 0);
+  CHECK(document_at(mesh, 3) == 0);
   CHECK(mesh.node(1).secret_status().behind == std::vector{name_of(3)});
   REQUIRE(sign_on(mesh, 1, {"new"}));
   mesh.run_for(1s);
@@ -161,11 +162,11 @@ TEST_CASE("secret: a split: the side that had not heard is given the newest when
   REQUIRE(sign_on(mesh, 1, {"new", "old"}));
   mesh.run_for(2min);  // both ends give the link up
   CHECK_FALSE(mesh.linked(2, 3));
-  CHECK(charter_at(mesh, 4) == 0);
+  CHECK(document_at(mesh, 4) == 0);
   REQUIRE(sign_on(mesh, 1, {"new"}));
   mesh.heal(2, 3);
   REQUIRE(mesh.run_until([&] { return mesh.linked(2, 3); }, 10min));
-  CHECK(mesh.run_until([&] { return charter_at(mesh, 3) == 2 && charter_at(mesh, 4) == 2; }, 5s));
+  CHECK(mesh.run_until([&] { return document_at(mesh, 3) == 2 && document_at(mesh, 4) == 2; }, 5s));
   // Whom a host compares with, to know of all that they have it, is up to chance.
   CHECK(mesh.run_until([&] { return all_hold(mesh, 4, 2); }, 5min));
 }
@@ -174,12 +175,12 @@ TEST_CASE("secret: another admin key: its charter is refused") {
   Mesh mesh;
   start_line(mesh, 2);
   REQUIRE(sign_on(mesh, 1, {"new", "old"}));
-  auto charter = *mesh.node(1).members().draft();
-  trust::sign(charter, crypto::HostKeyPair::generate(mesh.rng()));
+  auto document = *mesh.node(1).members().draft();
+  trust::sign(document, crypto::HostKeyPair::generate(mesh.rng()));
   mesh.act(1, [&](Node& node, Effects& out) {
-    CHECK(node.take_charter(mesh.now(), charter, out).error().code == Errc::refused);
+    CHECK(node.take_document(mesh.now(), document, out).error().code == Errc::refused);
   });
-  CHECK(charter_at(mesh, 1) == 1);
+  CHECK(document_at(mesh, 1) == 1);
 }
 
 TEST_CASE("secret: revoked: its links end on both sides, and it reads why") {
@@ -187,9 +188,9 @@ TEST_CASE("secret: revoked: its links end on both sides, and it reads why") {
   start_line(mesh, 3);
   REQUIRE(sign_on(mesh, 1, {"new"}));
   REQUIRE(mesh.run_until([&] { return all_hold(mesh, 3, 1); }, 3s));
-  const auto key = mesh.node(2).members().charter().roll.at(name_of(3));
+  const auto key = mesh.node(2).members().document().member_list.at(name_of(3));
   mesh.act(1, [&](Node& node, Effects& out) {
-    CHECK(node.take_strikes(mesh.now(), {trust::strike(key, admin())}, out));
+    CHECK(node.take_revocations(mesh.now(), {trust::revocation(key, admin())}, out));
   });
   CHECK(mesh.run_until([&] { return !mesh.linked(2, 3) && !mesh.linked(3, 2); }, 1s));
   CHECK(mesh.error(3, 2) == "this host was revoked");
@@ -198,14 +199,14 @@ TEST_CASE("secret: revoked: its links end on both sides, and it reads why") {
 }
 
 TEST_CASE("secret: a cluster's password that counts in two forms is one secret") {
-  for (const auto door : {trust::Door::weave, trust::Door::secret}) {
+  for (const auto join_policy : {trust::JoinPolicy::weave, trust::JoinPolicy::secret}) {
     Mesh mesh;
     mesh.start(1, with_old(1));
-    trust::Charter charter{.door = door};
+    trust::MembershipDocument document{.join_policy = join_policy};
     for (const auto* form : {"new", "new\n", "old"})
-      charter.secrets.emplace_back(form);
+      document.secrets.emplace_back(form);
     mesh.act(1, [&](Node& node, Effects& out) {
-      node.follow_cluster(mesh.now(), std::move(charter), 2, out);
+      node.follow_cluster(mesh.now(), std::move(document), 2, out);
     });
     CHECK(mesh.node(1).secret_status().secrets == 2);
   }
@@ -214,24 +215,24 @@ TEST_CASE("secret: a cluster's password that counts in two forms is one secret")
 TEST_CASE("secret: a cluster's door that was opened again is open after a restart, too") {
   Mesh mesh;
   mesh.start(1, with_old(1));
-  const auto follow = [&](trust::Door door) {
-    trust::Charter charter{.door = door};
-    charter.secrets.emplace_back("old");
+  const auto follow = [&](trust::JoinPolicy join_policy) {
+    trust::MembershipDocument document{.join_policy = join_policy};
+    document.secrets.emplace_back("old");
     mesh.act(1, [&](Node& node, Effects& out) {
-      node.follow_cluster(mesh.now(), std::move(charter), 1, out);
+      node.follow_cluster(mesh.now(), std::move(document), 1, out);
     });
   };
-  const auto door_after_restart = [&] {
+  const auto join_policy_after_restart = [&] {
     auto options = with_old(1);
     options.stored = mesh.host(1).stored;
     mesh.kill(1);
     mesh.start(1, options);
-    return mesh.node(1).secret_status().door;
+    return mesh.node(1).secret_status().join_policy;
   };
-  follow(trust::Door::invited);
-  CHECK(door_after_restart() == trust::Door::invited);
-  follow(trust::Door::weave);
-  CHECK(door_after_restart() == trust::Door::weave);
+  follow(trust::JoinPolicy::invited);
+  CHECK(join_policy_after_restart() == trust::JoinPolicy::invited);
+  follow(trust::JoinPolicy::weave);
+  CHECK(join_policy_after_restart() == trust::JoinPolicy::weave);
 }
 
 TEST_CASE("secret: halves that meet know of each host what it has, in whichever way they compare") {

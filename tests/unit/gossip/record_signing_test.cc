@@ -5,7 +5,7 @@
 #include <doctest/doctest.h>
 
 #include "gossip/signed_record.h"
-#include "tests/unit/trust/hosts.h"
+#include "tests/unit/gossip/trust/hosts.h"
 
 using namespace weft;
 using namespace weft::gossip;
@@ -20,7 +20,7 @@ namespace {
 // Host 1, whose neighbour 2 brings records of others.
 class Host {
  public:
-  explicit Host(trust::Door door = trust::Door::secret)
+  explicit Host(trust::JoinPolicy join_policy = trust::JoinPolicy::secret)
       : key_(key_of(1)),
         topology_({.name = name_of(1), .uid = PeerUid{1}, .signer = Signer{key_.public_key()}}),
         routes_(name_of(1)),
@@ -31,10 +31,10 @@ class Host {
         now,
         {.link = LinkId{2},
          .who = {.name = name_of(2), .key = key_of(2).public_key(), .secret = digest("first")}});
-    auto charter = *trust_.members().draft();
-    charter.door = door;
-    trust::sign(charter, admin());
-    REQUIRE(trust_.take_charter(std::move(charter)));
+    auto document = *trust_.members().draft();
+    document.join_policy = join_policy;
+    trust::sign(document, admin());
+    REQUIRE(trust_.take_document(std::move(document)));
   }
 
   RecordSigning* operator->() { return &signing_; }
@@ -98,7 +98,7 @@ TEST_CASE("record signing: door closed: that there is a host of some name may be
 }
 
 TEST_CASE("record signing: door open: what is not vouched for counts as unsigned") {
-  Host host(trust::Door::weave);
+  Host host(trust::JoinPolicy::weave);
   CHECK(host.hear(record_of(3)).size() == 1);
   const auto left = host.hear(signed_by(3, record_of(2)));
   REQUIRE(left.size() == 1);

@@ -7,7 +7,7 @@
 #include <doctest/doctest.h>
 
 #include "gossip/summary.h"
-#include "tests/unit/trust/hosts.h"
+#include "tests/unit/gossip/trust/hosts.h"
 
 using namespace weft;
 using namespace weft::gossip;

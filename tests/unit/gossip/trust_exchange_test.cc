@@ -7,7 +7,7 @@
 
 #include <doctest/doctest.h>
 
-#include "tests/unit/trust/hosts.h"
+#include "tests/unit/gossip/trust/hosts.h"
 
 using namespace weft;
 using namespace weft::gossip;
@@ -72,12 +72,12 @@ class Host {
     return orders();
   }
   Result<> sign(const std::vector<std::string>& secrets) {
-    auto charter = *exchange_.members().draft();
-    charter.secrets.clear();
+    auto document = *exchange_.members().draft();
+    document.secrets.clear();
     for (const auto& secret : secrets)
-      charter.secrets.emplace_back(secret);
-    trust::sign(charter, admin());
-    return exchange_.take_charter(std::move(charter));
+      document.secrets.emplace_back(secret);
+    trust::sign(document, admin());
+    return exchange_.take_document(std::move(document));
   }
 
   TimePoint now = kStart;
@@ -178,12 +178,12 @@ TEST_CASE("trust exchange: strikes go on once, to all neighbours but the struck"
     host.meet(peer_of(other));
   REQUIRE(host.sign({"first"}));
   (void)host.orders();
-  const trust::Strikes strikes{trust::strike(key_of(3).public_key(), admin())};
-  const auto orders = host.hear(2, strikes);
+  const trust::Revocations revocations{trust::revocation(key_of(3).public_key(), admin())};
+  const auto orders = host.hear(2, revocations);
   CHECK(told<trust::Refused>(orders) == Hosts{3});
   CHECK(ended(orders) == Hosts{3});
-  CHECK(told<trust::Strikes>(orders) == Hosts{2, 4});
-  CHECK(host.hear(4, strikes).empty());
+  CHECK(told<trust::Revocations>(orders) == Hosts{2, 4});
+  CHECK(host.hear(4, revocations).empty());
 }
 
 TEST_CASE("trust exchange: a greater charter is asked for at once, and then less and less often") {
@@ -211,10 +211,10 @@ TEST_CASE("trust exchange: the charter is given to hosts that have proved the ne
   host.meet(peer_of(3, "first"));
   host.meet(peer_of(4, "second"));
   (void)host.orders();
-  const trust::Wanted wanted{trust::Wanted::What::charter};
-  CHECK(told<trust::Charter>(host.hear(2, wanted)) == Hosts{2});
+  const trust::Wanted wanted{trust::Wanted::What::document};
+  CHECK(told<trust::MembershipDocument>(host.hear(2, wanted)) == Hosts{2});
   CHECK(host.hear(3, wanted).empty());
-  CHECK(told<trust::Charter>(host.hear(4, wanted)) == Hosts{4});
+  CHECK(told<trust::MembershipDocument>(host.hear(4, wanted)) == Hosts{4});
 }
 
 TEST_CASE("trust exchange: statements are passed on together, a newcomer's a little later") {

@@ -1,10 +1,10 @@
 # The control machine of a tunnel: keys, probes, paths.
-swift_tunnel_sources = ['key_exchange.cc', 'key_schedule.cc', 'meeting.cc', 'mtu_search.cc',
-  'own_addresses.cc', 'pair.cc', 'pairs.cc', 'path.cc', 'port_check.cc', 'tunnel.cc', 'tunnel_wire.cc']
+swift_tunnel_sources = ['tunnel/key_exchange.cc', 'tunnel/key_schedule.cc', 'nat/hole_punch.cc', 'tunnel/mtu_search.cc',
+  'nat/own_addresses.cc', 'nat/pair.cc', 'nat/pairs.cc', 'tunnel/path.cc', 'tunnel/port_check.cc', 'tunnel/tunnel.cc', 'tunnel_wire.cc']
 # The packet path of a worker.
-swift_path_sources = ['candidates.cc', 'channel.cc', 'channel_table.cc', 'coalesce.cc', 'epoch.cc', 'flow_headers.cc',
-  'forwarder.cc', 'output.cc', 'reassembly.cc', 'receiving.cc', 'replay_window.cc',
-  'sealed_frame.cc', 'segment.cc', 'sending.cc', 'train_builder.cc', 'vnet_header.cc', 'wire.cc']
+swift_path_sources = ['candidates.cc', 'packets/channel.cc', 'packets/channel_table.cc', 'packets/coalesce.cc', 'packets/epoch.cc', 'packets/flow_headers.cc',
+  'packets/forwarder.cc', 'output.cc', 'packets/reassembly.cc', 'packets/receiving.cc', 'packets/replay_window.cc',
+  'packets/sealed_frame.cc', 'packets/segment.cc', 'packets/sending.cc', 'packets/train_builder.cc', 'vnet_header.cc', 'wire.cc']
 swift_core_lib = static_library('weft_swift_core', swift_path_sources + swift_tunnel_sources,
   include_directories: root_inc,
   # The packet path's small functions are inlined only within one unit, and only if no other library

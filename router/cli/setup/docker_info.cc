@@ -1,0 +1,83 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "router/cli/setup/docker_info.h"
+
+#include "base/text.h"
+#include "router/cli/weaver_options.h"
+#include "router/config/settings.h"
+#include "router/config/text_file.h"
+
+namespace weft::cli {
+
+namespace {
+
+using nlohmann::json;
+
+constexpr unsigned kNoSuchPath = 404;
+
+std::vector<std::string> blank_separated(const std::string& text) {
+  std::vector<std::string> out;
+  for (const std::string_view word : split(text, ' '))
+    if (!word.empty()) out.emplace_back(word);
+  return out;
+}
+
+}  // namespace
+
+Answer<DockerInfo> parse_docker_info(const Answer<std::string>& answer) {
+  if (const auto* complaint = std::get_if<Complaint>(&answer)) {
+    if (complaint->status != kNoSuchPath) return *complaint;
+    return Complaint{"this weaver gives out no addresses (--ipalloc-range), or is too old",
+                     kNoSuchPath};
+  }
+  const json body = json::parse(std::get<std::string>(answer), nullptr, false);
+  const auto subnet = Cidr::parse(body.is_object() ? body.value("subnet", "") : "");
+  if (!subnet) return Complaint{"the daemon's reply makes no sense"};
+  DockerInfo out{.api = body.value("api", ""),
+                 .plugin = body.value("plugin", ""),
+                 .bridge = body.value("bridge", ""),
+                 .gateway = body.value("gateway", ""),
+                 .block = body.value("block", ""),
+                 .mtu = body.value("mtu", 0),
+                 .subnet = *subnet,
+                 .servers = blank_separated(body.value("servers", "")),
+                 .search = blank_separated(body.value("search", "")),
+                 .options = blank_separated(body.value("options", ""))};
+  return out;
+}
+
+Answer<DockerInfo> docker_info(const Api& api) {
+  return parse_docker_info(api.ask({.method = "GET", .target = "/docker", .form = {}}));
+}
+
+std::string bridge_of(const json& network) {
+  if (!network.is_object() || network.value("Driver", "") != "bridge") return "";
+  const auto options = network.find("Options");
+  if (options == network.end() || !options->is_object()) return "";
+  return options->value(std::string(kDockerBridgeOption), "");
+}
+
+std::string block_of(const json& network) {
+  const json::json_pointer info("/IPAM/Config/0/IPRange");
+  if (!network.contains(info) || !network[info].is_string()) return "";
+  return network[info].get<std::string>();
+}
+
+std::variant<DockerFile, std::string> read_docker_file() {
+  DockerFile out{
+      .path = std::string(docker_files::kConfiguration),
+      .arguments = docker_files::dockerd_arguments().value_or(std::vector<std::string>()),
+      .text = {}};
+  if (auto other = flag_value(out.arguments, "--config-file")) out.path = std::move(*other);
+  const auto bytes = config::read_file(out.path, config::kSettingsFileMax);
+  if (!bytes && bytes.error().code != Errc::not_found) {
+    return out.path + ": " + to_string(bytes.error());
+  }
+  auto parsed = config::JsonText::parse(bytes ? *bytes : "");
+  if (const auto* wrong = std::get_if<std::string>(&parsed)) {
+    return out.path + ", " + *wrong + "; Docker cannot read it either: mend that first";
+  }
+  out.text = std::get<config::JsonText>(std::move(parsed));
+  return out;
+}
+
+}  // namespace weft::cli

@@ -1,0 +1,188 @@
+// SPDX-License-Identifier: Apache-2.0
+// `weave setup docker --remove`: takes back what docker_setup.cc does, in the opposite order. The
+// addresses come last, for containers may have them until then.
+#include <filesystem>
+
+#include "base/json/dump.h"
+#include "base/text.h"
+#include "router/cli/setup/docker_config.h"
+#include "router/cli/setup/docker_info.h"
+#include "router/cli/setup/docker_setup.h"
+#include "router/cli/setup/runtime_setup.h"
+#include "router/host/process/child.h"
+
+namespace weft::cli {
+
+namespace {
+
+namespace fs = std::filesystem;
+using nlohmann::json;
+
+constexpr unsigned kGone = 404;
+
+// Who is on a network, as `docker network disconnect` wants it.
+std::string containers_of(const json& network) {
+  std::vector<std::string> out;
+  const auto containers = network.find("Containers");
+  if (containers == network.end()) return "";
+  for (const json& container : *containers)
+    if (container.is_object()) out.push_back(container.value("Name", "?"));
+  return join(out, ", ");
+}
+
+// Without a Docker that could answer, nobody has the addresses.
+bool docker_is_installed() {
+  std::vector<std::string> folders = process::path_folders();
+  folders.insert(folders.end(), {"/usr/sbin", "/usr/bin", "/usr/local/bin", "/snap/bin"});
+  return process::find_program(folders, "dockerd") ||
+         process::find_program(folders, "docker.dockerd") || docker_files::dockerd_arguments();
+}
+
+class DockerRemoval {
+ public:
+  DockerRemoval(const Context& context, bool print, DockerInfo info, DockerFile file)
+      : context_(context),
+        print_(print),
+        api_(context),
+        info_(std::move(info)),
+        docker_(info_.api),
+        file_(std::move(file)) {}
+
+  ExitCode run() {
+    std::string wrong;
+    for (const auto step : {&DockerRemoval::remove_network, &DockerRemoval::clean_file,
+                            &DockerRemoval::remove_files, &DockerRemoval::release}) {
+      if (wrong.empty()) wrong = (this->*step)();
+    }
+    if (!wrong.empty()) return context_.fail(wrong);
+    if (context_.json) context_.out << dump_json(json{{"changes", changes_}}, 4) << "\n";
+    return ExitCode::done;
+  }
+
+ private:
+  // Says what is done, or would be. False: it is not to be done.
+  bool begins(const std::string& plan, const std::string& deed, const std::string& what) {
+    changes_.push_back((print_ ? "would " + plan : deed) + " " + what);
+    if (!context_.json) context_.out << changes_.back() << "\n";
+    return !print_;
+  }
+  std::string remove_network();
+  std::string clean_file();
+  std::string remove_files();
+  std::string release();
+
+  const Context& context_;
+  bool print_;
+  Api api_;
+  DockerInfo info_;
+  DockerClient docker_;
+  DockerFile file_;
+  std::vector<std::string> changes_;
+};
+
+std::string DockerRemoval::remove_network() {
+  // With --default there is no network of that name, and Docker may be down because of that
+  // setting.
+  if (has_bridge(file_.text.values(), info_.bridge)) return "";
+  const std::string target = "/networks/" + std::string(kDockerNetwork);
+  const auto answer = docker_.ask("GET", target);
+  if (const auto* complaint = std::get_if<Complaint>(&answer)) {
+    if (complaint->status == kGone || !docker_is_installed()) return "";
+    return complaint->text + "; start it, for it has to forget its network";
+  }
+  const json& network = std::get<json>(answer);
+  if (bridge_of(network) != info_.bridge) return "";  // another's
+  if (const std::string who = containers_of(network); !who.empty()) {
+    return "containers are on Docker's network weave: " + who +
+           "; end them, or take each off it: docker network disconnect -f weave NAME";
+  }
+  if (!begins("remove", "removed", "Docker's network weave")) return "";
+  const auto removed = docker_.ask("DELETE", target);
+  const auto* complaint = std::get_if<Complaint>(&removed);
+  return complaint == nullptr ? "" : complaint->text;
+}
+
+std::string DockerRemoval::clean_file() {
+  const std::string before = file_.text.bytes();
+  std::vector<std::string> servers = info_.servers;
+  servers.push_back(info_.gateway);  // weaver may have lost what it knew
+  take_out(file_.text, {.servers = servers, .search = info_.search, .options = info_.options},
+           info_.bridge, info_.mtu);
+  if (file_.text.bytes() == before) return "";
+  if (!begins("take our settings out of", "took our settings out of", file_.path)) return "";
+  if (std::string wrong = write_file(file_.path, file_.text.bytes()); !wrong.empty()) return wrong;
+  if (!context_.json) {
+    context_.out << "Docker reads its settings when it starts: systemctl restart docker\n";
+  }
+  return "";
+}
+
+std::string DockerRemoval::remove_files() {
+  std::vector<std::string> ours{std::string(kDockerUnitFile)};
+  for (const char* path : docker_files::kPluginSpecs) {
+    // Weaver's state may have moved since.
+    const std::string text = text_of_file(path);
+    if (text.starts_with("unix://") && text.ends_with("/weaver.sock\n")) ours.emplace_back(path);
+  }
+  for (const std::string& path : ours) {
+    std::error_code error;
+    if (!fs::exists(path, error) || !begins("remove", "removed", path)) continue;
+    fs::remove(path, error);
+    if (error) return path + ": " + error.message();
+  }
+  return "";
+}
+
+std::string DockerRemoval::release() {
+  const auto own = docker_.ask("GET", "/networks/bridge");
+  if (const auto* silent = std::get_if<Complaint>(&own);
+      silent != nullptr && silent->status != kGone && !info_.block.empty() &&
+      docker_is_installed()) {
+    return silent->text +
+           "; start it, then run this again: it may have containers with addresses of " +
+           info_.block;
+  }
+  if (const auto* network = std::get_if<json>(&own);
+      network != nullptr && bridge_of(*network) == info_.bridge) {
+    return "Docker's containers have addresses of " + info_.block +
+           " until it starts anew: systemctl restart docker, then run this again";
+  }
+  const std::string what = "the addresses of " + info_.block;
+  // Without a block weaver may still be waiting to learn it from Docker.
+  if (info_.block.empty() ? print_ : !begins("release", "released", what)) return "";
+  const auto released = api_.ask({.method = "DELETE", .target = "/docker", .form = {}});
+  if (const auto* complaint = std::get_if<Complaint>(&released)) return complaint->text;
+  const auto server = api_.ask({.method = "GET", .target = "/dns-address", .form = {}});
+  if (std::holds_alternative<std::string>(server) && !info_.block.empty() && !context_.json) {
+    context_.out << "Other containers still find names here; weave setup --remove ends that, too\n";
+  }
+  return "";
+}
+
+}  // namespace
+
+ExitCode remove_docker(const Context& context, const DockerOptions& options) {
+  auto info = docker_info(Api(context));
+  if (const auto* complaint = std::get_if<Complaint>(&info)) return context.fail(complaint->text);
+  auto file = read_docker_file();
+  if (const auto* wrong = std::get_if<std::string>(&file)) return context.fail(*wrong);
+  return DockerRemoval(context, options.print, std::get<DockerInfo>(std::move(info)),
+                       std::get<DockerFile>(std::move(file)))
+      .run();
+}
+
+std::string docker_block(const Api& api) {
+  const auto info = docker_info(api);
+  const auto* known = std::get_if<DockerInfo>(&info);
+  return known == nullptr ? "" : known->block;
+}
+
+std::string dockers_addresses(const Api& api) {
+  if (const std::string block = docker_block(api); !block.empty())
+    return "the addresses of " + block;
+  // The file goes when the setting is taken back.
+  std::error_code error;
+  return fs::exists(docker_files::kPluginSpecs[0], error) ? "addresses of this host" : "";
+}
+
+}  // namespace weft::cli

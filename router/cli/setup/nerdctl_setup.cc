@@ -1,0 +1,143 @@
+// SPDX-License-Identifier: Apache-2.0
+// `weave setup nerdctl`: nerdctl finds the network `weave` and our plugin, and has its containers
+// ask weaver for names.
+#include <algorithm>
+#include <filesystem>
+
+#include "base/text.h"
+#include "router/cli/setup/nerdctl_config.h"
+#include "router/cli/setup/runtime_setup.h"
+#include "router/config/settings.h"
+#include "router/config/text_file.h"
+#include "router/host/process/child.h"
+
+namespace weft::cli {
+
+namespace {
+
+namespace fs = std::filesystem;
+
+constexpr std::string_view kPlugin = "weave-net";
+
+struct NerdctlState {
+  std::string version;  // as it prints it
+  std::string toml;
+};
+
+Answer<NerdctlState> find_nerdctl() {
+  auto version = run_program("nerdctl", {"--version"});
+  if (const auto* complaint = std::get_if<Complaint>(&version)) return *complaint;
+  const auto bytes = config::read_file(kNerdctlFile, config::kSettingsFileMax);
+  if (!bytes && bytes.error().code != Errc::not_found) {
+    return Complaint{std::string(kNerdctlFile) + ": " + to_string(bytes.error())};
+  }
+  return NerdctlState{std::get<std::string>(std::move(version)), bytes ? *bytes : ""};
+}
+
+std::string plugin_directory(const std::string& toml) {
+  if (std::string named = toml_text(toml, "cni_path"); !named.empty()) return named;
+  for (const char* folder : kCniDirectories)
+    if (fs::exists(folder)) return folder;
+  return kCniDirectories[0];
+}
+
+// Somebody else may have put another plugin in its place.
+bool leads_to_ours(const std::string& link) {
+  std::error_code error;
+  const fs::path target = link.empty() ? fs::path() : fs::read_symlink(link, error);
+  return std::any_of(std::begin(kCniDirectories), std::end(kCniDirectories),
+                     [&](const char* folder) { return target == fs::path(folder) / kPlugin; });
+}
+
+// Leaves in `link` what was made now or at an earlier time.
+std::string put_plugin(SetupSteps& steps, const std::string& toml, std::string& link) {
+  const std::string path = plugin_directory(toml) + "/" + std::string(kPlugin);
+  link = link_in_block(toml);
+  if (fs::exists(path)) return "";
+  const auto ours =
+      process::find_program({std::begin(kCniDirectories), std::end(kCniDirectories)}, kPlugin);
+  if (!ours) return "the CNI plugin weave-net is not installed on this host";
+  link = path;
+  if (steps.only_plans("link " + path + " to " + *ours)) return "";
+  std::error_code error;
+  fs::create_directories(fs::path(path).parent_path(), error);
+  fs::remove(path, error);  // a link to what is gone
+  fs::create_symlink(*ours, path, error);
+  if (error) return path + ": " + error.message();
+  steps.did("linked " + path + " to " + *ours);
+  return "";
+}
+
+// What containers ask. Nothing if there are no names, or the file is not the place for servers.
+std::string choose_servers(const Context& context, const NerdctlState& state,
+                           const std::string& server, NerdctlBlock& block) {
+  if (server.empty()) return "";
+  if (!reads_name_servers(state.version)) {
+    context.err << "weave: " << state.version
+                << " takes no name servers from its file, as 2.1.3 does. To find others by name: "
+                   "nerdctl run $(weave dns-args) …\n";
+    return "";
+  }
+  if (toml_line(state.toml, "dns") != 0) {
+    return std::string(kNerdctlFile) +
+           " has its own \"dns\": take that line out, and run this again";
+  }
+  block.servers = servers_behind(server);
+  return "";
+}
+
+}  // namespace
+
+ExitCode set_up_nerdctl(const Context& context, bool print) {
+  const auto found = find_nerdctl();
+  if (const auto* complaint = std::get_if<Complaint>(&found)) return context.fail(complaint->text);
+  const auto& state = std::get<NerdctlState>(found);
+  const Api api(context);
+  const auto server =
+      print ? Answer<std::string>(name_server_address(api)) : open_name_server(context, api);
+  if (const auto* complaint = std::get_if<Complaint>(&server)) return context.fail(complaint->text);
+  const std::string networks = toml_text(state.toml, "cni_netconfpath");
+  if (!networks.empty() &&
+      fs::path(networks + "/x").parent_path() != fs::path(kCniNetworkFile).parent_path()) {
+    return context.fail(std::string(kNerdctlFile) + " has nerdctl look for networks in " +
+                        networks + ", and ours is " + kCniNetworkFile +
+                        ": take \"cni_netconfpath\" out");
+  }
+  SetupSteps steps(context, print);
+  NerdctlBlock block;
+  std::string wrong = choose_servers(context, state, std::get<std::string>(server), block);
+  if (wrong.empty()) wrong = put_cni_network(steps);
+  if (wrong.empty()) wrong = put_plugin(steps, state.toml, block.link);
+  if (wrong.empty()) wrong = steps.put_file(kNerdctlFile, with_block(state.toml, block));
+  if (wrong.empty() && !fs::exists(plugin_directory(state.toml) + "/portmap")) {
+    context.err << "weave: containers start once the CNI plugin portmap is in "
+                << plugin_directory(state.toml) << ", too\n";
+  }
+  if (wrong.empty() && !print) {
+    steps.say("Containers join by: nerdctl run --net weave --hostname NAME IMAGE");
+  }
+  return steps.end(wrong);
+}
+
+ExitCode remove_nerdctl(const Context& context, bool print) {
+  const std::string toml = text_of_file(kNerdctlFile);
+  SetupSteps steps(context, print);
+  if (!has_block(toml)) return steps.end("");
+  const std::string link = link_in_block(toml);
+  std::string wrong = leads_to_ours(link) ? steps.remove_file(link) : "";
+  const std::string rest = without_block(toml);
+  if (wrong.empty()) {
+    wrong =
+        trim(rest).empty() ? steps.remove_file(kNerdctlFile) : steps.put_file(kNerdctlFile, rest);
+  }
+  // Podman 4 reads the same.
+  const bool is_shared = text_of_file(kPodmanFile).find("network_config_dir") != std::string::npos;
+  if (wrong.empty() && !is_shared) wrong = remove_cni_network(steps);
+  return steps.end(wrong);
+}
+
+bool nerdctl_is_set_up() {
+  return has_block(text_of_file(kNerdctlFile));
+}
+
+}  // namespace weft::cli

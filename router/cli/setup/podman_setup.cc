@@ -1,0 +1,181 @@
+// SPDX-License-Identifier: Apache-2.0
+// `weave setup podman`: a network that podman's containers join without an option. Its driver is
+// ours where podman knows drivers of others; podman 4 reads the CNI network instead.
+#include <algorithm>
+#include <filesystem>
+
+#include <unistd.h>
+
+#include "base/text.h"
+#include "router/cli/setup/docker_info.h"
+#include "router/cli/setup/runtime_setup.h"
+
+namespace weft::cli {
+
+namespace {
+
+constexpr const char* kNetwork = "weave";
+constexpr const char* kDriver = "weave";
+constexpr const char* kDefaultNetwork =
+    "# Made by `weave setup podman`; `weave setup podman --remove` takes it away.\n"
+    "[network]\n"
+    "default_network = \"weave\"\n";
+// Podman keeps its own default network in memory alone, and only while that is the default.
+constexpr const char* kOwnNetworkFile = "/etc/containers/networks/podman.json";
+constexpr const char* kOwnNetworkMade =
+    "# So is /etc/containers/networks/podman.json, for containers of before.\n";
+
+struct PodmanKind {
+  std::string version;
+  bool by_cni = false;
+};
+
+Answer<PodmanKind> find_podman() {
+  if (::geteuid() != 0) return Complaint{"podman's containers join only if root runs them"};
+  const auto answer = run_program(
+      "podman", {"info", "--format",
+                 "{{.Host.NetworkBackend}} {{.Version.Version}}{{range .Plugins.Network}} {{.}}"
+                 "{{end}}"});
+  if (const auto* complaint = std::get_if<Complaint>(&answer)) return *complaint;
+  const auto words = split(std::get<std::string>(answer), ' ');
+  if (words.size() < 2) return Complaint{"podman info makes no sense"};
+  const PodmanKind kind{.version = std::string(words[1]), .by_cni = words[0] == "cni"};
+  if (kind.by_cni || std::find(words.begin() + 2, words.end(), kDriver) != words.end()) return kind;
+  return Complaint{
+      "podman " + kind.version +
+      " does not know our driver. Podman 5 looks for /usr/lib/netavark/weave. Podman 4 "
+      "joins by CNI: see docs/podman.md"};
+}
+
+// Empty: podman has no network of that name.
+std::string driver_of_network() {
+  const auto answer =
+      run_program("podman", {"network", "inspect", "--format", "{{.Driver}}", kNetwork});
+  const auto* driver = std::get_if<std::string>(&answer);
+  return driver == nullptr ? "" : *driver;
+}
+
+std::string make_podman_network(const Context& context, SetupSteps& steps) {
+  std::string driver = driver_of_network();
+  if (driver != kDriver && !driver.empty() && podman_is_set_up()) {
+    // The network is gone, and podman makes one up, since it is the default. It makes none beside.
+    if (std::string wrong = steps.remove_file(kPodmanFile); !wrong.empty()) return wrong;
+    driver = podman_is_set_up() ? "" : driver_of_network();  // it still is with --print
+  }
+  if (driver == kDriver) return "";
+  if (!driver.empty()) {
+    return "podman has another network weave, of the driver " + driver +
+           ": podman network rm weave or, if containers.conf has default_network = \"weave\", take "
+           "that line out; then run this again";
+  }
+  if (steps.only_plans("make podman's network weave")) return "";
+  const auto answer = docker_info(Api(context));  // where bridge and subnet are told
+  if (const auto* complaint = std::get_if<Complaint>(&answer)) return complaint->text;
+  const auto& info = std::get<DockerInfo>(answer);
+  std::vector<std::string> arguments{
+      "network",  "create",           "--driver",         kDriver,
+      "--subnet", info.subnet.text(), "--interface-name", info.bridge};
+  if (context.http_addr != kDefaultDaemon) {
+    arguments.insert(arguments.end(), {"--opt", "weaveHttpAddr=" + context.http_addr});
+  }
+  arguments.emplace_back(kNetwork);
+  const auto made = run_program("podman", arguments);
+  if (const auto* complaint = std::get_if<Complaint>(&made)) return complaint->text;
+  steps.did("made podman's network weave");
+  return "";
+}
+
+// Returns what the file that makes ours the default says of it.
+Answer<std::string> keep_own_network(SetupSteps& steps) {
+  if (std::filesystem::exists(kOwnNetworkFile)) return "";
+  const auto known =
+      run_program("podman", {"network", "inspect", "--format", "{{json .}}", "podman"});
+  if (const auto* complaint = std::get_if<Complaint>(&known)) {
+    // Another network is the default, so there is none of podman's own to keep.
+    if (complaint->text.find("network not found") != std::string::npos) return "";
+    return *complaint;
+  }
+  const std::string wrong = steps.put_file(kOwnNetworkFile, std::get<std::string>(known) + "\n");
+  if (!wrong.empty()) return Complaint{wrong};
+  return kOwnNetworkMade;
+}
+
+std::string remove_podman_network(SetupSteps& steps) {
+  if (steps.only_plans("remove podman's network weave")) return "";
+  const auto removed = run_program("podman", {"network", "rm", kNetwork});
+  if (const auto* complaint = std::get_if<Complaint>(&removed)) return complaint->text;
+  steps.did("removed podman's network weave");
+  return "";
+}
+
+// Ports are published by another program than ours.
+void look_for_portmap(const Context& context) {
+  const bool found = std::any_of(
+      std::begin(kCniDirectories), std::end(kCniDirectories),
+      [](const std::string& folder) { return std::filesystem::exists(folder + "/portmap"); });
+  if (found) return;
+  context.err << "weave: to publish ports, install the CNI plugin portmap. Debian has it in "
+                 "containernetworking-plugins\n";
+}
+
+}  // namespace
+
+ExitCode set_up_podman(const Context& context, bool print) {
+  const auto found = find_podman();
+  if (const auto* complaint = std::get_if<Complaint>(&found)) return context.fail(complaint->text);
+  const bool by_cni = std::get<PodmanKind>(found).by_cni;
+  SetupSteps steps(context, print);
+  const bool made_own = text_of_file(kPodmanFile).find(kOwnNetworkMade) != std::string::npos;
+  if (!print) {
+    const auto server = open_name_server(context, Api(context));
+    if (const auto* complaint = std::get_if<Complaint>(&server)) {
+      return context.fail(complaint->text);
+    }
+  }
+  // The network comes first: podman would make up one of the default's name, of its own driver.
+  std::string wrong = by_cni ? put_cni_network(steps) : make_podman_network(context, steps);
+  // Every user's podman reads this file, so it sets nothing but the default network.
+  std::string more;
+  if (wrong.empty() && !by_cni) {
+    const auto own = made_own ? Answer<std::string>(kOwnNetworkMade) : keep_own_network(steps);
+    if (const auto* complaint = std::get_if<Complaint>(&own)) return context.fail(complaint->text);
+    more = std::get<std::string>(own);
+  }
+  if (wrong.empty()) wrong = steps.put_file(kPodmanFile, kDefaultNetwork + more);
+  if (wrong.empty() && !print) {
+    steps.say("Podman's containers join by themselves: podman run --name NAME IMAGE");
+    look_for_portmap(context);
+  }
+  return steps.end(wrong);
+}
+
+ExitCode remove_podman(const Context& context, bool print) {
+  const auto found = find_podman();
+  if (const auto* complaint = std::get_if<Complaint>(&found)) return context.fail(complaint->text);
+  const bool by_cni = std::get<PodmanKind>(found).by_cni;
+  SetupSteps steps(context, print);
+  const bool is_ours = by_cni || driver_of_network() == kDriver;
+  const auto users =
+      run_program("podman", {"ps", "--all", "--filter", "network=weave", "--format", "{{.Names}}"});
+  if (const auto* complaint = std::get_if<Complaint>(&users)) return context.fail(complaint->text);
+  std::string names = std::get<std::string>(users);
+  std::replace(names.begin(), names.end(), '\n', ' ');
+  if (is_ours && !names.empty()) {
+    return context.fail("containers are on podman's network weave: " + names +
+                        "; remove them first: podman rm -f NAME");
+  }
+  const bool made_own = text_of_file(kPodmanFile).find(kOwnNetworkMade) != std::string::npos;
+  // Podman does not remove its default network.
+  std::string wrong = steps.remove_file(kPodmanFile);
+  if (wrong.empty() && made_own) wrong = steps.remove_file(kOwnNetworkFile);
+  const bool is_shared = nerdctl_is_set_up();
+  if (wrong.empty() && by_cni && !is_shared) wrong = remove_cni_network(steps);
+  if (wrong.empty() && !by_cni && is_ours) wrong = remove_podman_network(steps);
+  return steps.end(wrong);
+}
+
+bool podman_is_set_up() {
+  return !text_of_file(kPodmanFile).empty();
+}
+
+}  // namespace weft::cli

@@ -1,0 +1,155 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "router/cli/setup/runtime_setup.h"
+
+#include <filesystem>
+
+#include "base/json/dump.h"
+#include "base/json/json.h"
+#include "base/text.h"
+#include "router/cli/setup/cni_network.h"
+#include "router/cli/setup/dns_probe.h"
+#include "router/cli/setup/docker_info.h"
+#include "router/client/host_servers.h"
+#include "router/config/settings.h"
+#include "router/config/text_file.h"
+#include "router/host/linux/sysctl.h"
+#include "router/host/process/child.h"
+
+namespace weft::cli {
+
+namespace {
+
+namespace fs = std::filesystem;
+
+constexpr Duration kUntilAddresses = std::chrono::minutes(5);
+constexpr Duration kProgramPatience = std::chrono::minutes(1);
+constexpr unsigned kNoNames = 404;
+
+bool has_cni_network() {
+  std::error_code error;
+  const fs::path folder = fs::path(kCniNetworkFile).parent_path();
+  for (fs::directory_iterator at(folder, error), end; !error && at != end; at.increment(error)) {
+    // Podman reads no others, and would make up a network of that name.
+    if (at->path().extension() != ".conflist") continue;
+    const auto parsed = nlohmann::json::parse(text_of_file(at->path()), nullptr, false);
+    const auto name = parsed.is_object() ? parsed.find("name") : parsed.end();
+    if (name != parsed.end() && *name == "weave") return true;
+  }
+  return false;
+}
+
+}  // namespace
+
+std::string text_of_file(const std::string& path) {
+  auto text = config::read_file(path, config::kSettingsFileMax);
+  return text ? std::move(*text) : std::string();
+}
+
+void SetupSteps::say(const std::string& what) const {
+  if (!context_.json) context_.out << what << "\n";
+}
+
+bool SetupSteps::only_plans(const std::string& what) {
+  if (print_) did("would " + what);
+  return print_;
+}
+
+void SetupSteps::did(const std::string& what) {
+  changes_.push_back(what);
+  say(what);
+}
+
+std::string SetupSteps::put_file(const std::string& path, const std::string& text) {
+  if (text_of_file(path) == text || only_plans("write " + path)) return "";
+  std::string wrong = write_file(path, text);
+  if (wrong.empty()) did("wrote " + path);
+  return wrong;
+}
+
+std::string SetupSteps::remove_file(const std::string& path) {
+  std::error_code error;
+  if (!fs::exists(fs::symlink_status(path, error)) || only_plans("remove " + path)) return "";
+  fs::remove(path, error);
+  if (error) return path + ": " + error.message();
+  did("removed " + path);
+  return "";
+}
+
+ExitCode SetupSteps::end(const std::string& wrong) const {
+  if (!wrong.empty()) return context_.fail(wrong);
+  if (context_.json) context_.out << dump_json(nlohmann::json{{"changes", changes_}}, 4) << "\n";
+  return ExitCode::done;
+}
+
+Answer<std::string> run_program(const std::string& name,
+                                const std::vector<std::string>& arguments) {
+  const auto program = process::find_program(process::path_folders(), name);
+  if (!program) return Complaint{name + " is not installed on this host"};
+  const auto end = process::run_child({.program = *program,
+                                       .arguments = arguments,
+                                       .environment = {},
+                                       .input = "",
+                                       .timeout = kProgramPatience});
+  if (!end) return Complaint{name + ": " + to_string(end.error())};
+  if (end->exit_code == 0) return std::string(trim(end->out));
+  const std::string said(trim(end->err));
+  return Complaint{name + " " + join(arguments, " ") + ": " +
+                   (said.empty() ? "exit code " + std::to_string(end->exit_code) : said)};
+}
+
+Answer<std::string> open_name_server(const Context& context, const Api& api) {
+  const auto opened =
+      api.await({.method = "PUT", .target = "/dns", .form = {}, .timeout = kUntilAddresses});
+  if (const auto* complaint = std::get_if<Complaint>(&opened)) {
+    if (complaint->status == 0) return *complaint;
+    context.err << "weave: "
+                << (complaint->status == kNoNames
+                        ? "containers get no names, for weaver has --no-dns"
+                        : complaint->text)
+                << "\n";
+  }
+  return name_server_address(api);
+}
+
+std::string name_server_address(const Api& api) {
+  const auto answer = api.ask({.method = "GET", .target = "/dns-address", .form = {}});
+  const auto* address = std::get_if<std::string>(&answer);
+  return address == nullptr ? "" : std::string(trim(*address));
+}
+
+std::vector<std::string> servers_behind(const std::string& weaver) {
+  std::vector<std::string> out{weaver};
+  for (const Ipv4Addr other : host_servers::read())
+    if (other.text() != weaver) out.push_back(other.text());
+  return out;
+}
+
+void tell_if_not_forwarding(const Context& context) {
+  const auto forwards = linux_net::read_sysctl("net/ipv4/ip_forward");
+  if (!forwards || *forwards != "0") return;
+  context.err << "weave: net.ipv4.ip_forward is 0: containers reach nothing outside the mesh, and "
+                 "ports that they publish answer on this host alone. Run: sysctl -w "
+                 "net.ipv4.ip_forward=1, and put it into /etc/sysctl.d\n";
+}
+
+void verify_host(const Context& context) {
+  tell_if_not_forwarding(context);
+  const auto info = docker_info(Api(context));  // where the bridge is told
+  if (const auto* known = std::get_if<DockerInfo>(&info)) verify_dns(context, known->bridge);
+}
+
+std::string put_cni_network(SetupSteps& steps) {
+  if (has_cni_network()) return "";
+  if (!text_of_file(kCniNetworkFile).empty()) {
+    return std::string(kCniNetworkFile) +
+           " is not of a network weave: give that file another name, then run this again";
+  }
+  return steps.put_file(kCniNetworkFile, marked_cni_network());
+}
+
+std::string remove_cni_network(SetupSteps& steps) {
+  if (text_of_file(kCniNetworkFile) != marked_cni_network()) return "";
+  return steps.remove_file(kCniNetworkFile);
+}
+
+}  // namespace weft::cli

@@ -1,0 +1,64 @@
+// SPDX-License-Identifier: Apache-2.0
+// The interface between the HTTP API and the running daemon. The API parses and formats; this
+// decides and acts. Everything runs on the control thread.
+#pragma once
+
+#include <functional>
+#include <string>
+#include <vector>
+
+#include "base/ip.h"
+#include "ipam-crdt/allocator.h"
+#include "router/daemon/control/name_control.h"
+#include "router/daemon/status/notices.h"
+#include "router/daemon/status/snapshot.h"
+
+namespace weft::daemon {
+
+struct IpamCheckReport;  // ipam_check.h
+class DockerControl;     // docker_control.h
+
+using IpamCallback = std::function<void(const ipam::Outcome&)>;
+
+class Control {
+ public:
+  Control() = default;
+  Control(const Control&) = delete;
+  Control& operator=(const Control&) = delete;
+  virtual ~Control() = default;
+
+  virtual Snapshot snapshot() const = 0;
+  virtual bool ready() const = 0;  // Snapshot::ready, without the cost of a snapshot
+
+  // Mesh. The error text names every target that was refused.
+  virtual std::optional<std::string> connect(const std::vector<std::string>& targets,
+                                             bool replace) = 0;
+  virtual void forget(const std::vector<std::string>& targets) = 0;
+
+  // Replaces all notices of the program that runs us.
+  virtual void set_notices(std::vector<Notice> notices) = 0;
+
+  // The bridge's own addresses. Errors are for people.
+  virtual std::optional<std::string> expose(Cidr address, bool skip_nat) = 0;
+  virtual std::optional<std::string> hide(Cidr address) = 0;
+  // Somebody has joined a container to the bridge who will not tell when it ends.
+  virtual void on_attached(const std::string& ident) = 0;
+
+  // IPAM; only called when ipam_enabled(). The callback comes once, and only after the outcome is
+  // on disk. cancel() drops a request that still waits.
+  virtual bool ipam_enabled() const = 0;
+  virtual const ipam::AllocatorConfig& ipam_config() const = 0;
+  virtual ipam::RequestId ask(ipam::Request request, IpamCallback done) = 0;
+  virtual void cancel(ipam::RequestId request) = 0;
+  virtual const ipam::OwnedMap& owned() const = 0;
+  // Compares memory, state file and addresses in use in the namespaces; with `fix`, mends what can
+  // be mended, which may take a while. The callback comes once.
+  virtual void check_ipam(bool fix, std::function<void(const IpamCheckReport&)> done) = 0;
+
+  // Null: names are off.
+  virtual NameControl* names() = 0;
+  // Only called when ipam_enabled().
+  virtual DockerControl& docker() = 0;
+};
+
+}  // namespace weft::daemon

@@ -1,0 +1,460 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "router/daemon/dns/name_service.h"
+
+#include <algorithm>
+#include <cerrno>
+#include <cstring>
+#include <utility>
+
+#include "base/ident.h"
+#include "base/text.h"
+#include "router/client/guard_records.h"
+#include "router/daemon/control/log.h"
+#include "router/daemon/dns/compose_names.h"
+#include "router/daemon/dns/host_resolver.h"
+#include "router/daemon/status/format.h"
+#include "router/dns/core/domain_name.h"
+#include "router/host/linux/link.h"
+#include "router/host/linux/pod_link.h"
+#include "router/host/linux/port_holder.h"
+
+namespace weft::daemon {
+namespace {
+
+namespace net = linux_net;
+
+constexpr std::uint16_t kPort = 53;
+// Containers' ends are looked at on changes, and at this interval.
+constexpr Duration kContainersInterval = std::chrono::seconds(60);
+constexpr Duration kContainersPause = std::chrono::seconds(1);
+constexpr Duration kResolverInterval = std::chrono::seconds(60);
+// Less than the 2.5 s after which musl asks again.
+constexpr Duration kNamesAwaitedFor = std::chrono::seconds(2);
+constexpr Duration kNamesFollowWithin = std::chrono::milliseconds(300);
+constexpr Duration kNamesLookInterval = std::chrono::milliseconds(50);
+constexpr Duration kSkewLasts = std::chrono::minutes(2);
+
+}  // namespace
+
+NameService::NameService(const Parts& parts)
+    : all_options_(parts.options),
+      options_(parts.options.dns),
+      loop_(parts.loop),
+      engine_(parts.engine),
+      peer_(parts.peer),
+      network_(parts.network),
+      state_(parts.state),
+      control_(parts.control),
+      rng_(parts.rng),
+      store_(parts.sockets),
+      mapping_(mapping_of(parts.options)),
+      bridge_(parts.options.bridge),
+      switch_(parts.stored.name_server),
+      containers_(net::attached_link_name, parts.stored.attached),
+      containers_stored_(parts.stored.attached),
+      cni_state_dir_(parts.options.cni_state_dir),
+      hold_(parts.loop, [this] { await_names(); }),
+      helper_(parts.loop) {
+  if (!options_.names || !serves()) {
+    store_.drop_all_but({});
+    return;
+  }
+  if (!parts.stored.address_book.empty()) {
+    hold_until_ = loop_.now() + kNamesAwaitedFor;
+    hold_.arm(loop_.now() + kNamesLookInterval);
+  }
+  open_server(false, [](const std::string&) {});
+}
+
+// Other hosts' names are not stored, and without them the server would say that they do not exist.
+// They follow a connection at once, if there are any.
+void NameService::await_names() {
+  const TimePoint now = loop_.now();
+  if (peer_.node().routes().unicast().size() > 1) {
+    hold_until_ = std::min(*hold_until_, now + kNamesFollowWithin);
+  }
+  if (now < *hold_until_) return hold_.arm(now + kNamesLookInterval);
+  hold_until_.reset();
+  if (sockets_) sockets_->server().release();
+}
+
+std::vector<std::string> NameService::search_domains() const {
+  if (!sockets_) return {};
+  (void)sockets_->host_servers();  // reads the file
+  return sockets_->resolv_conf().search().domains;
+}
+
+NameService::~NameService() = default;
+
+void NameService::watch(host_watch::HostWatcher& watcher) {
+  watcher.keep({.name = "containers", .interval = kContainersInterval, .pause = kContainersPause},
+               {.links = true}, [this] { return look_at_containers(); });
+}
+
+void NameService::on_upkeep() {
+  if (!options_.names) return;
+  engine_.with_peer(
+      [this](TimePoint now, auto& out) { peer_.set_clock(now, loop_.wall_offset(), out); });
+  tell_skew();
+  if (!serves()) return;
+  follow_addresses();
+  tend_host_resolver();
+}
+
+void NameService::on_attached(const std::string& holder) {
+  containers_.add(holder);
+  (void)look_at_containers();
+}
+
+void NameService::on_hidden(Ipv4Addr address) {
+  if (options_.names) {
+    remove_names({.container = std::string(kExposeIdent), .address = address, .name = {}}, [] {});
+  }
+  on_upkeep();
+}
+
+void NameService::store_switch() {
+  state_.set(StateWriter::Setting::name_server,
+             [wanted = switch_](Store& store) { return store.set_name_server(wanted); });
+}
+
+void NameService::open_server(bool for_host, std::function<void(const std::string&)> done) {
+  if (!options_.serve || for_host) {
+    const NameServerSwitch wanted{.on = true, .for_host = for_host || switch_.for_host};
+    if (std::exchange(switch_, wanted) != wanted) store_switch();
+  }
+  resolver_at_ = {};
+  const auto finish = [this, for_host, done = std::move(done)] {
+    on_upkeep();
+    const auto tell = [this, for_host, done] {
+      const std::string why_not = why_not_served(for_host);
+      if (for_host && !resolver_problem_.empty()) give_up_on_host();
+      done(why_not);
+    };
+    if (for_host && resolver_asked_) {
+      when_resolver_told_.emplace_back(tell);
+    } else {
+      tell();
+    }
+  };
+  need_address(finish);
+}
+
+// As for the first container that needs a gateway.
+void NameService::need_address(std::function<void()> then) {
+  if (!network_.exposed().empty() || !control_.ipam_enabled()) return then();
+  awaits_address_ = true;
+  const ipam::Allocate wanted{.owner = std::string(kExposeIdent),
+                              .subnet = control_.ipam_config().default_subnet};
+  (void)control_.ask(wanted, [this, then = std::move(then)](const ipam::Outcome& outcome) {
+    awaits_address_ = false;
+    if (const auto* given = std::get_if<ipam::effect::Allocated>(&outcome)) {
+      if (const auto refused = network_.expose(given->address, false)) {
+        log(LogLevel::warning, "dns", *refused);
+      }
+    }
+    then();
+  });
+}
+
+// A host without a resolver that can be told is as its owner wants it, and not degraded.
+void NameService::give_up_on_host() {
+  resolver_problem_.clear();
+  switch_.for_host = false;
+  store_switch();
+}
+
+void NameService::close_server() {
+  const bool for_host = switch_.for_host;
+  if (std::exchange(switch_, {}) != NameServerSwitch()) store_switch();
+  if (for_host) {
+    helper_.run([bridge = bridge_]() -> io::HelperThread::Then {
+      release_host_resolver(bridge);
+      return [] {
+      };
+    });
+  }
+  resolver_problem_.clear();
+  if (serves()) return;
+  sockets_.reset();
+  store_.drop_all_but({});
+  closed_.clear();
+}
+
+void NameService::follow_addresses() {
+  if (!sockets_) {
+    sockets_ =
+        std::make_unique<DnsSockets>(DnsSockets::Parts{.options = all_options_,
+                                                       .loop = loop_,
+                                                       .rng = rng_,
+                                                       .directory = peer_.names()->table().living(),
+                                                       .docker = docker_,
+                                                       .store = store_});
+    if (hold_until_) sockets_->server().hold();
+  }
+  std::map<Endpoint, std::optional<IpNet>> wanted;
+  for (const Exposed& e : network_.exposed()) {
+    const IpNet own = mapping_.first_of(e.address);
+    wanted.emplace(Endpoint{.ip = own.addr(), .port = kPort}, own);
+    if (!network_.has_as_ipv4(e.address)) continue;
+    wanted.emplace(Endpoint{.ip = e.address.addr(), .port = kPort}, e.address);
+  }
+  if (options_.listen) wanted.emplace(*options_.listen, std::nullopt);
+  const std::vector<Endpoint> open = sockets_->server().endpoints();
+  for (const Endpoint at : open)
+    if (!wanted.contains(at)) sockets_->server().close(at);
+  std::erase_if(closed_, [&](const auto& closed) { return !wanted.contains(closed.first); });
+  for (const auto& [at, clients] : wanted)
+    if (std::ranges::find(open, at) == open.end()) try_open(at, clients);
+  store_.drop_all_but(sockets_->server().endpoints());
+}
+
+void NameService::try_open(Endpoint at, std::optional<IpNet> clients) {
+  const auto opened = sockets_->server().open(at, clients);
+  if (opened) {
+    closed_.erase(at);
+    log(LogLevel::info, "dns", "names of " + options_.domain + " are answered on " + at.text());
+    return;
+  }
+  // Who has the port is looked for once, in all processes.
+  if (opened.error().sys_errno == EADDRINUSE && closed_.contains(at)) return;
+  std::string why = why_not_open(at, opened.error());
+  std::string& told = closed_[at];
+  if (told != why) log(LogLevel::warning, "dns", why);
+  told = std::move(why);
+}
+
+std::string NameService::why_not_open(Endpoint at, const Error& error) const {
+  const std::string what = "no names are answered on " + at.text() + ": ";
+  if (error.sys_errno == EACCES) {
+    return what + "weaver may not open a port below 1024; it needs CAP_NET_BIND_SERVICE";
+  }
+  if (error.sys_errno != EADDRINUSE) return what + to_string(error);
+  const std::string holder = net::port_holder(at);
+  return what + (holder.empty() ? "another program" : holder) +
+         " has that port; tell it to listen on its own addresses alone (dnsmasq: bind-interfaces)";
+}
+
+std::string NameService::why_not_served(bool for_host) const {
+  if (!server()) return join(server_problems(), "; ");
+  return for_host ? resolver_problem_ : "";
+}
+
+std::optional<Endpoint> NameService::server() const {
+  if (!sockets_) return std::nullopt;
+  const std::vector<Endpoint> open = sockets_->server().endpoints();
+  if (open.empty()) return std::nullopt;
+  // That of the subnet in which most containers are.
+  const auto usual = [&](Endpoint at) {
+    return control_.ipam_enabled() &&
+           mapping_.first_of(control_.ipam_config().default_subnet).contains(at.ip);
+  };
+  const auto found = std::ranges::find_if(open, usual);
+  return found == open.end() ? open.front() : *found;
+}
+
+std::vector<dns::Entry> NameService::entries() const {
+  return peer_.names()->table().entries();
+}
+
+Result<> NameService::add_name(const std::string& container, const IpAddr& address,
+                               const std::string& name, std::function<void()> done) {
+  Result<> added;
+  if (dns::is_domain_name(name) && dns::is_below(dns::lower_case(name), options_.domain)) {
+    engine_.with_peer([&](TimePoint now, auto& out) {
+      added = peer_.add_name(now, container, address, name, out);
+    });
+    if (!added && refused_ == 0) {
+      log(LogLevel::warning, "dns",
+          printable(name) + " is not registered: " + to_string(added.error()));
+    }
+    refused_ = added ? 0 : refused_ + 1;
+  } else {
+    log(LogLevel::info, "dns",
+        printable(name) + " is no name of " + options_.domain + ", and not registered");
+  }
+  if (added) engine_.after_commit(std::move(done));
+  return added;
+}
+
+void NameService::remove_names(const dns::Selection& which, std::function<void()> done) {
+  engine_.with_peer([&](TimePoint now, auto& out) { peer_.remove_names(now, which, out); });
+  engine_.after_commit(std::move(done));
+}
+
+host_watch::Finding NameService::look_at_containers() {
+  std::set<std::string> holders;
+  if (control_.ipam_enabled()) {
+    for (const auto& [holder, addresses] : control_.owned())
+      holders.insert(holder);
+  }
+  // Addresses outside the range are held by nobody, but may have names.
+  if (options_.names) holders.merge(peer_.names()->table().containers_here());
+  auto nl = net::Netlink::open();
+  const auto links = nl ? net::list_links(*nl) : Result<std::vector<net::Link>>(nl.error());
+  if (!links) return {};
+  std::set<std::string> interfaces;
+  for (const net::Link& link : *links)
+    interfaces.insert(link.name);
+  if (!std::exchange(looked_, true) && options_.names) remove_names_of_lost_containers(interfaces);
+  // Whom a CNI plugin has joined since: its DEL releases the address.
+  std::erase_if(holders, [&](const std::string& holder) {
+    return !interfaces.contains(net::attached_link_name(holder)) &&
+           interfaces.contains(net::host_link_name(holder));
+  });
+  const auto ended = containers_.on_look(loop_.now(), holders, interfaces);
+  for (const std::string& holder : ended.now)
+    on_ended(holder);
+  for (const std::string& holder : ended.long_ago) {
+    if (!control_.ipam_enabled()) continue;
+    log(LogLevel::info, "ipam",
+        printable(holder) + " ended some minutes ago: its address is free again");
+    (void)control_.ask(ipam::Release{.owner = holder}, [](const ipam::Outcome&) {});
+  }
+  if (auto known = containers_.known(); known != containers_stored_) {
+    state_.set(StateWriter::Setting::attached,
+               [known](Store& store) { return store.set_attached(known); });
+    containers_stored_ = std::move(known);
+  }
+  return {};
+}
+
+// After a power cut a runtime may never call DEL. The addresses stay held for it or for GC.
+void NameService::remove_names_of_lost_containers(const std::set<std::string>& interfaces) {
+  std::map<std::string, bool> alive;
+  for (const attachments::GuardRecord& record : attachments::read_guard_records(cni_state_dir_))
+    alive[record.container] |= interfaces.contains(record.host_name);
+  for (const std::string& container : peer_.names()->table().containers_here()) {
+    const auto found = alive.find(container);
+    if (found == alive.end() || found->second) continue;
+    log(LogLevel::info, "dns",
+        "removed the names of " + printable(container) + ", which stopped while weaver was down");
+    remove_names({.container = container, .address = {}, .name = {}}, [] {});
+  }
+}
+
+void NameService::on_ended(const std::string& holder) {
+  log(LogLevel::info, "ipam",
+      printable(holder) + " has ended; its address is kept for it for five minutes");
+  if (!options_.names) return;
+  // Somebody may have given its address a name under another ID.
+  std::vector<dns::Selection> ended{{.container = holder, .address = {}, .name = {}}};
+  if (control_.ipam_enabled()) {
+    const auto held = control_.owned().find(holder);
+    if (held != control_.owned().end()) {
+      for (const Cidr address : held->second)
+        ended.push_back({.container = {}, .address = address.addr(), .name = {}});
+    }
+  }
+  engine_.with_peer([&](TimePoint now, auto& out) {
+    for (const dns::Selection& which : ended)
+      peer_.remove_names(now, which, out);
+  });
+}
+
+void NameService::tend_host_resolver() {
+  const auto at = server();
+  if (!switch_.for_host || !at || resolver_asked_ || loop_.now() < resolver_at_) return;
+  resolver_at_ = loop_.now() + kResolverInterval;
+  const HostResolver desired{.bridge = bridge_, .server = at->ip, .domain = options_.domain};
+  resolver_asked_ = helper_.run([this, desired]() -> io::HelperThread::Then {
+    return [this, problem = keep_host_resolver(desired)] {
+      resolver_asked_ = false;
+      resolver_problem_ = problem.empty() ? "" : "this host itself does not find names: " + problem;
+      for (const auto& tell : std::exchange(when_resolver_told_, {}))
+        tell();
+    };
+  });
+}
+
+// Once a minute, however many messages come.
+void NameService::tell_skew() {
+  const auto& skew = peer_.names()->skew();
+  const TimePoint now = loop_.now();
+  if (!skew || now > skew->heard + kSkewLasts) return;
+  if (skew_told_ && now < *skew_told_ + std::chrono::minutes(1)) return;
+  skew_told_ = now;
+  log(LogLevel::warning, "dns", problems().front());
+}
+
+std::vector<std::string> NameService::problems() const {
+  std::vector<std::string> out;
+  const auto& skew = peer_.names()->skew();
+  if (skew && loop_.now() <= skew->heard + kSkewLasts) {
+    const std::string ahead = std::to_string(std::abs(skew->seconds)) + " s " +
+                              (skew->seconds > 0 ? "ahead of" : "behind");
+    const auto* known = peer_.node().topology().find(skew->peer);
+    const std::string nickname = known == nullptr ? "" : known->nickname;
+    out.push_back("names that " + peer_label(skew->peer, nickname) +
+                  " tells are ignored, for its clock is " + ahead +
+                  " ours; set both right, best by NTP");
+  }
+  if (refused_ != 0 && peer_.names()->table().full()) {
+    out.push_back(std::to_string(refused_) +
+                  " DNS names of this host were refused, because there are too many names (" +
+                  std::to_string(dns::kEntriesOfOnePeerMax) +
+                  " per host); remove names or containers");
+  }
+  out.insert(out.end(), options_.faults.begin(), options_.faults.end());
+  if (!serves()) return out;
+  out.insert(out.end(), options_.server_faults.begin(), options_.server_faults.end());
+  const std::vector<std::string> of_server = server_problems();
+  out.insert(out.end(), of_server.begin(), of_server.end());
+  return out;
+}
+
+std::vector<std::string> NameService::server_problems() const {
+  std::vector<std::string> out;
+  for (const auto& [at, why] : closed_)
+    out.push_back(why);
+  if (sockets_ && sockets_->server().endpoints().empty() && closed_.empty() && !awaits_address_) {
+    out.emplace_back("containers find no names, for the bridge has no address: run weave expose");
+  }
+  if (sockets_ && sockets_->resolv_conf().trouble() != 0) {
+    out.push_back("names outside " + options_.domain +
+                  " are not found: " + sockets_->resolv_conf().path() + ": " +
+                  std::strerror(sockets_->resolv_conf().trouble()) + "; see --resolv-conf");
+  } else if (sockets_ && sockets_->host_servers().empty() &&
+             sockets_->resolv_conf().names_servers()) {
+    out.push_back("names outside " + options_.domain +
+                  " are not found: " + sockets_->resolv_conf().path() +
+                  " has no usable DNS server other than weaver; see --resolv-conf");
+  }
+  if (!resolver_problem_.empty()) out.push_back(resolver_problem_);
+  return out;
+}
+
+std::optional<DnsStatus> NameService::status() const {
+  if (!options_.names) return std::nullopt;
+  const dns::Table& table = peer_.names()->table();
+  DnsStatus out{.domain = options_.domain,
+                .server = {},
+                .serves = serves(),
+                .upstream = {},
+                .ttl = options_.ttl,
+                .entries = table.entries(),
+                .ignored = table.ignored(),
+                .questions = {},
+                .problems = problems(),
+                .full = table.full(),
+                .advice = {}};
+  if (std::string shared = shared_service_names(out.entries, out.domain); !shared.empty()) {
+    out.advice.push_back(std::move(shared));
+  }
+  if (!out.serves && table.size() == 0 && out.problems.empty()) return std::nullopt;
+  if (const auto at = server()) out.server = at->text();
+  if (!sockets_) return out;
+  out.questions = sockets_->server().counters();
+  for (const io::StreamAddress& other : sockets_->host_servers()) {
+    const std::string text = other.text();
+    out.upstream.push_back(text.substr(0, text.rfind(':')));
+  }
+  if (out.upstream.empty() && !sockets_->resolv_conf().names_servers() &&
+      sockets_->resolv_conf().trouble() == 0) {
+    out.advice.push_back(sockets_->resolv_conf().path() +
+                         " lists no DNS server, so containers find only names of the mesh");
+  }
+  return out;
+}
+
+}  // namespace weft::daemon

@@ -1,0 +1,118 @@
+// SPDX-License-Identifier: Apache-2.0
+// Names of containers in the running weaver: joins the peer's table with the name server's sockets,
+// opens these where the bridge has addresses, and notices containers that have ended.
+#pragma once
+
+#include <map>
+#include <memory>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "base/endpoint.h"
+#include "router/daemon/control/control.h"
+#include "router/daemon/control/name_control.h"
+#include "router/daemon/dns/attached_containers.h"
+#include "router/daemon/dns/dns_sockets.h"
+#include "router/daemon/edges/engine.h"
+#include "router/daemon/edges/host_network.h"
+#include "router/daemon/options/options.h"
+#include "router/host/watch/host_watcher.h"
+#include "router/io/helper_thread.h"
+
+namespace weft::daemon {
+
+class NameService final : public NameControl {
+ public:
+  // All outlive this; `stored` only the constructor.
+  struct Parts {
+    const Options& options;
+    const StoredState& stored;
+    io::EventLoop& loop;
+    Engine& engine;
+    peer::Peer& peer;
+    HostNetwork& network;
+    StateWriter& state;
+    Control& control;
+    Rng& rng;
+    io::SocketStore& sockets;
+  };
+  explicit NameService(const Parts& parts);
+  ~NameService() override;
+
+  // Has `watcher` notice containers that end.
+  void watch(host_watch::HostWatcher& watcher);
+  // Every few seconds, and when the bridge's addresses have changed.
+  void on_upkeep();
+  // `weave attach` has joined a container, which holds its addresses by this ident.
+  void on_attached(const std::string& holder);
+  // The bridge has lost this address.
+  void on_hidden(Ipv4Addr address);
+  // Gives the bridge an address of the default subnet if it has none. `then` comes all the same if
+  // there is none to have, and may come only when there are addresses.
+  void need_address(std::function<void()> then);
+  void set_docker_clients(DockerClients clients) { docker_ = std::move(clients); }
+  // Nothing while names are off, or nobody uses them.
+  std::optional<DnsStatus> status() const;
+
+  std::string domain() const override { return options_.domain; }
+  std::optional<Endpoint> server() const override;
+  std::vector<std::string> search_domains() const override;
+  std::vector<dns::Entry> entries() const override;
+  Result<> add_name(const std::string& container, const IpAddr& address, const std::string& name,
+                    std::function<void()> done) override;
+  void remove_names(const dns::Selection& which, std::function<void()> done) override;
+  void open_server(bool for_host, std::function<void(const std::string&)> done) override;
+  void close_server() override;
+
+ private:
+  bool serves() const { return options_.serve || switch_.on; }
+  void store_switch();
+  void await_names();
+  void give_up_on_host();
+  void follow_addresses();
+  void try_open(Endpoint at, std::optional<IpNet> clients);
+  std::string why_not_open(Endpoint at, const Error& error) const;
+  std::string why_not_served(bool for_host) const;
+  std::vector<std::string> problems() const;
+  std::vector<std::string> server_problems() const;
+  host_watch::Finding look_at_containers();
+  void remove_names_of_lost_containers(const std::set<std::string>& interfaces);
+  void on_ended(const std::string& holder);
+  void tend_host_resolver();
+  void tell_skew();
+
+  const Options& all_options_;
+  const DnsOptions& options_;
+  io::EventLoop& loop_;
+  Engine& engine_;
+  peer::Peer& peer_;
+  HostNetwork& network_;
+  StateWriter& state_;
+  Control& control_;
+  Rng& rng_;
+  io::SocketStore& store_;
+  DockerClients docker_;
+  AddressMapping mapping_;
+  std::string bridge_;
+  NameServerSwitch switch_;
+  std::unique_ptr<DnsSockets> sockets_;     // while the server is open
+  std::map<Endpoint, std::string> closed_;  // where it could not be opened, and why
+  AttachedContainers containers_;
+  std::set<std::string> containers_stored_;
+  std::string cni_state_dir_;
+  bool looked_ = false;                  // at the containers, since the start
+  bool awaits_address_ = false;          // for the bridge
+  std::optional<TimePoint> hold_until_;  // queries wait for other hosts' names after the start
+  io::Timer hold_;
+  std::uint64_t refused_ = 0;  // own names, since one was last accepted
+  // The host's own resolver.
+  io::HelperThread helper_;
+  bool resolver_asked_ = false;
+  TimePoint resolver_at_{};
+  std::string resolver_problem_;
+  std::vector<std::function<void()>> when_resolver_told_;
+  std::optional<TimePoint> skew_told_;
+};
+
+}  // namespace weft::daemon

@@ -1,0 +1,330 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "router/daemon/edges/engine.h"
+
+#include <algorithm>
+#include <iterator>
+#include <utility>
+
+#include "router/daemon/control/log.h"
+
+namespace weft::daemon {
+namespace {
+
+// Path-MTU news make the data plane send probes, which may make news; more rounds than this at once
+// would be a fault.
+constexpr int kPathMtuRoundsMax = 8;
+
+constexpr std::chrono::milliseconds kWorthMoving{50};
+
+// Messages and the end of their stream keep their order, and wait for the disk.
+bool awaits_commit(const gossip::Effect& effect) {
+  return std::holds_alternative<gossip::Send>(effect) ||
+         std::holds_alternative<gossip::Close>(effect) ||
+         std::holds_alternative<gossip::Joined>(effect);
+}
+
+// Nobody is told of these, and losing them in a crash breaks no promise.
+bool is_cache(const peer::StoreOp& change) {
+  return std::holds_alternative<peer::StoreNicknames>(change) ||
+         std::holds_alternative<peer::StoreAddressBook>(change);
+}
+
+template <class T>
+void move_to_end(std::vector<T>& from, std::vector<T>& to) {
+  to.insert(to.end(), std::make_move_iterator(from.begin()), std::make_move_iterator(from.end()));
+  from.clear();
+}
+
+// If several peers have the same ID, the peer with the lowest name keeps it.
+std::map<PeerName, ShortId> short_ids(const gossip::MeshStatus& mesh) {
+  std::map<ShortId, PeerName> owners;
+  for (const gossip::PeerStatus& peer : mesh.peers) {
+    if (!peer.short_id) continue;
+    const auto [at, added] = owners.emplace(*peer.short_id, peer.name);
+    if (!added) at->second = std::min(at->second, peer.name);
+  }
+  std::map<PeerName, ShortId> ids;
+  for (const auto& [id, peer] : owners)
+    ids.emplace(peer, id);
+  return ids;
+}
+
+}  // namespace
+
+Engine::Engine(Parts parts)
+    : parts_(parts),
+      timer_(parts_.loop, [this] { on_timer(); }),
+      stall_(parts_.loop, [this] { on_stall(); }) {
+  parts_.state.on_recovery([this] { on_recovery(); });
+}
+Engine::~Engine() = default;
+
+void Engine::attach(MeshDriver& mesh, PacketDriver& packets) {
+  mesh_ = &mesh;
+  packets_ = &packets;
+}
+
+void Engine::with_peer(const PeerCall& call) {
+  call(parts_.loop.now(), pending_);
+  schedule();
+}
+
+void Engine::with_packets(const PacketCall& call) {
+  TimePoint now = parts_.loop.now();
+  call(now, output_);
+  std::vector<PathMtu> news;
+  for (int round = 0; round < kPathMtuRoundsMax; ++round) {
+    parts_.dataplane.flush(now, output_);
+    packets_->send(output_, news);
+    pass_on_events();
+    output_.clear();
+    if (news.empty()) break;
+    for (const PathMtu& n : std::exchange(news, {})) {
+      parts_.dataplane.on_path_mtu(now, n.link, n.mtu, output_);
+    }
+  }
+  arm();
+}
+
+void Engine::after_commit(std::function<void()> done) {
+  after_commit_.push_back(std::move(done));
+  schedule();
+}
+
+void Engine::expect_reply(ipam::RequestId id, IpamCallback done,
+                          std::optional<AddressRequest> asked) {
+  callbacks_[id] = std::move(done);
+  if (asked) address_requests_[id] = std::move(*asked);
+}
+
+void Engine::drop_reply(ipam::RequestId id) {
+  callbacks_.erase(id);
+  address_requests_.erase(id);
+}
+
+void Engine::schedule() {
+  if (std::exchange(scheduled_, true)) return;
+  parts_.loop.post([this] { flush(); });
+}
+
+void Engine::Turn::append(Turn later) {
+  move_to_end(later.effects.store, effects.store);
+  move_to_end(later.effects.mesh, effects.mesh);
+  move_to_end(later.effects.replies, effects.replies);
+  move_to_end(later.done, done);
+  if (later.effects.departure) effects.departure = later.effects.departure;
+}
+
+void Engine::flush() {
+  scheduled_ = false;
+  Turn turn{.effects = std::exchange(pending_, {}), .done = std::exchange(after_commit_, {})};
+  peer::PeerEffects& effects = turn.effects;
+  parts_.state.write(effects.store);
+  const bool waits = !waiting_.empty() || !std::ranges::all_of(effects.store, is_cache) ||
+                     (!turn.done.empty() && parts_.state.busy());
+  std::erase_if(effects.store, [](const peer::StoreOp& change) {
+    return !std::holds_alternative<ipam::effect::StoreRing>(change);
+  });
+  if (effects.pod_news && pod_news_) pod_news_();
+  for (gossip::Effect& effect : std::exchange(effects.mesh, {})) {
+    if (waits && awaits_commit(effect)) {
+      effects.mesh.push_back(std::move(effect));
+    } else {
+      carry_out(effect);
+    }
+  }
+  arm();
+  if (!waits) return finish(std::move(turn));
+  if (disk_stalls_) send_unstored({&effects});
+  if (waiting_.empty()) stall_.arm(parts_.loop.now() + kDiskStall);
+  const std::uint64_t batch = parts_.state.batch();
+  const auto [at, added] = waiting_.try_emplace(batch);
+  at->second.append(std::move(turn));
+  if (added) parts_.state.when_settled([this, batch](bool stored) { on_settled(batch, stored); });
+}
+
+void Engine::on_settled(std::uint64_t batch, bool stored) {
+  if (!waiting_.contains(batch)) return;
+  // Later turns may tell of what this one could not store, so they share its fate.
+  if (!stored) flush();
+  Turn turn;
+  while (!waiting_.empty() && (!stored || waiting_.begin()->first <= batch))
+    turn.append(std::move(waiting_.extract(waiting_.begin()).mapped()));
+  stall_.arm(waiting_.empty() ? std::nullopt : std::optional(parts_.loop.now() + kDiskStall));
+  if (!stored && !std::exchange(disk_refuses_, true)) {
+    log(LogLevel::error, "store",
+        storage_problem() + "; links and pods go on, and no new address is given until it can");
+  }
+  if (std::exchange(disk_stalls_, false) || !stored) set_muted();
+  if (!stored) withhold_from(turn.effects);
+  finish(std::move(turn));
+}
+
+// Requests go on waiting, since the disk may only be slow. Peers cannot: they would drop the links.
+void Engine::on_stall() {
+  flush();
+  log(LogLevel::warning, "store",
+      "the disk has not completed a write in " + std::to_string(kDiskStall.count()) +
+          " s; links and pods go on, and new addresses wait for it");
+  disk_stalls_ = true;
+  set_muted();
+  std::vector<peer::PeerEffects*> turns;
+  turns.reserve(waiting_.size());
+  for (auto& [batch, turn] : waiting_)
+    turns.push_back(&turn.effects);
+  send_unstored(turns);
+}
+
+void Engine::on_recovery() {
+  if (!std::exchange(disk_refuses_, false)) return;
+  log(LogLevel::info, "store", "the state is written again, with all that was held");
+  set_muted();
+}
+
+void Engine::set_muted() {
+  with_peer([this](TimePoint now, auto& out) {
+    parts_.peer.mute_ipam(now, disk_refuses_ || disk_stalls_, out);
+  });
+}
+
+void Engine::send_unstored(const std::vector<peer::PeerEffects*>& turns) {
+  peer::PeerEffects messages;
+  for (peer::PeerEffects* turn : turns) {
+    messages.store.insert(messages.store.end(), turn->store.begin(), turn->store.end());
+    move_to_end(turn->mesh, messages.mesh);
+  }
+  withhold_from(messages);
+  for (gossip::Effect& effect : messages.mesh)
+    carry_out(effect);
+}
+
+void Engine::withhold_from(peer::PeerEffects& turn) {
+  const Withheld withheld =
+      withhold(parts_.state.durable(), parts_.peer.node().name(), address_requests_,
+               "the address cannot be stored: " + storage_problem(), turn);
+  if (withheld.taken_back.empty() && !withheld.departure && withheld.unsaid.empty()) return;
+  with_peer([&](TimePoint now, auto& out) {
+    for (const Withheld::Address& address : withheld.taken_back) {
+      // Nobody waits for the reply, so the request has no number.
+      const ipam::Release release{.owner = address.holder, .address = address.address};
+      parts_.peer.on_request(now, ipam::RequestId{}, release, out);
+    }
+    if (withheld.departure) parts_.peer.keep_space(now, out);
+    for (const gossip::LinkId link : withheld.unsaid) {
+      mesh_->carry_out(gossip::Close{link});
+      parts_.peer.on_mesh(now, out, &gossip::Node::on_closed, link,
+                          "the address ring cannot be stored");
+    }
+  });
+}
+
+void Engine::finish(Turn turn) {
+  if (!turn.effects.store.empty() && ring_changed_) ring_changed_();
+  for (gossip::Effect& effect : turn.effects.mesh)
+    carry_out(effect);
+  for (const ipam::effect::Reply& reply : turn.effects.replies)
+    answer(reply);
+  for (const std::function<void()>& call : turn.done)
+    call();
+}
+
+void Engine::carry_out(gossip::Effect& effect) {
+  if (auto* line = std::get_if<LogLine>(&effect)) {
+    log(*line);
+  } else if (auto* ready = std::get_if<gossip::LinkReady>(&effect)) {
+    with_packets(
+        [&](TimePoint now, auto& out) { parts_.dataplane.on_link_ready(now, *ready, out); });
+  } else if (auto* gone = std::get_if<gossip::LinkGone>(&effect)) {
+    with_packets([&](TimePoint now, auto&) { parts_.dataplane.on_link_gone(now, gone->link); });
+  } else if (auto* control = std::get_if<gossip::OverlayControl>(&effect)) {
+    with_packets([&](TimePoint now, auto& out) {
+      parts_.dataplane.on_control(now, control->link, control->payload, out);
+    });
+  } else if (auto* message = std::get_if<gossip::ChannelMessage>(&effect)) {
+    with_packets([&](TimePoint now, auto& out) {
+      parts_.dataplane.on_pair_message(now, message->source, message->payload, out);
+    });
+  } else if (auto* joined = std::get_if<gossip::Joined>(&effect)) {
+    if (joined_) joined_(*joined);
+  } else if (std::holds_alternative<gossip::RoutesChanged>(effect)) {
+    copy_routes();
+  } else if (auto* peer_gone = std::get_if<gossip::PeerGone>(&effect)) {
+    if (parts_.dataplane.on_peer_gone(peer_gone->peer)) packets_->forget(peer_gone->peer);
+  } else {
+    mesh_->carry_out(effect);
+  }
+}
+
+void Engine::answer(const ipam::effect::Reply& reply) {
+  auto found = callbacks_.find(reply.id);
+  if (found == callbacks_.end()) return;
+  IpamCallback done = std::move(found->second);
+  drop_reply(reply.id);
+  done(reply.outcome);
+}
+
+void Engine::pass_on_events() {
+  for (const LogLine& line : output_.log)
+    log(line);
+  for (const dataplane::Output::Control& control : output_.control)
+    on_mesh(&gossip::Node::send_overlay_control, control.link, control.payload);
+  // Without a route the message is lost; it is repeated.
+  for (const swift::Pairs::Message& message : output_.pair_messages)
+    (void)on_mesh(&gossip::Node::unicast, gossip::Channel::pairs, message.to, message.payload);
+  for (gossip::LinkId link : output_.established)
+    on_mesh(&gossip::Node::on_overlay_established, link);
+  for (const dataplane::Output::Answering& change : output_.answering)
+    on_mesh(&gossip::Node::on_overlay_answering, change.link, change.answering);
+  for (const dataplane::Output::Failed& failed : output_.failed)
+    on_mesh(&gossip::Node::on_overlay_failed, failed.link, failed.reason);
+}
+
+void Engine::copy_routes() {
+  const gossip::Node& node = parts_.peer.node();
+  dataplane::Routes routes{.unicast = node.routes().unicast(),
+                           .broadcast_hops = node.routes().broadcast_of_all()};
+  if (parts_.dataplane.wants_short_ids()) {
+    routes.short_ids = short_ids(node.status(parts_.loop.now()));
+  }
+  with_packets([&](TimePoint, auto&) {
+    parts_.dataplane.on_routes(std::move(routes));
+    parts_.dataplane.on_pairing_hosts(
+        node.pairing_hosts(), [&node](PeerName name, const crypto::HostKey& key) {
+          const auto* told = node.topology().find(name);
+          const bool gone = told == nullptr || told->version == 0;
+          // A host that is there without the ability has started anew.
+          const bool pairs =
+              !gone && told->signer && (told->signer->abilities & gossip::Signer::kPairs) != 0;
+          if (!gone && !pairs) return false;
+          // Where the door is shut, only a key that is known lets in, also by a path that is open.
+          const trust::Knowledge known = node.members().knowledge();
+          const bool by_key = gone || known.document.join_policy == trust::JoinPolicy::invited;
+          return node.members().may_have(name, key, false) &&
+                 (!by_key || trust::recognises(known, key));
+        });
+  });
+}
+
+void Engine::on_timer() {
+  armed_.reset();
+  TimePoint now = parts_.loop.now();
+  if (auto due = parts_.peer.next_deadline(); due && *due <= now) {
+    with_peer([this](TimePoint t, auto& out) { parts_.peer.on_deadline(t, out); });
+  }
+  if (auto due = parts_.dataplane.next_deadline(); due && *due <= now) {
+    with_packets([this](TimePoint t, auto& out) { parts_.dataplane.on_deadline(t, out); });
+  }
+  arm();
+}
+
+void Engine::arm() {
+  auto due = earliest(parts_.peer.next_deadline(), parts_.dataplane.next_deadline());
+  // A timer that is a little early stays, and is moved when it fires: moving it at every frame
+  // costs more. A timer that is far too early would wake an idle host for nothing.
+  if (armed_ && due && *armed_ <= *due && *due - *armed_ < kWorthMoving) return;
+  if (!armed_ && !due) return;
+  armed_ = due;
+  timer_.arm(due);
+}
+
+}  // namespace weft::daemon

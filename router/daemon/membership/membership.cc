@@ -1,0 +1,231 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "router/daemon/membership/membership.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "router/daemon/api/api_call.h"
+#include "router/daemon/control/log.h"
+#include "router/daemon/options/options.h"
+#include "router/daemon/options/passwords.h"
+#include "router/host/linux/link.h"
+#include "router/host/linux/underlay.h"
+
+namespace weft::daemon {
+namespace {
+
+// Time for the answer to leave before everything is closed.
+constexpr std::chrono::milliseconds kAnswerTime{100};
+constexpr std::uint16_t kDefaultPort = 6783;
+
+Result<> refused(std::string_view why) {
+  return Error{.code = Errc::refused, .what = why};
+}
+
+std::string without_default_port(const std::string& address) {
+  const std::string suffix = ":" + std::to_string(kDefaultPort);
+  return address.ends_with(suffix) ? address.substr(0, address.size() - suffix.size()) : address;
+}
+
+}  // namespace
+
+Membership::Membership(Parts parts)
+    : parts_(std::move(parts)),
+      invitation_over_(parts_.loop, [this] { withdraw_invitation(); }),
+      restart_(parts_.loop, [this] { parts_.start_anew(); }) {
+  parts_.engine.on_joined([this](const gossip::Joined& guest) { on_guest(guest); });
+}
+
+// Those that have dialled us know best.
+std::string Membership::address() const {
+  const gossip::MeshStatus mesh = node().status(parts_.loop.now());
+  for (const gossip::PeerStatus& peer : mesh.peers) {
+    for (const gossip::ConnectionSummary& connection : peer.connections) {
+      if (connection.peer != mesh.name || !connection.outbound) continue;
+      return without_default_port(connection.address);
+    }
+  }
+  auto nl = linux_net::Netlink::open();
+  if (!nl) return "";
+  const auto bridge = linux_net::find_link(*nl, parts_.options.bridge);
+  const auto own = linux_net::underlay_address(*nl, bridge ? bridge->index : linux_net::IfIndex{},
+                                               parts_.families);
+  return own ? without_default_port(Endpoint{*own, mesh.port}.text()) : "";
+}
+
+std::size_t Membership::established() const {
+  return static_cast<std::size_t>(std::ranges::count(node().status(parts_.loop.now()).links,
+                                                     gossip::LinkState::established,
+                                                     &gossip::LinkStatus::state));
+}
+
+std::string Membership::trouble() const {
+  for (const gossip::LinkStatus& link : node().status(parts_.loop.now()).links) {
+    if (!link.target.empty() && !link.error.empty()) return link.error;
+  }
+  return "";
+}
+
+Result<trust::MembershipDocument> Membership::draft() const {
+  if (node().members().document().secrets.empty()) {
+    return Error{.code = Errc::refused,
+                 .what =
+                     "this host has no password, so the mesh is not encrypted: see "
+                     "docs/install.md"};
+  }
+  return node().members().draft();
+}
+
+Result<> Membership::take(trust::MembershipDocument document, Done stored) {
+  auto taken = parts_.engine.on_mesh(&gossip::Node::take_document, std::move(document));
+  if (taken) after_commit(std::move(stored));
+  return taken;
+}
+
+Result<> Membership::revocation(const trust::Revocations& revocations, Done stored) {
+  parts_.engine.on_mesh(&gossip::Node::take_revocations, revocations);
+  const auto known = node().members().knowledge();
+  const bool held = std::ranges::all_of(revocations, [&](const trust::Revocation& revocation) {
+    return known.struck.contains(revocation.key);
+  });
+  if (!held) return refused("not signed by the mesh's admin key, or there are too many");
+  after_commit(std::move(stored));
+  return {};
+}
+
+Result<> Membership::follow_cluster(const std::vector<std::string>& passwords,
+                                    trust::JoinPolicy join_policy, trust::MemberList nodes,
+                                    Done stored) {
+  if (!node().host_key()) {
+    return refused("weaver was started without a password: restart its pod to encrypt the mesh");
+  }
+  std::vector<GivenPassword> given;
+  given.reserve(passwords.size());
+  for (const std::string& password : passwords)
+    given.push_back(password_in_value("the cluster's Secret", password));
+  AcceptedPasswords accepted = accept_passwords(given);
+  if (accepted.fault || accepted.passwords.empty()) return refused("no password can be used");
+  const bool storable = std::ranges::all_of(accepted.passwords, [](const crypto::Password& one) {
+    return one.reveal().size() <= trust::kSecretSizeMax;
+  });
+  // Who belongs to the mesh is stored together with its passwords, while the door is closed.
+  if (join_policy != trust::JoinPolicy::weave && !storable) {
+    log(LogLevel::warning, "main",
+        "the door stays as it is, since the cluster's password is longer than 255 bytes: put a "
+        "shorter one into the Secret, or set the door to weave");
+    return refused("the password is longer than 255 bytes");
+  }
+  trust::MembershipDocument document{.join_policy = join_policy, .member_list = std::move(nodes)};
+  document.secrets = std::move(accepted.passwords);
+  parts_.engine.on_mesh(&gossip::Node::follow_cluster, std::move(document), accepted.newest_forms);
+  // The cluster tells this again at every start, so it does not depend on the disk.
+  parts_.engine.after_commit([stored = std::move(stored)] { stored(""); });
+  return {};
+}
+
+std::string Membership::identity() const {
+  const auto key = node().host_key();
+  return key ? node().name().text() + " " + to_hex(key->bytes) : "";
+}
+
+Result<> Membership::invite(const crypto::Password& secret, Duration valid) {
+  auto open = parts_.engine.on_mesh(&gossip::Node::invite, secret, valid);
+  if (!open) return open;
+  invited_ = true;
+  guest_.reset();
+  invitation_over_.arm(parts_.loop.now() + valid);
+  return {};
+}
+
+void Membership::await_guest(std::function<void(const std::optional<gossip::Joined>&)> done) {
+  if (guest_ || !invited_) return done(std::exchange(guest_, std::nullopt));
+  awaiting_ = std::move(done);
+}
+
+void Membership::withdraw_invitation() {
+  if (!invited_) return;
+  parts_.engine.on_mesh(&gossip::Node::withdraw_invitation);
+  on_guest(std::nullopt);
+}
+
+void Membership::on_guest(const std::optional<gossip::Joined>& guest) {
+  invited_ = false;
+  invitation_over_.arm(std::nullopt);
+  if (awaiting_) return std::exchange(awaiting_, nullptr)(guest);
+  guest_ = guest;
+}
+
+Result<> Membership::may_join() const {
+  if (!parts_.options.passwords.empty()) {
+    return refused(
+        "weaver was started with a password, so this host belongs to the mesh that has "
+        "it: take it out of /etc/weave/weaver.conf, run weave reset, start weaver");
+  }
+  if (node().members().document().number != 0) {
+    return refused("this host belongs to a mesh already; to leave it: weave reset");
+  }
+  const auto links = node().status(parts_.loop.now()).links;
+  if (std::ranges::any_of(links, [](const auto& link) { return link.link.has_value(); })) {
+    return refused(
+        "this host is connected with others, without a password; to leave them: weave "
+        "reset");
+  }
+  const ipam::Allocator* allocator = parts_.peer.allocator();
+  if (allocator != nullptr && !allocator->status().entries.empty()) {
+    return refused(
+        "this host has begun a mesh of its own, with addresses: first weave reset, and "
+        "start weaver again");
+  }
+  return {};
+}
+
+Result<> Membership::join(const crypto::Password& invitation, const std::string& peer,
+                          const Done& stored) {
+  if (auto may = may_join(); !may) return may;
+  if (peer_fault(peer)) return refused("this is no address of a host");
+  log(LogLevel::info, "main",
+      "joining the mesh of " + peer + " by invitation: starting anew, encrypted");
+  store(trust::joining(invitation), {peer}, stored);
+  return {};
+}
+
+Result<> Membership::leave(const Done& stored) {
+  const trust::MembershipDocument& held = node().members().document();
+  if (!parts_.options.passwords.empty() || held.secrets.empty() || held.number != 0) {
+    return refused("no invitation is being tried");
+  }
+  store({}, {}, stored);
+  return {};
+}
+
+void Membership::after_commit(Done stored) {
+  parts_.engine.after_commit([this, stored = std::move(stored)] {
+    const std::string& problem = parts_.engine.storage_problem();
+    stored(problem.empty() ? "" : unsaved_change(problem));
+  });
+}
+
+void Membership::write(trust::StoreDocument document, std::vector<std::string> targets) {
+  parts_.engine.with_peer([&](TimePoint, peer::PeerEffects& out) {
+    out.store.emplace_back(std::move(document));
+    out.store.emplace_back(peer::StoreTargets{std::move(targets)});
+    out.store.emplace_back(peer::StoreAddressBook{});
+  });
+}
+
+// The next Daemon goes by the file, so without a commit there is nothing to restart for.
+void Membership::store(trust::StoreDocument document, std::vector<std::string> targets,
+                       const Done& stored) {
+  write(std::move(document), std::move(targets));
+  parts_.engine.after_commit([this, stored] {
+    const std::string problem = parts_.engine.storage_problem();
+    if (problem.empty()) {
+      restart_.arm(parts_.loop.now() + kAnswerTime);
+    } else {
+      write({}, {});  // or the disk would get the invitation later
+    }
+    stored(problem);
+  });
+}
+
+}  // namespace weft::daemon

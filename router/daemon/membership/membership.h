@@ -1,0 +1,86 @@
+// SPDX-License-Identifier: Apache-2.0
+// The part of Daemon that decides who belongs to the mesh, at an operator's word: charters, strikes
+// and invitations of this host, and its own joining of a mesh by the invitation of another.
+#pragma once
+
+#include <functional>
+#include <optional>
+#include <string>
+
+#include "gossip/status.h"
+#include "router/daemon/edges/engine.h"
+#include "router/daemon/options/mesh_options.h"
+
+namespace weft::daemon {
+
+class Membership {
+ public:
+  // `problem`: why the change could not be stored; empty: it is on disk.
+  using Done = std::function<void(const std::string& problem)>;
+  struct Parts {  // all of them outlive this
+    io::EventLoop& loop;
+    Engine& engine;
+    const peer::Peer& peer;
+    std::function<std::string(PeerName)> nickname;  // empty: unknown
+    std::function<void()> start_anew;               // what is stored then counts
+    const Options& options;
+    SocketFamilies families{};  // by which this host is reached
+  };
+  explicit Membership(Parts parts);
+
+  gossip::SecretStatus status() const { return node().secret_status(); }
+  std::string nickname(PeerName peer) const { return parts_.nickname(peer); }
+  // Where others reach this host, "address[:port]"; empty: nobody has told, and it has none.
+  std::string address() const;
+  std::size_t established() const;  // connections that carry frames
+  // Why a peer that we were told to connect to does not let us in; empty: they do.
+  std::string trouble() const;
+
+  // See trust::Members::draft.
+  Result<trust::MembershipDocument> draft() const;
+  // Each of these calls `stored` after the commit, unless the change was refused.
+  Result<> take(trust::MembershipDocument document, Done stored);
+  // The operator knows what SecretStatus::undone says.
+  void on_undone_told() { parts_.engine.on_mesh(&gossip::Node::on_undone_told); }
+  Result<> revocation(const trust::Revocations& revocations, Done stored);
+
+  // Takes the word of the cluster that this host is a node of: its passwords, the newest first, and
+  // host keys by name (see trust::Members::follow).
+  Result<> follow_cluster(const std::vector<std::string>& passwords, trust::JoinPolicy join_policy,
+                          trust::MemberList nodes, Done stored);
+  // "7a:… key in hexadecimal"; empty: without a password there is no key.
+  std::string identity() const;
+
+  // Lets one host in by `secret`.
+  Result<> invite(const crypto::Password& secret, Duration valid);
+  // Calls `done` with the host that has come by the invitation, or with nothing when its time is
+  // over; at once if there is none.
+  void await_guest(std::function<void(const std::optional<gossip::Joined>&)> done);
+  void withdraw_invitation();
+
+  // Joins the mesh of `peer` by its invitation. Refused if this host belongs to a mesh.
+  Result<> join(const crypto::Password& invitation, const std::string& peer, const Done& stored);
+  // What this host must change to fit the mesh that it is joining.
+  gossip::MeshOptions missing_options() const {
+    return options_to_adopt(parts_.options, node().inviter_options());
+  }
+  // Takes back a join() that did not succeed.
+  Result<> leave(const Done& stored);
+
+ private:
+  const gossip::Node& node() const { return parts_.peer.node(); }
+  Result<> may_join() const;
+  void after_commit(Done stored);
+  void write(trust::StoreDocument document, std::vector<std::string> targets);
+  void store(trust::StoreDocument document, std::vector<std::string> targets, const Done& stored);
+  void on_guest(const std::optional<gossip::Joined>& guest);
+
+  Parts parts_;
+  std::function<void(const std::optional<gossip::Joined>&)> awaiting_;
+  std::optional<gossip::Joined> guest_;  // came before anybody asked
+  bool invited_ = false;                 // an invitation is open
+  io::Timer invitation_over_;
+  io::Timer restart_;
+};
+
+}  // namespace weft::daemon

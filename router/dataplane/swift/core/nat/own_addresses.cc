@@ -1,0 +1,108 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "router/dataplane/swift/core/nat/own_addresses.h"
+
+#include <algorithm>
+#include <array>
+#include <utility>
+
+namespace weft::swift {
+namespace {
+
+constexpr std::uint16_t kPortMin = 1024;
+
+bool lies_in(Ipv4Addr ip, std::uint32_t network, unsigned prefix) {
+  return Cidr::make({network}, prefix)->contains(ip);
+}
+
+// 2000::/3
+bool lies_in_global_unicast(const IpAddr& ip) {
+  return (ip.octets()[0] >> 5) == std::byte{1};
+}
+
+// fc00::/7
+bool is_unique_local(const IpAddr& ip) {
+  return (ip.octets()[0] >> 1) == std::byte{0x7e};
+}
+
+// Sites use these again and again, so one of them may be another machine there than here.
+bool is_private(const IpAddr& address) {
+  if (!address.is_ipv4()) return !lies_in_global_unicast(address);
+  const Ipv4Addr ip = address.last_32_bits();
+  return lies_in(ip, 0x0a000000, 8) || lies_in(ip, 0xac100000, 12) || lies_in(ip, 0xc0a80000, 16) ||
+         lies_in(ip, 0x64400000, 10);
+}
+
+bool is_unicast(const IpAddr& address) {
+  // The rest of IPv6 includes ways to write IPv4, such as 64:ff9b::/96.
+  if (!address.is_ipv4()) return lies_in_global_unicast(address) || is_unique_local(address);
+  const Ipv4Addr ip = address.last_32_bits();
+  return !lies_in(ip, 0, 8) && !lies_in(ip, 0x7f000000, 8) && !lies_in(ip, 0xa9fe0000, 16) &&
+         ip.value < 0xe0000000;
+}
+
+}  // namespace
+
+void OwnAddresses::on_asked(TimePoint now, std::size_t asked, std::vector<IpAddr> local) {
+  until_ = now + (asked > 0 ? Duration(kPatience) : Duration::zero());
+  missing_ = asked;
+  local_ = std::move(local);
+  fresh_.clear();
+}
+
+void OwnAddresses::on_seen(Endpoint seen) {
+  if (missing_ == 0) return;
+  --missing_;
+  const bool known = std::ranges::find(fresh_, seen) != fresh_.end();
+  if (!known && fresh_.size() < kSeenMax) fresh_.push_back(seen);
+}
+
+bool OwnAddresses::take_complete(TimePoint now) {
+  if (!until_ || (missing_ > 0 && now < *until_)) return false;
+  until_.reset();
+  missing_ = 0;
+  seen_ = std::exchange(fresh_, {});
+  return true;
+}
+
+Candidates OwnAddresses::candidates() const {
+  Candidates all;
+  for (const Endpoint seen : seen_)
+    all.add(seen, true);
+  for (const IpAddr& ip : local_) {
+    if (ip.is_ipv4() || !ip.link_local()) all.add({ip, port_}, false);
+  }
+  return all;
+}
+
+bool OwnAddresses::may_be_host(Endpoint address) const {
+  return address.port >= kPortMin && families_.has(address.ip.family()) && is_unicast(address.ip) &&
+         std::ranges::none_of(pods_, [&](const IpNet& net) { return net.contains(address.ip); }) &&
+         std::ranges::find(local_, address.ip) == local_.end();
+}
+
+bool OwnAddresses::same_outside(const Candidates& theirs) const {
+  return std::ranges::any_of(theirs.outside(), [this](Endpoint they) {
+    return std::ranges::find(seen_, they.ip, &Endpoint::ip) != seen_.end();
+  });
+}
+
+std::vector<Endpoint> OwnAddresses::worth_trying(const Candidates& theirs) const {
+  std::vector<Endpoint> good;
+  for (const Endpoint address : theirs.outside()) {
+    if (may_be_host(address)) good.push_back(address);
+  }
+  const bool one_site = same_outside(theirs);
+  for (const Endpoint address : theirs.local()) {
+    if (may_be_host(address) && (one_site || !is_private(address.ip))) good.push_back(address);
+  }
+  return good;
+}
+
+bool keeps_port(const Candidates& candidates) {
+  const auto local = candidates.local();
+  return local.empty() || std::ranges::all_of(candidates.outside(), [&](Endpoint seen) {
+           return seen.port == local.front().port;
+         });
+}
+
+}  // namespace weft::swift

@@ -1,0 +1,165 @@
+// SPDX-License-Identifier: Apache-2.0
+// The hosts with which this one talks through relays, and the keys it shares with each, so that
+// relays cannot read what they pass on. Keys are made when the first frame needs them; it waits,
+// and is dropped rather than sent readable. Between hosts that have keys a direct path is sought
+// (meeting.h). Driven by the data plane.
+#pragma once
+
+#include <deque>
+#include <functional>
+#include <map>
+#include <memory>
+
+#include "base/endpoint.h"
+#include "gossip/token_bucket.h"
+#include "gossip/topology_wire.h"
+#include "router/dataplane/swift/core/nat/pair.h"
+#include "router/dataplane/swift/core/output.h"
+
+namespace weft::swift {
+
+class Pairs {
+ public:
+  // Frames that wait for keys: for one host, for how long, and the bytes of all.
+  static constexpr std::size_t kHeldMax = 64;
+  static constexpr std::chrono::seconds kHeldFor{1};
+  static constexpr std::size_t kHeldBytesMax = std::size_t{4} << 20;
+  // Hosts with keys at one time.
+  static constexpr std::size_t kPairsMax = 4096;
+  // Messages that are looked at in a second: each costs a check of a signature, 56 us.
+  static constexpr std::uint32_t kMessagesMax = 1000;
+  static constexpr std::chrono::milliseconds kMessageEvery{1};
+  // Direct paths at one time: each costs 0.7 kB/s.
+  static constexpr std::size_t kPathsMax = 128;
+  // Probes in a second to addresses that have not answered yet, over all hosts.
+  static constexpr std::uint32_t kPunchesMax = 200;
+  static constexpr std::chrono::milliseconds kPunchEvery{5};
+
+  // What it takes to find direct paths.
+  struct Direct {
+    std::uint16_t port = 0;                   // ours, on which we receive
+    std::vector<std::uint16_t> stream_ports;  // one for each packet worker
+    int mtu_ceiling = 1500;
+    std::vector<IpNet> pods;  // whose addresses are no host's
+    SocketFamilies families{};
+  };
+
+  struct Config {
+    PeerName us;
+    const crypto::HostKeyPair* host = nullptr;  // outlives this
+    std::vector<crypto::AeadChoice> aeads;
+    Duration rekey_interval = std::chrono::seconds(120);
+    std::optional<Direct> direct;
+  };
+  struct Message {
+    PeerName to;
+    Bytes payload;
+  };
+  struct Probe {  // for a packet worker; `pair` is our index of the keys
+    std::uint32_t pair = 0;
+    ProbeOut probe;
+  };
+  struct Naming {  // likewise
+    std::uint32_t pair = 0;
+    Candidates candidates;
+  };
+  struct Effects {
+    std::vector<Message> messages;
+    bool spec_changed = false;
+    // Some neighbours shall tell what they see of our port for direct paths: call on_asked.
+    bool look = false;
+    std::vector<Probe> probes;
+    std::vector<Naming> namings;  // after `probes`
+    std::vector<LogLine> log;
+  };
+  struct PathCounters {
+    std::uint64_t made = 0, failed = 0, lost = 0;
+  };
+
+  // `rng` outlives this.
+  Pairs(Config config, Rng& rng);
+
+  // The hosts that can agree on keys, by their own word. Keys with others are forgotten, unless
+  // there is a direct path to one that is a member all the same: perhaps the relay is gone. Returns
+  // whether anything has changed.
+  using Membership = std::function<bool(PeerName, const crypto::HostKey&)>;
+  bool set_hosts(std::map<PeerName, gossip::Signer> hosts, const Membership& is_member = {});
+  bool can_pair(PeerName peer) const { return hosts_.contains(peer); }
+  const std::map<PeerName, gossip::Signer>& hosts() const { return hosts_; }
+
+  // Keeps a frame until there are keys. Returns how many frames were dropped for want of room.
+  std::size_t hold(TimePoint now, PeerName to, ByteView frame, Effects& out);
+  // Calls send(peer, frame) for those that need not wait any longer.
+  template <class Send>
+  void release(Send send);
+
+  void on_message(TimePoint now, PeerName from, ByteView payload, Effects& out);
+  void on_published(std::uint64_t version);
+  void on_applied(TimePoint now, std::uint64_t version, Effects& out);
+  // Reports of the packet workers.
+  void on_event(TimePoint now, const Event& event, Effects& out);
+  // As in OwnAddresses.
+  void on_asked(TimePoint now, std::size_t asked, std::vector<IpAddr> local, Effects& out);
+  void on_seen(TimePoint now, Endpoint seen, Effects& out);
+  void on_path_mtu(TimePoint now, std::uint32_t index, int mtu, Effects& out);
+  // Returns how many frames have waited too long.
+  std::size_t on_deadline(TimePoint now, Effects& out);
+  std::optional<TimePoint> next_deadline() const;
+
+  std::vector<TunnelSpec> spec() const;
+  bool ready(PeerName peer) const;
+  std::optional<std::uint32_t> epoch(PeerName peer) const;  // of the keys in use
+  std::string trouble(PeerName peer) const;                 // see Pair
+  // Null: the two hosts have no keys, or find no direct paths.
+  const HolePunch* hole_punch(PeerName peer) const;
+  bool has_path(PeerName peer) const {
+    return hole_punch(peer) != nullptr && hole_punch(peer)->up();
+  }
+  const PathCounters& path_counters() const { return path_counters_; }
+
+ private:
+  struct Held {
+    TimePoint until;
+    Bytes frame;
+  };
+
+  Pair* find_or_make(PeerName peer);
+  std::optional<PathConfig> direct_with(const gossip::Signer& host) const;
+  template <class Input>
+  void with(TimePoint now, PeerName peer, Effects& out, Input input);
+  // The same for the host with which we share keys of that index.
+  template <class Input>
+  void with_index(TimePoint now, std::uint32_t index, Effects& out, Input input);
+  void take(TimePoint now, PeerName peer, std::uint32_t index, HolePunchEffects& hole_punch,
+            Effects& out);
+  void name_addresses(TimePoint now, Effects& out);
+  std::size_t paths() const;  // sought ones included
+
+  Config config_;
+  Rng& rng_;
+  std::map<PeerName, gossip::Signer> hosts_;
+  std::map<PeerName, std::unique_ptr<Pair>> pairs_;
+  std::map<PeerName, std::deque<Held>> held_;  // none is empty
+  std::size_t held_bytes_ = 0;
+  gossip::TokenBucket heard_{kMessagesMax, kMessageEvery};
+  OwnAddresses own_;
+  gossip::TokenBucket punches_{kPunchesMax, kPunchEvery};
+  PathCounters path_counters_;
+};
+
+template <class Send>
+void Pairs::release(Send send) {
+  for (auto it = held_.begin(); it != held_.end();) {
+    if (!ready(it->first)) {
+      ++it;
+      continue;
+    }
+    for (const Held& held : it->second) {
+      held_bytes_ -= held.frame.size();
+      send(it->first, ByteView(held.frame));
+    }
+    it = held_.erase(it);
+  }
+}
+
+}  // namespace weft::swift

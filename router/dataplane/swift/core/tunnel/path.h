@@ -1,0 +1,153 @@
+// SPDX-License-Identifier: Apache-2.0
+// Liveness of a tunnel's path: whether datagrams reach the other end and come back, their largest
+// size, their source ports, and the address to send to. Owns no keys; the tunnel drives it, and
+// says when it may send.
+//
+//     idle ──can send──▶ probing ──echo, and size known──▶ up
+//                          ▲  │ 3 s without                │ 3 s of silence
+//                          │  ▼                            │
+//                          └─ down: back-off 2 s … 60 s ◀──┘
+#pragma once
+
+#include <algorithm>
+#include <cstdint>
+#include <deque>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "base/endpoint.h"
+#include "base/time_point.h"
+#include "router/dataplane/forwarding/log_limiter.h"
+#include "router/dataplane/swift/core/tunnel/mtu_search.h"
+#include "router/dataplane/swift/core/tunnel/port_check.h"
+#include "router/dataplane/swift/core/tunnel_effects.h"
+
+namespace weft::swift {
+
+struct PathConfig {
+  // The end that dialled knows where to send. For the other end the port is 0 until a heartbeat
+  // comes.
+  Endpoint remote;
+  // A plain tunnel accepts no other address than that of the TCP connection.
+  std::optional<IpAddr> only;
+  std::uint16_t port = 0;                   // our UDP port, on which we receive
+  std::vector<std::uint16_t> stream_ports;  // the source port of each packet worker
+  int mtu_ceiling = 1500;                   // of our side of the path, in bytes of IP packet
+  // A direct path beside relays (meeting.h): all streams use one port, and frames have another way
+  // as soon as answers are missing.
+  bool direct = false;
+  std::uint64_t last_number = 0;  // of the probes that found it
+};
+
+class Path {
+ public:
+  static constexpr std::chrono::milliseconds kHeartbeatProbing{500};
+  static constexpr std::chrono::seconds kHeartbeatUp{1};
+  // Events that are due this soon after a heartbeat are sent with it: an idle host wakes only once.
+  static constexpr std::chrono::milliseconds kWithHeartbeat{900};
+  // Interval while an answer is missing: a dozen must be lost before a neighbour counts as lost.
+  static constexpr std::chrono::milliseconds kHeartbeatAgain{250};
+  // The longest time without an answer to a heartbeat. A late answer counts from its arrival: a
+  // full uplink delays all of them by seconds, and the path still works.
+  static constexpr std::chrono::seconds kSilenceMax{3};
+  static constexpr std::chrono::milliseconds kSilenceMaxDirect{1500};
+  static constexpr std::chrono::seconds kProbingMax{3};
+  static constexpr std::chrono::seconds kBackOffMin{2};
+  static constexpr std::chrono::seconds kBackOffMax{60};
+  // A path that was up for this long is retried quickly.
+  static constexpr std::chrono::seconds kSettled{60};
+  // A path that failed must answer this often before it is used again.
+  static constexpr int kEchoesToReturn = 3;
+  // Answers per second. The other end sends some twenty probes at most; a higher rate is an attack.
+  static constexpr int kAnswersMax = 256;
+
+  explicit Path(PathConfig config);
+
+  // Tells whether there are keys to send with.
+  void set_ready(TimePoint now, bool ready, TunnelEffects& out);
+  // A probe came in, authenticated if the tunnel is sealed, in the peer's stream `stream`.
+  void on_probe(TimePoint now, std::uint8_t stream, Endpoint from, const Probe& probe,
+                TunnelEffects& out);
+  // Asks what the other end sees of our port for direct paths: TunnelEffects::outside will tell.
+  void look_outside(TimePoint now, TunnelEffects& out);
+  // The kernel says that our side of the path takes IP packets of `mtu` bytes.
+  void on_path_mtu(TimePoint now, int mtu, TunnelEffects& out);
+  void on_deadline(TimePoint now, TunnelEffects& out);
+  std::optional<TimePoint> next_deadline() const;
+
+  bool up() const { return state_ == State::up; }
+  Endpoint remote() const { return remote_; }
+  std::uint64_t last_number() const { return number_; }  // of our probes
+  int mtu() const { return std::max(mtu_.mtu(), MtuSearch::kFloor); }
+  bool one_source_port() const { return translated_ || !ports_.usable(); }
+  // Why the path is not up, and which port and direction to check; empty if it is up.
+  std::string trouble() const;
+  // When the next attempt is, if the path is down.
+  std::optional<TimePoint> retry() const;
+  std::optional<Duration> round_trip() const { return round_trip_; }
+  // Of the last 64 heartbeats since the path is up; nothing before there were a few.
+  std::optional<unsigned> lost_percent() const;
+
+ private:
+  enum class State : std::uint8_t { idle, probing, up, down };
+  enum class Purpose : std::uint8_t { heartbeat, port, size, outside };
+  struct Sent {
+    std::uint64_t number = 0;
+    TimePoint at;
+    Purpose purpose = Purpose::heartbeat;
+    std::uint8_t stream = 0;
+    int size = 0;
+  };
+
+  void begin_probing(TimePoint now, TunnelEffects& out);
+  void maybe_up(TimePoint now, TunnelEffects& out);
+  void go_down(TimePoint now, TunnelEffects& out);
+  void on_heartbeat(TimePoint now, Endpoint from, const Probe& probe, TunnelEffects& out);
+  void tell_moved(TimePoint now, Endpoint to, TunnelEffects& out);
+  void answer(TimePoint now, std::uint8_t stream, Endpoint from, const Probe& probe,
+              TunnelEffects& out);
+  void on_echo(TimePoint now, const Probe& echo, TunnelEffects& out);
+  void on_good(TimePoint now, const Sent& sent, Endpoint seen);
+  TimePoint next_heartbeat() const;
+  void note_beat(bool lost);
+  void send_heartbeat(TimePoint now, TunnelEffects& out);
+  void send(TimePoint now, Sent what, bool main_port, TunnelEffects& out);
+  void check_silence(TimePoint now, TunnelEffects& out);
+  Duration silence_max() const;  // in the present state
+  MtuSearch new_search() const;
+  std::uint8_t next_stream();
+  // Runs `change` and notes in `out` whether it changed a field of the Spec.
+  template <class Change>
+  void watch(TunnelEffects& out, Change change);
+
+  PathConfig config_;
+  State state_ = State::idle;
+  bool ready_ = false;
+  Endpoint remote_;
+  MtuSearch mtu_;
+  PortCheck ports_;
+  bool translated_ = false;  // the other end sees another port than ours
+
+  std::uint64_t number_ = 0;        // of our latest probe
+  std::uint64_t heard_number_ = 0;  // the highest of theirs from their receiving port
+  std::deque<Sent> sent_;           // unanswered
+  std::uint8_t stream_ = 0;         // of the next heartbeat
+  int echoes_ = 0;                  // since probing began
+  bool was_up_ = false;
+  TimePoint good_at_;      // when the latest answered heartbeat was sent, or probing began
+  TimePoint answered_at_;  // when its answer came
+  TimePoint up_since_;
+  std::optional<TimePoint> heartbeat_at_;
+  std::optional<TimePoint> retry_at_;
+  std::optional<TimePoint> hinted_at_;
+  Duration back_off_ = kBackOffMin;
+  std::optional<Duration> round_trip_;
+  std::uint64_t lost_beats_ = 0;  // a bit for each heartbeat, the latest last
+  unsigned beats_ = 0;            // that have a bit
+  TimePoint answers_since_;
+  int answers_ = 0;
+  overlay::LogLimiter moved_log_;
+};
+
+}  // namespace weft::swift

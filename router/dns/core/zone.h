@@ -1,0 +1,74 @@
+// SPDX-License-Identifier: Apache-2.0
+// The zone of the mesh's names: decides what a question is answered, or that it is none of ours.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+
+#include "base/address_mapping.h"
+#include "base/rng.h"
+#include "router/dns/core/directory.h"
+#include "router/dns/core/message.h"
+
+namespace weft::dns {
+
+struct ZoneConfig {
+  std::string domain = "weave.local.";  // in lower case
+  std::uint32_t ttl = 1;                // seconds
+  std::optional<Cidr> range;            // whose addresses have names from us, or none
+  AddressMapping mapping{};
+};
+
+// Who asks. Only a container on the mesh finds mesh names where it found others before.
+enum class Client : std::uint8_t {
+  mesh,       // full and short names; names with dots unless other servers know them
+  host,       // full names; short ones unless other servers know them
+  container,  // on another network of this host: full names
+  // The same with the mesh's domain in its search list, which makes short names of full ones: none.
+  searching_container,
+  stranger,  // full names, and no other server is asked for it
+};
+
+// What the other servers have said instead of an answer.
+enum class Unanswered : std::uint8_t { no_such_name, no_server, failure };
+
+class Zone {
+ public:
+  // `names` and `rng` outlive this.
+  Zone(ZoneConfig config, const Directory& names, Rng& rng)
+      : config_(std::move(config)), names_(names), rng_(rng) {}
+
+  const ZoneConfig& config() const { return config_; }
+
+  // Nothing: the question is for other servers.
+  std::optional<Records> answer(const Question& question, Client client = Client::mesh) const;
+  // For a question that was for other servers. Nothing: the client gets what they have said.
+  std::optional<Records> fallback(const Question& question, Client client, Unanswered why) const;
+
+  enum class Verdict : std::uint8_t {
+    answered,   // the answer was appended
+    dropped,    // none is due
+    elsewhere,  // other servers are to be asked
+  };
+  // The same from message to message. `stream`: it came over TCP.
+  Verdict respond(ByteView message, bool stream, Bytes& out, Client client = Client::mesh) const;
+  std::optional<Bytes> respond_instead(ByteView message, bool stream, Client client,
+                                       Unanswered why) const;
+  // Whether queries of this container must not leave the mesh.
+  bool is_internal(const IpAddr& client) const { return names_.is_internal(client); }
+
+ private:
+  // Nothing: there is no such name.
+  std::optional<Records> look_up(const std::string& name, std::uint16_t type,
+                                 std::string zone) const;
+  std::optional<Records> reverse(const Question& question) const;
+  Records nothing(Rcode rcode, std::string zone) const;
+  std::vector<IpAddr> shuffled(const std::vector<IpAddr>& addresses, Family family) const;
+
+  ZoneConfig config_;
+  const Directory& names_;
+  Rng& rng_;
+};
+
+}  // namespace weft::dns

@@ -1,6 +1,0 @@
-names_lib = static_library('weft_names',
-  ['directory.cc', 'domain_name.cc', 'forwarding.cc', 'marks.cc', 'message.cc', 'table.cc', 'table_wire.cc',
-   'zone.cc'],
-  override_options: control_plane,
-  include_directories: root_inc, dependencies: [base_dep, gob_dep])
-names_dep = declare_dependency(link_with: names_lib, dependencies: [base_dep, gob_dep])

@@ -1,2 +1,0 @@
-test('host-watch', executable('test_host_watch', ['upkeep_test.cc'],
-  dependencies: [host_watch_core_dep, test_dep]), suite: 'unit')

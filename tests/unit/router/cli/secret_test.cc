@@ -1,0 +1,170 @@
+// SPDX-License-Identifier: Apache-2.0
+// `weave secret` against a scripted daemon: what it says, what it refuses, and which key signs.
+#include <algorithm>
+#include <fstream>
+
+#include "fake_api.h"
+#include "gossip/trust/membership_document.h"
+#include "gossip/trust/secret_text.h"
+#include "router/cli/admin_key.h"
+
+using namespace weft;
+using namespace weft::cli;
+
+namespace {
+
+constexpr const char* kCalm =
+    R"({"charter":CHARTER,"door":"weave","adminKey":"","secrets":2,"hosts":3,"holders":3,
+        "behind":[],"away":[{"name":"7a:00:00:00:00:06","nickname":"h6"}],"keyless":[KEYLESS],
+        "needOlder":[OLDER],"needOlderElsewhere":[],"roll":[],"newcomers":[],"struckOnRoll":[],
+        "connections":2,"connectionsNewest":2,"address":"10.99.0.1","trouble":""})";
+constexpr const char* kUndone = R"({"undone":2,"spreading":1,)";
+constexpr const char* kWeave = R"({"name":"7a:00:00:00:00:07","nickname":"wv7"})";
+
+std::string progress(const std::string& document, const std::string& keyless = "",
+                     const std::string& older = "") {
+  std::string text = kCalm;
+  for (const auto& [mark, value] :
+       {std::pair("CHARTER", document), std::pair("KEYLESS", keyless), std::pair("OLDER", older)}) {
+    text.replace(text.find(mark), std::string(mark).size(), value);
+  }
+  return text;
+}
+
+struct Bench {
+  FakeApi api;
+  std::string key_file = api.folder() + "/etc/admin.key";
+
+  Ran run(std::vector<std::string> words, std::map<std::string, std::string> variables = {}) const {
+    words.insert(words.begin(), {"secret", "--admin-key", key_file});
+    variables.emplace("WEFT_TRUST_SOCKET", api.socket());
+    return api.run(words, variables);
+  }
+  void draft(const crypto::HostKey& admin, const std::vector<std::string>& secrets) {
+    trust::MembershipDocument document{.number = 2, .admin = admin};
+    for (const auto& secret : secrets)
+      document.secrets.emplace_back(secret);
+    api.on("GET /trust/draft", 200, std::string(as_text(trust::write(document))));
+    drafted = std::move(document);
+  }
+  trust::MembershipDocument drafted;
+  bool handed_over() { return std::ranges::count(api.requests(), "PUT /trust/charter") != 0; }
+};
+
+}  // namespace
+
+TEST_CASE("cli secret: the progress is told in a few lines, or as the daemon's JSON") {
+  Bench bench;
+  bench.api.on("GET /trust", 200, progress("1", kWeave, kWeave));
+  const Ran ran = bench.run({});
+  CHECK(ran.out ==
+        "accepted   newest   held by 3 of 3 hosts; 2 of 2 connections of this host\n"
+        "           older    needed by wv7 here\n"
+        "door       weave\n"
+        "admin key  none yet: `weave secret change` makes it\n");
+  CHECK(bench.run({"-o", "json"}).out == progress("1", kWeave, kWeave));
+}
+
+TEST_CASE("cli secret change: the first makes the key, and only the secret is printed") {
+  Bench bench;
+  bench.draft({}, {"old"});
+  bench.api.on("PUT /trust/charter", 204);
+  bench.api.on("GET /trust", 200, progress("2", kWeave));
+  const Ran ran = bench.run({"change"});
+  CHECK(ran.code == 0);
+  const auto key = read_admin_key(bench.key_file);
+  REQUIRE(key.key);
+  CHECK(trust::named_admin(as_bytes(ran.out.substr(0, 59))) ==
+        trust::fingerprint(key.key->public_key()));
+  CHECK(ran.out.size() == 60);
+  CHECK(has(ran.err, "Held by 3 of 3 hosts. Away: h6 (will be given it). Not given by us: wv7"));
+  CHECK(bench.handed_over());
+  CHECK(has(ran.err, "This host now has the admin key, " + bench.key_file + ", which rules"));
+  bench.draft(key.key->public_key(), {"old"});
+  CHECK_FALSE(has(bench.run({"change"}).err, "admin key"));
+}
+
+TEST_CASE("cli secret: whoever was overtaken by another admin is told, and given no secret") {
+  Bench bench;
+  const auto admin = make_admin_key(bench.key_file);
+  bench.draft(admin.key->public_key(), {"new", "old"});
+  bench.api.on("PUT /trust/charter", 204);
+  bench.api.on("DELETE /trust/undone", 204);
+  bench.api.on("GET /trust", 200, kUndone + progress("2").substr(1));
+  for (const auto& words : {std::vector<std::string>{"change"}, {"finish"}, {"door", "secret"}}) {
+    const Ran ran = bench.run(words);
+    CHECK(ran.code == 1);
+    CHECK(ran.out.empty());
+    CHECK(has(ran.err, "another change was signed at the same moment, and counts in place of"));
+    CHECK(has(ran.err, "is accepted nowhere") == (words.front() == "change"));
+  }
+  CHECK(std::ranges::count(bench.api.requests(), "DELETE /trust/undone") == 3);
+  // An older weaver does not say so, but its next draft shows it.
+  bench.api.on("GET /trust", 200, progress("3"));
+  trust::MembershipDocument next{.number = 4, .admin = admin.key->public_key()};
+  next.secrets.emplace_back("somebody else's");
+  const std::string before(as_text(trust::write(bench.drafted)));
+  bench.api.on("GET /trust/draft", 200, std::string(as_text(trust::write(next))));
+  bench.api.once("GET /trust/draft", 200, before);
+  const Ran older = bench.run({"change"});
+  CHECK(older.code == 1);
+  CHECK(older.out.empty());
+  CHECK(has(older.err, "is accepted nowhere"));
+  bench.api.on("PUT /trust/charter", 409, "another change was signed a moment ago\n");
+  bench.api.on("GET /trust", 200, progress("2"));
+  const Ran late = bench.run({"change"});
+  CHECK(late.code == 1);
+  CHECK(late.out.empty());
+  CHECK(has(late.err, "a moment ago. The secret made here is accepted nowhere"));
+}
+
+TEST_CASE("cli secret change: without the right key, or on Kubernetes, nothing is handed over") {
+  Bench bench;
+  const auto admin = crypto::HostKeyPair::from_seed({});
+  bench.draft(admin.public_key(), {"old"});
+  CHECK(has(bench.run({"change"}).err, "is not on this host"));
+  CHECK_FALSE(std::filesystem::exists(bench.key_file));
+  REQUIRE(make_admin_key(bench.key_file).key);
+  CHECK(has(bench.run({"change"}).err, "has another"));
+  CHECK(has(make_admin_key(bench.key_file).problem, "File exists"));
+  std::ofstream(bench.key_file) << "no key\n";
+  CHECK(has(bench.run({"change"}).err, "this is no admin key"));
+  CHECK(has(bench.run({"change"}, {{"KUBERNETES_SERVICE_HOST", "10.96.0.1"}}).err, "weave-passwd"));
+  bench.draft({}, {"c", "b", "a"});
+  bench.api.on("GET /trust", 200, progress("0"));
+  std::filesystem::remove(bench.key_file);
+  CHECK(has(bench.run({"change"}).err, "first `weave secret finish`"));
+  CHECK_FALSE(bench.handed_over());
+}
+
+TEST_CASE("cli secret finish, door: they cut nobody off without --force") {
+  Bench bench;
+  bench.draft({}, {"new", "old"});
+  bench.api.on("PUT /trust/charter", 204);
+  bench.api.on("GET /trust", 200, progress("0"));
+  CHECK(has(bench.run({"finish"}).err, "there is nothing to finish"));
+  bench.api.on("GET /trust", 200, progress("1", kWeave, kWeave));
+  const Ran refused = bench.run({"finish"});
+  CHECK(refused.code == 1);
+  CHECK(refused.err.ends_with(
+      "weave: 1 peer still uses the older secret: wv7 here. Give them the newest, or --force\n"));
+  CHECK(has(bench.run({"door", "secret"}).err, "this would cut off wv7"));
+  CHECK_FALSE(bench.handed_over());
+  const Ran finished = bench.run({"finish", "--force"});
+  CHECK(finished.code == 0);
+  CHECK(has(finished.err, "Cut off until they have it: wv7 here.\n"));
+  const Ran closed = bench.run({"door", "secret", "--force"});
+  CHECK(closed.code == 0);
+  CHECK(has(closed.err, "Cut off: wv7.\n"));
+  CHECK_FALSE(has(bench.run({"door", "weave"}).err, "Cut off"));
+  CHECK(bench.handed_over());
+  CHECK(bench.run({"door", "ajar"}).code == 2);
+}
+
+TEST_CASE("cli secret: no daemon, or one that refuses: a sentence says so") {
+  Bench bench;
+  CHECK(has(bench.run({}, {{"WEFT_TRUST_SOCKET", bench.api.folder() + "/none"}}).err,
+            "weaver does not answer at"));
+  bench.api.on("GET /trust/draft", 409, "this host has no password\n");
+  CHECK(bench.run({"show"}).err == "weave: this host has no password\n");
+}

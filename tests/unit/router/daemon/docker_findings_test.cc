@@ -1,0 +1,117 @@
+// SPDX-License-Identifier: Apache-2.0
+// What the status says when Docker and weaver disagree.
+#include "router/daemon/docker/docker_findings.h"
+
+#include <doctest/doctest.h>
+
+#include "base/text.h"
+#include "router/daemon/dns/compose_names.h"
+
+namespace weft::daemon {
+namespace {
+
+DockerFacts healthy_docker() {
+  DockerFacts facts;
+  facts.bridge = "weave";
+  facts.block = Cidr::parse("10.40.1.0/30");
+  for (std::uint32_t i = 0; i < facts.block->size(); ++i) {
+    facts.owned[std::string(ipam::kReservedOwner)].push_back(
+        *Cidr::make({facts.block->first().value + i}, 12));
+  }
+  facts.exposed = {*Cidr::parse("10.40.0.1/12")};
+  DockerNet network;
+  network.name = network.bridge = "weave";
+  network.block = facts.block;
+  network.gateway = Ipv4Addr::parse("10.40.0.1");
+  facts.docker.networks = {network};
+  facts.server = "10.40.0.1";
+  facts.settings.dns = facts.added_servers = {"10.40.0.1", "192.0.2.1"};
+  facts.host_servers = {"192.0.2.1"};
+  facts.domain = "weave.local";
+  return facts;
+}
+
+bool has_one_with(const std::vector<std::string>& findings, std::string_view part) {
+  INFO(join(findings, "; "));
+  CHECK(findings.size() == 1);
+  return !findings.empty() && findings.front().find(part) != std::string::npos;
+}
+
+}  // namespace
+
+TEST_CASE("docker: findings: none if both agree") {
+  const DockerFindings findings = docker_findings(healthy_docker());
+  CHECK(findings.problems.empty());
+  CHECK(findings.advice.empty());
+}
+
+TEST_CASE("docker: findings: each way to a duplicate address or a lost name is a problem") {
+  DockerFacts facts = healthy_docker();
+  std::string expected;
+  SUBCASE("the network was pruned") {
+    facts.docker.networks->clear();
+    expected = "run: weave setup docker";
+  }
+  SUBCASE("live-restore has kept the old bridge") {
+    facts.docker.networks->clear();
+    facts.settings.default_bridge = true;
+    expected = "live-restore";
+  }
+  SUBCASE("the block is another") {
+    facts.docker.networks->front().block = Cidr::parse("10.40.2.0/24");
+    expected = "10.40.2.0/24";
+  }
+  SUBCASE("a part of the block is not reserved") {
+    facts.owned.begin()->second.pop_back();
+    expected = "but 1 of them";
+  }
+  SUBCASE("the gateway is not ours") {
+    facts.exposed.clear();
+    expected = "gateway 10.40.0.1";
+  }
+  SUBCASE("a fixed address is not held") {
+    facts.docker.containers["a"] = {
+        .name = "db", .addresses = {*Ipv4Addr::parse("10.32.0.9")}, .names = {}};
+    expected = "db (10.32.0.9)";
+  }
+  SUBCASE("ndots was set after setup") {
+    facts.host_search.options = {"ndots:2"};
+    expected = "ndots";
+  }
+  SUBCASE("a firewall drops queries") {
+    facts.queries_dropped = true;
+    expected = "port 53";
+  }
+  CHECK(has_one_with(docker_findings(facts).problems, expected));
+}
+
+TEST_CASE("docker: findings: outdated fallback servers are advice") {
+  DockerFacts facts = healthy_docker();
+  facts.host_servers = {"192.0.2.2"};
+  CHECK(docker_findings(facts).problems.empty());
+  CHECK(has_one_with(docker_findings(facts).advice, "no longer uses"));
+}
+
+TEST_CASE("docker: findings: resolver options that the host got after setup are advice") {
+  DockerFacts facts = healthy_docker();
+  facts.added_options = facts.settings.options = {"attempts:2"};
+  CHECK(docker_findings(facts).advice.empty());
+  facts.host_search.options = {"ndots:2"};
+  CHECK(docker_findings(facts).problems.empty());
+  CHECK(has_one_with(docker_findings(facts).advice, "resolver options"));
+}
+
+TEST_CASE("docker: compose: advice only if different projects share a service name") {
+  dns::Table table(PeerName::from_u48(1));
+  const auto start = [&table](const std::string& id, const std::string& project) {
+    for (const std::string& name : {std::string("db"), project + "-db"}) {
+      REQUIRE(table.add(id + ":alias:docker", Ipv4Addr{1}, name + ".weave.local.").has_value());
+    }
+    return shared_service_names(table.entries(), "weave.local.");
+  };
+  CHECK(start("a", "my-shop").empty());
+  CHECK(start("b", "my-shop").empty());
+  CHECK(start("c", "blog").ends_with("use blog-db or my-shop-db instead of db"));
+}
+
+}  // namespace weft::daemon

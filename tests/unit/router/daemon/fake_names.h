@@ -1,0 +1,51 @@
+// SPDX-License-Identifier: Apache-2.0
+// The names of a daemon without one: a table of this host alone, and a name server that opens at a
+// word.
+#pragma once
+
+#include <functional>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "router/daemon/control/name_control.h"
+#include "router/dns/core/domain_name.h"
+
+namespace weft::daemon::fake {
+
+class FakeNames final : public NameControl {
+ public:
+  explicit FakeNames(PeerName self) : table(self) {}
+
+  std::string domain() const override { return "weave.local."; }
+  std::optional<Endpoint> server() const override { return at; }
+  std::vector<std::string> search_domains() const override { return search; }
+  std::vector<dns::Entry> entries() const override { return table.entries(); }
+  Result<> add_name(const std::string& container, const IpAddr& address, const std::string& name,
+                    std::function<void()> done) override {
+    if (dns::is_below(dns::lower_case(name), domain())) {
+      if (auto added = table.add(container, address, name); !added) return added.error();
+    }
+    done();
+    return {};
+  }
+  void remove_names(const dns::Selection& which, std::function<void()> done) override {
+    table.remove(now, which);
+    done();
+  }
+  void open_server(bool for_host, std::function<void(const std::string&)> done) override {
+    asked_for_host = for_host;
+    if (why_closed.empty()) at = Endpoint::parse("10.32.0.1:53");
+    done(why_closed);
+  }
+  void close_server() override { at.reset(); }
+
+  dns::Table table;
+  dns::UnixTime now = 1'795'373'905;  // of the recording
+  std::optional<Endpoint> at;
+  std::vector<std::string> search;
+  std::string why_closed;
+  bool asked_for_host = false;
+};
+
+}  // namespace weft::daemon::fake

@@ -1,0 +1,194 @@
+// SPDX-License-Identifier: Apache-2.0
+// Direct paths between hosts behind routers, beside the relay between them.
+#include <doctest/doctest.h>
+
+#include "tests/unit/router/dataplane/swift_line.h"
+
+using namespace weft;
+using namespace weft::test;
+
+namespace {
+
+using Hosts = Line::Hosts;
+using Router = std::optional<Nat::Kind>;
+
+constexpr Router kOpen;
+constexpr Router kDrops = Nat::Kind::drops;
+constexpr Router kAnswers = Nat::Kind::answers;
+constexpr Router kRandom = Nat::Kind::random;
+
+const dataplane::RelayedPeer& far(Line& line, std::size_t from) {
+  static dataplane::RelayedPeer found;
+  const auto all = line.world.host(from).plane.relayed();
+  found = from == 0 ? all.back() : all.front();
+  return found;
+}
+
+// The relay between both stays.
+std::size_t relayed_frames(Line& line) {
+  std::size_t frames = 0;
+  for (const auto& worker : line.world.host(1).workers)
+    frames += worker->forwarder.counters().relayed_frames;
+  return frames;
+}
+
+}  // namespace
+
+TEST_CASE("direct paths: routers: those of port-keeping NATs open, whoever asks") {
+  struct Case {
+    Router a, b;
+    bool direct = false;
+  };
+  for (const Case& routers :
+       {Case{kOpen, kOpen, true}, Case{kOpen, kDrops, true}, Case{kDrops, kOpen, true},
+        Case{kDrops, kDrops, true}, Case{kAnswers, kAnswers, true}, Case{kDrops, kAnswers, true},
+        Case{kAnswers, kDrops, true}, Case{kRandom, kOpen, true}, Case{kOpen, kRandom, true},
+        Case{kRandom, kDrops, false}, Case{kDrops, kRandom, false},
+        Case{kRandom, kRandom, false}}) {
+    CAPTURE(routers.a.has_value());
+    CAPTURE(routers.b.has_value());
+    const bool direct = routers.direct;
+    Line line({routers.a, kOpen, routers.b});
+    line.greet();
+    for (int i = 0; i < 100; ++i) {
+      CHECK(line.say(0, mac(3)) == Hosts{2});
+      CHECK(line.say(2, mac(1)) == Hosts{0});
+    }
+    CHECK(far(line, 0).direct.has_value() == direct);
+    CHECK(far(line, 2).direct.has_value() == direct);
+    const std::size_t before = relayed_frames(line);
+    line.say(0, mac(3));
+    line.say(2, mac(1));
+    CHECK((relayed_frames(line) == before) == direct);
+    if (!direct) CHECK(far(line, 0).why_relayed.find("another port") != std::string::npos);
+  }
+}
+
+TEST_CASE("direct paths: a path that dies: relays go on within two seconds") {
+  Line line({kDrops, kOpen, kDrops});
+  line.greet();
+  for (int i = 0; i < 50; ++i)
+    line.say(0, mac(3));
+  REQUIRE(far(line, 0).direct.has_value());
+  const std::uint32_t to = line.world.host(2).spec->pairs.front().index;
+  line.world.keep = [&](ByteView datagram) {
+    return datagram.size() < 8 || load_u32(datagram.subspan(4)) != to;
+  };
+  int lost = 0;
+  for (int i = 0; i < 100; ++i) {
+    if (line.say(0, mac(3)) != Hosts{2}) ++lost;
+    line.world.run_for(80ms);
+  }
+  CHECK(lost > 0);
+  CHECK(lost <= 20);
+  CHECK_FALSE(far(line, 0).direct.has_value());
+}
+
+TEST_CASE("direct paths: hosts that say nothing to each other: end it, and find it again") {
+  Line line({kDrops, kOpen, kAnswers});
+  line.greet();
+  for (int i = 0; i < 50; ++i)
+    line.say(0, mac(3));
+  REQUIRE(far(line, 0).direct.has_value());
+  line.world.run_for(5min);
+  CHECK_FALSE(far(line, 0).direct.has_value());
+  CHECK_FALSE(far(line, 2).direct.has_value());
+  CHECK(line.world.host(0).plane.path_counters().lost == 0);
+  CHECK(line.world.host(2).plane.path_counters().lost == 0);
+  for (int i = 0; i < 50; ++i)
+    CHECK(line.say(2, mac(1)) == Hosts{0});
+  CHECK(far(line, 2).direct.has_value());
+}
+
+TEST_CASE("direct paths: random histories: a frame arrives at most once, and no relay reads it") {
+  for (std::uint64_t seed = 1; seed <= 25; ++seed) {
+    CAPTURE(seed);
+    SeededRng rng(seed);
+    const auto router = [&]() -> Router {
+      return rng.below(4) == 0 ? kOpen : Router(static_cast<Nat::Kind>(rng.below(3)));
+    };
+    Line line({router(), kOpen, router()}, true);
+    line.greet();
+    line.world.host(1).log.clear();
+    std::map<std::size_t, int> arrived;  // by size, which tells frames apart
+    const auto count = [&] {
+      for (const std::size_t host : {std::size_t{0}, std::size_t{2}}) {
+        for (const Bytes& frame : std::exchange(line.world.host(host).injected, {})) {
+          // Heavy loss can make sleeve settle on a small MTU, which it reports by ICMP.
+          const bool too_big =
+              frame.size() == 70 && frame[34] == std::byte{3} && frame[35] == std::byte{4};
+          if (!too_big) ++arrived[frame.size()];
+        }
+      }
+    };
+    std::uint64_t loss = 0;  // percent
+    line.world.keep = [&](ByteView) {
+      return rng.below(100) >= loss;
+    };
+    count();
+    arrived.clear();
+    for (std::size_t number = 0; number < 600; ++number) {
+      const bool there = rng.below(2) == 0;
+      line.world.capture(there ? 0 : 2,
+                         sized_ipv4_frame(mac(there ? 3 : 1), mac(there ? 1 : 3), 100 + number),
+                         rng.below(2));
+      if (rng.below(10) == 0) line.world.run_for(Duration(1s) * static_cast<int>(rng.below(3)));
+      if (rng.below(50) == 0) loss = rng.below(3) * 45;
+      if (rng.below(200) == 0) line.world.run_for(3min);
+      line.world.run_for(5ms);
+      count();
+    }
+    loss = 0;
+    line.world.run_for(10s);
+    count();
+    CHECK(arrived.size() > 20);
+    for (const auto& [size, times] : arrived)
+      CHECK(times == 1);
+    for (const std::string& text : line.world.host(1).log) {
+      const bool readable =
+          text.find(": relay to") != text.npos && text.find("type 0x88b6") == text.npos;
+      CHECK_FALSE(readable);
+    }
+  }
+}
+
+TEST_CASE("direct paths: the relay is gone: frames go on, and end with the path") {
+  Line line({kDrops, kOpen, kDrops});
+  line.greet();
+  for (int i = 0; i < 50; ++i)
+    line.say(0, mac(3));
+  REQUIRE(far(line, 0).direct.has_value());
+  const auto lose = [&](std::size_t host, const swift::Pairs::Membership& is_member) {
+    auto& plane = line.world.host(host).plane;
+    plane.on_routes({});
+    plane.on_pairing_hosts({}, is_member);
+    line.world.settle(host);
+  };
+  const swift::Pairs::Membership everybody = [](PeerName, const crypto::HostKey&) {
+    return true;
+  };
+  lose(0, everybody);
+  lose(2, everybody);
+  CHECK(line.say(0, mac(3)) == Hosts{2});
+  // The topology collects a lost host seconds later.
+  CHECK_FALSE(line.world.host(0).plane.on_peer_gone(peer_name(3)));
+  CHECK(line.say(2, mac(1)) == Hosts{0});
+  REQUIRE(line.world.host(0).plane.relayed().size() == 1);
+  CHECK(far(line, 0).direct.has_value());
+  // Who is struck is reached by no way.
+  lose(0, [](PeerName, const crypto::HostKey&) { return false; });
+  CHECK(line.say(2, mac(1)).empty());
+  CHECK(line.say(0, mac(3)).empty());
+  CHECK(line.world.host(0).plane.relayed().empty());
+}
+
+TEST_CASE("direct paths: a host that does not know them: is relayed as before") {
+  Line line({kOpen, kOpen, kOpen});
+  line.world.host(2).direct_port = 0;
+  line.world.introduce_all();
+  line.greet();
+  for (int i = 0; i < 100; ++i)
+    CHECK(line.say(0, mac(3)) == Hosts{2});
+  CHECK_FALSE(far(line, 0).direct.has_value());
+  CHECK(far(line, 0).why_relayed == "it finds no direct paths");
+}

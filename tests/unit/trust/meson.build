@@ -1,3 +1,0 @@
-test('trust', executable('test_trust', ['charter_test.cc', 'members_test.cc', 'past_test.cc',
-  'rules_test.cc'],
-  dependencies: [trust_dep, test_dep], override_options: one_by_one), suite: 'unit')
