@@ -78,13 +78,12 @@ class Variables(unittest.TestCase):
         self.assertEqual(ours, self.listed)
 
     def test_weave_kube_has_each_on_its_page(self):
-        documented = set(spans(section("docs/reference/weave-kube.md", "Variables")))
+        documented = set(spans(section("docs/reference/weave-kube.md", "Environment variables")))
         self.assertTrue(self.cluster and self.agent)
         self.assertEqual((self.core | self.agent | self.cluster), documented)
 
     def test_those_without_a_meaning_are_on_its_page_with_a_reason(self):
-        page = section("docs/reference/weave-kube.md",
-                       "Variables of Weave's without a meaning here")
+        page = section("docs/reference/weave-kube.md", "Ignored Weave variables")
         self.assertEqual(self.replaced, set(spans(page)))
         for line in page.splitlines():
             if line.startswith("| `"):
@@ -163,9 +162,8 @@ class Endpoints(unittest.TestCase):
 
     def test_weave_kubes_pages_are_on_its_page(self):
         served = named("plugin/kube/agent/status_server.cc", r'request\.path == "(/\w+)"')
-        self.assertEqual(served, set(spans(section("docs/reference/weave-kube.md", "Pages")))
-                         - {span for span in spans(section("docs/reference/weave-kube.md", "Pages"))
-                            if not span.startswith("/")})
+        documented = spans(section("docs/reference/weave-kube.md", "HTTP endpoints"))
+        self.assertEqual(served, {span for span in documented if span.startswith("/")})
 
     def test_every_metric_of_weaves_is_on_the_page(self):
         page = read("docs/reference/metrics.md")
@@ -301,7 +299,7 @@ class Roles(unittest.TestCase):
         for right in rights_of([part for part in yaml.safe_load_all(
                 read(os.path.relpath(MANIFEST, ROOT))) if part]):
             granted.setdefault(right.resource, set()).add(right.verb)
-        rows = [line.split("|") for line in section("docs/kubernetes.md", "What it may do")
+        rows = [line.split("|") for line in section("docs/kubernetes.md", "Permissions and RBAC")
                 .splitlines() if line.startswith("| API: ")]
         documented = {resource: set(re.findall(r"[a-z]+", row[2].split(":")[0]))
                       for row in rows for resource in re.findall(r"`([a-z/]+)`", row[1])}

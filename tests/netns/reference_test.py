@@ -34,7 +34,7 @@ def kube_flags():
     usage = subprocess.run([f"{bin_dir}/weave-kube", "--help"], capture_output=True,
                            text=True).stdout
     ours = set(re.findall(r"^  (--[a-z-]+)", usage, re.MULTILINE)) | {"--version"}
-    table = page("weave-kube.md").split("## Variables")[0]
+    table = page("weave-kube.md").split("## Environment variables")[0]
     rows = "\n".join(line.split("|")[1] for line in table.splitlines() if line.startswith("|"))
     compare("flag of weave-kube", ours, set(FLAG.findall(rows)))
 
