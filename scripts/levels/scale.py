@@ -11,19 +11,19 @@ TARGET = f"{ROOT}/docs/scale.md"
 # Peers, connection limit (0: none, a full mesh), and whether delta gossip is on.
 ROWS = [(10, 0, True), (10, 0, False), (100, 0, True), (100, 0, False), (300, 0, True),
         (1000, 30, True)]
-# Hundreds of peers in one process free and take again what a single one would not: glibc's own
-# caches are too small for that, and the figures are to be those of the peers.
+# Hundreds of peers in one process overflow glibc's default malloc caches, which a single peer would
+# not. Larger caches keep that overhead out of the figures.
 ENVIRONMENT = {"GLIBC_TUNABLES": "glibc.malloc.tcache_max=65536:glibc.malloc.tcache_count=4000"}
-# Whole topologies are measured up to here; beyond, their bytes follow from the size: each peer
-# sends all connections to 2 log2(peers) others every 30 s. So many bytes each were measured with
-# 100 peers; with 10 it is 47, the peers themselves included.
+# Full gossip is measured up to 100 peers and extrapolated beyond: each peer sends all connections
+# to 2 log2(peers) others every 30 s. This is the size of one connection as measured with 100 peers;
+# with 10 it is 47, including the peer records.
 CONNECTION_BYTES = 31
 
 BEGIN, END = "<!-- table -->", "<!-- end of table -->"
 
 
 def churn_seconds(peers, limit, delta):
-    """How long hosts come and go, one a second: enough for a figure."""
+    """How long to simulate one join or failure per second."""
     return 60 if limit or peers <= (100 if delta else 10) else 20
 
 
@@ -32,7 +32,7 @@ def play(program, peers, limit, delta):
                str(churn_seconds(peers, limit, delta)), "--password"]
     if not delta:
         command.append("--no-delta")
-    print("playing:", " ".join(command[1:]), flush=True)
+    print("running:", " ".join(command[1:]), flush=True)
     output = subprocess.run(command, stdout=subprocess.PIPE, text=True, check=False,
                             env=dict(os.environ, **ENVIRONMENT)).stdout
     print(output, end="", flush=True)
@@ -66,8 +66,8 @@ def rate(scenarios, scenario):
 
 
 def row(peers, limit, delta, scenarios):
-    way = "differences" if delta else "whole topologies"
-    cells = [f"{peers:,}" + (f", limit {limit}" if limit else ""), way]
+    gossip = "delta" if delta else "full"
+    cells = [f"{peers:,}" + (f", limit {limit}" if limit else ""), gossip]
     cells += [figure(scenarios, s, "seconds") for s in ("cold", "changed", "join", "loss")]
     cells += [figure(scenarios, s, "bytes_per_s_per_peer", 0)
               for s in ("quiet", "allocations", "churn")]
@@ -78,14 +78,14 @@ def row(peers, limit, delta, scenarios):
 
 
 def extrapolated(peers, connections):
-    """Quiet bytes per second of whole topologies, where they are not measured."""
+    """Idle bytes per second with full gossip, for sizes that are not measured."""
     partners = (peers * peers).bit_length() - 1
     return round(partners * connections * 2 * CONNECTION_BYTES / 30)
 
 
 def power_law(results, name):
-    """What the cold start of whole topologies takes as a function of the peers in a full mesh: the
-    line through the smallest and the largest mesh measured, in logarithms. None: one is missing."""
+    """Cold start cost with full gossip as a function of the size of a full mesh: a log-log line
+    through the smallest and largest measured meshes. None if either is missing."""
     known = [(peers, float(scenarios["cold"][name])) for (peers, limit, delta), scenarios in results
              if not delta and not limit and "cold" in scenarios]
     if len(known) < 2 or min(figure for _, figure in known) <= 0:
@@ -96,7 +96,7 @@ def power_law(results, name):
 
 
 def beyond(results):
-    """Sentences about whole topologies in meshes that were played with differences only."""
+    """Estimates of full gossip for meshes that were simulated only with delta gossip."""
     seconds, cpu = power_law(results, "seconds"), power_law(results, "cpu_s_per_peer")
     sentences = []
     for (peers, limit, delta), scenarios in results:
@@ -104,29 +104,29 @@ def beyond(results):
             continue
         whole = extrapolated(peers, int(scenarios["quiet"]["connections"]))
         quiet = float(scenarios["quiet"]["bytes_per_s_per_peer"])
-        text = (f"With whole topologies {peers:,} peers" + (f" (limit {limit})" if limit else "")
-                + f" would send {whole:,} B/s each when quiet (extrapolated): "
-                  f"{whole / quiet:,.0f} times as much.")
+        text = (f"- With full gossip, {peers:,} idle peers" + (f" (limit {limit})" if limit else "")
+                + f" would each send {whole:,} B/s, {whole / quiet:,.0f} times as much.")
         if seconds and cpu:
-            text += (f" A full mesh of them would converge from a cold start in "
-                     f"{seconds(peers):,.0f} s, for which each would compute {cpu(peers):,.0f} s.")
+            text += (f" Fully meshed, they would converge from a cold start in "
+                     f"{seconds(peers):,.0f} s, using {cpu(peers):,.0f} CPU seconds each.")
         sentences.append(text)
     return sentences
 
 
 def table(results):
-    lines = ["| peers | gossip | cold start, s | one connection changed, s | a join, s "
-             "| a third lost, s | quiet, B/s | an allocation each second, B/s "
-             "| churn of one a second, B/s | CPU cold, s "
-             "| CPU quiet, ms/s | CPU churn, ms/s | memory, MB |",
+    lines = ["| peers | gossip | cold start, s | link change, s | join, s | one third lost, s "
+             "| idle, B/s | allocating, B/s | churn, B/s | CPU cold start, s | CPU idle, ms/s "
+             "| CPU churn, ms/s | memory, MB |",
              "|---|---|---|---|---|---|---|---|---|---|---|---|---|"]
     lines += [row(*key, scenarios) for key, scenarios in results]
-    lines += ["", *beyond(results)]
+    estimates = beyond(results)
+    if estimates:
+        lines += ["", "Extrapolated from 10 and 100 peers:", "", *estimates]
     return "\n".join(lines) + "\n"
 
 
 def write(results):
-    """Between its marks; what people wrote around the table stays."""
+    """Replaces the text between the markers and keeps the rest of the page."""
     with open(TARGET, encoding="utf-8") as file:
         before, rest = file.read().split(BEGIN)
         after = rest.split(END)[1]
