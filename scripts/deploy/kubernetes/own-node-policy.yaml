@@ -1,8 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
-# For Kubernetes 1.30 and newer, beside weave-daemonset-k8s.yaml: kubectl apply -f. The pods of
-# weave-net share one service account, so whoever steals the token of one could write the host key of
-# any node. With this each pod changes the status of its own Node alone, in whichever namespace Weft is.
-# Older clusters made tokens that name no node: after an upgrade to 1.30 wait an hour, until all are new.
+# Optional, for Kubernetes 1.30 and newer. The weave-net pods share one service account, so a token
+# stolen from one could overwrite any node's host key. This policy lets each pod update only its own
+# Node's status, whichever namespace Weft runs in. Older clusters issue tokens without a node name,
+# so after upgrading to 1.30, wait an hour for them to rotate before applying this.
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
 metadata:
@@ -21,7 +21,7 @@ spec:
     - name: by-weave-net
       expression: request.userInfo.username.matches('^system:serviceaccount:[^:]+:weave-net$')
   variables:
-    # The node of the pod that the token was made for, as the API server vouches.
+    # The node that the token was issued for, as verified by the API server.
     - name: node
       expression: >-
         request.userInfo.?extra[?'authentication.kubernetes.io/node-name'][?0].orValue('')

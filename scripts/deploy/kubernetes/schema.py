@@ -8,19 +8,19 @@ TYPES: dict[str, type] = {"string": str, "integer": int, "boolean": bool, "objec
 
 
 def faults(schema: dict[str, Any], value: Any, at: str = "values") -> list[str]:
-    """What is wrong with a value, a text for each thing."""
+    """Validates a value, and returns one message per error."""
     out = []
     names = schema.get("type", [])
     kinds = [TYPES[name] for name in ([names] if isinstance(names, str) else names)]
     if kinds and type(value) not in kinds:
-        return [f"{at}: is no {names}"]
+        return [f"{at}: must be of type {names}"]
     if "enum" in schema and value not in schema["enum"]:
-        out.append(f"{at}: not among {schema['enum']}")
+        out.append(f"{at}: must be one of {schema['enum']}")
     if "pattern" in schema and not re.search(schema["pattern"], value):
         out.append(f"{at}: does not match {schema['pattern']}")
     if isinstance(value, int) and not schema.get("minimum", value) <= value <= schema.get(
             "maximum", value):
-        out.append(f"{at}: out of bounds")
+        out.append(f"{at}: out of range")
     if isinstance(value, list):
         for number, item in enumerate(value):
             out += faults(schema.get("items", {}), item, f"{at}[{number}]")
@@ -29,7 +29,7 @@ def faults(schema: dict[str, Any], value: Any, at: str = "values") -> list[str]:
         for key, item in value.items():
             part = known.get(key, more)
             if part is False:
-                out.append(f"{at}: unknown {key}")
+                out.append(f"{at}: unknown key {key}")
             elif isinstance(part, dict):
                 out += faults(part, item, f"{at}.{key}")
     return out

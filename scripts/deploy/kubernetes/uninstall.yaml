@@ -1,5 +1,5 @@
-# Takes from every node what Weft has put there, and waits: kubectl apply -f when Weft's own manifest
-# has been deleted; once all pods are ready, delete this too.
+# Removes Weft from every node. Apply this after deleting Weft's manifest, and delete it once all
+# its pods are ready.
 apiVersion: apps/v1
 kind: DaemonSet
 metadata:
@@ -66,7 +66,7 @@ spec:
               mountPath: /host/etc/cni/net.d
             - name: xtables-lock
               mountPath: /run/xtables.lock
-      # A DaemonSet's pod must not end; that it runs tells that the node is clean.
+      # DaemonSet pods must keep running. Once this container runs, the node is clean.
       containers:
         - name: stay
           image: "{{ .Values.image.repository }}:{{ .Values.image.tag | default .Chart.AppVersion }}"

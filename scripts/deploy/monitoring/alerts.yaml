@@ -9,7 +9,7 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: weaver does not answer, so containers on this host may not reach other hosts.
+          summary: weaver is down. Containers on this host may be unable to reach other hosts.
           runbook: docs/troubleshooting.md#the-daemon
       - alert: WeftDegraded
         expr: weft_degraded > 0
@@ -17,14 +17,14 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: Something that was set up does not work. weave status on this host names it and its fix.
+          summary: Weft is degraded. Run weave status on this host to see the problem and how to fix it.
           runbook: docs/troubleshooting.md#alerts
       - alert: WeftRestarting
         expr: changes(process_start_time_seconds[30m]) > 3 and on (job, instance) weft_build_info
         labels:
           severity: warning
         annotations:
-          summary: weaver has restarted more than three times in half an hour.
+          summary: weaver has restarted more than three times in 30 minutes.
           runbook: docs/troubleshooting.md#the-daemon
       - alert: WeftConnectionsFailing
         expr: sum by (job, instance) (weave_connections{state=~"failed|retrying"}) > 0
@@ -40,7 +40,7 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: Hosts that are not in the mesh own a part of the address range.
+          summary: Unreachable hosts own part of the IP address range.
           runbook: docs/troubleshooting.md#addresses
       - alert: WeftAddressConflict
         expr: weft_ipam_seed_conflicts > 0 or weft_ipam_strays > 0
@@ -48,7 +48,7 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: Two containers may get the same address.
+          summary: Two containers may be assigned the same IP address.
           runbook: docs/troubleshooting.md#addresses
       - alert: WeftPolicyBehind
         expr: weavenpc_behind > 0
@@ -56,7 +56,7 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: weave-npc does not follow the API server, so changes of pods and policies are not enforced.
+          summary: weave-npc is out of sync with the API server, so pod and policy changes are not enforced.
           runbook: docs/troubleshooting.md#policies-are-not-enforced
       - alert: WeftPolicyFailing
         expr: weavenpc_problems > 0
@@ -64,7 +64,7 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: Network policies may not be in force on this node.
+          summary: Network policies may not be enforced on this node.
           runbook: docs/troubleshooting.md#policies-are-not-enforced
       - alert: WeftPolicyDown
         expr: up == 0 and on (job, instance) max_over_time(weavenpc_problems[1d])
@@ -72,5 +72,5 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: weave-npc does not answer. The last policies stay in force, and new pods do not start.
+          summary: weave-npc is down. Existing policies are still enforced, but new pods cannot start.
           runbook: docs/troubleshooting.md#policies-are-not-enforced

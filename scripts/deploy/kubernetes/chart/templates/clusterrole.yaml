@@ -1,5 +1,4 @@
-# What concerns the whole cluster: who the nodes are, whether policies exist, and what to tell about
-# a node's network.
+# Cluster-wide permissions: discover nodes, detect policies, and report each node's network status.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
 metadata:
@@ -14,8 +13,8 @@ rules:
     resources: [networkpolicies]
     verbs: [list, watch]
 {{- if .Values.policy.enabled }}
-  # What weave-npc needs besides: whom policies select, and those of the whole cluster where there are
-  # any. Weave's asks for the same under this account, on nodes whose turn has not come.
+  # For weave-npc: evaluate selectors and read cluster-wide policies. During a migration, Weave's
+  # policy controller also reads pods and namespaces with this service account.
   - apiGroups: [""]
     resources: [pods, namespaces]
     verbs: [get, list, watch]
@@ -23,7 +22,7 @@ rules:
     resources: [clusternetworkpolicies]
     verbs: [list, watch]
 {{- end }}
-  # The condition NetworkUnavailable.
+  # Sets the NetworkUnavailable condition and Weft's Node annotations.
   - apiGroups: [""]
     resources: [nodes/status]
     verbs: [patch]
@@ -47,8 +46,8 @@ subjects:
     namespace: {{ .Release.Namespace }}
 {{- if not .Values.policy.enabled | and .Values.moveFromWeave }}
 ---
-# Not for us: Weave's network policy controller asks for these under the same account, on nodes that
-# are still Weave's while they are moved one by one. To be deleted once none is.
+# Only for Weave's policy controller, which uses the same service account on nodes that have not
+# been migrated yet. Delete this role after the migration.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
 metadata:

@@ -1,4 +1,4 @@
-# Empty here, so that applying this again takes nothing out that weave-kube has put in.
+# Empty, so that reapplying it preserves what weave-kube has written.
 apiVersion: v1
 kind: ConfigMap
 metadata:

@@ -2,7 +2,7 @@
 {{- if not $standby | or $.Values.standby.enabled }}
 {{- if $standby }}
 ---
-# Its pods wait: each serves its node while weave-net's pod there is away, in a rollout say.
+# The standby serves a node while its weave-net pod is unavailable, for example during a rollout.
 {{- end }}
 apiVersion: apps/v1
 kind: DaemonSet
@@ -29,14 +29,14 @@ spec:
     spec:
       hostNetwork: true
 {{- if $.Values.apiServer.host }}
-      # The cluster's DNS is reached through kube-proxy, without which the API server is to be found.
+      # Cluster DNS depends on kube-proxy, and the API server must be resolvable without it.
       dnsPolicy: Default
 {{- else }}
       dnsPolicy: ClusterFirstWithHostNet
 {{- end }}
       serviceAccountName: weave-net
       priorityClassName: {{ $.Values.priorityClassName }}
-      # For up to 40 s of these the one that serves waits for the other to be there.
+      # The active pod waits up to 40 seconds for the other one to take over.
       terminationGracePeriodSeconds: 60
       nodeSelector:
         kubernetes.io/os: linux
@@ -135,14 +135,14 @@ spec:
                   name: {{ $.Values.encryption.secretName | quote }}
                   key: {{ $.Values.encryption.secretName | quote }}
                   optional: true
-            # Accepted besides, while the password changes.
+            # Also accepted, for password rotation.
             - name: WEAVE_PASSWORD_OLD
               valueFrom:
                 secretKeyRef:
                   name: {{ $.Values.encryption.secretName | quote }}
                   key: "{{ $.Values.encryption.secretName }}-old"
                   optional: true
-            # The environment is as old as the pod; this file is what the Secret holds now.
+            # Unlike environment variables, this file follows changes to the Secret.
             - name: WEFT_PASSWORD_FILE
               value: "/secret/{{ $.Values.encryption.secretName }}"
 {{- if ne $.Values.trust.door "weave" }}
@@ -184,7 +184,7 @@ spec:
               value: {{ $value | quote }}
 {{- end }}
 {{- if not $standby }}
-          # UDP 6783 is used as well; kubectl apply tells ports apart by their number alone.
+          # UDP 6783 is used too, but cannot be listed: kubectl apply merges ports by number.
           ports:
             - name: weave
               containerPort: 6783
@@ -197,8 +197,8 @@ spec:
               protocol: TCP
 {{- end }}
 {{- end }}
-          # Does the agent's loop turn? It watches over the daemon; peers and the API server may be
-          # away as long as they like.
+          # Fails only if weave-kube hangs. weave-kube supervises weaver itself, and unreachable
+          # peers or an API server outage must not cause a restart.
           livenessProbe:
             httpGet:
               host: 127.0.0.1
@@ -212,7 +212,7 @@ spec:
             periodSeconds: 10
             timeoutSeconds: 5
             failureThreshold: 6
-          # Can pods get their network here?
+          # Ready when new pods can get a network on this node.
           readinessProbe:
             httpGet:
               host: 127.0.0.1
@@ -230,10 +230,10 @@ spec:
 {{- else }}
 {{ toYaml $.Values.resources | indent 12 }}
 {{- end }}
-          # NET_ADMIN makes the bridge, veths, the TAP device and rules; NET_RAW captures where there
-          # is no TAP device; SYS_ADMIN is for entering pods' network namespaces, whose addresses are
-          # the truth about what is in use; DAC_OVERRIDE writes into folders of the node that are not
-          # root's, as Kubespray makes them.
+          # NET_ADMIN: create the bridge, veths, TAP device and firewall rules. NET_RAW: capture
+          # packets if there is no TAP device. SYS_ADMIN: enter pod network namespaces to see which
+          # addresses are in use. DAC_OVERRIDE: write to host directories that root does not own, as
+          # with Kubespray.
           securityContext:
             privileged: false
             allowPrivilegeEscalation: false
@@ -271,8 +271,8 @@ spec:
               readOnly: true
 {{- end }}
 {{- if $.Values.policy.enabled }}
-        # Of the two on a node one works; the other waits until that is gone, and the kernel goes on with
-        # the last policies meanwhile.
+        # One of the node's two weave-npc containers is active, and the other takes over when it
+        # exits. The kernel keeps enforcing the last policies in between.
         - name: weave-npc
           image: "{{ $.Values.image.repository }}:{{ $.Values.image.tag | default $.Chart.AppVersion }}"
           imagePullPolicy: {{ $.Values.image.pullPolicy }}
@@ -294,7 +294,7 @@ spec:
               value: /weavedb
             - name: WEFT_NPC_MODE
               value: {{ $.Values.policy.mode }}
-{{- /* Without its default, a value that was set by kubectl survives kubectl apply. */}}
+{{- /* Defaults are omitted so that a value set with kubectl survives kubectl apply. */}}
 {{- if ne $.Values.policy.established "cut" }}
             - name: WEFT_NPC_ESTABLISHED
               value: {{ $.Values.policy.established }}
@@ -341,7 +341,7 @@ spec:
       volumes:
         - name: weavedb
           hostPath:
-            # The plugin leaves releases there, too, and Weave its database.
+            # Also holds the CNI plugin's queued address releases, and Weave's database.
             path: /var/lib/weave
             type: DirectoryOrCreate
         - name: cni-bin
@@ -364,8 +364,8 @@ spec:
           hostPath:
             path: /run/xtables.lock
             type: FileOrCreate
-        # /proc/sys of a container without privileges cannot be written. This is the part of it that
-        # belongs to the network namespace: forwarding, and what concerns the bridge.
+        # /proc/sys is read-only in an unprivileged container. This mount gives access to the
+        # forwarding and bridge sysctls.
         - name: net-settings
           hostPath:
             path: /proc/sys/net

@@ -1,4 +1,4 @@
-# Here so that it goes with the rest when all this is deleted; weave-kube says who holds it.
+# Included so that uninstalling deletes it. weave-kube sets the holder.
 apiVersion: coordination.k8s.io/v1
 kind: Lease
 metadata:

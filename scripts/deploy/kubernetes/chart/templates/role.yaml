@@ -1,6 +1,6 @@
-# What is kept in the cluster: the ring's seed and Weave's list of peers in a ConfigMap, whose turn it
-# is to reclaim space in a Lease, the password in a Secret. Objects by name, since whoever may create
-# any Secret may have the token of any service account made for him; hence the Secret is shipped.
+# The ConfigMap holds the IPAM seed and Weave's peer list, the Lease elects the node that reclaims
+# addresses, and the Secret holds the password. Weft cannot create Secrets, because that would let
+# it obtain any service account's token, so the Secret is created at installation.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: Role
 metadata:
@@ -17,7 +17,7 @@ rules:
     resources: [leases]
     resourceNames: [weave-net]
     verbs: [get, update]
-  # An object has no name yet when it is created, so these cannot be narrowed.
+  # RBAC cannot restrict create by name.
   - apiGroups: [""]
     resources: [configmaps]
     verbs: [create]

@@ -1,5 +1,5 @@
 {{- if and .Values.encryption.enabled .Values.encryption.createSecret }}
-# Empty here: weave-kube puts a password in if there is none, and applying this again leaves it there.
+# Empty: weave-kube generates a password if there is none, and reapplying this preserves it.
 apiVersion: v1
 kind: Secret
 type: Opaque
