@@ -31,31 +31,33 @@ Result<AddressMapping> AddressMapping::ipv6_alone(const IpNet& prefix) {
   return out;
 }
 
-std::variant<AddressMapping, std::string> AddressMapping::of_options(std::string_view range6,
-                                                                     std::string_view families) {
+Result<AddressMapping, Failure> AddressMapping::of_options(std::string_view range6,
+                                                           std::string_view families) {
   std::string wanted(trim(families));
   for (char& c : wanted)
     if (c >= 'A' && c <= 'Z') c = static_cast<char>(c - 'A' + 'a');
   if (!wanted.empty() && wanted != "ipv4" && wanted != "ipv6" && wanted != "both") {
-    return "--ipalloc-families '" + std::string(families) + "': write ipv4, ipv6 or both";
+    return Failure{"--ipalloc-families '" + std::string(families) + "': write ipv4, ipv6 or both"};
   }
   const std::string text(trim(range6));
   if (text.empty()) {
     if (wanted.empty() || wanted == "ipv4") return AddressMapping();
-    return "--ipalloc-families=" + wanted + " needs --ipalloc-range6";
+    return Failure{"--ipalloc-families=" + wanted + " needs --ipalloc-range6"};
   }
   const std::string subject = "--ipalloc-range6 '" + text + "'";
   const auto prefix = IpNet::parse(text);
   if (!prefix) {
-    return subject + (IpAddr::parse(text) ? ": its prefix length is missing" : " is no prefix") +
-           ", as in fd10:32::/64";
+    return Failure{subject +
+                   (IpAddr::parse(text) ? ": its prefix length is missing" : " is no prefix") +
+                   ", as in fd10:32::/64"};
   }
   if (prefix->family() == Family::ipv6 && !prefix->is_subnet()) {
-    return subject + ": bits after network prefix are not all zero; the subnet it lies in is " +
-           prefix->subnet().text();
+    return Failure{subject +
+                   ": bits after network prefix are not all zero; the subnet it lies in is " +
+                   prefix->subnet().text()};
   }
   const auto mapping = wanted == "ipv6" ? ipv6_alone(*prefix) : both(*prefix);
-  if (!mapping) return subject + " " + std::string(mapping.error().what);
+  if (!mapping) return Failure{subject + " " + std::string(mapping.error().what)};
   return wanted == "ipv4" ? AddressMapping() : *mapping;
 }
 

@@ -6,7 +6,6 @@
 
 #include <optional>
 #include <string>
-#include <variant>
 #include <vector>
 
 #include "base/ip_addr.h"
@@ -22,10 +21,9 @@ class AddressMapping {
   // `prefix` as given to --ipalloc-range6. An error's text goes on a sentence that begins with it.
   static Result<AddressMapping> both(const IpNet& prefix);
   static Result<AddressMapping> ipv6_alone(const IpNet& prefix);
-  // Of the values of --ipalloc-range6 and --ipalloc-families, each of which may be empty. A text
-  // says what is wrong with them.
-  static std::variant<AddressMapping, std::string> of_options(std::string_view range6,
-                                                              std::string_view families);
+  // Of the values of --ipalloc-range6 and --ipalloc-families, each of which may be empty.
+  static Result<AddressMapping, Failure> of_options(std::string_view range6,
+                                                    std::string_view families);
   // The spelling by which one number became these addresses; nullopt if there is none.
   static std::optional<AddressMapping> shown_by(const std::vector<IpNet>& addresses);
 

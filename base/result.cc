@@ -44,10 +44,14 @@ void throw_exception_from_error(const Error& error, const boost::source_location
   ensure_failed(to_string(error).c_str(), where.file_name(), static_cast<int>(where.line()));
 }
 
-std::string Failure::text() const {
-  std::string text = subject.empty() ? to_string(error) : subject + ": " + to_string(error);
+void throw_exception_from_error(const Failure& failure, const boost::source_location& where) {
+  ensure_failed(failure.text.c_str(), where.file_name(), static_cast<int>(where.line()));
+}
+
+Failure Failure::of(const Error& cause, const std::string& subject, const std::string& hint) {
+  std::string text = subject.empty() ? to_string(cause) : subject + ": " + to_string(cause);
   if (!hint.empty()) text += " (" + hint + ")";
-  return text;
+  return {.text = std::move(text), .cause = cause};
 }
 
 }  // namespace weft

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
-// Results of operations that may fail: Result<T> holds a T or an Error. An Error never allocates,
-// so a peer's bad bytes cost nothing; the edges wrap it for people as a Failure.
+// The one way to fail: Result<T, E> holds a T or an error, and ignoring it is a compiler warning.
+// E is an Error by default, which never allocates, so a peer's bad bytes cost nothing. It is a
+// Failure where people read the message.
 #pragma once
 
 #include <string>
@@ -38,19 +39,23 @@ std::string to_string(const Error& error);
 [[noreturn]] void throw_exception_from_error(const Error& error,
                                              const boost::source_location& where);
 
-template <class T = void>
-class [[nodiscard]] Result : public boost::system::result<T, Error> {
- public:
-  using boost::system::result<T, Error>::result;
+// An error with a message that is composed at run time: what failed, why, and what to do.
+struct Failure {
+  std::string text;
+  unsigned status = 0;  // of the HTTP reply that caused it; 0: there was none
+  Error cause{};        // for callers that decide by it
+
+  // "subject: cause (hint)"; subject and hint may be empty.
+  static Failure of(const Error& cause, const std::string& subject, const std::string& hint = "");
 };
 
-// An error message for operators: the failure, its place, and the cure.
-struct Failure {
-  Error error;
-  std::string subject;  // peer, address, port, file
-  std::string hint;     // likely cause and next step
+[[noreturn]] void throw_exception_from_error(const Failure& failure,
+                                             const boost::source_location& where);
 
-  std::string text() const;
+template <class T = void, class E = Error>
+class [[nodiscard]] Result : public boost::system::result<T, E> {
+ public:
+  using boost::system::result<T, E>::result;
 };
 
 }  // namespace weft

@@ -38,7 +38,7 @@ Fault plumbing_fault(const Error& error, const std::string& doing) {
   return {code, doing + ": " + to_string(error), cure};
 }
 
-Outcome<> check_namespace(const std::string& path) {
+Result<void, Fault> check_namespace(const std::string& path) {
   auto ns = net::NetNs::open(path);
   // If a namespace was mounted there, an ordinary file is left.
   if (!ns && (ns.error().code == Errc::not_found || ns.error().code == Errc::bad_value)) {
@@ -66,9 +66,9 @@ class AddOperation {
         ident_(ident_of(call.attachment())),
         delegated_(call.role == Role::network && call.conf.ipam.delegated()) {}
 
-  Outcome<CniResult> run() {
+  Result<CniResult, Fault> run() {
     if (call_.role == Role::network) {
-      if (auto ok = check_namespace(call_.env.netns); !ok) return ok.fault();
+      if (auto ok = check_namespace(call_.env.netns); !ok) return ok.error();
     }
     auto result = steps();
     if (!result) undo();
@@ -77,27 +77,27 @@ class AddOperation {
 
  private:
   // Undoes one step of this call. If it fails, that is noted, and the others still run.
-  using Undo = std::function<Outcome<>(const Deadline&)>;
+  using Undo = std::function<Result<void, Fault>(const Deadline&)>;
 
-  Outcome<CniResult> steps() {
+  Result<CniResult, Fault> steps() {
     catch_up(call_);
-    if (auto ok = open_record(); !ok) return ok.fault();
+    if (auto ok = open_record(); !ok) return ok.error();
     auto ipam = delegated_ ? allocate_by_delegate() : allocate_built_in();
-    if (!ipam) return ipam.fault();
+    if (!ipam) return ipam.error();
     if (call_.role == Role::ipam) return ipam_result(call_.conf, *ipam);
     std::vector<PodPlan> plans;
     for (const Family family : kFamilies) {
       const auto address = std::ranges::find(ipam->addresses, family, &IpNet::family);
       if (address == ipam->addresses.end()) continue;
       auto plan = plan_family(*ipam, *address);
-      if (!plan) return plan.fault();
+      if (!plan) return plan.error();
       plans.push_back(std::move(*plan));
     }
     return plug(*ipam, plans);
   }
 
   // `address` is the container's first of a family.
-  Outcome<PodPlan> plan_family(const IpamOutcome& ipam, const IpNet& address) {
+  Result<PodPlan, Fault> plan_family(const IpamOutcome& ipam, const IpNet& address) {
     const Family family = address.family();
     NetConf conf = call_.conf;
     if (has_default_route_beside(call_.env.netns, interface_name(conf, call_.env), family)) {
@@ -107,7 +107,7 @@ class AddOperation {
     std::optional<IpAddr> gateway;
     if (needed || needs_bridge_gateway(call_.conf, ipam, family)) {
       auto found = bridge_gateway(address);
-      if (!found && needed) return found.fault();
+      if (!found && needed) return found.error();
       if (found) gateway = *found;
     }
     // Kept for when the interface that now has the default route is gone.
@@ -120,15 +120,15 @@ class AddOperation {
   void undo() {
     const Deadline deadline(call_.timeouts.rollback_total);
     for (; !undo_.empty(); undo_.pop_back()) {
-      if (auto ok = undo_.back()(deadline); !ok) call_.note("undoing ADD: " + ok.fault().msg);
+      if (auto ok = undo_.back()(deadline); !ok) call_.note("undoing ADD: " + ok.error().msg);
     }
   }
 
   // Written before anything is made, so that GC finds the leftovers of a killed ADD.
-  Outcome<> open_record() {
+  Result<void, Fault> open_record() {
     const auto earlier = call_.state.recall(call_.attachment());
     if (!earlier) {
-      undo_.emplace_back([this](const Deadline&) -> Outcome<> {
+      undo_.emplace_back([this](const Deadline&) -> Result<void, Fault> {
         call_.state.forget(call_.attachment());
         return {};
       });
@@ -150,7 +150,7 @@ class AddOperation {
 
   // An earlier container of this id may have an address whose release still waits for the daemon.
   // It is ours now, so it is ours to release if this call fails.
-  Outcome<> take_over_release() {
+  Result<void, Fault> take_over_release() {
     if (!call_.state.release_is_queued(ident_)) return {};
     if (!call_.state.withdraw_release(ident_, call_.timeouts.call)) {
       return Fault{FaultCode::try_again,
@@ -167,28 +167,28 @@ class AddOperation {
     return false;
   }
 
-  Outcome<IpamOutcome> allocate_by_delegate() {
+  Result<IpamOutcome, Fault> allocate_by_delegate() {
     const Delegate delegate(call_.env, call_.conf.ipam.type, call_.config_text);
     undo_.emplace_back([this, delegate](const Deadline& deadline) {
       return delegate.call(Verb::del, deadline.left(call_.timeouts.rollback_total));
     });
     auto result = delegate.add(deadline_.left(call_.timeouts.delegate));
-    if (!result) return result.fault();
+    if (!result) return result.error();
     return delegated_outcome(*result, call_.conf.ipam.type);
   }
 
-  Outcome<IpamOutcome> allocate_built_in() {
+  Result<IpamOutcome, Fault> allocate_built_in() {
     // Only an allocation tells by itself how numbers are spelt.
     const auto usual = call_.conf.ips.empty() ? Allocation{} : client_.default_subnet();
-    if (!usual) return usual.fault();
+    if (!usual) return usual.error();
     const auto wanted = wanted_numbers(
         call_.conf.ips, call_.conf.ipam.subnet.value_or(usual->number), usual->mapping);
-    if (!wanted) return wanted.fault();
+    if (!wanted) return wanted.error();
     const auto subnet = wanted->empty()
                             ? call_.conf.ipam.subnet
                             : Cidr::make(wanted->front().first(), wanted->front().prefix_len());
     auto held = client_.lookup(ident_, subnet);
-    if (!held) return held.fault();
+    if (!held) return held.error();
     // From here on the daemon may hold an address for us, even if its answer does not come in time.
     if (held->empty()) {
       undo_.emplace_back(
@@ -196,20 +196,20 @@ class AddOperation {
     }
     if (wanted->empty()) {
       auto address = client_.allocate(ident_, subnet);
-      if (!address) return address.fault();
+      if (!address) return address.error();
       return built_in_outcome(call_.conf, {address->number}, address->mapping);
     }
     for (const Cidr& address : *wanted) {
-      if (auto ok = client_.claim(ident_, address); !ok) return ok.fault();
+      if (auto ok = client_.claim(ident_, address); !ok) return ok.error();
     }
     return built_in_outcome(call_.conf, *wanted, usual->mapping);
   }
 
   // Returns an address of the bridge that a container with the address `pod` can use as gateway,
   // and creates one if there is none. None: the daemon has no addresses of that family.
-  Outcome<std::optional<IpAddr>> bridge_gateway(const IpNet& pod) {
+  Result<std::optional<IpAddr>, Fault> bridge_gateway(const IpNet& pod) {
     auto addresses = bridge_addresses();
-    if (!addresses) return addresses.fault();
+    if (!addresses) return addresses.error();
     std::erase_if(*addresses, [&](const IpNet& own) { return own.family() != pod.family(); });
     for (const IpNet& address : *addresses) {
       if (pod.contains(address.addr())) return std::optional(address.addr());
@@ -219,12 +219,12 @@ class AddOperation {
         delegated_ || (!call_.conf.ipam.subnet && call_.conf.ips.empty());
     auto exposed = client_.allocate(std::string(kExposeIdent),
                                     in_default_subnet ? std::nullopt : number_in(pod.subnet()));
-    if (!exposed) return exposed.fault();
-    if (auto ok = client_.expose(exposed->number); !ok) return ok.fault();
+    if (!exposed) return exposed.error();
+    if (auto ok = client_.expose(exposed->number); !ok) return ok.error();
     return of_family(exposed->mapping.of(exposed->number.addr()), pod.family());
   }
 
-  Outcome<std::vector<IpNet>> bridge_addresses() const {
+  Result<std::vector<IpNet>, Fault> bridge_addresses() const {
     const std::string doing = "looking at the bridge " + call_.conf.bridge;
     auto nl = net::Netlink::open();
     if (!nl) return plumbing_fault(nl.error(), doing);
@@ -235,8 +235,8 @@ class AddOperation {
     return *addresses;
   }
 
-  Outcome<CniResult> plug(const IpamOutcome& ipam, const std::vector<PodPlan>& plans) {
-    Outcome<> prepared;  // keeps the whole Fault, which attach_pod() cannot return
+  Result<CniResult, Fault> plug(const IpamOutcome& ipam, const std::vector<PodPlan>& plans) {
+    Result<void, Fault> prepared;  // keeps the whole Fault, which attach_pod() cannot return
     const auto prepare = [&](const net::PodLink& link) -> Result<> {
       prepared = guard(ipam, link);
       if (prepared) prepared = enforce_policies(ipam, link);
@@ -259,7 +259,7 @@ class AddOperation {
         spec.routes.push_back({route.dst, route.gw});
     }
     auto link = net::attach_pod(spec);
-    if (!prepared) return prepared.fault();
+    if (!prepared) return prepared.error();
     if (!link) {
       return plumbing_fault(link.error(), "plugging " + spec.ifname + " into " + spec.bridge);
     }
@@ -280,7 +280,7 @@ class AddOperation {
     write_record();
   }
 
-  Outcome<> guard(const IpamOutcome& ipam, const net::PodLink& link) {
+  Result<void, Fault> guard(const IpamOutcome& ipam, const net::PodLink& link) {
     if (link.created) undo_.emplace_back([this](const Deadline&) { return unguard(); });
     record_.guard.reset();
     if (call_.conf.anti_spoofing) {
@@ -297,7 +297,7 @@ class AddOperation {
   }
 
   // Removes the rules of a link that attach_pod() has removed.
-  Outcome<> unguard() {
+  Result<void, Fault> unguard() {
     record_.guard.reset();
     write_record();
     if (auto ok = drop_guard(record_.host_link); !ok) return ok;
@@ -306,11 +306,11 @@ class AddOperation {
 
   // Policies exist only for Kubernetes' pods. podman names its containers likewise, without a
   // namespace.
-  Outcome<> enforce_policies(const IpamOutcome& ipam, const net::PodLink& link) {
+  Result<void, Fault> enforce_policies(const IpamOutcome& ipam, const net::PodLink& link) {
     const auto policies = call_.policies();
     if (!policies || call_.env.pod_name.empty() || call_.env.pod_namespace.empty()) return {};
     if (link.created) {
-      undo_.emplace_back([policies, name = link.host_name](const Deadline&) -> Outcome<> {
+      undo_.emplace_back([policies, name = link.host_name](const Deadline&) -> Result<void, Fault> {
         policies->withdraw(name);
         return {};
       });
@@ -344,7 +344,7 @@ class AddOperation {
 
 }  // namespace
 
-Outcome<CniResult> add(const Call& call) {
+Result<CniResult, Fault> add(const Call& call) {
   return AddOperation(call).run();
 }
 

@@ -33,7 +33,7 @@ struct Expected {
   std::vector<IpNet> addresses;
 };
 
-Outcome<Expected> expectation(const Call& call) {
+Result<Expected, Fault> expectation(const Call& call) {
   if (!call.conf.prev_result) {
     return Fault{FaultCode::bad_config, "CHECK needs a prevResult", ""};
   }
@@ -65,7 +65,7 @@ class Inspection {
  public:
   Inspection(const Call& call, const Expected& expected) : call_(call), expected_(expected) {}
 
-  Outcome<> run() {
+  Result<void, Fault> run() {
     auto ns = net::NetNs::open(call_.env.netns);
     if (!ns) {
       return Fault{FaultCode::unknown_container,
@@ -82,7 +82,7 @@ class Inspection {
   }
 
  private:
-  Outcome<> check_link(const net::Link& link) const {
+  Result<void, Fault> check_link(const net::Link& link) const {
     if (!link.up) return mismatch("the interface " + link.name + " is down");
     auto mac = MacAddr::parse(expected_.mac);
     if (mac && *mac != link.mac) {
@@ -92,7 +92,7 @@ class Inspection {
     return {};
   }
 
-  Outcome<> check_addresses(net::Netlink& inside, const net::Link& link) const {
+  Result<void, Fault> check_addresses(net::Netlink& inside, const net::Link& link) const {
     auto present = net::link_addrs(inside, link.index);
     if (!present) return cannot_look(present.error());
     for (const IpNet& address : expected_.addresses) {
@@ -105,7 +105,7 @@ class Inspection {
 
   // Checks the result's routes that can only be ours: those through a gateway that our addresses
   // cover.
-  Outcome<> check_routes(net::Netlink& inside, const net::Link& link) const {
+  Result<void, Fault> check_routes(net::Netlink& inside, const net::Link& link) const {
     for (const ResultRoute& route : call_.conf.prev_result->routes) {
       auto dst = IpNet::parse(route.dst);
       auto gw = IpAddr::parse(route.gw);
@@ -125,7 +125,7 @@ class Inspection {
                        [&](const IpNet& cidr) { return cidr.contains(gateway); });
   }
 
-  Outcome<> check_host() const {
+  Result<void, Fault> check_host() const {
     auto nl = net::Netlink::open();
     if (!nl) return cannot_look(nl.error());
     auto bridge = net::find_link(*nl, call_.conf.bridge);
@@ -147,11 +147,12 @@ class Inspection {
 };
 
 // Checks that the daemon has these addresses registered for the container.
-Outcome<> check_allocation(const Call& call, const Expected& expected, const Deadline& deadline) {
+Result<void, Fault> check_allocation(const Call& call, const Expected& expected,
+                                     const Deadline& deadline) {
   for (const Cidr& address : numbers_in(expected.addresses)) {
     const auto subnet = Cidr::make(address.first(), address.prefix_len());
     auto held = call.client(deadline).lookup(ident_of(call.attachment()), subnet);
-    if (!held) return held.fault();
+    if (!held) return held.error();
     if (std::find(held->begin(), held->end(), address) == held->end()) {
       return mismatch("the daemon does not hold " + address.text() + " for this container");
     }
@@ -161,10 +162,10 @@ Outcome<> check_allocation(const Call& call, const Expected& expected, const Dea
 
 }  // namespace
 
-Outcome<> check(const Call& call) {
+Result<void, Fault> check(const Call& call) {
   const Deadline deadline(call.timeouts.del_total);
   auto expected = expectation(call);
-  if (!expected) return expected.fault();
+  if (!expected) return expected.error();
   if (call.role == Role::network) {
     if (auto ok = Inspection(call, *expected).run(); !ok) return ok;
     if (call.conf.ipam.delegated()) {

@@ -24,7 +24,7 @@ Fault odd_reply(const std::string& target, const std::string& body) {
           "is it weaver that listens there?"};
 }
 
-Outcome<Allocation> parse_cidr(const std::string& target, const std::string& body) {
+Result<Allocation, Fault> parse_cidr(const std::string& target, const std::string& body) {
   if (daemon_client::is_cancelled(body)) {
     return Fault{FaultCode::try_again, "the daemon cancelled the allocation",
                  "it is shutting down or restarting"};
@@ -48,7 +48,7 @@ Fault DaemonClient::unreachable(const Error& error) const {
           "listens"};
 }
 
-Outcome<std::string> DaemonClient::ask(HttpCall call, Duration cap) const {
+Result<std::string, Fault> DaemonClient::ask(HttpCall call, Duration cap) const {
   call.timeout = deadline_.left(cap);
   call.body_max = kReplyMax;
   auto reply = io::fetch(address_, call);
@@ -71,38 +71,38 @@ Outcome<std::string> DaemonClient::ask(HttpCall call, Duration cap) const {
                ""};
 }
 
-Outcome<Allocation> DaemonClient::allocate(const std::string& ident,
-                                           std::optional<Cidr> subnet) const {
+Result<Allocation, Fault> DaemonClient::allocate(const std::string& ident,
+                                                 std::optional<Cidr> subnet) const {
   const HttpCall call = daemon_client::allocate(ident, subnet);
   auto body = ask(call, timeouts_.allocate);
-  if (!body) return body.fault();
+  if (!body) return body.error();
   return parse_cidr(call.target, *body);
 }
 
-Outcome<> DaemonClient::claim(const std::string& ident, Cidr address) const {
+Result<void, Fault> DaemonClient::claim(const std::string& ident, Cidr address) const {
   auto body = ask(daemon_client::claim(ident, address), timeouts_.allocate);
-  if (!body) return body.fault();
-  if (daemon_client::is_cancelled(*body)) return parse_cidr("", *body).fault();
+  if (!body) return body.error();
+  if (daemon_client::is_cancelled(*body)) return parse_cidr("", *body).error();
   return {};
 }
 
-Outcome<std::vector<Cidr>> DaemonClient::lookup(const std::string& ident,
-                                                std::optional<Cidr> subnet) const {
+Result<std::vector<Cidr>, Fault> DaemonClient::lookup(const std::string& ident,
+                                                      std::optional<Cidr> subnet) const {
   const HttpCall call = daemon_client::lookup(ident, subnet);
   auto body = ask(call, timeouts_.call);
-  if (!body) return body.fault();
+  if (!body) return body.error();
   auto addresses = daemon_client::parse_addresses(*body);
   if (!addresses) return odd_reply(call.target, *body);
   return std::move(*addresses);
 }
 
-Outcome<bool> DaemonClient::release(const std::string& ident) const {
+Result<bool, Fault> DaemonClient::release(const std::string& ident) const {
   auto body = ask(daemon_client::release(ident, std::nullopt), timeouts_.call);
   if (body) return true;
   // Without address allocation there is nothing to release.
-  const std::string& why = body.fault().msg;
+  const std::string& why = body.error().msg;
   if (daemon_client::had_no_address(why) || why.starts_with(kUnknown)) return false;
-  return body.fault();
+  return body.error();
 }
 
 // The holder's name is then the address itself. If the daemon does not hear of it, it finds by
@@ -111,25 +111,26 @@ void DaemonClient::release_unnamed(Ipv4Addr address) const {
   (void)ask(daemon_client::release(address.text(), address), timeouts_.call);
 }
 
-Outcome<Allocation> DaemonClient::default_subnet() const {
+Result<Allocation, Fault> DaemonClient::default_subnet() const {
   const HttpCall call = daemon_client::default_subnet();
   auto body = ask(call, timeouts_.call);
-  if (!body) return body.fault();
+  if (!body) return body.error();
   return parse_cidr(call.target, *body);
 }
 
-Outcome<> DaemonClient::expose(Cidr address) const {
+Result<void, Fault> DaemonClient::expose(Cidr address) const {
   auto body = ask(daemon_client::expose(address), timeouts_.call);
-  if (!body) return body.fault();
+  if (!body) return body.error();
   return {};
 }
 
-Outcome<> DaemonClient::add_name(const std::string& container, const IpAddr& address,
-                                 const std::string& name, daemon_client::NameRole role) const {
+Result<void, Fault> DaemonClient::add_name(const std::string& container, const IpAddr& address,
+                                           const std::string& name,
+                                           daemon_client::NameRole role) const {
   const auto body = ask(daemon_client::add_name(container, address, name, role), timeouts_.name);
   // Without names there is none to give.
-  if (body || body.fault().msg.starts_with(kUnknown)) return {};
-  return body.fault();
+  if (body || body.error().msg.starts_with(kUnknown)) return {};
+  return body.error();
 }
 
 void DaemonClient::remove_names(const std::string& container,
@@ -150,7 +151,7 @@ std::optional<DaemonClient::NameServer> DaemonClient::name_server() const {
   return out;
 }
 
-Outcome<> DaemonClient::ready() const {
+Result<void, Fault> DaemonClient::ready() const {
   auto reply = io::fetch(address_, {.method = "GET",
                                     .target = "/readyz",
                                     .headers = {},

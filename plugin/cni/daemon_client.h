@@ -29,17 +29,18 @@ class DaemonClient {
       : address_(std::move(address)), timeouts_(timeouts), deadline_(deadline) {}
 
   // Without a subnet it uses the default one.
-  Outcome<Allocation> allocate(const std::string& ident, std::optional<Cidr> subnet) const;
-  Outcome<> claim(const std::string& ident, Cidr address) const;
-  Outcome<std::vector<Cidr>> lookup(const std::string& ident, std::optional<Cidr> subnet) const;
+  Result<Allocation, Fault> allocate(const std::string& ident, std::optional<Cidr> subnet) const;
+  Result<void, Fault> claim(const std::string& ident, Cidr address) const;
+  Result<std::vector<Cidr>, Fault> lookup(const std::string& ident,
+                                          std::optional<Cidr> subnet) const;
   // Releases all addresses of the ident. False: the daemon knows of none.
-  Outcome<bool> release(const std::string& ident) const;
+  Result<bool, Fault> release(const std::string& ident) const;
   // Releases an address if the daemon has claimed it without knowing for whom.
   void release_unnamed(Ipv4Addr address) const;
-  Outcome<Allocation> default_subnet() const;
-  Outcome<> expose(Cidr address) const;
-  Outcome<> add_name(const std::string& container, const IpAddr& address, const std::string& name,
-                     daemon_client::NameRole role) const;
+  Result<Allocation, Fault> default_subnet() const;
+  Result<void, Fault> expose(Cidr address) const;
+  Result<void, Fault> add_name(const std::string& container, const IpAddr& address,
+                               const std::string& name, daemon_client::NameRole role) const;
   // All of the container, or those of one address.
   void remove_names(const std::string& container, std::optional<Ipv4Addr> address) const;
   struct NameServer {
@@ -49,10 +50,10 @@ class DaemonClient {
   // None: nobody answers for names on this host.
   std::optional<NameServer> name_server() const;
   // Checks that the daemon serves. Fault codes are those of STATUS.
-  Outcome<> ready() const;
+  Result<void, Fault> ready() const;
 
  private:
-  Outcome<std::string> ask(HttpCall call, Duration cap) const;
+  Result<std::string, Fault> ask(HttpCall call, Duration cap) const;
   Fault unreachable(const Error& error) const;
 
   io::HttpAddress address_;

@@ -70,8 +70,8 @@ void release_found(const Call& call, const std::vector<Cidr>& found, const Deadl
 
 }  // namespace
 
-Outcome<> unplug(const Call& call, const std::optional<AttachmentRecord>& record,
-                 const std::string& netns) {
+Result<void, Fault> unplug(const Call& call, const std::optional<AttachmentRecord>& record,
+                           const std::string& netns) {
   const std::string guest = record ? record->guest_link : interface_name(call.conf, call.env);
   const bool present = is_container(netns);
   if (present && is_ours(call, record, netns, guest)) {
@@ -97,19 +97,19 @@ void withdraw_policies(const Call& call, const std::optional<AttachmentRecord>& 
   policies->withdraw(record ? record->host_link : host_link_of(call.attachment()));
 }
 
-Outcome<> release_or_queue(const Call& call, const std::string& ident, const Deadline& deadline,
-                           const std::vector<Cidr>& found) {
+Result<void, Fault> release_or_queue(const Call& call, const std::string& ident,
+                                     const Deadline& deadline, const std::vector<Cidr>& found) {
   auto released = call.client(deadline).release(ident);
   if (released) {
     if (!*released) release_found(call, found, deadline);
     return {};
   }
   if (call.state.queue_release(ident)) {
-    call.note("the release of " + ident + " waits for the daemon: " + released.fault().msg);
+    call.note("the release of " + ident + " waits for the daemon: " + released.error().msg);
     return {};
   }
   return Fault{FaultCode::try_again,
-               released.fault().msg + "; and the release of " + ident + " could not be queued",
+               released.error().msg + "; and the release of " + ident + " could not be queued",
                "make the state directory writable, or start weaver"};
 }
 
@@ -119,26 +119,26 @@ void catch_up(const Call& call) {
     if (deadline.passed()) return StateDir::Released::stop;
     auto released = call.client(deadline).release(ident);
     if (released) return StateDir::Released::yes;
-    return released.fault().code == FaultCode::address ? StateDir::Released::not_this_one
+    return released.error().code == FaultCode::address ? StateDir::Released::not_this_one
                                                        : StateDir::Released::stop;
   });
 }
 
-Outcome<> del(const Call& call) {
+Result<void, Fault> del(const Call& call) {
   const Deadline deadline(call.timeouts.del_total);
   const auto record = call.state.recall(call.attachment());
   const bool has_links = record ? !record->guest_link.empty() : call.role == Role::network;
   std::vector<Cidr> found;
   if (call.role == Role::network && has_links) {
     found = addresses_of(call, record);
-    if (auto ok = unplug(call, record, call.env.netns); !ok) return ok.fault();
+    if (auto ok = unplug(call, record, call.env.netns); !ok) return ok.error();
     withdraw_policies(call, record);
     const std::string host_link = record ? record->host_link : host_link_of(call.attachment());
-    if (auto ok = drop_guard(host_link); !ok) return ok.fault();
+    if (auto ok = drop_guard(host_link); !ok) return ok.error();
     if (is_container(call.env.netns)) pass_on_default_route(call);
   }
   const bool delegated = call.role == Role::network && call.conf.ipam.delegated();
-  Outcome<> by_delegate;
+  Result<void, Fault> by_delegate;
   if (delegated) {
     const Delegate delegate(call.env, call.conf.ipam.type, call.config_text);
     by_delegate = delegate.call(Verb::del, deadline.left(call.timeouts.delegate));
@@ -146,16 +146,16 @@ Outcome<> del(const Call& call) {
   // An address on record is ours, even if the configuration has changed since.
   if (!delegated || (record && !record->ident.empty())) {
     auto ok = release_or_queue(call, ident_of(call.attachment()), deadline, found);
-    if (!ok) return ok.fault();
+    if (!ok) return ok.error();
   } else if (!record) {
     release_found(call, found, deadline);
   }
-  if (!by_delegate) return by_delegate.fault();
+  if (!by_delegate) return by_delegate.error();
   // The daemon ends the names of addresses that it gave by itself.
   if (delegated) unname_container(call, call.client(deadline), found);
   call.state.forget(call.attachment());
   // The container's other interfaces must not use its addresses any more.
-  if (auto ok = guard_container(call); !ok) call.note(ok.fault().msg);
+  if (auto ok = guard_container(call); !ok) call.note(ok.error().msg);
   catch_up(call);
   return {};
 }

@@ -55,7 +55,7 @@ Fault failure_of(const std::string& title, const process::ChildEnd& end) {
 
 }  // namespace
 
-Outcome<std::string> Delegate::run(Verb verb, Duration timeout) const {
+Result<std::string, Fault> Delegate::run(Verb verb, Duration timeout) const {
   auto program = process::find_program(env_.path, plugin_);
   if (!program) {
     return Fault{FaultCode::delegate, title() + " is not in CNI_PATH",
@@ -75,18 +75,18 @@ Outcome<std::string> Delegate::run(Verb verb, Duration timeout) const {
   return std::move(end->out);
 }
 
-Outcome<CniResult> Delegate::add(Duration timeout) const {
+Result<CniResult, Fault> Delegate::add(Duration timeout) const {
   auto out = run(Verb::add, timeout);
-  if (!out) return out.fault();
+  if (!out) return out.error();
   auto json = parse_object(*out, title() + ": its result");
-  auto result = json ? parse_result(*json, "result.") : Outcome<CniResult>(json.fault());
+  auto result = json ? parse_result(*json, "result.") : Result<CniResult, Fault>(json.error());
   if (result) return result;
-  return Fault{FaultCode::delegate, title() + ": " + result.fault().msg, ""};
+  return Fault{FaultCode::delegate, title() + ": " + result.error().msg, ""};
 }
 
-Outcome<> Delegate::call(Verb verb, Duration timeout) const {
+Result<void, Fault> Delegate::call(Verb verb, Duration timeout) const {
   auto out = run(verb, timeout);
-  if (!out) return out.fault();
+  if (!out) return out.error();
   return {};
 }
 

@@ -19,12 +19,12 @@ class Delegate {
       : env_(env), plugin_(std::move(plugin)), config_text_(config_text), kind_(kind) {}
 
   // Returns the result that ADD printed.
-  Outcome<CniResult> add(Duration timeout) const;
+  Result<CniResult, Fault> add(Duration timeout) const;
   // The other verbs print nothing.
-  Outcome<> call(Verb verb, Duration timeout) const;
+  Result<void, Fault> call(Verb verb, Duration timeout) const;
 
  private:
-  Outcome<std::string> run(Verb verb, Duration timeout) const;
+  Result<std::string, Fault> run(Verb verb, Duration timeout) const;
   std::string title() const { return std::string(kind_) + " " + plugin_; }
 
   const Environment& env_;

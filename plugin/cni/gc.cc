@@ -13,7 +13,8 @@ namespace {
 
 namespace net = linux_net;
 
-Outcome<> collect(const Call& call, const AttachmentRecord& record, const Deadline& deadline) {
+Result<void, Fault> collect(const Call& call, const AttachmentRecord& record,
+                            const Deadline& deadline) {
   if (!record.guest_link.empty()) {
     // Use the host's end alone: the namespace's path may lead to another container by now.
     if (auto ok = unplug(call, record, ""); !ok) return ok;
@@ -34,25 +35,25 @@ bool does_not_know_verb(const Fault& fault) {
          fault.msg.find("unknown CNI_COMMAND") != std::string::npos;
 }
 
-Outcome<> ask_delegate(const Call& call, Duration timeout) {
+Result<void, Fault> ask_delegate(const Call& call, Duration timeout) {
   if (call.role != Role::network || !call.conf.ipam.delegated()) return {};
   const Delegate delegate(call.env, call.conf.ipam.type, call.config_text);
   auto ok = delegate.call(call.env.verb, timeout);
-  if (!ok && !does_not_know_verb(ok.fault())) return ok.fault();
+  if (!ok && !does_not_know_verb(ok.error())) return ok.error();
   return {};
 }
 
 }  // namespace
 
-Outcome<> gc(const Call& call) {
+Result<void, Fault> gc(const Call& call) {
   if (!call.conf.valid_attachments) {
     return Fault{FaultCode::bad_config, "GC needs cni.dev/valid-attachments",
                  "without it every container would be cut off"};
   }
   const Deadline deadline(call.timeouts.del_total);
   std::optional<Fault> first;
-  auto keep_first = [&](const Outcome<>& outcome) {
-    if (!outcome && !first) first = outcome.fault();
+  auto keep_first = [&](const Result<void, Fault>& outcome) {
+    if (!outcome && !first) first = outcome.error();
   };
   for (const AttachmentRecord& record : call.state.attachments()) {
     const bool mine =
@@ -67,7 +68,7 @@ Outcome<> gc(const Call& call) {
   return {};
 }
 
-Outcome<> status(const Call& call) {
+Result<void, Fault> status(const Call& call) {
   const Deadline deadline(call.timeouts.status_total);
   if (call.role == Role::network) {
     auto nl = net::Netlink::open();

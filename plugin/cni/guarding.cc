@@ -41,7 +41,7 @@ bool impossible_here(const Error& error) {
 
 }  // namespace
 
-Outcome<> guard_container(const Call& call, const AttachmentRecord* own) {
+Result<void, Fault> guard_container(const Call& call, const AttachmentRecord* own) {
   const std::string doing = "setting the rules against spoofing";
   auto records = call.state.attachments_of(call.env.container_id);
   if (own != nullptr) {
@@ -59,7 +59,7 @@ Outcome<> guard_container(const Call& call, const AttachmentRecord* own) {
   return {};
 }
 
-Outcome<> leave_unguarded(const std::string& host_link) {
+Result<void, Fault> leave_unguarded(const std::string& host_link) {
   auto nft = net::Nft::open();
   auto gone = nft ? net::unguard_pod(*nft, host_link) : Result<bool>(nft.error());
   if (gone || impossible_here(gone.error())) return {};
@@ -67,7 +67,7 @@ Outcome<> leave_unguarded(const std::string& host_link) {
                  nft ? nft->last_message() : "");
 }
 
-Outcome<> drop_guard(const std::string& host_link) {
+Result<void, Fault> drop_guard(const std::string& host_link) {
   auto nft = net::Nft::open();
   auto gone = nft ? net::unguard_if_gone(*nft, host_link) : Result<>(nft.error());
   if (!gone && !impossible_here(gone.error())) {
@@ -78,7 +78,7 @@ Outcome<> drop_guard(const std::string& host_link) {
   return {};
 }
 
-Outcome<> check_guard(const Call& call, const AttachmentRecord& record, MacAddr mac) {
+Result<void, Fault> check_guard(const Call& call, const AttachmentRecord& record, MacAddr mac) {
   const std::string rules = "the rules against spoofing of " + record.host_link;
   const std::string cure = "delete the container's sandbox, to have it made anew";
   auto nft = net::Nft::open();

@@ -10,13 +10,13 @@ namespace weft::cni {
 
 // Sets the rules of all recorded interfaces of this call's container, and of `own`, whose record is
 // missing if the state directory cannot be written.
-Outcome<> guard_container(const Call& call, const AttachmentRecord* own = nullptr);
+Result<void, Fault> guard_container(const Call& call, const AttachmentRecord* own = nullptr);
 // Removes the rules for this host's end.
-Outcome<> leave_unguarded(const std::string& host_link);
+Result<void, Fault> leave_unguarded(const std::string& host_link);
 // Removes the rules of an interface that is gone. A kernel without support for such rules is a
 // success: it has none.
-Outcome<> drop_guard(const std::string& host_link);
+Result<void, Fault> drop_guard(const std::string& host_link);
 // CHECK: verifies that the rules exist, and allow these addresses and no others.
-Outcome<> check_guard(const Call& call, const AttachmentRecord& record, MacAddr mac);
+Result<void, Fault> check_guard(const Call& call, const AttachmentRecord& record, MacAddr mac);
 
 }  // namespace weft::cni

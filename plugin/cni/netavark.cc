@@ -42,7 +42,7 @@ std::vector<std::string> plugin_directories(const Lookup& variable) {
 }
 
 // Rootless podman works in namespaces of its own, where there is no bridge of weaver's.
-Outcome<> check_root(const Invocation& invocation) {
+Result<void, Fault> check_root(const Invocation& invocation) {
   const std::string user = invocation.variable("_CONTAINERS_ROOTLESS_UID").value_or("0");
   if (user.empty() || user == "0") return {};
   return Fault{FaultCode::bad_environment, "Weft needs podman run as root: sudo podman …", ""};
@@ -66,25 +66,25 @@ Fault explain_fault(const Fault& fault, const Call& call) {
   if (fault.code != FaultCode::try_again) return fault;
   const Deadline deadline(call.timeouts.status_total);
   const auto ready = call.client(deadline).ready();
-  if (ready || ready.fault().code != FaultCode::limited) return fault;
+  if (ready || ready.error().code != FaultCode::limited) return fault;
   return {fault.code,
           "weaver does not answer at " + call.daemon.text() + ": start it with \"weave launch\"",
           ""};
 }
 
-Outcome<std::string> create_network(const Invocation& invocation, std::string& log) {
-  if (auto ok = check_root(invocation); !ok) return ok.fault();
+Result<std::string, Fault> create_network(const Invocation& invocation, std::string& log) {
+  if (auto ok = check_root(invocation); !ok) return ok.error();
   const auto network = parse_object(invocation.config_text, "the network");
-  if (!network) return network.fault();
+  if (!network) return network.error();
   auto conf = parse_new_network(*network);
-  if (!conf) return conf.fault();
+  if (!conf) return conf.error();
   const auto call = make_call(invocation, {.verb = Verb::add}, *conf, log);
-  if (!call) return call.fault();
+  if (!call) return call.error();
   std::optional<Cidr> subnet = conf->ipam.subnet;
   if (!subnet) {
     const Deadline deadline(invocation.timeouts.call);
     const auto usual = call->client(deadline).default_subnet();
-    if (!usual) return explain_fault(usual.fault(), *call);
+    if (!usual) return explain_fault(usual.error(), *call);
     subnet = usual->number;
   }
   const auto gateway =
@@ -92,9 +92,9 @@ Outcome<std::string> create_network(const Invocation& invocation, std::string& l
   return print(kept_network(*network, *subnet, gateway));
 }
 
-Outcome<ContainerRun> read_run(const Invocation& invocation, Verb verb, std::string& log) {
+Result<ContainerRun, Fault> read_run(const Invocation& invocation, Verb verb, std::string& log) {
   auto wanted = parse_netavark_call(invocation.config_text, invocation.arguments[1]);
-  if (!wanted) return wanted.fault();
+  if (!wanted) return wanted.error();
   if (wanted->fault) {
     if (verb != Verb::del) return *wanted->fault;
     log += "teardown goes on in spite of: " + wanted->fault->msg + "\n";
@@ -102,13 +102,13 @@ Outcome<ContainerRun> read_run(const Invocation& invocation, Verb verb, std::str
   wanted->env.verb = verb;
   wanted->env.path = plugin_directories(invocation.variable);
   auto call = make_call(invocation, wanted->env, wanted->conf, log);
-  if (!call) return call.fault();
+  if (!call) return call.error();
   // A CNI network may have the same name, and its runtime's GC does not list podman's containers.
   call->conf.name = "podman:" + call->conf.name;
   return ContainerRun{std::move(*wanted), std::move(*call)};
 }
 
-Outcome<> publish_ports(const ContainerRun& run, const CniResult& result) {
+Result<void, Fault> publish_ports(const ContainerRun& run, const CniResult& result) {
   if (run.wanted.ports.empty()) return {};
   for (const PublishedPort& port : run.wanted.ports) {
     const auto at = IpAddr::parse(port.host_ip);
@@ -129,22 +129,22 @@ Outcome<> publish_ports(const ContainerRun& run, const CniResult& result) {
   const std::string config = portmap_config(run.wanted, &result);
   const Delegate portmap(run.call.env, std::string(kPortmap), config, "CNI plugin");
   const auto published = portmap.add(run.call.timeouts.delegate);
-  if (!published) return published.fault();
+  if (!published) return published.error();
   return {};
 }
 
 // Without portmap nobody has published any.
-Outcome<> close_ports(const ContainerRun& run) {
+Result<void, Fault> close_ports(const ContainerRun& run) {
   if (run.wanted.ports.empty() || !process::find_program(run.call.env.path, kPortmap)) return {};
   const std::string config = portmap_config(run.wanted, nullptr);
   return Delegate(run.call.env, std::string(kPortmap), config, "CNI plugin")
       .call(Verb::del, run.call.timeouts.delegate);
 }
 
-Outcome<std::string> disconnect(const ContainerRun& run) {
+Result<std::string, Fault> disconnect(const ContainerRun& run) {
   const auto closed = close_ports(run);
-  if (auto ok = del(run.call); !ok) return ok.fault();
-  if (!closed) return closed.fault();
+  if (auto ok = del(run.call); !ok) return ok.error();
+  if (!closed) return closed.error();
   return std::string();
 }
 
@@ -160,33 +160,33 @@ void drop_dead(const ContainerRun& run) {
     const auto link = linux_net::find_link(*nl, record.host_link);
     if (link || link.error().code != Errc::not_found) living.insert(record.attachment);
   }
-  if (auto ok = gc(call); !ok) run.call.note(ok.fault().msg);
+  if (auto ok = gc(call); !ok) run.call.note(ok.error().msg);
 }
 
-Outcome<std::string> setup_container(const Invocation& invocation, std::string& log) {
-  if (auto ok = check_root(invocation); !ok) return ok.fault();
+Result<std::string, Fault> setup_container(const Invocation& invocation, std::string& log) {
+  if (auto ok = check_root(invocation); !ok) return ok.error();
   auto run = read_run(invocation, Verb::add, log);
-  if (!run) return run.fault();
+  if (!run) return run.error();
   drop_dead(*run);
   const auto result = add(run->call);
-  if (!result) return explain_fault(result.fault(), run->call);
+  if (!result) return explain_fault(result.error(), run->call);
   if (auto ok = publish_ports(*run, *result); !ok) {
     run->call.env.verb = Verb::del;
-    if (auto undone = disconnect(*run); !undone) run->call.note(undone.fault().msg);
-    return ok.fault();
+    if (auto undone = disconnect(*run); !undone) run->call.note(undone.error().msg);
+    return ok.error();
   }
   // As podman's own driver does: without it, published ports answer only on this host.
   if (run->call.conf.default_route) (void)linux_net::write_sysctl("net/ipv4/ip_forward", "1");
   return print(status_block(run->wanted, *result));
 }
 
-Outcome<std::string> teardown_container(const Invocation& invocation, std::string& log) {
+Result<std::string, Fault> teardown_container(const Invocation& invocation, std::string& log) {
   const auto run = read_run(invocation, Verb::del, log);
-  if (!run) return run.fault();
+  if (!run) return run.error();
   return disconnect(*run);
 }
 
-Outcome<std::string> print_info(const Invocation&, std::string&) {
+Result<std::string, Fault> print_info(const Invocation&, std::string&) {
   return print(Json{{"version", version()}, {"api_version", kNetavarkApi}});
 }
 
@@ -194,7 +194,7 @@ struct NetavarkCommand {
   std::string_view name;
   bool needs_netns;
   bool reads;
-  Outcome<std::string> (*run)(const Invocation& invocation, std::string& log);
+  Result<std::string, Fault> (*run)(const Invocation& invocation, std::string& log);
 };
 
 constexpr NetavarkCommand kCommands[] = {{"info", false, false, print_info},
@@ -209,7 +209,7 @@ const NetavarkCommand* find_command(const std::vector<std::string>& arguments) {
   return row == std::end(kCommands) ? nullptr : row;
 }
 
-Outcome<std::string> run_command(const Invocation& invocation, std::string& log) {
+Result<std::string, Fault> run_command(const Invocation& invocation, std::string& log) {
   const NetavarkCommand* command = find_command(invocation.arguments);
   if (command == nullptr) {
     return Fault{FaultCode::bad_environment,
@@ -239,7 +239,7 @@ Reply run_netavark(const Invocation& invocation) {
     reply.out = std::move(*outcome);
     return reply;
   }
-  const Fault& fault = outcome.fault();
+  const Fault& fault = outcome.error();
   Json error;  // netavark refuses any other key
   error["error"] = fault.msg + (fault.details.empty() ? "" : "; " + fault.details);
   reply.exit_code = 1;

@@ -14,7 +14,7 @@ namespace {
 
 constexpr std::string_view kDefaultDaemon = "127.0.0.1:6784";
 
-Outcome<io::HttpAddress> daemon_address(const Lookup& variable, const NetConf& conf) {
+Result<io::HttpAddress, Fault> daemon_address(const Lookup& variable, const NetConf& conf) {
   auto from_environment = variable("WEAVE_HTTP_ADDR");
   const bool given = from_environment && !from_environment->empty();
   const std::string text = given                    ? *from_environment
@@ -33,15 +33,15 @@ std::string state_dir(const Lookup& variable) {
 }
 
 // Runs the verb; its result as JSON, or nothing for verbs that print nothing.
-Outcome<std::string> run_verb(const Call& call) {
-  auto silent = [](const Outcome<>& outcome) -> Outcome<std::string> {
-    if (!outcome) return outcome.fault();
+Result<std::string, Fault> run_verb(const Call& call) {
+  auto silent = [](const Result<void, Fault>& outcome) -> Result<std::string, Fault> {
+    if (!outcome) return outcome.error();
     return std::string();
   };
   switch (call.env.verb) {
     case Verb::add: {
       auto result = add(call);
-      if (!result) return result.fault();
+      if (!result) return result.error();
       return print(to_json(*result, call.conf.version));
     }
     case Verb::del:
@@ -58,21 +58,21 @@ Outcome<std::string> run_verb(const Call& call) {
   return std::string();
 }
 
-Outcome<std::string> run_configured(const Invocation& invocation, const Environment& env,
-                                    std::string& log) {
+Result<std::string, Fault> run_configured(const Invocation& invocation, const Environment& env,
+                                          std::string& log) {
   if (env.verb == Verb::version) return print(version_reply(invocation.config_text));
   if (invocation.stdin_errno != 0) {
     return Fault{FaultCode::io_failure, "cannot read the network configuration from stdin",
                  std::generic_category().message(invocation.stdin_errno)};
   }
   auto parsed = parse_config(invocation.config_text, env);
-  if (!parsed) return parsed.fault();
+  if (!parsed) return parsed.error();
   if (parsed->fault) {
     if (env.verb != Verb::del) return *parsed->fault;
     log += "DEL goes on in spite of: " + parsed->fault->msg + "\n";
   }
   auto call = make_call(invocation, env, std::move(parsed->conf), log);
-  if (!call) return call.fault();
+  if (!call) return call.error();
   return run_verb(*call);
 }
 
@@ -121,14 +121,14 @@ std::string prefix(Role role, const Environment* env) {
 
 }  // namespace
 
-Outcome<Call> make_call(const Invocation& invocation, Environment env, NetConf conf,
-                        std::string& log) {
+Result<Call, Fault> make_call(const Invocation& invocation, Environment env, NetConf conf,
+                              std::string& log) {
   auto daemon = daemon_address(invocation.variable, conf);
   if (!daemon) {
-    if (env.verb != Verb::del) return daemon.fault();
+    if (env.verb != Verb::del) return daemon.error();
     // If nobody answers there, the release is queued.
     log += "DEL goes on with " + std::string(kDefaultDaemon) +
-           " in spite of: " + daemon.fault().msg + "\n";
+           " in spite of: " + daemon.error().msg + "\n";
     daemon = *io::HttpAddress::parse(kDefaultDaemon);
   }
   return Call{.role = invocation.role == Role::ipam ? Role::ipam : Role::network,
@@ -146,12 +146,12 @@ Reply run_plugin(const Invocation& invocation) {
   Reply reply;
   auto env = read_environment(invocation.variable);
   auto outcome =
-      env ? run_configured(invocation, *env, reply.log) : Outcome<std::string>(env.fault());
+      env ? run_configured(invocation, *env, reply.log) : Result<std::string, Fault>(env.error());
   if (outcome) {
     reply.out = std::move(*outcome);
     return reply;
   }
-  Fault fault = outcome.fault();
+  Fault fault = outcome.error();
   fault.msg = prefix(invocation.role, env ? &*env : nullptr) + fault.msg;
   if (fault.details.empty()) fault.details = usual_cure(fault.code);
   reply.exit_code = 1;

@@ -31,7 +31,7 @@ std::string PolicyClient::ask(HttpCall call) const {
   return why.empty() ? "weave-npc answers " + std::to_string(reply->status) : why;
 }
 
-Outcome<> PolicyClient::enforce(const PolicyPod& pod) const {
+Result<void, Fault> PolicyClient::enforce(const PolicyPod& pod) const {
   HttpCall call;
   call.method = "POST";
   call.target = "/pod";
@@ -63,7 +63,7 @@ void PolicyClient::withdraw(const std::string& host_link) const {
   static_cast<void>(ask(std::move(call)));
 }
 
-Outcome<> PolicyClient::ready() const {
+Result<void, Fault> PolicyClient::ready() const {
   HttpCall call;
   call.target = "/status";
   call.timeout = timeouts_.status_total;

@@ -34,11 +34,11 @@ class PolicyClient {
 
   // Repeats the request while weave-npc is away or not ready, until Timeouts::policy is over:
   // try_again.
-  Outcome<> enforce(const PolicyPod& pod) const;
+  Result<void, Fault> enforce(const PolicyPod& pod) const;
   // Reports that the link is gone. If that fails, the next container with the address corrects it.
   void withdraw(const std::string& host_link) const;
   // not_available: why no ADD can be served.
-  Outcome<> ready() const;
+  Result<void, Fault> ready() const;
 
  private:
   // Returns why it was not done; empty: it was.

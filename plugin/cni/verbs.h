@@ -38,25 +38,25 @@ struct Call {
 };
 
 // What the invocation does not say comes from its environment variables.
-Outcome<Call> make_call(const Invocation& invocation, Environment env, NetConf conf,
-                        std::string& log);
+Result<Call, Fault> make_call(const Invocation& invocation, Environment env, NetConf conf,
+                              std::string& log);
 
-Outcome<CniResult> add(const Call& call);
-Outcome<> del(const Call& call);
-Outcome<> check(const Call& call);
-Outcome<> gc(const Call& call);
-Outcome<> status(const Call& call);
+Result<CniResult, Fault> add(const Call& call);
+Result<void, Fault> del(const Call& call);
+Result<void, Fault> check(const Call& call);
+Result<void, Fault> gc(const Call& call);
+Result<void, Fault> status(const Call& call);
 
 // Releases the ident's addresses now or, if the daemon does not answer, queues the release. If it
 // holds none by that ident, they may be on record as `found`: claimed because an interface had
 // them.
-Outcome<> release_or_queue(const Call& call, const std::string& ident, const Deadline& deadline,
-                           const std::vector<Cidr>& found = {});
+Result<void, Fault> release_or_queue(const Call& call, const std::string& ident,
+                                     const Deadline& deadline, const std::vector<Cidr>& found = {});
 // Carries out queued releases, as far as the daemon answers.
 void catch_up(const Call& call);
 // Removes the links of an attachment; absent ones are no error. `netns` may be empty.
-Outcome<> unplug(const Call& call, const std::optional<AttachmentRecord>& record,
-                 const std::string& netns);
+Result<void, Fault> unplug(const Call& call, const std::optional<AttachmentRecord>& record,
+                           const std::string& netns);
 // Tells weave-npc that the link is gone, if it was asked for this attachment.
 void withdraw_policies(const Call& call, const std::optional<AttachmentRecord>& record);
 

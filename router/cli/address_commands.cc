@@ -40,14 +40,14 @@ ExitCode expose(const Context& context, const ExposeOptions& options) {
     wishes.push_back(*wish);
   }
   auto acquired = Acquired::acquire(api, std::string(kExposeIdent), wishes);
-  if (auto* complaint = std::get_if<Complaint>(&acquired)) return context.fail(complaint->text);
-  const auto& held = std::get<Acquired>(acquired);
+  if (!acquired) return context.fail(acquired.error());
+  const auto& held = *acquired;
   for (const Cidr& address : held.numbers()) {
     auto answer = api.send(daemon_client::expose(address, options.without_masquerade));
-    if (auto* complaint = std::get_if<Complaint>(&answer)) {
+    if (!answer) {
       // The bridge has an address that could not be stored, so nobody else may get it.
-      if (complaint->status != kNotStoredYet) held.undo(api);
-      return context.fail(complaint->text);
+      if (answer.error().status != kNotStoredYet) held.undo(api);
+      return context.fail(answer.error());
     }
   }
   name_container(context, api, std::string(kExposeIdent), held.addresses(), options.dns_name, "");
@@ -69,23 +69,23 @@ Action declare_expose(CLI::App& app) {
 }
 
 // The addresses that expose allocated.
-Answer<std::vector<Cidr>> exposed(const Api& api) {
+Result<std::vector<Cidr>, Failure> exposed(const Api& api) {
   auto owned = api.owned();
-  if (auto* complaint = std::get_if<Complaint>(&owned)) return *complaint;
-  for (const auto& owner : std::get<std::vector<Api::Owned>>(owned))
+  if (!owned) return owned.error();
+  for (const auto& owner : *owned)
     if (owner.ident == kExposeIdent) return owner.addresses;
   return std::vector<Cidr>();
 }
 
 // The addresses that a word means. A subnet, or an address without its length, is looked up.
-Answer<std::vector<Cidr>> meant(const Api& api, const AddressMapping& mapping,
-                                const std::string& word) {
+Result<std::vector<Cidr>, Failure> meant(const Api& api, const AddressMapping& mapping,
+                                         const std::string& word) {
   if (const auto spelt = parse_bare_address(word)) {
     const auto bare = mapping.number_of(*spelt);
-    if (!bare) return Complaint{mapping.why_no_number(IpNet::single(*spelt))};
+    if (!bare) return Failure{mapping.why_no_number(IpNet::single(*spelt))};
     auto there = exposed(api);
-    if (auto* complaint = std::get_if<Complaint>(&there)) return *complaint;
-    auto& addresses = std::get<std::vector<Cidr>>(there);
+    if (!there) return there.error();
+    auto& addresses = *there;
     std::erase_if(addresses, [&bare](const Cidr& cidr) { return cidr.addr() != *bare; });
     // Weaver, which also knows what was exposed without being allocated, says what there is.
     if (addresses.empty()) return std::vector{*Cidr::make(*bare, 32)};
@@ -95,19 +95,19 @@ Answer<std::vector<Cidr>> meant(const Api& api, const AddressMapping& mapping,
   const auto* fixed = std::get_if<FixedAddress>(&*wish);
   const auto given = fixed != nullptr ? fixed->cidr : std::get<AnyAddress>(*wish).subnet;
   const auto number = given ? mapping.number_of(*given) : std::nullopt;
-  if (given && !number) return Complaint{mapping.why_no_number(*given)};
+  if (given && !number) return Failure{mapping.why_no_number(*given)};
   if (fixed != nullptr) return std::vector{*number};
   return api.lookup(std::string(kExposeIdent), number);
 }
 
-Answer<std::vector<Cidr>> to_hide(const Api& api, const AddressMapping& mapping,
-                                  const std::vector<std::string>& words) {
+Result<std::vector<Cidr>, Failure> to_hide(const Api& api, const AddressMapping& mapping,
+                                           const std::vector<std::string>& words) {
   if (words.empty()) return exposed(api);
   std::vector<Cidr> out;
   for (const std::string& word : words) {
     auto more = meant(api, mapping, word);
-    if (auto* complaint = std::get_if<Complaint>(&more)) return *complaint;
-    const auto& addresses = std::get<std::vector<Cidr>>(more);
+    if (!more) return more.error();
+    const auto& addresses = *more;
     out.insert(out.end(), addresses.begin(), addresses.end());
   }
   return out;
@@ -118,17 +118,17 @@ ExitCode hide(const Context& context, const std::vector<std::string>& words) {
     if (!parse_request(word) && !parse_bare_address(word)) return no_address(context, word);
   const Api api(context);
   const auto asked = api.mapping();
-  if (const auto* complaint = std::get_if<Complaint>(&asked)) return context.fail(complaint->text);
-  const auto& mapping = std::get<AddressMapping>(asked);
+  if (!asked) return context.fail(asked.error());
+  const auto& mapping = *asked;
   auto addresses = to_hide(api, mapping, words);
-  if (auto* complaint = std::get_if<Complaint>(&addresses)) return context.fail(complaint->text);
-  const auto& list = std::get<std::vector<Cidr>>(addresses);
+  if (!addresses) return context.fail(addresses.error());
+  const auto& list = *addresses;
   for (const Cidr& address : list) {
     auto hidden = api.send(daemon_client::hide(address));
-    if (auto* complaint = std::get_if<Complaint>(&hidden)) return context.fail(complaint->text);
+    if (!hidden) return context.fail(hidden.error());
     // An address that was exposed without being allocated cannot be released, which is fine.
     auto released = api.release(std::string(kExposeIdent), address.addr());
-    auto* complaint = std::get_if<Complaint>(&released);
+    auto* complaint = std::get_if<Failure>(&released);
     if (complaint != nullptr && complaint->status != kBadRequest) {
       return context.fail(complaint->text);
     }

@@ -40,13 +40,13 @@ std::string lacks_length(const Api& api, const IpAddr& address) {
          std::to_string(length) + (inside ? "" : ", or the length of its subnet");
 }
 
-Answer<Acquired> Acquired::acquire(const Api& api, const std::string& ident,
-                                   const std::vector<AddressRequest>& wishes) {
+Result<Acquired, Failure> Acquired::acquire(const Api& api, const std::string& ident,
+                                            const std::vector<AddressRequest>& wishes) {
   Acquired out;
   out.ident_ = ident;
   const auto mapping = api.mapping();
-  if (const auto* complaint = std::get_if<Complaint>(&mapping)) return *complaint;
-  out.mapping_ = std::get<AddressMapping>(mapping);
+  if (!mapping) return mapping.error();
+  out.mapping_ = *mapping;
   const std::vector<AddressRequest> any{AnyAddress{}};
   for (const AddressRequest& wish : wishes.empty() ? any : wishes) {
     if (auto complaint = out.take(api, wish)) {
@@ -57,35 +57,35 @@ Answer<Acquired> Acquired::acquire(const Api& api, const std::string& ident,
   return out;
 }
 
-std::optional<Complaint> Acquired::take(const Api& api, const AddressRequest& wish) {
+std::optional<Failure> Acquired::take(const Api& api, const AddressRequest& wish) {
   const auto* fixed = std::get_if<FixedAddress>(&wish);
   const auto given = fixed != nullptr ? fixed->cidr : std::get<AnyAddress>(wish).subnet;
   // Each refusal names the word that caused it.
-  const auto refused = [&](const Complaint& complaint) {
+  const auto refused = [&](const Failure& complaint) {
     if (!given) return complaint;
     const std::string word = (fixed != nullptr ? "" : "net:") + given->text();
-    return Complaint{word + ": " + complaint.text, complaint.status};
+    return Failure{word + ": " + complaint.text, complaint.status};
   };
-  if (given && !mapping_.number_of(*given)) return Complaint{mapping_.why_no_number(*given)};
+  if (given && !mapping_.number_of(*given)) return Failure{mapping_.why_no_number(*given)};
   if (given && fixed == nullptr && !given->is_subnet()) {
-    return Complaint{"net:" + given->text() +
-                     " is no subnet, for it has host bits: write net:" + given->subnet().text()};
+    return Failure{"net:" + given->text() +
+                   " is no subnet, for it has host bits: write net:" + given->subnet().text()};
   }
   const auto subnet = given ? number_in(given->subnet()) : std::nullopt;
   auto held = api.lookup(ident_, subnet);
-  if (auto* complaint = std::get_if<Complaint>(&held)) return refused(*complaint);
+  if (!held) return refused(held.error());
   Cidr address;
   if (fixed != nullptr) {
     address = *number_in(fixed->cidr);
     auto answer = api.claim(ident_, address);
-    if (auto* complaint = std::get_if<Complaint>(&answer)) return refused(*complaint);
+    if (!answer) return refused(answer.error());
   } else {
     auto answer = api.allocate(ident_, subnet);
-    if (auto* complaint = std::get_if<Complaint>(&answer)) return refused(*complaint);
-    address = std::get<Cidr>(answer);
+    if (!answer) return refused(answer.error());
+    address = *answer;
   }
   numbers_.push_back(address);
-  const auto& before = std::get<std::vector<Cidr>>(held);
+  const auto& before = *held;
   if (std::find(before.begin(), before.end(), address) == before.end()) fresh_.push_back(address);
   return std::nullopt;
 }

@@ -35,15 +35,15 @@ std::string lacks_length(const Api& api, const IpAddr& address);
 // Addresses held for an owner. undo() releases those that were not held before.
 class Acquired {
  public:
-  // Without any wish it asks for one address of any kind. On a Complaint nothing is kept.
-  static Answer<Acquired> acquire(const Api& api, const std::string& ident,
-                                  const std::vector<AddressRequest>& requests);
+  // Without any wish it asks for one address of any kind. On a Failure nothing is kept.
+  static Result<Acquired, Failure> acquire(const Api& api, const std::string& ident,
+                                           const std::vector<AddressRequest>& requests);
   const std::vector<Cidr>& numbers() const { return numbers_; }
   std::vector<IpNet> addresses() const { return mapping_.of(numbers_); }
   void undo(const Api& api) const;
 
  private:
-  std::optional<Complaint> take(const Api& api, const AddressRequest& request);
+  std::optional<Failure> take(const Api& api, const AddressRequest& request);
 
   std::string ident_;
   AddressMapping mapping_;

@@ -8,6 +8,7 @@
 #include <fcntl.h>
 #include <unistd.h>
 
+#include "base/os/file.h"
 #include "base/text.h"
 #include "crypto/sodium_rng.h"
 #include "router/config/text_file.h"
@@ -32,7 +33,7 @@ bool write_all(int fd, std::string_view text) {
 AdminKey read_admin_key(const std::string& path) {
   std::error_code missing;
   if (!std::filesystem::exists(path, missing) && !missing) return {};
-  auto content = config::read_file(path, kKeyFileMax);
+  auto content = os::read_file(path, kKeyFileMax);
   if (!content) return no_key(path, to_string(content.error()));
   auto seed = from_hex(trim(*content));
   if (!seed || seed->size() != crypto::Secret<32>::kSize) {

@@ -68,8 +68,8 @@ std::string adopt_options(const Context& context, const Adopted& options) {
   }
   const std::string failed = "cannot adopt the mesh's options (" + flags + "): ";
   const auto before = configuration_text(path);
-  if (const auto* complaint = std::get_if<Complaint>(&before)) return failed + complaint->text;
-  std::string text = std::get<std::string>(before);
+  if (!before) return failed + before.error().text;
+  std::string text = *before;
   for (const auto& [name, value] : options)
     text = config::with_setting(text, name, value);
   if (const std::string why = write_file(path, text); !why.empty()) return failed + why;
@@ -79,7 +79,7 @@ std::string adopt_options(const Context& context, const Adopted& options) {
     context.err << "weave: wrote the mesh's options to " << path << ": " << flags << "\n";
     return "";
   }
-  (void)write_file(path, std::get<std::string>(before));
+  (void)write_file(path, *before);
   (void)restart_weaver(context, arguments);
   return failed + why;
 }

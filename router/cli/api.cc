@@ -3,7 +3,7 @@
 
 #include <cerrno>
 
-#include "base/json/json.h"
+#include "base/json/parse.h"
 #include "base/text.h"
 #include "router/cli/wait_notice.h"
 #include "router/client/daemon_client.h"
@@ -33,12 +33,12 @@ std::string unreachable(const std::string& where, const Error& error) {
          "--http-addr.";
 }
 
-Answer<HttpResponse> fetch(const std::string& where, const Api::Request& request) {
+Result<HttpResponse, Failure> fetch(const std::string& where, const Api::Request& request) {
   auto address = io::HttpAddress::parse(where);
   if (!address) {
-    return Complaint{"\"" + where +
-                     "\" is no address of a daemon: host:port, or the path of a "
-                     "unix socket"};
+    return Failure{"\"" + where +
+                   "\" is no address of a daemon: host:port, or the path of a "
+                   "unix socket"};
   }
   HttpCall call{.method = request.method,
                 .target = request.target,
@@ -50,33 +50,34 @@ Answer<HttpResponse> fetch(const std::string& where, const Api::Request& request
   if (!request.token.empty()) call.headers["Authorization"] = "Bearer " + request.token;
   auto reply = io::fetch(*address, call);
   if (!reply) {
-    return Complaint{.text = unreachable(address->text(), reply.error()),
-                     .timed_out = reply.error().sys_errno == ETIMEDOUT};
+    return Failure{.text = unreachable(address->text(), reply.error()),
+                   .timed_out = reply.error().sys_errno == ETIMEDOUT};
   }
   return std::move(*reply);
 }
 
-Answer<std::string> body_of(Answer<HttpResponse> answer, const Api::Request& request) {
-  if (auto* complaint = std::get_if<Complaint>(&answer)) return std::move(*complaint);
-  auto& reply = std::get<HttpResponse>(answer);
+Result<std::string, Failure> body_of(Result<HttpResponse, Failure> answer,
+                                     const Api::Request& request) {
+  if (!answer) return answer.error();
+  auto& reply = *answer;
   if (reply.status >= kOk && reply.status < kSuccessEnd) return std::move(reply.body);
   std::string why(trim(reply.body));
   if (reply.status == kNotFound && request.target.starts_with("/ip")) {
     why = "the daemon runs without address allocation (weaver --ipalloc-range)";
   }
   if (why.empty()) why = "the daemon answered " + std::to_string(reply.status);
-  return Complaint{why, reply.status};
+  return Failure{why, reply.status};
 }
 
 // True if the daemon allocates no addresses (--ipalloc-range=): none is held, and fixed ones need
 // no claim.
-bool without_ipam(const Answer<std::string>& answer) {
-  const auto* complaint = std::get_if<Complaint>(&answer);
+bool without_ipam(const Result<std::string, Failure>& answer) {
+  const auto* complaint = std::get_if<Failure>(&answer);
   return complaint != nullptr && complaint->status == kNotFound;
 }
 
-Complaint senseless(const std::string& body) {
-  return Complaint{"the daemon's reply makes no sense: " + body.substr(0, 100)};
+Failure senseless(const std::string& body) {
+  return Failure{"the daemon's reply makes no sense: " + body.substr(0, 100)};
 }
 
 }  // namespace
@@ -91,13 +92,13 @@ std::string Context::variable_or(std::string_view name, std::string_view otherwi
   return value && !value->empty() ? *value : std::string(otherwise);
 }
 
-Answer<std::string> Api::ask(const Request& request) const {
+Result<std::string, Failure> Api::ask(const Request& request) const {
   return body_of(fetch(context_.http_addr, request), request);
 }
 
-Answer<std::string> Api::read(const Request& request, bool* ready) const {
+Result<std::string, Failure> Api::read(const Request& request, bool* ready) const {
   auto answer = fetch(context_.http_addr, request);
-  if (std::holds_alternative<Complaint>(answer) && !context_.status_addr.empty()) {
+  if (!answer && !context_.status_addr.empty()) {
     auto second = fetch(context_.status_addr, request);
     if (std::holds_alternative<HttpResponse>(second)) answer = std::move(second);
   }
@@ -110,7 +111,7 @@ Answer<std::string> Api::read(const Request& request, bool* ready) const {
   return body_of(std::move(answer), request);
 }
 
-Answer<std::string> Api::send(const HttpCall& call) const {
+Result<std::string, Failure> Api::send(const HttpCall& call) const {
   return ask(
       {.method = call.method, .target = call.target, .form = call.form, .timeout = call.timeout});
 }
@@ -125,7 +126,7 @@ std::string Api::what_is_awaited() const {
   return text == nullptr ? "" : awaited(*text);
 }
 
-Answer<std::string> Api::await(const Request& request) const {
+Result<std::string, Failure> Api::await(const Request& request) const {
   const WaitNotice notice(kPatience, [this] {
     const std::string why = what_is_awaited();
     context_.err << "weave: waiting for weaver"
@@ -133,7 +134,7 @@ Answer<std::string> Api::await(const Request& request) const {
                  << std::endl;
   });
   auto answer = ask(request);
-  auto* complaint = std::get_if<Complaint>(&answer);
+  auto* complaint = std::get_if<Failure>(&answer);
   if (complaint == nullptr || !complaint->timed_out) return answer;
   if (const std::string why = what_is_awaited(); !why.empty()) {
     complaint->text = "given up, for weaver still waits: " + why;
@@ -141,40 +142,41 @@ Answer<std::string> Api::await(const Request& request) const {
   return answer;
 }
 
-Answer<std::vector<Cidr>> Api::lookup(const std::string& ident, std::optional<Cidr> subnet) const {
+Result<std::vector<Cidr>, Failure> Api::lookup(const std::string& ident,
+                                               std::optional<Cidr> subnet) const {
   auto answer = send(daemon_client::lookup(ident, subnet));
   if (without_ipam(answer)) return std::vector<Cidr>();
-  if (auto* complaint = std::get_if<Complaint>(&answer)) return *complaint;
-  const std::string& body = std::get<std::string>(answer);
+  if (!answer) return answer.error();
+  const std::string& body = *answer;
   auto addresses = daemon_client::parse_addresses(body);
   if (!addresses) return senseless(body);
   return std::move(*addresses);
 }
 
-Answer<AddressMapping> Api::mapping() const {
+Result<AddressMapping, Failure> Api::mapping() const {
   auto answer = send(daemon_client::default_subnet());
   if (without_ipam(answer)) return AddressMapping();
-  if (auto* complaint = std::get_if<Complaint>(&answer)) return *complaint;
-  const std::string& body = std::get<std::string>(answer);
+  if (!answer) return answer.error();
+  const std::string& body = *answer;
   const auto mapping = daemon_client::parse_mapping(body);
   if (!mapping) return senseless(body);
   return *mapping;
 }
 
-Answer<Cidr> Api::allocate(const std::string& ident, std::optional<Cidr> subnet) const {
+Result<Cidr, Failure> Api::allocate(const std::string& ident, std::optional<Cidr> subnet) const {
   const HttpCall call = daemon_client::allocate(ident, subnet);
   auto answer = await({.method = call.method,
                        .target = call.target,
                        .form = call.form,
                        .timeout = kAllocationTimeout});
-  if (auto* complaint = std::get_if<Complaint>(&answer)) return *complaint;
-  const std::string& body = std::get<std::string>(answer);
+  if (!answer) return answer.error();
+  const std::string& body = *answer;
   const auto cidr = daemon_client::parse_address(body);
   if (!cidr) return senseless(body);
   return *cidr;
 }
 
-Answer<std::string> Api::claim(const std::string& ident, Cidr address) const {
+Result<std::string, Failure> Api::claim(const std::string& ident, Cidr address) const {
   const HttpCall call = daemon_client::claim(ident, address);
   auto answer = await({.method = call.method,
                        .target = call.target,
@@ -186,18 +188,18 @@ Answer<std::string> Api::claim(const std::string& ident, Cidr address) const {
   return answer;
 }
 
-Answer<std::string> Api::release(const std::string& ident, Ipv4Addr address) const {
+Result<std::string, Failure> Api::release(const std::string& ident, Ipv4Addr address) const {
   auto answer = send(daemon_client::release(ident, address));
   if (without_ipam(answer)) return std::string();
   return answer;
 }
 
-Answer<std::vector<Api::Owned>> Api::owned() const {
+Result<std::vector<Api::Owned>, Failure> Api::owned() const {
   auto answer = ask({.method = "GET", .target = "/ip", .form = {}});
   if (without_ipam(answer)) return std::vector<Owned>();
-  if (auto* complaint = std::get_if<Complaint>(&answer)) return *complaint;
-  const std::string& body = std::get<std::string>(answer);
-  const auto json = nlohmann::json::parse(body, nullptr, false);
+  if (!answer) return answer.error();
+  const std::string& body = *answer;
+  const auto json = parse_json(body);
   if (!json.is_object() || !json.contains("owned")) return senseless(body);
   std::vector<Owned> out;
   for (const auto& entry : json["owned"]) {

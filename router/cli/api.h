@@ -22,14 +22,14 @@ inline constexpr unsigned kNotFound = 404;
 inline constexpr unsigned kNotStoredYet = 507;
 
 // A failure as a sentence for people.
-struct Complaint {
+struct Failure {
   std::string text;
   unsigned status = 0;     // of the HTTP reply; 0: there was none
   bool timed_out = false;  // nothing came in time, though somebody listens
 };
 
 template <class T>
-using Answer = std::variant<T, Complaint>;
+using Answer = std::variant<T, Failure>;
 
 // weave-npc's socket.
 io::HttpAddress policy_socket(const Context& context);
@@ -48,30 +48,31 @@ class Api {
     std::string token{};  // empty: none
     std::optional<Duration> timeout = std::chrono::seconds(30);
   };
-  // Any reply but a success becomes a Complaint with the daemon's text.
-  Answer<std::string> ask(const Request& request) const;
+  // Any reply but a success becomes a Failure with the daemon's text.
+  Result<std::string, Failure> ask(const Request& request) const;
   // The same, for requests of the client library.
-  Answer<std::string> send(const HttpCall& call) const;
+  Result<std::string, Failure> send(const HttpCall& call) const;
   // For requests that weaver answers when there are addresses: what it waits for is told on stderr
-  // if that takes long, and is the Complaint if it takes too long.
-  Answer<std::string> await(const Request& request) const;
+  // if that takes long, and is the Failure if it takes too long.
+  Result<std::string, Failure> await(const Request& request) const;
   // For reading: tries the status address if nobody answers at the other. `ready` becomes false
   // when the daemon says that it is not ready yet; the body is complete all the same.
-  Answer<std::string> read(const Request& request, bool* ready = nullptr) const;
+  Result<std::string, Failure> read(const Request& request, bool* ready = nullptr) const;
 
   // If address allocation is off, no address is held, and fixed ones need no claim; only allocate()
-  // is a Complaint then.
-  Answer<std::vector<Cidr>> lookup(const std::string& ident, std::optional<Cidr> subnet) const;
-  Answer<AddressMapping> mapping() const;
-  Answer<Cidr> allocate(const std::string& ident, std::optional<Cidr> subnet) const;
-  Answer<std::string> claim(const std::string& ident, Cidr address) const;
-  Answer<std::string> release(const std::string& ident, Ipv4Addr address) const;
+  // is a Failure then.
+  Result<std::vector<Cidr>, Failure> lookup(const std::string& ident,
+                                            std::optional<Cidr> subnet) const;
+  Result<AddressMapping, Failure> mapping() const;
+  Result<Cidr, Failure> allocate(const std::string& ident, std::optional<Cidr> subnet) const;
+  Result<std::string, Failure> claim(const std::string& ident, Cidr address) const;
+  Result<std::string, Failure> release(const std::string& ident, Ipv4Addr address) const;
 
   struct Owned {
     std::string ident;
     std::vector<Cidr> addresses;
   };
-  Answer<std::vector<Owned>> owned() const;
+  Result<std::vector<Owned>, Failure> owned() const;
 
  private:
   std::string what_is_awaited() const;

@@ -7,7 +7,7 @@
 
 #include <CLI/CLI.hpp>
 
-#include "base/json/json.h"
+#include "base/json/parse.h"
 #include "base/text.h"
 #include "router/cli/usage_errors.h"
 
@@ -203,7 +203,7 @@ std::string completion_hosts(const std::string& report) {
   using Json = nlohmann::json;
   constexpr std::string_view kPlain =
       "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789.:_-";
-  const Json whole = Json::parse(report, nullptr, false);
+  const Json whole = parse_json<Json>(report);
   std::set<std::string> hosts;
   const auto add = [&](const char* list, const char* name, const char* nickname) {
     const Json::json_pointer at(list);

@@ -13,7 +13,7 @@ constexpr unsigned kNameIsShared = 409;
 std::optional<std::string> give_addresses_away(const Context& context, const Departure& host) {
   if (host.copy) return std::nullopt;
   const auto answer = Api(context).ask({.method = "DELETE", .target = "/peer", .form = {}});
-  const auto* complaint = std::get_if<Complaint>(&answer);
+  const auto* complaint = std::get_if<Failure>(&answer);
   if (complaint == nullptr) return std::nullopt;
   // Then `weave rmpeer` would take the other host's addresses, so it is not recommended.
   const bool is_shared = complaint->status == kNameIsShared;

@@ -8,7 +8,7 @@
 #include <CLI/CLI.hpp>
 
 #include "base/json/dump.h"
-#include "base/json/json.h"
+#include "base/json/parse.h"
 #include "base/state_names.h"
 #include "base/text.h"
 #include "base/version.h"
@@ -206,7 +206,7 @@ std::string daemon_version(const Context& context) {
                                    .wants_json = true,
                                    .timeout = std::chrono::seconds(5)});
   if (auto* body = std::get_if<std::string>(&answer)) {
-    const auto report = nlohmann::json::parse(*body, nullptr, false);
+    const auto report = parse_json(*body);
     if (report.is_object() && report.contains("Version") && report["Version"].is_string()) {
       return report["Version"].get<std::string>();
     }
@@ -252,9 +252,8 @@ Action declare_completion(CLI::App& app) {
     if (*hosts) {
       const auto report =
           Api(context).read({.method = "GET", .target = "/report", .form = {}, .wants_json = true});
-      if (const auto* complaint = std::get_if<Complaint>(&report))
-        return context.fail(complaint->text);
-      context.out << completion_hosts(std::get<std::string>(report));
+      if (!report) return context.fail(report.error());
+      context.out << completion_hosts(*report);
       return ExitCode::done;
     }
     if (shell->empty()) {

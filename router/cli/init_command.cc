@@ -22,7 +22,7 @@ namespace weft::cli {
 namespace {
 
 // Returns the file's text with the two options added, as UTF-8.
-Answer<std::string> configured(const std::string& path, const std::string& password_file) {
+Result<std::string, Failure> configured(const std::string& path, const std::string& password_file) {
   auto read = configuration_text(path);
   const auto* text = std::get_if<std::string>(&read);
   if (text == nullptr) return read;
@@ -31,14 +31,14 @@ Answer<std::string> configured(const std::string& path, const std::string& passw
                                                {"password-file", config::Kind::texts},
                                                {"api-access", config::Kind::text}},
                                      .others_allowed = true});
-  if (const auto* wrong = std::get_if<std::string>(&parsed)) return Complaint{path + ": " + *wrong};
+  if (const auto* wrong = std::get_if<std::string>(&parsed)) return Failure{path + ": " + *wrong};
   bool has_access = false;
-  for (const config::Setting& setting : std::get<config::Settings>(parsed).settings) {
+  for (const config::Setting& setting : parsed->settings) {
     if (setting.name == "api-access") {
       has_access = true;
     } else if (!setting.values.empty() && !setting.values.back().empty()) {
-      return Complaint{path + ": line " + std::to_string(setting.line) +
-                       " sets a password already; start weaver with `weave launch`"};
+      return Failure{path + ": line " + std::to_string(setting.line) +
+                     " sets a password already; start weaver with `weave launch`"};
     }
   }
   const std::string with_password = config::with_setting(*text, "password-file", password_file);
@@ -67,7 +67,7 @@ ExitCode init_mesh(const Context& context, const std::string& key_file) {
   if (path.empty()) return context.fail(std::string(kUnit) + " names no --config file");
   const std::string password_file = fs::absolute(path).replace_filename("password").string();
   const auto text = configured(path, password_file);
-  if (const auto* complaint = std::get_if<Complaint>(&text)) return context.fail(complaint->text);
+  if (!text) return context.fail(text.error());
   std::error_code error;
   if (fs::exists(password_file, error)) {
     return context.fail(password_file + " exists, and may be a mesh's password; name it in " +
@@ -79,7 +79,7 @@ ExitCode init_mesh(const Context& context, const std::string& key_file) {
   crypto::SodiumRng rng;
   std::string why = write_secret(password_file, trust::make_secret(admin.key->public_key(), rng));
   if (!why.empty()) return context.fail(why);
-  why = write_file(path, std::get<std::string>(text));
+  why = write_file(path, *text);
   if (!why.empty()) {
     fs::remove(password_file, error);
     return context.fail(why);

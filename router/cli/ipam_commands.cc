@@ -11,7 +11,7 @@
 
 #include "base/ident.h"
 #include "base/json/dump.h"
-#include "base/json/json.h"
+#include "base/json/parse.h"
 #include "base/text.h"
 #include "router/cli/api.h"
 #include "router/cli/command.h"
@@ -69,8 +69,8 @@ ExitCode check(const Context& context, bool fix) {
         .method = "POST", .target = "/ipam/check?fix=true", .form = {}, .timeout = kFixTimeout};
   }
   auto answer = Api(context).ask(request);
-  if (auto* complaint = std::get_if<Complaint>(&answer)) return context.fail(complaint->text);
-  const auto report = nlohmann::json::parse(std::get<std::string>(answer), nullptr, false);
+  if (!answer) return context.fail(answer.error());
+  const auto report = parse_json(*answer);
   if (!report.is_object()) return context.fail("the daemon's answer is no JSON");
   if (context.json) {
     context.out << dump_json(report, 4) << "\n";
@@ -114,11 +114,11 @@ std::optional<std::vector<Cidr>> parse_addresses(const Context& context,
   return out;
 }
 
-std::optional<Complaint> release(const Api& api, const std::vector<Cidr>& addresses) {
+std::optional<Failure> release(const Api& api, const std::vector<Cidr>& addresses) {
   for (const Cidr& address : addresses) {
     auto answer = api.ask(
         {.method = "DELETE", .target = reserved_path() + address.addr().text(), .form = {}});
-    auto* complaint = std::get_if<Complaint>(&answer);
+    auto* complaint = std::get_if<Failure>(&answer);
     if (complaint == nullptr) continue;
     if (complaint->status == kNotHeld) complaint->text = address.addr().text() + " is not reserved";
     return *complaint;
@@ -141,11 +141,11 @@ void tell_outside(const Context& context, const std::vector<Cidr>& addresses) {
 }
 
 // Reserves all addresses; on a failure it releases those that were not reserved before.
-std::optional<Complaint> reserve(const Api& api, const std::vector<Cidr>& addresses) {
+std::optional<Failure> reserve(const Api& api, const std::vector<Cidr>& addresses) {
   auto owned = api.owned();
-  if (auto* complaint = std::get_if<Complaint>(&owned)) return *complaint;
+  if (!owned) return owned.error();
   std::set<Ipv4Addr> before;
-  for (const Api::Owned& owner : std::get<std::vector<Api::Owned>>(owned)) {
+  for (const Api::Owned& owner : *owned) {
     if (owner.ident != kReservedOwner) continue;
     for (const Cidr& address : owner.addresses)
       before.insert(address.addr());
@@ -156,9 +156,9 @@ std::optional<Complaint> reserve(const Api& api, const std::vector<Cidr>& addres
                              .target = reserved_path() + address.text(),
                              .form = {},
                              .timeout = kClaimTimeout});
-    if (auto* complaint = std::get_if<Complaint>(&answer)) {
+    if (!answer) {
       (void)release(api, fresh);
-      return *complaint;
+      return answer.error();
     }
     if (before.insert(address.addr()).second) fresh.push_back(address);
   }

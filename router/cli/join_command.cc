@@ -47,7 +47,7 @@ bool is_member(const SecretProgress& now) {
 std::string enter_mesh(const Context& context, const std::string& secret, const std::string& peer) {
   const SecretClient client(context);
   auto answer = client.join(secret, peer);
-  if (auto* complaint = std::get_if<Complaint>(&answer)) return complaint->text;
+  if (!answer) return answer.error().text;
   int refusals = 0;  // the first may be that of a connection begun too early
   SecretProgress progress = client.watch(kJoinTime, [&](const SecretProgress& now) {
     if (now.trouble.starts_with("no secret in common")) ++refusals;

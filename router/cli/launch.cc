@@ -149,7 +149,7 @@ std::string written_since(const std::string& path, std::uintmax_t size) {
   return cut ? text.substr(text.find('\n') + 1) : text;
 }
 
-Answer<std::string> ask_readiness(const Context& context) {
+Result<std::string, Failure> ask_readiness(const Context& context) {
   return Api(context).ask(
       {.method = "GET", .target = "/readyz", .form = {}, .timeout = std::chrono::seconds(1)});
 }
@@ -169,7 +169,7 @@ bool wait_until_ready(const Context& context, Ended ended) {
 // True if a process answers there, even if only to say that it is not ready.
 bool answers(const Context& context) {
   auto answer = ask_readiness(context);
-  const auto* complaint = std::get_if<Complaint>(&answer);
+  const auto* complaint = std::get_if<Failure>(&answer);
   return complaint == nullptr || complaint->status != 0;
 }
 

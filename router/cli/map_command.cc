@@ -46,8 +46,8 @@ ExitCode show_map(const Context& context) {
   Api::Request request{.method = "GET", .target = "/map.json", .form = {}, .timeout = kMapTimeout};
   if (here) request.token = map_token(context);
   auto answer = request.token.empty() ? api.read(request) : api.ask(request);
-  if (auto* complaint = std::get_if<Complaint>(&answer)) return context.fail(complaint->text);
-  const std::string& body = std::get<std::string>(answer);
+  if (!answer) return context.fail(answer.error());
+  const std::string& body = *answer;
   if (context.json) {
     context.out << body << "\n";
     return ExitCode::done;

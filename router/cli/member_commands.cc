@@ -62,8 +62,8 @@ std::string sign_present(const Context& context, const std::string& key_file) {
 ExitCode invite(const Context& context, const InviteOptions& options) {
   const SecretClient client(context);
   auto answer = client.progress();
-  if (auto* complaint = std::get_if<Complaint>(&answer)) return context.fail(complaint->text);
-  const auto& progress = std::get<SecretProgress>(answer);
+  if (!answer) return context.fail(answer.error());
+  const auto& progress = *answer;
   if (progress.secrets == 0) {
     return context.fail(
         "this mesh has no password, so hosts join it by `weave connect`. To invite them, give it "
@@ -84,18 +84,17 @@ ExitCode invite(const Context& context, const InviteOptions& options) {
     tell_newcomers(context, progress);
   }
   auto draft = client.draft();
-  if (auto* complaint = std::get_if<Complaint>(&draft)) return context.fail(complaint->text);
+  if (!draft) return context.fail(draft.error());
   crypto::SodiumRng rng;
-  const std::string secret =
-      trust::make_secret(std::get<trust::MembershipDocument>(draft).admin, rng);
+  const std::string secret = trust::make_secret(draft->admin, rng);
   auto open = client.invite(secret, std::chrono::seconds(options.seconds));
-  if (auto* complaint = std::get_if<Complaint>(&open)) return context.fail(complaint->text);
+  if (!open) return context.fail(open.error());
   context.out << "weave join " << secret << "@" << address << std::endl;
   context.err << "Run this on the new host, as root, within " << options.seconds
               << " seconds; it serves once. Waiting; Ctrl-C ends the invitation.\n";
   auto came = client.await_guest();
-  if (auto* complaint = std::get_if<Complaint>(&came)) return context.fail(complaint->text);
-  const auto& guest = std::get<std::optional<NamedHost>>(came);
+  if (!came) return context.fail(came.error());
+  const auto& guest = *came;
   if (!guest) return context.fail("nobody has come in time; the invitation is over");
   if (needs_roll) {
     if (const std::string why = sign_present(context, options.key_file); !why.empty()) {
@@ -165,7 +164,7 @@ std::string take_addresses(const Context& context, const NamedHost& host) {
   const auto end = steady_clock::now() + kLeaveTime;
   while (true) {
     auto answer = Api(context).send(daemon_client::take_over(host.name, false));
-    const auto* complaint = std::get_if<Complaint>(&answer);
+    const auto* complaint = std::get_if<Failure>(&answer);
     if (complaint == nullptr) return "Its addresses are this host's now.";
     if (complaint->status != kStillAlive || steady_clock::now() > end) {
       return "Its addresses are still its own (" + complaint->text + "): later run weave rmpeer " +
@@ -199,8 +198,8 @@ void tell_revoked(const Context& context, const NamedHost& host, const SecretPro
 ExitCode revoke(const Context& context, const RevokeOptions& options) {
   const SecretClient client(context);
   auto answer = client.progress();
-  if (auto* complaint = std::get_if<Complaint>(&answer)) return context.fail(complaint->text);
-  const auto& before = std::get<SecretProgress>(answer);
+  if (!answer) return context.fail(answer.error());
+  const auto& before = *answer;
   if (before.document == 0) {
     return context.fail(
         "nobody can be revoked yet, since no charter says who belongs to the mesh: "
@@ -208,7 +207,7 @@ ExitCode revoke(const Context& context, const RevokeOptions& options) {
   }
   auto chosen = choose(before, options.host);
   if (auto* why = std::get_if<std::string>(&chosen)) return context.fail(*why);
-  const auto& host = std::get<NamedHost>(chosen);
+  const auto& host = *chosen;
   const bool cuts_off = !before.keyless.empty() && !options.keep_secret;
   if (cuts_off && !options.force) {
     return context.fail("the secret changes with this, which cuts off " +
@@ -224,10 +223,10 @@ ExitCode revoke(const Context& context, const RevokeOptions& options) {
   if (entry == member_list.end()) return context.fail(full_name(host) + " is gone already");
   const auto [name, key] = *entry;
   auto struck = client.revocation(trust::revocation(key, signer.admin()));
-  if (auto* complaint = std::get_if<Complaint>(&struck)) {
-    const bool unchanged = complaint->status == kNotStoredYet && !options.keep_secret;
+  if (!struck) {
+    const bool unchanged = struck.error().status == kNotStoredYet && !options.keep_secret;
     return context.fail(
-        complaint->text +
+        struck.error().text +
         (unchanged
              ? ". " + host.label +
                    " still knows the secret: then run weave secret change, and weave secret finish"

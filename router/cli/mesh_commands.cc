@@ -8,7 +8,7 @@
 
 #include "base/ip_addr.h"
 #include "base/json/dump.h"
-#include "base/json/json.h"
+#include "base/json/parse.h"
 #include "base/text.h"
 #include "router/cli/api.h"
 #include "router/cli/command.h"
@@ -32,8 +32,8 @@ struct RmpeerOptions {
   bool force = false;
 };
 
-Answer<std::string> change_targets(const Context& context, const HttpCall& call,
-                                   const std::vector<std::string>& peers) {
+Result<std::string, Failure> change_targets(const Context& context, const HttpCall& call,
+                                            const std::vector<std::string>& peers) {
   auto answer = Api(context).send(call);
   const bool done = std::holds_alternative<std::string>(answer);
   if (done && context.json) {
@@ -80,7 +80,7 @@ Action declare_connect(CLI::App& app) {
     }
     auto answer = change_targets(context, daemon_client::connect(options->peers, options->replace),
                                  options->peers);
-    if (auto* complaint = std::get_if<Complaint>(&answer)) return context.fail(complaint->text);
+    if (!answer) return context.fail(answer.error());
     for (const std::string& peer : options->peers) {
       if (!seems_to_end_in_port(peer)) continue;
       context.err << "weave: all of " << peer
@@ -107,7 +107,7 @@ std::optional<std::vector<std::string>> targets(const Context& context) {
 ExitCode forget(const Context& context, const std::vector<std::string>& peers) {
   const auto before = targets(context);
   auto answer = change_targets(context, daemon_client::forget(peers), peers);
-  if (auto* complaint = std::get_if<Complaint>(&answer)) return context.fail(complaint->text);
+  if (!answer) return context.fail(answer.error());
   const auto after = targets(context);
   if (!before || !after || before->size() >= after->size() + peers.size()) return ExitCode::done;
   context.err << "weave: "
@@ -126,10 +126,10 @@ Action declare_forget(CLI::App& app) {
   };
 }
 
-Answer<nlohmann::json> read_report(const Api& api) {
+Result<nlohmann::json, Failure> read_report(const Api& api) {
   auto answer = api.read({.method = "GET", .target = "/report", .form = {}, .wants_json = true});
-  if (auto* complaint = std::get_if<Complaint>(&answer)) return std::move(*complaint);
-  return nlohmann::json::parse(std::get<std::string>(answer), nullptr, false);
+  if (!answer) return answer.error();
+  return parse_json(*answer);
 }
 
 // The owners of addresses, "name(nickname)", from the daemon's report.
@@ -138,10 +138,10 @@ struct Owners {
   std::set<std::string> labels;
 };
 
-Answer<Owners> owners(const Api& api) {
+Result<Owners, Failure> owners(const Api& api) {
   const auto answer = read_report(api);
-  if (const auto* complaint = std::get_if<Complaint>(&answer)) return *complaint;
-  const auto& report = std::get<nlohmann::json>(answer);
+  if (!answer) return answer.error();
+  const auto& report = *answer;
   Owners out;
   if (!report.is_object()) return out;
   const auto entries =
@@ -158,8 +158,8 @@ Answer<Owners> owners(const Api& api) {
 // If nothing was taken over, the name may be mistyped: lists the known peers.
 std::string nothing_taken(const Api& api, const std::string& peer) {
   auto answer = owners(api);
-  if (auto* complaint = std::get_if<Complaint>(&answer)) return complaint->text;
-  const Owners& known = std::get<Owners>(answer);
+  if (!answer) return answer.error().text;
+  const Owners& known = *answer;
   if (known.names.contains(peer)) return "";
   const std::vector<std::string> labels(known.labels.begin(), known.labels.end());
   return "no peer " + peer + " owns addresses, so there is nothing to take over; owners: " +
@@ -185,14 +185,14 @@ ExitCode remove_peers(const Context& context, const RmpeerOptions& options) {
       continue;
     }
     auto answer = api.send(daemon_client::take_over(peer, options.force));
-    if (auto* complaint = std::get_if<Complaint>(&answer)) {
-      const bool can_insist = complaint->status == kConflict && !options.force;
-      code = context.fail(can_insist ? without_parameter(complaint->text) +
+    if (!answer) {
+      const bool can_insist = answer.error().status == kConflict && !options.force;
+      code = context.fail(can_insist ? without_parameter(answer.error().text) +
                                            "\nIf you are sure: weave rmpeer --force " + peer
-                                     : complaint->text);
+                                     : answer.error().text);
       continue;
     }
-    const std::string& text = std::get<std::string>(answer);
+    const std::string& text = *answer;
     if (daemon_client::parse_taken_over(text) == 0) {
       if (const std::string why = nothing_taken(api, peer); !why.empty()) {
         code = context.fail(why);
@@ -224,7 +224,7 @@ Action declare_prime(CLI::App&) {
   return [](const Context& context) {
     auto answer =
         Api(context).await({.method = "GET", .target = "/ring", .form = {}, .timeout = {}});
-    if (auto* complaint = std::get_if<Complaint>(&answer)) return context.fail(complaint->text);
+    if (!answer) return context.fail(answer.error());
     return ExitCode::done;
   };
 }

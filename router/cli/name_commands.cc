@@ -7,7 +7,7 @@
 
 #include "base/http/http_text.h"
 #include "base/json/dump.h"
-#include "base/json/json.h"
+#include "base/json/parse.h"
 #include "base/text.h"
 #include "router/cli/addresses.h"
 #include "router/cli/command.h"
@@ -61,58 +61,59 @@ std::variant<NameCommand, ExitCode> parse_names(const Context& context,
   }
   auto target = find_target(others.front());
   if (auto* why = std::get_if<std::string>(&target)) return context.fail(*why);
-  out.container = std::get<PodTarget>(std::move(target));
+  out.container = std::move(*target);
   return out;
 }
 
 // Those of all interfaces that are on the bridge.
-Answer<std::vector<IpNet>> addresses_of(const PodTarget& target, const std::string& bridge) {
+Result<std::vector<IpNet>, Failure> addresses_of(const PodTarget& target,
+                                                 const std::string& bridge) {
   const auto interfaces = linux_net::pod_interfaces(target.netns, bridge);
-  if (!interfaces) return Complaint{target.netns + ": " + to_string(interfaces.error())};
+  if (!interfaces) return Failure{target.netns + ": " + to_string(interfaces.error())};
   std::vector<IpNet> out;
   for (const linux_net::PodInterface& interface : *interfaces)
     out.insert(out.end(), interface.addresses.begin(), interface.addresses.end());
   std::erase_if(out, [](const IpNet& address) { return !number_in(address); });
-  if (out.empty()) return Complaint{target.netns + " has no address on the network"};
+  if (out.empty()) return Failure{target.netns + " has no address on the network"};
   return out;
 }
 
 ExitCode add_names(const Context& context, const NameOptions& options) {
   auto parsed = parse_names(context, options);
   if (auto* code = std::get_if<ExitCode>(&parsed)) return *code;
-  auto& command = std::get<NameCommand>(parsed);
+  auto& command = *parsed;
   const Api api(context);
   const auto opened = Names::open(api);
-  if (const auto* complaint = std::get_if<Complaint>(&opened)) return context.fail(complaint->text);
-  const auto& names = std::get<Names>(opened);
+  if (!opened) return context.fail(opened.error());
+  const auto& names = *opened;
   if (options.name.empty() && command.container->name.empty()) {
     return context.fail("nobody knows what that container is called: -h NAME");
   }
   const auto name = options.name.empty() ? names.whole(names.of_container(command.container->name))
                                          : names.whole(options.name);
-  if (const auto* complaint = std::get_if<Complaint>(&name)) return context.fail(complaint->text);
+  if (!name) return context.fail(name.error());
   if (command.addresses.empty()) {
     auto found = addresses_of(*command.container, options.bridge);
-    if (auto* complaint = std::get_if<Complaint>(&found)) return context.fail(complaint->text);
-    command.addresses = std::get<std::vector<IpNet>>(std::move(found));
+    if (!found) return context.fail(found.error());
+    command.addresses = std::move(*found);
   }
   const std::string container = command.container ? command.container->ident : std::string(kNobody);
-  const auto wrong = names.add(container, command.addresses, std::get<std::string>(name));
+  const auto wrong = names.add(container, command.addresses, *name);
   return wrong ? context.fail(wrong->text) : ExitCode::done;
 }
 
 ExitCode remove_names(const Context& context, const NameOptions& options) {
   auto parsed = parse_names(context, options);
   if (auto* code = std::get_if<ExitCode>(&parsed)) return *code;
-  const auto& command = std::get<NameCommand>(parsed);
+  const auto& command = *parsed;
   const Api api(context);
   const auto opened = Names::open(api);
-  if (const auto* complaint = std::get_if<Complaint>(&opened)) return context.fail(complaint->text);
+  if (!opened) return context.fail(opened.error());
   std::string name;
   if (!options.name.empty()) {
-    auto whole = std::get<Names>(opened).whole(options.name);
-    if (auto* complaint = std::get_if<Complaint>(&whole)) return context.fail(complaint->text);
-    name = std::get<std::string>(std::move(whole));
+    auto whole = opened->whole(options.name);
+    if (!whole) return context.fail(whole.error());
+    name = std::move(*whole);
   }
   std::vector<std::string> containers{std::string(kWhoever)};
   if (command.container) containers = owners_of(*command.container);
@@ -123,7 +124,7 @@ ExitCode remove_names(const Context& context, const NameOptions& options) {
   for (const std::string& container : containers) {
     for (const auto& address : addresses) {
       auto answer = api.send(daemon_client::remove_names(container, address, name));
-      if (auto* complaint = std::get_if<Complaint>(&answer)) return context.fail(complaint->text);
+      if (!answer) return context.fail(answer.error());
     }
   }
   return ExitCode::done;
@@ -155,16 +156,16 @@ Action declare_dns_remove(CLI::App& app) {
 ExitCode look_up(const Context& context, const std::string& name) {
   const Api api(context);
   const auto opened = Names::open(api);
-  if (const auto* complaint = std::get_if<Complaint>(&opened)) return context.fail(complaint->text);
-  const auto whole = std::get<Names>(opened).whole(name);
+  if (!opened) return context.fail(opened.error());
+  const auto whole = opened->whole(name);
   std::set<std::string> addresses;
   if (const auto* known = std::get_if<std::string>(&whole)) {
     auto answer = api.ask({.method = "GET",
                            .target = "/name?fqdn=" + percent_encode(*known),
                            .form = {},
                            .wants_json = true});
-    if (auto* complaint = std::get_if<Complaint>(&answer)) return context.fail(complaint->text);
-    const auto entries = nlohmann::json::parse(std::get<std::string>(answer), nullptr, false);
+    if (!answer) return context.fail(answer.error());
+    const auto entries = parse_json(*answer);
     if (!entries.is_array()) return context.fail("the daemon's list of names is no JSON");
     for (const auto& entry : entries) {
       if (!entry.is_object()) return context.fail("the daemon's list of names makes no sense");
@@ -192,11 +193,11 @@ Action declare_dns_lookup(CLI::App& app) {
 ExitCode print_arguments(const Context& context) {
   const Api api(context);
   const auto opened = Names::open(api);
-  if (const auto* complaint = std::get_if<Complaint>(&opened)) return context.fail(complaint->text);
-  const std::string& domain = std::get<Names>(opened).domain();
+  if (!opened) return context.fail(opened.error());
+  const std::string& domain = opened->domain();
   const auto answer = api.ask({.method = "GET", .target = "/dns-address", .form = {}});
-  if (const auto* complaint = std::get_if<Complaint>(&answer)) return context.fail(complaint->text);
-  const std::string server(trim(std::get<std::string>(answer)));
+  if (!answer) return context.fail(answer.error());
+  const std::string server(trim(*answer));
   if (context.json) {
     context.out << dump_json(nlohmann::json{{"server", server}, {"search", domain}}, 4) << "\n";
   } else {

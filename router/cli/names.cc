@@ -7,22 +7,22 @@
 
 namespace weft::cli {
 
-Answer<Names> Names::open(const Api& api) {
+Result<Names, Failure> Names::open(const Api& api) {
   auto answer = api.ask({.method = "GET", .target = "/domain", .form = {}});
-  if (auto* complaint = std::get_if<Complaint>(&answer)) {
-    if (complaint->status == kNotFound) {
-      complaint->text = "weaver does without names on this host (--no-dns)";
+  if (!answer) {
+    if (answer.error().status == kNotFound) {
+      answer.error().text = "weaver does without names on this host (--no-dns)";
     }
-    return std::move(*complaint);
+    return answer.error();
   }
-  return Names(api, std::string(trim(std::get<std::string>(answer))));
+  return Names(api, std::string(trim(*answer)));
 }
 
-Answer<std::string> Names::whole(const std::string& name) const {
+Result<std::string, Failure> Names::whole(const std::string& name) const {
   const std::string with_dot = dns::with_dot(name);
   const std::string full = dns::has_one_label(with_dot) ? with_dot + domain_ : with_dot;
   if (dns::is_domain_name(full) && dns::is_below(dns::lower_case(full), domain_)) return full;
-  return Complaint{"\"" + name + "\" is no name of " + domain_ + ", so nobody would find it"};
+  return Failure{"\"" + name + "\" is no name of " + domain_ + ", so nobody would find it"};
 }
 
 std::string Names::of_container(const std::string& name) const {
@@ -30,12 +30,11 @@ std::string Names::of_container(const std::string& name) const {
   return dns::is_below(dns::lower_case(full), domain_) ? full : full + domain_;
 }
 
-std::optional<Complaint> Names::add(const std::string& container,
-                                    const std::vector<IpNet>& addresses,
-                                    const std::string& name) const {
+std::optional<Failure> Names::add(const std::string& container, const std::vector<IpNet>& addresses,
+                                  const std::string& name) const {
   for (const IpNet& address : addresses) {
     auto answer = api_->send(daemon_client::add_name(container, address.addr(), name));
-    if (auto* complaint = std::get_if<Complaint>(&answer)) return std::move(*complaint);
+    if (!answer) return answer.error();
   }
   return std::nullopt;
 }
@@ -44,20 +43,20 @@ void name_container(const Context& context, const Api& api, const std::string& c
                     const std::vector<IpNet>& addresses, const std::string& wanted,
                     const std::string& own) {
   if (wanted.empty() && own.empty()) return;
-  const auto tell = [&](const Complaint& complaint) {
+  const auto tell = [&](const Failure& complaint) {
     context.err << "weave: no name is given: " << complaint.text << "\n";
   };
   const auto opened = Names::open(api);
-  if (const auto* complaint = std::get_if<Complaint>(&opened)) {
+  if (!opened) {
     // With --no-dns nobody expects a name that was not asked for.
-    if (!wanted.empty() || complaint->status != kNotFound) tell(*complaint);
+    if (!wanted.empty() || opened.error().status != kNotFound) tell(opened.error());
     return;
   }
-  const auto& names = std::get<Names>(opened);
+  const auto& names = *opened;
   const auto name =
-      wanted.empty() ? Answer<std::string>(names.of_container(own)) : names.whole(wanted);
-  if (const auto* complaint = std::get_if<Complaint>(&name)) return tell(*complaint);
-  if (const auto wrong = names.add(container, addresses, std::get<std::string>(name))) tell(*wrong);
+      wanted.empty() ? Result<std::string, Failure>(names.of_container(own)) : names.whole(wanted);
+  if (!name) return tell(name.error());
+  if (const auto wrong = names.add(container, addresses, *name)) tell(*wrong);
 }
 
 }  // namespace weft::cli

@@ -11,18 +11,18 @@ namespace weft::cli {
 
 class Names {
  public:
-  // Asks for the domain. A Complaint says why there are no names.
-  static Answer<Names> open(const Api& api);
+  // Asks for the domain. A Failure says why there are no names.
+  static Result<Names, Failure> open(const Api& api);
 
   const std::string& domain() const { return domain_; }
-  // "web" is "web.weave.local."; a Complaint: the name is in another domain.
-  Answer<std::string> whole(const std::string& name) const;
+  // "web" is "web.weave.local."; a Failure: the name is in another domain.
+  Result<std::string, Failure> whole(const std::string& name) const;
   // The same of a container's own name, in which a dot may mean nothing.
   std::string of_container(const std::string& name) const;
 
   // `name` is whole.
-  std::optional<Complaint> add(const std::string& container, const std::vector<IpNet>& addresses,
-                               const std::string& name) const;
+  std::optional<Failure> add(const std::string& container, const std::vector<IpNet>& addresses,
+                             const std::string& name) const;
 
  private:
   Names(const Api& api, std::string domain) : api_(&api), domain_(std::move(domain)) {}

@@ -66,7 +66,7 @@ std::variant<PodCommand, ExitCode> parse(const Context& context, const PodOption
   }
   auto target = find_target(names.front());
   if (auto* why = std::get_if<std::string>(&target)) return context.fail(*why);
-  out.target = std::get<PodTarget>(target);
+  out.target = *target;
   return out;
 }
 
@@ -109,7 +109,7 @@ std::string silencer(const std::vector<net::PodInterface>& others,
 ExitCode attach(const Context& context, const PodOptions& options) {
   auto parsed = parse(context, options);
   if (auto* code = std::get_if<ExitCode>(&parsed)) return *code;
-  const auto& command = std::get<PodCommand>(parsed);
+  const auto& command = *parsed;
   if (options.rewrite_hosts || !options.added_hosts.empty()) {
     context.err << "weave: /etc/hosts of the container stays as it is: --rewrite-hosts and "
                    "--add-host have no effect\n";
@@ -124,8 +124,8 @@ ExitCode attach(const Context& context, const PodOptions& options) {
   const auto owners = owners_of(command.target);
   const std::string& owner = others.empty() ? owners.front() : owners.back();
   auto acquired = Acquired::acquire(api, owner, command.wishes);
-  if (auto* complaint = std::get_if<Complaint>(&acquired)) return context.fail(complaint->text);
-  const auto& held = std::get<Acquired>(acquired);
+  if (!acquired) return context.fail(acquired.error());
+  const auto& held = *acquired;
   net::PodLinkSpec spec{.netns = command.target.netns,
                         .ifname = std::string(kInterface),
                         .host_name = net::attached_link_name(owner),
@@ -200,13 +200,13 @@ std::vector<IpNet> chosen(const std::vector<IpNet>& present, const PodCommand& c
   return out;
 }
 
-std::optional<Complaint> release_all(const Api& api, const std::vector<Api::Owned>& owned,
-                                     const std::vector<Cidr>& addresses) {
+std::optional<Failure> release_all(const Api& api, const std::vector<Api::Owned>& owned,
+                                   const std::vector<Cidr>& addresses) {
   for (const auto& owner : owned) {
     for (const Cidr& address : owner.addresses) {
       if (std::find(addresses.begin(), addresses.end(), address) == addresses.end()) continue;
       auto answer = api.release(owner.ident, address.addr());
-      auto* complaint = std::get_if<Complaint>(&answer);
+      auto* complaint = std::get_if<Failure>(&answer);
       if (complaint != nullptr && complaint->status != kBadRequest) return *complaint;
     }
   }
@@ -224,7 +224,7 @@ void end_names(const Api& api, const PodTarget& target, const std::vector<Cidr>&
 ExitCode detach(const Context& context, const PodOptions& options) {
   auto parsed = parse(context, options);
   if (auto* code = std::get_if<ExitCode>(&parsed)) return *code;
-  const auto& command = std::get<PodCommand>(parsed);
+  const auto& command = *parsed;
   const PodTarget& target = command.target;
   auto interfaces = net::pod_interfaces(target.netns, options.bridge);
   if (!interfaces) {
@@ -241,7 +241,7 @@ ExitCode detach(const Context& context, const PodOptions& options) {
   // Asked first: without weaver nobody could release the addresses once the interface is gone.
   const Api api(context);
   const auto owned = api.owned();
-  if (const auto* complaint = std::get_if<Complaint>(&owned)) return context.fail(complaint->text);
+  if (!owned) return context.fail(owned.error());
   // Links are removed first: an address must not be free while a container still uses it.
   Result<bool> gone = true;
   if (all) gone = net::detach_pod(target.netns, kInterface);
@@ -252,7 +252,7 @@ ExitCode detach(const Context& context, const PodOptions& options) {
   }
   if (!gone) return context.fail(plumbing_failed(target, gone.error(), options.bridge));
   const std::vector<Cidr> numbers = numbers_in(addresses);
-  if (auto complaint = release_all(api, std::get<std::vector<Api::Owned>>(owned), numbers)) {
+  if (auto complaint = release_all(api, *owned, numbers)) {
     return context.fail(complaint->text);
   }
   end_names(api, target, numbers);
@@ -271,8 +271,8 @@ Action declare_detach(CLI::App& app) {
 
 ExitCode list(const Context& context, const PodOptions& options) {
   auto rows = list_pods(context, options.bridge);
-  if (auto* complaint = std::get_if<Complaint>(&rows)) return context.fail(complaint->text);
-  auto chosen_rows = filter_pods(std::get<std::vector<PodRow>>(rows), options.words);
+  if (!rows) return context.fail(rows.error());
+  auto chosen_rows = filter_pods(*rows, options.words);
   if (options.names) add_dns_names(context, chosen_rows);
   context.out << (context.json ? pods_json(chosen_rows) : pods_text(chosen_rows));
   if (chosen_rows.empty() && !context.json) {

@@ -5,7 +5,7 @@
 #include <map>
 
 #include "base/json/dump.h"
-#include "base/json/json.h"
+#include "base/json/parse.h"
 #include "base/printable.h"
 #include "base/text.h"
 #include "router/cli/addresses.h"
@@ -72,7 +72,7 @@ struct DnsEntry {
 std::vector<DnsEntry> dns_entries(const Api& api) {
   const auto answer = api.ask({.method = "GET", .target = "/name", .form = {}, .wants_json = true});
   const auto* body = std::get_if<std::string>(&answer);
-  const auto entries = nlohmann::json::parse(body == nullptr ? "" : *body, nullptr, false);
+  const auto entries = parse_json(body == nullptr ? "" : *body);
   std::vector<DnsEntry> out;
   if (!entries.is_array()) return out;
   std::ptrdiff_t own = 0;
@@ -142,10 +142,10 @@ std::vector<PodRow> living_pods(const Context& context, const std::string& bridg
   return rows;
 }
 
-Answer<std::vector<PodRow>> list_pods(const Context& context, const std::string& bridge) {
+Result<std::vector<PodRow>, Failure> list_pods(const Context& context, const std::string& bridge) {
   auto owned = Api(context).owned();
-  if (auto* complaint = std::get_if<Complaint>(&owned)) return *complaint;
-  const Holders owners = holders(std::get<std::vector<Api::Owned>>(owned));
+  if (!owned) return owned.error();
+  const Holders owners = holders(*owned);
   Holders unclaimed = owners;
   std::vector<PodRow> rows;
   if (auto row = bridge_row(bridge)) {

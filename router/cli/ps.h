@@ -20,7 +20,7 @@ struct PodRow {
   std::optional<std::vector<std::string>> names{};  // in DNS; none: nobody has asked
 };
 
-Answer<std::vector<PodRow>> list_pods(const Context& context, const std::string& bridge);
+Result<std::vector<PodRow>, Failure> list_pods(const Context& context, const std::string& bridge);
 // Those that have an interface; also without a daemon, which alone knows who owns an address.
 std::vector<PodRow> living_pods(const Context& context, const std::string& bridge);
 

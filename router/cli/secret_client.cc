@@ -5,7 +5,7 @@
 #include <cerrno>
 #include <thread>
 
-#include "base/json/json.h"
+#include "base/json/parse.h"
 #include "base/text.h"
 #include "router/cli/state_directory.h"
 
@@ -76,26 +76,26 @@ SecretProgress parse_progress(const std::string& text) {
 
 SecretClient::SecretClient(const Context& context) : socket_(trust_socket(context)) {}
 
-Answer<std::string> SecretClient::ask(const HttpCall& call) const {
+Result<std::string, Failure> SecretClient::ask(const HttpCall& call) const {
   auto reply = io::fetch(io::HttpAddress{io::UnixPath{socket_}}, call);
   if (!reply && reply.error().sys_errno == EACCES) {
-    return Complaint{"secrets are root's business: " + socket_ + ": permission denied"};
+    return Failure{"secrets are root's business: " + socket_ + ": permission denied"};
   }
   if (!reply) {
-    return Complaint{"weaver does not answer at " + socket_ + ": " + to_string(reply.error()) +
-                     ".\nIs it running on this host? See weave status."};
+    return Failure{"weaver does not answer at " + socket_ + ": " + to_string(reply.error()) +
+                   ".\nIs it running on this host? See weave status."};
   }
   if (reply->status == kSecretsOk || reply->status == kSecretsTaken) return std::move(reply->body);
-  return Complaint{std::string(trim(reply->body)), reply->status};
+  return Failure{std::string(trim(reply->body)), reply->status};
 }
 
-Answer<SecretProgress> SecretClient::progress() const {
+Result<SecretProgress, Failure> SecretClient::progress() const {
   auto answer = ask({.target = "/trust"});
-  if (auto* complaint = std::get_if<Complaint>(&answer)) return std::move(*complaint);
+  if (!answer) return answer.error();
   try {
-    return parse_progress(std::get<std::string>(answer));
+    return parse_progress(*answer);
   } catch (const SecretJson::exception&) {
-    return Complaint{"weaver's answer makes no sense: are weave and weaver of one version?"};
+    return Failure{"weaver's answer makes no sense: are weave and weaver of one version?"};
   }
 }
 
@@ -114,25 +114,26 @@ SecretProgress SecretClient::watch(std::chrono::seconds limit,
   return latest;
 }
 
-Answer<trust::MembershipDocument> SecretClient::draft() const {
+Result<trust::MembershipDocument, Failure> SecretClient::draft() const {
   auto answer = ask({.target = "/trust/draft"});
-  if (auto* complaint = std::get_if<Complaint>(&answer)) return std::move(*complaint);
-  auto document = trust::parse_document(as_bytes(std::get<std::string>(answer)));
+  if (!answer) return answer.error();
+  auto document = trust::parse_document(as_bytes(*answer));
   if (!document) {
-    return Complaint{
+    return Failure{
         "weaver's draft of a charter makes no sense: are weave and weaver of one "
         "version?"};
   }
   return std::move(*document);
 }
 
-Answer<std::string> SecretClient::hand_over(const trust::MembershipDocument& document) const {
+Result<std::string, Failure> SecretClient::hand_over(
+    const trust::MembershipDocument& document) const {
   return ask({.method = "PUT",
               .target = "/trust/charter",
               .body = std::string(as_text(trust::write(document)))});
 }
 
-Answer<std::string> SecretClient::revocation(const trust::Revocation& revocation) const {
+Result<std::string, Failure> SecretClient::revocation(const trust::Revocation& revocation) const {
   return ask({.method = "POST",
               .target = "/trust/strikes",
               .body = std::string(as_text(trust::write({revocation})))});
@@ -142,31 +143,32 @@ void SecretClient::forget_undone() const {
   (void)ask({.method = "DELETE", .target = "/trust/undone"});
 }
 
-Answer<std::string> SecretClient::invite(const std::string& secret,
-                                         std::chrono::seconds valid) const {
+Result<std::string, Failure> SecretClient::invite(const std::string& secret,
+                                                  std::chrono::seconds valid) const {
   return ask({.method = "POST",
               .target = "/trust/invitation",
               .form = {{"secret", secret}, {"seconds", std::to_string(valid.count())}}});
 }
 
-Answer<std::optional<NamedHost>> SecretClient::await_guest() const {
+Result<std::optional<NamedHost>, Failure> SecretClient::await_guest() const {
   auto answer = ask({.target = "/trust/invitation", .timeout = std::nullopt});
-  if (auto* complaint = std::get_if<Complaint>(&answer)) {
-    if (complaint->status == kNobodyCame) return std::nullopt;
-    return std::move(*complaint);
+  if (!answer) {
+    if (answer.error().status == kNobodyCame) return std::nullopt;
+    return answer.error();
   }
-  const SecretJson guest = SecretJson::parse(std::get<std::string>(answer), nullptr, false);
-  if (!guest.is_object()) return Complaint{"weaver's answer makes no sense"};
+  const SecretJson guest = parse_json<SecretJson>(*answer);
+  if (!guest.is_object()) return Failure{"weaver's answer makes no sense"};
   return host_in(guest);
 }
 
-Answer<std::string> SecretClient::join(const std::string& secret, const std::string& peer) const {
+Result<std::string, Failure> SecretClient::join(const std::string& secret,
+                                                const std::string& peer) const {
   return ask({.method = "PUT",
               .target = "/trust/membership",
               .form = {{"secret", secret}, {"peer", peer}}});
 }
 
-Answer<std::string> SecretClient::take_back_join() const {
+Result<std::string, Failure> SecretClient::take_back_join() const {
   return ask({.method = "DELETE", .target = "/trust/membership"});
 }
 
@@ -177,8 +179,8 @@ std::string Signer::prepare() {
            "to a host that is to join; see docs/kubernetes.md";
   }
   auto answer = client_.draft();
-  if (auto* complaint = std::get_if<Complaint>(&answer)) return complaint->text;
-  document_ = std::move(std::get<trust::MembershipDocument>(answer));
+  if (!answer) return answer.error().text;
+  document_ = std::move(*answer);
   admin_ = read_admin_key(key_file_);
   if (!admin_.problem.empty()) return admin_.problem;
   const auto wanted = expected_key();
@@ -194,7 +196,7 @@ std::string Signer::prepare() {
 std::string Signer::hand_over() {
   trust::sign(document_, *admin_.key);
   auto answer = client_.hand_over(document_);
-  auto* complaint = std::get_if<Complaint>(&answer);
+  auto* complaint = std::get_if<Failure>(&answer);
   return complaint == nullptr ? settle() : complaint->text;
 }
 

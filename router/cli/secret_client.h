@@ -46,27 +46,27 @@ inline constexpr std::chrono::milliseconds kLookInterval{100};
 class SecretClient {
  public:
   explicit SecretClient(const Context& context);
-  Answer<SecretProgress> progress() const;
+  Result<SecretProgress, Failure> progress() const;
   // Asks for the progress until `over`, or until the time is up; weaver may be restarting
   // meanwhile.
   SecretProgress watch(std::chrono::seconds limit,
                        const std::function<bool(const SecretProgress&)>& over) const;
   // The next charter, to be changed and signed.
-  Answer<trust::MembershipDocument> draft() const;
-  Answer<std::string> hand_over(const trust::MembershipDocument& document) const;
-  Answer<std::string> revocation(const trust::Revocation& revocation) const;
+  Result<trust::MembershipDocument, Failure> draft() const;
+  Result<std::string, Failure> hand_over(const trust::MembershipDocument& document) const;
+  Result<std::string, Failure> revocation(const trust::Revocation& revocation) const;
   // The operator has been told what `undone` says.
   void forget_undone() const;
 
-  Answer<std::string> invite(const std::string& secret, std::chrono::seconds valid) const;
+  Result<std::string, Failure> invite(const std::string& secret, std::chrono::seconds valid) const;
   // Waits for the host that comes by the invitation; nothing: none has come in time. The invitation
   // ends with this program.
-  Answer<std::optional<NamedHost>> await_guest() const;
-  Answer<std::string> join(const std::string& secret, const std::string& peer) const;
-  Answer<std::string> take_back_join() const;
+  Result<std::optional<NamedHost>, Failure> await_guest() const;
+  Result<std::string, Failure> join(const std::string& secret, const std::string& peer) const;
+  Result<std::string, Failure> take_back_join() const;
 
  private:
-  Answer<std::string> ask(const HttpCall& call) const;
+  Result<std::string, Failure> ask(const HttpCall& call) const;
 
   std::string socket_;
 };

@@ -88,8 +88,8 @@ void print_progress(const Context& context, const SecretProgress& progress,
 
 ExitCode show_progress(const Context& context, const SecretOptions& options) {
   auto answer = SecretClient(context).progress();
-  if (auto* complaint = std::get_if<Complaint>(&answer)) return context.fail(complaint->text);
-  const auto& progress = std::get<SecretProgress>(answer);
+  if (!answer) return context.fail(answer.error());
+  const auto& progress = *answer;
   if (context.json) {
     context.out << progress.json;
   } else if (progress.secrets == 0) {
@@ -102,8 +102,8 @@ ExitCode show_progress(const Context& context, const SecretOptions& options) {
 
 ExitCode show_newest(const Context& context) {
   auto answer = SecretClient(context).draft();
-  if (auto* complaint = std::get_if<Complaint>(&answer)) return context.fail(complaint->text);
-  const auto& secrets = std::get<trust::MembershipDocument>(answer).secrets;
+  if (!answer) return context.fail(answer.error());
+  const auto& secrets = answer->secrets;
   context.out << as_text(secrets.front().reveal()) << "\n";
   return ExitCode::done;
 }
@@ -124,8 +124,8 @@ std::optional<SecretProgress> await_spread(const SecretClient& client, int check
   for (int i = 0; i < checks; ++i) {
     std::this_thread::sleep_for(kSpreadInterval);
     auto answer = client.progress();
-    if (std::holds_alternative<Complaint>(answer)) return std::nullopt;
-    progress = std::move(std::get<SecretProgress>(answer));
+    if (!answer) return std::nullopt;
+    progress = std::move(*answer);
     if (progress->behind.empty()) break;
   }
   return progress;
@@ -151,8 +151,8 @@ ExitCode change_secret(const Context& context, const SecretOptions& options) {
   Signer signer(context, options.key_file);
   if (const std::string why = signer.prepare(); !why.empty()) return context.fail(why);
   auto answer = signer.client().progress();
-  if (auto* complaint = std::get_if<Complaint>(&answer)) return context.fail(complaint->text);
-  const auto& before = std::get<SecretProgress>(answer);
+  if (!answer) return context.fail(answer.error());
+  const auto& before = *answer;
   auto& secrets = signer.document().secrets;
   const bool known_to_revoked = !before.struck_on_roll.empty();
   if (known_to_revoked) secrets.clear();
@@ -184,8 +184,8 @@ ExitCode change_secret(const Context& context, const SecretOptions& options) {
 ExitCode finish_change(const Context& context, const SecretOptions& options) {
   Signer signer(context, options.key_file);
   auto answer = signer.client().progress();
-  if (auto* complaint = std::get_if<Complaint>(&answer)) return context.fail(complaint->text);
-  const auto& progress = std::get<SecretProgress>(answer);
+  if (!answer) return context.fail(answer.error());
+  const auto& progress = *answer;
   if (progress.document == 0) {
     return context.fail("there is nothing to finish: begin with `weave secret change`");
   }
@@ -221,8 +221,8 @@ ExitCode set_join_policy(const Context& context, const SecretOptions& options) {
   Signer signer(context, options.key_file);
   if (const std::string why = signer.prepare(); !why.empty()) return context.fail(why);
   auto answer = signer.client().progress();
-  if (auto* complaint = std::get_if<Complaint>(&answer)) return context.fail(complaint->text);
-  const auto& before = std::get<SecretProgress>(answer);
+  if (!answer) return context.fail(answer.error());
+  const auto& before = *answer;
   const auto& keyless = before.keyless;
   const bool cuts_off = options.join_policy != "weave" && !keyless.empty();
   if (cuts_off && !options.force) {

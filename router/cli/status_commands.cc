@@ -7,7 +7,7 @@
 #include <CLI/CLI.hpp>
 
 #include "base/http/http_text.h"
-#include "base/json/json.h"
+#include "base/json/parse.h"
 #include "base/text.h"
 #include "router/cli/api.h"
 #include "router/cli/command.h"
@@ -30,8 +30,8 @@ ExitCode check_health(const Context& context, const Api& api) {
   bool ready = true;  // the report says it as well
   auto answer =
       api.read({.method = "GET", .target = "/report", .form = {}, .wants_json = true}, &ready);
-  if (auto* complaint = std::get_if<Complaint>(&answer)) return context.fail(complaint->text);
-  const auto report = nlohmann::json::parse(std::get<std::string>(answer), nullptr, false);
+  if (!answer) return context.fail(answer.error());
+  const auto report = parse_json(*answer);
   if (!report.is_object()) return context.fail("the daemon's report is no JSON");
   std::vector<std::string> wrong;
   if (!report.value("Ready", true)) wrong.emplace_back(kNotReady);
@@ -75,8 +75,8 @@ ExitCode show_status(const Context& context, const StatusOptions& options) {
   bool ready = true;
   auto answer =
       api.read({.method = "GET", .target = target, .form = {}, .wants_json = context.json}, &ready);
-  if (auto* complaint = std::get_if<Complaint>(&answer)) return context.fail(complaint->text);
-  const std::string& body = std::get<std::string>(answer);
+  if (!answer) return context.fail(answer.error());
+  const std::string& body = *answer;
   // Blank lines surround the overview, as in Weave's script.
   const bool framed = options.view.empty() && !context.json;
   context.out << (framed ? "\n" : "") << body << (framed ? "\n" : "");
@@ -122,7 +122,7 @@ std::string explain_failure(const Api& api, const std::string& format, const std
   if (text != "error during template execution") return text;
   auto answer = api.read({.method = "GET", .target = "/report", .form = {}, .wants_json = true});
   const auto* body = std::get_if<std::string>(&answer);
-  const auto report = nlohmann::json::parse(body == nullptr ? "" : *body, nullptr, false);
+  const auto report = parse_json(body == nullptr ? "" : *body);
   const std::string field = report.is_object() ? unknown_field(report, format) : "";
   return field.empty() ? text : text + ": the report has no ." + field;
 }
@@ -132,10 +132,10 @@ ExitCode show_report(const Context& context, const std::string& format) {
   const Api api(context);
   auto answer = api.read(
       {.method = "GET", .target = "/report" + query, .form = {}, .wants_json = format.empty()});
-  if (auto* complaint = std::get_if<Complaint>(&answer)) {
-    return context.fail(explain_failure(api, format, complaint->text));
+  if (!answer) {
+    return context.fail(explain_failure(api, format, answer.error().text));
   }
-  const std::string& body = std::get<std::string>(answer);
+  const std::string& body = *answer;
   context.out << body << (body.ends_with("\n") ? "" : "\n");
   return ExitCode::done;
 }

@@ -82,8 +82,8 @@ class Bundle {
     request.timeout = kPartPatience;
     bool ready = true;
     auto answer = Api(context_).read(request, &ready);
-    const auto* complaint = std::get_if<Complaint>(&answer);
-    if (complaint == nullptr) return add(name, std::get<std::string>(std::move(answer)));
+    const auto* complaint = std::get_if<Failure>(&answer);
+    if (complaint == nullptr) return add(name, std::move(*answer));
     hangs_ = complaint->timed_out;
     lack(name, complaint->text);
   }

@@ -6,7 +6,7 @@
 #include <utility>
 #include <vector>
 
-#include "base/json/json.h"
+#include "base/json/parse.h"
 #include "base/text.h"
 
 namespace weft::cli {
@@ -16,7 +16,7 @@ std::string awaited(std::string_view report) {
   constexpr std::array<std::string_view, 4> kAboutWaiting{
       "no address can be given", "no new address is given", " waits for an address in ",
       " waits to claim "};
-  const auto json = nlohmann::json::parse(report, nullptr, false);
+  const auto json = parse_json(report);
   if (!json.is_object() || !json.contains("Degraded")) return "";
   std::vector<std::string> out;
   for (const auto& item : json["Degraded"]) {

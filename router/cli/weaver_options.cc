@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <filesystem>
 
+#include "base/os/file.h"
 #include "base/text.h"
 #include "router/cli/systemd_unit.h"
 #include "router/config/settings.h"
@@ -27,13 +28,13 @@ std::string configuration_path(const Context& context) {
               : context.variable_or("WEFT_CONFIG", kOptionsFile);
 }
 
-Answer<std::string> configuration_text(const std::string& path) {
-  const auto bytes = config::read_file(path, config::kSettingsFileMax);
+Result<std::string, Failure> configuration_text(const std::string& path) {
+  const auto bytes = os::read_file(path, config::kSettingsFileMax);
   if (!bytes && bytes.error().code != Errc::not_found) {
-    return Complaint{path + ": " + to_string(bytes.error())};
+    return Failure{path + ": " + to_string(bytes.error())};
   }
   auto text = config::decode_text(bytes ? *bytes : std::string());
-  if (!text) return Complaint{path + ": " + to_string(text.error())};
+  if (!text) return Failure{path + ": " + to_string(text.error())};
   return std::move(*text);
 }
 

@@ -22,7 +22,7 @@ std::optional<std::string> flag_value(const std::vector<std::string>& arguments,
 // The file that weaver reads when `weave launch` starts it; it need not exist.
 std::string configuration_path(const Context& context);
 // Its text as UTF-8; empty if there is no such file.
-Answer<std::string> configuration_text(const std::string& path);
+Result<std::string, Failure> configuration_text(const std::string& path);
 
 class WeaverOptions {
  public:

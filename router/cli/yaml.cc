@@ -6,7 +6,7 @@
 #include <vector>
 
 #include "base/json/dump.h"
-#include "base/json/json.h"
+#include "base/json/parse.h"
 
 namespace weft::cli {
 namespace {
@@ -104,7 +104,7 @@ std::string block_text(const Json& root) {
 }  // namespace
 
 std::string as_yaml(std::string_view json) {
-  const Json value = Json::parse(json, nullptr, false);
+  const Json value = parse_json<Json>(json);
   if (value.is_discarded()) return std::string(json);
   if (!value.is_structured() || value.empty()) return scalar_text(value) + "\n";
   return block_text(value);

@@ -3,11 +3,11 @@
 
 #include <algorithm>
 #include <filesystem>
-#include <fstream>
 #include <utility>
 
 #include "base/address_mapping.h"
-#include "base/json/json.h"
+#include "base/json/parse.h"
+#include "base/os/file.h"
 
 namespace weft::attachments {
 namespace {
@@ -39,14 +39,6 @@ std::optional<linux_net::PodGuard> read_guard(const json& object) {
   return guard;
 }
 
-std::string read_record(const fs::path& path) {
-  std::ifstream in(path, std::ios::binary);
-  std::string text(kRecordBytesMax, '\0');
-  in.read(text.data(), static_cast<std::streamsize>(text.size()));
-  text.resize(static_cast<std::size_t>(in.gcount()));
-  return text;
-}
-
 }  // namespace
 
 std::vector<GuardRecord> effective_guards(std::vector<GuardRecord> records) {
@@ -70,7 +62,7 @@ std::vector<GuardRecord> effective_guards(std::vector<GuardRecord> records) {
 }
 
 std::optional<GuardRecord> parse_guard_record(const std::string& text) {
-  const json object = json::parse(text, nullptr, false);
+  const json object = parse_json(text);
   if (!object.is_object()) return std::nullopt;
   GuardRecord record{.container = text_of(object, "containerID"),
                      .host_name = text_of(object, "hostLink"),
@@ -93,7 +85,7 @@ std::vector<GuardRecord> read_guard_records(const std::string& folder) {
     std::error_code gone;
     const auto written = at->last_write_time(gone);
     if (gone) continue;
-    if (auto record = parse_guard_record(read_record(at->path()))) {
+    if (auto record = parse_guard_record(os::text_or_empty(at->path(), kRecordBytesMax))) {
       found.emplace_back(written, std::move(*record));
     }
   }

@@ -1,24 +1,16 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "router/client/host_servers.h"
 
-#include <fstream>
 #include <string>
+
+#include "base/os/file.h"
 
 namespace weft::host_servers {
 namespace {
 
 // systemd-resolved has the real ones in the second file; in the first it names itself.
 constexpr const char* kFiles[]{"/etc/resolv.conf", "/run/systemd/resolve/resolv.conf"};
-constexpr std::size_t kFileMax = 64UL * 1024;
 constexpr std::uint32_t kLoopback = 127;  // the first octet
-
-std::string resolver_file(const char* path) {
-  std::ifstream in(path, std::ios::binary);
-  std::string text(kFileMax, '\0');
-  in.read(text.data(), static_cast<std::streamsize>(text.size()));
-  text.resize(static_cast<std::size_t>(in.gcount()));
-  return text;
-}
 
 }  // namespace
 
@@ -34,12 +26,12 @@ std::vector<Ipv4Addr> parse(std::string_view resolv_conf) {
 
 std::vector<Ipv4Addr> read() {
   for (const char* path : kFiles)
-    if (auto servers = parse(resolver_file(path)); !servers.empty()) return servers;
+    if (auto servers = parse(os::text_or_empty(path)); !servers.empty()) return servers;
   return {};
 }
 
 SearchRules search_rules() {
-  return search_rules_in(resolver_file(kFiles[0]));
+  return search_rules_in(os::text_or_empty(kFiles[0]));
 }
 
 }  // namespace weft::host_servers

@@ -11,6 +11,8 @@
 #include <sys/file.h>
 #include <unistd.h>
 
+#include "base/os/file.h"
+
 namespace weft::releases {
 namespace {
 
@@ -21,21 +23,7 @@ constexpr timespec kPause{0, 5'000'000};
 // One for each container; a host has some hundreds. Others wait for the next turn.
 constexpr std::size_t kAtOnceMax = 1000;
 
-void sync_folder(const std::string& folder) {
-  const int fd = ::open(folder.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-  if (fd < 0) return;
-  ::fsync(fd);
-  ::close(fd);
-}
-
 }  // namespace
-
-ReleaseQueue::Work::Work(Work&& other) noexcept
-    : folder_(std::move(other.folder_)), fd_(std::exchange(other.fd_, -1)) {}
-
-ReleaseQueue::Work::~Work() {
-  if (fd_ >= 0) ::close(fd_);
-}
 
 std::vector<std::string> ReleaseQueue::Work::idents() const {
   std::vector<std::string> out;
@@ -57,11 +45,10 @@ void ReleaseQueue::Work::done(const std::string& ident) const {
 bool ReleaseQueue::add(const std::string& ident) const {
   std::error_code error;
   fs::create_directories(pending(), error);
-  const int fd = ::open((pending() + ident).c_str(), O_WRONLY | O_CREAT | O_CLOEXEC, kFileMode);
-  if (fd < 0) return false;
-  const bool ok = ::fsync(fd) == 0;
-  ::close(fd);
-  sync_folder(pending());
+  const UniqueFd fd(::open((pending() + ident).c_str(), O_WRONLY | O_CREAT | O_CLOEXEC, kFileMode));
+  if (!fd.valid()) return false;
+  const bool ok = ::fsync(fd.value()) == 0;
+  os::sync_directory(pending());
   return ok;
 }
 

@@ -7,6 +7,7 @@
 #include <string>
 #include <vector>
 
+#include "base/os/unique_fd.h"
 #include "base/time_point.h"
 
 namespace weft::releases {
@@ -18,9 +19,6 @@ class ReleaseQueue {
   // Holds the lock for as long as it lives.
   class Work {
    public:
-    Work(Work&& other) noexcept;
-    Work& operator=(Work&&) = delete;
-    ~Work();
     std::vector<std::string> idents() const;
     // The owner was released, or had no addresses any more.
     void done(const std::string& ident) const;
@@ -29,7 +27,7 @@ class ReleaseQueue {
     friend class ReleaseQueue;
     Work(std::string folder, int fd) : folder_(std::move(folder)), fd_(fd) {}
     std::string folder_;
-    int fd_;
+    UniqueFd fd_;
   };
 
   explicit ReleaseQueue(std::string folder) : folder_(std::move(folder)) {}

@@ -4,13 +4,13 @@
 #include <algorithm>
 #include <cerrno>
 #include <filesystem>
-#include <fstream>
-#include <iterator>
 
 #include <pwd.h>
 #include <sys/stat.h>
 #include <sys/statvfs.h>
 #include <unistd.h>
+
+#include "base/os/file.h"
 
 namespace weft::config {
 namespace {
@@ -24,8 +24,7 @@ std::string name_of_user(uid_t user) {
 }
 
 std::string own_unit() {
-  std::ifstream in("/proc/self/cgroup");
-  return unit_in({std::istreambuf_iterator<char>(in), std::istreambuf_iterator<char>()});
+  return unit_in(os::text_or_empty("/proc/self/cgroup"));
 }
 
 }  // namespace

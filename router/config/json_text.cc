@@ -4,6 +4,7 @@
 #include <algorithm>
 
 #include "base/json/dump.h"
+#include "base/json/parse.h"
 #include "base/text.h"
 #include "router/config/text_file.h"
 
@@ -50,23 +51,26 @@ std::string json_text_of(const json& value) {
 
 }  // namespace
 
-std::variant<JsonText, std::string> JsonText::parse(std::string_view bytes) {
+Result<JsonText, Failure> JsonText::parse(std::string_view bytes) {
   const ByteOrderMark mark = byte_order_mark(bytes);
   if (mark != ByteOrderMark::none && mark != ByteOrderMark::utf8) {
-    return "line 1: it is in UTF-16; save it as UTF-8";
+    return Failure{"line 1: it is in UTF-16; save it as UTF-8"};
   }
   JsonText out;
   if (mark == ByteOrderMark::utf8) out.mark_ = kUtf8Mark;
   out.text_ = bytes.substr(out.mark_.size());
   if (out.text_.find_first_not_of(kJsonBlanks) == std::string::npos) return out;
+  if (const auto within = check_json_limits(out.text_, {}); !within)
+    return Failure{"line 1: it " + to_string(within.error())};
   try {
     out.values_ = json::parse(out.text_);
   } catch (const json::parse_error& error) {
-    return at_json_line(out.text_, error.byte == 0 ? 0 : error.byte - 1, reason_in(error.what()));
+    return Failure{
+        at_json_line(out.text_, error.byte == 0 ? 0 : error.byte - 1, reason_in(error.what()))};
   } catch (const json::exception& error) {  // a number that is too large
-    return "line 1: " + reason_in(error.what());
+    return Failure{"line 1: " + reason_in(error.what())};
   }
-  if (!out.values_.is_object()) return "line 1: it does not begin with {";
+  if (!out.values_.is_object()) return Failure{"line 1: it does not begin with {"};
   return out;
 }
 

@@ -6,18 +6,18 @@
 #include <cstddef>
 #include <string>
 #include <string_view>
-#include <variant>
 #include <vector>
 
 #include "base/json/json.h"
+#include "base/result.h"
 
 namespace weft::config {
 
 class JsonText {
  public:
-  // Takes the bytes of a file; nothing but blanks counts as an object without members. The string
-  // is an error: "line 3: …".
-  static std::variant<JsonText, std::string> parse(std::string_view bytes);
+  // Takes the bytes of a file; nothing but blanks counts as an object without members. An error
+  // begins with the line: "line 3: …".
+  static Result<JsonText, Failure> parse(std::string_view bytes);
 
   const nlohmann::json& values() const { return values_; }
   void set(const std::string& key, const nlohmann::json& value);

@@ -5,6 +5,7 @@
 #include <array>
 #include <optional>
 
+#include "base/os/file.h"
 #include "base/text.h"
 #include "router/config/file_access.h"
 #include "router/config/suggestion.h"
@@ -12,8 +13,6 @@
 
 namespace weft::config {
 namespace {
-
-using Fault = std::optional<std::string>;  // nothing: all is well
 
 constexpr std::string_view kBlanks = " \t\v\f\r";
 constexpr std::size_t kShownMax = 40;  // of a word, in messages
@@ -133,10 +132,10 @@ class Parser {
   Parser(std::string_view text, const Vocabulary& vocabulary)
       : lines_(lines_of(text)), vocabulary_(vocabulary) {}
 
-  std::variant<Settings, std::string> run() {
+  Result<Settings, Failure> run() {
     for (at_ = 0; at_ < lines_.size(); ++at_) {
       begun_ = at_;
-      if (auto wrong = read_line()) return at(begun_) + *wrong;
+      if (const auto read = read_line(); !read) return Failure{at(begun_) + read.error().text};
     }
     return std::move(out_);
   }
@@ -144,17 +143,17 @@ class Parser {
  private:
   static std::string at(std::size_t line) { return "line " + std::to_string(line + 1) + ": "; }
 
-  Fault read_line();
-  Fault read_heading(std::string_view line) const;
-  Fault unknown(std::string_view written, const std::string& name) const;
-  Fault read_value(Setting& into, Kind kind, std::string_view rest);
-  Fault read_quoted(Setting& into, Kind kind, std::string_view rest);
-  Fault read_bare_text(Setting& into, Kind kind, std::string_view rest);
-  Fault read_items(Setting& into, Kind kind, std::string_view rest, bool bracketed);
-  Fault take_item(Setting& into, Kind kind, std::string_view& rest, bool bracketed);
+  Result<void, Failure> read_line();
+  Result<void, Failure> read_heading(std::string_view line) const;
+  Result<void, Failure> unknown(std::string_view written, const std::string& name) const;
+  Result<void, Failure> read_value(Setting& into, Kind kind, std::string_view rest);
+  Result<void, Failure> read_quoted(Setting& into, Kind kind, std::string_view rest);
+  Result<void, Failure> read_bare_text(Setting& into, Kind kind, std::string_view rest);
+  Result<void, Failure> read_items(Setting& into, Kind kind, std::string_view rest, bool bracketed);
+  Result<void, Failure> take_item(Setting& into, Kind kind, std::string_view& rest, bool bracketed);
   void look_at_semicolon(const Setting& into, std::string_view rest);
-  static Fault check_end(const Setting& setting, Kind kind, std::string_view rest);
-  static Fault settle(Setting& setting, Kind kind);
+  static Result<void, Failure> check_end(const Setting& setting, Kind kind, std::string_view rest);
+  static Result<void, Failure> settle(Setting& setting, Kind kind);
   void look_over(const Setting& setting, Kind kind);
   void add(Setting setting, Kind kind);
 
@@ -165,10 +164,10 @@ class Parser {
   Settings out_;
 };
 
-Fault Parser::read_line() {
+Result<void, Failure> Parser::read_line() {
   const std::string_view line = lines_[at_];
   const std::string_view visible = trim_invisible(line);
-  if (visible.empty() || begins_comment(visible.front())) return std::nullopt;
+  if (visible.empty() || begins_comment(visible.front())) return {};
   if (visible.front() == '[') return read_heading(visible);
   const std::size_t end = std::min(line.find_first_of("=#;"), line.size());
   const std::string_view written = trim_invisible(line.substr(0, end));
@@ -179,67 +178,69 @@ Fault Parser::read_line() {
   const Kind kind = passed_over ? Kind::texts : known->second;
   const bool has_value = end < line.size() && line[end] == '=';
   if (!has_value && kind != Kind::flag) {
-    return passed_over ? std::nullopt : Fault(name + " has no value: write " + example(name, kind));
+    if (passed_over) return {};
+    return Failure{name + " has no value: write " + example(name, kind)};
   }
   Setting setting{.name = name, .line = at_ + 1, .values = {}};
   const std::size_t warnings = out_.warnings.size();
-  auto wrong = has_value ? read_value(setting, kind, line.substr(end + 1)) : std::nullopt;
+  auto read = has_value ? read_value(setting, kind, line.substr(end + 1)) : Result<void, Failure>();
   if (passed_over) {
     out_.warnings.resize(warnings);
-    return std::nullopt;
+    return {};
   }
   if (!has_value) setting.values = {"true"};
-  if (!wrong) wrong = settle(setting, kind);
-  if (wrong) return wrong;
+  if (read) read = settle(setting, kind);
+  if (!read) return read;
   look_over(setting, kind);
   add(std::move(setting), kind);
-  return std::nullopt;
+  return {};
 }
 
 // Accepts [default] and [weaver], as INI files sometimes have them. Any other heading would suggest
 // that the lines below it apply to some hosts or purposes only.
-Fault Parser::read_heading(std::string_view line) const {
+Result<void, Failure> Parser::read_heading(std::string_view line) const {
   std::string_view name = trim_invisible(line.substr(0, line.find_first_of("#;")));
   while (name.starts_with('[') && name.ends_with(']'))
     name = trim_invisible(name.substr(1, name.size() - 2));
   const std::string heading = canonical(name);
   if (heading == "default" || heading == "weaver" || vocabulary_.others_allowed) {
-    return std::nullopt;
+    return {};
   }
-  return shown(line) + " is a heading, and this file has no sections: leave the line out";
+  return Failure{shown(line) + " is a heading, and this file has no sections: leave the line out"};
 }
 
-Fault Parser::unknown(std::string_view written, const std::string& name) const {
+Result<void, Failure> Parser::unknown(std::string_view written, const std::string& name) const {
   const std::string_view first = written.substr(0, written.find_first_of(" \t:"));
   if (auto known = vocabulary_.kinds.find(canonical(first)); known != vocabulary_.kinds.end()) {
-    return "there is no = behind " + known->first + ": write " +
-           example(known->first, known->second);
+    return Failure{"there is no = behind " + known->first + ": write " +
+                   example(known->first, known->second)};
   }
   std::vector<std::string> names;
   for (const auto& [known, kind] : vocabulary_.kinds)
     names.push_back(known);
   const std::string near = nearest_name(name, names);
-  return "there is no option " + shown(written) +
-         (near.empty() ? std::string() : "; did you mean " + near + "?");
+  return Failure{"there is no option " + shown(written) +
+                 (near.empty() ? std::string() : "; did you mean " + near + "?")};
 }
 
-Fault Parser::read_value(Setting& into, Kind kind, std::string_view rest) {
+Result<void, Failure> Parser::read_value(Setting& into, Kind kind, std::string_view rest) {
   const std::string_view visible = trim_invisible(rest);
   if (visible.starts_with('[')) return read_items(into, kind, visible.substr(1), true);
   if (kind == Kind::words) return read_items(into, kind, visible, false);
   if (!visible.empty() && is_quote(visible.front())) return read_quoted(into, kind, visible);
   if (kind == Kind::flag || kind == Kind::number) {
     into.values.emplace_back(trim_invisible(visible.substr(0, visible.find_first_of("#;"))));
-    return std::nullopt;
+    return {};
   }
   return read_bare_text(into, kind, trim(rest));
 }
 
-Fault Parser::read_quoted(Setting& into, Kind kind, std::string_view rest) {
+Result<void, Failure> Parser::read_quoted(Setting& into, Kind kind, std::string_view rest) {
   const char quote = rest.front();
   auto text = take_quoted(rest);
   if (!text) {
-    return into.name + ": the quote " + quote + " is not closed: write " + example(into.name, kind);
+    return Failure{into.name + ": the quote " + quote + " is not closed: write " +
+                   example(into.name, kind)};
   }
   into.values.push_back(std::move(*text));
   if (kind == Kind::texts) look_at_semicolon(into, rest);
@@ -257,23 +258,23 @@ void Parser::look_at_semicolon(const Setting& into, std::string_view rest) {
 }
 
 // Only a comment may follow a value.
-Fault Parser::check_end(const Setting& setting, Kind kind, std::string_view rest) {
+Result<void, Failure> Parser::check_end(const Setting& setting, Kind kind, std::string_view rest) {
   rest = trim_invisible(rest);
-  if (rest.empty() || begins_comment(rest.front())) return std::nullopt;
-  return setting.name + ": " + (kind == Kind::secret ? "something" : shown(rest)) +
-         " stands behind the end of the value: write " + example(setting.name, kind) +
-         ", and \\\" for a quote within it";
+  if (rest.empty() || begins_comment(rest.front())) return {};
+  return Failure{setting.name + ": " + (kind == Kind::secret ? "something" : shown(rest)) +
+                 " stands behind the end of the value: write " + example(setting.name, kind) +
+                 ", and \\\" for a quote within it"};
 }
 
-Fault Parser::read_bare_text(Setting& into, Kind kind, std::string_view rest) {
+Result<void, Failure> Parser::read_bare_text(Setting& into, Kind kind, std::string_view rest) {
   std::size_t end = rest.size();
   for (std::size_t i = 0; i < rest.size(); ++i) {
     const bool apart = i == 0 || is_blank(rest[i - 1]);
     if (!apart || !begins_comment(rest[i])) continue;
     if (rest[i] == ';' && i == 0 && rest.size() > 1 && !is_blank(rest[1])) continue;
     if (rest[i] == ';') {
-      return into.name + ": is what follows ; a comment or part of the value? Write " +
-             example(into.name, kind) + ", and comments behind #";
+      return Failure{into.name + ": is what follows ; a comment or part of the value? Write " +
+                     example(into.name, kind) + ", and comments behind #"};
     }
     end = i;
     break;
@@ -283,27 +284,29 @@ Fault Parser::read_bare_text(Setting& into, Kind kind, std::string_view rest) {
                             "to it, write " + example(into.name, kind));
   }
   into.values.emplace_back(trim(rest.substr(0, end)));
-  return std::nullopt;
+  return {};
 }
 
 // Reads items between commas: up to the end of the line, or up to the closing bracket, which may be
 // on a later one.
-Fault Parser::read_items(Setting& into, Kind kind, std::string_view rest, bool bracketed) {
+Result<void, Failure> Parser::read_items(Setting& into, Kind kind, std::string_view rest,
+                                         bool bracketed) {
   for (;;) {
     rest = trim_invisible(rest);
     if (rest.empty() || begins_comment(rest.front())) {
-      if (!bracketed) return std::nullopt;
+      if (!bracketed) return {};
       if (at_ + 1 == lines_.size()) {
-        return into.name + ": the list is not closed: ] is missing (a text that begins with [ " +
-               "needs quotes)";
+        return Failure{into.name +
+                       ": the list is not closed: ] is missing (a text that begins with [ " +
+                       "needs quotes)"};
       }
       rest = lines_[++at_];
     } else if (rest.front() == ',') {
       rest.remove_prefix(1);
     } else if (rest.front() == ']' && bracketed) {
       return check_end(into, kind, rest.substr(1));
-    } else if (auto wrong = take_item(into, kind, rest, bracketed)) {
-      return wrong;
+    } else if (auto taken = take_item(into, kind, rest, bracketed); !taken) {
+      return taken;
     }
   }
 }
@@ -315,14 +318,16 @@ bool hides_end(std::string_view rest) {
          rest.find(']') != std::string_view::npos;
 }
 
-Fault Parser::take_item(Setting& into, Kind kind, std::string_view& rest, bool bracketed) {
+Result<void, Failure> Parser::take_item(Setting& into, Kind kind, std::string_view& rest,
+                                        bool bracketed) {
   const std::string by_commas = into.name + ": a list is divided by commas, not by ;: write " +
                                 example(into.name, Kind::words);
   std::string item;
   if (is_quote(rest.front())) {
     auto text = take_quoted(rest);
-    if (!text) return into.name + ": a quote is not closed: write " + example(into.name, kind);
-    if (bracketed && hides_end(rest)) return by_commas;
+    if (!text)
+      return Failure{into.name + ": a quote is not closed: write " + example(into.name, kind)};
+    if (bracketed && hides_end(rest)) return Failure{by_commas};
     const std::string_view next = rest.substr(0, 1);
     if (!next.empty() && !is_blank(next[0]) && next.find_first_of(",]#;") != 0) {
       return check_end(into, kind, rest);
@@ -334,35 +339,35 @@ Fault Parser::take_item(Setting& into, Kind kind, std::string_view& rest, bool b
     item = trim_invisible(rest.substr(0, end));
     const bool apart = is_blank(rest[end - 1]);
     rest.remove_prefix(end);
-    if (bracketed && !apart && hides_end(rest)) return by_commas;
+    if (bracketed && !apart && hides_end(rest)) return Failure{by_commas};
     if (!apart) look_at_semicolon(into, rest);
   }
   if (kind != Kind::words) {
     into.values.push_back(std::move(item));
-    return std::nullopt;
+    return {};
   }
   std::replace_if(item.begin(), item.end(), is_blank, ',');
   for (std::string_view word : split(item, ','))
     if (!word.empty()) into.values.emplace_back(word);
-  return std::nullopt;
+  return {};
 }
 
 // Checks for exactly one value where one is expected, and for true or false in flags.
-Fault Parser::settle(Setting& setting, Kind kind) {
-  if (kind == Kind::words || kind == Kind::texts) return std::nullopt;
+Result<void, Failure> Parser::settle(Setting& setting, Kind kind) {
+  if (kind == Kind::words || kind == Kind::texts) return {};
   if (setting.values.size() != 1) {
-    return setting.name + " takes one value, not " + std::to_string(setting.values.size()) +
-           ": write " + example(setting.name, kind);
+    return Failure{setting.name + " takes one value, not " + std::to_string(setting.values.size()) +
+                   ": write " + example(setting.name, kind)};
   }
   std::string& value = setting.values.front();
   if (kind == Kind::number && value.empty()) {
-    return setting.name + " has no value: write " + example(setting.name, kind);
+    return Failure{setting.name + " has no value: write " + example(setting.name, kind)};
   }
-  if (kind != Kind::flag) return std::nullopt;
+  if (kind != Kind::flag) return {};
   const auto yes = truth(value);
-  if (!yes) return setting.name + " is true or false, not " + shown(value);
+  if (!yes) return Failure{setting.name + " is true or false, not " + shown(value)};
   value = *yes ? "true" : "false";
-  return std::nullopt;
+  return {};
 }
 
 void Parser::look_over(const Setting& setting, Kind kind) {
@@ -401,10 +406,9 @@ void Parser::add(Setting setting, Kind kind) {
 
 }  // namespace
 
-std::variant<Settings, std::string> parse_settings(std::string_view text,
-                                                   const Vocabulary& vocabulary) {
+Result<Settings, Failure> parse_settings(std::string_view text, const Vocabulary& vocabulary) {
   if (text.find('\0') != std::string_view::npos) {
-    return "this is no text, or UTF-16 without its byte-order mark: save it as UTF-8";
+    return Failure{"this is no text, or UTF-16 without its byte-order mark: save it as UTF-8"};
   }
   return Parser(text, vocabulary).run();
 }
@@ -412,10 +416,9 @@ std::variant<Settings, std::string> parse_settings(std::string_view text,
 std::string with_setting(std::string_view text, const std::string& name, std::string_view value) {
   const std::string line = name + " = \"" + std::string(value) + "\"";
   const auto parsed = parse_settings(text, {.kinds = {{name, Kind::text}}, .others_allowed = true});
-  const auto* file = std::get_if<Settings>(&parsed);
   std::string out(text);
-  if (file != nullptr && !file->settings.empty()) {
-    const std::string_view old = lines_of(text).at(file->settings.front().line - 1);
+  if (parsed && !parsed->settings.empty()) {
+    const std::string_view old = lines_of(text).at(parsed->settings.front().line - 1);
     return out.replace(static_cast<std::size_t>(old.data() - text.data()), old.size(), line);
   }
   const std::string_view line_end = text.find("\r\n") == std::string_view::npos ? "\n" : "\r\n";
@@ -423,19 +426,17 @@ std::string with_setting(std::string_view text, const std::string& name, std::st
   return out.append(line).append(line_end);
 }
 
-std::variant<Settings, std::string> read_settings(const std::string& path,
-                                                  const Vocabulary& vocabulary) {
-  auto bytes = read_file(path, kSettingsFileMax);
+Result<Settings, Failure> read_settings(const std::string& path, const Vocabulary& vocabulary) {
+  auto bytes = os::read_file(path, kSettingsFileMax);
   if (!bytes) {
     const std::string why = why_refused(path, bytes.error().sys_errno);
-    return path + " " + to_string(bytes.error()) + (why.empty() ? "" : " (" + why + ")");
+    return Failure{path + " " + to_string(bytes.error()) + (why.empty() ? "" : " (" + why + ")")};
   }
   auto text = decode_text(*bytes);
-  if (!text) return path + " " + to_string(text.error());
+  if (!text) return Failure{path + " " + to_string(text.error())};
   auto read = parse_settings(*text, vocabulary);
-  if (auto* wrong = std::get_if<std::string>(&read)) return path + ", " + *wrong;
-  auto& settings = std::get<Settings>(read);
-  for (std::string& warning : settings.warnings)
+  if (!read) return Failure{path + ", " + read.error().text};
+  for (std::string& warning : read->warnings)
     warning.insert(0, path + ", ");
   return read;
 }

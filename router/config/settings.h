@@ -8,8 +8,9 @@
 #include <map>
 #include <string>
 #include <string_view>
-#include <variant>
 #include <vector>
+
+#include "base/result.h"
 
 namespace weft::config {
 
@@ -42,16 +43,14 @@ struct Settings {
   std::vector<std::string> warnings;  // "line 7: …"
 };
 
-// Parses UTF-8 text. The string is an error with its line.
-std::variant<Settings, std::string> parse_settings(std::string_view text,
-                                                   const Vocabulary& vocabulary);
+// Parses UTF-8 text. An error names its line.
+Result<Settings, Failure> parse_settings(std::string_view text, const Vocabulary& vocabulary);
 
 // Returns UTF-8 text in which the option `name` has this value: on the line that set it, or on a
 // new one at the end. The value must need no escapes.
 std::string with_setting(std::string_view text, const std::string& name, std::string_view value);
 
 // Warnings and the error also name the file.
-std::variant<Settings, std::string> read_settings(const std::string& path,
-                                                  const Vocabulary& vocabulary);
+Result<Settings, Failure> read_settings(const std::string& path, const Vocabulary& vocabulary);
 
 }  // namespace weft::config

@@ -3,41 +3,11 @@
 
 #include <algorithm>
 #include <array>
-#include <cerrno>
 
 #include <boost/locale/encoding_utf.hpp>
-#include <fcntl.h>
-#include <sys/stat.h>
-#include <unistd.h>
 
 namespace weft::config {
 namespace {
-
-constexpr std::size_t kPiece = 16 * 1024;
-
-Error file_error(int number) {
-  return {.code = number == ENOENT ? Errc::not_found : Errc::system,
-          .sys_errno = number,
-          .what = "cannot be read"};
-}
-
-Result<std::string> read_all(int fd, std::size_t size_max) {
-  constexpr Error kTooLarge{.code = Errc::too_large, .what = "is too large"};
-  struct stat status {};
-  if (::fstat(fd, &status) != 0) return file_error(errno);
-  const bool size_known = S_ISREG(status.st_mode);
-  if (size_known && static_cast<std::size_t>(status.st_size) > size_max) return kTooLarge;
-  std::string out;
-  std::array<char, kPiece> piece{};
-  for (;;) {
-    const ssize_t n = ::read(fd, piece.data(), piece.size());
-    if (n < 0 && errno == EINTR) continue;
-    if (n < 0) return file_error(errno);
-    if (n == 0) return out;
-    out.append(piece.data(), static_cast<std::size_t>(n));
-    if (out.size() > size_max) return kTooLarge;  // pipes and devices have no size to check before
-  }
-}
 
 Result<std::string> decode_utf16(std::string_view bytes, bool big_endian) {
   constexpr Error kNotUtf16{.code = Errc::bad_value, .what = "is not the UTF-16 it says it is"};
@@ -57,14 +27,6 @@ Result<std::string> decode_utf16(std::string_view bytes, bool big_endian) {
 }
 
 }  // namespace
-
-Result<std::string> read_file(const std::string& path, std::size_t size_max) {
-  const int fd = ::open(path.c_str(), O_RDONLY | O_CLOEXEC);
-  if (fd < 0) return file_error(errno);
-  auto content = read_all(fd, size_max);
-  ::close(fd);
-  return content;
-}
 
 ByteOrderMark byte_order_mark(std::string_view bytes) {
   if (bytes.starts_with("\xEF\xBB\xBF")) return ByteOrderMark::utf8;

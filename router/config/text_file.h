@@ -1,19 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
-// Reads text files as editors save them: with a size limit, and in the encoding of the byte-order
-// mark.
+// Decodes text files as editors save them: in the encoding of the byte-order mark.
 #pragma once
 
-#include <cstddef>
 #include <string>
 #include <string_view>
 
 #include "base/result.h"
 
 namespace weft::config {
-
-// Reads a file, pipe or device. too_large: it has more than `size_max` bytes; no more are read.
-// not_found, system: the kernel's error, with its errno.
-Result<std::string> read_file(const std::string& path, std::size_t size_max);
 
 enum class ByteOrderMark { none, utf8, utf16_le, utf16_be };
 

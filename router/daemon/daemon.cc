@@ -306,9 +306,7 @@ std::optional<Failure> Daemon::start_packets() {
     std::string capture_end(linux_net::kCaptureEnd);
     auto opened = packets_->open_capture(capture_end, options_.capture_buffer_mb);
     if (opened) return std::nullopt;
-    return Failure{.error = opened.error(),
-                   .subject = capture_end,
-                   .hint = "weaver needs CAP_NET_RAW: run it as root"};
+    return Failure::of(opened.error(), capture_end, "weaver needs CAP_NET_RAW: run it as root");
   }
   tell_lacks(edges_);
   const auto workers = edges_.sockets.size();
@@ -343,9 +341,8 @@ std::optional<Failure> Daemon::open_mesh() {
   const Endpoint at = listening_;
   mesh_ = std::make_unique<MeshDriver>(loop_, *engine_, at);
   if (auto opened = mesh_->listen(); !opened) {
-    return Failure{.error = opened.error(),
-                   .subject = "TCP " + at.text(),
-                   .hint = why_not_bound(opened.error(), "ss -tlpn")};
+    return Failure::of(opened.error(), "TCP " + at.text(),
+                       why_not_bound(opened.error(), "ss -tlpn"));
   }
   log(LogLevel::info, "main", "listening on TCP and UDP " + at.text());
   if (is_missing(at))
@@ -358,8 +355,7 @@ std::optional<Failure> Daemon::open_api() {
   if (auto failure = listen_http(options_.http_addr, "--http-addr", api_.control_handler())) {
     if (options_.http_addr_given) return failure;
     log(LogLevel::warning, "main",
-        failure->text() +
-            "; serving without an API, so neither 'weave' nor the CNI plugin reaches " +
+        failure->text + "; serving without an API, so neither 'weave' nor the CNI plugin reaches " +
             "this daemon: give it another --http-addr");
   }
   if (auto failure = listen_http(options_.status_addr, "--status-addr", api_.status_handler())) {
@@ -373,16 +369,14 @@ std::optional<Failure> Daemon::listen_http(const std::string& at, std::string_vi
   if (at.empty()) return std::nullopt;
   auto address = io::HttpAddress::parse(at.starts_with(':') && families().ipv6 ? "[::]" + at : at);
   if (!address) {
-    return Failure{.error = address.error(),
-                   .subject = std::string(flag) + " " + at,
-                   .hint = "write 127.0.0.1:6784 or the path of a unix socket"};
+    return Failure::of(address.error(), std::string(flag) + " " + at,
+                       "write 127.0.0.1:6784 or the path of a unix socket");
   }
   auto server = io::HttpServer::listen(loop_, *address, std::move(handler));
   if (!server) {
     const std::string why = config::why_refused(at, server.error().sys_errno);
-    return Failure{.error = server.error(),
-                   .subject = std::string(flag) + " " + at,
-                   .hint = why.empty() ? "is another weaver or Weave running there?" : why};
+    return Failure::of(server.error(), std::string(flag) + " " + at,
+                       why.empty() ? "is another weaver or Weave running there?" : why);
   }
   servers_.push_back(std::move(*server));
   log(LogLevel::info, "main", "HTTP for " + std::string(flag.substr(2)) + " on " + at);

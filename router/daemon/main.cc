@@ -38,7 +38,7 @@ Environment environment() {
 }
 
 int fail(const Failure& failure) {
-  log(LogLevel::error, "main", failure.text());
+  log(LogLevel::error, "main", failure.text);
   return 1;
 }
 
@@ -72,7 +72,7 @@ std::optional<MacAddr> weave_bridge(const Options& options, const Store& store,
 std::variant<OpenState, Failure> open_state(const Options& options, const std::string& path) {
   OpenState out;
   const auto faulty_disk = [&](const Error& error) {
-    return Failure{.error = error, .subject = path, .hint = "check the disk"};
+    return Failure::of(error, path, "check the disk");
   };
   const WeaveTurn weave = WeaveTurn::look(options.db_prefix);
   auto opened = Store::open(path);
@@ -93,7 +93,7 @@ std::variant<OpenState, Failure> open_state(const Options& options, const std::s
   if (!known) candidates.weave_bridge = weave_bridge(options, *out.store, out.notices);
   crypto::SodiumRng rng;
   auto identity = choose_identity(candidates, rng);
-  if (!identity) return Failure{.error = identity.error(), .subject = "peer name", .hint = ""};
+  if (!identity) return Failure::of(identity.error(), "peer name");
   out.identity = *identity;
   auto kept = out.store->adopt_name(identity->name);
   if (kept) kept = end_migration(options.db_prefix);

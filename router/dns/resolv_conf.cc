@@ -2,9 +2,10 @@
 #include "router/dns/resolv_conf.h"
 
 #include <cerrno>
-#include <fstream>
 
 #include <sys/stat.h>
+
+#include "base/os/file.h"
 
 namespace weft::dns {
 namespace {
@@ -37,13 +38,10 @@ const std::vector<io::StreamAddress>& ResolvConf::servers(TimePoint now) {
     trouble_ = 0;
     return servers_;
   }
-  std::ifstream in(path_, std::ios::binary);
-  std::string text(kFileMax, '\0');
-  errno = 0;
-  in.read(text.data(), static_cast<std::streamsize>(text.size()));
-  trouble_ = in.bad() || !in.is_open() ? errno : 0;
-  if (trouble_ != 0) return servers_;
-  text.resize(static_cast<std::size_t>(in.gcount()));
+  const auto read = os::read_file(path_, kFileMax);
+  trouble_ = read ? 0 : read.error().code == Errc::too_large ? EFBIG : read.error().sys_errno;
+  if (!read) return servers_;
+  const std::string& text = *read;
   servers_ = parse_resolv_conf(text);
   search_ = search_rules_in(text);
   // In UTF-16 no keyword is recognized.

@@ -229,7 +229,7 @@ void HttpCaller::State::fail(CallId id, const Error& why) {
   const std::string detail = a->link ? a->link->detail() : std::string();
   if (a->link) a->link->close();
   if (a->handlers.on_failure) {
-    a->handlers.on_failure({.error = why, .subject = host_header(options.server), .hint = detail});
+    a->handlers.on_failure(Failure::of(why, host_header(options.server), detail));
   }
 }
 

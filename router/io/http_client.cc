@@ -28,9 +28,9 @@ Error timed_out() {
 
 // Blocks, since there is no other way to wait for a full unix backlog; SO_SNDTIMEO bounds
 // connect().
-Result<OwnedFd> connect_to(const HttpAddress& server, const std::optional<Duration>& timeout) {
+Result<UniqueFd> connect_to(const HttpAddress& server, const std::optional<Duration>& timeout) {
   const SocketAddress address = to_socket_address(server);
-  OwnedFd fd(::socket(address.family(), SOCK_STREAM | SOCK_CLOEXEC, 0));
+  UniqueFd fd(::socket(address.family(), SOCK_STREAM | SOCK_CLOEXEC, 0));
   if (fd.value() < 0) return socket_error(errno, "cannot open a socket");
   if (timeout) {
     const auto us = std::max<std::int64_t>(
@@ -53,7 +53,7 @@ Error connection_error(const ErrorCode& failed) {
 // One request and its response over a connected socket.
 class BlockingExchange {
  public:
-  BlockingExchange(OwnedFd fd, std::string request, const HttpCall& call)
+  BlockingExchange(UniqueFd fd, std::string request, const HttpCall& call)
       : stream_(io_),
         request_(std::move(request)),
         reader_({.body_max = call.body_max}, call.method == "HEAD") {

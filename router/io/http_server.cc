@@ -17,7 +17,7 @@ constexpr std::chrono::milliseconds kYouth{50};
 
 }  // namespace
 
-void HttpSessions::add(OwnedFd connection, bool local) {
+void HttpSessions::add(UniqueFd connection, bool local) {
   ++counters.accepted;
   // Detects a client that has vanished silently while its request waits for a reply.
   set_option(connection.value(), SOL_SOCKET, SO_KEEPALIVE, 1);
@@ -112,7 +112,7 @@ Result<std::unique_ptr<HttpServer>> HttpServer::listen(EventLoop& loop, const Ht
     const auto server = weak.lock();
     return server && server->has_room();
   };
-  const auto on_accept = [weak, is_unix](OwnedFd connection) {
+  const auto on_accept = [weak, is_unix](UniqueFd connection) {
     const bool local = is_unix || remote_endpoint(connection.value()).ip.loopback();
     if (const auto server = weak.lock()) server->add(std::move(connection), local);
   };

@@ -66,7 +66,7 @@ void prepare(int fd) {
 // open → (close) flushing → (all written) waiting for the peer's end → gone
 //      → (abort, error, end of grace) gone
 struct TcpStream::State : std::enable_shared_from_this<State> {
-  State(LoopContext& context, OwnedFd fd)
+  State(LoopContext& context, UniqueFd fd)
       : loop(context),
         socket(context.io),
         grace(context.io),
@@ -237,7 +237,7 @@ Result<std::unique_ptr<TcpListener>> TcpListener::open(EventLoop& loop, Endpoint
                                                        OnAccept on_accept, TcpProfile profile,
                                                        SocketStore* store) {
   const int kept = store != nullptr ? store->duplicate(SOCK_STREAM, at) : -1;
-  auto fd = kept >= 0 ? Result<OwnedFd>(OwnedFd(kept)) : listen_tcp(at);
+  auto fd = kept >= 0 ? Result<UniqueFd>(UniqueFd(kept)) : listen_tcp(at);
   if (!fd) return fd.error();
   if (store != nullptr) store->keep(SOCK_STREAM, at, fd->value());
   apply(profile, fd->value());
@@ -248,7 +248,7 @@ Result<std::unique_ptr<TcpListener>> TcpListener::open(EventLoop& loop, Endpoint
       context, std::move(*fd),
       Acceptor::Handlers{.ready = [] { return true; },
                          .on_accept =
-                             [&context, on_accept = std::move(on_accept)](OwnedFd connection) {
+                             [&context, on_accept = std::move(on_accept)](UniqueFd connection) {
                                on_accept(
                                    std::make_unique<TcpStream>(std::make_shared<TcpStream::State>(
                                        context, std::move(connection))));
@@ -261,7 +261,7 @@ namespace {
 
 // One connection attempt.
 struct Dialling : std::enable_shared_from_this<Dialling> {
-  Dialling(LoopContext& context, OwnedFd fd) : socket(context.io), deadline(context.io) {
+  Dialling(LoopContext& context, UniqueFd fd) : socket(context.io), deadline(context.io) {
     socket.assign(tcp::v4(), fd.release());
   }
 
@@ -322,7 +322,7 @@ void TcpConnector::State::finish(const std::shared_ptr<Dialling>& dialling, cons
     done(socket_error(sys_errno, "cannot connect"));
     return;
   }
-  OwnedFd fd(dialling->socket.release());
+  UniqueFd fd(dialling->socket.release());
   done(std::make_unique<TcpStream>(
       std::make_shared<TcpStream::State>(loop.context(), std::move(fd))));
 }

@@ -46,7 +46,7 @@ void set_dont_fragment(int fd, Family family, bool on) {
 }
 
 // The kernel tells the route's MTU and source for connected sockets only.
-std::optional<OwnedFd> connected_socket(const IpAddr& from, const Endpoint& to) {
+std::optional<UniqueFd> connected_socket(const IpAddr& from, const Endpoint& to) {
   const IpSocketAddress address = IpSocketAddress::of(to);
   auto fd = open_socket(SOCK_DGRAM, address.any.sa_family);
   if (!fd) return std::nullopt;
@@ -163,7 +163,7 @@ void enlarge_buffers(int fd) {
 }  // namespace
 
 struct UdpSocket::State : std::enable_shared_from_this<State> {
-  State(LoopContext& loop, OwnedFd fd)
+  State(LoopContext& loop, UniqueFd fd)
       : descriptor(loop.io, fd.value()), endpoint(local_endpoint(fd.release())) {}
 
   int fd() { return descriptor.native_handle(); }
@@ -257,7 +257,7 @@ UdpSocket::~UdpSocket() {
 Result<std::unique_ptr<UdpSocket>> UdpSocket::open(EventLoop& loop, Endpoint at,
                                                    SocketStore* store) {
   if (const int kept = store != nullptr ? store->duplicate(SOCK_DGRAM, at) : -1; kept >= 0) {
-    return std::make_unique<UdpSocket>(std::make_shared<State>(loop.context(), OwnedFd(kept)));
+    return std::make_unique<UdpSocket>(std::make_shared<State>(loop.context(), UniqueFd(kept)));
   }
   auto fd = open_socket_for(SOCK_DGRAM, at.ip);
   if (!fd) return fd.error();

@@ -12,7 +12,7 @@
 namespace weft::io {
 
 struct UdpQuestion::State : std::enable_shared_from_this<State> {
-  State(LoopContext& context, OwnedFd fd, OnAnswer callback)
+  State(LoopContext& context, UniqueFd fd, OnAnswer callback)
       : loop(context), socket(context.io, fd.release()), on_answer(std::move(callback)) {}
 
   void wait() {

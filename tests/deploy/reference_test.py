@@ -3,6 +3,7 @@
 """The reference pages and the sources say the same of variables, endpoints, error codes and rights,
 both ways; and nothing that Weave had goes without a word. (Flags of
 weaver and weave-kube, and metrics, are asked of the programs by tests/netns/reference_test.py.)"""
+import glob
 import json
 import os
 import re
@@ -54,7 +55,7 @@ def named(path, *patterns):
 
 
 def read_by_weave():
-    return {name for file in os.listdir(f"{ROOT}/router/cli") if file.endswith(".cc")
+    return {name for file in glob.glob("**/*.cc", root_dir=f"{ROOT}/router/cli", recursive=True)
             for name in named(f"router/cli/{file}", rf'variable(?:_or)?\("({NAME})"')}
 
 
@@ -125,7 +126,7 @@ class Endpoints(unittest.TestCase):
     def setUp(self):
         served = set()
         for name in ("api.cc", "api_docker.cc", "api_ipam.cc", "api_names.cc", "api_status.cc",
-                     "../map/map_routes.cc"):
+                     "map_routes.cc"):
             text = read(f"router/daemon/api/{name}")
             table = re.search(r"constexpr std::array k\w+Routes\{(.*?)^\};", text,
                               re.MULTILINE | re.DOTALL)[1]

@@ -49,7 +49,7 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
     auto parsed = parse_config(text, env);
     if (parsed && !parsed->fault) check_conf(parsed->conf, env);
     if (parsed && parsed->fault) ensure(!parsed->fault->msg.empty(), "a fault without words");
-    if (!parsed) ensure(!print(to_json(parsed.fault(), kNewestVersion)).empty(), "no fault");
+    if (!parsed) ensure(!print(to_json(parsed.error(), kNewestVersion)).empty(), "no fault");
   }
   ensure(version_reply(text).contains("supportedVersions"), "VERSION without versions");
   return 0;

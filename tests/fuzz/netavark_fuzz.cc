@@ -44,7 +44,7 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   if (!network) return 0;
   const auto conf = parse_new_network(*network);
   if (!conf) {
-    ensure(!conf.fault().msg.empty(), "a fault without words");
+    ensure(!conf.error().msg.empty(), "a fault without words");
     return 0;
   }
   check_conf(*conf);

@@ -180,7 +180,7 @@ class ConfReader {
     if (result) {
       conf_.prev_result = *result;
     } else if (!fault_) {
-      fault_ = result.fault();
+      fault_ = result.error();
     }
   }
 
@@ -216,7 +216,7 @@ std::string supported_list() {
   return "[" + join(names, " ") + "]";
 }
 
-Outcome<SpecVersion> read_version(const Json& json) {
+Result<SpecVersion, Fault> read_version(const Json& json) {
   auto at = json.find("cniVersion");
   if (at == json.end() || at->is_null()) return kUnstatedVersion;
   if (!at->is_string()) {
@@ -229,7 +229,7 @@ Outcome<SpecVersion> read_version(const Json& json) {
                "config is \"" + wanted + "\", plugin supports " + supported_list()};
 }
 
-Outcome<> knows_verb(SpecVersion version, Verb verb) {
+Result<void, Fault> knows_verb(SpecVersion version, Verb verb) {
   const bool known = verb == Verb::check                        ? knows_check(version)
                      : verb == Verb::gc || verb == Verb::status ? knows_gc_and_status(version)
                                                                 : true;
@@ -242,12 +242,12 @@ Outcome<> knows_verb(SpecVersion version, Verb verb) {
 
 }  // namespace
 
-Outcome<ParsedConf> parse_config(std::string_view text, const Environment& env) {
+Result<ParsedConf, Fault> parse_config(std::string_view text, const Environment& env) {
   auto json = parse_object(text, "network configuration");
-  if (!json) return json.fault();
+  if (!json) return json.error();
   auto version = read_version(*json);
-  if (!version) return version.fault();
-  if (auto ok = knows_verb(*version, env.verb); !ok) return ok.fault();
+  if (!version) return version.error();
+  if (auto ok = knows_verb(*version, env.verb); !ok) return ok.error();
   ParsedConf out;
   out.conf.version = *version;
   ConfReader(*json, env, out).read();

@@ -80,7 +80,7 @@ struct ParsedConf {
 
 // Returns faults of code undecodable and incompatible_version, and keeps those of bad_config in
 // ParsedConf::fault. `env` has the requests in CNI_ARGS.
-Outcome<ParsedConf> parse_config(std::string_view text, const Environment& env);
+Result<ParsedConf, Fault> parse_config(std::string_view text, const Environment& env);
 
 // An address that an interface can have.
 std::optional<MacAddr> parse_unicast_mac(std::string_view text);

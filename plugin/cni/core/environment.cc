@@ -33,7 +33,7 @@ Fault bad(std::string msg, std::string details) {
 }
 
 // "IgnoreUnknown=1;IP=10.32.0.9;MAC=…;K8S_POD_NAMESPACE=default;K8S_POD_NAME=web-0;…"
-Outcome<> read_args(std::string_view args, Environment& into) {
+Result<void, Fault> read_args(std::string_view args, Environment& into) {
   if (args.empty()) return {};
   const std::array<std::pair<std::string_view, std::string*>, 6> known{
       std::pair{std::string_view("IP"), &into.arg_ip},
@@ -55,7 +55,7 @@ Outcome<> read_args(std::string_view args, Environment& into) {
   return {};
 }
 
-Outcome<> check(const VerbRow& row, const Environment& env) {
+Result<void, Fault> check(const VerbRow& row, const Environment& env) {
   std::vector<std::string> missing;
   if (row.needs_container && env.container_id.empty()) missing.emplace_back("CNI_CONTAINERID");
   if (row.needs_netns && env.netns.empty()) missing.emplace_back("CNI_NETNS");
@@ -108,7 +108,7 @@ Role role_of(std::string_view program) {
   return program.ends_with("weave-ipam") ? Role::ipam : Role::network;
 }
 
-Outcome<Environment> read_environment(const Lookup& variable) {
+Result<Environment, Fault> read_environment(const Lookup& variable) {
   auto value = [&](std::string_view name) {
     return variable(name).value_or("");
   };
@@ -127,9 +127,9 @@ Outcome<Environment> read_environment(const Lookup& variable) {
   for (std::string_view folder : split(path, ':')) {
     if (!folder.empty()) env.path.emplace_back(folder);
   }
-  if (auto ok = check(*row, env); !ok) return ok.fault();
+  if (auto ok = check(*row, env); !ok) return ok.error();
   if (row->needs_container) {
-    if (auto ok = read_args(value("CNI_ARGS"), env); !ok) return ok.fault();
+    if (auto ok = read_args(value("CNI_ARGS"), env); !ok) return ok.error();
   }
   return env;
 }

@@ -51,6 +51,6 @@ bool valid_interface_name(std::string_view name);
 
 using Lookup = std::function<std::optional<std::string>(std::string_view name)>;
 
-Outcome<Environment> read_environment(const Lookup& variable);
+Result<Environment, Fault> read_environment(const Lookup& variable);
 
 }  // namespace weft::cni

@@ -3,7 +3,7 @@
 
 #include <vector>
 
-#include "base/json/json.h"
+#include "base/json/parse.h"
 
 namespace weft::cni {
 
@@ -29,7 +29,7 @@ std::size_t depth_of(std::string_view text) {
 
 }  // namespace
 
-Outcome<Json> parse_object(std::string_view text, const std::string& what) {
+Result<Json, Fault> parse_object(std::string_view text, const std::string& what) {
   auto undecodable = [&](const std::string& why) {
     return Fault{FaultCode::undecodable, what + " " + why, ""};
   };
@@ -39,7 +39,7 @@ Outcome<Json> parse_object(std::string_view text, const std::string& what) {
   if (depth_of(text) > kJsonDepthMax) {
     return undecodable("is nested deeper than " + std::to_string(kJsonDepthMax) + " levels");
   }
-  Json value = Json::parse(text, nullptr, false);
+  Json value = parse_json<Json>(text);
   if (value.is_discarded()) return undecodable("is not valid JSON");
   if (!value.is_object()) return undecodable("is not a JSON object");
   return value;

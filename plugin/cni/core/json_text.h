@@ -19,7 +19,7 @@ inline constexpr std::size_t kJsonTextMax = 1024 * 1024;
 inline constexpr std::size_t kJsonDepthMax = 32;
 
 // Returns an object, or a fault of code `undecodable` that begins with `what`.
-Outcome<Json> parse_object(std::string_view text, const std::string& what);
+Result<Json, Fault> parse_object(std::string_view text, const std::string& what);
 
 // Reads fields of one object. A field of a wrong type counts as absent, and the first one is
 // remembered as a fault, so that a reader of many fields checks once.

@@ -229,7 +229,7 @@ Json mapping_json(const PublishedPort& port) {
 
 }  // namespace
 
-Outcome<NetConf> parse_new_network(const Json& network) {
+Result<NetConf, Fault> parse_new_network(const Json& network) {
   std::optional<Fault> fault;
   NetConf conf = read_network(network, "", fault);
   if (fault) return *fault;
@@ -254,9 +254,9 @@ Json kept_network(Json network, Cidr subnet, std::optional<Ipv4Addr> gateway) {
   return network;
 }
 
-Outcome<NetavarkCall> parse_netavark_call(std::string_view text, const std::string& netns) {
+Result<NetavarkCall, Fault> parse_netavark_call(std::string_view text, const std::string& netns) {
   auto json = parse_object(text, "the input");
-  if (!json) return json.fault();
+  if (!json) return json.error();
   NetavarkCall call;
   Fields top(*json, "", call.fault);
   const Json* network = top.object("network");

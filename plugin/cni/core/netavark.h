@@ -34,13 +34,13 @@ struct NetavarkCall {
 };
 
 // The input of `create`: a network that podman is about to keep. Refuses what weaver cannot do.
-Outcome<NetConf> parse_new_network(const Json& network);
+Result<NetConf, Fault> parse_new_network(const Json& network);
 // The answer: the network with its addresses left to weaver. Podman would name the first address as
 // gateway if there were none.
 Json kept_network(Json network, Cidr subnet, std::optional<Ipv4Addr> gateway);
 
 // The input of `setup` and `teardown`. A fault: it does not say which container or interface.
-Outcome<NetavarkCall> parse_netavark_call(std::string_view text, const std::string& netns);
+Result<NetavarkCall, Fault> parse_netavark_call(std::string_view text, const std::string& netns);
 
 // The answer to `setup`. It names no DNS server beside weaver: musl asks all at once, and another's
 // NXDOMAIN for a mesh name could come first.

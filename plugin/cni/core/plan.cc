@@ -38,8 +38,8 @@ std::optional<Cidr> number_of(const WantedIp& ip, Cidr subnet, const AddressMapp
 
 }  // namespace
 
-Outcome<std::vector<Cidr>> wanted_numbers(const std::vector<WantedIp>& wanted, Cidr subnet,
-                                          const AddressMapping& mapping) {
+Result<std::vector<Cidr>, Fault> wanted_numbers(const std::vector<WantedIp>& wanted, Cidr subnet,
+                                                const AddressMapping& mapping) {
   const auto refuse = [](const std::string& why) {
     return Fault{FaultCode::bad_config, "the wanted address " + why, ""};
   };
@@ -73,7 +73,7 @@ IpamOutcome built_in_outcome(const NetConf& conf, const std::vector<Cidr>& numbe
   return out;
 }
 
-Outcome<IpamOutcome> delegated_outcome(const CniResult& result, const std::string& plugin) {
+Result<IpamOutcome, Fault> delegated_outcome(const CniResult& result, const std::string& plugin) {
   IpamOutcome out{.addresses = {}, .gateways = {}, .routes = {}, .dns = result.dns};
   for (const ResultIp& ip : result.ips) {
     auto cidr = IpNet::parse(ip.address);

@@ -20,15 +20,15 @@ struct IpamOutcome {
 };
 
 // The numbers that `wanted` asks for. One without a length belongs to `subnet`.
-Outcome<std::vector<Cidr>> wanted_numbers(const std::vector<WantedIp>& wanted, Cidr subnet,
-                                          const AddressMapping& mapping);
+Result<std::vector<Cidr>, Fault> wanted_numbers(const std::vector<WantedIp>& wanted, Cidr subnet,
+                                                const AddressMapping& mapping);
 
 // The result of the built-in allocation, with the ipam section's gateway and routes.
 IpamOutcome built_in_outcome(const NetConf& conf, const std::vector<Cidr>& numbers,
                              const AddressMapping& mapping);
 
 // Checks a delegate's result. Refuses one without an address.
-Outcome<IpamOutcome> delegated_outcome(const CniResult& result, const std::string& plugin);
+Result<IpamOutcome, Fault> delegated_outcome(const CniResult& result, const std::string& plugin);
 
 // The name of our interface in the container: CNI_IFNAME, unless a plugin before us made that.
 std::string interface_name(const NetConf& conf, const Environment& env);

@@ -177,7 +177,7 @@ Dns read_dns(const Json& object, const std::string& where, std::optional<Fault>&
           .options = fields.texts("options")};
 }
 
-Outcome<CniResult> parse_result(const Json& object, const std::string& where) {
+Result<CniResult, Fault> parse_result(const Json& object, const std::string& where) {
   std::optional<Fault> fault;
   CniResult result;
   Fields top(object, where, fault);

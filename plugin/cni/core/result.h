@@ -63,7 +63,7 @@ Json to_json(const CniResult& result, SpecVersion version);
 Json to_json(const Fault& fault, SpecVersion version);
 
 // Accepts either shape, whatever version the object names. `where` prefixes messages.
-Outcome<CniResult> parse_result(const Json& object, const std::string& where);
+Result<CniResult, Fault> parse_result(const Json& object, const std::string& where);
 // Reads the {nameservers, domain, search, options} of configurations and results.
 Dns read_dns(const Json& object, const std::string& where, std::optional<Fault>& fault);
 

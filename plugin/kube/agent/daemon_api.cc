@@ -2,6 +2,7 @@
 #include "plugin/kube/agent/daemon_api.h"
 
 #include "base/ident.h"
+#include "base/json/parse.h"
 #include "base/text.h"
 #include "plugin/kube/core/http.h"
 #include "plugin/kube/core/mesh_report.h"
@@ -143,7 +144,7 @@ void DaemonApi::identity(std::function<void(std::string)> done) {
   call.target = "/trust";
   call.timeout = kCallTimeout;
   ask(std::move(call), [done = std::move(done)](const Result<HttpResponse>& answer) {
-    const Json told = good(answer) ? Json::parse(answer->body, nullptr, false) : Json();
+    const Json told = good(answer) ? parse_json<Json>(answer->body) : Json();
     done(text_of(told, "identity"));
   });
 }

@@ -189,7 +189,7 @@ std::variant<AgentOptions, UninstallOptions, EarlyExit> parse_options(
   out.pod_uid = take(left, "POD_UID");
   out.name_space = name_space_of(raw, take(left, "POD_NAMESPACE"));
   auto launch = read_launch_environment(left, raw.rest);
-  if (const auto* failure = std::get_if<Failure>(&launch)) return fault(failure->text());
+  if (const auto* failure = std::get_if<Failure>(&launch)) return fault(failure->text);
   out.launch = std::move(std::get<LaunchSettings>(launch));
   set_places(out, raw, own_folder);
   if (raw.uninstall) return uninstall_options(out, raw, own_folder);

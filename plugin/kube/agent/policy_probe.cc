@@ -47,7 +47,7 @@ void PolicyProbe::look() {
                  .on_end = nullptr,
                  .on_failure =
                      [this](const Failure& failure) {
-                       on_answer("weave-npc does not answer: " + failure.text());
+                       on_answer("weave-npc does not answer: " + failure.text);
                      }});
 }
 

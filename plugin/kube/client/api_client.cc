@@ -115,7 +115,7 @@ void ApiClient::fail(RequestId id, const Failure& failure, bool streaming) {
   if (streaming && failure.error.sys_errno == ETIMEDOUT) {
     return answers_.on_stream_end(id, StreamEnd::silent);
   }
-  std::string why = failure.text();
+  std::string why = failure.text;
   // An answer that is too long is still an answer; lists ask for smaller pages.
   if (why != trouble_ && failure.error.code != Errc::too_large) {
     trouble_ = std::move(why);

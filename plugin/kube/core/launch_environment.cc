@@ -126,9 +126,8 @@ class LaunchReader {
   void refuse(std::string_view name, const std::string& value, std::string_view what,
               const std::string& hint) {
     if (failure_) return;
-    failure_ = Failure{.error = {.code = Errc::bad_value, .what = what},
-                       .subject = std::string(name) + "='" + value + "'",
-                       .hint = hint};
+    failure_ = Failure::of({.code = Errc::bad_value, .what = what},
+                           std::string(name) + "='" + value + "'", hint);
   }
 
   void read_number(std::string_view name, std::string_view flag, std::string_view otherwise) {

@@ -6,6 +6,8 @@
 #include <string>
 #include <utility>
 
+#include "base/json/parse.h"
+
 namespace weft::kube {
 
 namespace {
@@ -98,7 +100,7 @@ Result<Json> parse_lean(std::string_view text, std::size_t size_max, const Leave
   if (text.size() > size_max) return Error{Errc::too_large, 0, "the JSON text is too long"};
   const auto kept = Cutter(text, out).cut();
   if (!kept) return kept.error();
-  Json json = Json::parse(*kept, nullptr, false);
+  Json json = parse_json<Json>(*kept);
   if (json.is_discarded()) return Error{Errc::bad_value, 0, "this is no valid JSON"};
   if (!json.is_object()) return Error{Errc::bad_value, 0, "this is no JSON object"};
   // Construct in place: a JSON value converts to anything, so the conversion would be ambiguous.

@@ -7,7 +7,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "base/json/json.h"
+#include "base/json/parse.h"
 #include "plugin/kube/files/files.h"
 
 namespace weft::kube {
@@ -42,7 +42,7 @@ std::string cni_config_text(const CniConfigOptions& options, bool offer_1_1) {
   const Json portmap = {
       {"type", "portmap"}, {"capabilities", {{"portMappings", true}}}, {"snat", true}};
   Json plugins = Json::array({net, portmap});
-  const Json chain = Json::parse(options.chain, nullptr, /*allow_exceptions=*/false);
+  const Json chain = parse_json<Json>(options.chain);
   if (chain.is_array()) plugins.insert(plugins.end(), chain.begin(), chain.end());
   Json list = {{"cniVersion", kVersion}, {"name", "weave"}, {"plugins", plugins}};
   if (offer_1_1) list["cniVersions"] = Json::array({kVersion, "1.1.0"});

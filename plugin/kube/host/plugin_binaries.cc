@@ -8,7 +8,7 @@
 #include <sys/stat.h>
 #include <sys/statvfs.h>
 
-#include "base/json/json.h"
+#include "base/json/parse.h"
 #include "base/text.h"
 #include "plugin/kube/files/files.h"
 #include "router/host/process/child.h"
@@ -61,7 +61,7 @@ Result<process::ChildEnd> ask_version(const std::string& program) {
 bool chain_supports(const std::string& version, const std::string& folder,
                     const std::string& chain) {
   using nlohmann::json;
-  json plugins = json::parse(chain, nullptr, /*allow_exceptions=*/false);
+  json plugins = parse_json(chain);
   if (!plugins.is_array()) plugins = json::array();
   plugins.push_back({{"type", "portmap"}});
   return std::all_of(plugins.begin(), plugins.end(), [&](const json& plugin) {
@@ -69,7 +69,7 @@ bool chain_supports(const std::string& version, const std::string& folder,
     const auto type = plugin["type"].get<std::string>();
     if (type.find('/') != std::string::npos) return false;
     const auto end = ask_version(folder + "/" + type);
-    const json said = json::parse(end ? end->out : "", nullptr, /*allow_exceptions=*/false);
+    const json said = parse_json(end ? end->out : "");
     if (!said.contains("supportedVersions")) return false;
     const json& versions = said["supportedVersions"];
     return std::find(versions.begin(), versions.end(), json(version)) != versions.end();

@@ -4,14 +4,14 @@
 #include <fcntl.h>
 #include <sys/file.h>
 
+#include "base/os/unique_fd.h"
 #include "router/host/linux/policy_tables.h"
-#include "router/host/linux/unique_fd.h"
 
 namespace weft::kube {
 
 Result<bool> remove_stale_policies(const std::string& folder) {
   // weave-npc makes the file before its first rule.
-  const linux_net::UniqueFd lock(::open((folder + "/npc.lock").c_str(), O_RDWR | O_CLOEXEC));
+  const UniqueFd lock(::open((folder + "/npc.lock").c_str(), O_RDWR | O_CLOEXEC));
   if (!lock.valid() || ::flock(lock.value(), LOCK_EX | LOCK_NB) != 0) return false;
   auto nft = linux_net::Nft::open();
   if (!nft) return nft.error();

@@ -10,8 +10,8 @@
 #include <sys/file.h>
 #include <unistd.h>
 
+#include "base/os/unique_fd.h"
 #include "plugin/npc/agent/pages.h"
-#include "router/host/linux/unique_fd.h"
 #include "router/io/hang_up.h"
 
 namespace {
@@ -50,9 +50,9 @@ void wait_for_lock(int lock, const kube::Log& log) {
 }
 
 // The lock is held until this process ends, however it does.
-linux_net::UniqueFd take_lock(const npc::Options& options, const kube::Log& log) {
+UniqueFd take_lock(const npc::Options& options, const kube::Log& log) {
   const std::string path = options.folder + "/npc.lock";
-  linux_net::UniqueFd lock(::open(path.c_str(), O_RDWR | O_CREAT | O_CLOEXEC, 0600));
+  UniqueFd lock(::open(path.c_str(), O_RDWR | O_CREAT | O_CLOEXEC, 0600));
   if (!lock.valid()) return lock;
   wait_for_lock(lock.value(), log);
   const std::string& pod = options.pod_name;

@@ -101,8 +101,8 @@ void verify_dns(const Context& context, const std::string& bridge) {
     context.err << "weave: DNS through the bridge " << bridge << " was not tested: " << why << "\n";
   };
   const auto acquired = Acquired::acquire(api, "weave:dns-probe", {});
-  if (const auto* complaint = std::get_if<Complaint>(&acquired)) return untested(complaint->text);
-  const auto& borrowed = std::get<Acquired>(acquired);
+  if (!acquired) return untested(acquired.error().text);
+  const auto& borrowed = *acquired;
   const Cidr address = borrowed.numbers().front();
   const auto answered =
       probe_dns({.bridge = bridge, .address = address, .gateway = *at, .server = *at});

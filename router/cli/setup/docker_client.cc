@@ -10,6 +10,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "base/json/parse.h"
 #include "base/text.h"
 #include "router/config/file_access.h"
 #include "router/io/http_client.h"
@@ -48,8 +49,9 @@ int write_whole(int fd, const std::string& text) {
 
 }  // namespace
 
-Answer<nlohmann::json> DockerClient::ask(const std::string& method, const std::string& target,
-                                         const std::string& body) const {
+Result<nlohmann::json, Failure> DockerClient::ask(const std::string& method,
+                                                  const std::string& target,
+                                                  const std::string& body) const {
   HttpCall call{.method = method,
                 .target = target,
                 .headers = {{"Content-Type", "application/json"}},
@@ -58,11 +60,11 @@ Answer<nlohmann::json> DockerClient::ask(const std::string& method, const std::s
                 .body_max = kDockerAnswerMax};
   const auto reply = io::fetch(io::HttpAddress{io::UnixPath{socket_}}, call);
   if (!reply) {
-    return Complaint{"Docker does not answer at " + socket_ + ": " + to_string(reply.error())};
+    return Failure{"Docker does not answer at " + socket_ + ": " + to_string(reply.error())};
   }
-  auto answer = nlohmann::json::parse(reply->body, nullptr, false);
+  auto answer = parse_json(reply->body);
   if (reply->status >= kDockerRefuses) {
-    return Complaint{"Docker says: " + message_in(*reply, answer), reply->status};
+    return Failure{"Docker says: " + message_in(*reply, answer), reply->status};
   }
   return answer;
 }

@@ -15,9 +15,9 @@ class DockerClient {
  public:
   explicit DockerClient(std::string socket) : socket_(std::move(socket)) {}
 
-  // A Complaint has Docker's own words and status.
-  Answer<nlohmann::json> ask(const std::string& method, const std::string& target,
-                             const std::string& body = "") const;
+  // A Failure has Docker's own words and status.
+  Result<nlohmann::json, Failure> ask(const std::string& method, const std::string& target,
+                                      const std::string& body = "") const;
   const std::string& socket() const { return socket_; }
 
  private:

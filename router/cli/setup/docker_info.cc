@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "router/cli/setup/docker_info.h"
 
+#include "base/json/parse.h"
+#include "base/os/file.h"
 #include "base/text.h"
 #include "router/cli/weaver_options.h"
 #include "router/config/settings.h"
@@ -23,15 +25,15 @@ std::vector<std::string> blank_separated(const std::string& text) {
 
 }  // namespace
 
-Answer<DockerInfo> parse_docker_info(const Answer<std::string>& answer) {
-  if (const auto* complaint = std::get_if<Complaint>(&answer)) {
-    if (complaint->status != kNoSuchPath) return *complaint;
-    return Complaint{"this weaver gives out no addresses (--ipalloc-range), or is too old",
-                     kNoSuchPath};
+Result<DockerInfo, Failure> parse_docker_info(const Result<std::string, Failure>& answer) {
+  if (!answer) {
+    if (answer.error().status != kNoSuchPath) return answer.error();
+    return Failure{"this weaver gives out no addresses (--ipalloc-range), or is too old",
+                   kNoSuchPath};
   }
-  const json body = json::parse(std::get<std::string>(answer), nullptr, false);
+  const json body = parse_json(*answer);
   const auto subnet = Cidr::parse(body.is_object() ? body.value("subnet", "") : "");
-  if (!subnet) return Complaint{"the daemon's reply makes no sense"};
+  if (!subnet) return Failure{"the daemon's reply makes no sense"};
   DockerInfo out{.api = body.value("api", ""),
                  .plugin = body.value("plugin", ""),
                  .bridge = body.value("bridge", ""),
@@ -45,7 +47,7 @@ Answer<DockerInfo> parse_docker_info(const Answer<std::string>& answer) {
   return out;
 }
 
-Answer<DockerInfo> docker_info(const Api& api) {
+Result<DockerInfo, Failure> docker_info(const Api& api) {
   return parse_docker_info(api.ask({.method = "GET", .target = "/docker", .form = {}}));
 }
 
@@ -68,7 +70,7 @@ std::variant<DockerFile, std::string> read_docker_file() {
       .arguments = docker_files::dockerd_arguments().value_or(std::vector<std::string>()),
       .text = {}};
   if (auto other = flag_value(out.arguments, "--config-file")) out.path = std::move(*other);
-  const auto bytes = config::read_file(out.path, config::kSettingsFileMax);
+  const auto bytes = os::read_file(out.path, config::kSettingsFileMax);
   if (!bytes && bytes.error().code != Errc::not_found) {
     return out.path + ": " + to_string(bytes.error());
   }
@@ -76,7 +78,7 @@ std::variant<DockerFile, std::string> read_docker_file() {
   if (const auto* wrong = std::get_if<std::string>(&parsed)) {
     return out.path + ", " + *wrong + "; Docker cannot read it either: mend that first";
   }
-  out.text = std::get<config::JsonText>(std::move(parsed));
+  out.text = std::move(*parsed);
   return out;
 }
 

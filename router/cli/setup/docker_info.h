@@ -33,8 +33,8 @@ struct DockerInfo {
 };
 
 // Parses weaver's answer to a request for /docker.
-Answer<DockerInfo> parse_docker_info(const Answer<std::string>& answer);
-Answer<DockerInfo> docker_info(const Api& api);
+Result<DockerInfo, Failure> parse_docker_info(const Result<std::string, Failure>& answer);
+Result<DockerInfo, Failure> docker_info(const Api& api);
 
 // The bridge that a network of Docker's is on, and the block of its addresses; empty: none.
 std::string bridge_of(const nlohmann::json& network);

@@ -86,11 +86,11 @@ std::string DockerRemoval::remove_network() {
   if (has_bridge(file_.text.values(), info_.bridge)) return "";
   const std::string target = "/networks/" + std::string(kDockerNetwork);
   const auto answer = docker_.ask("GET", target);
-  if (const auto* complaint = std::get_if<Complaint>(&answer)) {
-    if (complaint->status == kGone || !docker_is_installed()) return "";
-    return complaint->text + "; start it, for it has to forget its network";
+  if (!answer) {
+    if (answer.error().status == kGone || !docker_is_installed()) return "";
+    return answer.error().text + "; start it, for it has to forget its network";
   }
-  const json& network = std::get<json>(answer);
+  const json& network = *answer;
   if (bridge_of(network) != info_.bridge) return "";  // another's
   if (const std::string who = containers_of(network); !who.empty()) {
     return "containers are on Docker's network weave: " + who +
@@ -98,7 +98,7 @@ std::string DockerRemoval::remove_network() {
   }
   if (!begins("remove", "removed", "Docker's network weave")) return "";
   const auto removed = docker_.ask("DELETE", target);
-  const auto* complaint = std::get_if<Complaint>(&removed);
+  const auto* complaint = std::get_if<Failure>(&removed);
   return complaint == nullptr ? "" : complaint->text;
 }
 
@@ -135,7 +135,7 @@ std::string DockerRemoval::remove_files() {
 
 std::string DockerRemoval::release() {
   const auto own = docker_.ask("GET", "/networks/bridge");
-  if (const auto* silent = std::get_if<Complaint>(&own);
+  if (const auto* silent = std::get_if<Failure>(&own);
       silent != nullptr && silent->status != kGone && !info_.block.empty() &&
       docker_is_installed()) {
     return silent->text +
@@ -151,7 +151,7 @@ std::string DockerRemoval::release() {
   // Without a block weaver may still be waiting to learn it from Docker.
   if (info_.block.empty() ? print_ : !begins("release", "released", what)) return "";
   const auto released = api_.ask({.method = "DELETE", .target = "/docker", .form = {}});
-  if (const auto* complaint = std::get_if<Complaint>(&released)) return complaint->text;
+  if (!released) return released.error().text;
   const auto server = api_.ask({.method = "GET", .target = "/dns-address", .form = {}});
   if (std::holds_alternative<std::string>(server) && !info_.block.empty() && !context_.json) {
     context_.out << "Other containers still find names here; weave setup --remove ends that, too\n";
@@ -163,12 +163,10 @@ std::string DockerRemoval::release() {
 
 ExitCode remove_docker(const Context& context, const DockerOptions& options) {
   auto info = docker_info(Api(context));
-  if (const auto* complaint = std::get_if<Complaint>(&info)) return context.fail(complaint->text);
+  if (!info) return context.fail(info.error());
   auto file = read_docker_file();
   if (const auto* wrong = std::get_if<std::string>(&file)) return context.fail(*wrong);
-  return DockerRemoval(context, options.print, std::get<DockerInfo>(std::move(info)),
-                       std::get<DockerFile>(std::move(file)))
-      .run();
+  return DockerRemoval(context, options.print, std::move(*info), std::move(*file)).run();
 }
 
 std::string docker_block(const Api& api) {

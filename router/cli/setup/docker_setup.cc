@@ -82,7 +82,7 @@ class DockerPreparation {
   bool as_default_;
   std::string api_version_;      // Docker's
   std::optional<json> network_;  // Docker's, of our name
-  Answer<Names> names_ = Names::open(api_);
+  Result<Names, Failure> names_ = Names::open(api_);
   // Docker's containers are to ask weaver.
   bool sets_dns_ = std::holds_alternative<Names>(names_) && !options_.keep_dns;
   std::vector<std::string> written_;
@@ -93,8 +93,8 @@ class DockerPreparation {
 // Podman answers at Docker's socket, too, and a Docker without root has its bridge elsewhere.
 std::string DockerPreparation::look_at_docker() {
   const auto version = docker_.ask("GET", "/version");
-  if (const auto* complaint = std::get_if<Complaint>(&version)) return complaint->text;
-  const json& known = std::get<json>(version);
+  if (!version) return version.error().text;
+  const json& known = *version;
   if (dump_json(known).find("Podman") != std::string::npos) {
     return "it is podman that answers at " + docker_.socket() + ": run weave setup podman";
   }
@@ -112,10 +112,10 @@ std::string DockerPreparation::look_at_docker() {
 
 std::string DockerPreparation::look_at_network() {
   auto answer = docker_.ask("GET", "/networks/" + std::string(kDockerNetwork));
-  if (auto* complaint = std::get_if<Complaint>(&answer)) {
-    return complaint->status == kNoSuchThing ? "" : complaint->text;
+  if (!answer) {
+    return answer.error().status == kNoSuchThing ? "" : answer.error().text;
   }
-  network_ = std::get<json>(std::move(answer));
+  network_ = std::move(*answer);
   return network_->is_object() ? "" : "Docker's reply makes no sense";
 }
 
@@ -160,8 +160,8 @@ std::vector<std::string> DockerPreparation::subnets() const {
 
 std::string DockerPreparation::put_zone() {
   const auto change = put_firewalld_zone(info_.bridge, subnets(), false);
-  if (const auto* complaint = std::get_if<Complaint>(&change)) return complaint->text;
-  if (const auto& text = std::get<std::string>(change); !text.empty()) say(text);
+  if (!change) return change.error().text;
+  if (const auto& text = *change; !text.empty()) say(text);
   const std::string warning = firewalld_warning(info_.bridge, subnets());
   if (!warning.empty()) context_.err << "weave: " << warning << "\n";
   return "";
@@ -183,7 +183,7 @@ std::string DockerPreparation::check_settings() const {
 }
 
 DnsRequest DockerPreparation::dns_request(const std::string& server) const {
-  const std::string& domain = std::get<Names>(names_).domain();
+  const std::string& domain = names_->domain();
   DnsRequest wanted_dns{.servers = servers_behind(server),
                         .domain = as_default_ ? "" : domain.substr(0, domain.size() - 1),
                         .host = host_servers::search_rules()};
@@ -205,9 +205,9 @@ std::string DockerPreparation::open_names() {
     return "";
   }
   const auto server = open_name_server(context_, api_);
-  if (const auto* complaint = std::get_if<Complaint>(&server)) return complaint->text;
+  if (!server) return server.error().text;
   if (!sets_dns_) return "";
-  const auto address = Ipv4Addr::parse(std::get<std::string>(server));
+  const auto address = Ipv4Addr::parse(*server);
   if (address) return check_other_networks(context_, docker_, info_.bridge, *address);
   return "weaver's DNS server does not run, so Docker's settings are unchanged; fix that, or add "
          "--keep-dns";
@@ -219,8 +219,8 @@ std::string DockerPreparation::reserve() {
   if (info_.block.empty() && !dockers_block().empty()) form = {{"block", dockers_block()}};
   auto answer = parse_docker_info(
       api_.await({.method = "PUT", .target = "/docker", .form = form, .timeout = kSetupPatience}));
-  if (const auto* complaint = std::get_if<Complaint>(&answer)) return complaint->text;
-  info_ = std::get<DockerInfo>(std::move(answer));
+  if (!answer) return answer.error().text;
+  info_ = std::move(*answer);
   if (!info_.gateway.empty()) return "";
   return "the bridge has no address of " + info_.subnet.text() + ": run weave expose net:default";
 }
@@ -235,7 +235,7 @@ std::string DockerPreparation::name_servers() {
                                 .form = {{"servers", join(added.servers, " ")},
                                          {"search", join(added.search, " ")},
                                          {"options", join(added.options, " ")}}});
-  const auto* complaint = std::get_if<Complaint>(&stored);
+  const auto* complaint = std::get_if<Failure>(&stored);
   return complaint == nullptr ? "" : complaint->text;
 }
 
@@ -282,7 +282,7 @@ std::string DockerPreparation::make_network() {
   }
   const auto made =
       docker_.ask("POST", "/networks/create", dump_json(network_request(wanted, api_version_)));
-  if (const auto* complaint = std::get_if<Complaint>(&made)) return complaint->text;
+  if (!made) return made.error().text;
   say("made Docker's network weave");
   return "";
 }
@@ -382,11 +382,10 @@ ExitCode set_up_docker(const Context& context, const DockerOptions& options) {
         "Docker's network needs IPv4, and weaver runs with --ipalloc-families=ipv6");
   }
   auto info = docker_info(Api(context));
-  if (const auto* complaint = std::get_if<Complaint>(&info)) return context.fail(complaint->text);
+  if (!info) return context.fail(info.error());
   auto file = read_docker_file();
   if (const auto* wrong = std::get_if<std::string>(&file)) return context.fail(*wrong);
-  return DockerPreparation(context, options, std::get<DockerInfo>(std::move(info)),
-                           std::get<DockerFile>(std::move(file)),
+  return DockerPreparation(context, options, std::move(*info), std::move(*file),
                            mapping != nullptr ? *mapping : AddressMapping())
       .run();
 }

@@ -3,7 +3,7 @@
 
 #include <algorithm>
 
-#include "base/json/json.h"
+#include "base/json/parse.h"
 #include "base/text.h"
 #include "router/cli/setup/runtime_setup.h"
 
@@ -29,11 +29,11 @@ class FirewalldCalls {
                        kFirewalld + interface};
     arguments.insert(arguments.end(), words.begin(), words.end());
     const auto printed = run_program("busctl", arguments);
-    if (const auto* complaint = std::get_if<Complaint>(&printed)) {
-      failure_ = complaint->text;
+    if (!printed) {
+      failure_ = printed.error().text;
       return {};
     }
-    const json reply = json::parse(std::get<std::string>(printed), nullptr, false);
+    const json reply = parse_json(*printed);
     return reply.is_object() ? reply.value(json::json_pointer("/data/0"), json()) : json();
   }
   std::string text(const std::string& path, const std::string& interface, const BusWords& words) {
@@ -111,8 +111,8 @@ bool firewalld_runs() {
   return !FirewalldCalls().default_zone().empty();
 }
 
-Answer<std::string> put_firewalld_zone(const std::string& bridge, const BusWords& subnets,
-                                       bool print) {
+Result<std::string, Failure> put_firewalld_zone(const std::string& bridge, const BusWords& subnets,
+                                                bool print) {
   if (!firewalld_runs()) return std::string();
   FirewalldCalls bus;
   const std::string zone = bus.zone_of("Interface", bridge);
@@ -131,7 +131,7 @@ Answer<std::string> put_firewalld_zone(const std::string& bridge, const BusWords
     if (!print) create_mesh_zone(bus, usual);
     if (!print) match_by_source(bus, kMeshZone, bridge, subnets);
   }
-  if (!bus.failure().empty()) return Complaint{"cannot configure firewalld: " + bus.failure()};
+  if (!bus.failure().empty()) return Failure{"cannot configure firewalld: " + bus.failure()};
   return change;
 }
 

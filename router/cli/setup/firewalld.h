@@ -15,8 +15,9 @@ bool firewalld_runs();
 
 // Gives `subnets` a zone, unless the host would be as open without one. With `print` nothing is
 // changed. Returns what was done, or would be; empty: nothing was needed.
-Answer<std::string> put_firewalld_zone(const std::string& bridge,
-                                       const std::vector<std::string>& subnets, bool print);
+Result<std::string, Failure> put_firewalld_zone(const std::string& bridge,
+                                                const std::vector<std::string>& subnets,
+                                                bool print);
 
 // How to close the host if Docker's zone has opened it already; empty: it has not.
 std::string firewalld_warning(const std::string& bridge, const std::vector<std::string>& subnets);

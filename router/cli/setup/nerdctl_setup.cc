@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <filesystem>
 
+#include "base/os/file.h"
 #include "base/text.h"
 #include "router/cli/setup/nerdctl_config.h"
 #include "router/cli/setup/runtime_setup.h"
@@ -24,14 +25,14 @@ struct NerdctlState {
   std::string toml;
 };
 
-Answer<NerdctlState> find_nerdctl() {
+Result<NerdctlState, Failure> find_nerdctl() {
   auto version = run_program("nerdctl", {"--version"});
-  if (const auto* complaint = std::get_if<Complaint>(&version)) return *complaint;
-  const auto bytes = config::read_file(kNerdctlFile, config::kSettingsFileMax);
+  if (!version) return version.error();
+  const auto bytes = os::read_file(kNerdctlFile, config::kSettingsFileMax);
   if (!bytes && bytes.error().code != Errc::not_found) {
-    return Complaint{std::string(kNerdctlFile) + ": " + to_string(bytes.error())};
+    return Failure{std::string(kNerdctlFile) + ": " + to_string(bytes.error())};
   }
-  return NerdctlState{std::get<std::string>(std::move(version)), bytes ? *bytes : ""};
+  return NerdctlState{std::move(*version), bytes ? *bytes : ""};
 }
 
 std::string plugin_directory(const std::string& toml) {
@@ -90,12 +91,12 @@ std::string choose_servers(const Context& context, const NerdctlState& state,
 
 ExitCode set_up_nerdctl(const Context& context, bool print) {
   const auto found = find_nerdctl();
-  if (const auto* complaint = std::get_if<Complaint>(&found)) return context.fail(complaint->text);
-  const auto& state = std::get<NerdctlState>(found);
+  if (!found) return context.fail(found.error());
+  const auto& state = *found;
   const Api api(context);
-  const auto server =
-      print ? Answer<std::string>(name_server_address(api)) : open_name_server(context, api);
-  if (const auto* complaint = std::get_if<Complaint>(&server)) return context.fail(complaint->text);
+  const auto server = print ? Result<std::string, Failure>(name_server_address(api))
+                            : open_name_server(context, api);
+  if (!server) return context.fail(server.error());
   const std::string networks = toml_text(state.toml, "cni_netconfpath");
   if (!networks.empty() &&
       fs::path(networks + "/x").parent_path() != fs::path(kCniNetworkFile).parent_path()) {
@@ -105,7 +106,7 @@ ExitCode set_up_nerdctl(const Context& context, bool print) {
   }
   SetupSteps steps(context, print);
   NerdctlBlock block;
-  std::string wrong = choose_servers(context, state, std::get<std::string>(server), block);
+  std::string wrong = choose_servers(context, state, *server, block);
   if (wrong.empty()) wrong = put_cni_network(steps);
   if (wrong.empty()) wrong = put_plugin(steps, state.toml, block.link);
   if (wrong.empty()) wrong = steps.put_file(kNerdctlFile, with_block(state.toml, block));

@@ -30,21 +30,20 @@ struct PodmanKind {
   bool by_cni = false;
 };
 
-Answer<PodmanKind> find_podman() {
-  if (::geteuid() != 0) return Complaint{"podman's containers join only if root runs them"};
+Result<PodmanKind, Failure> find_podman() {
+  if (::geteuid() != 0) return Failure{"podman's containers join only if root runs them"};
   const auto answer = run_program(
       "podman", {"info", "--format",
                  "{{.Host.NetworkBackend}} {{.Version.Version}}{{range .Plugins.Network}} {{.}}"
                  "{{end}}"});
-  if (const auto* complaint = std::get_if<Complaint>(&answer)) return *complaint;
-  const auto words = split(std::get<std::string>(answer), ' ');
-  if (words.size() < 2) return Complaint{"podman info makes no sense"};
+  if (!answer) return answer.error();
+  const auto words = split(*answer, ' ');
+  if (words.size() < 2) return Failure{"podman info makes no sense"};
   const PodmanKind kind{.version = std::string(words[1]), .by_cni = words[0] == "cni"};
   if (kind.by_cni || std::find(words.begin() + 2, words.end(), kDriver) != words.end()) return kind;
-  return Complaint{
-      "podman " + kind.version +
-      " does not know our driver. Podman 5 looks for /usr/lib/netavark/weave. Podman 4 "
-      "joins by CNI: see docs/podman.md"};
+  return Failure{"podman " + kind.version +
+                 " does not know our driver. Podman 5 looks for /usr/lib/netavark/weave. Podman 4 "
+                 "joins by CNI: see docs/podman.md"};
 }
 
 // Empty: podman has no network of that name.
@@ -70,8 +69,8 @@ std::string make_podman_network(const Context& context, SetupSteps& steps) {
   }
   if (steps.only_plans("make podman's network weave")) return "";
   const auto answer = docker_info(Api(context));  // where bridge and subnet are told
-  if (const auto* complaint = std::get_if<Complaint>(&answer)) return complaint->text;
-  const auto& info = std::get<DockerInfo>(answer);
+  if (!answer) return answer.error().text;
+  const auto& info = *answer;
   std::vector<std::string> arguments{
       "network",  "create",           "--driver",         kDriver,
       "--subnet", info.subnet.text(), "--interface-name", info.bridge};
@@ -80,30 +79,30 @@ std::string make_podman_network(const Context& context, SetupSteps& steps) {
   }
   arguments.emplace_back(kNetwork);
   const auto made = run_program("podman", arguments);
-  if (const auto* complaint = std::get_if<Complaint>(&made)) return complaint->text;
+  if (!made) return made.error().text;
   steps.did("made podman's network weave");
   return "";
 }
 
 // Returns what the file that makes ours the default says of it.
-Answer<std::string> keep_own_network(SetupSteps& steps) {
+Result<std::string, Failure> keep_own_network(SetupSteps& steps) {
   if (std::filesystem::exists(kOwnNetworkFile)) return "";
   const auto known =
       run_program("podman", {"network", "inspect", "--format", "{{json .}}", "podman"});
-  if (const auto* complaint = std::get_if<Complaint>(&known)) {
+  if (!known) {
     // Another network is the default, so there is none of podman's own to keep.
-    if (complaint->text.find("network not found") != std::string::npos) return "";
-    return *complaint;
+    if (known.error().text.find("network not found") != std::string::npos) return "";
+    return known.error();
   }
-  const std::string wrong = steps.put_file(kOwnNetworkFile, std::get<std::string>(known) + "\n");
-  if (!wrong.empty()) return Complaint{wrong};
+  const std::string wrong = steps.put_file(kOwnNetworkFile, *known + "\n");
+  if (!wrong.empty()) return Failure{wrong};
   return kOwnNetworkMade;
 }
 
 std::string remove_podman_network(SetupSteps& steps) {
   if (steps.only_plans("remove podman's network weave")) return "";
   const auto removed = run_program("podman", {"network", "rm", kNetwork});
-  if (const auto* complaint = std::get_if<Complaint>(&removed)) return complaint->text;
+  if (!removed) return removed.error().text;
   steps.did("removed podman's network weave");
   return "";
 }
@@ -122,14 +121,14 @@ void look_for_portmap(const Context& context) {
 
 ExitCode set_up_podman(const Context& context, bool print) {
   const auto found = find_podman();
-  if (const auto* complaint = std::get_if<Complaint>(&found)) return context.fail(complaint->text);
-  const bool by_cni = std::get<PodmanKind>(found).by_cni;
+  if (!found) return context.fail(found.error());
+  const bool by_cni = found->by_cni;
   SetupSteps steps(context, print);
   const bool made_own = text_of_file(kPodmanFile).find(kOwnNetworkMade) != std::string::npos;
   if (!print) {
     const auto server = open_name_server(context, Api(context));
-    if (const auto* complaint = std::get_if<Complaint>(&server)) {
-      return context.fail(complaint->text);
+    if (!server) {
+      return context.fail(server.error());
     }
   }
   // The network comes first: podman would make up one of the default's name, of its own driver.
@@ -137,9 +136,10 @@ ExitCode set_up_podman(const Context& context, bool print) {
   // Every user's podman reads this file, so it sets nothing but the default network.
   std::string more;
   if (wrong.empty() && !by_cni) {
-    const auto own = made_own ? Answer<std::string>(kOwnNetworkMade) : keep_own_network(steps);
-    if (const auto* complaint = std::get_if<Complaint>(&own)) return context.fail(complaint->text);
-    more = std::get<std::string>(own);
+    const auto own =
+        made_own ? Result<std::string, Failure>(kOwnNetworkMade) : keep_own_network(steps);
+    if (!own) return context.fail(own.error());
+    more = *own;
   }
   if (wrong.empty()) wrong = steps.put_file(kPodmanFile, kDefaultNetwork + more);
   if (wrong.empty() && !print) {
@@ -151,14 +151,14 @@ ExitCode set_up_podman(const Context& context, bool print) {
 
 ExitCode remove_podman(const Context& context, bool print) {
   const auto found = find_podman();
-  if (const auto* complaint = std::get_if<Complaint>(&found)) return context.fail(complaint->text);
-  const bool by_cni = std::get<PodmanKind>(found).by_cni;
+  if (!found) return context.fail(found.error());
+  const bool by_cni = found->by_cni;
   SetupSteps steps(context, print);
   const bool is_ours = by_cni || driver_of_network() == kDriver;
   const auto users =
       run_program("podman", {"ps", "--all", "--filter", "network=weave", "--format", "{{.Names}}"});
-  if (const auto* complaint = std::get_if<Complaint>(&users)) return context.fail(complaint->text);
-  std::string names = std::get<std::string>(users);
+  if (!users) return context.fail(users.error());
+  std::string names = *users;
   std::replace(names.begin(), names.end(), '\n', ' ');
   if (is_ours && !names.empty()) {
     return context.fail("containers are on podman's network weave: " + names +

@@ -4,7 +4,8 @@
 #include <filesystem>
 
 #include "base/json/dump.h"
-#include "base/json/json.h"
+#include "base/json/parse.h"
+#include "base/os/file.h"
 #include "base/text.h"
 #include "router/cli/setup/cni_network.h"
 #include "router/cli/setup/dns_probe.h"
@@ -31,7 +32,7 @@ bool has_cni_network() {
   for (fs::directory_iterator at(folder, error), end; !error && at != end; at.increment(error)) {
     // Podman reads no others, and would make up a network of that name.
     if (at->path().extension() != ".conflist") continue;
-    const auto parsed = nlohmann::json::parse(text_of_file(at->path()), nullptr, false);
+    const auto parsed = parse_json(text_of_file(at->path()));
     const auto name = parsed.is_object() ? parsed.find("name") : parsed.end();
     if (name != parsed.end() && *name == "weave") return true;
   }
@@ -41,7 +42,7 @@ bool has_cni_network() {
 }  // namespace
 
 std::string text_of_file(const std::string& path) {
-  auto text = config::read_file(path, config::kSettingsFileMax);
+  auto text = os::read_file(path, config::kSettingsFileMax);
   return text ? std::move(*text) : std::string();
 }
 
@@ -81,31 +82,31 @@ ExitCode SetupSteps::end(const std::string& wrong) const {
   return ExitCode::done;
 }
 
-Answer<std::string> run_program(const std::string& name,
-                                const std::vector<std::string>& arguments) {
+Result<std::string, Failure> run_program(const std::string& name,
+                                         const std::vector<std::string>& arguments) {
   const auto program = process::find_program(process::path_folders(), name);
-  if (!program) return Complaint{name + " is not installed on this host"};
+  if (!program) return Failure{name + " is not installed on this host"};
   const auto end = process::run_child({.program = *program,
                                        .arguments = arguments,
                                        .environment = {},
                                        .input = "",
                                        .timeout = kProgramPatience});
-  if (!end) return Complaint{name + ": " + to_string(end.error())};
+  if (!end) return Failure{name + ": " + to_string(end.error())};
   if (end->exit_code == 0) return std::string(trim(end->out));
   const std::string said(trim(end->err));
-  return Complaint{name + " " + join(arguments, " ") + ": " +
-                   (said.empty() ? "exit code " + std::to_string(end->exit_code) : said)};
+  return Failure{name + " " + join(arguments, " ") + ": " +
+                 (said.empty() ? "exit code " + std::to_string(end->exit_code) : said)};
 }
 
-Answer<std::string> open_name_server(const Context& context, const Api& api) {
+Result<std::string, Failure> open_name_server(const Context& context, const Api& api) {
   const auto opened =
       api.await({.method = "PUT", .target = "/dns", .form = {}, .timeout = kUntilAddresses});
-  if (const auto* complaint = std::get_if<Complaint>(&opened)) {
-    if (complaint->status == 0) return *complaint;
+  if (!opened) {
+    if (opened.error().status == 0) return opened.error();
     context.err << "weave: "
-                << (complaint->status == kNoNames
+                << (opened.error().status == kNoNames
                         ? "containers get no names, for weaver has --no-dns"
-                        : complaint->text)
+                        : opened.error().text)
                 << "\n";
   }
   return name_server_address(api);

@@ -33,14 +33,15 @@ class SetupSteps {
 };
 
 // Runs a runtime's own command to its end: what it prints, without blanks at the ends.
-Answer<std::string> run_program(const std::string& name, const std::vector<std::string>& arguments);
+Result<std::string, Failure> run_program(const std::string& name,
+                                         const std::vector<std::string>& arguments);
 
 // Of a file that people write; empty: there is none, or it cannot be read.
 std::string text_of_file(const std::string& path);
 
 // Has weaver answer questions for names, and returns name_server_address(). Why it does not is
-// told. A Complaint: weaver is not there.
-Answer<std::string> open_name_server(const Context& context, const Api& api);
+// told. A Failure: weaver is not there.
+Result<std::string, Failure> open_name_server(const Context& context, const Api& api);
 // Where names are answered now; empty: nowhere.
 std::string name_server_address(const Api& api);
 

@@ -33,8 +33,8 @@ void say(const Context& context, const std::string& what) {
   if (!context.json) context.out << what << "\n";
 }
 
-// Where containers find names now; a Complaint: nowhere.
-Answer<std::string> server_of(const Api& api) {
+// Where containers find names now; a Failure: nowhere.
+Result<std::string, Failure> server_of(const Api& api) {
   auto answer = api.ask({.method = "GET", .target = "/dns-address", .form = {}});
   if (auto* body = std::get_if<std::string>(&answer)) *body = trim(*body);
   return answer;
@@ -42,7 +42,7 @@ Answer<std::string> server_of(const Api& api) {
 
 ExitCode remove_names_of_host(const Context& context, const Api& api) {
   const auto answer = api.ask({.method = "DELETE", .target = "/dns", .form = {}});
-  if (const auto* complaint = std::get_if<Complaint>(&answer)) return context.fail(complaint->text);
+  if (!answer) return context.fail(answer.error());
   const auto server = server_of(api);
   if (const auto* still = std::get_if<std::string>(&server)) {
     context.err << "weave: names are still answered at " << *still
@@ -56,12 +56,12 @@ ExitCode remove_names_of_host(const Context& context, const Api& api) {
 ExitCode set_up_names(const Context& context, const Api& api, const std::string& domain) {
   const auto answer = api.await(
       {.method = "PUT", .target = "/dns", .form = {{"host", "true"}}, .timeout = kSetupPatience});
-  const auto* complaint = std::get_if<Complaint>(&answer);
+  const auto* complaint = std::get_if<Failure>(&answer);
   const auto server = server_of(api);
-  if (std::holds_alternative<Complaint>(server)) {
-    return context.fail(complaint != nullptr ? complaint->text : std::get<Complaint>(server).text);
+  if (!server) {
+    return context.fail(complaint != nullptr ? complaint->text : server.error().text);
   }
-  const std::string& at = std::get<std::string>(server);
+  const std::string& at = *server;
   if (context.json) {
     context.out << dump_json(nlohmann::json{{"server", at}, {"host", complaint == nullptr}}, 4)
                 << "\n";
@@ -127,8 +127,8 @@ ExitCode set_up(const Context& context, const SetupOptions& options) {
   }
   const Api api(context);
   const auto opened = Names::open(api);
-  if (const auto* complaint = std::get_if<Complaint>(&opened)) return context.fail(complaint->text);
-  const std::string& domain = std::get<Names>(opened).domain();
+  if (!opened) return context.fail(opened.error());
+  const std::string& domain = opened->domain();
   if (options.docker.print) {
     const bool is_open = std::holds_alternative<std::string>(server_of(api));
     if (options.remove) {

@@ -3,7 +3,8 @@
 
 #include <filesystem>
 
-#include "base/json/json.h"
+#include "base/json/parse.h"
+#include "base/os/file.h"
 #include "router/client/docker_files.h"
 #include "router/config/settings.h"
 #include "router/config/text_file.h"
@@ -12,7 +13,7 @@ namespace weft::daemon {
 namespace {
 
 std::string small_file(std::string_view path) {
-  const auto bytes = config::read_file(std::string(path), config::kSettingsFileMax);
+  const auto bytes = os::read_file(std::string(path), config::kSettingsFileMax);
   return bytes ? *bytes : std::string();
 }
 
@@ -24,7 +25,7 @@ bool path_exists(const char* path) {
 }  // namespace
 
 DockerSettings parse_docker_settings(std::string_view text, std::string_view bridge) {
-  const auto file = nlohmann::json::parse(text, nullptr, false);
+  const auto file = parse_json(text);
   if (!file.is_object()) return {};
   const auto texts = [&file](const char* key) {
     std::vector<std::string> out;

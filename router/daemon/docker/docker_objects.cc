@@ -3,7 +3,7 @@
 
 #include <algorithm>
 
-#include "base/json/json.h"
+#include "base/json/parse.h"
 #include "router/dns/core/domain_name.h"
 
 namespace weft::daemon {
@@ -153,7 +153,7 @@ DockerEvents::News DockerEvents::feed(std::string_view bytes) {
     if (!skips_) line_ += piece;
     if (end == std::string_view::npos) break;
     if (!skips_ && line_.find_first_not_of(" \t\r") != std::string::npos) {
-      const std::string container = container_in(DockerJson::parse(line_, nullptr, false));
+      const std::string container = container_in(parse_json<DockerJson>(line_));
       if (is_container_id(container)) {
         out.containers.push_back(container);
       } else {

@@ -109,7 +109,7 @@ std::optional<Failure> HostNetwork::prepare(PeerName name, const StoredState& st
                                             net::CapturePort capture, SocketFamilies families) {
   auto nl = net::Netlink::open();
   if (!nl) {
-    return Failure{.error = nl.error(), .subject = "rtnetlink", .hint = "weaver must run as root"};
+    return Failure::of(nl.error(), "rtnetlink", "weaver must run as root");
   }
   name_ = name;
   capture_ = capture;
@@ -122,10 +122,9 @@ std::optional<Failure> HostNetwork::prepare(PeerName name, const StoredState& st
   auto state = net::ensure_bridge(spec);
   if (!state) {
     bool rights = state.error().sys_errno == EPERM;
-    return Failure{.error = state.error(),
-                   .subject = "bridge " + options_.bridge,
-                   .hint = rights ? "weaver needs CAP_NET_ADMIN: run it as root"
-                                  : "'weave reset' clears what is in the way"};
+    return Failure::of(state.error(), "bridge " + options_.bridge,
+                       rights ? "weaver needs CAP_NET_ADMIN: run it as root"
+                              : "'weave reset' clears what is in the way");
   }
   mtu_ = state->bridge.mtu;
   if (!spec.mtu && mtu_ == spec.mtu_if_new) weave_mtu_ = kWeaveMtu;
@@ -133,9 +132,9 @@ std::optional<Failure> HostNetwork::prepare(PeerName name, const StoredState& st
       std::string(state->created ? "made " : "adopted ") + options_.bridge + ", MTU " +
           std::to_string(mtu_));
   if (mapping_.has(Family::ipv6) && mtu_ < kMtuFloor6) {
-    return Failure{.error = {.code = Errc::conflict, .what = "IPv6 needs an MTU of 1280"},
-                   .subject = "bridge " + options_.bridge,
-                   .hint = "it has " + std::to_string(mtu_) + ": give --mtu=1280"};
+    return Failure::of({.code = Errc::conflict, .what = "IPv6 needs an MTU of 1280"},
+                       "bridge " + options_.bridge,
+                       "it has " + std::to_string(mtu_) + ": give --mtu=1280");
   }
   return settle_addresses(*state, stored);
 }
@@ -161,9 +160,8 @@ std::optional<Failure> HostNetwork::settle_addresses(const net::BridgeState& bri
   };
   if (mapping_.has(Family::ipv6)) static_cast<void>(remove_addresses(of_another_prefix));
   if (auto wrong = apply_rules()) {
-    return Failure{.error = {.code = Errc::system, .what = "the nftables rules were refused"},
-                   .subject = *wrong,
-                   .hint = "is nf_tables in the kernel, and do we have CAP_NET_ADMIN?"};
+    return Failure::of({.code = Errc::system, .what = "the nftables rules were refused"}, *wrong,
+                       "is nf_tables in the kernel, and do we have CAP_NET_ADMIN?");
   }
   return std::nullopt;
 }
@@ -200,9 +198,9 @@ std::optional<Failure> HostNetwork::check_range(Cidr range) const {
   const auto covered = address_within(mapping_.of(range), options_.bridge);
   if (!covered) return std::nullopt;
   const bool ipv4 = covered->family() == Family::ipv4;
-  return Failure{.error = {.code = Errc::conflict, .what = "the range covers this host's address"},
-                 .subject = ipv4 ? flag_of(range) : "--ipalloc-range6",
-                 .hint = covered->text() + " is on this host: choose another range"};
+  return Failure::of({.code = Errc::conflict, .what = "the range covers this host's address"},
+                     ipv4 ? flag_of(range) : "--ipalloc-range6",
+                     covered->text() + " is on this host: choose another range");
 }
 
 std::vector<std::string> HostNetwork::range_overlaps(Cidr range) const {

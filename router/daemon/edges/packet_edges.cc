@@ -47,9 +47,7 @@ std::variant<PacketEdges, Failure> open_packet_edges(io::EventLoop& loop, const 
   PacketEdges edges;
   auto udp = io::UdpSocket::open(loop, at);
   if (!udp) {
-    return Failure{.error = udp.error(),
-                   .subject = "UDP " + at.text(),
-                   .hint = why_not_bound(udp.error(), "ss -ulpn")};
+    return Failure::of(udp.error(), "UDP " + at.text(), why_not_bound(udp.error(), "ss -ulpn"));
   }
   edges.udp = std::move(*udp);
   if (options.capture == CaptureKind::pcap) return edges;

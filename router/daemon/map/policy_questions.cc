@@ -5,7 +5,7 @@
 #include <set>
 
 #include "base/http/http_text.h"
-#include "base/json/json.h"
+#include "base/json/parse.h"
 #include "base/text.h"
 #include "router/io/http_client.h"
 
@@ -27,7 +27,7 @@ PolicyJson ask_npc(const std::string& socket, HttpCall call) {
   call.body_max = kPolicyBytesMax;
   const auto reply = io::fetch(io::HttpAddress{io::UnixPath{socket}}, call);
   if (!reply || reply->status != kPolicyAnswered) return nullptr;
-  return PolicyJson::parse(reply->body, nullptr, false);
+  return parse_json<PolicyJson>(reply->body);
 }
 
 std::string text_in(const PolicyJson& object, const char* key) {

@@ -6,6 +6,7 @@
 
 #include <CLI/CLI.hpp>
 
+#include "base/os/file.h"
 #include "base/text.h"
 #include "base/version.h"
 #include "gossip/target.h"
@@ -177,7 +178,7 @@ Fault check_mesh(const GivenTexts& given, const Environment& environment, Option
 
 Fault read_password(const std::string& path, GivenPassword& out) {
   const std::string source = "--password-file " + path;
-  auto content = config::read_file(path, kPasswordFileMax);
+  auto content = os::read_file(path, kPasswordFileMax);
   if (!content) {
     const bool hidden = path.starts_with("/root/") || path.starts_with("/home/");
     const std::string why =

@@ -5,8 +5,8 @@
 
 #include <string>
 
+#include "base/os/unique_fd.h"
 #include "base/result.h"
-#include "router/host/linux/unique_fd.h"
 
 namespace weft::daemon {
 
@@ -17,7 +17,7 @@ class FileLock {
 
  private:
   FileLock() = default;
-  linux_net::UniqueFd fd_;
+  UniqueFd fd_;
 };
 
 // The pid in the file, or "unknown".

@@ -286,10 +286,8 @@ std::variant<std::unique_ptr<Store>, Failure> Store::open(const std::string& pat
                      .hint = "its pid is " + holder_of(lock_path) + "; stop it first"};
     }
     if (why.sys_errno == ENOENT && not_made) why.sys_errno = not_made.value();
-    return Failure{
-        .error = why,
-        .subject = path,
-        .hint = cure(lock_path, why, "choose a folder that can be written with --db-prefix")};
+    return Failure::of(
+        why, path, cure(lock_path, why, "choose a folder that can be written with --db-prefix"));
   }
   auto database = open_private(path);
   std::vector<LogLine> notices;
@@ -302,10 +300,9 @@ std::variant<std::unique_ptr<Store>, Failure> Store::open(const std::string& pat
     database = open_private(path);
   }
   if (!database) {
-    return Failure{
-        .error = database.error(),
-        .subject = path,
-        .hint = cure(path, database.error(), "check the disk and the permissions of the folder")};
+    return Failure::of(
+        database.error(), path,
+        cure(path, database.error(), "check the disk and the permissions of the folder"));
   }
   if (std::string who = readable_by(path); !who.empty()) {
     notices.push_back({.level = LogLevel::warning,
@@ -317,10 +314,9 @@ std::variant<std::unique_ptr<Store>, Failure> Store::open(const std::string& pat
   core->notices = std::move(notices);
   if (auto prepared = core->prepare(); !prepared) {
     const bool newer = prepared.error().code == Errc::unsupported;
-    return Failure{.error = prepared.error(),
-                   .subject = path,
-                   .hint = newer ? "start that version again, or another file with --db-prefix"
-                                 : cure(path, prepared.error(), "check the disk")};
+    return Failure::of(prepared.error(), path,
+                       newer ? "start that version again, or another file with --db-prefix"
+                             : cure(path, prepared.error(), "check the disk"));
   }
   if (auto checked = core->check_content(); !checked) {
     return Failure{.error = checked.error(),

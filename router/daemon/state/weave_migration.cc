@@ -131,7 +131,7 @@ std::variant<MigratedState, Failure> migrate_weave_state(const MigrationSource& 
   std::error_code ignored;
   auto stored = store.load();
   if (!stored) {
-    return Failure{.error = stored.error(), .subject = store.path(), .hint = "check the disk"};
+    return Failure::of(stored.error(), store.path(), "check the disk");
   }
   if (stored->name || fs::exists(note_path(where.db_prefix), ignored)) return out;
   auto path = find_database(where.db_prefix);
@@ -148,7 +148,7 @@ std::variant<MigratedState, Failure> migrate_weave_state(const MigrationSource& 
   std::string what = std::to_string(database->owned.size()) + " holders of addresses" +
                      (database->ring ? " and the ring" : "");
   if (auto done = store.commit(as_ops(std::move(*database))); !done) {
-    return Failure{.error = done.error(), .subject = store.path(), .hint = "check the disk"};
+    return Failure::of(done.error(), store.path(), "check the disk");
   }
   out.notices.push_back(notice(LogLevel::info, "moved in: the name " + out.name->text() + ", " +
                                                    what + " were taken from Weave's " + *path +

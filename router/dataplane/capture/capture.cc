@@ -11,12 +11,10 @@
 #include <pcap/pcap.h>
 #include <sys/socket.h>
 
-#include "router/host/linux/unique_fd.h"
+#include "base/os/unique_fd.h"
 
 namespace weft::capture {
 namespace {
-
-using linux_net::UniqueFd;
 
 // Frames per system call when injecting.
 constexpr std::size_t kInjectBatch = 64;

@@ -10,11 +10,9 @@
 #include <vector>
 
 #include "base/bytes.h"
-#include "router/host/linux/unique_fd.h"
+#include "base/os/unique_fd.h"
 
 namespace weft::fastdp::bpf {
-
-using linux_net::UniqueFd;
 
 struct MapSpec {
   std::string_view name;   // at most 15 characters

@@ -62,12 +62,12 @@ std::size_t possible_processors() {
 
 // The maps of the program that is attached to the port, if all exist and have our layout; else
 // none.
-std::vector<bpf::UniqueFd> find_maps(linux_net::Netlink& nl, linux_net::IfIndex port) {
+std::vector<UniqueFd> find_maps(linux_net::Netlink& nl, linux_net::IfIndex port) {
   const auto program = linux_net::attached_program(nl, port, Hook::ingress);
   if (!program || !*program) return {};
   auto found = bpf::maps_of_program(**program);
   if (!found) return {};
-  std::vector<bpf::UniqueFd> maps;
+  std::vector<UniqueFd> maps;
   for (const bpf::MapSpec& wanted : map_specs()) {
     const auto at = std::ranges::find_if(*found, [&](const bpf::FoundMap& map) {
       return map.name == wanted.name && same_layout(map.spec, wanted);

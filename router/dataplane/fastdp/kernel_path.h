@@ -93,7 +93,7 @@ class KernelPath final : public Kernel {
   struct Loaded {
     std::string_view name;
     linux_net::Hook hook;
-    bpf::UniqueFd program;
+    UniqueFd program;
     std::uint32_t number = 0;  // the kernel's
   };
   Result<Loaded> load(std::string_view name, linux_net::Hook hook, std::string& log);
@@ -105,7 +105,7 @@ class KernelPath final : public Kernel {
   std::uint32_t now() const { return static_cast<std::uint32_t>(conf_.load(2)); }
   std::vector<std::pair<std::uint64_t, weft_mac>> entries(Map map) const;
 
-  std::vector<bpf::UniqueFd> maps_;  // by Map
+  std::vector<UniqueFd> maps_;  // by Map
   MappedArray conf_, link_, route_, tree_, hop_, want_, beat_, traffic_;
   std::vector<Loaded> of_port_;
   std::optional<Loaded> from_user_;

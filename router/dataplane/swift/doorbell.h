@@ -8,7 +8,7 @@
 #include <unistd.h>
 
 #include "base/ensure.h"
-#include "router/host/linux/unique_fd.h"
+#include "base/os/unique_fd.h"
 
 namespace weft::swift {
 
@@ -30,7 +30,7 @@ class Doorbell {
   }
 
  private:
-  linux_net::UniqueFd fd_;
+  UniqueFd fd_;
 };
 
 }  // namespace weft::swift

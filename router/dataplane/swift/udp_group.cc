@@ -17,8 +17,6 @@
 namespace weft::swift {
 namespace {
 
-using linux_net::UniqueFd;
-
 // The requested size; the kernel may give less without CAP_NET_ADMIN. With the usual 208 KiB bursts
 // are lost and streams are a third slower; a larger buffer gains nothing.
 constexpr int kSocketBuffer = 8 * 1024 * 1024;

@@ -7,8 +7,8 @@
 #include <vector>
 
 #include "base/endpoint.h"
+#include "base/os/unique_fd.h"
 #include "base/result.h"
-#include "router/host/linux/unique_fd.h"
 
 namespace weft::swift {
 
@@ -17,12 +17,12 @@ inline constexpr int kWorkersMax = 64;
 struct WorkerSockets {
   // Receives on the common port, and can send from it. Its time to live differs between workers, so
   // that the receiver's kernel joins no datagrams of different streams.
-  linux_net::UniqueFd common;
+  UniqueFd common;
   // Sends from a port of its own, which makes a flow that RSS and GRO can tell from others. Never
   // read: the kernel drops what comes to that port.
-  linux_net::UniqueFd own;
+  UniqueFd own;
   // Receives and sends on a second port that all workers share, for direct paths; or there is none.
-  linux_net::UniqueFd direct;
+  UniqueFd direct;
   // The kernel joins received datagrams into trains (UDP_GRO; Linux 5.0 and later).
   bool receives_trains = false;
 };
@@ -33,7 +33,7 @@ struct WorkerSockets {
 Result<std::vector<WorkerSockets>> open_udp_group(int control, Endpoint at, int workers);
 
 // The port that a socket is bound to.
-std::uint16_t port_of(const linux_net::UniqueFd& socket);
+std::uint16_t port_of(const UniqueFd& socket);
 
 // Opens the workers' sockets for direct paths, steered alike, on one port of the address of `at`
 // that the kernel chooses: behind one NAT each host needs a port of its own. Returns it.

@@ -10,9 +10,9 @@
 #include <sys/ioctl.h>
 #include <sys/socket.h>
 
+#include "base/os/unique_fd.h"
 #include "router/host/linux/internal/sys_error.h"
 #include "router/host/linux/link.h"
-#include "router/host/linux/unique_fd.h"
 
 namespace weft::linux_net {
 namespace {

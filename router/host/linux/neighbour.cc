@@ -8,8 +8,8 @@
 #include <sys/socket.h>
 
 #include "base/bytes.h"
+#include "base/os/unique_fd.h"
 #include "router/host/linux/internal/sys_error.h"
-#include "router/host/linux/unique_fd.h"
 
 namespace weft::linux_net {
 namespace {

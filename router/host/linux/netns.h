@@ -7,8 +7,8 @@
 #include <type_traits>
 #include <utility>
 
+#include "base/os/unique_fd.h"
 #include "base/result.h"
-#include "router/host/linux/unique_fd.h"
 
 namespace weft::linux_net {
 

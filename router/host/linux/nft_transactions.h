@@ -5,9 +5,9 @@
 
 #include <cstdint>
 
+#include "base/os/unique_fd.h"
 #include "base/result.h"
 #include "router/host/linux/nft_elements_wire.h"
-#include "router/host/linux/unique_fd.h"
 
 namespace weft::linux_net {
 

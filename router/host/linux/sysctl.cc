@@ -6,9 +6,9 @@
 #include <fcntl.h>
 #include <unistd.h>
 
+#include "base/os/unique_fd.h"
 #include "base/text.h"
 #include "router/host/linux/internal/sys_error.h"
-#include "router/host/linux/unique_fd.h"
 
 namespace weft::linux_net {
 namespace {

@@ -8,8 +8,8 @@
 #include <string_view>
 #include <vector>
 
+#include "base/os/unique_fd.h"
 #include "router/host/linux/netlink.h"
-#include "router/host/linux/unique_fd.h"
 
 namespace weft::linux_net {
 

@@ -14,6 +14,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "base/os/unique_fd.h"
 #include "base/text.h"
 
 namespace weft::process {
@@ -26,34 +27,14 @@ Error system_error(std::string_view what, int number = errno) {
   return Error{.code = Errc::system, .sys_errno = number, .what = what};
 }
 
-class Fd {
- public:
-  explicit Fd(int fd = -1) : fd_(fd) {}
-  Fd(const Fd&) = delete;
-  Fd& operator=(const Fd&) = delete;
-  ~Fd() { close(); }
-  int value() const { return fd_; }
-  void take(int fd) {
-    close();
-    fd_ = fd;
-  }
-  void close() {
-    if (fd_ >= 0) ::close(fd_);
-    fd_ = -1;
-  }
-
- private:
-  int fd_;
-};
-
 struct Pipe {
-  Fd read;
-  Fd write;
+  UniqueFd read;
+  UniqueFd write;
   bool open() {
     std::array<int, 2> ends{};
     if (::pipe2(ends.data(), O_CLOEXEC) != 0) return false;
-    read.take(ends[0]);
-    write.take(ends[1]);
+    read.reset(ends[0]);
+    write.reset(ends[1]);
     return true;
   }
 };
@@ -103,7 +84,7 @@ Result<pid_t> spawn(ExecPlan plan) {
   const pid_t pid = ::fork();
   if (pid < 0) return system_error("fork");
   if (pid == 0) exec_child(plan);
-  failure.write.close();
+  failure.write.reset();
   int number = 0;
   ssize_t got = -1;
   do {
@@ -125,7 +106,7 @@ class Conversation {
   }
 
   Result<> run(ChildEnd& end) {
-    if (spec_.input.empty()) in_.write.close();
+    if (spec_.input.empty()) in_.write.reset();
     while (out_.read.value() >= 0 || err_.read.value() >= 0) {
       const int wait = wait_ms();
       if (wait == 0) return system_error("the program took too long", ETIMEDOUT);
@@ -166,15 +147,15 @@ class Conversation {
     if (n < 0 && (errno == EAGAIN || errno == EINTR)) return;
     // The program may ignore its input, which is no error.
     if (n > 0) written_ += static_cast<std::size_t>(n);
-    if (n < 0 || written_ == spec_.input.size()) in_.write.close();
+    if (n < 0 || written_ == spec_.input.size()) in_.write.reset();
   }
 
-  static void read_some(Fd& from, std::string& into) {
+  static void read_some(UniqueFd& from, std::string& into) {
     std::array<char, 16384> buffer{};
     const ssize_t n = ::read(from.value(), buffer.data(), buffer.size());
     if (n < 0 && (errno == EAGAIN || errno == EINTR)) return;
     if (n <= 0) {
-      from.close();
+      from.reset();
     } else {
       into.append(buffer.data(), static_cast<std::size_t>(n));
     }
@@ -218,9 +199,9 @@ Result<ChildEnd> run_child(const ChildSpec& spec) {
                     .out = out.write.value(),
                     .err = err.write.value()});
   if (!pid) return pid.error();
-  in.read.close();
-  out.write.close();
-  err.write.close();
+  in.read.reset();
+  out.write.reset();
+  err.write.reset();
   ChildEnd end;
   int status = 0;
   Conversation conversation(spec, in, out, err);
@@ -244,8 +225,8 @@ int exit_code_of(int wait_status) {
 Result<pid_t> start_detached(const std::string& program, const std::vector<std::string>& arguments,
                              const std::string& log_file) {
   constexpr mode_t kLogMode = 0640;
-  Fd null(::open("/dev/null", O_RDWR | O_CLOEXEC));
-  Fd log(::open(log_file.c_str(), O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, kLogMode));
+  UniqueFd null(::open("/dev/null", O_RDWR | O_CLOEXEC));
+  UniqueFd log(::open(log_file.c_str(), O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, kLogMode));
   if (log.value() < 0) return system_error("cannot open the log file");
   std::vector<std::string> argv{program};
   argv.insert(argv.end(), arguments.begin(), arguments.end());
@@ -261,7 +242,7 @@ Result<pid_t> start_detached(const std::string& program, const std::vector<std::
 
 Result<pid_t> start_child(const std::string& program, const std::vector<std::string>& arguments,
                           const std::optional<std::vector<std::string>>& environment) {
-  Fd null(::open("/dev/null", O_RDONLY | O_CLOEXEC));
+  UniqueFd null(::open("/dev/null", O_RDONLY | O_CLOEXEC));
   std::vector<std::string> argv{program};
   argv.insert(argv.end(), arguments.begin(), arguments.end());
   std::vector<std::string> variables = environment ? *environment : own_environment();

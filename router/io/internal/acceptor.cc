@@ -13,7 +13,7 @@ constexpr std::chrono::milliseconds kPause{100};
 
 }  // namespace
 
-Acceptor::Acceptor(LoopContext& loop, OwnedFd listener, Handlers handlers)
+Acceptor::Acceptor(LoopContext& loop, UniqueFd listener, Handlers handlers)
     : listener_(loop.io, listener.release()), pause_(loop.io), handlers_(std::move(handlers)) {}
 
 void Acceptor::resume() {

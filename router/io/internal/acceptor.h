@@ -19,9 +19,9 @@ class Acceptor : public std::enable_shared_from_this<Acceptor> {
   // `ready` returns whether there is room for one more; if not, call resume() when there is.
   struct Handlers {
     std::function<bool()> ready;
-    std::function<void(OwnedFd)> on_accept;
+    std::function<void(UniqueFd)> on_accept;
   };
-  Acceptor(LoopContext& loop, OwnedFd listener, Handlers handlers);
+  Acceptor(LoopContext& loop, UniqueFd listener, Handlers handlers);
 
   void resume();
   void stop();

@@ -32,7 +32,7 @@ using SharedResponse = std::shared_ptr<const HttpResponse>;
 // reading → answering → writing → reading (keep-alive) …, or closed
 class Session : public HttpSession, public std::enable_shared_from_this<Session> {
  public:
-  Session(std::shared_ptr<HttpSessions> server, OwnedFd fd, bool local)
+  Session(std::shared_ptr<HttpSessions> server, UniqueFd fd, bool local)
       : server_(std::move(server)),
         stream_(server_->loop.io),
         deadline_(server_->loop.io),
@@ -250,7 +250,7 @@ void Session::linger() {
 
 }  // namespace
 
-std::shared_ptr<HttpSession> make_session(std::shared_ptr<HttpSessions> server, OwnedFd connection,
+std::shared_ptr<HttpSession> make_session(std::shared_ptr<HttpSessions> server, UniqueFd connection,
                                           bool local) {
   return std::make_shared<Session>(std::move(server), std::move(connection), local);
 }

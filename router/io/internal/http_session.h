@@ -47,7 +47,7 @@ struct HttpSessions : std::enable_shared_from_this<HttpSessions> {
         limits(http_limits),
         retry(context.io) {}
 
-  void add(OwnedFd connection, bool local);
+  void add(UniqueFd connection, bool local);
   void forget(const HttpSession& session);
   // Moves a session that has replied to the end of the list: it is the last to be closed.
   void rejuvenate(HttpSession& session);
@@ -67,7 +67,7 @@ struct HttpSessions : std::enable_shared_from_this<HttpSessions> {
   bool gone = false;
 };
 
-std::shared_ptr<HttpSession> make_session(std::shared_ptr<HttpSessions> server, OwnedFd connection,
+std::shared_ptr<HttpSession> make_session(std::shared_ptr<HttpSessions> server, UniqueFd connection,
                                           bool local);
 
 }  // namespace weft::io

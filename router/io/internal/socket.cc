@@ -11,10 +11,6 @@
 
 namespace weft::io {
 
-OwnedFd::~OwnedFd() {
-  if (fd_ >= 0) ::close(fd_);
-}
-
 Error socket_error(int sys_errno, std::string_view what) {
   switch (sys_errno) {
     case ECONNREFUSED:
@@ -72,13 +68,13 @@ void set_option(int fd, int level, int name, int value) {
   ::setsockopt(fd, level, name, &value, sizeof value);
 }
 
-Result<OwnedFd> open_socket(int type, int family) {
-  OwnedFd fd(::socket(family, type | SOCK_CLOEXEC | SOCK_NONBLOCK, 0));
+Result<UniqueFd> open_socket(int type, int family) {
+  UniqueFd fd(::socket(family, type | SOCK_CLOEXEC | SOCK_NONBLOCK, 0));
   if (fd.value() < 0) return socket_error(errno, "cannot open a socket");
   return fd;
 }
 
-Result<OwnedFd> open_socket_for(int type, const IpAddr& ip) {
+Result<UniqueFd> open_socket_for(int type, const IpAddr& ip) {
   auto fd = open_socket(type, ip.is_ipv4() ? AF_INET : AF_INET6);
   if (!fd || ip.is_ipv4()) return fd;
   set_option(fd->value(), IPPROTO_IPV6, IPV6_V6ONLY, 0);  // whatever net.ipv6.bindv6only says
@@ -94,7 +90,7 @@ Result<> bind_socket(int fd, Endpoint at) {
   return {};
 }
 
-Result<OwnedFd> listen_tcp(Endpoint at) {
+Result<UniqueFd> listen_tcp(Endpoint at) {
   auto fd = open_socket_for(SOCK_STREAM, at.ip);
   if (!fd) return fd;
   set_option(fd->value(), SOL_SOCKET, SO_REUSEADDR, 1);
@@ -112,7 +108,7 @@ namespace {
 
 // True if a process serves this unix socket.
 bool is_served(const sockaddr_un& address) {
-  const OwnedFd probe(::socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0));
+  const UniqueFd probe(::socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0));
   if (::connect(probe.value(), reinterpret_cast<const sockaddr*>(&address), sizeof address) == 0) {
     return true;
   }
@@ -121,8 +117,8 @@ bool is_served(const sockaddr_un& address) {
 
 }  // namespace
 
-Result<OwnedFd> listen_unix(const std::string& path) {
-  OwnedFd fd(::socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0));
+Result<UniqueFd> listen_unix(const std::string& path) {
+  UniqueFd fd(::socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0));
   if (fd.value() < 0) return socket_error(errno, "cannot open a socket");
   const sockaddr_un address = unix_address(path);
   struct stat there {};
@@ -144,9 +140,9 @@ Result<OwnedFd> listen_unix(const std::string& path) {
   return fd;
 }
 
-Result<OwnedFd> accept_one(int listener) {
+Result<UniqueFd> accept_one(int listener) {
   while (true) {
-    OwnedFd fd(::accept4(listener, nullptr, nullptr, SOCK_CLOEXEC | SOCK_NONBLOCK));
+    UniqueFd fd(::accept4(listener, nullptr, nullptr, SOCK_CLOEXEC | SOCK_NONBLOCK));
     if (fd.value() >= 0) return fd;
     // Skip connections that broke while they waited.
     if (errno == EINTR || errno == ECONNABORTED || errno == EPROTO) continue;

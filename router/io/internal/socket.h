@@ -9,31 +9,12 @@
 #include <sys/socket.h>
 
 #include "base/endpoint.h"
+#include "base/os/unique_fd.h"
 #include "base/result.h"
 #include "base/socket/ip_socket_address.h"
 #include "router/io/stream_address.h"
 
 namespace weft::io {
-
-// Closes the descriptor unless it was released.
-class OwnedFd {
- public:
-  explicit OwnedFd(int fd) : fd_(fd) {}
-  OwnedFd(OwnedFd&& other) noexcept : fd_(other.release()) {}
-  OwnedFd& operator=(OwnedFd&&) = delete;
-  OwnedFd(const OwnedFd&) = delete;
-  OwnedFd& operator=(const OwnedFd&) = delete;
-  ~OwnedFd();
-  int value() const { return fd_; }
-  int release() {
-    const int fd = fd_;
-    fd_ = -1;
-    return fd;
-  }
-
- private:
-  int fd_;
-};
 
 // `what` must be a literal.
 Error socket_error(int sys_errno, std::string_view what);
@@ -53,20 +34,20 @@ Endpoint remote_endpoint(int fd);
 void set_option(int fd, int level, int name, int value);
 
 // A non-blocking, close-on-exec socket of this type (SOCK_STREAM, SOCK_DGRAM).
-Result<OwnedFd> open_socket(int type, int family);
+Result<UniqueFd> open_socket(int type, int family);
 // The same for binding it to `ip`. With "::" it takes IPv4, too. Another address of IPv6 need not
 // be usable yet: for its first seconds it is tentative.
-Result<OwnedFd> open_socket_for(int type, const IpAddr& ip);
+Result<UniqueFd> open_socket_for(int type, const IpAddr& ip);
 Result<> bind_socket(int fd, Endpoint at);
 
 // Connections that may wait before the kernel refuses more.
 inline constexpr int kBacklog = 1024;
 // Returns a bound and listening socket. One of 127.0.0.0/8 hears this host only: with
 // route_localnet, which kube-proxy sets, others could reach such addresses, too.
-Result<OwnedFd> listen_tcp(Endpoint at);
+Result<UniqueFd> listen_tcp(Endpoint at);
 // As http_server.h says: mode 0600, a stale socket is replaced, a served one refused.
-Result<OwnedFd> listen_unix(const std::string& path);
+Result<UniqueFd> listen_unix(const std::string& path);
 // Accepts one waiting connection, non-blocking and close-on-exec. The error EAGAIN: none waits.
-Result<OwnedFd> accept_one(int listener);
+Result<UniqueFd> accept_one(int listener);
 
 }  // namespace weft::io

@@ -16,7 +16,7 @@ namespace {
 
 using Variables = std::map<std::string, std::string>;
 
-Outcome<Environment> environment(const Variables& variables) {
+Result<Environment, Fault> environment(const Variables& variables) {
   return read_environment([&](std::string_view name) -> std::optional<std::string> {
     auto at = variables.find(std::string(name));
     return at == variables.end() ? std::nullopt : std::optional(at->second);
@@ -35,7 +35,7 @@ unsigned code_of(const Fault& fault) {
   return static_cast<unsigned>(fault.code);
 }
 
-Outcome<ParsedConf> parse(const std::string& text, Verb verb = Verb::add) {
+Result<ParsedConf, Fault> parse(const std::string& text, Verb verb = Verb::add) {
   Environment env{.verb = verb};
   return parse_config(text, env);
 }
@@ -138,8 +138,8 @@ TEST_CASE("cni environment: missing and malformed variables are refused with cod
     auto env = environment(variables);
     CHECK(bool(env) == row.accepted);
     if (!env) {
-      CHECK(code_of(env.fault()) == 4);
-      CHECK(env.fault().msg.find(row.variable) != std::string::npos);
+      CHECK(code_of(env.error()) == 4);
+      CHECK(env.error().msg.find(row.variable) != std::string::npos);
     }
   }
   Variables variables = complete("ADD");
@@ -154,12 +154,12 @@ TEST_CASE("cni role: the end of the program's name decides") {
 }
 
 TEST_CASE("cni config: limits: what is too big, too deep or broken is refused with code 6") {
-  CHECK(code_of(parse(std::string(kJsonTextMax + 1, ' ')).fault()) == 6);
-  CHECK(code_of(parse(std::string(900'000, '[')).fault()) == 6);
-  CHECK(code_of(parse(R"({"name": ")" + std::string("\xff\xfe") + "\"}").fault()) == 6);
+  CHECK(code_of(parse(std::string(kJsonTextMax + 1, ' ')).error()) == 6);
+  CHECK(code_of(parse(std::string(900'000, '[')).error()) == 6);
+  CHECK(code_of(parse(R"({"name": ")" + std::string("\xff\xfe") + "\"}").error()) == 6);
   for (const char* text : {"", "{", "[]", "null", "7", R"({"name": "x"} trailing)", "{\"a\":}"}) {
     CAPTURE(text);
-    CHECK(code_of(parse(text).fault()) == 6);
+    CHECK(code_of(parse(text).error()) == 6);
   }
   auto nested = [](std::size_t depth) {
     return R"({"name": "n", "x": )" + std::string(depth - 1, '[') + std::string(depth - 1, ']') +
@@ -181,11 +181,11 @@ TEST_CASE("cni config: version: all of the table are known, others get code 1 wi
   for (const char* version : {"0.0.9", "1.2.0", "2.0.0", "latest"}) {
     auto parsed = parse(std::string(R"({"name": "n", "cniVersion": ")") + version + "\"}");
     REQUIRE_FALSE(parsed);
-    CHECK(code_of(parsed.fault()) == 1);
-    CHECK(parsed.fault().msg == "incompatible CNI versions");
-    CHECK(parsed.fault().details.find("0.1.0 0.2.0") != std::string::npos);
+    CHECK(code_of(parsed.error()) == 1);
+    CHECK(parsed.error().msg == "incompatible CNI versions");
+    CHECK(parsed.error().details.find("0.1.0 0.2.0") != std::string::npos);
   }
-  CHECK(code_of(parse(R"({"name": "n", "cniVersion": 1})").fault()) == 6);
+  CHECK(code_of(parse(R"({"name": "n", "cniVersion": 1})").error()) == 6);
 }
 
 TEST_CASE("cni config: version: a verb that the version does not have is refused with code 1") {
@@ -202,7 +202,7 @@ TEST_CASE("cni config: version: a verb that the version does not have is refused
         parse(std::string(R"({"name": "n", "cniVersion": ")") + row.version + "\"}", row.verb);
     CAPTURE(row.version);
     CHECK(bool(parsed) == row.accepted);
-    if (!parsed) CHECK(code_of(parsed.fault()) == 1);
+    if (!parsed) CHECK(code_of(parsed.error()) == 1);
   }
 }
 
@@ -421,7 +421,7 @@ TEST_CASE("cni plan: fixed addresses: those of both families must be one number"
   const auto wanted = [&](const std::string& list, const AddressMapping& mapping) {
     const NetConf conf = good(R"({"name": "n", "runtimeConfig": {"ips": )" + list + "}}");
     const auto numbers = wanted_numbers(conf.ips, subnet, mapping);
-    return numbers ? numbers->at(numbers->size() - 1).text() : numbers.fault().msg;
+    return numbers ? numbers->at(numbers->size() - 1).text() : numbers.error().msg;
   };
   CHECK(wanted(R"(["fd10:32::a20:9", "10.32.0.9/24"])", both) == "10.32.0.9/24");
   CHECK(wanted(R"(["fd10:32::a20:9/120"])", both) == "10.32.0.9/24");
@@ -434,7 +434,7 @@ TEST_CASE("cni plan: delegates: no address, or one that is none, is a fault of t
   CHECK_FALSE(delegated_outcome(CniResult{}, "x"));
   CniResult six;
   six.ips.push_back({.address = "fd00::1/129", .gateway = "", .interface = {}});
-  CHECK(code_of(delegated_outcome(six, "x").fault()) == 102);
+  CHECK(code_of(delegated_outcome(six, "x").error()) == 102);
   CniResult four;
   four.ips.push_back({.address = "10.1.0.2/24", .gateway = "10.1.0.1", .interface = {}});
   four.routes.push_back({.dst = "0.0.0.0/0", .gw = ""});

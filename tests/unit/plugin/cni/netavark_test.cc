@@ -19,7 +19,7 @@ NetavarkCall good_call(const std::string& text) {
 std::string refusal(const std::string& place, const std::string& value) {
   const auto call =
       parse_netavark_call(changed(kRecordedContainer, {{place, value}}), "/run/netns/x");
-  if (!call) return call.fault().msg;
+  if (!call) return call.error().msg;
   return call->fault ? call->fault->msg : "";
 }
 

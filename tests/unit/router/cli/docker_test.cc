@@ -11,7 +11,7 @@ namespace {
 using Texts = std::vector<std::string>;
 
 config::JsonText text_of(std::string_view bytes) {
-  return std::get<config::JsonText>(config::JsonText::parse(bytes));
+  return *config::JsonText::parse(bytes);
 }
 
 const DefaultBridge kBridge{.name = "weave", .block = *Cidr::parse("10.40.1.0/24"), .mtu = 1410};

@@ -52,7 +52,7 @@ struct History {
 
 std::unique_ptr<Store> opened(const std::string& path) {
   auto store = Store::open(path);
-  if (auto* failure = std::get_if<Failure>(&store)) FAIL(failure->text());
+  if (auto* failure = std::get_if<Failure>(&store)) FAIL(failure->text);
   return std::move(std::get<std::unique_ptr<Store>>(store));
 }
 

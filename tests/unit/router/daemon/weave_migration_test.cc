@@ -46,7 +46,7 @@ struct Host {
 
   std::unique_ptr<Store> store() const {
     auto opened = Store::open(prefix() + "weft.db");
-    if (auto* failure = std::get_if<Failure>(&opened)) FAIL(failure->text());
+    if (auto* failure = std::get_if<Failure>(&opened)) FAIL(failure->text);
     return std::move(std::get<std::unique_ptr<Store>>(opened));
   }
 
@@ -54,7 +54,7 @@ struct Host {
   StoredState start(std::optional<PeerName> given = std::nullopt) {
     auto opened = store();
     auto moved = migrate_weave_state({.db_prefix = prefix(), .given = given}, *opened);
-    if (auto* failure = std::get_if<Failure>(&moved)) FAIL(failure->text());
+    if (auto* failure = std::get_if<Failure>(&moved)) FAIL(failure->text);
     const MigratedState& in = std::get<MigratedState>(moved);
     notices = in.notices;
     PeerName name = given ? *given : opened->load()->name.value_or(in.name.value_or(kOther));

@@ -22,7 +22,7 @@ std::variant<LaunchSettings, Failure> read(LaunchVariables variables, const Text
 
 LaunchSettings good(const LaunchVariables& variables, const Texts& arguments = {}) {
   auto result = read(variables, arguments);
-  if (const auto* failure = std::get_if<Failure>(&result)) FAIL(failure->text());
+  if (const auto* failure = std::get_if<Failure>(&result)) FAIL(failure->text);
   return std::get<LaunchSettings>(result);
 }
 

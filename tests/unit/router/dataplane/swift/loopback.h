@@ -10,7 +10,7 @@
 
 #include "base/bytes.h"
 #include "base/endpoint.h"
-#include "router/host/linux/unique_fd.h"
+#include "base/os/unique_fd.h"
 
 namespace weft::test {
 
@@ -44,7 +44,7 @@ class ControlSocket {
     address.sin_addr.s_addr = htonl(at.ip.last_32_bits().value);
     return address;
   }
-  linux_net::UniqueFd fd_;
+  UniqueFd fd_;
   Endpoint at_;
 };
 

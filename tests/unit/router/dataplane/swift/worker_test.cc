@@ -14,7 +14,6 @@
 namespace weft::swift {
 namespace {
 
-using linux_net::UniqueFd;
 using test::ControlSocket;
 using test::wait_readable;
 

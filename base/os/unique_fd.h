@@ -6,7 +6,7 @@
 
 #include <unistd.h>
 
-namespace weft::linux_net {
+namespace weft {
 
 class UniqueFd {
  public:
@@ -19,16 +19,18 @@ class UniqueFd {
   }
   UniqueFd(const UniqueFd&) = delete;
   UniqueFd& operator=(const UniqueFd&) = delete;
-  ~UniqueFd() {
-    if (fd_ >= 0) ::close(fd_);
-  }
+  ~UniqueFd() { reset(); }
 
   int value() const { return fd_; }
   bool valid() const { return fd_ >= 0; }
   int release() { return std::exchange(fd_, -1); }
+  void reset(int fd = -1) {
+    if (fd_ >= 0) ::close(fd_);
+    fd_ = fd;
+  }
 
  private:
   int fd_ = -1;
 };
 
-}  // namespace weft::linux_net
+}  // namespace weft
