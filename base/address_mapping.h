@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-// Dual stack by embedding, as in RFC 6052: the ring gives out numbers of 32 bits. A number is spelt
-// as IPv4, and as IPv6 in the last 32 bits behind a prefix. With fd10:32::/64 the number
+// Dual stack by embedding, as in RFC 6052: the ring gives out numbers of 32 bits. A number is
+// written as IPv4, and as IPv6 in the last 32 bits behind a prefix. With fd10:32::/64 the number
 // 10.32.0.5/12 is also fd10:32::a20:5/108. See docs/decisions/0013-one-number-two-spellings.md.
 #pragma once
 
@@ -24,7 +24,7 @@ class AddressMapping {
   // Of the values of --ipalloc-range6 and --ipalloc-families, each of which may be empty.
   static Result<AddressMapping, Failure> of_options(std::string_view range6,
                                                     std::string_view families);
-  // The spelling by which one number became these addresses; nullopt if there is none.
+  // The mapping by which one number became these addresses; nullopt if there is none.
   static std::optional<AddressMapping> shown_by(const std::vector<IpNet>& addresses);
 
   bool has(Family family) const { return family == Family::ipv4 ? ipv4_ : prefix_.has_value(); }

@@ -36,8 +36,8 @@ class RecordSigning {
   bool active() const { return options_.host != nullptr && trust_.encrypts(); }
   // Signs our record, unless its present version is signed. Call it before the record is told.
   void sign_own();
-  // Removes those that nobody vouches for from what a neighbour has brought. With the door open to
-  // peers that sign nothing they stay, and count as unsigned.
+  // Removes those that nobody vouches for from what a neighbour has brought. If the join policy
+  // admits peers that sign nothing they stay, and count as unsigned.
   Findings sift(TimePoint now, PeerName from, std::vector<PeerRecord>& records);
   // There was a way to the host that a claim speaks of.
   void on_claim_passed(TimePoint now) { claim_passed_at_ = now; }

@@ -49,7 +49,7 @@ RefusedSecret RefusedHosts::on_refused(TimePoint now, const Unproved& peer) {
     }
   }
   if (host.earlier) return RefusedSecret::earlier;
-  // Without a charter we may be the ones that are late.
+  // Without a document we may be the ones that are late.
   const bool all_tried = host.tried >= members_.retired().size() && members_.remembers_all();
   return all_tried && members_.has_signed_document() ? RefusedSecret::foreign
                                                      : RefusedSecret::unsure;

@@ -51,7 +51,7 @@ enum class LinkTrust : std::uint8_t {
   none,         // the mesh has no password
   keyless,      // a secret alone: Weave, or Weft before it had host keys
   secret,       // its host key, and the proof of a secret
-  member_list,  // its host key, which the charter names
+  member_list,  // its host key, as the membership document names it
 };
 std::string_view to_string(LinkTrust trust);
 
@@ -103,15 +103,15 @@ struct NodeLoad {
 
 // Which hosts have the newest secret, and who still needs an older one.
 struct SecretStatus {
-  std::uint64_t number = 0;  // of the charter; 0: nobody has signed one
+  std::uint64_t number = 0;  // of the membership document; 0: none is signed
   trust::JoinPolicy join_policy = trust::JoinPolicy::weave;
-  std::optional<trust::Fingerprint> admin;  // none: anybody's first charter counts
+  std::optional<trust::Fingerprint> admin;  // none: anybody's first document counts
   std::size_t secrets = 0;                  // accepted; 0: the mesh has no password
   std::size_t hosts = 0;                    // reachable, with a key; this one included
   std::size_t holders = 0;                  // those of them that have the newest secret
   std::vector<PeerName> behind;             // the others
-  std::vector<PeerName> away;               // on the roll, and out of reach
-  std::vector<PeerName> member_list;        // of the charter
+  std::vector<PeerName> away;               // on the member list, and unreachable
+  std::vector<PeerName> member_list;        // of the document
   std::vector<PeerName> newcomers;          // would be on the next one's, too
   std::vector<PeerName> struck_on_roll;     // see trust::Members
   std::vector<PeerName> keyless;            // reachable peers without a key
@@ -119,8 +119,8 @@ struct SecretStatus {
   std::map<PeerName, std::size_t> need_older_elsewhere;  // how many at which other host
   std::size_t connections = 0;                           // of this host
   std::size_t connections_newest = 0;                    // whose other end has the newest
-  std::size_t spreading = 0;  // neighbours that are to have our charter, and have not said so yet
-  std::uint64_t undone = 0;   // the last charter that was signed on this host, if another undid it
+  std::size_t spreading = 0;                             // neighbors yet to confirm our document
+  std::uint64_t undone = 0;  // the last document signed here, if another undid it
 };
 
 struct MeshStatus {
@@ -135,10 +135,10 @@ struct MeshStatus {
   std::uint64_t termination_count = 0;
   std::vector<std::string> targets;
   std::vector<IpNet> trusted_subnets;
-  // Two hosts share a name, ours or another peer's: their names and addresses, and the cure.
+  // Two hosts share a name, ours or another peer's: their names and addresses, and the fix.
   std::optional<std::string> name_collision;
   PeerName colliding_name{};             // that name, while there is a collision
-  std::vector<PeerName> struck_on_roll;  // revoked, but on the charter's roll
+  std::vector<PeerName> struck_on_roll;  // revoked, but on the member list
   bool revoked = false;                  // this host, as others say
   bool undone = false;                   // see SecretStatus
   std::uint64_t forged_records = 0;      // ignored: not signed by the host that they speak of

@@ -25,7 +25,7 @@ struct ConnectionRecord {
 struct Signer {
   // It can agree on keys with a host behind a relay (router/dataplane/swift/core/nat/pairs.h).
   static constexpr std::uint8_t kPairs = 1;
-  // With such a host it can find a direct path beside the relays (meeting.h there).
+  // With such a host it can find a direct path beside the relays (hole_punch.h there).
   static constexpr std::uint8_t kDirectPaths = 2;
 
   crypto::HostKey key{};

@@ -167,7 +167,7 @@ void TrustExchange::on_neighbour_gone(PeerName peer) {
   own_secret_due_ = true;
 }
 
-// A charter is drafted, then signed by another program. If one that it does not know of has come
+// A document is drafted, then signed by another program. If one that it does not know of has come
 // meanwhile, it would undo that, whose signer has been told that all is well.
 Result<> TrustExchange::take_document(trust::MembershipDocument document) {
   if (members_.has_signed_document() && document.number <= members_.document().number) {
@@ -188,7 +188,7 @@ void TrustExchange::follow_cluster(trust::MembershipDocument document, std::size
   if (members_.follow(std::move(document), forms)) on_members_changed();
 }
 
-// New ones go on to all neighbours but the struck.
+// New ones go on to all neighbors that are not revoked.
 bool TrustExchange::take_revocations(const trust::Revocations& revocations) {
   if (!members_.offer(revocations)) return false;
   on_members_changed();

@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 // Who may be a neighbour in a mesh with passwords, and how the documents that decide it travel: the
-// charter from host to host, and each host's statement about its secret along the tree of that
-// host. The mesh node tells it what happens, and carries out its orders. docs/wire/trust.md.
+// membership document from host to host, and each host's statement about its secret along the tree
+// of that host. The mesh node tells it what happens, and carries out its orders.
+// docs/wire/trust.md.
 //
 // Its functions are in trust_exchange.cc (links, operators, and changes of the members) and
 // trust_exchange_messages.cc (what neighbours say, and are asked).
@@ -92,10 +93,10 @@ class TrustExchange {
   // The last input of each event, when it is known which links are left.
   void on_event_end();
 
-  // Takes a charter that the operator has signed on this host. Refused if another one has come
+  // Takes a document that the operator has signed on this host. Refused if another one has come
   // since it was drafted.
   Result<> take_document(trust::MembershipDocument document);
-  // The operator knows that another charter has undone the last one that was signed here.
+  // The operator knows that another document has undone the last one that was signed here.
   void on_undone_told() { undone_.reset(); }
   // See trust::Members::follow.
   void follow_cluster(trust::MembershipDocument document, std::size_t forms);
@@ -113,14 +114,14 @@ class TrustExchange {
   std::optional<crypto::HostKey> key_of(PeerName neighbour) const;
   // Whether this host was revoked, as a peer told us; nobody has let us in since.
   bool revoked() const { return revoked_; }
-  // Whether the last charter that was signed here was undone lately.
+  // Whether the last document that was signed here was undone lately.
   bool undone(TimePoint now) const;
   SecretStatus status() const;
 
  private:
   // Expired timers run in this order.
   enum class Timer : std::uint8_t {
-    document,    // when to ask again for a greater charter
+    document,    // when to ask again for a greater document
     statements,  // when news of others' secrets is passed on
     comparison,  // with a neighbour
     count
@@ -137,7 +138,7 @@ class TrustExchange {
   struct Neighbour {
     Peer peer;
     TimePoint since;
-    trust::State told{};  // what it last said of its charter
+    trust::State told{};  // what it last said of its document
     bool asked = false;   // for the statements of all hosts
   };
   struct Invitation {
@@ -197,12 +198,12 @@ class TrustExchange {
   Timers<Timer> timers_;
   std::optional<Invitation> invitation_;
   bool own_secret_due_ = false;  // our statement may be out of date
-  Duration ask_again_after_{};   // for a charter that nobody has given us
+  Duration ask_again_after_{};   // for a document that nobody has given us
   TimePoint ask_for_statements_at_{};
   std::map<PeerName, TimePoint> statements_due_;  // to be passed on
   TimePoint ask_for_past_at_{};
   Duration ask_for_past_after_{};
-  std::uint64_t signed_here_ = 0;  // the number of the last charter that was signed on this host
+  std::uint64_t signed_here_ = 0;  // the number of the last document that was signed on this host
   std::optional<Undone> undone_;   // that one
 };
 

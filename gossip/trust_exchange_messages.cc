@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// What neighbours say of charter, strikes and statements, and what they are asked.
+// What neighbours say of document, revocations and statements, and what they are asked.
 #include <algorithm>
 #include <utility>
 
@@ -9,7 +9,7 @@
 namespace weft::gossip {
 namespace {
 
-// A neighbour with a greater charter is asked for it at once, and again after this time, which
+// A neighbour with a greater document is asked for it at once, and again after this time, which
 // doubles: not everybody may be given it.
 constexpr std::chrono::seconds kAskForDocumentFirst{1};
 constexpr std::chrono::seconds kAskForDocumentMax{30};
@@ -26,7 +26,7 @@ constexpr std::chrono::seconds kAskForStatementsPause{1};
 // After such news, when to compare with a neighbour whether any has missed us.
 constexpr std::chrono::seconds kTrustComparisonDelay{3};
 
-// Whether the neighbour's charter is greater, as far as it has told.
+// Whether the neighbour's document is greater, as far as it has told.
 bool holds_greater(const trust::State& theirs, const trust::State& ours) {
   return std::pair(theirs.number, theirs.document) > std::pair(ours.number, ours.document);
 }
@@ -167,8 +167,8 @@ void TrustExchange::note_undone(const Neighbour& by, std::uint64_t number) {
   if (number == signed_here_) undone_ = Undone{.at = now_, .number = number};
 }
 
-// A host begins to count its statements anew when it restarts. It outbids the one of before as soon
-// as it hears of it; until then others take its new ones for old.
+// A host begins to count its statements again when it restarts. It outbids the one of before as
+// soon as it hears of it; until then others take its new ones for old.
 void TrustExchange::remind_of_own(const Neighbour& host, const trust::Statements& told) {
   const auto held = members_.statements().find(host.peer.who.name);
   if (held == members_.statements().end()) return;
@@ -192,7 +192,7 @@ void TrustExchange::ask_for_document() {
   timers_.arm(Timer::document, now_ + ask_again_after_);
 }
 
-// It comes with the charter, so who has that already asks for it once more.
+// It comes with the document, so who has that already asks for it once more.
 void TrustExchange::ask_for_past(const Neighbour& from) {
   if (!members_.has_signed_document() || now_ < ask_for_past_at_) return;
   ask_for_past_after_ =

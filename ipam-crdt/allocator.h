@@ -89,7 +89,7 @@ using Effect =
                  effect::StoreRing, effect::StoreOwned, effect::Reply, LogLine>;
 using Effects = std::vector<Effect>;
 
-// Why a peer's message is refused, for people: it names peer, address and cure. Close the link with
+// Why a peer's message is refused, for people: it names peer, address and fix. Close the link with
 // this as the reason.
 using Refusal = std::optional<std::string>;
 

@@ -55,7 +55,7 @@ void Node::carry_out_trust() {
                    [&](TrustChanged& effect) {
                      const bool all = std::holds_alternative<trust::StoreDocument>(effect.change);
                      out_->emplace_back(std::move(effect));
-                     // Who is struck now may have a path that needs no route.
+                     // A host that has just been revoked may have a path that needs no route.
                      if (all) out_->emplace_back(RoutesChanged{});
                      if (all) forget_revoked();
                    },

@@ -21,7 +21,7 @@ SecretDigest digest_of_all(const std::vector<crypto::Password>& secrets) {
   return out;
 }
 
-// In the place of a charter, until its host has one: | 0 | invitation |.
+// In the place of a document, until its host has one: | 0 | invitation |.
 constexpr Byte kInvitationVersion{0};
 
 std::optional<crypto::Password> invitation_in(ByteView text) {
@@ -96,7 +96,7 @@ Members::Members(Options options)
   settle_secrets();
 }
 
-// A stored charter counts as long as the host is started with the same passwords, or with one that
+// A stored document counts as long as the host is started with the same passwords, or with one that
 // this mesh has had. To write another one into the file is the way out if the admin key is lost.
 void Members::take_stored(const StoreDocument& stored) {
   if (auto invitation = invitation_in(stored.document); invitation && stored.given == given_) {
@@ -112,7 +112,7 @@ void Members::take_stored(const StoreDocument& stored) {
   const auto ours = document_.secrets.empty() ? std::nullopt
                                               : std::optional(digest_of(document_.secrets.front()));
   if (stored.given != given_ && (!ours || !past.has_had(*ours, document->admin))) {
-    // A number that nobody reaches by signing is a trick, by which no other charter could follow.
+    // A number that nobody reaches by signing is a trick, by which no other document could follow.
     if (document->number < kNumberBelieved) last_number_ = document->number;
     return;
   }
@@ -225,7 +225,7 @@ void Members::note(PeerName name, const Met& met) {
 
 bool Members::follow(MembershipDocument document, std::size_t forms) {
   follows_cluster_ = true;
-  // Without a roll names are not protected, as while there is no charter.
+  // Without a member list, names are not protected, as while there is no document.
   document.number = document.join_policy == JoinPolicy::weave ? 0 : next_number();
   std::vector<SecretDigest> digests;
   for (const auto& secret : document.secrets)
@@ -237,7 +237,7 @@ bool Members::follow(MembershipDocument document, std::size_t forms) {
   newest_forms_ = forms;
   const bool had_roll = document_.number != 0;
   replace_document(std::move(document));
-  // Strikes are signed by an admin key, and a cluster has none.
+  // Revocations are signed by an admin key, and a cluster has none.
   revocations_.clear();
   struck_.clear();
   last_number_ = std::max(last_number_, document_.number);
@@ -245,7 +245,7 @@ bool Members::follow(MembershipDocument document, std::size_t forms) {
   if (document_.number != 0) {
     store_document();
   } else if (had_roll) {
-    // Else the closed door would count again after a restart, until the cluster speaks.
+    // Else the strict join policy would count again after a restart, until the cluster speaks.
     changes_.emplace_back(
         StoreDocument{.document = {}, .given = given_, .revocations = {}, .earlier = {}});
   }

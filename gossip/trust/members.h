@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// What one host knows about who belongs to the mesh: the charter it holds, the struck keys, the
+// What one host knows about who belongs to the mesh: its membership document, the revoked keys, the
 // hosts it has met, and the statements of all hosts about their secrets. It applies the rules
 // (rules.h) to what others say, and collects what must be stored. The mesh node carries messages.
 #pragma once
@@ -33,11 +33,11 @@ struct StoredTrust {
 };
 
 // What a host stores to join a mesh by an invitation, though it was started without a password:
-// from its next start on it encrypts. The charter that it is given brings the secrets.
+// from its next start on it encrypts. The membership document that it receives brings the secrets.
 StoreDocument joining(const crypto::Password& invitation);
 bool has_joined(const StoredTrust& stored);
 // Whether a host that had joined belongs to no mesh by invitation any more: it has taken that back,
-// or was started with a password since. If the charter is missing or damaged, nobody knows.
+// or was started with a password since. If the document is missing or damaged, nobody knows.
 bool has_left(const StoredTrust& stored);
 
 class Members {
@@ -64,15 +64,16 @@ class Members {
   const std::vector<crypto::Password>& retired() const { return retired_; }
   // Whether there have been no others.
   bool remembers_all() const;
-  // Those that the next charter would have on its roll, but the present one has not.
+  // Those that the next document would list as members, but the present one has not.
   std::vector<PeerName> newcomers() const;
-  // Hosts on the charter's roll whose key is struck: two charters were signed apart, and such a
+  // Hosts on the member list whose key is revoked: two documents were signed apart, and such a
   // host may have been given the secrets of one of them.
   std::vector<PeerName> struck_on_roll() const;
-  // Unsigned: the next charter if nothing is changed but the roll. Error: a secret is too long.
+  // Unsigned: the next document if nothing is changed but the member list. Error: a secret is too
+  // long.
   Result<MembershipDocument> draft() const;
 
-  // Where a cluster decides who belongs to it: takes its word, as an unsigned charter, in place of
+  // Where a cluster decides who belongs to it: takes its word, as an unsigned document, in place of
   // any that somebody signs. `forms`: how many of the secrets are forms of the newest. Returns
   // whether that changes anything.
   bool follow(MembershipDocument document, std::size_t forms);
@@ -85,7 +86,7 @@ class Members {
 
   // A peer has proved a secret to us.
   void note(PeerName name, const Met& met);
-  // Returns why the charter was not taken.
+  // Returns why the document was not taken.
   Result<> offer(MembershipDocument document);
   // Whether it would undo what the held one has changed: see may_follow(). A secret that counts
   // again tells of that, too.
@@ -94,7 +95,7 @@ class Members {
   bool offer(const Revocations& revocations);
   const Revocations& revocations() const { return revocations_; }
 
-  // Of the secrets that the mesh has had, for hosts that are given the charter. Slow when one has
+  // Of the secrets that the mesh has had, for hosts that are given the document. Slow when one has
   // stopped to count since the last call.
   Traces traces();
   // Returns whether any was news.
@@ -125,7 +126,7 @@ class Members {
   void replace_document(MembershipDocument next);
   void settle_secrets();
   void store_document();
-  // Of a charter that is for this host alone.
+  // Of a document that is for this host alone.
   std::uint64_t next_number() const;
   void learn_from(const Statement& statement);
   void on_own_name(const Statement& heard);
@@ -138,8 +139,8 @@ class Members {
   std::size_t newest_forms_;
   bool follows_cluster_ = false;
   MembershipDocument document_;
-  std::uint64_t last_number_ = 0;          // of any charter held, so that the next one is greater
-  std::vector<SecretDigest> secrets_;      // of the charter's, in their order
+  std::uint64_t last_number_ = 0;          // of any document held; the next is greater
+  std::vector<SecretDigest> secrets_;      // of the document's, in their order
   Past past_;                              // those, and the ones before
   std::vector<crypto::Password> retired_;  // the latest last
   bool invited_ = false;                   // our secret is an invitation, not the mesh's

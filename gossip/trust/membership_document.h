@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-// The charter: a small document, signed by the mesh's admin key, that says which passwords
-// ("secrets" here) count, who may enter, and which key each host has. Also strikes, by which a
+// The membership document, signed by the mesh's admin key, says which passwords
+// ("secrets" here) count, who may enter, and which key each host has. Also revocations, by which a
 // host's key is shut out for good. docs/wire/trust.md.
 #pragma once
 
@@ -22,7 +22,7 @@ inline constexpr std::size_t kSecretSizeMax = 255;
 inline constexpr std::size_t kHostsMax = 20'000;
 inline constexpr std::size_t kRevocationsMax = 4'096;
 
-// Who may enter beside the hosts on the roll.
+// Who may enter beside the hosts on the member list.
 enum class JoinPolicy : std::uint8_t {
   weave = 0,    // who has a secret, with a host key or without
   secret = 1,   // who has a secret and a host key
@@ -43,7 +43,7 @@ struct MembershipDocument {
   crypto::Signature signature{};
 };
 
-// | version 1 (=1) | number 8 | door 1 | admin key 32 | n 1 | n × (length 1, secret) |
+// | version 1 (=1) | number 8 | join policy 1 | admin key 32 | n 1 | n × (length 1, secret) |
 // | hosts 4 | hosts × (name 6, key 32), by name | signature 64 |
 // The signature is over "weft charter 1" and all before it; see is_signed().
 Result<MembershipDocument> parse_document(ByteView in);

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-// What hosts tell one another on open links of version 3 about charter, strikes and secrets. Each
-// begins with its kind; the link's tag 9 goes before it. docs/wire/trust.md.
+// What hosts tell one another on open links of version 3 about document, revocations and secrets.
+// Each begins with its kind; the link's tag 9 goes before it. docs/wire/trust.md.
 #pragma once
 
 #include <compare>
@@ -21,7 +21,7 @@ struct Refused {
   Verdict why = Verdict::no_secret;
 };
 
-// | 4 | number 8 | hash of the charter 8 | of the strikes 8 | statements 4 | hash of them 8 |
+// | 4 | number 8 | hash of document 8 | of revocations 8 | statements 4 | hash of them 8 |
 // What the sender has, for the receiver to ask for what it lacks.
 struct State {
   std::uint64_t number = 0;
@@ -54,7 +54,7 @@ ShortHash secret_id(const crypto::Password& secret, PeerName name, const crypto:
 void sign(Statement& statement, const crypto::HostKeyPair& host);
 bool is_signed(const Statement& statement);
 
-// | 6 | charter |, | 7 | strikes |, | 8 | n 4 | n × statement |
+// | 6 | document |, | 7 | revocations |, | 8 | n 4 | n × statement |
 struct Statements {
   std::vector<Statement> all;
 };
@@ -71,7 +71,7 @@ struct Sums {
 };
 
 // | 11 | n 1 | n × trace 32 |
-// Of the secrets that the mesh has had; sent after each charter.
+// Of the secrets that the mesh has had; sent after each document.
 struct Traces {
   static constexpr std::size_t kMax = Past::kSecretsMax + Past::kToldMax;
 

@@ -11,7 +11,7 @@
 
 namespace weft::trust {
 
-// By it hosts that are given a charter know a secret that counted before they came. It is a slow
+// By it hosts that are given a document know a secret that counted before they came. It is a slow
 // hash, for such a secret may have been chosen by people, and be in use elsewhere.
 using Trace = std::array<Byte, 32>;
 // Nothing: there is no memory for it.
@@ -39,7 +39,7 @@ class Past {
   // Whether the mesh of that admin key has had it. Slow if only a trace can tell.
   bool has_had(const SecretDigest& secret, const crypto::HostKey& admin) const;
 
-  // Makes the traces that are missing, of all secrets but the `present` ones, which the charter
+  // Makes the traces that are missing, of all secrets but the `present` ones, which the document
   // has. Slow for each. Returns whether there were any.
   bool make_traces(const crypto::HostKey& admin, const std::vector<SecretDigest>& present);
   // Returns whether any was news; to be called after make_traces().

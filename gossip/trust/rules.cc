@@ -25,8 +25,8 @@ bool on_member_list(const MembershipDocument& document, PeerName name, const cry
   return entry != document.member_list.end() && entry->second == key;
 }
 
-// Whether the name belongs to another key. While nobody has signed a charter it cannot: a host that
-// lost its state comes back with a new key, and nobody could put that right.
+// Whether the name belongs to another key. While nobody has signed a document it cannot: a host
+// that lost its state comes back with a new key, and nobody could put that right.
 bool belongs_to_another(const Knowledge& known, const Applicant& applicant) {
   if (known.document.number == 0) return false;
   if (const auto entry = known.document.member_list.find(applicant.name);
@@ -114,7 +114,7 @@ bool may_follow(const MembershipDocument& held, const MembershipDocument& next) 
   const bool same_secrets = std::ranges::equal(
       held.secrets, next.secrets,
       [](const auto& a, const auto& b) { return std::ranges::equal(a.reveal(), b.reveal()); });
-  // Newcomers are added with each charter; only who is revoked leaves the roll.
+  // Newcomers are added with each document; only who is revoked leaves the member list.
   const bool all_stay = std::ranges::all_of(held.member_list, [&](const auto& host) {
     return on_member_list(next, host.first, host.second);
   });

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-// The rules of membership, as pure functions: who is let in, which charter counts, who is given
-// it, and who gets onto the next one's roll.
+// The rules of membership, as pure functions: who is let in, which membership document counts, who
+// is given it, and who gets onto the next one's member list.
 #pragma once
 
 #include <array>
@@ -45,27 +45,27 @@ struct Applicant {
 enum class Verdict : std::uint8_t {
   admitted = 0,
   no_secret = 1,  // it has proved none that counts
-  revoked = 2,    // its key was struck
+  revoked = 2,    // its key was revoked
   taken = 3,      // the name belongs to another key, or to a host that is alive
-  uninvited = 4,  // the door is open to hosts on the roll only
+  uninvited = 4,  // the join policy admits listed members only
   keyless = 5,    // and not to peers without a key
 };
 Verdict judge(const Knowledge& known, const Applicant& applicant);
 // Whether a peer may go on without a secret in common, until it has told its name.
 bool recognises(const Knowledge& known, const crypto::HostKey& key);
 
-// Whether `offered` replaces the held charter. Error: its signature or its admin key is not the
+// Whether `offered` replaces the held document. Error: its signature or its admin key is not the
 // right one, or there is a newer one.
 Result<> take(const MembershipDocument& held, const MembershipDocument& offered);
 // Whether who signed `next` may have known `held`. If not, what `held` changed is undone by it: two
 // were signed at once, or in two parts of the mesh. Each command changes one thing, so this can be
 // said of neighbouring numbers only.
 bool may_follow(const MembershipDocument& held, const MembershipDocument& next);
-// Whether a peer may see the charter, and so its secrets: never one that was let in by an older
+// Whether a peer may see the document, and so its secrets: never one that was let in by an older
 // secret, which may have leaked.
 bool gives(const Knowledge& known, PeerName name, const crypto::HostKey& key);
-// The roll of the next charter: this one's, and all that have proved the newest secret, whether
-// they are here or away, less the struck. `newest` are the forms of that secret.
+// The member list of the next document: this one's, and all that have proved the newest secret,
+// whether they are online or not, except the revoked. `newest` are the forms of that secret.
 MemberList next_member_list(const Knowledge& known, const std::set<SecretDigest>& newest);
 
 }  // namespace weft::trust

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // Made passwords: "weft1-", the first 16 bytes of SHA-256 of the admin key, "-", 16 random bytes,
-// both in base32 (RFC 4648, lower case, no padding). So whoever is given one knows whose charters
+// both in base32 (RFC 4648, lower case, no padding). So whoever is given one knows whose documents
 // to believe. For Weave it is a password like any other.
 #pragma once
 

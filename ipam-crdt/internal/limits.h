@@ -9,7 +9,7 @@ namespace weft::ipam {
 
 // Retry interval of pending requests. Weave: the same.
 inline constexpr std::chrono::seconds kRetryInterval{5};
-// Electors that need a ring vote anew every kRetryInterval. If no vote has changed for this long,
+// Electors that need a ring vote again every kRetryInterval. If no vote has changed for this long,
 // the election is over.
 inline constexpr std::chrono::seconds kElectionPause{2 * kRetryInterval};
 // Time for peers to become reachable after the ring is known. Until then a request that only

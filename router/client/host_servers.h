@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// The host's own name servers, for containers that ask weaver first: who goes on with the next
+// The host's own DNS servers, for containers that ask weaver first: who goes on with the next
 // server finds other names also while weaver is away.
 #pragma once
 

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
-// Parses an options file such as weaver.conf: a line `name = value` each, with quotes, comments and
-// lists as people write them. Errors name the line and the right form; no value is shortened or
-// ignored silently.
+// Parses a configuration file such as weaver.conf: a line `name = value` each, with quotes,
+// comments and lists as people write them. Errors name the line and the right form; no value is
+// shortened or ignored silently.
 #pragma once
 
 #include <cstddef>
@@ -29,7 +29,7 @@ enum class Kind {
 struct Vocabulary {
   std::map<std::string, Kind, std::less<>> kinds;  // "ipalloc-range"
   bool others_allowed =
-      false;  // another program's options are passed over, and so are their faults
+      false;  // another program's options are passed over, and so are their errors
 };
 
 struct Setting {

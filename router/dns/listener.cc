@@ -13,7 +13,7 @@ using dns::Zone;
 
 // A client that does not read its answers gets no more of them.
 constexpr std::size_t kUnreadMax = 256UL * 1024;
-// Questions that may come at once on one connection; more would keep the loop from other work.
+// Queries that may come at once on one connection; more would keep the loop from other work.
 constexpr int kAtOnceMax = 256;
 
 }  // namespace

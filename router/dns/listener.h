@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// One address of the name server. Inner header of server.cc.
+// One address of the DNS server. Inner header of server.cc.
 #pragma once
 
 #include <list>

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// The host's own name servers, from a file like /etc/resolv.conf, which others rewrite at any time.
+// The host's own DNS servers, from a file like /etc/resolv.conf, which others rewrite at any time.
 #pragma once
 
 #include <cstdint>

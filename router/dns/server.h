@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// The name server's sockets: UDP and TCP on each address it is told. dns::Zone knows the answers;
+// The DNS server's sockets: UDP and TCP on each address it is told. dns::Zone knows the answers;
 // what it does not know goes to upstream servers, for containers and this host alone.
 #pragma once
 
@@ -22,7 +22,7 @@ inline constexpr std::size_t kConnectionsMax = 64;
 inline constexpr std::size_t kConnectionsOfOneClientMax = 16;
 inline constexpr Duration kIdleMax = std::chrono::seconds(5);
 
-struct Counters {  // of questions
+struct Counters {  // of queries
   std::uint64_t local = 0;
   std::uint64_t forwarded = 0;  // and answered
   std::uint64_t failed = 0;     // nobody answered, or too many are open
@@ -49,7 +49,7 @@ class Server {
   ~Server();
 
   // `clients`: the subnet of the mesh's containers; none: everybody counts as one. Strangers get no
-  // other names: an open resolver helps whoever forges the source of questions.
+  // other names: an open resolver helps whoever forges the source of queries.
   Result<> open(Endpoint at, std::optional<IpNet> clients);
   void close(Endpoint at);
   // Between these two, datagrams wait in the sockets that are opened meanwhile.

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// Puts questions to other name servers, over UDP or TCP as they came, and hands back what they
+// Forwards queries to other DNS servers, over UDP or TCP as they came, and hands back what they
 // answer. dns::Forwarding decides whom to ask and when to give up.
 #pragma once
 
@@ -36,7 +36,7 @@ class Upstream {
   Upstream(const Upstream&) = delete;
   Upstream& operator=(const Upstream&) = delete;
 
-  // `message` has a whole header. False: the client has too many questions waiting, the message is
+  // `message` has a whole header. False: the client has too many queries waiting, the message is
   // too long, or there is no server, and `done` is never called. Else it is called once, maybe from
   // inside this call.
   bool ask(IpAddr client, bool stream, ByteView message, Done done);
@@ -58,7 +58,7 @@ class Upstream {
     std::vector<std::unique_ptr<Connection>> connections;
   };
 
-  // A server that was asked for a question.
+  // A server that was sent a query.
   struct Asked {
     dns::OpenQuestion question;
     std::size_t server = 0;
@@ -73,7 +73,7 @@ class Upstream {
 
   Parts parts_;
   dns::Forwarding forwarding_;
-  Servers servers_;  // of the latest question
+  Servers servers_;  // of the latest query
   std::map<dns::OpenQuestion, Pending> pending_;
   io::TcpConnector connector_;
   io::Timer timer_;

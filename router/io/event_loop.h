@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// The control thread's event loop: signals, timers and everything else in this folder run on it.
+// The control thread's event loop: signals, timers and everything else in this directory run on it.
 // It is also the only place where the daemon reads a clock.
 #pragma once
 

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// A worker thread for blocking work, such as asking a name server or running a program, one piece
+// A worker thread for blocking work, such as asking a DNS server or running a program, one piece
 // after the other. Results return to the loop's thread. The thread exists only while there is work.
 #pragma once
 

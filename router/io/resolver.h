@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// Resolves host names on a helper thread, because getaddrinfo blocks for as long as a name server
+// Resolves host names on a helper thread, because getaddrinfo blocks for as long as a DNS server
 // is silent.
 #pragma once
 

@@ -126,7 +126,7 @@ class Peer final : private gossip::ChannelStates, private ipam::MeshView {
   // since the last call was removed or reset, and leaves the address book.
   void keep_nicknames(PeerEffects& out);
 
-  // Call it every few seconds, so that operators are not told of what they have mended.
+  // Call it every few seconds, so that operators are not told of what they have fixed.
   void forget_settled_conflicts(TimePoint now);
 
   void on_deadline(TimePoint now, PeerEffects& out);

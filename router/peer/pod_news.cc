@@ -111,7 +111,7 @@ bool PodNews::confirm(TimePoint now, const RangeOwner& owner) {
 PodNews::News PodNews::news(TimePoint now, std::uint64_t since, const RangeOwner& owner) const {
   // The number may be that of an earlier run, whose news is not ours.
   if (since < first_number_ || since > last_number_) since = 0;
-  // A pod may have been started anew, with another address: only the last announcement counts.
+  // A pod may have been restarted, with another address: only the last announcement counts.
   struct Latest {
     std::uint64_t version = 0, confirmed = 0;
     AnnouncedPod pod;

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
-// Test vectors made by the real Weave, read at run time from the folder that WEFT_GOLDEN names
-// (default: tests/golden), so that other cases can be fed in without a change. The folder must be
-// there. A missing file fails the test, except under WEFT_GOLDEN, which may hold only some vectors.
-// A field that no test knows is an error, lest a vector be ignored.
+// Test vectors made by the real Weave, read at run time from the directory that WEFT_GOLDEN names
+// (default: tests/golden), so that other cases can be fed in without a change. The directory must
+// be there. A missing file fails the test, except under WEFT_GOLDEN, which may hold only some
+// vectors. A field that no test knows is an error, lest a vector be ignored.
 #pragma once
 
 #include <cstdlib>

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // The names' gossip as Weave writes it, in both directions; and the questions that dig has put to
-// Weave's name server, put to ours.
+// Weave's DNS server, put to ours.
 #include <algorithm>
 #include <map>
 #include <optional>

@@ -26,7 +26,7 @@ class Ledger {
   // Its disk is gone, or another, older one.
   void on_disk_lost(HostId host);
   void on_disk_replaced(HostId host, const std::optional<ipam::RingData>& ring);
-  // The host's idea of what it owns may be wrong from here on, and not by a fault of the protocol:
+  // The host's idea of what it owns may be wrong from here on, and not by a bug in the protocol:
   // its disk was old or lost, its name is used twice, or an operator gave its space away.
   void suspect(HostId host) {
     suspects_.insert(host);
@@ -35,7 +35,7 @@ class Ledger {
   // Whether clients may hold addresses that their host has lost to another.
   bool strays_possible() const { return strays_; }
 
-  // Two hosts own an address, one of them a suspect: until somebody has mended that, no promise
+  // Two hosts own an address, one of them a suspect: until somebody has fixed that, no promise
   // is made about who gets which address.
   bool disputed() const { return disputed_; }
   // As if nothing had been wrong: from here on every promise holds again.

@@ -5,7 +5,7 @@
 // matters is who lets whom in, and who is told what.
 //
 // usage: weft-members FIRST..LAST    the last line counts; exit code 1 if a history is broken
-// WEFT_MUTANT names a fault in the rules, which must break one.
+// WEFT_MUTANT names a bug in the rules, which must break one.
 #include <algorithm>
 #include <cstdio>
 #include <cstdlib>

@@ -31,7 +31,7 @@ struct NetworkOptions {
   std::uint64_t bytes_per_second = 12'500'000;  // what each host can send
 };
 
-// One end of a stream. A host that was started anew is another one.
+// One end of a stream. A host that was restarted is another one.
 struct LinkEnd {
   HostId host = 0;
   gossip::LinkId link;

@@ -73,7 +73,7 @@ std::vector<UniqueFd> find_maps(linux_net::Netlink& nl, linux_net::IfIndex port)
       return map.name == wanted.name && same_layout(map.spec, wanted);
     });
     if (at == found->end()) return {};
-    if (at->spec.entries < wanted.entries) {  // what it holds is learnt anew
+    if (at->spec.entries < wanted.entries) {  // what it holds is learnt again
       auto larger = bpf::create_map(wanted);
       if (!larger) return {};
       maps.push_back(std::move(*larger));

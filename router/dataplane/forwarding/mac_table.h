@@ -36,7 +36,7 @@ class MacTable {
   struct Learning {
     Outcome outcome = Outcome::known;
     PeerName previous;       // for moved and conflict: the peer that had it
-    bool refreshed = false;  // for known: its age starts anew
+    bool refreshed = false;  // for known: its age is reset
   };
 
   // Local capture: a MAC of another peer is a conflict and stays where it is.

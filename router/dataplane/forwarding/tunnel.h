@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// The interface of an overlay. Each is a folder with a class Tunnel that carries frames to one
+// The interface of an overlay. Each is a directory with a class Tunnel that carries frames to one
 // neighbour over one link, and is driven by the data plane. The interface is a concept and not a
 // base class, so that no frame costs a virtual call.
 #pragma once

@@ -36,7 +36,7 @@ inline constexpr std::size_t kHeartbeatSize = 22;             // then the connec
 inline constexpr std::size_t kFragmentationTestSize = 60001;  // then zeros, as all others
 inline constexpr std::size_t kPathMtuProbeSize = 60000;       // counts as an MTU test
 
-// Tags of control messages, see overlay/control_wire.h.
+// Tags of control messages, see forwarding/control_wire.h.
 inline constexpr std::uint8_t kControlHeartbeatSeen = 1;
 inline constexpr std::uint8_t kControlFragmentsArrive = 2;
 inline constexpr std::uint8_t kControlMtuVerified = 3;  // body: MTU, 2 bytes

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// The living names, arranged for questions: addresses by name, names by address. A name may have an
+// The living names, indexed for queries: addresses by name, names by address. A name may have an
 // address from several containers, and loses it with the last of them.
 #pragma once
 

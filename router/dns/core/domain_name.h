@@ -15,7 +15,7 @@ inline constexpr std::size_t kNameMax = 254;
 
 std::string lower_case(std::string_view name);
 std::string with_dot(std::string_view name);
-// Whether a question can be asked for the name: no label is empty or too long, and no character is
+// Whether the name can be queried: no label is empty or too long, and no character is
 // a blank, a control character or a backslash.
 bool is_domain_name(std::string_view name);
 // "web.weave.local." is below "weave.local."; no name is below itself.

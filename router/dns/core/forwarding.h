@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-// Questions that others must answer: decides which upstream server is asked next, when to give up,
-// and how many a client may have open. Pure; router/dns/upstream.h sends and listens.
+// Queries that other servers must answer: decides which upstream server is asked next, when to give
+// up, and how many a client may have open. Pure; router/dns/upstream.h sends and listens.
 #pragma once
 
 #include <compare>
@@ -47,7 +47,7 @@ class Forwarding {
 
   explicit Forwarding(Duration patience) : patience_(patience) {}
 
-  // A question for the first of `servers` servers, now or when there is a place for it. Nothing:
+  // A query for the first of `servers` servers, now or when there is a place for it. Nothing:
   // the queue is full, or there is no server.
   std::optional<OpenQuestion> on_question(TimePoint now, Ipv4Addr client, std::size_t servers,
                                           Steps& out);

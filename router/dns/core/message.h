@@ -18,14 +18,14 @@ namespace weft::dns {
 
 inline constexpr std::size_t kMessageMax = 65'535;
 inline constexpr std::size_t kHeaderSize = 12;
-// Records that a question may bring along: EDNS and a signature are two.
+// Records that a query may bring along: EDNS and a signature are two.
 inline constexpr unsigned kRecordsMax = 16;
 // Without EDNS a client takes no more over UDP; and with it we send no datagram that is cut into
 // fragments (RFC 9715).
 inline constexpr std::size_t kPlainUdpMax = 512;
 inline constexpr std::size_t kUdpMax = 1232;
 
-// Numbers of the types that we know; a question may have any other.
+// Numbers of the types that we know; a query may have any other.
 inline constexpr std::uint16_t kTypeA = 1, kTypeSoa = 6, kTypePtr = 12, kTypeAaaa = 28,
                                kTypeOpt = 41;
 inline constexpr std::uint16_t kClassIn = 1;
@@ -55,7 +55,7 @@ struct Question {
   std::optional<Edns> edns;
 };
 
-// Errors: truncated, refused: no answer is due, for it is no question; unsupported: not a query;
+// Errors: truncated, refused: no answer is due, for it is no request; unsupported: another opcode;
 // bad_value: malformed. `message` outlives the result.
 Result<Question> parse_question(ByteView message);
 
@@ -71,11 +71,11 @@ struct Records {
 // Appends the answer, with as many addresses as fit `size_max`; that some are missing is marked.
 void write_answer(const Question& question, const Records& records, std::size_t size_max,
                   Bytes& out);
-// Appends an answer to a question that could not be read, or that nobody has answered; the message
+// Appends an answer to a query that could not be read, or that nobody has answered; the message
 // has a whole header.
 void write_refusal(ByteView message, Rcode rcode, Bytes& out);
 
-// Whether `answer` is one to `question`: it has its id, and asks the same.
+// Whether `answer` replies to `question`: it has its id, and asks the same.
 bool answers(ByteView question, ByteView answer);
 Rcode rcode_of(ByteView answer);
 

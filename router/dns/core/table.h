@@ -48,7 +48,7 @@ struct Entry {
 // Chooses entries; a part that is not given matches all.
 struct Selection {
   std::optional<std::string> container;  // with any marks
-  std::optional<Ipv4Addr> address;       // a number: it matches both its spellings
+  std::optional<Ipv4Addr> address;       // a number: it matches its IPv4 and its IPv6 address
   std::optional<std::string> name;       // with a dot at the end
 };
 
@@ -85,7 +85,7 @@ class Table {
   std::vector<Entry> entries() const;
   // Those for which this host has registered a living name.
   std::set<std::string> containers_here() const;
-  // Whether this host has registered a living name for the number, in either spelling.
+  // Whether this host has registered a living name for the number, in either family.
   bool names_here(Ipv4Addr address) const { return own_addresses_.contains(address); }
   // Whether there are names of any other host.
   bool knows_others() const { return by_origin_.size() > by_origin_.count(self_); }

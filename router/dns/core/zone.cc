@@ -22,7 +22,7 @@ std::size_t size_for(const Question& question, bool stream) {
                        : kPlainUdpMax;
 }
 
-// "9.9.32.10.in-addr.arpa." is the question for the name of 10.32.9.9. IPv6 has a label for each
+// "9.9.32.10.in-addr.arpa." is the query for the name of 10.32.9.9. IPv6 has a label for each
 // hexadecimal digit (RFC 3596).
 std::optional<IpAddr> address_in(std::string_view name) {
   const bool ipv4 = name.ends_with(kReverse);

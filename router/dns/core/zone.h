@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// The zone of the mesh's names: decides what a question is answered, or that it is none of ours.
+// The zone of the mesh's names: decides how a query is answered, or that it is none of ours.
 #pragma once
 
 #include <cstdint>
@@ -41,9 +41,9 @@ class Zone {
 
   const ZoneConfig& config() const { return config_; }
 
-  // Nothing: the question is for other servers.
+  // Nothing: the query is for other servers.
   std::optional<Records> answer(const Question& question, Client client = Client::mesh) const;
-  // For a question that was for other servers. Nothing: the client gets what they have said.
+  // For a query that was for other servers. Nothing: the client gets what they have said.
   std::optional<Records> fallback(const Question& question, Client client, Unanswered why) const;
 
   enum class Verdict : std::uint8_t {

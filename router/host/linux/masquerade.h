@@ -28,7 +28,7 @@ struct HostRules {
   std::vector<IpRange> local_ranges;
   // Containers whose gateway is this host: clients of their published ports keep their addresses.
   std::optional<Cidr> published{};
-  // All of the above are numbers, and spelt in this family. Of IPv6 only unique local addresses
+  // All of the above are numbers, and written in this family. Of IPv6 only unique local addresses
   // (RFC 4193) are masqueraded: global ones are meant to be routed.
   Family family = Family::ipv4;
   AddressMapping mapping{};
@@ -36,7 +36,7 @@ struct HostRules {
 
 NftFamily nft_family(Family family);
 
-// The commands that delete the table and make it anew, as one transaction. Pure.
+// The commands that delete the table and recreate it, as one transaction. Pure.
 std::string render_host_rules(const HostRules& rules);
 Result<> apply_host_rules(Nft& nft, const HostRules& rules);
 // Of both families, and the table of dns_rules.h. Absent is a success.

@@ -38,7 +38,7 @@ class Netlink {
   Netlink& operator=(Netlink&&) noexcept;
   ~Netlink();
 
-  // Only for files of this folder. `what` must be a literal: it becomes the Error's text.
+  // Only for files of this directory. `what` must be a literal: it becomes the Error's text.
   // Sends a request and waits for the kernel's yes or no.
   Result<> call(Request& request, std::string_view what);
   // Sends a request for one object or, with NLM_F_DUMP, for all of a kind, and visits the answers.

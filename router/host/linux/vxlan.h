@@ -16,7 +16,7 @@ struct VxlanSpec {
   std::string name;
   std::uint16_t port = 0;  // UDP, of this host and of all others
   int mtu = 0;             // 0: the kernel's default, or the present one
-  // Called before a device that has the port, but chooses among other source ports, is made anew:
+  // Called before a device that has the port, but chooses among other source ports, is recreated:
   // what is attached to it would be lost.
   std::function<void(const Link& old)> before_replacing{};
 };
@@ -27,7 +27,7 @@ inline constexpr std::uint16_t kVxlanSourceFirst = 49152;
 inline constexpr std::uint16_t kVxlanSources = 32;
 
 // Makes or adopts the device, and brings it up, which binds the port: EADDRINUSE if another socket
-// has it, EEXIST if another such device has. A device with another port is made anew, and loses
+// has it, EEXIST if another such device has. A device with another port is recreated, and loses
 // what is attached to it. conflict: the name belongs to another kind of interface.
 Result<Link> ensure_vxlan(Netlink& nl, const VxlanSpec& spec);
 // The names of the VXLAN devices that have this port.

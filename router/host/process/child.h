@@ -52,9 +52,9 @@ int exit_code_of(int wait_status);
 // The first of `folders` that holds an executable file `name`, which must not contain '/'.
 std::optional<std::string> find_program(const std::vector<std::string>& folders,
                                         std::string_view name);
-// The folders of $PATH; the usual ones if it is unset.
+// The directories of $PATH; the usual ones if it is unset.
 std::vector<std::string> path_folders();
-// This program's own folder.
+// This program's own directory.
 std::string own_folder();
 
 }  // namespace weft::process

@@ -56,7 +56,7 @@ class HostWatcher {
   io::EventLoop& loop_;
   std::function<void(LogLine)> log_;
   Reconciler upkeep_;
-  std::vector<Entry> entries_;  // by Upkeep::Id
+  std::vector<Entry> entries_;  // by Reconciler::Id
   std::vector<std::unique_ptr<Ear>> ears_;
   std::function<void()> settled_;
   io::Timer timer_;

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// State that the files of this folder share: Asio's context and one buffer to read into.
+// State that the files of this directory share: Asio's context and one buffer to read into.
 #pragma once
 
 #include <array>

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// Addresses of either family, held against the C library's, and the two spellings of a number.
+// Addresses of either family, held against the C library's, and the two addresses of a number.
 #include "base/ip_addr.h"
 
 #include <arpa/inet.h>

@@ -46,7 +46,7 @@ HostOptions joining(const std::string& token, std::uint64_t key) {
   return options;
 }
 
-// Hosts 1 and 2 with a charter. Host 3 is for the test.
+// Hosts 1 and 2 with a membership document. Host 3 is for the test.
 void start_pair(Mesh& mesh, trust::JoinPolicy join_policy = trust::JoinPolicy::weave) {
   mesh.start(1, member(1));
   mesh.start(2, member(2), {"10.99.0.1"});
@@ -81,7 +81,7 @@ TEST_CASE("invite: who has the token joins, is given the secrets, and comes back
   CHECK(mesh.host(1).joined == std::vector{name_of(3)});
   CHECK(mesh.node(3).members().document().secrets.front().reveal().size() ==
         std::string_view(kPassword).size());
-  // With what it has stored it gets in anywhere, and onto the next roll.
+  // With what it has stored it gets in anywhere, and onto the next member list.
   const auto stored = mesh.host(3).stored;
   mesh.kill(3);
   HostOptions again{.discovery = false, .key = 3};

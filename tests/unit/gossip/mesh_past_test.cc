@@ -63,7 +63,7 @@ void start_changed(Mesh& mesh, unsigned hosts) {
   REQUIRE(number_at(mesh, hosts) == 2);
 }
 
-// The host is started anew with what it had stored, and the password of before in its file.
+// The host is restarted with what it had stored, and the password of before in its file.
 bool stays_with_old(Mesh& mesh, unsigned host, const std::string& at) {
   const auto stored = mesh.host(host).stored;
   mesh.kill(host);

@@ -218,7 +218,7 @@ TEST_CASE("records: a host that comes back with another key outbids what its old
       mesh.start(i, {.password = "p", .discovery = false}, {address_of(i - 1).ip.text()});
     REQUIRE(mesh.run_until([&] { return mesh.converged(); }, 30s));
     require_invitations(mesh, join_policy);
-    // Host 5 is on nobody's roll. Its record reaches a high version.
+    // Host 5 is on no member list. Its record reaches a high version.
     mesh.start(5, {.password = "p", .discovery = false}, {"10.99.0.4"});
     for (int i = 0; i < 6; ++i) {
       mesh.run_for(5s);

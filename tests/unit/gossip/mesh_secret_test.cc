@@ -103,7 +103,7 @@ TEST_CASE("secret: away: a host comes back by its key and is given the new one")
   mesh.start(3, options, {"10.99.0.2"});
   CHECK(mesh.run_until([&] { return all_hold(mesh, 3, 2); }, 5s));
   CHECK(mesh.node(2).status(mesh.now()).links.back().trust == LinkTrust::member_list);
-  // With another password file it begins anew, and what was given does not count.
+  // With another password file it begins again, and what was given does not count.
   const auto later = mesh.host(3).stored;
   mesh.kill(3);
   options = with_old(3);

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-// What one host tells its neighbours about charter, strikes and statements, and whom it shuts out.
-// The test writes what the neighbours say.
+// What one host tells its neighbours about document, revocations and statements, and whom it shuts
+// out. The test writes what the neighbours say.
 #include "gossip/trust_exchange.h"
 
 #include <algorithm>
@@ -165,7 +165,7 @@ TEST_CASE("trust exchange: a new charter ends links first, then those that are l
   CHECK(ended(host.orders()).empty());
   REQUIRE(host.sign({"second"}));
   const auto orders = host.orders();
-  CHECK(ended(orders) == Hosts{3});  // the others are on the roll
+  CHECK(ended(orders) == Hosts{3});  // the others are on the member list
   CHECK(told<trust::State>(orders) == Hosts{2, 4});
   CHECK(std::holds_alternative<TrustExchange::Tell>(orders.back()));
   host->on_event_end();

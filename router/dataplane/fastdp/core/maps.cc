@@ -210,7 +210,7 @@ void Maps::settle_released(std::vector<Store>& out) {
   });
 }
 
-// Only when a peer is gone: user space forgets its addresses, too, and tells them anew if it is
+// Only when a peer is gone: user space forgets its addresses, too, and tells them again if it is
 // back. Those behind a neighbour with which the kernel goes on stay known as long.
 void Maps::settle_macs(std::vector<Store>& out) {
   std::set<std::uint16_t> kept = awaited_;
@@ -343,7 +343,7 @@ void Maps::limit(std::map<std::uint16_t, Tree>& trees) const {
   }
 }
 
-// Never overwrites lists of hops that a program may be reading: writes all lists anew, behind the
+// Never overwrites lists of hops that a program may be reading: writes all lists again, behind the
 // present ones, and then the descriptors.
 bool Maps::settle_trees(TimePoint now, std::vector<Store>& out) {
   std::map<std::uint16_t, Tree> wanted = wanted_trees();

@@ -50,7 +50,7 @@ struct Heartbeat {
 
 // The kernel's record of a neighbour's heartbeats.
 struct Beats {
-  std::uint16_t count = 0;   // of all; begins anew at 0
+  std::uint16_t count = 0;   // of all; wraps to 0
   std::uint16_t length = 0;  // of the latest frame
   std::uint16_t stated = 0;  // the length that the frame itself states
   Duration age{};            // since it came; right for a minute

@@ -62,7 +62,7 @@ struct Train {
   std::uint8_t time_to_live = 0;  // 0: as usual
   // IPv4: the second node discards it even if that is its destination, which no TTL achieves.
   bool first_hop_only = false;
-  // Larger than the path is known to carry: EMSGSIZE is then a result, not a fault.
+  // Larger than the path is known to carry: EMSGSIZE is then a result, not an error.
   bool mtu_probe = false;
 };
 

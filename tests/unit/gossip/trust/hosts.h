@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// Keys, names and secrets that the tests of charters share; those of the worked example in
+// Keys, names and secrets that the tests of documents share; those of the worked example in
 // docs/wire/trust.md.
 #pragma once
 

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// The formats of charter, strikes and messages: the worked example byte for byte, and what is
+// The formats of document, revocations and messages: the worked example byte for byte, and what is
 // refused.
 #include "gossip/trust/membership_document.h"
 
@@ -62,7 +62,7 @@ TEST_CASE("charter: limits and order: what breaks them is refused") {
   const Bytes good = write(example());
   CHECK(parse_document(changed(good, 0, 2)).error().code == Errc::unsupported);
   CHECK_FALSE(parse_document(changed(good, 8, 0)));   // number 0
-  CHECK_FALSE(parse_document(changed(good, 9, 3)));   // an unknown door
+  CHECK_FALSE(parse_document(changed(good, 9, 3)));   // an unknown join policy
   CHECK_FALSE(parse_document(changed(good, 42, 0)));  // no secret
   CHECK_FALSE(parse_document(changed(good, 42, 4)));
   CHECK_FALSE(parse_document(changed(good, 43, 0)));   // an empty one

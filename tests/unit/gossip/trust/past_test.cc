@@ -47,7 +47,7 @@ TEST_CASE("trace: the worked example; another mesh's is another one") {
 TEST_CASE("past: who came after a change knows the mesh by a password of before") {
   Members old = host("s0");
   REQUIRE(old.offer(document(1, {"s1", "s0"})));
-  CHECK(old.traces().all.empty());  // who is given the charter sees them
+  CHECK(old.traces().all.empty());  // who is given the document sees them
   REQUIRE(old.offer(document(2, {"s1"})));
   const Traces traces = old.traces();
   CHECK(traces.all.size() == 1);
@@ -78,7 +78,7 @@ TEST_CASE("past: an older weaver that went on with the state file takes nothing 
 
 TEST_CASE("past: traces without end cost a host neither memory nor what it knows itself") {
   Members one = host("s0");
-  CHECK_FALSE(one.offer(numbered(0, 3)));  // no charter, no mesh to speak of
+  CHECK_FALSE(one.offer(numbered(0, 3)));  // no document, no mesh to speak of
   REQUIRE(one.offer(document(1, {"s1"})));
   for (unsigned first = 0; first < 1000; first += 200)
     one.offer(numbered(first, 200));

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// Who is let in, which charter counts, and who is given it.
+// Who is let in, which document counts, and who is given it.
 #include "gossip/trust/rules.h"
 
 #include <doctest/doctest.h>
@@ -60,7 +60,7 @@ TEST_CASE("judge: names: one on the roll is its key's, one that was met only whi
   CHECK(host.judges(other) == Verdict::admitted);
   other.name_in_use = true;
   CHECK(host.judges(other) == Verdict::taken);
-  host.held.number = 0;  // a host that lost its key comes back as before there were charters
+  host.held.number = 0;  // a host that lost its key comes back as before there were documents
   CHECK(host.judges(other) == Verdict::admitted);
 }
 
@@ -111,12 +111,12 @@ TEST_CASE("may follow: each command changes one thing; what changes more knew no
   };
   CHECK(follows(document(6, {"c", "b", "a"}, both)));                 // change
   CHECK(follows(document(6, {"b"}, both)));                           // finish
-  CHECK(follows(document(6, {"b", "a"}, both), JoinPolicy::secret));  // door
+  CHECK(follows(document(6, {"b", "a"}, both), JoinPolicy::secret));  // join policy
   CHECK(follows(document(6, {"c"}, one)));                            // revoke
   CHECK(follows(document(5, {"b", "a"}, both)));                      // the same by two admins
   CHECK(follows(document(7, {"d"}, both)));                           // nobody can tell
   CHECK_FALSE(follows(document(5, {"c", "a"}, both)));                // two changes at once
-  CHECK_FALSE(follows(document(5, {"b"}, both)));                     // finish beside a door
+  CHECK_FALSE(follows(document(5, {"b"}, both)));  // finish, concurrent with a join policy change
   CHECK_FALSE(follows(document(5, {"b", "a"}, both), JoinPolicy::secret));
   CHECK_FALSE(follows(document(5, {"b", "a"}, one)));  // an invited host is left out
   CHECK_FALSE(follows(document(6, {"c"}, both)));      // change and finish elsewhere

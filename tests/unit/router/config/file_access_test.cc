@@ -54,7 +54,7 @@ TEST_CASE("file access: open to all: by its mode, and those of the folders above
   std::ofstream(file) << "x";
   fs::permissions(folder, fs::perms(0755));
   fs::permissions(file, fs::perms(0644));
-  // Whoever runs this may have a folder for temporary files that others cannot enter.
+  // Whoever runs this may have a directory for temporary files that others cannot enter.
   const bool reachable = open_to_all(file);
   CHECK((reachable || fs::temp_directory_path() != "/tmp"));
   fs::permissions(file, fs::perms(0640));

@@ -175,7 +175,7 @@ TEST_CASE("direct paths: the relay is gone: frames go on, and end with the path"
   CHECK(line.say(2, mac(1)) == Hosts{0});
   REQUIRE(line.world.host(0).plane.relayed().size() == 1);
   CHECK(far(line, 0).direct.has_value());
-  // Who is struck is reached by no way.
+  // A revoked host is unreachable by any path.
   lose(0, [](PeerName, const crypto::HostKey&) { return false; });
   CHECK(line.say(2, mac(1)).empty());
   CHECK(line.say(0, mac(3)).empty());

@@ -24,7 +24,7 @@ struct World {
     return out;
   }
 
-  // The answer to one question; empty: nobody gave one.
+  // The answer to one query; empty: nobody gave one.
   Bytes ask(bool stream = false) {
     std::optional<Bytes> got;
     REQUIRE(upstream.ask(kClient, stream, question(kExample), [&](std::optional<Bytes> answer) {

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-// Name servers on loopback: those that weaver asks, with answers of the test's choice, and
-// questions to put to them.
+// DNS servers on loopback: those that weaver asks, with answers of the test's choice, and
+// queries to send to them.
 #pragma once
 
 #include <functional>
@@ -38,7 +38,7 @@ inline Endpoint free_for_udp_and_tcp(io::EventLoop& loop) {
   }
 }
 
-// One of a host's own name servers, over UDP and TCP.
+// One of a host's own DNS servers, over UDP and TCP.
 class MockServer {
  public:
   // Returns the answer; an empty one is not sent.

@@ -216,7 +216,7 @@ void HolePunch::end_path(TimePoint now, HolePunchEffects& out) {
   }
   std::string why = "the direct path to " + to.text() + " was lost";
   if (asks_) return rest(now, std::move(why));
-  state_ = State::idle;  // the other host seeks it anew
+  state_ = State::idle;  // the other host seeks it again
   trouble_ = in_use_ ? std::move(why) : std::string();
   retry_at_.reset();
 }

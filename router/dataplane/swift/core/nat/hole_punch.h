@@ -6,7 +6,7 @@
 // datagrams that die on the way, and only then answers. docs/wire/swift.md.
 //
 //     lower name:  idle ─frames─▶ looking ─▶ asked ─answer─▶ probing ─echo───▶ path
-//     the other:   idle ───ask──▶ looking ─▶ knocking ─────── heartbeat ─────▶ path
+//     the other:   idle ───ask──▶ looking ─▶ punching ─────── heartbeat ─────▶ path
 //                    nothing came: waits 2 min … 1 h; from 20 s if a path has worked
 #pragma once
 
@@ -24,7 +24,7 @@ namespace weft::swift {
 
 struct HolePunchEffects {
   bool look = false;                        // our own addresses are wanted, by on_own_addresses
-  std::optional<Candidates> candidates;     // for the other host, after `knocks`
+  std::optional<Candidates> candidates;     // for the other host, after `punches`
   std::vector<ProbeOut> probes;             // to where the path leads
   std::vector<ProbeOut> punches;            // to addresses that have proved nothing yet
   std::vector<LogLine> log;                 // the caller fills in component and peer
@@ -42,7 +42,7 @@ class HolePunch {
   // Past the own router, and not as far as the other's. Neither distance is known, so an attempt
   // that fails is followed by one with the next value.
   static constexpr std::array<std::uint8_t, 3> kPunchTimesToLive{5, 2, 3};
-  // A carrier's NAT may be further away: later knocks go all the way.
+  // A carrier's NAT may be further away: later punches go all the way.
   static constexpr std::chrono::seconds kPunchAgain{1};
   static constexpr std::chrono::milliseconds kPunchEvery{200};
   static constexpr std::chrono::seconds kPunchFor{3};
@@ -52,7 +52,7 @@ class HolePunch {
   // What took a working path is often over soon. The third attempt comes after kBackOffMin, when
   // older versions answer again.
   static constexpr std::chrono::seconds kBackOffAfterLoss{20};
-  // A path that was up for this long is sought anew at once when it is lost.
+  // A path that was up for this long is sought again at once when it is lost.
   static constexpr std::chrono::seconds kSettled{60};
   // Addresses that one attempt tries: those that were named, and one from which something came.
   static constexpr std::size_t kAddressesMax = Candidates::kMax + 1;
@@ -123,7 +123,7 @@ class HolePunch {
   int tries_ = 0;
   std::optional<TimePoint> deadline_;
   std::optional<TimePoint> retry_at_;  // by whichever host asks
-  TimePoint until_;                    // of probing or knocking
+  TimePoint until_;                    // of probing or punching
   std::optional<Path> path_;
   std::optional<TimePoint> up_since_;
   bool hurried_ = false;  // the latest attempt was made at once after a loss

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // What this host can say of where its port for direct paths is reached, and which of another host's
-// addresses are worth a datagram. Neighbours tell what they see of the port; asked anew for each
+// addresses are worth a datagram. Neighbours tell what they see of the port; asked again for each
 // attempt, since a NAT soon forgets.
 #pragma once
 

@@ -233,7 +233,7 @@ void Pair::on_message(TimePoint now, ByteView message, PairEffects& out) {
   }
 }
 
-// An offer with another index comes from a host that has started anew, or is an old one that
+// An offer with another index comes from a host that has restarted, or is an old one that
 // somebody repeats: the keys in use stay until the new ones have proved themselves.
 std::unique_ptr<Pair::Run>* Pair::run_for(TimePoint now, const Offer& offer) {
   for (auto* run : {&current_, &next_}) {
@@ -266,7 +266,7 @@ void Pair::on_tunnel_message(TimePoint now, const Heard& heard, const TunnelMess
                                       : (*run)->offered;
     if (!is_signed(heard, answered)) continue;
     if (const auto* accept = std::get_if<Accept>(&message)) {
-      // A host that has started anew answers once more; the first answer counts.
+      // A host that has restarted answers once more; the first answer counts.
       if (!(*run)->keys.awaits_answer()) return;
       (*run)->accepted = accept->public_key;
     }

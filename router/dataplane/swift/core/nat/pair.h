@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // Keys between this host and one behind a relay: swift's key exchange, in messages that each host
-// signs, since they pass relays. The host with the lower name offers. A host that has started anew
+// signs, since they pass relays. The host with the lower name offers. A host that has restarted
 // is met by a second exchange, beside the keys in use, so that an old message that somebody repeats
 // disturbs nothing.
 #pragma once
@@ -64,7 +64,7 @@ class Pair {
   void on_deadline(TimePoint now, PairEffects& out);
   std::optional<TimePoint> next_deadline() const;
 
-  // The direct path: see Meeting. `index` is that of the keys by which something came.
+  // The direct path: see HolePunch. `index` is that of the keys by which something came.
   void on_own_addresses(TimePoint now, const OwnAddresses& own, PairEffects& out);
   void on_candidates(TimePoint now, const CandidatesReceived& received, const OwnAddresses& own,
                      PairEffects& out);
@@ -97,7 +97,7 @@ class Pair {
   // One exchange, and the public keys that its messages answer: signatures cover them, too.
   struct Run {
     KeyExchange keys;
-    // A host that has started anew has another port, too.
+    // A host that has restarted has another port, too.
     std::optional<HolePunch> hole_punch;
     crypto::PublicKey offered{};
     crypto::PublicKey accepted{};
@@ -119,7 +119,7 @@ class Pair {
   void with(TimePoint now, std::unique_ptr<Run>& run, PairEffects& out, Input input);
   template <class Input>
   void with_index(std::uint32_t index, TimePoint now, PairEffects& out, Input input);
-  // Runs one input of the meeting, if these keys have one.
+  // Runs one input of the hole punch, if these keys have one.
   template <class Input>
   void with_hole_punch(std::uint32_t index, PairEffects& out, Input input);
   void settle_hole_punch(PairEffects& out);

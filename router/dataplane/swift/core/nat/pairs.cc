@@ -97,7 +97,7 @@ bool Pairs::set_hosts(std::map<PeerName, gossip::Signer> hosts, const Membership
   const std::size_t ended = std::erase_if(pairs_, [&](const auto& entry) {
     const auto now = hosts.find(entry.first);
     if (now == hosts.end() || now->second != hosts_.at(entry.first)) return true;
-    // Who was struck stays in the topology for some seconds.
+    // A revoked host stays in the topology for some seconds.
     return is_member && !is_member(entry.first, now->second.key);
   });
   if (ended == 0 && hosts == hosts_) return false;

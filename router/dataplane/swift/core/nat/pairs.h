@@ -2,7 +2,7 @@
 // The hosts with which this one talks through relays, and the keys it shares with each, so that
 // relays cannot read what they pass on. Keys are made when the first frame needs them; it waits,
 // and is dropped rather than sent readable. Between hosts that have keys a direct path is sought
-// (meeting.h). Driven by the data plane.
+// (hole_punch.h). Driven by the data plane.
 #pragma once
 
 #include <deque>

@@ -34,8 +34,8 @@ struct PathConfig {
   std::uint16_t port = 0;                   // our UDP port, on which we receive
   std::vector<std::uint16_t> stream_ports;  // the source port of each packet worker
   int mtu_ceiling = 1500;                   // of our side of the path, in bytes of IP packet
-  // A direct path beside relays (meeting.h): all streams use one port, and frames have another way
-  // as soon as answers are missing.
+  // A direct path beside relays (hole_punch.h): all streams use one port, and frames have another
+  // way as soon as answers are missing.
   bool direct = false;
   std::uint64_t last_number = 0;  // of the probes that found it
 };

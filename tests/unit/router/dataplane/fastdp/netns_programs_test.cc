@@ -284,7 +284,7 @@ TEST_CASE(
   Mesh mesh(3, true);
   // Hops without a link take up the room between those that count.
   const auto lengthen = [&](std::size_t host, std::map<std::uint64_t, std::size_t> hops) {
-    constexpr std::uint32_t kFirst = WEFT_HOPS - 100;  // the list begins anew in the middle
+    constexpr std::uint32_t kFirst = WEFT_HOPS - 100;  // the list begins again in the middle
     constexpr std::uint32_t kCount = 3 * WEFT_FLOOD_RUN;
     std::vector<Store> stores;
     for (std::uint32_t i = 0; i < kCount; ++i) {
