@@ -22,7 +22,7 @@ enum {
   WEFT_FLOOD_RUN = 64,
   /* Of one tree, in all its runs: what the number of a run has room for. */
   WEFT_FLOOD_MAX = 16 * WEFT_FLOOD_RUN,
-  /* Seconds after which a MAC address that is seen again is stamped anew. */
+  /* Seconds after which a MAC address that is seen again gets a new stamp. */
   WEFT_STAMP_INTERVAL = 30,
 };
 
@@ -80,7 +80,7 @@ struct weft_beat {
   __u16 stated; /* the length that stands in it */
 };
 
-/* Of the monotonic clock, in units of about a millisecond; a minute later it begins anew. */
+/* Of the monotonic clock, in units of about a millisecond; a minute later it wraps to 0. */
 static inline __u16 weft_instant(__u64 nanoseconds) {
   return (__u16)(nanoseconds >> 20);
 }
