@@ -57,9 +57,9 @@ Daemon::Daemon(Options options, Identity identity, std::unique_ptr<Store> store,
 
 Daemon::~Daemon() = default;
 
-std::optional<Failure> Daemon::start() {
+Result<void, Failure> Daemon::start() {
   if (options_.ipam) {
-    if (auto failure = network_.check_range(options_.ipam->range)) return failure;
+    if (auto done = network_.check_range(options_.ipam->range); !done) return done;
     look_at_routes();
   }
   // The arguments are those of the first start; later changes by `connect` and `forget` are stored.
@@ -70,12 +70,12 @@ std::optional<Failure> Daemon::start() {
   if (!resume && !std::exchange(stored_.address_book, {}).empty()) {
     state_.write({peer::StoreAddressBook{}});
   }
-  if (auto failure = open_packets()) return failure;
+  if (auto done = open_packets(); !done) return done;
   peer_ = std::make_unique<peer::Peer>(peer_config(), rng_);
   engine_ = std::make_unique<Engine>(
       Engine::Parts{.loop = loop_, .peer = *peer_, .dataplane = *dataplane_, .state = state_});
-  if (auto failure = start_packets()) return failure;
-  if (auto failure = open_mesh()) return failure;
+  if (auto done = start_packets(); !done) return done;
+  if (auto done = open_mesh(); !done) return done;
   engine_->attach(*mesh_, *packets_);
   engine_->on_ring_change([this] { on_ring_change(); });
   engine_->on_pod_news([this] { local_api_.on_pod_news(); });
@@ -98,11 +98,11 @@ std::optional<Failure> Daemon::start() {
     if (stored_.allocator.outdated) settle_after_weave();
   }
   start_names();
-  if (auto failure = open_api()) return failure;
+  if (auto done = open_api(); !done) return done;
   upkeep_ = std::make_unique<io::Timer>(loop_, [this] { on_upkeep(); });
   on_upkeep();
   watch_host();
-  return std::nullopt;
+  return {};
 }
 
 // Serving waits until other owners' filters accept the pods' traffic, but not for long: another
@@ -247,9 +247,9 @@ crypto::HostKeyPair Daemon::host_key() {
   return key;
 }
 
-std::optional<Failure> Daemon::open_packets() {
+Result<void, Failure> Daemon::open_packets() {
   kernel_ = open_kernel_edge(options_, encrypts());
-  if (auto failure = open_edges()) return failure;
+  if (auto done = open_edges(); !done) return done;
   if (kernel_.path) {
     const Result<> joined =
         edges_.tap ? join_user_space(kernel_)
@@ -258,7 +258,7 @@ std::optional<Failure> Daemon::open_packets() {
       kernel_ = without_kernel_path(to_string(joined.error()));
       // Without the path the workers' TAP device is the bridge's port, and has another name.
       edges_ = {};
-      if (auto failure = open_edges()) return failure;
+      if (auto done = open_edges(); !done) return done;
     }
   }
   if (!kernel_.why_not.empty()) {
@@ -269,7 +269,7 @@ std::optional<Failure> Daemon::open_packets() {
   const auto port = kernel_.path ? linux_net::CapturePort::kernel
                     : edges_.tap ? linux_net::CapturePort::tap
                                  : linux_net::CapturePort::pair;
-  if (auto failure = network_.prepare(identity_.name, stored_, port, families())) return failure;
+  if (auto done = network_.prepare(identity_.name, stored_, port, families()); !done) return done;
   dataplane_ = std::make_unique<dataplane::Dataplane>(
       dataplane::Config{.name = identity_.name,
                         .port = options_.port,
@@ -277,7 +277,7 @@ std::optional<Failure> Daemon::open_packets() {
                         .bridge_mtu = static_cast<std::size_t>(network_.mtu()),
                         .weave_mtu = network_.weave_mtu(),
                         .traces = options_.packet_debug});
-  return std::nullopt;
+  return {};
 }
 
 // They are swift's, by keys that hosts make with a password, and a kind of discovery.
@@ -286,17 +286,17 @@ bool Daemon::wants_direct_paths() const {
          std::ranges::find(options_.overlays, "swift") != options_.overlays.end();
 }
 
-std::optional<Failure> Daemon::open_edges() {
+Result<void, Failure> Daemon::open_edges() {
   auto opened = open_packet_edges(loop_, options_, listening_,
                                   kernel_.path ? linux_net::kUserEnd : linux_net::kTapEnd,
                                   wants_direct_paths());
-  if (auto* failure = std::get_if<Failure>(&opened)) return *failure;
-  edges_ = std::move(std::get<PacketEdges>(opened));
+  if (!opened) return opened.error();
+  edges_ = std::move(*opened);
   why_no_tap_ = edges_.why_no_tap;
-  return std::nullopt;
+  return {};
 }
 
-std::optional<Failure> Daemon::start_packets() {
+Result<void, Failure> Daemon::start_packets() {
   packets_ = std::make_unique<PacketDriver>(loop_, *engine_, *dataplane_, options_.packet_debug);
   packets_->start_udp(std::move(edges_.udp));
   if (!edges_.tap) {
@@ -305,7 +305,7 @@ std::optional<Failure> Daemon::start_packets() {
     }
     std::string capture_end(linux_net::kCaptureEnd);
     auto opened = packets_->open_capture(capture_end, options_.capture_buffer_mb);
-    if (opened) return std::nullopt;
+    if (opened) return {};
     return Failure::of(opened.error(), capture_end, "weaver needs CAP_NET_RAW: run it as root");
   }
   tell_lacks(edges_);
@@ -334,10 +334,10 @@ std::optional<Failure> Daemon::start_packets() {
         *kernel_.path);
     packets_->start_kernel_path(std::move(kernel_));
   }
-  return std::nullopt;
+  return {};
 }
 
-std::optional<Failure> Daemon::open_mesh() {
+Result<void, Failure> Daemon::open_mesh() {
   const Endpoint at = listening_;
   mesh_ = std::make_unique<MeshDriver>(loop_, *engine_, at);
   if (auto opened = mesh_->listen(); !opened) {
@@ -347,26 +347,26 @@ std::optional<Failure> Daemon::open_mesh() {
   log(LogLevel::info, "main", "listening on TCP and UDP " + at.text());
   if (is_missing(at))
     log(LogLevel::warning, "main", "the address of --host is not on this host (yet)");
-  return std::nullopt;
+  return {};
 }
 
-std::optional<Failure> Daemon::open_api() {
+Result<void, Failure> Daemon::open_api() {
   open_local_api();
-  if (auto failure = listen_http(options_.http_addr, "--http-addr", api_.control_handler())) {
-    if (options_.http_addr_given) return failure;
+  if (auto done = listen_http(options_.http_addr, "--http-addr", api_.control_handler()); !done) {
+    if (options_.http_addr_given) return done;
     log(LogLevel::warning, "main",
-        failure->text + "; serving without an API, so neither 'weave' nor the CNI plugin reaches " +
+        done.error().text +
+            "; serving without an API, so neither 'weave' nor the CNI plugin reaches " +
             "this daemon: give it another --http-addr");
   }
-  if (auto failure = listen_http(options_.status_addr, "--status-addr", api_.status_handler())) {
-    return failure;
-  }
+  if (auto done = listen_http(options_.status_addr, "--status-addr", api_.status_handler()); !done)
+    return done;
   return listen_http(options_.metrics_addr, "--metrics-addr", api_.metrics_handler());
 }
 
-std::optional<Failure> Daemon::listen_http(const std::string& at, std::string_view flag,
-                                           io::HttpHandler handler) {
-  if (at.empty()) return std::nullopt;
+Result<void, Failure> Daemon::listen_http(const std::string& at, std::string_view flag,
+                                          io::HttpHandler handler) {
+  if (at.empty()) return {};
   auto address = io::HttpAddress::parse(at.starts_with(':') && families().ipv6 ? "[::]" + at : at);
   if (!address) {
     return Failure::of(address.error(), std::string(flag) + " " + at,
@@ -380,7 +380,7 @@ std::optional<Failure> Daemon::listen_http(const std::string& at, std::string_vi
   }
   servers_.push_back(std::move(*server));
   log(LogLevel::info, "main", "HTTP for " + std::string(flag.substr(2)) + " on " + at);
-  return std::nullopt;
+  return {};
 }
 
 // We do without them: other nodes' policies then learn of new pods from the API server, seconds

@@ -4,10 +4,10 @@
 
 #include <functional>
 #include <memory>
-#include <optional>
 #include <string>
 #include <vector>
 
+#include "base/result.h"
 #include "crypto/sodium_rng.h"
 #include "router/daemon/api/api.h"
 #include "router/daemon/api/ipam_inspector.h"
@@ -45,7 +45,7 @@ class Daemon final : public Control {
 
   // Brings everything up; a Failure says what to do. Then call run(): it returns on a signal, or
   // when somebody has deleted a device that only a new Daemon can open again.
-  std::optional<Failure> start();
+  Result<void, Failure> start();
   enum class End { stop, start_anew };
   End run();
   // Those to start anew with: the cluster may have changed them since this process began.
@@ -53,14 +53,13 @@ class Daemon final : public Control {
 
   Snapshot snapshot() const override;
   bool ready() const override { return ready_; }
-  std::optional<std::string> connect(const std::vector<std::string>& targets,
-                                     bool replace) override;
+  Result<void, Failure> connect(const std::vector<std::string>& targets, bool replace) override;
   void forget(const std::vector<std::string>& targets) override;
   void set_notices(std::vector<Notice> notices) override {
     notices_.set(loop_.now(), std::move(notices));
   }
-  std::optional<std::string> expose(Cidr address, bool skip_nat) override;
-  std::optional<std::string> hide(Cidr address) override;
+  Result<void, Failure> expose(Cidr address, bool skip_nat) override;
+  Result<void, Failure> hide(Cidr address) override;
   void on_attached(const std::string& ident) override { names_->on_attached(ident); }
   bool ipam_enabled() const override { return options_.ipam.has_value(); }
   const ipam::AllocatorConfig& ipam_config() const override;
@@ -74,13 +73,13 @@ class Daemon final : public Control {
  private:
   peer::PeerConfig peer_config();
   crypto::HostKeyPair host_key();
-  std::optional<Failure> open_packets();
-  std::optional<Failure> open_edges();
-  std::optional<Failure> open_mesh();
-  std::optional<Failure> start_packets();
-  std::optional<Failure> open_api();
-  std::optional<Failure> listen_http(const std::string& at, std::string_view flag,
-                                     io::HttpHandler handler);
+  Result<void, Failure> open_packets();
+  Result<void, Failure> open_edges();
+  Result<void, Failure> open_mesh();
+  Result<void, Failure> start_packets();
+  Result<void, Failure> open_api();
+  Result<void, Failure> listen_http(const std::string& at, std::string_view flag,
+                                    io::HttpHandler handler);
   void open_local_api();
   Result<> announce_pod(const peer::AnnouncedPod& pod);
   std::string nickname(PeerName peer) const;

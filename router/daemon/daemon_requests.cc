@@ -42,17 +42,17 @@ bool is_unsaved(const StateWriter& state, Saved what) {
 
 }  // namespace
 
-std::optional<std::string> Daemon::connect(const std::vector<std::string>& targets, bool replace) {
+Result<void, Failure> Daemon::connect(const std::vector<std::string>& targets, bool replace) {
   std::vector<std::string> good;
   std::vector<std::string> refused;
   for (const std::string& target : targets) {
-    auto wrong = peer_fault(target);
-    (wrong ? refused : good).push_back(wrong.value_or(target));
+    const auto valid = check_peer(target);
+    (valid ? good : refused).push_back(valid ? target : valid.error().text);
   }
   (void)engine_->on_mesh(&gossip::Node::connect, good, replace);
   open_ipv6_if_asked();
-  if (refused.empty()) return std::nullopt;
-  return join(refused, "; ");
+  if (refused.empty()) return {};
+  return Failure{join(refused, "; ")};
 }
 
 // A socket cannot change its family, and the workers hold theirs: a new Daemon opens them all, by
@@ -64,10 +64,10 @@ void Daemon::open_ipv6_if_asked() {
 }
 
 TrafficReader::Sources Daemon::traffic_sources() const {
-  const std::string folder = options_.db_prefix.substr(0, options_.db_prefix.rfind('/') + 1);
+  const std::string directory = options_.db_prefix.substr(0, options_.db_prefix.rfind('/') + 1);
   return {.bridge = options_.bridge,
           .range = options_.ipam ? std::optional(options_.ipam->range) : std::nullopt,
-          .policy_socket = folder + "npc.sock",
+          .policy_socket = directory + "npc.sock",
           .mapping = mapping_of(options_)};
 }
 
@@ -82,39 +82,41 @@ ApiOptions Daemon::api_options() {
   std::array<char, 256> host_name{};
   ::gethostname(host_name.data(), host_name.size() - 1);
   const auto at = io::HttpAddress::parse(options_.http_addr);
-  return {
-      .range_tracker = options_.no_masq_local ? "no-masq-local" : "",
-      .host_name = host_name.data(),
-      .any_host = at && at->is_unix(),
-      .map_token = map_token_,
-      .ask_traffic = [this](TrafficWatch::Answer answer) { traffic_.ask(std::move(answer)); },
-      .mapping = mapping_of(options_),
-      .after_commit =
-          [this](std::function<void()> done) { engine_->after_commit(std::move(done)); },
-      .unsaved = [this](Saved what) { return is_unsaved(state_, what) ? state_.problem() : ""; },
-      .may_change = options_.api_access == ApiAccess::root ? is_from_root : nullptr,
-      .renderer = &renderer_};
+  return {.range_tracker = options_.no_masq_local ? "no-masq-local" : "",
+          .host_name = host_name.data(),
+          .any_host = at && at->is_unix(),
+          .map_token = map_token_,
+          .ask_traffic = [this](TrafficWatch::Answer answer) { traffic_.ask(std::move(answer)); },
+          .mapping = mapping_of(options_),
+          .after_commit =
+              [this](std::function<void()> done) { engine_->after_commit(std::move(done)); },
+          .saved =
+              [this](Saved what) {
+                return is_unsaved(state_, what) ? state_.writable() : Result<void, Failure>();
+              },
+          .may_change = options_.api_access == ApiAccess::root ? is_from_root : nullptr,
+          .renderer = &renderer_};
 }
 
 void Daemon::forget(const std::vector<std::string>& targets) {
   engine_->on_mesh(&gossip::Node::forget, targets);
 }
 
-std::optional<std::string> Daemon::expose(Cidr address, bool skip_nat) {
-  auto refused = network_.expose(address, skip_nat);
+Result<void, Failure> Daemon::expose(Cidr address, bool skip_nat) {
+  auto done = network_.expose(address, skip_nat);
   names_->on_upkeep();
-  return refused;
+  return done;
 }
 
-std::optional<std::string> Daemon::hide(Cidr address) {
+Result<void, Failure> Daemon::hide(Cidr address) {
   if (docker_->has_gateway(address.addr())) {
-    return address.addr().text() +
-           " is the gateway of Docker's containers; to take this host off "
-           "the network, first run: weave setup docker --remove";
+    return Failure{address.addr().text() +
+                   " is the gateway of Docker's containers; to take this host off "
+                   "the network, first run: weave setup docker --remove"};
   }
-  auto refused = network_.hide(address);
-  if (!refused) names_->on_hidden(address.addr());
-  return refused;
+  auto done = network_.hide(address);
+  if (done) names_->on_hidden(address.addr());
+  return done;
 }
 
 void Daemon::start_names() {

@@ -9,6 +9,7 @@
 #include <sys/resource.h>
 #include <unistd.h>
 
+#include "base/result.h"
 #include "base/version.h"
 #include "router/daemon/control/log.h"
 #include "router/daemon/daemon.h"
@@ -69,19 +70,19 @@ std::optional<MacAddr> weave_bridge(const Options& options, const Store& store,
   return std::nullopt;
 }
 
-std::variant<OpenState, Failure> open_state(const Options& options, const std::string& path) {
+Result<OpenState, Failure> open_state(const Options& options, const std::string& path) {
   OpenState out;
   const auto faulty_disk = [&](const Error& error) {
     return Failure::of(error, path, "check the disk");
   };
   const WeaveTurn weave = WeaveTurn::look(options.db_prefix);
   auto opened = Store::open(path);
-  if (auto* failure = std::get_if<Failure>(&opened)) return *failure;
-  out.store = std::move(std::get<std::unique_ptr<Store>>(opened));
+  if (!opened) return opened.error();
+  out.store = std::move(*opened);
   auto moved =
       migrate_weave_state({.db_prefix = options.db_prefix, .given = options.name}, *out.store);
-  if (auto* failure = std::get_if<Failure>(&moved)) return *failure;
-  MigratedState& in = std::get<MigratedState>(moved);
+  if (!moved) return moved.error();
+  MigratedState& in = *moved;
   out.notices = std::move(in.notices);
   auto before = out.store->load();
   if (!before) return faulty_disk(before.error());
@@ -124,8 +125,8 @@ int print_peer_name(const Options& options, const std::string& path) {
   std::optional<PeerName> name = options.name ? options.name : Store::peek_name(path);
   if (!name) {
     auto state = open_state(options, path);
-    if (auto* failure = std::get_if<Failure>(&state)) return fail(*failure);
-    name = std::get<OpenState>(state).identity.name;
+    if (!state) return fail(state.error());
+    name = state->identity.name;
   }
   std::printf("%s\n", name->text().c_str());
   return 0;
@@ -161,15 +162,15 @@ int serve(Options options, OpenState state, const std::string& path) {
     {
       Daemon daemon(options, state.identity, std::move(state.store), std::move(state.stored),
                     service, sockets);
-      if (auto failure = daemon.start()) return fail(*failure);
+      if (const auto started = daemon.start(); !started) return fail(started.error());
       if (daemon.run() == Daemon::End::stop) return 0;
       AcceptedPasswords held = daemon.passwords();
       options.passwords = std::move(held.passwords);
       options.newest_password_forms = held.newest_forms;
     }
     auto opened = open_state(options, path);
-    if (auto* failure = std::get_if<Failure>(&opened)) return fail(*failure);
-    state = std::move(std::get<OpenState>(opened));
+    if (!opened) return fail(opened.error());
+    state = std::move(*opened);
   }
 }
 
@@ -188,10 +189,9 @@ int run(const Options& options) {
   std::string path = options.db_prefix + "weft.db";
   if (options.print_peer_name) return print_peer_name(options, path);
   auto opened = open_state(options, path);
-  if (auto* failure = std::get_if<Failure>(&opened)) return fail(*failure);
-  OpenState& state = std::get<OpenState>(opened);
-  log_start(options, state);
-  return serve(options, std::move(state), path);
+  if (!opened) return fail(opened.error());
+  log_start(options, *opened);
+  return serve(options, std::move(*opened), path);
 }
 
 }  // namespace
@@ -202,9 +202,8 @@ int main(int argc, char** argv) {
   std::signal(SIGPIPE, SIG_IGN);
   weft::io::hold_hang_up();
   auto parsed = parse_options({argv + 1, argv + argc}, environment());
-  if (auto* early = std::get_if<EarlyExit>(&parsed)) {
-    std::fputs(early->text.c_str(), early->code == 0 ? stdout : stderr);
-    return early->code;
-  }
-  return run(std::get<Options>(parsed));
+  if (parsed) return run(*parsed);
+  const EarlyExit early = parsed.error();
+  std::fputs(early.text.c_str(), early.code == 0 ? stdout : stderr);
+  return early.code;
 }

@@ -18,19 +18,19 @@ void require(bool holds) {
 // Whatever the text is, a member that is set is read back, and the others stay.
 void change(std::string_view text) {
   auto parsed = config::JsonText::parse(text);
-  if (std::holds_alternative<std::string>(parsed)) return;
-  auto& json = std::get<config::JsonText>(parsed);
+  if (parsed.has_error()) return;
+  auto& json = *parsed;
   nlohmann::json wanted = json.values();
   wanted["dns"] = {"a"};
   json.set("dns", {"a"});
   const auto again = config::JsonText::parse(json.bytes());
-  require(std::holds_alternative<config::JsonText>(again));
-  require(std::get<config::JsonText>(again).values() == wanted);
+  require(again.has_value());
+  require(again->values() == wanted);
   json.remove("dns");
   wanted.erase("dns");
   const auto without = config::JsonText::parse(json.bytes());
-  require(std::holds_alternative<config::JsonText>(without));
-  require(std::get<config::JsonText>(without).values() == wanted);
+  require(without.has_value());
+  require(without->values() == wanted);
 }
 
 }  // namespace

@@ -33,8 +33,9 @@ void connect(const ApiCall& call) {
   const auto targets = parse_targets(call);
   if (!targets) return;
   const bool replace = call.request().parameter("replace") == "true";
-  const auto refusal = call.control.connect(*targets, replace);
-  call.reply_when_saved(Saved::targets, refusal ? error_reply(400, *refusal) : empty_reply(200));
+  const auto done = call.control.connect(*targets, replace);
+  call.reply_when_saved(Saved::targets,
+                        done ? empty_reply(200) : error_reply(400, done.error().text));
 }
 
 void forget(const ApiCall& call) {
@@ -46,11 +47,8 @@ void forget(const ApiCall& call) {
 
 void take_notices(const ApiCall& call) {
   auto notices = parse_notices(call.request().parameters);
-  if (const auto* wrong = std::get_if<std::string>(&notices)) {
-    call.reply(error_reply(400, *wrong));
-    return;
-  }
-  call.control.set_notices(std::move(std::get<0>(notices)));
+  if (!notices) return call.reply(error_reply(400, notices.error().text));
+  call.control.set_notices(std::move(*notices));
   call.reply(empty_reply(204));
 }
 
@@ -70,15 +68,17 @@ void expose(const ApiCall& call) {
                                     option + "\": invalid syntax"));
     return;
   }
-  const auto failure = call.control.expose(*address, *skip_nat);
-  call.reply_when_saved(Saved::exposed, failure ? error_reply(500, *failure) : empty_reply(204));
+  const auto done = call.control.expose(*address, *skip_nat);
+  call.reply_when_saved(Saved::exposed,
+                        done ? empty_reply(204) : error_reply(500, done.error().text));
 }
 
 void hide(const ApiCall& call) {
   const auto address = parse_address(call);
   if (!address) return;
-  const auto failure = call.control.hide(*address);
-  call.reply_when_saved(Saved::exposed, failure ? error_reply(500, *failure) : empty_reply(204));
+  const auto done = call.control.hide(*address);
+  call.reply_when_saved(Saved::exposed,
+                        done ? empty_reply(204) : error_reply(500, done.error().text));
 }
 
 void take_attached(const ApiCall& call) {
@@ -113,18 +113,20 @@ std::optional<std::vector<std::string>> match(std::string_view pattern,
   return values;
 }
 
-// Returns why a request that changes something is refused; empty: it is allowed. A browser on this
+// Whether a request may change something. A browser on this
 // host is local too, but says which page sent the request, and no page has business here.
-std::string_view refusal(const ApiCall& call) {
+Result<void, Failure> check_access(const ApiCall& call) {
   const HttpRequest& request = call.request();
   if (!request.local) {
-    return "changes are accepted over loopback and the unix socket only: run weave on this host";
+    return Failure{
+        "changes are accepted over loopback and the unix socket only: run weave on this host"};
   }
   if (request.headers.contains("origin") || request.headers.contains("sec-fetch-site")) {
-    return "changes are not accepted from web pages";
+    return Failure{"changes are not accepted from web pages"};
   }
   if (call.options.may_change && !call.options.may_change(*call.exchange)) {
-    return "only root may make changes on this host (api-access = root): run the command as root";
+    return Failure{
+        "only root may make changes on this host (api-access = root): run the command as root"};
   }
   return {};
 }
@@ -142,12 +144,10 @@ bool is_misled(const ApiCall& call) {
 }
 
 void run(const Route& route, const ApiCall& call) {
-  const std::string_view why_not = route.changes ? refusal(call) : std::string_view{};
-  if (why_not.empty()) {
-    route.handle(call);
-  } else {
-    call.reply(error_reply(403, why_not));
-  }
+  if (!route.changes) return route.handle(call);
+  const auto allowed = check_access(call);
+  if (!allowed) return call.reply(error_reply(403, allowed.error().text));
+  route.handle(call);
 }
 
 bool has_part(const Route& route, Control& control) {

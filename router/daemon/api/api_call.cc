@@ -5,8 +5,8 @@ namespace weft::daemon {
 
 void ApiCall::reply_when_saved(Saved what, HttpResponse response) const {
   options.after_commit([call = *this, what, response = std::move(response)] {
-    const std::string problem = response.status < 300 ? call.options.unsaved(what) : "";
-    call.reply(problem.empty() ? response : error_reply(507, unsaved_change(problem)));
+    const auto saved = response.status < 300 ? call.options.saved(what) : Result<void, Failure>();
+    call.reply(saved ? response : error_reply(507, unsaved_change(saved.error().text)));
   });
 }
 

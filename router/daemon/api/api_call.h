@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "base/address_mapping.h"
+#include "base/result.h"
 #include "router/daemon/api/status_renderer.h"
 #include "router/daemon/control/control.h"
 #include "router/daemon/status/process_stats.h"
@@ -41,9 +42,9 @@ struct ApiOptions {
   std::function<void(std::function<void()>)> after_commit = [](const auto& done) {
     done();
   };
-  // Why the disk has refused changes of this kind; empty: it has not.
-  std::function<std::string(Saved)> unsaved = [](Saved) {
-    return std::string();
+  // Fails if the disk has refused changes of this kind.
+  std::function<Result<void, Failure>(Saved)> saved = [](Saved) {
+    return Result<void, Failure>();
   };
   // Whether a local client may make changes; empty: all may.
   std::function<bool(const io::HttpExchange&)> may_change{};

@@ -73,8 +73,8 @@ void set_up_docker(const ApiCall& call) {
   const auto request = parse_request(call);
   if (!request) return;
   DockerControl& docker = call.control.docker();
-  docker.set_up(*request, [&docker, exchange = call.exchange](const std::string& why_not) {
-    exchange->reply(why_not.empty() ? docker_reply(docker.info()) : error_reply(409, why_not));
+  docker.set_up(*request, [&docker, exchange = call.exchange](const Result<void, Failure>& done) {
+    exchange->reply(done ? docker_reply(docker.info()) : error_reply(409, done.error().text));
   });
 }
 

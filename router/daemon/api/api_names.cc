@@ -115,11 +115,9 @@ void serve_address_and_port(const ApiCall& call) {
 // It may take until the mesh has agreed on its addresses; the server opens then, if the client
 // still waits or not.
 void open_server(const ApiCall& call) {
-  NameControl& names = *call.control.names();
   const bool for_host = call.request().parameter("host") == "true";
-  names.open_server(for_host, [&names, call](const std::string& why_not) {
-    const auto server = names.server();
-    if (!server || !why_not.empty()) return call.reply(error_reply(409, why_not));
+  call.control.names()->open_server(for_host, [call](const Result<Endpoint, Failure>& server) {
+    if (!server) return call.reply(error_reply(409, server.error().text));
     call.reply_when_saved(Saved::name_server, text_reply(200, server->text() + "\n"));
   });
 }

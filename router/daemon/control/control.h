@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "base/ip.h"
+#include "base/result.h"
 #include "ipam-crdt/allocator.h"
 #include "router/daemon/control/name_control.h"
 #include "router/daemon/status/notices.h"
@@ -31,16 +32,15 @@ class Control {
   virtual bool ready() const = 0;  // Snapshot::ready, without the cost of a snapshot
 
   // Mesh. The error text names every target that was refused.
-  virtual std::optional<std::string> connect(const std::vector<std::string>& targets,
-                                             bool replace) = 0;
+  virtual Result<void, Failure> connect(const std::vector<std::string>& targets, bool replace) = 0;
   virtual void forget(const std::vector<std::string>& targets) = 0;
 
   // Replaces all notices of the program that runs us.
   virtual void set_notices(std::vector<Notice> notices) = 0;
 
   // The bridge's own addresses. Errors are for people.
-  virtual std::optional<std::string> expose(Cidr address, bool skip_nat) = 0;
-  virtual std::optional<std::string> hide(Cidr address) = 0;
+  virtual Result<void, Failure> expose(Cidr address, bool skip_nat) = 0;
+  virtual Result<void, Failure> hide(Cidr address) = 0;
   // Somebody has joined a container to the bridge who will not tell when it ends.
   virtual void on_attached(const std::string& ident) = 0;
 

@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "base/endpoint.h"
+#include "base/result.h"
 #include "router/dns/core/table.h"
 
 namespace weft::daemon {
@@ -32,9 +33,10 @@ class NameControl {
                             const std::string& name, std::function<void()> done) = 0;
   virtual void remove_names(const dns::Selection& which, std::function<void()> done) = 0;
 
-  // Opens the name server, now and after restarts; `for_host`: this host asks it, too. `done` gets
-  // why it does not answer; empty: it does. That may take until there are addresses.
-  virtual void open_server(bool for_host, std::function<void(const std::string& why_not)> done) = 0;
+  // Opens the DNS server, now and after restarts; `for_host`: this host's resolver uses it, too.
+  // `done` gets its address, which may take until IPAM is ready.
+  using Opened = std::function<void(const Result<Endpoint, Failure>&)>;
+  virtual void open_server(bool for_host, Opened done) = 0;
   // Closes it, unless weaver was started with --dns.
   virtual void close_server() = 0;
 };

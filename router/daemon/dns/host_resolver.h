@@ -7,6 +7,7 @@
 #include <string>
 
 #include "base/ip_addr.h"
+#include "base/result.h"
 
 namespace weft::daemon {
 
@@ -16,8 +17,8 @@ struct HostResolver {
   std::string domain;  // "weave.local."
 };
 
-// Sets what is not set yet. Returns why it cannot be; empty: all is well.
-std::string keep_host_resolver(const HostResolver& desired);
+// Sets what is not set yet.
+Result<void, Failure> keep_host_resolver(const HostResolver& desired);
 void release_host_resolver(const std::string& bridge);
 
 }  // namespace weft::daemon

@@ -63,7 +63,7 @@ NameService::NameService(const Parts& parts)
     hold_until_ = loop_.now() + kNamesAwaitedFor;
     hold_.arm(loop_.now() + kNamesLookInterval);
   }
-  open_server(false, [](const std::string&) {});
+  open_server(false, [](const auto&) {});
 }
 
 // Other hosts' names are not stored, and without them the server would say that they do not exist.
@@ -118,7 +118,7 @@ void NameService::store_switch() {
              [wanted = switch_](Store& store) { return store.set_name_server(wanted); });
 }
 
-void NameService::open_server(bool for_host, std::function<void(const std::string&)> done) {
+void NameService::open_server(bool for_host, Opened done) {
   if (!options_.serve || for_host) {
     const NameServerSwitch wanted{.on = true, .for_host = for_host || switch_.for_host};
     if (std::exchange(switch_, wanted) != wanted) store_switch();
@@ -127,9 +127,9 @@ void NameService::open_server(bool for_host, std::function<void(const std::strin
   const auto finish = [this, for_host, done = std::move(done)] {
     on_upkeep();
     const auto tell = [this, for_host, done] {
-      const std::string why_not = why_not_served(for_host);
+      const auto opened = working_server(for_host);
       if (for_host && !resolver_problem_.empty()) give_up_on_host();
-      done(why_not);
+      done(opened);
     };
     if (for_host && resolver_asked_) {
       when_resolver_told_.emplace_back(tell);
@@ -149,8 +149,8 @@ void NameService::need_address(std::function<void()> then) {
   (void)control_.ask(wanted, [this, then = std::move(then)](const ipam::Outcome& outcome) {
     awaits_address_ = false;
     if (const auto* given = std::get_if<ipam::effect::Allocated>(&outcome)) {
-      if (const auto refused = network_.expose(given->address, false)) {
-        log(LogLevel::warning, "dns", *refused);
+      if (const auto exposed = network_.expose(given->address, false); !exposed) {
+        log(LogLevel::warning, "dns", exposed.error().text);
       }
     }
     then();
@@ -235,9 +235,11 @@ std::string NameService::why_not_open(Endpoint at, const Error& error) const {
          " has that port; tell it to listen on its own addresses alone (dnsmasq: bind-interfaces)";
 }
 
-std::string NameService::why_not_served(bool for_host) const {
-  if (!server()) return join(server_problems(), "; ");
-  return for_host ? resolver_problem_ : "";
+Result<Endpoint, Failure> NameService::working_server(bool for_host) const {
+  const auto at = server();
+  if (!at) return Failure{join(server_problems(), "; ")};
+  if (for_host && !resolver_problem_.empty()) return Failure{resolver_problem_};
+  return *at;
 }
 
 std::optional<Endpoint> NameService::server() const {
@@ -358,9 +360,9 @@ void NameService::tend_host_resolver() {
   resolver_at_ = loop_.now() + kResolverInterval;
   const HostResolver desired{.bridge = bridge_, .server = at->ip, .domain = options_.domain};
   resolver_asked_ = helper_.run([this, desired]() -> io::HelperThread::Then {
-    return [this, problem = keep_host_resolver(desired)] {
+    return [this, kept = keep_host_resolver(desired)] {
       resolver_asked_ = false;
-      resolver_problem_ = problem.empty() ? "" : "this host itself does not find names: " + problem;
+      resolver_problem_ = kept ? "" : "this host itself does not find names: " + kept.error().text;
       for (const auto& tell : std::exchange(when_resolver_told_, {}))
         tell();
     };

@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "base/endpoint.h"
+#include "base/result.h"
 #include "router/daemon/control/control.h"
 #include "router/daemon/control/name_control.h"
 #include "router/daemon/dns/attached_containers.h"
@@ -62,7 +63,7 @@ class NameService final : public NameControl {
   Result<> add_name(const std::string& container, const IpAddr& address, const std::string& name,
                     std::function<void()> done) override;
   void remove_names(const dns::Selection& which, std::function<void()> done) override;
-  void open_server(bool for_host, std::function<void(const std::string&)> done) override;
+  void open_server(bool for_host, Opened done) override;
   void close_server() override;
 
  private:
@@ -73,7 +74,7 @@ class NameService final : public NameControl {
   void follow_addresses();
   void try_open(Endpoint at, std::optional<IpNet> clients);
   std::string why_not_open(Endpoint at, const Error& error) const;
-  std::string why_not_served(bool for_host) const;
+  Result<Endpoint, Failure> working_server(bool for_host) const;
   std::vector<std::string> problems() const;
   std::vector<std::string> server_problems() const;
   host_watch::Finding look_at_containers();

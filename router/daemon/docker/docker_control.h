@@ -9,6 +9,7 @@
 #include <string>
 
 #include "base/ip.h"
+#include "base/result.h"
 
 namespace weft::daemon {
 
@@ -40,8 +41,7 @@ class DockerControl {
   DockerControl& operator=(const DockerControl&) = delete;
   virtual ~DockerControl() = default;
 
-  // Gets why it is not done; empty: it is.
-  using Done = std::function<void(const std::string& why_not)>;
+  using Done = std::function<void(const Result<void, Failure>&)>;
 
   virtual DockerInfo info() const = 0;
   // Reserves a block, and gives Docker's containers names from now on, also after a restart. It may

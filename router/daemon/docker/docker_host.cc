@@ -13,8 +13,7 @@ namespace weft::daemon {
 namespace {
 
 std::string small_file(std::string_view path) {
-  const auto bytes = os::read_file(std::string(path), config::kSettingsFileMax);
-  return bytes ? *bytes : std::string();
+  return os::text_or_empty(std::string(path), config::kSettingsFileMax);
 }
 
 bool path_exists(const char* path) {

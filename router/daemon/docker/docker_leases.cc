@@ -64,15 +64,15 @@ void DockerLeases::hold_gateway(Cidr gateway, Done done) {
 void DockerLeases::claim(const std::string& holder, const std::vector<Cidr>& addresses, Done done) {
   struct Claims {
     std::size_t open = 1;  // so that none is the last before all are asked for
-    std::string why_not;
+    Result<void, Failure> result;
     Done done;
   };
   const auto claims = std::make_shared<Claims>();
   claims->done = std::move(done);
   const auto answered = [claims](const ipam::Outcome& outcome) {
     if (const auto* refused = std::get_if<ipam::effect::Refused>(&outcome))
-      claims->why_not = refused->reason;
-    if (--claims->open == 0) claims->done(claims->why_not);
+      claims->result = Failure{refused->reason};
+    if (--claims->open == 0) claims->done(claims->result);
   };
   std::set<std::string> waiting;
   for (const ipam::PendingStatus& pending : peer_.allocator()->status().pending_claims)

@@ -7,6 +7,7 @@
 #include <set>
 #include <string>
 
+#include "base/result.h"
 #include "router/daemon/control/control.h"
 #include "router/daemon/docker/docker_objects.h"
 #include "router/peer/peer.h"
@@ -15,8 +16,8 @@ namespace weft::daemon {
 
 class DockerLeases {
  public:
-  // Gets why an address was refused; empty: none was. A claim that waits for another host goes on.
-  using Done = std::function<void(const std::string& why_not)>;
+  // Fails if an address was refused. A claim that waits for another host goes on.
+  using Done = std::function<void(const Result<void, Failure>&)>;
 
   // Both outlive this.
   DockerLeases(Control& control, const peer::Peer& peer) : control_(control), peer_(peer) {}

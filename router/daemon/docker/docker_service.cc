@@ -105,8 +105,7 @@ void DockerService::on_networks() {
       found.servers += " " + server;
   }
   change_setup(found);
-  if (!found.servers.empty() && options_.dns.names)
-    names_.open_server(false, [](const std::string&) {});
+  if (!found.servers.empty() && options_.dns.names) names_.open_server(false, [](const auto&) {});
   steer_queries();
   claim_all();
 }
@@ -117,7 +116,7 @@ void DockerService::claim_all() {
     if (!watch_->is_behind()) on_container(id, container);
   if (!setup_.block) return;
   claim_gateway();
-  leases_.reserve(*setup_.block, [this](const std::string&) {
+  leases_.reserve(*setup_.block, [this](const auto&) {
     if (!watch_) return;
     for (const auto& [id, container] : watch_->state().containers)
       give_names(id);
@@ -130,7 +129,7 @@ void DockerService::claim_gateway() {
   const Cidr gateway =
       *Cidr::make(*network->gateway, control_.ipam_config().default_subnet.prefix_len());
   if (std::ranges::count(network_.exposed(), gateway, &Exposed::address) != 0) return;
-  leases_.hold_gateway(gateway, [this, gateway](const std::string&) {
+  leases_.hold_gateway(gateway, [this, gateway](const auto&) {
     if (peer_.allocator()->holder(gateway.addr()) == kExposeIdent)
       (void)control_.expose(gateway, false);
   });
@@ -140,7 +139,7 @@ void DockerService::on_container(const std::string& id, const DockerContainer& c
   std::set<Ipv4Addr> fixed = container.addresses;
   if (setup_.block)
     std::erase_if(fixed, [this](Ipv4Addr one) { return setup_.block->contains(one); });
-  leases_.set_fixed(id, fixed, [this, id](const std::string&) { give_names(id); });
+  leases_.set_fixed(id, fixed, [this, id](const auto&) { give_names(id); });
   if (container_names_) container_names_->set(id, container.names);
 }
 
@@ -273,7 +272,7 @@ DockerInfo DockerService::info() const {
 }
 
 void DockerService::set_up(const DockerRequest& request, Done done) {
-  if (changing_) return done("another run of weave setup docker is under way");
+  if (changing_) return done(Failure{"another run of weave setup docker is under way"});
   DockerSetup wanted = setup_;
   if (request.servers) wanted.servers = *request.servers;
   if (request.search) wanted.search = *request.search;
@@ -281,19 +280,20 @@ void DockerService::set_up(const DockerRequest& request, Done done) {
   if (setup_.block && (!request.block || request.block == setup_.block))
     return reserve(wanted, done);
   if (setup_.block) {
-    return done("Docker's containers have addresses of " + setup_.block->text() + " already");
+    return done(
+        Failure{"Docker's containers have addresses of " + setup_.block->text() + " already"});
   }
   names_.need_address([this, request, wanted, done = std::move(done)]() mutable {
     if (setup_.block || changing_) return set_up(request, done);  // by another request, meanwhile
     wanted.block = request.block ? request.block : leases_.free_one(request.prefix_len);
     if (!wanted.block) {
       return done(
-          "this host's share of addresses has no free block of that size: see weave "
-          "status ipam, and ask for a smaller one, such as --size 26");
+          Failure{"this host's share of addresses has no free block of that size: see weave "
+                  "status ipam, and ask for a smaller one, such as --size 26"});
     }
     if (const std::string other = leases_.other_holder(*wanted.block); !other.empty()) {
-      return done("Docker may not have the addresses of " + wanted.block->text() +
-                  ": among them is " + other);
+      return done(Failure{"Docker may not have the addresses of " + wanted.block->text() +
+                          ": among them is " + other});
     }
     log(LogLevel::info, "docker", "Docker gives out the addresses of " + wanted.block->text());
     reserve(wanted, done);
@@ -306,16 +306,16 @@ void DockerService::reserve(const DockerSetup& wanted, const Done& done) {
   changing_ = true;
   const DockerSetup before = setup_;
   if (wanted != before) change_setup(wanted);
-  leases_.reserve(*wanted.block, [this, before, done](const std::string& refused) {
-    state_.when_settled([this, before, done, refused](bool stored) {
+  leases_.reserve(*wanted.block, [this, before, done](const Result<void, Failure>& reserved) {
+    state_.when_settled([this, before, done, reserved](bool stored) {
       changing_ = false;
       const bool lost = !stored && setup_ != before;
-      const std::string why = lost ? state_.problem() : refused;
-      if (!why.empty() && !before.block) return take_back([done, why] { done(why); });
+      const Result<void, Failure> result = lost ? state_.writable() : reserved;
+      if (!result && !before.block) return take_back([done, result] { done(result); });
       if (lost) change_setup(before);
       follow();
       on_upkeep();
-      done(why);
+      done(result);
     });
   });
 }

@@ -61,7 +61,7 @@ void DockerWatch::listen() {
                            .on_end = [this] { on_lost("it has ended the stream of its events"); },
                            .on_failure =
                                [this](const Failure& why) {
-                                 on_lost(to_string(why.error));
+                                 on_lost(to_string(why.cause));
                                }});
 }
 
@@ -95,7 +95,7 @@ void DockerWatch::get(const std::string& target, const OnBody& on_body,
     then();
   };
   const auto on_failure = [this, target, then](const Failure& why) {
-    on_failed(target, to_string(why.error));
+    on_failed(target, to_string(why.cause));
     then();
   };
   docker_.start(docker_call(target), {.on_response = on_response,

@@ -11,6 +11,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/result.h"
 #include "router/daemon/control/control.h"
 #include "router/daemon/edges/mesh_driver.h"
 #include "router/daemon/edges/packet_driver.h"
@@ -50,9 +51,10 @@ class Engine {
   }
   // Runs `call` now and sends the packets it made; its rare events go to the peer.
   void with_packets(const PacketCall& call);
-  // Runs `done` when all earlier changes are durable, or were refused: storage_problem() tells.
+  // Runs `done` when all earlier changes are durable, or were refused: see stored().
   void after_commit(std::function<void()> done);
   const std::string& storage_problem() const { return parts_.state.problem(); }
+  Result<void, Failure> stored() const { return parts_.state.writable(); }
 
   // Passes the reply to `id` to `done`, once. `asked` is for requests that may bring an address:
   // such a request is refused if the address cannot be stored.

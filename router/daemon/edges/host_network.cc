@@ -105,8 +105,8 @@ int HostNetwork::underlay_mtu(SocketFamilies families) const {
   return mtu_below(*nl, bridge ? bridge->index : net::IfIndex{}, families);
 }
 
-std::optional<Failure> HostNetwork::prepare(PeerName name, const StoredState& stored,
-                                            net::CapturePort capture, SocketFamilies families) {
+Result<void, Failure> HostNetwork::prepare(PeerName name, const StoredState& stored,
+                                           net::CapturePort capture, SocketFamilies families) {
   auto nl = net::Netlink::open();
   if (!nl) {
     return Failure::of(nl.error(), "rtnetlink", "weaver must run as root");
@@ -140,8 +140,8 @@ std::optional<Failure> HostNetwork::prepare(PeerName name, const StoredState& st
 }
 
 // Without IPv6 the bridge keeps what it has of that, and so do the containers of before.
-std::optional<Failure> HostNetwork::settle_addresses(const net::BridgeState& bridge,
-                                                     const StoredState& stored) {
+Result<void, Failure> HostNetwork::settle_addresses(const net::BridgeState& bridge,
+                                                    const StoredState& stored) {
   std::vector<IpNet> ours;
   for (const IpNet& address : bridge.addresses) {
     if (const auto ipv4 = address.ipv4()) ipv4_at_start_.push_back(*ipv4);
@@ -159,11 +159,12 @@ std::optional<Failure> HostNetwork::settle_addresses(const net::BridgeState& bri
            std::ranges::count(exposed_, number_in(address), &Exposed::address) != 0;
   };
   if (mapping_.has(Family::ipv6)) static_cast<void>(remove_addresses(of_another_prefix));
-  if (auto wrong = apply_rules()) {
-    return Failure::of({.code = Errc::system, .what = "the nftables rules were refused"}, *wrong,
+  if (const auto done = apply_rules(); !done) {
+    return Failure::of({.code = Errc::system, .what = "the nftables rules were refused"},
+                       done.error().text,
                        "is nf_tables in the kernel, and do we have CAP_NET_ADMIN?");
   }
-  return std::nullopt;
+  return {};
 }
 
 // One that lacks its second family is exposed all the same: the watcher goes on, and says so.
@@ -194,9 +195,9 @@ Result<> HostNetwork::remove_addresses(const std::function<bool(const IpNet&)>& 
   return {};
 }
 
-std::optional<Failure> HostNetwork::check_range(Cidr range) const {
+Result<void, Failure> HostNetwork::check_range(Cidr range) const {
   const auto covered = address_within(mapping_.of(range), options_.bridge);
-  if (!covered) return std::nullopt;
+  if (!covered) return {};
   const bool ipv4 = covered->family() == Family::ipv4;
   return Failure::of({.code = Errc::conflict, .what = "the range covers this host's address"},
                      ipv4 ? flag_of(range) : "--ipalloc-range6",
@@ -248,52 +249,54 @@ void HostNetwork::add_ipv6_findings(std::vector<std::string>& problems,
                  how_to_forward_ipv6(routes) + ", and put it into /etc/sysctl.d");
 }
 
-std::optional<std::string> HostNetwork::expose(Cidr address, bool skip_nat) {
+Result<void, Failure> HostNetwork::expose(Cidr address, bool skip_nat) {
   // The host would have two routes to its own neighbours. What is exposed already stays.
   const bool known = std::any_of(exposed_.begin(), exposed_.end(),
                                  [&](const Exposed& e) { return e.address == address; });
   if (const auto covered =
           known ? std::nullopt : address_within(mapping_.of(address), options_.bridge)) {
-    return "the range " + address.text() + " covers this host's address: " + covered->text() +
-           " is on this host: choose another range";
+    return Failure{"the range " + address.text() + " covers this host's address: " +
+                   covered->text() + " is on this host: choose another range"};
   }
   for (const IpNet& spelt : mapping_.of(address)) {
     const auto added = net::add_bridge_address(options_.bridge, spelt);
     if (added) continue;
     if (!known) static_cast<void>(net::delete_bridge_address(options_.bridge, address));
-    return "cannot give " + spelt.text() + " to " + options_.bridge + ": " +
-           to_string(added.error());
+    return Failure{"cannot give " + spelt.text() + " to " + options_.bridge + ": " +
+                   to_string(added.error())};
   }
   std::erase_if(exposed_, [&](const Exposed& e) { return e.address == address; });
   std::erase(foreign_, address);
   exposed_.push_back({.address = address, .skip_nat = skip_nat});
-  if (auto wrong = apply_rules()) return "cannot set the nftables rules: " + *wrong;
+  if (const auto done = apply_rules(); !done)
+    return Failure{"cannot set the nftables rules: " + done.error().text};
   store_exposed();
-  return std::nullopt;
+  return {};
 }
 
-std::optional<std::string> HostNetwork::hide(Cidr address) {
+Result<void, Failure> HostNetwork::hide(Cidr address) {
   auto known = std::find_if(exposed_.begin(), exposed_.end(),
                             [&](const Exposed& e) { return e.address == address; });
   if (known == exposed_.end() && std::ranges::count(foreign_, address) == 0) {
     std::vector<std::string> present;
     for (const Exposed& e : exposed_)
       present.push_back(e.address.text());
-    return address.text() +
-           " is not exposed; exposed: " + (present.empty() ? "nothing" : join(present, " "));
+    return Failure{address.text() + " is not exposed; exposed: " +
+                   (present.empty() ? "nothing" : join(present, " "))};
   }
   const auto removed =
       remove_addresses([&](const IpNet& own) { return number_in(own) == address; });
   if (!removed) {
-    return "cannot take " + address.text() + " from " + options_.bridge + ": " +
-           to_string(removed.error());
+    return Failure{"cannot take " + address.text() + " from " + options_.bridge + ": " +
+                   to_string(removed.error())};
   }
   if (known != exposed_.end()) exposed_.erase(known);
   std::erase(ipv4_at_start_, address);
   std::erase(foreign_, address);
-  if (auto wrong = apply_rules()) return "cannot set the nftables rules: " + *wrong;
+  if (const auto done = apply_rules(); !done)
+    return Failure{"cannot set the nftables rules: " + done.error().text};
   store_exposed();
-  return std::nullopt;
+  return {};
 }
 
 // Only a change is written: exposing the same address again must succeed on a full disk.
@@ -306,23 +309,23 @@ void HostNetwork::store_exposed() {
 void HostNetwork::set_local_ranges(std::vector<IpRange> ranges) {
   if (!options_.no_masq_local || ranges == local_ranges_) return;
   local_ranges_ = std::move(ranges);
-  if (auto wrong = apply_rules()) log(LogLevel::error, "nft", *wrong);
+  if (const auto done = apply_rules(); !done) log(LogLevel::error, "nft", done.error().text);
 }
 
 void HostNetwork::set_published(std::optional<Cidr> block) {
   if (std::exchange(published_, block) == block) return;
-  if (auto wrong = apply_rules()) log(LogLevel::error, "nft", *wrong);
+  if (const auto done = apply_rules(); !done) log(LogLevel::error, "nft", done.error().text);
 }
 
-std::optional<std::string> HostNetwork::apply_rules() {
+Result<void, Failure> HostNetwork::apply_rules() {
   if (mapping_.has(Family::ipv6)) static_cast<void>(apply_rules(Family::ipv6));
   return apply_rules(Family::ipv4);
 }
 
-std::optional<std::string> HostNetwork::apply_rules(Family family) {
+Result<void, Failure> HostNetwork::apply_rules(Family family) {
   rules_.erase(family);
   auto nft = net::Nft::open();
-  if (!nft) return to_string(nft.error());
+  if (!nft) return Failure{to_string(nft.error())};
   net::HostRules rules{.exposed = {},
                        .no_masq_local = options_.no_masq_local,
                        .local_ranges = local_ranges_,
@@ -342,12 +345,12 @@ std::optional<std::string> HostNetwork::apply_rules(Family family) {
     return family == Family::ipv4 && !has_as_ipv4(e.address);
   });
   if (auto applied = net::apply_host_rules(*nft, rules); !applied) {
-    return to_string(applied.error()) + ": " + nft->last_message();
+    return Failure{to_string(applied.error()) + ": " + nft->last_message()};
   }
   if (auto listed = nft->snapshot(net::nft_family(family), net::kNftTable)) {
     rules_[family] = std::move(*listed);
   }
-  return std::nullopt;
+  return {};
 }
 
 }  // namespace weft::daemon

@@ -11,6 +11,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/result.h"
 #include "router/daemon/edges/bridge_addresses.h"
 #include "router/daemon/edges/bridge_drift.h"
 #include "router/daemon/edges/guard_drift.h"
@@ -37,15 +38,15 @@ class HostNetwork {
 
   // Makes or adopts bridge and capture port, and restores exposed addresses. A TAP device must be
   // open.
-  std::optional<Failure> prepare(PeerName name, const StoredState& stored,
-                                 linux_net::CapturePort capture, SocketFamilies families);
+  Result<void, Failure> prepare(PeerName name, const StoredState& stored,
+                                linux_net::CapturePort capture, SocketFamilies families);
   // A reason not to start: the range covers an address of this host.
-  std::optional<Failure> check_range(Cidr range) const;
+  Result<void, Failure> check_range(Cidr range) const;
   // The host's routes that send a part of the range elsewhere, a sentence each.
   std::vector<std::string> range_overlaps(Cidr range) const;
 
-  std::optional<std::string> expose(Cidr address, bool skip_nat);
-  std::optional<std::string> hide(Cidr address);
+  Result<void, Failure> expose(Cidr address, bool skip_nat);
+  Result<void, Failure> hide(Cidr address);
   // Ranges this host owns, for --no-masq-local.
   void set_local_ranges(std::vector<IpRange> ranges);
   // Docker's block: clients of the published ports of its containers keep their addresses.
@@ -82,17 +83,17 @@ class HostNetwork {
 
  private:
   void store_exposed();
-  std::optional<Failure> settle_addresses(const linux_net::BridgeState& bridge,
-                                          const StoredState& stored);
+  Result<void, Failure> settle_addresses(const linux_net::BridgeState& bridge,
+                                         const StoredState& stored);
   void give_back(const Exposed& exposed, const std::vector<IpNet>& present);
   Result<> remove_addresses(const std::function<bool(const IpNet&)>& unwanted) const;
-  // Returns why IPv4's are refused. That IPv6's are, as by kernels without NAT for it, is told when
-  // the watcher looks.
-  std::optional<std::string> apply_rules();
-  std::optional<std::string> apply_rules(Family family);
+  // Fails only for IPv4. A failure for IPv6, as on kernels without NAT for it, is reported by the
+  // watcher's next check.
+  Result<void, Failure> apply_rules();
+  Result<void, Failure> apply_rules(Family family);
   linux_net::BridgeSpec bridge_spec() const;
   Result<BridgeDrift> bridge_drift(linux_net::Netlink& nl) const;
-  std::string repair_bridge(linux_net::Netlink& nl, const BridgeDrift& drift);
+  Result<> repair_bridge(linux_net::Netlink& nl, const BridgeDrift& drift);
   host_watch::Finding restore_bridge();
   host_watch::Finding restore_rules(Family family);
   host_watch::Finding restore_guards();

@@ -101,7 +101,7 @@ Finding HostNetwork::restore_bridge() {
     hairpin_ = before->hairpin;
     return {};
   }
-  const std::string why = repair_bridge(*nl, *before);
+  const Result<> repaired = repair_bridge(*nl, *before);
   const auto after = bridge_drift(*nl);
   if (!after) return wrong(to_string(after.error()));
   Finding out;
@@ -112,29 +112,29 @@ Finding HostNetwork::restore_bridge() {
   }
   if (!after->texts.empty()) {
     out.wrong.push_back("somebody took " + join(after->texts, ", ") + ", which cannot be put back" +
-                        (why.empty() ? "" : ": " + why) + "; restart weaver");
+                        (repaired ? "" : ": " + to_string(repaired.error())) + "; restart weaver");
   }
   return out;
 }
 
-// Returns why something could not be put back; empty if all went well.
-std::string HostNetwork::repair_bridge(net::Netlink& nl, const BridgeDrift& drift) {
-  std::string why;
+// Repairs all that it can, and returns the last error.
+Result<> HostNetwork::repair_bridge(net::Netlink& nl, const BridgeDrift& drift) {
+  Result<> result;
   const auto note = [&](const auto& done) {
-    if (!done) why = to_string(done.error());
+    if (!done) result = done.error();
   };
   if (drift.plumbing && ensure_port_) note(ensure_port_());
   if (drift.plumbing) note(net::ensure_bridge(bridge_spec()));
   for (const IpNet& address : drift.addresses)
     note(net::add_bridge_address(options_.bridge, address));
   const auto bridge = net::find_link(nl, options_.bridge);
-  if (!bridge) return why.empty() ? to_string(bridge.error()) : why;
+  if (!bridge) return result ? bridge.error() : result.error();
   for (const net::Link& end : drift.pod_ends) {
     const auto seen = hairpin_.find(end.index);
     const bool hairpin = seen == hairpin_.end() || seen->second;
     note(net::plug_in_pod_end(nl, end, bridge->index, hairpin));
   }
-  return why;
+  return result;
 }
 
 Finding HostNetwork::restore_rules(Family family) {
@@ -143,7 +143,7 @@ Finding HostNetwork::restore_rules(Family family) {
   const auto listed = nft->snapshot(net::nft_family(family), net::kNftTable);
   if (!listed && listed.error().code != Errc::not_found) return wrong(to_string(listed.error()));
   if (listed && *listed == rules_[family]) return {};
-  if (auto refused = apply_rules(family)) return wrong(*refused);
+  if (const auto applied = apply_rules(family); !applied) return wrong(applied.error().text);
   return {.put_back = {listed ? "its rules" : "all of it"}, .wrong = {}};
 }
 

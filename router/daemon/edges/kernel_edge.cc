@@ -4,7 +4,6 @@
 #include <algorithm>
 #include <cerrno>
 #include <utility>
-#include <variant>
 
 #include "router/daemon/control/log.h"
 #include "router/dataplane/fastdp/core/tunnel.h"
@@ -40,21 +39,20 @@ std::string no_device(linux_net::Netlink& nl, const Error& error, std::uint16_t 
          "', then restart weaver";
 }
 
-using PathOrReason = std::variant<std::unique_ptr<fastdp::KernelPath>, std::string>;
-
 // A device that an earlier version made is replaced; the path then moves over with all its links.
-PathOrReason open_path(linux_net::Netlink& nl, std::uint16_t port, bool adopt) {
+Result<std::unique_ptr<fastdp::KernelPath>, Failure> open_path(linux_net::Netlink& nl,
+                                                               std::uint16_t port, bool adopt) {
   std::string log;
   std::unique_ptr<fastdp::KernelPath> moving;
   const auto device = linux_net::ensure_kernel_port(nl, port, [&](const linux_net::Link& old) {
     if (auto path = fastdp::KernelPath::open(nl, old.index, adopt, log)) moving = std::move(*path);
   });
-  if (!device) return no_device(nl, device.error(), port);
-  if (moving && moving->attach(nl, device->index)) return PathOrReason(std::move(moving));
+  if (!device) return Failure{no_device(nl, device.error(), port)};
+  if (moving && moving->attach(nl, device->index)) return moving;
   log.clear();
   auto path = fastdp::KernelPath::open(nl, device->index, adopt, log);
-  if (!path) return reason_of(path.error(), port, log);
-  return PathOrReason(std::move(*path));
+  if (!path) return Failure{reason_of(path.error(), port, log)};
+  return std::move(*path);
 }
 
 }  // namespace
@@ -86,9 +84,9 @@ KernelEdge open_kernel_edge(const Options& options, bool encrypted) {
   const std::uint16_t port = fastdp::vxlan_port(options.port);
   // In an encrypted mesh links of an earlier run are not kept: some may be encrypted now.
   auto opened = open_path(*nl, port, !encrypted);
-  if (auto* why = std::get_if<std::string>(&opened)) return without_kernel_path(std::move(*why));
+  if (!opened) return without_kernel_path(opened.error().text);
   KernelEdge edge;
-  edge.path = std::move(std::get<0>(opened));
+  edge.path = std::move(*opened);
   edge.port = port;
   return edge;
 }

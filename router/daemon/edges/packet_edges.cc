@@ -14,19 +14,17 @@ constexpr int kWorkersByDefaultMax = 8;
 // a longer queue only adds delay, since TCP fills any queue.
 constexpr int kTapQueueLength = 500;
 
-// Returns why there is no TAP device; empty: there is one now.
-std::string open_tap(const Options& options, Endpoint at, std::string_view name,
-                     PacketEdges& edges) {
+Result<> open_tap(const Options& options, Endpoint at, std::string_view name, PacketEdges& edges) {
   const int workers =
       worker_count(options.workers, static_cast<int>(std::thread::hardware_concurrency()));
   auto sockets = swift::open_udp_group(edges.udp->fd(), at, workers);
-  if (!sockets) return to_string(sockets.error());
+  if (!sockets) return sockets.error();
   auto tap = linux_net::Tap::open(
       {.name = std::string(name), .queues = workers, .queue_length = kTapQueueLength});
-  if (!tap) return to_string(tap.error());
+  if (!tap) return tap.error();
   edges.tap.emplace(std::move(*tap));
   edges.sockets = std::move(*sockets);
-  return "";
+  return {};
 }
 
 }  // namespace
@@ -41,9 +39,9 @@ int worker_count(int wanted, int cores) {
   return wanted > 0 ? wanted : std::clamp(cores, 1, kWorkersByDefaultMax);
 }
 
-std::variant<PacketEdges, Failure> open_packet_edges(io::EventLoop& loop, const Options& options,
-                                                     Endpoint at, std::string_view tap,
-                                                     bool direct_paths) {
+Result<PacketEdges, Failure> open_packet_edges(io::EventLoop& loop, const Options& options,
+                                               Endpoint at, std::string_view tap,
+                                               bool direct_paths) {
   PacketEdges edges;
   auto udp = io::UdpSocket::open(loop, at);
   if (!udp) {
@@ -51,16 +49,17 @@ std::variant<PacketEdges, Failure> open_packet_edges(io::EventLoop& loop, const 
   }
   edges.udp = std::move(*udp);
   if (options.capture == CaptureKind::pcap) return edges;
-  edges.why_no_tap = open_tap(options, at, tap, edges);
+  if (const auto opened = open_tap(options, at, tap, edges); !opened)
+    edges.why_no_tap = to_string(opened.error());
   if (edges.tap && direct_paths) {
     auto port = swift::open_direct_port(edges.sockets, at);
     edges.direct_port = port ? *port : std::uint16_t{0};
     if (!port) edges.why_no_direct_port = to_string(port.error());
   }
   if (edges.tap || options.capture == CaptureKind::automatic) return edges;
-  return Failure{.error = {.code = Errc::unsupported, .what = "--capture=tap is not possible here"},
-                 .subject = edges.why_no_tap,
-                 .hint = "--capture=auto takes libpcap instead; 'modprobe tun' loads the driver"};
+  return Failure::of({.code = Errc::unsupported, .what = "--capture=tap is not possible here"},
+                     edges.why_no_tap,
+                     "--capture=auto takes libpcap instead; 'modprobe tun' loads the driver");
 }
 
 std::vector<crypto::AeadChoice> allowed_aeads(const Options& options) {

@@ -7,10 +7,10 @@
 #include <optional>
 #include <string>
 #include <string_view>
-#include <variant>
 #include <vector>
 
 #include "base/endpoint.h"
+#include "base/result.h"
 #include "router/daemon/options/options.h"
 #include "router/dataplane/swift/udp_group.h"
 #include "router/host/linux/tap.h"
@@ -38,9 +38,9 @@ int worker_count(int wanted, int cores);
 // Opens the UDP port and, unless --capture=pcap, the TAP device and the workers' sockets. With
 // --capture=auto a missing TAP device is no failure. `tap` is its name. `direct_paths`: they are
 // wanted.
-std::variant<PacketEdges, Failure> open_packet_edges(io::EventLoop& loop, const Options& options,
-                                                     Endpoint at, std::string_view tap,
-                                                     bool direct_paths);
+Result<PacketEdges, Failure> open_packet_edges(io::EventLoop& loop, const Options& options,
+                                               Endpoint at, std::string_view tap,
+                                               bool direct_paths);
 
 // The ciphers of this machine that --ciphers allows, fastest first. Empty: it has none of them.
 std::vector<crypto::AeadChoice> allowed_aeads(const Options& options);

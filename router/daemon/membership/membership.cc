@@ -82,7 +82,7 @@ Result<> Membership::take(trust::MembershipDocument document, Done stored) {
   return taken;
 }
 
-Result<> Membership::revocation(const trust::Revocations& revocations, Done stored) {
+Result<> Membership::revoke(const trust::Revocations& revocations, Done stored) {
   parts_.engine.on_mesh(&gossip::Node::take_revocations, revocations);
   const auto known = node().members().knowledge();
   const bool held = std::ranges::all_of(revocations, [&](const trust::Revocation& revocation) {
@@ -103,9 +103,9 @@ Result<> Membership::follow_cluster(const std::vector<std::string>& passwords,
   given.reserve(passwords.size());
   for (const std::string& password : passwords)
     given.push_back(password_in_value("the cluster's Secret", password));
-  AcceptedPasswords accepted = accept_passwords(given);
-  if (accepted.fault || accepted.passwords.empty()) return refused("no password can be used");
-  const bool storable = std::ranges::all_of(accepted.passwords, [](const crypto::Password& one) {
+  auto accepted = accept_passwords(given);
+  if (!accepted || accepted->passwords.empty()) return refused("no password can be used");
+  const bool storable = std::ranges::all_of(accepted->passwords, [](const crypto::Password& one) {
     return one.reveal().size() <= trust::kSecretSizeMax;
   });
   // Who belongs to the mesh is stored together with its passwords, while the door is closed.
@@ -116,10 +116,10 @@ Result<> Membership::follow_cluster(const std::vector<std::string>& passwords,
     return refused("the password is longer than 255 bytes");
   }
   trust::MembershipDocument document{.join_policy = join_policy, .member_list = std::move(nodes)};
-  document.secrets = std::move(accepted.passwords);
-  parts_.engine.on_mesh(&gossip::Node::follow_cluster, std::move(document), accepted.newest_forms);
+  document.secrets = std::move(accepted->passwords);
+  parts_.engine.on_mesh(&gossip::Node::follow_cluster, std::move(document), accepted->newest_forms);
   // The cluster tells this again at every start, so it does not depend on the disk.
-  parts_.engine.after_commit([stored = std::move(stored)] { stored(""); });
+  parts_.engine.after_commit([stored = std::move(stored)] { stored({}); });
   return {};
 }
 
@@ -182,7 +182,7 @@ Result<> Membership::may_join() const {
 Result<> Membership::join(const crypto::Password& invitation, const std::string& peer,
                           const Done& stored) {
   if (auto may = may_join(); !may) return may;
-  if (peer_fault(peer)) return refused("this is no address of a host");
+  if (!check_peer(peer)) return refused("this is no address of a host");
   log(LogLevel::info, "main",
       "joining the mesh of " + peer + " by invitation: starting anew, encrypted");
   store(trust::joining(invitation), {peer}, stored);
@@ -200,8 +200,8 @@ Result<> Membership::leave(const Done& stored) {
 
 void Membership::after_commit(Done stored) {
   parts_.engine.after_commit([this, stored = std::move(stored)] {
-    const std::string& problem = parts_.engine.storage_problem();
-    stored(problem.empty() ? "" : unsaved_change(problem));
+    const auto result = parts_.engine.stored();
+    stored(result ? result : Failure{unsaved_change(result.error().text)});
   });
 }
 
@@ -218,13 +218,13 @@ void Membership::store(trust::StoreDocument document, std::vector<std::string> t
                        const Done& stored) {
   write(std::move(document), std::move(targets));
   parts_.engine.after_commit([this, stored] {
-    const std::string problem = parts_.engine.storage_problem();
-    if (problem.empty()) {
+    const auto result = parts_.engine.stored();
+    if (result) {
       restart_.arm(parts_.loop.now() + kAnswerTime);
     } else {
       write({}, {});  // or the disk would get the invitation later
     }
-    stored(problem);
+    stored(result);
   });
 }
 

@@ -7,6 +7,7 @@
 #include <optional>
 #include <string>
 
+#include "base/result.h"
 #include "gossip/status.h"
 #include "router/daemon/edges/engine.h"
 #include "router/daemon/options/mesh_options.h"
@@ -15,8 +16,8 @@ namespace weft::daemon {
 
 class Membership {
  public:
-  // `problem`: why the change could not be stored; empty: it is on disk.
-  using Done = std::function<void(const std::string& problem)>;
+  // Fails if the change could not be stored.
+  using Done = std::function<void(const Result<void, Failure>&)>;
   struct Parts {  // all of them outlive this
     io::EventLoop& loop;
     Engine& engine;
@@ -42,7 +43,7 @@ class Membership {
   Result<> take(trust::MembershipDocument document, Done stored);
   // The operator knows what SecretStatus::undone says.
   void on_undone_told() { parts_.engine.on_mesh(&gossip::Node::on_undone_told); }
-  Result<> revocation(const trust::Revocations& revocations, Done stored);
+  Result<> revoke(const trust::Revocations& revocations, Done stored);
 
   // Takes the word of the cluster that this host is a node of: its passwords, the newest first, and
   // host keys by name (see trust::Members::follow).

@@ -24,8 +24,8 @@ constexpr std::uint64_t kInvitationSecondsMax = 7 * 24 * 3600;
 // Answers when the change is on disk, or at once if it was refused.
 template <class Change>
 void answer_when_stored(const std::shared_ptr<io::HttpExchange>& exchange, Change change) {
-  const auto stored = [exchange](const std::string& problem) {
-    exchange->reply(problem.empty() ? empty_reply(204) : error_reply(kNotStored, problem));
+  const auto stored = [exchange](const Result<void, Failure>& done) {
+    exchange->reply(done ? empty_reply(204) : error_reply(kNotStored, done.error().text));
   };
   if (const Result<> taken = change(stored); !taken) {
     exchange->reply(error_reply(kNotTaken, taken.error().what));
@@ -131,7 +131,7 @@ void TrustApi::take_revocations(const Exchange& exchange) const {
   const auto revocations = trust::parse_revocations(as_bytes(exchange->request().body));
   if (!revocations) return exchange->reply(error_reply(400, to_string(revocations.error())));
   answer_when_stored(exchange, [&](const Membership::Done& stored) {
-    return membership_.revocation(*revocations, stored);
+    return membership_.revoke(*revocations, stored);
   });
 }
 

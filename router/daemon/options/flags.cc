@@ -32,13 +32,14 @@ std::string in_quotes(std::string_view text) {
 
 // Takes the value that counts, or says what is wrong with it: the end of a sentence that begins
 // with the flag's name.
-using Take = std::function<Fault(const std::string& text)>;
+using Take = std::function<Result<void, Failure>(const std::string& text)>;
 
 CLI::Option* add(CLI::App& app, const std::string& name, const std::string& help, Take take) {
   return app.add_option_function<std::string>(
       name,
       [name, take = std::move(take)](const std::string& text) {
-        if (auto wrong = take(text)) throw CLI::ValidationError(name + " " + *wrong);
+        if (const auto taken = take(text); !taken)
+          throw CLI::ValidationError(name + " " + taken.error().text);
       },
       help);
 }
@@ -52,7 +53,7 @@ struct Bounds {
 template <class T>
 CLI::Option* add_number(CLI::App& app, const std::string& name, const std::string& help, T& into,
                         Bounds bounds) {
-  const auto take = [&into, bounds](const std::string& text) -> Fault {
+  const auto take = [&into, bounds](const std::string& text) -> Result<void, Failure> {
     char* end = nullptr;
     errno = 0;
     const int base = text.find_first_of("xX") == std::string::npos ? 10 : 16;
@@ -60,12 +61,13 @@ CLI::Option* add_number(CLI::App& app, const std::string& name, const std::strin
     const bool is_number = !text.empty() && *end == '\0' && errno == 0;
     const bool is_zero = value == 0 && !bounds.zero.empty();
     if (!is_number || (!is_zero && (value < bounds.min || value > bounds.max))) {
-      return "must be " + (bounds.zero.empty() ? "" : "0 (" + std::string(bounds.zero) + ") or ") +
-             "a number between " + std::to_string(bounds.min) + " and " +
-             std::to_string(bounds.max) + ", not " + in_quotes(text);
+      return Failure{"must be " +
+                     (bounds.zero.empty() ? "" : "0 (" + std::string(bounds.zero) + ") or ") +
+                     "a number between " + std::to_string(bounds.min) + " and " +
+                     std::to_string(bounds.max) + ", not " + in_quotes(text)};
     }
     into = static_cast<T>(value);
-    return std::nullopt;
+    return {};
   };
   return add(app, name, help, take)->type_name("INT")->default_str(std::to_string(into));
 }
@@ -78,16 +80,16 @@ CLI::Option* add_choice(CLI::App& app, const std::string& name, const std::strin
                         const std::array<Choice<T>, N>& choices) {
   const auto chosen = std::find_if(choices.begin(), choices.end(),
                                    [&into](const Choice<T>& c) { return c.second == into; });
-  const auto take = [&into, choices](const std::string& text) -> Fault {
+  const auto take = [&into, choices](const std::string& text) -> Result<void, Failure> {
     std::vector<std::string> words;
     for (const auto& [word, value] : choices) {
       if (word == text) {
         into = value;
-        return std::nullopt;
+        return {};
       }
       words.emplace_back(word);
     }
-    return in_quotes(text) + " is none of " + join(words, ", ");
+    return Failure{in_quotes(text) + " is none of " + join(words, ", ")};
   };
   return add(app, name, help, take)->default_str(std::string(chosen->first));
 }
@@ -95,76 +97,77 @@ CLI::Option* add_choice(CLI::App& app, const std::string& name, const std::strin
 // A list of words between commas; `take_word` takes each. An empty text is an empty list.
 CLI::Option* add_list(CLI::App& app, const std::string& name, const std::string& help,
                       const std::function<void()>& clear, const Take& take_word) {
-  const auto take = [clear, take_word](const std::string& text) -> Fault {
+  const auto take = [clear, take_word](const std::string& text) -> Result<void, Failure> {
     clear();
-    if (trim(text).empty()) return std::nullopt;
+    if (trim(text).empty()) return {};
     for (std::string_view word : split(text, ',')) {
-      if (auto wrong = take_word(std::string(trim(word)))) return wrong;
+      if (auto done = take_word(std::string(trim(word))); !done) return done;
     }
-    return std::nullopt;
+    return {};
   };
   return add(app, name, help, take)->type_name(std::string(kListType));
 }
 
-Fault take_host(const std::string& text, std::string& into) {
+Result<void, Failure> take_host(const std::string& text, std::string& into) {
   if (!text.empty() && !io::StreamAddress::literal(text, 0)) {
     if (std::ranges::count(text, ':') < 2) {
-      return in_quotes(text) + " is not an IPv4 address of this host";
+      return Failure{in_quotes(text) + " is not an IPv4 address of this host"};
     }
-    return in_quotes(text) +
-           " is not an IPv6 address of this host, such as fd99::1 or fe80::1%eth0";
+    return Failure{in_quotes(text) +
+                   " is not an IPv6 address of this host, such as fd99::1 or fe80::1%eth0"};
   }
   into = text;
-  return std::nullopt;
+  return {};
 }
 
-Fault take_name(const std::string& text, std::optional<PeerName>& into) {
-  if (text.empty()) return std::nullopt;
+Result<void, Failure> take_name(const std::string& text, std::optional<PeerName>& into) {
+  if (text.empty()) return {};
   into = PeerName::parse(text);
   if (!into || !into->known()) {
-    return in_quotes(text) + " is not a peer name; it looks like 7a:9f:eb:b6:0c:6e";
+    return Failure{in_quotes(text) + " is not a peer name; it looks like 7a:9f:eb:b6:0c:6e"};
   }
   if (into->group_bit()) {
-    return into->text() +
-           " has the group bit set (odd first byte), by which datagrams are told apart; "
-           "choose an even first byte";
+    return Failure{into->text() +
+                   " has the group bit set (odd first byte), by which datagrams are told apart; "
+                   "choose an even first byte"};
   }
-  return std::nullopt;
+  return {};
 }
 
-Fault take_trusted(const std::string& word, std::vector<IpNet>& into) {
+Result<void, Failure> take_trusted(const std::string& word, std::vector<IpNet>& into) {
   const auto cidr = IpNet::parse(word);
-  if (!cidr) return in_quotes(word) + " is not a CIDR, such as 10.0.0.0/8";
+  if (!cidr) return Failure{in_quotes(word) + " is not a CIDR, such as 10.0.0.0/8"};
   into.push_back(cidr->subnet());
-  return std::nullopt;
+  return {};
 }
 
-Fault take_overlay(const std::string& word, std::vector<std::string>& into) {
+Result<void, Failure> take_overlay(const std::string& word, std::vector<std::string>& into) {
   if (word != "swift" && word != "sleeve" && word != "fastdp") {
-    return in_quotes(word) + " is none of swift, sleeve, fastdp";
+    return Failure{in_quotes(word) + " is none of swift, sleeve, fastdp"};
   }
-  if (std::find(into.begin(), into.end(), word) != into.end()) return "names " + word + " twice";
+  if (std::find(into.begin(), into.end(), word) != into.end())
+    return Failure{"names " + word + " twice"};
   into.push_back(word);
-  return std::nullopt;
+  return {};
 }
 
-Fault take_cipher(const std::string& word, std::vector<crypto::Cipher>& into) {
+Result<void, Failure> take_cipher(const std::string& word, std::vector<crypto::Cipher>& into) {
   if (word == "aes-256-gcm") {
     into.push_back(crypto::Cipher::aes_256_gcm);
   } else if (word == "chacha20-poly1305") {
     into.push_back(crypto::Cipher::chacha20_poly1305);
   } else {
-    return in_quotes(word) + " is neither aes-256-gcm nor chacha20-poly1305";
+    return Failure{in_quotes(word) + " is neither aes-256-gcm nor chacha20-poly1305"};
   }
-  return std::nullopt;
+  return {};
 }
 
 // The address or path to serve HTTP on.
-Fault take_listener(const std::string& text, std::string& into) {
+Result<void, Failure> take_listener(const std::string& text, std::string& into) {
   const bool fits = text.empty() || text.front() == '/' || text.find(':') != std::string::npos;
-  if (!fits) return in_quotes(text) + " is neither address:port nor a path";
+  if (!fits) return Failure{in_quotes(text) + " is neither address:port nor a path"};
   into = text;
-  return std::nullopt;
+  return {};
 }
 
 void declare_secrets(CLI::App& app, GivenTexts& given) {
@@ -183,10 +186,10 @@ void declare_mesh(CLI::App& app, Options& options, GivenTexts& given) {
   add(app, "--name", "peer name (default: stored, else the bridge's, else random)",
       [&options](const std::string& text) { return take_name(text, options.name); });
   add(app, "--nickname", "name shown to people (default: host name)",
-      [&given](const std::string& text) -> Fault {
-        if (text.size() > kNicknameMax) return "is longer than 256 characters";
+      [&given](const std::string& text) -> Result<void, Failure> {
+        if (text.size() > kNicknameMax) return Failure{"is longer than 256 characters"};
         given.nickname = text;
-        return std::nullopt;
+        return {};
       });
   declare_secrets(app, given);
   add_number(app, "--conn-limit", "connections at most; 0: no limit", options.conn_limit,
@@ -204,7 +207,8 @@ void declare_mesh(CLI::App& app, Options& options, GivenTexts& given) {
       "peers",
       [&options](const std::vector<std::string>& peers) {
         for (const std::string& peer : peers) {
-          if (auto wrong = peer_fault(peer)) throw CLI::ValidationError(*wrong);
+          if (const auto valid = check_peer(peer); !valid)
+            throw CLI::ValidationError(valid.error().text);
         }
         options.peers = peers;
       },
@@ -214,22 +218,25 @@ void declare_mesh(CLI::App& app, Options& options, GivenTexts& given) {
 void declare_host(CLI::App& app, Options& options) {
   add_number(app, "--mtu", "MTU of the bridge and the pods; 0: from the underlay", options.mtu,
              {kMtuMin, kMtuMax, "from the underlay"});
-  add(app, "--weave-bridge", "bridge name", [&options](const std::string& text) -> Fault {
-    if (text.empty() || text.size() > kBridgeNameMax) {
-      return "must be 1 to 15 characters, as the kernel wants it, not " + in_quotes(text);
-    }
-    options.bridge = text;
-    return std::nullopt;
-  })->default_str(options.bridge);
+  add(app, "--weave-bridge", "bridge name",
+      [&options](const std::string& text) -> Result<void, Failure> {
+        if (text.empty() || text.size() > kBridgeNameMax) {
+          return Failure{"must be 1 to 15 characters, as the kernel wants it, not " +
+                         in_quotes(text)};
+        }
+        options.bridge = text;
+        return {};
+      })
+      ->default_str(options.bridge);
   add_number(app, "--bufsz", "capture buffer, MB", options.capture_buffer_mb,
              {1, kCaptureBufferMax});
   app.add_option("--cni-state-dir", options.cni_state_dir,
                  "where the CNI plugin leaves releases for us (its WEFT_CNI_STATE_DIR)");
   add(app, "--db-prefix", "state is kept in <prefix>weft.db",
-      [&options](const std::string& text) -> Fault {
-        if (text.empty()) return "must not be empty";
+      [&options](const std::string& text) -> Result<void, Failure> {
+        if (text.empty()) return Failure{"must not be empty"};
         options.db_prefix = text;
-        return std::nullopt;
+        return {};
       })
       ->default_str(options.db_prefix);
   app.add_flag("--no-masq-local", options.no_masq_local,

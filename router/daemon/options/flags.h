@@ -3,7 +3,6 @@
 // that involve several flags are in options.cc.
 #pragma once
 
-#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -15,8 +14,6 @@ class App;
 }
 
 namespace weft::daemon {
-
-using Fault = std::optional<std::string>;  // nothing: all is well
 
 // Texts that become an option only together with others.
 struct GivenTexts {

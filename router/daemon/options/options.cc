@@ -56,7 +56,7 @@ std::string unknown_flag(const CLI::App& app, const std::string& argument) {
          " ('weaver --help' lists all)";
 }
 
-EarlyExit fault(const std::string& text) {
+EarlyExit usage_error(const std::string& text) {
   return {.code = 2, .text = "weaver: " + text + "\n"};
 }
 
@@ -94,18 +94,18 @@ void take_setting(const config::Setting& setting, CLI::Option& option) {
 }
 
 // Reads the options file; the command line overrides it.
-Fault take_file(CLI::App& app, const GivenTexts& given, std::vector<std::string>& warnings) {
+Result<void, Failure> take_file(CLI::App& app, const GivenTexts& given,
+                                std::vector<std::string>& warnings) {
   const std::string& path = given.config;
-  auto read = config::read_settings(path, vocabulary(app));
-  if (auto* wrong = std::get_if<std::string>(&read)) return "--config " + *wrong;
-  const auto& file = std::get<config::Settings>(read);
-  warnings.insert(warnings.end(), file.warnings.begin(), file.warnings.end());
+  const auto file = config::read_settings(path, vocabulary(app));
+  if (!file) return Failure{"--config " + file.error().text};
+  warnings.insert(warnings.end(), file->warnings.begin(), file->warnings.end());
   // One password replaces the other, however it is given. An empty one is none: a unit may take it
   // from a variable that is not set.
   const bool has_password =
       !given.password.empty() ||
       std::ranges::any_of(given.password_files, [](const auto& one) { return !one.empty(); });
-  for (const config::Setting& setting : file.settings) {
+  for (const config::Setting& setting : file->settings) {
     CLI::Option* option = app.get_option_no_throw("--" + setting.name);
     if (option == nullptr) option = app.get_option(setting.name);
     const bool is_password = setting.name.starts_with("password");
@@ -116,10 +116,11 @@ Fault take_file(CLI::App& app, const GivenTexts& given, std::vector<std::string>
     } catch (const CLI::ParseError& error) {
       std::string why = error.what();
       if (why.starts_with("--")) why.erase(0, 2);
-      return why.insert(0, "--config " + path + ", line " + std::to_string(setting.line) + ": ");
+      return Failure{
+          why.insert(0, "--config " + path + ", line " + std::to_string(setting.line) + ": ")};
     }
   }
-  return std::nullopt;
+  return {};
 }
 
 // A boolean flag must not have an empty value, since people would read that in either way.
@@ -131,8 +132,8 @@ bool takes_value(const CLI::App& app, const std::string& flag) {
 }
 
 // Parses into options and given texts. Returns a text to exit with if the line asks for one.
-std::optional<EarlyExit> take_arguments(CLI::App& app, const std::vector<std::string>& arguments,
-                                        const GivenTexts& given, Options& options) {
+Result<void, EarlyExit> take_arguments(CLI::App& app, const std::vector<std::string>& arguments,
+                                       const GivenTexts& given, Options& options) {
   try {
     std::vector<std::string> line = config::with_empty_values(
         without_legacy(arguments, options.warnings),
@@ -144,21 +145,22 @@ std::optional<EarlyExit> take_arguments(CLI::App& app, const std::vector<std::st
   } catch (const CLI::ParseError& error) {
     // The value of an unknown flag was taken for a peer: the flag is what is wrong.
     const std::vector<std::string> unknown = app.remaining();
-    return fault(unknown.empty() ? error.what() : unknown_flag(app, unknown.front()));
+    return usage_error(unknown.empty() ? error.what() : unknown_flag(app, unknown.front()));
   }
   for (const std::string& extra : app.remaining())
-    return fault(unknown_flag(app, extra));
+    return usage_error(unknown_flag(app, extra));
   if (given.version) return EarlyExit{.code = 0, .text = "weaver " + version() + "\n"};
-  return std::nullopt;
+  return {};
 }
 
-Fault check_mesh(const GivenTexts& given, const Environment& environment, Options& options) {
+Result<void, Failure> check_mesh(const GivenTexts& given, const Environment& environment,
+                                 Options& options) {
   if (given.min_protocol_version == 1) {
     options.warnings.emplace_back(
         "--min-protocol-version 1 has no effect: no Weave 2.x needs it, version 2 is spoken");
   }
   if (options.resume && !options.peers.empty()) {
-    return "--resume takes the stored peers; leave the peer arguments out";
+    return Failure{"--resume takes the stored peers; leave the peer arguments out"};
   }
   options.nickname = given.nickname.empty() ? environment.host_name : given.nickname;
   options.discovery = !given.no_discovery;
@@ -171,12 +173,12 @@ Fault check_mesh(const GivenTexts& given, const Environment& environment, Option
   if (options.no_fastdp) std::erase(options.overlays, "fastdp");
   if (std::find(options.overlays.begin(), options.overlays.end(), "sleeve") ==
       options.overlays.end()) {
-    return "--overlays must name sleeve, which works where others fail";
+    return Failure{"--overlays must name sleeve, which works where others fail"};
   }
-  return std::nullopt;
+  return {};
 }
 
-Fault read_password(const std::string& path, GivenPassword& out) {
+Result<GivenPassword, Failure> read_password(const std::string& path) {
   const std::string source = "--password-file " + path;
   auto content = os::read_file(path, kPasswordFileMax);
   if (!content) {
@@ -184,46 +186,51 @@ Fault read_password(const std::string& path, GivenPassword& out) {
     const std::string why =
         hidden ? "weaver.service does not see /root and /home: keep it in /etc/weave"
                : config::why_refused(path, content.error().sys_errno);
-    return source + " " + to_string(content.error()) + (why.empty() ? "" : " (" + why + ")");
+    return Failure{source + " " + to_string(content.error()) +
+                   (why.empty() ? "" : " (" + why + ")")};
   }
-  out = password_in_file(source, *content);
-  if (out.bytes.empty()) return source + ": its first line is empty";
-  return std::nullopt;
+  GivenPassword out = password_in_file(source, *content);
+  if (out.bytes.empty()) return Failure{source + ": its first line is empty"};
+  return out;
 }
 
 // Collects the sources in their order of precedence; the last password file is the newest.
-Fault collect_passwords(const GivenTexts& given, const std::string& password_source,
-                        const Environment& environment, std::vector<GivenPassword>& newest_first) {
+Result<void, Failure> collect_passwords(const GivenTexts& given, const std::string& password_source,
+                                        const Environment& environment,
+                                        std::vector<GivenPassword>& newest_first) {
   std::vector<std::string> files = given.password_files;
   std::erase(files, "");
   if (!given.password.empty() && !files.empty()) {
-    return "--password and --password-file exclude one another";
+    return Failure{"--password and --password-file exclude one another"};
   }
   if (!given.password.empty()) {
     newest_first.push_back(password_in_value(password_source, given.password));
   }
   for (auto path = files.rbegin(); path != files.rend(); ++path) {
-    if (auto wrong = read_password(*path, newest_first.emplace_back())) return wrong;
+    auto password = read_password(*path);
+    if (!password) return password.error();
+    newest_first.push_back(std::move(*password));
   }
   const std::string from_environment = environment.weave_password.value_or("");
   if (newest_first.empty() && !from_environment.empty()) {
     newest_first.push_back(password_in_value("WEAVE_PASSWORD", from_environment));
   }
   const std::string old = environment.weave_password_old.value_or("");
-  if (old.empty()) return std::nullopt;
+  if (old.empty()) return {};
   if (newest_first.empty()) {
-    return "WEAVE_PASSWORD_OLD is set, but no password that replaces it: set WEAVE_PASSWORD, or "
-           "unset both for a mesh without encryption";
+    return Failure{
+        "WEAVE_PASSWORD_OLD is set, but no password that replaces it: set WEAVE_PASSWORD, or "
+        "unset both for a mesh without encryption"};
   }
   newest_first.push_back(password_in_value("WEAVE_PASSWORD_OLD", old));
-  return std::nullopt;
+  return {};
 }
 
-Fault check_passwords(const GivenTexts& given, bool in_file, const Environment& environment,
-                      Options& options) {
+Result<void, Failure> check_passwords(const GivenTexts& given, bool in_file,
+                                      const Environment& environment, Options& options) {
   std::vector<GivenPassword> passwords;
   const std::string source = in_file ? given.config : "--password";
-  if (auto wrong = collect_passwords(given, source, environment, passwords)) return wrong;
+  if (auto done = collect_passwords(given, source, environment, passwords); !done) return done;
   if (!given.password.empty() && !in_file) {
     options.warnings.emplace_back(
         "--password shows in ps: prefer --password-file or WEAVE_PASSWORD");
@@ -233,20 +240,20 @@ Fault check_passwords(const GivenTexts& given, bool in_file, const Environment& 
   if (in_file && !given.password.empty()) options.secret_files.push_back(given.config);
   for (std::string& sentence : open_secrets(options))
     options.warnings.push_back(std::move(sentence));
-  AcceptedPasswords accepted = accept_passwords(passwords);
-  if (accepted.fault) return accepted.fault;
-  options.passwords = std::move(accepted.passwords);
-  options.newest_password_forms = accepted.newest_forms;
-  options.warnings.insert(options.warnings.end(), accepted.warnings.begin(),
-                          accepted.warnings.end());
+  auto accepted = accept_passwords(passwords);
+  if (!accepted) return accepted.error();
+  options.passwords = std::move(accepted->passwords);
+  options.newest_password_forms = accepted->newest_forms;
+  options.warnings.insert(options.warnings.end(), accepted->warnings.begin(),
+                          accepted->warnings.end());
   if (!options.trusted_subnets.empty() && options.passwords.empty()) {
     options.warnings.emplace_back("--trusted-subnets has no effect without a password");
   }
-  return std::nullopt;
+  return {};
 }
 
 // Explains why a text is not a subnet, and suggests one.
-Fault take_subnet(const std::string& flag, const std::string& text, Cidr& into) {
+Result<void, Failure> take_subnet(const std::string& flag, const std::string& text, Cidr& into) {
   const auto subnet = Cidr::parse_subnet(text);
   if (!subnet) {
     std::string why = flag + " " + text + ": " + to_string(subnet.error());
@@ -256,51 +263,53 @@ Fault take_subnet(const std::string& flag, const std::string& text, Cidr& into) 
       why += "; its prefix length is missing, as in " +
              Cidr::make(Cidr::make(*address, 16)->first(), 16)->text();
     }
-    return why;
+    return Failure{why};
   }
   if (subnet->first().value + subnet->size() > 0xffffffffU) {
-    return flag + " " + text + " reaches the end of the address space";
+    return Failure{flag + " " + text + " reaches the end of the address space"};
   }
   into = *subnet;
-  return std::nullopt;
+  return {};
 }
 
-Fault take_mapping(const GivenTexts& given, int mtu, AddressMapping& into) {
+Result<void, Failure> take_mapping(const GivenTexts& given, int mtu, AddressMapping& into) {
   const auto mapping = AddressMapping::of_options(given.ipalloc_range6, given.ipalloc_families);
-  if (const auto* wrong = std::get_if<std::string>(&mapping)) return *wrong;
-  into = std::get<AddressMapping>(mapping);
+  if (!mapping) return mapping.error();
+  into = *mapping;
   if (into.has(Family::ipv6) && mtu != 0 && mtu < static_cast<int>(packet::kIpv6MtuMin)) {
-    return "--mtu must be at least 1280 with IPv6";
+    return Failure{"--mtu must be at least 1280 with IPv6"};
   }
-  return std::nullopt;
+  return {};
 }
 
-Fault check_ipam(const GivenTexts& given, Options& options) {
+Result<void, Failure> check_ipam(const GivenTexts& given, Options& options) {
   if (given.ipalloc_range.empty()) {
-    if (!given.ipalloc_range6.empty()) return "--ipalloc-range6 needs --ipalloc-range";
-    if (!given.ipalloc_families.empty()) return "--ipalloc-families needs --ipalloc-range";
-    if (options.route_table != 0) return "--route-table needs --ipalloc-range";
-    if (given.ipalloc_default_subnet.empty() && given.ipalloc_init.empty()) return std::nullopt;
-    return "--ipalloc-default-subnet and --ipalloc-init need --ipalloc-range";
+    if (!given.ipalloc_range6.empty()) return Failure{"--ipalloc-range6 needs --ipalloc-range"};
+    if (!given.ipalloc_families.empty()) return Failure{"--ipalloc-families needs --ipalloc-range"};
+    if (options.route_table != 0) return Failure{"--route-table needs --ipalloc-range"};
+    if (given.ipalloc_default_subnet.empty() && given.ipalloc_init.empty()) return {};
+    return Failure{"--ipalloc-default-subnet and --ipalloc-init need --ipalloc-range"};
   }
   IpamOptions ipam;
-  if (auto wrong = take_subnet("--ipalloc-range", given.ipalloc_range, ipam.range)) return wrong;
+  if (auto done = take_subnet("--ipalloc-range", given.ipalloc_range, ipam.range); !done)
+    return done;
   ipam.default_subnet = ipam.range;
   const std::string& subnet = given.ipalloc_default_subnet;
   if (!subnet.empty()) {
-    auto wrong = take_subnet("--ipalloc-default-subnet", subnet, ipam.default_subnet);
-    if (wrong) return wrong;
+    auto done = take_subnet("--ipalloc-default-subnet", subnet, ipam.default_subnet);
+    if (!done) return done;
   }
   if (!ipam.default_subnet.range().overlaps(ipam.range.range())) {
-    return "--ipalloc-default-subnet " + subnet + " does not overlap --ipalloc-range " +
-           ipam.range.text();
+    return Failure{"--ipalloc-default-subnet " + subnet + " does not overlap --ipalloc-range " +
+                   ipam.range.text()};
   }
   auto init = ipam::parse_init_mode(given.ipalloc_init);
-  if (!init) return "--ipalloc-init '" + given.ipalloc_init + "': " + to_string(init.error());
+  if (!init)
+    return Failure{"--ipalloc-init '" + given.ipalloc_init + "': " + to_string(init.error())};
   ipam.init = *init;
-  if (auto wrong = take_mapping(given, options.mtu, ipam.mapping)) return wrong;
+  if (auto done = take_mapping(given, options.mtu, ipam.mapping); !done) return done;
   options.ipam = std::move(ipam);
-  return std::nullopt;
+  return {};
 }
 
 std::string summarise(const CLI::App& app, const Options& options) {
@@ -333,11 +342,11 @@ void take_docker_api(const std::string& text, Options& options) {
 
 }  // namespace
 
-std::optional<std::string> peer_fault(const std::string& peer) {
+Result<void, Failure> check_peer(const std::string& peer) {
   auto target = gossip::Target::parse(peer);
-  if (!target) return "peer '" + peer + "': " + to_string(target.error());
-  if (target->zone().empty() || io::StreamAddress::literal(target->host, 0)) return std::nullopt;
-  return "peer '" + peer + "': no interface " + target->zone() + " here";
+  if (!target) return Failure{"peer '" + peer + "': " + to_string(target.error())};
+  if (target->zone().empty() || io::StreamAddress::literal(target->host, 0)) return {};
+  return Failure{"peer '" + peer + "': no interface " + target->zone() + " here"};
 }
 
 std::vector<std::string> open_secrets(const Options& options) {
@@ -362,22 +371,24 @@ std::string usage() {
   return text + "\n";
 }
 
-std::variant<Options, EarlyExit> parse_options(const std::vector<std::string>& arguments,
-                                               const Environment& environment) {
+Result<Options, EarlyExit> parse_options(const std::vector<std::string>& arguments,
+                                         const Environment& environment) {
   Options options;
   GivenTexts given;
   CLI::App app;
   declare_flags(app, options, given);
-  if (auto early = take_arguments(app, arguments, given, options)) return *early;
+  if (auto done = take_arguments(app, arguments, given, options); !done) return done.error();
   const bool password_in_file = given.password.empty();
   if (!given.config.empty()) {
-    if (auto wrong = take_file(app, given, options.warnings)) return fault(*wrong);
+    if (auto done = take_file(app, given, options.warnings); !done)
+      return usage_error(done.error().text);
   }
-  if (auto wrong = check_mesh(given, environment, options)) return fault(*wrong);
-  if (auto wrong = check_passwords(given, password_in_file, environment, options)) {
-    return fault(*wrong);
+  if (auto done = check_mesh(given, environment, options); !done)
+    return usage_error(done.error().text);
+  if (auto done = check_passwords(given, password_in_file, environment, options); !done) {
+    return usage_error(done.error().text);
   }
-  if (auto wrong = check_ipam(given, options)) return fault(*wrong);
+  if (auto done = check_ipam(given, options); !done) return usage_error(done.error().text);
   options.dns = dns_options(given.dns);
   take_docker_api(given.docker_api, options);
   if (given.dns.serve && given.dns.no_dns) {

@@ -6,13 +6,13 @@
 #include <cstdint>
 #include <optional>
 #include <string>
-#include <variant>
 #include <vector>
 
 #include "base/address_mapping.h"
 #include "base/ip_addr.h"
 #include "base/log.h"
 #include "base/peer_name.h"
+#include "base/result.h"
 #include "crypto/packet_aead.h"
 #include "crypto/secret.h"
 #include "ipam-crdt/allocator.h"
@@ -92,8 +92,8 @@ struct Environment {
   std::optional<std::string> weave_password_old;  // WEAVE_PASSWORD_OLD: accepted, too
 };
 
-// Returns why a text is not a peer to connect to, as a sentence that names it.
-std::optional<std::string> peer_fault(const std::string& peer);
+// Whether the text is a peer to connect to. The error names it.
+Result<void, Failure> check_peer(const std::string& peer);
 
 // A sentence for each file with a password that every user of this host can read now.
 std::vector<std::string> open_secrets(const Options& options);
@@ -106,8 +106,8 @@ inline AddressMapping mapping_of(const Options& options) {
 std::string usage();
 
 // Returns valid options, or a text and code to exit with.
-std::variant<Options, EarlyExit> parse_options(const std::vector<std::string>& arguments,
-                                               const Environment& environment);
+Result<Options, EarlyExit> parse_options(const std::vector<std::string>& arguments,
+                                         const Environment& environment);
 
 // The path of the local API socket, beside the state file.
 std::string local_socket_path(const std::string& db_prefix);

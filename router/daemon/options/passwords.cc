@@ -61,7 +61,8 @@ GivenPassword password_in_value(std::string source, std::string_view value) {
   return out;
 }
 
-AcceptedPasswords accept_passwords(const std::vector<GivenPassword>& newest_first) {
+Result<AcceptedPasswords, Failure> accept_passwords(
+    const std::vector<GivenPassword>& newest_first) {
   AcceptedPasswords out;
   std::vector<std::string_view> forms;
   const auto accept = [&forms](std::string_view form) {
@@ -69,9 +70,8 @@ AcceptedPasswords accept_passwords(const std::vector<GivenPassword>& newest_firs
   };
   for (const GivenPassword& given : newest_first) {
     if (std::max(given.bytes.size(), given.cleaned.size()) > kPasswordSizeMax) {
-      out.fault = given.source + ": the password is longer than " +
-                  std::to_string(kPasswordSizeMax) + " bytes";
-      return out;
+      return Failure{given.source + ": the password is longer than " +
+                     std::to_string(kPasswordSizeMax) + " bytes"};
     }
     if (given.cleaned.empty()) {
       out.warnings.push_back("the password of " + given.source +
@@ -84,9 +84,8 @@ AcceptedPasswords accept_passwords(const std::vector<GivenPassword>& newest_firs
   }
   leave_out_second_forms(forms, newest_first);
   if (forms.size() > kPasswordsMax) {
-    out.fault = std::to_string(forms.size()) + " passwords are given, and a peer accepts " +
-                std::to_string(kPasswordsMax) + " at most: leave out the oldest";
-    return out;
+    return Failure{std::to_string(forms.size()) + " passwords are given, and a peer accepts " +
+                   std::to_string(kPasswordsMax) + " at most: leave out the oldest"};
   }
   for (const GivenPassword& given : newest_first) {
     if (given.cleaned.empty() || given.cleaned == given.bytes) continue;

@@ -5,11 +5,11 @@
 // passwords count by their exact bytes alone.
 #pragma once
 
-#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
 
+#include "base/result.h"
 #include "crypto/secret.h"
 
 namespace weft::daemon {
@@ -32,9 +32,8 @@ struct AcceptedPasswords {
   std::vector<crypto::Password> passwords;  // newest first, none twice
   std::size_t newest_forms = 0;             // how many of them are forms of the newest
   std::vector<std::string> warnings;
-  std::optional<std::string> fault;  // why they cannot be used
 };
 
-AcceptedPasswords accept_passwords(const std::vector<GivenPassword>& newest_first);
+Result<AcceptedPasswords, Failure> accept_passwords(const std::vector<GivenPassword>& newest_first);
 
 }  // namespace weft::daemon

@@ -9,6 +9,8 @@
 #include <sys/file.h>
 #include <unistd.h>
 
+#include "base/os/file.h"
+#include "base/os/unique_fd.h"
 #include "base/text.h"
 
 namespace weft::daemon {
@@ -41,13 +43,8 @@ Result<FileLock> FileLock::take(const std::string& path) {
 }
 
 std::string holder_of(const std::string& lock_path) {
-  const int fd = ::open(lock_path.c_str(), O_RDONLY | O_CLOEXEC);
-  if (fd < 0) return "unknown";
-  char buffer[32] = {};
-  const ssize_t n = ::read(fd, buffer, sizeof buffer - 1);
-  ::close(fd);
-  const std::string_view pid =
-      trim(std::string_view(buffer, n > 0 ? static_cast<std::size_t>(n) : 0));
+  const std::string text = os::text_or_empty(lock_path);
+  const std::string_view pid = trim(text);
   return pid.empty() ? "unknown" : std::string(pid);
 }
 

@@ -5,8 +5,8 @@
 #include <filesystem>
 
 #include <fcntl.h>
-#include <unistd.h>
 
+#include "base/os/unique_fd.h"
 #include "gossip/trust/secret_text.h"
 
 namespace weft::daemon {
@@ -15,8 +15,8 @@ namespace {
 namespace fs = std::filesystem;
 
 Result<> write_note(const std::string& path) {
-  const int fd = ::open(path.c_str(), O_WRONLY | O_CREAT | O_CLOEXEC, 0600);
-  if (fd >= 0 && ::close(fd) == 0) return {};
+  const UniqueFd note(::open(path.c_str(), O_WRONLY | O_CREAT | O_CLOEXEC, 0600));
+  if (note.valid()) return {};
   return Error{.code = Errc::system, .sys_errno = errno, .what = "the note cannot be written"};
 }
 

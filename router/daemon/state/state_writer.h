@@ -15,6 +15,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/result.h"
 #include "router/daemon/state/store.h"
 #include "router/io/helper_thread.h"
 
@@ -59,6 +60,11 @@ class StateWriter {
 
   // "FILE: the state file cannot be written: No space left on device"; empty: nothing was refused.
   const std::string& problem() const { return problem_; }
+  // The same as a result, for callers that pass it on.
+  Result<void, Failure> writable() const {
+    if (problem_.empty()) return {};
+    return Failure{problem_};
+  }
   // Whether a change of this kind has yet to reach the disk.
   bool holds(Setting setting) const {
     return held_.settings.contains(setting) || (writing_ && writing_->settings.contains(setting));

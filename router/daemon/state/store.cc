@@ -10,6 +10,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "base/os/unique_fd.h"
 #include "base/text.h"
 #include "router/config/file_access.h"
 #include "router/daemon/state/address_table.h"
@@ -49,8 +50,7 @@ std::string put_aside(const std::string& path, const std::string& why) {
 // The file holds the key by which other hosts know this one, so only root may read it; its journals
 // get the same mode.
 Result<Database> open_private(const std::string& path) {
-  const int fd = ::open(path.c_str(), O_RDWR | O_CREAT | O_CLOEXEC, 0600);
-  if (fd >= 0) ::close(fd);
+  UniqueFd(::open(path.c_str(), O_RDWR | O_CREAT | O_CLOEXEC, 0600)).reset();
   for (const char* suffix : {"", "-wal", "-shm"})
     (void)::chmod((path + suffix).c_str(), 0600);
   return Database::open(path);
@@ -273,7 +273,7 @@ class Store::Core {
 Store::Store(std::unique_ptr<Core> core) : core_(std::move(core)) {}
 Store::~Store() = default;
 
-std::variant<std::unique_ptr<Store>, Failure> Store::open(const std::string& path) {
+Result<std::unique_ptr<Store>, Failure> Store::open(const std::string& path) {
   std::error_code not_made;
   fs::create_directories(fs::path(path).parent_path(), not_made);
   std::string lock_path = path + ".lock";
@@ -281,9 +281,7 @@ std::variant<std::unique_ptr<Store>, Failure> Store::open(const std::string& pat
   if (!lock) {
     Error why = lock.error();
     if (why.code == Errc::conflict) {
-      return Failure{.error = why,
-                     .subject = path,
-                     .hint = "its pid is " + holder_of(lock_path) + "; stop it first"};
+      return Failure::of(why, path, "its pid is " + holder_of(lock_path) + "; stop it first");
     }
     if (why.sys_errno == ENOENT && not_made) why.sys_errno = not_made.value();
     return Failure::of(
@@ -319,9 +317,7 @@ std::variant<std::unique_ptr<Store>, Failure> Store::open(const std::string& pat
                              : cure(path, prepared.error(), "check the disk"));
   }
   if (auto checked = core->check_content(); !checked) {
-    return Failure{.error = checked.error(),
-                   .subject = path,
-                   .hint = "check the disk; the file was left as it is"};
+    return Failure::of(checked.error(), path, "check the disk; the file was left as it is");
   }
   return std::unique_ptr<Store>(new Store(std::move(core)));
 }

@@ -10,10 +10,10 @@
 #include <optional>
 #include <set>
 #include <string>
-#include <variant>
 #include <vector>
 
 #include "base/ip.h"
+#include "base/result.h"
 #include "crypto/host_key.h"
 #include "router/peer/peer.h"
 
@@ -65,7 +65,7 @@ class Store {
   // Opens or creates `path`, and reads all of it. Fails, naming the cure, if the folder cannot be
   // written, the file cannot be read, or another weaver (whose pid it names) holds it. notices()
   // tells of a damaged file that was put aside.
-  static std::variant<std::unique_ptr<Store>, Failure> open(const std::string& path);
+  static Result<std::unique_ptr<Store>, Failure> open(const std::string& path);
   // Reads the stored name without the lock, so that a running weaver is not disturbed.
   static std::optional<PeerName> peek_name(const std::string& path);
   Store(const Store&) = delete;

@@ -2,7 +2,6 @@
 #include "router/daemon/state/weave_migration.h"
 
 #include <algorithm>
-#include <cerrno>
 #include <filesystem>
 #include <fstream>
 #include <iterator>
@@ -11,8 +10,9 @@
 #include <fcntl.h>
 #include <sys/file.h>
 #include <sys/stat.h>
-#include <unistd.h>
 
+#include "base/os/file.h"
+#include "base/os/unique_fd.h"
 #include "ipam-crdt/boltdb.h"
 #include "ipam-crdt/weave_db.h"
 
@@ -47,45 +47,20 @@ std::int64_t written_at(const std::string& path) {
   return std::int64_t{info.st_mtim.tv_sec} * 1'000'000'000 + info.st_mtim.tv_nsec;
 }
 
-class ReadOnlyFile {
- public:
-  explicit ReadOnlyFile(const std::string& path)
-      : fd_(::open(path.c_str(), O_RDONLY | O_CLOEXEC)) {}
-  ReadOnlyFile(const ReadOnlyFile&) = delete;
-  ReadOnlyFile& operator=(const ReadOnlyFile&) = delete;
-  ~ReadOnlyFile() {
-    if (fd_ >= 0) ::close(fd_);
-  }
+constexpr Error kWeaveRuns{.code = Errc::conflict, .what = "Weave is running on this host"};
 
-  bool is_open() const { return fd_ >= 0; }
-  // Bolt's own lock: exclusive while Weave runs.
-  bool lock() const { return ::flock(fd_, LOCK_SH | LOCK_NB) == 0; }
-
-  Result<Bytes> read() const {
-    struct stat info {};
-    if (::fstat(fd_, &info) != 0 || info.st_size < 0) return system_error();
-    if (static_cast<std::uint64_t>(info.st_size) > ipam::kBoltFileMax) {
-      return Error{.code = Errc::too_large, .what = "the file is too large"};
-    }
-    Bytes bytes(static_cast<std::size_t>(info.st_size));
-    std::size_t done = 0;
-    while (done < bytes.size()) {
-      ssize_t n = ::pread(fd_, bytes.data() + done, bytes.size() - done, static_cast<off_t>(done));
-      if (n < 0 && errno == EINTR) continue;
-      if (n < 0) return system_error();
-      if (n == 0) break;
-      done += static_cast<std::size_t>(n);
-    }
-    bytes.resize(done);
-    return bytes;
+// Takes Bolt's own lock, which is exclusive while Weave runs.
+Result<ipam::WeaveDatabase> read_database(const std::string& path) {
+  const UniqueFd lock(::open(path.c_str(), O_RDONLY | O_CLOEXEC));
+  if (lock.valid() && ::flock(lock.value(), LOCK_SH | LOCK_NB) != 0) {
+    return kWeaveRuns;
   }
-
- private:
-  static Error system_error() {
-    return {.code = Errc::system, .sys_errno = errno, .what = "the file cannot be read"};
-  }
-  int fd_;
-};
+  const auto text = os::read_file(path, ipam::kBoltFileMax);
+  if (text) return ipam::parse_weave_database(as_bytes(*text));
+  Error error = text.error();
+  error.what = error.code == Errc::too_large ? "the file is too large" : "the file cannot be read";
+  return error;
+}
 
 std::vector<peer::StoreOp> as_ops(ipam::WeaveDatabase database) {
   std::vector<peer::StoreOp> ops;
@@ -102,18 +77,16 @@ LogLine notice(LogLevel level, std::string text) {
   return {.level = level, .component = "store", .text = std::move(text)};
 }
 
-// Reads the database, unless it is another peer's or unreadable.
-std::optional<ipam::WeaveDatabase> take(const ReadOnlyFile& file, const std::string& path,
-                                        const MigrationSource& where, MigratedState& out) {
+// Returns the database, unless it is another peer's or unreadable.
+std::optional<ipam::WeaveDatabase> take(Result<ipam::WeaveDatabase> database,
+                                        const std::string& path, const MigrationSource& where,
+                                        MigratedState& out) {
   auto refuse = [&](const std::string& why) {
     out.notices.push_back(notice(LogLevel::warning, "Weave's database " + path +
                                                         " is not taken over: " + why +
                                                         "; the ring will be asked from the peers"));
     return std::nullopt;
   };
-  auto bytes = file.read();
-  if (!bytes) return refuse(to_string(bytes.error()));
-  auto database = ipam::parse_weave_database(*bytes);
   if (!database) return refuse(to_string(database.error()));
   if (!database->name) return refuse("it holds no peer name");
   if (where.given && *where.given != *database->name) {
@@ -125,8 +98,7 @@ std::optional<ipam::WeaveDatabase> take(const ReadOnlyFile& file, const std::str
 
 }  // namespace
 
-std::variant<MigratedState, Failure> migrate_weave_state(const MigrationSource& where,
-                                                         Store& store) {
+Result<MigratedState, Failure> migrate_weave_state(const MigrationSource& where, Store& store) {
   MigratedState out;
   std::error_code ignored;
   auto stored = store.load();
@@ -136,13 +108,11 @@ std::variant<MigratedState, Failure> migrate_weave_state(const MigrationSource& 
   if (stored->name || fs::exists(note_path(where.db_prefix), ignored)) return out;
   auto path = find_database(where.db_prefix);
   if (!path) return out;
-  ReadOnlyFile file(*path);
-  if (file.is_open() && !file.lock()) {
-    return Failure{.error = {.code = Errc::conflict, .what = "Weave is running on this host"},
-                   .subject = *path,
-                   .hint = "stop it first; its containers keep their addresses"};
+  auto read = read_database(*path);
+  if (!read && read.error() == kWeaveRuns) {
+    return Failure::of(kWeaveRuns, *path, "stop it first; its containers keep their addresses");
   }
-  auto database = take(file, *path, where, out);
+  auto database = take(std::move(read), *path, where, out);
   if (!database) return out;
   out.name = database->name;
   std::string what = std::to_string(database->owned.size()) + " holders of addresses" +
@@ -159,11 +129,7 @@ std::variant<MigratedState, Failure> migrate_weave_state(const MigrationSource& 
 ipam::OwnedMap given_by_weave(const std::string& db_prefix, PeerName us) {
   const auto path = find_database(db_prefix);
   if (!path) return {};
-  const ReadOnlyFile file(*path);
-  if (!file.is_open() || !file.lock()) return {};
-  const auto bytes = file.read();
-  if (!bytes) return {};
-  auto database = ipam::parse_weave_database(*bytes);
+  auto database = read_database(*path);
   if (!database || database->name != us) return {};
   return std::move(database->owned);
 }
@@ -192,16 +158,9 @@ Result<> end_migration(const std::string& db_prefix) {
   const std::string path = note_path(db_prefix);
   std::error_code ignored;
   if (fs::exists(path, ignored)) return {};
-  int fd = ::open(path.c_str(), O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
-  if (fd < 0) {
-    return Error{.code = Errc::system, .sys_errno = errno, .what = "the note cannot be written"};
-  }
-  bool written = ::write(fd, kNote.data(), kNote.size()) == static_cast<ssize_t>(kNote.size()) &&
-                 ::fsync(fd) == 0;
-  int wrong = errno;
-  ::close(fd);
+  const auto written = os::create_file(path, kNote, 0600);
   if (written) return {};
-  return Error{.code = Errc::system, .sys_errno = wrong, .what = "the note cannot be written"};
+  return Error{Errc::system, written.error().sys_errno, "the note cannot be written"};
 }
 
 }  // namespace weft::daemon

@@ -6,7 +6,6 @@
 
 #include <optional>
 #include <string>
-#include <variant>
 #include <vector>
 
 #include "base/log.h"
@@ -27,8 +26,7 @@ struct MigrationSource {
 
 // Call before a name is chosen. Fails if Weave is running and holds its database. A database that
 // cannot be read is left alone with a notice, since the peers can send the ring.
-std::variant<MigratedState, Failure> migrate_weave_state(const MigrationSource& where,
-                                                         Store& store);
+Result<MigratedState, Failure> migrate_weave_state(const MigrationSource& where, Store& store);
 // Tells when Weave last wrote its database, and whether that was after weaver wrote its state. Look
 // before the state is opened, which writes to it.
 struct WeaveTurn {

@@ -23,18 +23,18 @@ std::vector<std::string> Notices::texts(TimePoint now) const {
   return out;
 }
 
-std::variant<std::vector<Notice>, std::string> parse_notices(
+Result<std::vector<Notice>, Failure> parse_notices(
     const std::vector<std::pair<std::string, std::string>>& parameters) {
   std::vector<Notice> out;
   for (const auto& [name, value] : parameters) {
     if (name != "notice") continue;
     if (out.size() == Notices::kCountMax) {
-      return "more than " + std::to_string(Notices::kCountMax) + " notices";
+      return Failure{"more than " + std::to_string(Notices::kCountMax) + " notices"};
     }
     auto notice = Notice::make(value);
     if (!notice) {
-      return "a notice has 1 to " + std::to_string(Notice::kBytesMax) + " bytes, not " +
-             std::to_string(value.size());
+      return Failure{"a notice has 1 to " + std::to_string(Notice::kBytesMax) + " bytes, not " +
+                     std::to_string(value.size())};
     }
     out.push_back(std::move(*notice));
   }

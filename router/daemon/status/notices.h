@@ -7,9 +7,9 @@
 #include <string>
 #include <string_view>
 #include <utility>
-#include <variant>
 #include <vector>
 
+#include "base/result.h"
 #include "base/time_point.h"
 
 namespace weft::daemon {
@@ -42,8 +42,8 @@ class Notices {
   TimePoint set_at_;
 };
 
-// Returns the values of all parameters `notice`; the string says why they are refused.
-std::variant<std::vector<Notice>, std::string> parse_notices(
+// Returns the values of all parameters `notice`.
+Result<std::vector<Notice>, Failure> parse_notices(
     const std::vector<std::pair<std::string, std::string>>& parameters);
 
 }  // namespace weft::daemon

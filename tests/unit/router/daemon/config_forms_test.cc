@@ -160,8 +160,8 @@ std::string reading(const std::string& file, const Row& row) {
     line.emplace_back("--ipalloc-range=10.32.0.0/12");
   }
   auto parsed = parse_options(line, {.host_name = "h"});
-  if (auto* early = std::get_if<EarlyExit>(&parsed)) return early->text;
-  const Options& options = std::get<Options>(parsed);
+  if (!parsed) return parsed.error().text;
+  const Options& options = *parsed;
   if (row.name.starts_with("password")) {
     if (options.passwords.size() != 1) return "not one password";
     if (as_text(options.passwords[0].reveal()) != "correct horse") return "another password";
@@ -235,10 +235,10 @@ TEST_CASE("config: a password on the command line replaces that of the file") {
   const std::string file = folder.write("conf", "password = old\n");
   const std::string fresh = folder.write("password", "new\n");
   auto parsed = parse_options({"--config", file, "--password-file", fresh}, {.host_name = "h"});
-  REQUIRE(std::holds_alternative<Options>(parsed));
-  CHECK(as_text(std::get<Options>(parsed).passwords.at(0).reveal()) == "new");
+  REQUIRE(parsed.has_value());
+  CHECK(as_text(parsed->passwords.at(0).reveal()) == "new");
   parsed = parse_options({"--config", file}, {.host_name = "h"});
-  for (const std::string& warning : std::get<Options>(parsed).warnings)
+  for (const std::string& warning : parsed->warnings)
     CHECK(warning.find("shows in ps") == std::string::npos);
 }
 
@@ -252,8 +252,8 @@ TEST_CASE("config: an empty password on the command line is none, and that of th
       CAPTURE(line);
       CAPTURE(empty);
       auto parsed = parse_options({"--config", file, empty}, {.host_name = "h"});
-      REQUIRE(std::holds_alternative<Options>(parsed));
-      const Options& options = std::get<Options>(parsed);
+      REQUIRE(parsed.has_value());
+      const Options& options = *parsed;
       REQUIRE(options.passwords.size() == 1);
       CHECK(as_text(options.passwords[0].reveal()) == "old");
     }

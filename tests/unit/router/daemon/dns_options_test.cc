@@ -13,8 +13,8 @@ namespace {
 
 DnsOptions parsed(const std::vector<std::string>& arguments) {
   auto options = parse_options(arguments, {.host_name = "h"});
-  REQUIRE(std::holds_alternative<Options>(options));
-  return std::get<Options>(options).dns;
+  REQUIRE(options.has_value());
+  return options->dns;
 }
 
 }  // namespace

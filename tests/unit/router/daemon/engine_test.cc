@@ -22,8 +22,8 @@ const Cidr kRange = *Cidr::parse("10.32.0.0/24");
 
 std::unique_ptr<Store> opened(const std::string& path) {
   auto store = Store::open(path);
-  REQUIRE(std::holds_alternative<std::unique_ptr<Store>>(store));
-  return std::move(std::get<std::unique_ptr<Store>>(store));
+  REQUIRE(store.has_value());
+  return std::move(*store);
 }
 
 // A peer that owns the whole range, its state file and its engine; no links, no packets.

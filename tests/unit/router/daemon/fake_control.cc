@@ -45,13 +45,12 @@ FakeControl::FakeControl() {
   seen.mesh.nickname = config.nickname;
 }
 
-std::optional<std::string> FakeControl::connect(const std::vector<std::string>& wanted,
-                                                bool replace) {
+Result<void, Failure> FakeControl::connect(const std::vector<std::string>& wanted, bool replace) {
   for (const std::string& target : wanted) {
     const auto parts = split(target, ':');
     const bool port_ok = parts.size() == 1 || (parts.size() == 2 && parse_u64(parts[1]));
     if (parts[0].empty() || !port_ok) {
-      return "invalid peer name \"" + target + "\", should be host[:port]";
+      return Failure{"invalid peer name \"" + target + "\", should be host[:port]"};
     }
   }
   if (replace) targets.clear();
@@ -61,7 +60,7 @@ std::optional<std::string> FakeControl::connect(const std::vector<std::string>& 
     }
   }
   seen.mesh.targets = targets;
-  return std::nullopt;
+  return {};
 }
 
 void FakeControl::forget(const std::vector<std::string>& unwanted) {
@@ -70,16 +69,16 @@ void FakeControl::forget(const std::vector<std::string>& unwanted) {
   seen.mesh.targets = targets;
 }
 
-std::optional<std::string> FakeControl::expose(Cidr address, bool skip_nat) {
-  if (bridge_failure) return bridge_failure;
+Result<void, Failure> FakeControl::expose(Cidr address, bool skip_nat) {
+  if (bridge_failure) return Failure{*bridge_failure};
   exposed[address] = skip_nat;
-  return std::nullopt;
+  return {};
 }
 
-std::optional<std::string> FakeControl::hide(Cidr address) {
-  if (bridge_failure) return bridge_failure;
+Result<void, Failure> FakeControl::hide(Cidr address) {
+  if (bridge_failure) return Failure{*bridge_failure};
   exposed.erase(address);
-  return std::nullopt;
+  return {};
 }
 
 ipam::RequestId FakeControl::ask(ipam::Request request, IpamCallback done) {

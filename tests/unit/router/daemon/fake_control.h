@@ -25,11 +25,11 @@ class FakeControl final : public Control {
 
   Snapshot snapshot() const override { return seen; }
   bool ready() const override { return seen.ready; }
-  std::optional<std::string> connect(const std::vector<std::string>& wanted, bool replace) override;
+  Result<void, Failure> connect(const std::vector<std::string>& wanted, bool replace) override;
   void forget(const std::vector<std::string>& unwanted) override;
   void set_notices(std::vector<Notice> notices) override { told.set(seen.now, std::move(notices)); }
-  std::optional<std::string> expose(Cidr address, bool skip_nat) override;
-  std::optional<std::string> hide(Cidr address) override;
+  Result<void, Failure> expose(Cidr address, bool skip_nat) override;
+  Result<void, Failure> hide(Cidr address) override;
   void on_attached(const std::string& ident) override { attached.push_back(ident); }
   bool ipam_enabled() const override { return ipam_on; }
   const ipam::AllocatorConfig& ipam_config() const override { return config; }

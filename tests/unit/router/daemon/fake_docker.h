@@ -18,7 +18,7 @@ class FakeDocker final : public DockerControl {
     if (request.servers) at.servers = *request.servers;
     if (request.search) at.search = *request.search;
     if (request.options) at.options = *request.options;
-    done(why_not);
+    done(why_not.empty() ? Result<void, Failure>() : Failure{why_not});
   }
   void take_back(std::function<void()> done) override {
     at.block.reset();

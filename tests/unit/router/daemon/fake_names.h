@@ -33,10 +33,11 @@ class FakeNames final : public NameControl {
     table.remove(now, which);
     done();
   }
-  void open_server(bool for_host, std::function<void(const std::string&)> done) override {
+  void open_server(bool for_host, Opened done) override {
     asked_for_host = for_host;
-    if (why_closed.empty()) at = Endpoint::parse("10.32.0.1:53");
-    done(why_closed);
+    if (!why_closed.empty()) return done(Failure{why_closed});
+    at = Endpoint::parse("10.32.0.1:53");
+    done(*at);
   }
   void close_server() override { at.reset(); }
 

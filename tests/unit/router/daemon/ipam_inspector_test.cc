@@ -30,7 +30,7 @@ struct Host {
     return ::mkdtemp(pattern.data());
   }
   static std::unique_ptr<Store> opened(const std::string& path) {
-    return std::move(std::get<std::unique_ptr<Store>>(Store::open(path)));
+    return Store::open(path).value();
   }
   static peer::PeerConfig config() {
     Cidr range = *Cidr::parse("10.32.0.0/24");

@@ -27,8 +27,8 @@ struct Host {
 
   std::unique_ptr<Store> opened() const {
     auto store = Store::open(prefix + "weft.db");
-    REQUIRE(std::holds_alternative<std::unique_ptr<Store>>(store));
-    return std::move(std::get<std::unique_ptr<Store>>(store));
+    REQUIRE(store.has_value());
+    return std::move(*store);
   }
   // Starts without a password. Returns whether the host encrypts.
   bool start() {

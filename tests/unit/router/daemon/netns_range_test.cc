@@ -32,8 +32,8 @@ class Host {
     REQUIRE(::mkdtemp(name) != nullptr);
     folder_ = name;
     auto opened = Store::open(folder_ + "/weft.db");
-    REQUIRE(std::holds_alternative<std::unique_ptr<Store>>(opened));
-    store_ = std::move(std::get<std::unique_ptr<Store>>(opened));
+    REQUIRE(opened.has_value());
+    store_ = std::move(*opened);
     eth0_ = link("eth0");
     address(eth0_, "192.168.77.11/24");
     route("0.0.0.0/0", "192.168.77.1");
@@ -59,7 +59,8 @@ class Host {
     HostNetwork network(options, state);
     Verdict out;
     auto done = run_in(ns_.open(), [&]() -> Result<> {
-      if (auto failure = network.check_range(cidr(range))) out.failure = failure->text();
+      if (const auto checked = network.check_range(cidr(range)); !checked)
+        out.failure = checked.error().text;
       out.warnings = network.range_overlaps(cidr(range));
       return {};
     });

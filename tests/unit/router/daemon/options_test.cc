@@ -16,15 +16,15 @@ const Environment kBare{.host_name = "host1"};
 
 Options accepted(const std::vector<std::string>& arguments, const Environment& env = kBare) {
   auto parsed = parse_options(arguments, env);
-  if (auto* exit = std::get_if<EarlyExit>(&parsed)) FAIL(exit->text);
-  return std::get<Options>(parsed);
+  if (!parsed) FAIL(parsed.error().text);
+  return *parsed;
 }
 
 std::string refused(const std::vector<std::string>& arguments) {
   auto parsed = parse_options(arguments, kBare);
-  if (std::holds_alternative<Options>(parsed)) return "accepted";
-  CHECK(std::get<EarlyExit>(parsed).code == 2);
-  return std::get<EarlyExit>(parsed).text;
+  if (parsed.has_value()) return "accepted";
+  CHECK(parsed.error().code == 2);
+  return parsed.error().text;
 }
 
 bool contains(const std::string& text, const std::string& part) {
@@ -218,7 +218,7 @@ TEST_CASE("options: password: WEAVE_PASSWORD_OLD is accepted beside the one that
       accepted({}, {.host_name = "h", .weave_password = "new", .weave_password_old = ""});
   CHECK(texts(empty.passwords) == Texts{"new"});
   const Environment alone{.host_name = "h", .weave_password_old = "old"};
-  CHECK(std::holds_alternative<EarlyExit>(parse_options({}, alone)));
+  CHECK(parse_options({}, alone).has_error());
 }
 
 namespace {

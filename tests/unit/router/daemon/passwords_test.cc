@@ -17,7 +17,7 @@ std::vector<std::string> forms(const AcceptedPasswords& accepted) {
 }
 
 AcceptedPasswords of_file(const std::string& content) {
-  return accept_passwords({password_in_file("FILE", content)});
+  return accept_passwords({password_in_file("FILE", content)}).value();
 }
 
 using Forms = std::vector<std::string>;
@@ -54,7 +54,7 @@ TEST_CASE("passwords: file: what an editor adds is taken off, and its bytes stay
 }
 
 TEST_CASE("passwords: value: a line break at its end, as Secrets have it, counts in both forms") {
-  const auto accepted = accept_passwords({password_in_value("WEAVE_PASSWORD", "hush\n")});
+  const auto accepted = accept_passwords({password_in_value("WEAVE_PASSWORD", "hush\n")}).value();
   CHECK(accepted.newest_forms == 2);
   CHECK(forms(accepted) == Forms{"hush", "hush\n"});
   CHECK(accepted.warnings.at(0).find("WEAVE_PASSWORD ends with a line break") != std::string::npos);
@@ -70,29 +70,31 @@ TEST_CASE("passwords: several: newest first, none twice, three forms at most") {
   const auto value = [](std::string text) {
     return password_in_value("VALUE", text);
   };
-  CHECK(forms(accept_passwords({value("c"), value("b"), value("c"), value("a")})) ==
+  CHECK(forms(accept_passwords({value("c"), value("b"), value("c"), value("a")}).value()) ==
         Forms{"c", "b", "a"});
   const auto four = accept_passwords({value("d"), value("c"), value("b"), value("a")});
-  CHECK(four.passwords.empty());
-  CHECK(four.fault.value().starts_with("4 passwords are given, and a peer accepts 3 at most"));
-  CHECK(accept_passwords({value(std::string(4097, 'x'))}).fault.value().find("longer") !=
+  REQUIRE(four.has_error());
+  CHECK(four.error().text.starts_with("4 passwords are given, and a peer accepts 3 at most"));
+  CHECK(accept_passwords({value(std::string(4097, 'x'))}).error().text.find("longer") !=
         std::string::npos);
 }
 
 TEST_CASE("passwords: several: where second forms make too many, older ones keep exact bytes") {
   // A Secret made of files keeps their line breaks, in the new password and in the old one.
   const auto changed =
-      accept_passwords({password_in_value("NEW", "new\n"), password_in_value("OLD", "old\n")});
-  CHECK(changed.fault == std::nullopt);
+      accept_passwords({password_in_value("NEW", "new\n"), password_in_value("OLD", "old\n")})
+          .value();
   CHECK(forms(changed) == Forms{"new", "new\n", "old\n"});
   CHECK(changed.newest_forms == 2);
   CHECK(changed.warnings.at(0).find("with and without that") != std::string::npos);
   CHECK(changed.warnings.at(1).find("with that alone") != std::string::npos);
-  const auto three = accept_passwords(
-      {password_in_value("A", "c\r"), password_in_value("B", "b "), password_in_value("C", "a\n")});
+  const auto three = accept_passwords({password_in_value("A", "c\r"), password_in_value("B", "b "),
+                                       password_in_value("C", "a\n")})
+                         .value();
   CHECK(forms(three) == Forms{"c\r", "b ", "a\n"});
   // The cleaned form of one may be another's exact bytes.
-  const auto both = accept_passwords(
-      {password_in_value("A", "x\n"), password_in_value("B", "x"), password_in_value("C", "y\n")});
+  const auto both = accept_passwords({password_in_value("A", "x\n"), password_in_value("B", "x"),
+                                      password_in_value("C", "y\n")})
+                        .value();
   CHECK(forms(both) == Forms{"x", "x\n", "y\n"});
 }

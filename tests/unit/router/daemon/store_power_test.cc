@@ -52,8 +52,8 @@ struct History {
 
 std::unique_ptr<Store> opened(const std::string& path) {
   auto store = Store::open(path);
-  if (auto* failure = std::get_if<Failure>(&store)) FAIL(failure->text);
-  return std::move(std::get<std::unique_ptr<Store>>(store));
+  if (!store) FAIL(store.error().text);
+  return std::move(*store);
 }
 
 std::vector<peer::StoreOp> random_change(Model& model, Rng& rng) {

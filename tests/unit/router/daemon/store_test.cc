@@ -32,8 +32,8 @@ struct TempDir {
 
 std::unique_ptr<Store> opened(const std::string& path) {
   auto store = Store::open(path);
-  if (auto* failure = std::get_if<Failure>(&store)) FAIL(failure->text);
-  return std::move(std::get<std::unique_ptr<Store>>(store));
+  if (!store) FAIL(store.error().text);
+  return std::move(*store);
 }
 
 const PeerName kName = *PeerName::make(2);
@@ -97,8 +97,8 @@ TEST_CASE("store: versions: the file of a newer weaver is left alone") {
                        nullptr, nullptr, nullptr) == SQLITE_OK);
   sqlite3_close(db);
   auto store = Store::open(path);
-  REQUIRE(std::holds_alternative<Failure>(store));
-  const std::string text = std::get<Failure>(store).text();
+  REQUIRE(store.has_error());
+  const std::string text = store.error().text;
   CHECK(text.find("a newer weaver has written") != std::string::npos);
   CHECK_FALSE(std::filesystem::exists(path + ".damaged"));
 }
@@ -125,8 +125,8 @@ TEST_CASE("store: lock: a second weaver on the same file is refused and told the
   std::string path = dir.path + "/weft.db";
   auto first = opened(path);
   auto second = Store::open(path);
-  REQUIRE(std::holds_alternative<Failure>(second));
-  CHECK(std::get<Failure>(second).text().find(std::to_string(::getpid())) != std::string::npos);
+  REQUIRE(second.has_error());
+  CHECK(second.error().text.find(std::to_string(::getpid())) != std::string::npos);
 }
 
 TEST_CASE("store: damage: a file that is no database is put aside, not lost") {
@@ -181,11 +181,11 @@ TEST_CASE("store: a disk that stops answering at any read is an error, and the f
     REQUIRE(refused < 1000);
     disk.fail_reads_after(refused);
     auto store = Store::open(path);
-    if (auto* failure = std::get_if<Failure>(&store)) {
-      CHECK(failure->error.code == Errc::system);
+    if (!store) {
+      CHECK(store.error().cause.code == Errc::system);
       continue;
     }
-    const auto state = std::get<std::unique_ptr<Store>>(store)->load();
+    const auto state = (*store)->load();
     read = state.has_value();
     if (read) CHECK(state->allocator.owned.size() == kHolders);
     if (read) CHECK(state->name == kName);

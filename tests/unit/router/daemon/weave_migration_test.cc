@@ -46,16 +46,16 @@ struct Host {
 
   std::unique_ptr<Store> store() const {
     auto opened = Store::open(prefix() + "weft.db");
-    if (auto* failure = std::get_if<Failure>(&opened)) FAIL(failure->text);
-    return std::move(std::get<std::unique_ptr<Store>>(opened));
+    if (!opened) FAIL(opened.error().text);
+    return std::move(*opened);
   }
 
   // As weaver starts: the name that is found, else another.
   StoredState start(std::optional<PeerName> given = std::nullopt) {
     auto opened = store();
     auto moved = migrate_weave_state({.db_prefix = prefix(), .given = given}, *opened);
-    if (auto* failure = std::get_if<Failure>(&moved)) FAIL(failure->text);
-    const MigratedState& in = std::get<MigratedState>(moved);
+    if (!moved) FAIL(moved.error().text);
+    const MigratedState& in = *moved;
     notices = in.notices;
     PeerName name = given ? *given : opened->load()->name.value_or(in.name.value_or(kOther));
     REQUIRE(opened->adopt_name(name).has_value());
@@ -212,7 +212,7 @@ TEST_CASE("moving in: cut off between what was taken and the name, it is taken a
   {
     auto store = host.store();
     auto moved = migrate_weave_state({.db_prefix = host.prefix(), .given = {}}, *store);
-    REQUIRE(std::holds_alternative<MigratedState>(moved));
+    REQUIRE(moved.has_value());
   }
   StoredState state = host.start();
   CHECK(state.name == kWeaveName);
@@ -240,8 +240,8 @@ TEST_CASE("moving in: while Weave runs it is refused, and says what to do") {
   REQUIRE(::flock(fd, LOCK_EX | LOCK_NB) == 0);
   auto store = host.store();
   auto moved = migrate_weave_state({.db_prefix = host.prefix(), .given = {}}, *store);
-  REQUIRE(std::holds_alternative<Failure>(moved));
-  CHECK(std::get<Failure>(moved).text().find("Weave is running") != std::string::npos);
+  REQUIRE(moved.has_error());
+  CHECK(moved.error().text.find("Weave is running") != std::string::npos);
   CHECK_FALSE(store->load()->allocator.ring.has_value());
   ::close(fd);
 }
