@@ -38,7 +38,7 @@ std::vector<std::string> environment_for(const Environment& env, Verb verb) {
 
 // Returns the error object that a failed plugin printed, with its code, or else one of ours.
 Fault failure_of(const std::string& title, const process::ChildEnd& end) {
-  auto json = parse_object(end.out, "");
+  auto json = parse_json_object(end.out, kJsonLimits);
   std::optional<Fault> ignored;
   if (json) {
     Fields fields(*json, "", ignored);
@@ -66,7 +66,7 @@ Result<std::string, Fault> Delegate::run(Verb verb, Duration timeout) const {
                                  .environment = environment_for(env_, verb),
                                  .input = std::string(config_text_),
                                  .timeout = timeout,
-                                 .output_max = kJsonTextMax,
+                                 .output_max = kJsonLimits.size_max,
                                  .capture_stderr = false});
   if (!end) {
     return Fault{FaultCode::try_again, title() + ": " + to_string(end.error()), *program};
@@ -78,8 +78,8 @@ Result<std::string, Fault> Delegate::run(Verb verb, Duration timeout) const {
 Result<CniResult, Fault> Delegate::add(Duration timeout) const {
   auto out = run(Verb::add, timeout);
   if (!out) return out.error();
-  auto json = parse_object(*out, title() + ": its result");
-  auto result = json ? parse_result(*json, "result.") : Result<CniResult, Fault>(json.error());
+  auto json = parse_json_object(*out, kJsonLimits);
+  auto result = json ? parse_result(*json, "result.") : undecodable("its result", json.error());
   if (result) return result;
   return Fault{FaultCode::delegate, title() + ": " + result.error().msg, ""};
 }

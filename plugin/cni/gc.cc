@@ -51,9 +51,9 @@ Result<void, Fault> gc(const Call& call) {
                  "without it every container would be cut off"};
   }
   const Deadline deadline(call.timeouts.del_total);
-  std::optional<Fault> first;
+  Result<void, Fault> first;
   auto keep_first = [&](const Result<void, Fault>& outcome) {
-    if (!outcome && !first) first = outcome.error();
+    if (first) first = outcome;
   };
   for (const AttachmentRecord& record : call.state.attachments()) {
     const bool mine =
@@ -64,8 +64,7 @@ Result<void, Fault> gc(const Call& call) {
   keep_first(ask_delegate(call, deadline.left(call.timeouts.delegate)));
   catch_up(call);
   call.state.sweep();
-  if (first) return *first;
-  return {};
+  return first;
 }
 
 Result<void, Fault> status(const Call& call) {

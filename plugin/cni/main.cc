@@ -28,7 +28,7 @@ std::optional<std::string> variable(std::string_view name) {
 std::string read_stdin(int& error) {
   std::string out;
   std::array<char, 65536> buffer{};
-  while (out.size() <= weft::cni::kJsonTextMax) {
+  while (out.size() <= weft::cni::kJsonLimits.size_max) {
     const ssize_t n = ::read(STDIN_FILENO, buffer.data(), buffer.size());
     if (n < 0 && errno == EINTR) continue;
     if (n < 0) error = errno;

@@ -74,8 +74,8 @@ Fault explain_fault(const Fault& fault, const Call& call) {
 
 Result<std::string, Fault> create_network(const Invocation& invocation, std::string& log) {
   if (auto ok = check_root(invocation); !ok) return ok.error();
-  const auto network = parse_object(invocation.config_text, "the network");
-  if (!network) return network.error();
+  const auto network = parse_json_object(invocation.config_text, kJsonLimits);
+  if (!network) return undecodable("the network", network.error());
   auto conf = parse_new_network(*network);
   if (!conf) return conf.error();
   const auto call = make_call(invocation, {.verb = Verb::add}, *conf, log);

@@ -19,16 +19,17 @@ constexpr const char* kRemedy =
 
 }  // namespace
 
-std::string PolicyClient::ask(HttpCall call) const {
+Result<void, Failure> PolicyClient::ask(HttpCall call) const {
   call.body_max = kWhyMax;
   auto reply = io::fetch(address_, call);
   if (!reply) {
-    return "weave-npc does not answer at " + address_.text() + ": " + to_string(reply.error());
+    return Failure{"weave-npc does not answer at " + address_.text() + ": " +
+                   to_string(reply.error())};
   }
-  if (reply->status == kDone) return "";
+  if (reply->status == kDone) return {};
   std::string why(trim(reply->body));
   std::replace(why.begin(), why.end(), '\n', ' ');
-  return why.empty() ? "weave-npc answers " + std::to_string(reply->status) : why;
+  return Failure{why.empty() ? "weave-npc answers " + std::to_string(reply->status) : why};
 }
 
 Result<void, Fault> PolicyClient::enforce(const PolicyPod& pod) const {
@@ -43,11 +44,12 @@ Result<void, Fault> PolicyClient::enforce(const PolicyPod& pod) const {
   const Deadline deadline(timeouts_.policy);
   while (true) {
     call.timeout = deadline.left(timeouts_.policy);
-    const std::string why = ask(call);
-    if (why.empty()) return {};
+    const auto done = ask(call);
+    if (done) return {};
     if (deadline.passed()) {
       return Fault{FaultCode::try_again,
-                   "NetworkPolicy for " + pod.name_space + "/" + pod.name + " is not ready: " + why,
+                   "NetworkPolicy for " + pod.name_space + "/" + pod.name +
+                       " is not ready: " + done.error().text,
                    kRemedy};
     }
     std::this_thread::sleep_for(deadline.left(kPause));
@@ -67,9 +69,10 @@ Result<void, Fault> PolicyClient::ready() const {
   HttpCall call;
   call.target = "/status";
   call.timeout = timeouts_.status_total;
-  const std::string why = ask(std::move(call));
-  if (why.empty()) return {};
-  return Fault{FaultCode::not_available, "NetworkPolicy is not ready: " + why, kRemedy};
+  const auto done = ask(std::move(call));
+  if (done) return {};
+  return Fault{FaultCode::not_available, "NetworkPolicy is not ready: " + done.error().text,
+               kRemedy};
 }
 
 }  // namespace weft::cni

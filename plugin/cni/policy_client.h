@@ -41,8 +41,7 @@ class PolicyClient {
   Result<void, Fault> ready() const;
 
  private:
-  // Returns why it was not done; empty: it was.
-  std::string ask(HttpCall call) const;
+  Result<void, Failure> ask(HttpCall call) const;
 
   io::HttpAddress address_;
   const Timeouts& timeouts_;

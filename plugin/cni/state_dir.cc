@@ -3,18 +3,15 @@
 // Records appear by rename, whole or not at all; an unfinished one is .<id>:<interface>:<pid>.
 #include "plugin/cni/state_dir.h"
 
-#include <algorithm>
 #include <cerrno>
 #include <climits>
 #include <csignal>
 #include <filesystem>
-#include <fstream>
-#include <iterator>
 
-#include <fcntl.h>
 #include <unistd.h>
 
 #include "base/json/json.h"
+#include "base/os/file.h"
 #include "base/text.h"
 #include "plugin/cni/core/naming.h"
 
@@ -25,22 +22,7 @@ namespace {
 namespace fs = std::filesystem;
 namespace net = linux_net;
 
-constexpr std::string_view kAttached = "/attached/";
-constexpr mode_t kFileMode = 0600;
-
-std::string join_path(const std::string& base, std::string_view folder, const std::string& name) {
-  return base + std::string(folder) + name;
-}
-
-bool write_whole(int fd, std::string_view text) {
-  while (!text.empty()) {
-    const ssize_t n = ::write(fd, text.data(), text.size());
-    if (n < 0 && errno == EINTR) continue;
-    if (n < 0) return false;
-    text.remove_prefix(static_cast<std::size_t>(n));
-  }
-  return true;
-}
+constexpr const char* kAttached = "/attached/";
 
 // No id or ident begins with a dot or ends with a colon.
 std::string unfinished_prefix(const std::string& name) {
@@ -52,39 +34,6 @@ bool writer_lives(const std::string& unfinished) {
   const auto pid = parse_u64(std::string_view(unfinished).substr(unfinished.rfind(':') + 1));
   if (!pid || *pid == 0 || *pid > INT_MAX) return false;
   return ::kill(static_cast<pid_t>(*pid), 0) == 0 || errno != ESRCH;
-}
-
-bool write_file(const std::string& folder, const std::string& name, std::string_view text) {
-  std::error_code error;
-  fs::create_directories(folder, error);
-  const std::string temporary = folder + unfinished_prefix(name) + std::to_string(::getpid());
-  const int fd = ::open(temporary.c_str(), O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, kFileMode);
-  if (fd < 0) return false;
-  bool ok = write_whole(fd, text);
-  ok = ::close(fd) == 0 && ok;
-  ok = ok && ::rename(temporary.c_str(), (folder + name).c_str()) == 0;
-  if (!ok) ::unlink(temporary.c_str());
-  return ok;
-}
-
-std::string read_file(const std::string& path) {
-  std::ifstream in(path, std::ios::binary);
-  return {std::istreambuf_iterator<char>(in), std::istreambuf_iterator<char>()};
-}
-
-std::vector<std::string> all_names_in(const std::string& folder) {
-  std::vector<std::string> out;
-  std::error_code error;
-  for (fs::directory_iterator at(folder, error), end; !error && at != end; at.increment(error))
-    out.push_back(at->path().filename());
-  std::sort(out.begin(), out.end());
-  return out;
-}
-
-std::vector<std::string> names_in(const std::string& folder) {
-  std::vector<std::string> out = all_names_in(folder);
-  std::erase_if(out, [](const std::string& name) { return name.starts_with("."); });
-  return out;
 }
 
 // IPv6 has fields of its own, since versions that know none take such a record for damaged.
@@ -113,8 +62,8 @@ std::optional<net::PodGuard> read_guard(const Json& json, std::optional<Fault>& 
 }
 
 // A damaged record counts as none: DEL then uses the runtime's parameters.
-std::optional<AttachmentRecord> parse_record(const std::string& text) {
-  auto json = parse_object(text, "");
+std::optional<AttachmentRecord> read_record(const std::string& path) {
+  auto json = parse_json_object(os::text_or_empty(path, kJsonLimits.size_max), kJsonLimits);
   if (!json) return std::nullopt;
   std::optional<Fault> fault;
   Fields f(*json, "", fault);
@@ -132,7 +81,7 @@ std::optional<AttachmentRecord> parse_record(const std::string& text) {
 
 }  // namespace
 
-bool StateDir::remember(const AttachmentRecord& record) const {
+Result<> StateDir::remember(const AttachmentRecord& record) const {
   Json json{{"containerID", record.attachment.first},
             {"ifname", record.attachment.second},
             {"network", record.network},
@@ -142,21 +91,24 @@ bool StateDir::remember(const AttachmentRecord& record) const {
   if (record.guard) json["guard"] = guard_json(*record.guard);
   for (const IpAddr& gateway : record.gateways)
     json[field_of("gateway", gateway)] = gateway.text();
-  return write_file(path_ + std::string(kAttached), file_name_of(record.attachment), print(json));
+  std::error_code ignored;
+  fs::create_directories(path_ + kAttached, ignored);
+  return os::replace_file(path_ + kAttached + file_name_of(record.attachment), print(json),
+                          {.sync = false, .concurrent = true});
 }
 
 std::optional<AttachmentRecord> StateDir::recall(const Attachment& attachment) const {
-  auto record = parse_record(read_file(join_path(path_, kAttached, file_name_of(attachment))));
+  auto record = read_record(path_ + kAttached + file_name_of(attachment));
   if (!record || record->attachment != attachment) return std::nullopt;
   return record;
 }
 
 void StateDir::forget(const Attachment& attachment) const {
-  const std::string folder = path_ + std::string(kAttached);
+  const std::string folder = path_ + kAttached;
   const std::string name = file_name_of(attachment);
   ::unlink((folder + name).c_str());
   // Remove unfinished files of calls for this attachment that were killed while they wrote.
-  for (const std::string& other : all_names_in(folder)) {
+  for (const std::string& other : os::names_in(folder)) {
     if (other.starts_with(unfinished_prefix(name))) ::unlink((folder + other).c_str());
   }
 }
@@ -169,9 +121,9 @@ std::vector<AttachmentRecord> StateDir::attachments() const {
 std::vector<AttachmentRecord> StateDir::attachments_of(const std::string& container_id) const {
   const std::string prefix = container_id.empty() ? "" : container_id + ":";
   std::vector<AttachmentRecord> out;
-  for (const std::string& name : names_in(path_ + std::string(kAttached))) {
-    if (!name.starts_with(prefix)) continue;
-    if (auto record = parse_record(read_file(join_path(path_, kAttached, name)))) {
+  for (const std::string& name : os::names_in(path_ + kAttached)) {
+    if (name.starts_with(".") || !name.starts_with(prefix)) continue;
+    if (auto record = read_record(path_ + kAttached + name)) {
       out.push_back(std::move(*record));
     }
   }
@@ -206,8 +158,8 @@ void StateDir::catch_up(const std::function<Released(const std::string&)>& relea
 }
 
 void StateDir::sweep() const {
-  const std::string folder = path_ + std::string(kAttached);
-  for (const std::string& name : all_names_in(folder)) {
+  const std::string folder = path_ + kAttached;
+  for (const std::string& name : os::names_in(folder)) {
     if (name.starts_with(".") && !writer_lives(name)) ::unlink((folder + name).c_str());
   }
 }

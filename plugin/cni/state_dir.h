@@ -34,8 +34,7 @@ class StateDir {
  public:
   explicit StateDir(std::string path) : path_(std::move(path)), queue_(path_) {}
 
-  // Returns false if it could not be written; errno says why.
-  bool remember(const AttachmentRecord& record) const;
+  Result<> remember(const AttachmentRecord& record) const;
   std::optional<AttachmentRecord> recall(const Attachment& attachment) const;
   void forget(const Attachment& attachment) const;
   std::vector<AttachmentRecord> attachments() const;

@@ -53,7 +53,7 @@ void check_lean(std::string_view text, Json whole) {
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
   const std::string_view text = as_text(fuzz::view(data, size));
   ensure(!refusal_text(500, text).empty(), "a refusal without words");
-  auto object = parse_object(text, kObjectTextMax);
+  auto object = parse_json_object(text, json_limits(kObjectTextMax));
   if (!object) return 0;
   check_lean(text, *object);
   if (auto node = parse_node(*object)) {

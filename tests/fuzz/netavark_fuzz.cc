@@ -32,7 +32,8 @@ void check_call(const NetavarkCall& call) {
                                  .options = {}}};
   const Json status = status_block(call, result);
   ensure(status["interfaces"].contains(call.env.ifname), "a status without the interface");
-  ensure(bool(parse_object(portmap_config(call, &result), "")), "portmap cannot read its ports");
+  ensure(bool(parse_json_object(portmap_config(call, &result), kJsonLimits)),
+         "portmap cannot read its ports");
 }
 
 }  // namespace
@@ -40,7 +41,7 @@ void check_call(const NetavarkCall& call) {
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
   const std::string_view text = as_text(fuzz::view(data, size));
   if (const auto call = parse_netavark_call(text, "/run/netns/x")) check_call(*call);
-  const auto network = parse_object(text, "");
+  const auto network = parse_json_object(text, kJsonLimits);
   if (!network) return 0;
   const auto conf = parse_new_network(*network);
   if (!conf) {

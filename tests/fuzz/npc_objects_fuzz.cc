@@ -60,7 +60,8 @@ void check_policy(Kind kind, const Json& object) {
 }  // namespace
 
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
-  const auto object = kube::parse_object(as_text(fuzz::view(data, size)), kube::kObjectTextMax);
+  const auto object =
+      parse_json_object(as_text(fuzz::view(data, size)), kube::json_limits(kube::kObjectTextMax));
   if (!object) return 0;
   check_kept(parse_pod(*object), &parse_pod);
   check_kept(parse_namespace(*object), &parse_namespace);

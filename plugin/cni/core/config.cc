@@ -243,8 +243,8 @@ Result<void, Fault> knows_verb(SpecVersion version, Verb verb) {
 }  // namespace
 
 Result<ParsedConf, Fault> parse_config(std::string_view text, const Environment& env) {
-  auto json = parse_object(text, "network configuration");
-  if (!json) return json.error();
+  auto json = parse_json_object(text, kJsonLimits);
+  if (!json) return undecodable("network configuration", json.error());
   auto version = read_version(*json);
   if (!version) return version.error();
   if (auto ok = knows_verb(*version, env.verb); !ok) return ok.error();
@@ -260,7 +260,7 @@ std::optional<MacAddr> parse_unicast_mac(std::string_view text) {
 }
 
 SpecVersion answer_version(std::string_view config_text) {
-  auto json = parse_object(config_text, "");
+  auto json = parse_json_object(config_text, kJsonLimits);
   if (!json) return kNewestVersion;
   auto version = read_version(*json);
   return version ? *version : kNewestVersion;
@@ -268,7 +268,7 @@ SpecVersion answer_version(std::string_view config_text) {
 
 Json version_reply(std::string_view config_text) {
   Json reply;
-  auto json = parse_object(config_text, "");
+  auto json = parse_json_object(config_text, kJsonLimits);
   const bool stated = json && json->contains("cniVersion");
   reply["cniVersion"] = text(stated ? answer_version(config_text) : kNewestVersion);
   for (SpecVersion version : kSpecVersions)

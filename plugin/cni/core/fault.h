@@ -1,13 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 // An error result for the CNI runtime: a code of the specification, a sentence that people will
-// grep for in the kubelet's journal, and the cure.
+// grep for in the kubelet's journal, and advice on what to do.
 #pragma once
 
 #include <string>
-#include <utility>
-#include <variant>
 
-#include "base/ensure.h"
+#include "base/result.h"
 
 namespace weft::cni {
 
@@ -33,40 +31,9 @@ enum class FaultCode : unsigned {
 struct Fault {
   FaultCode code = FaultCode::plumbing;
   std::string msg;
-  std::string details;  // cause and cure; may be empty
+  std::string details;  // the cause, and what to do; may be empty
 
   friend bool operator==(const Fault&, const Fault&) = default;
-};
-
-struct Nothing {};
-
-// A value or a Fault. Unlike a Result it can carry text composed at run time.
-template <class T = Nothing>
-class [[nodiscard]] Outcome {
- public:
-  Outcome() = default;
-  // Implicit, so that a function returns either.
-  // NOLINTNEXTLINE(google-explicit-constructor)
-  Outcome(T value) : content_(std::in_place_index<0>, std::move(value)) {}
-  // NOLINTNEXTLINE(google-explicit-constructor)
-  Outcome(Fault fault) : content_(std::in_place_index<1>, std::move(fault)) {}
-
-  explicit operator bool() const { return content_.index() == 0; }
-  T& operator*() { return value(); }
-  const T& operator*() const { return const_cast<Outcome*>(this)->value(); }
-  T* operator->() { return &value(); }
-  const T* operator->() const { return &const_cast<Outcome*>(this)->value(); }
-  const Fault& fault() const {
-    ensure(content_.index() == 1, "fault() of an Outcome that succeeded");
-    return std::get<1>(content_);
-  }
-
- private:
-  T& value() {
-    ensure(content_.index() == 0, "value of an Outcome that failed");
-    return std::get<0>(content_);
-  }
-  std::variant<T, Fault> content_;
 };
 
 }  // namespace weft::cni

@@ -1,48 +1,17 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "plugin/cni/core/json_text.h"
 
-#include <vector>
-
-#include "base/json/parse.h"
+#include <utility>
 
 namespace weft::cni {
 
-namespace {
-
-// Returns the deepest nesting of brackets outside of strings; the text need not be valid JSON.
-std::size_t depth_of(std::string_view text) {
-  std::size_t depth = 0;
-  std::size_t deepest = 0;
-  bool quoted = false;
-  for (std::size_t i = 0; i < text.size(); ++i) {
-    const char c = text[i];
-    if (c == '"') quoted = !quoted;
-    if (quoted) {
-      if (c == '\\') ++i;
-      continue;
-    }
-    if (c == '{' || c == '[') deepest = std::max(deepest, ++depth);
-    if ((c == '}' || c == ']') && depth > 0) --depth;
+Fault undecodable(const std::string& what, const Error& error) {
+  std::string msg = what + " " + to_string(error);
+  if (error.code == Errc::too_large) {
+    msg += " (the limits are " + std::to_string(kJsonLimits.size_max) + " bytes and " +
+           std::to_string(kJsonLimits.depth_max) + " levels)";
   }
-  return deepest;
-}
-
-}  // namespace
-
-Result<Json, Fault> parse_object(std::string_view text, const std::string& what) {
-  auto undecodable = [&](const std::string& why) {
-    return Fault{FaultCode::undecodable, what + " " + why, ""};
-  };
-  if (text.size() > kJsonTextMax) {
-    return undecodable("is larger than " + std::to_string(kJsonTextMax) + " bytes");
-  }
-  if (depth_of(text) > kJsonDepthMax) {
-    return undecodable("is nested deeper than " + std::to_string(kJsonDepthMax) + " levels");
-  }
-  Json value = parse_json<Json>(text);
-  if (value.is_discarded()) return undecodable("is not valid JSON");
-  if (!value.is_object()) return undecodable("is not a JSON object");
-  return value;
+  return {FaultCode::undecodable, msg, ""};
 }
 
 Fields::Fields(const Json& object, std::string where, std::optional<Fault>& fault)

@@ -1,25 +1,22 @@
 // SPDX-License-Identifier: Apache-2.0
-// JSON from outside, limited before it is parsed: hostile nesting must cost neither stack nor time.
+// The limits of the JSON that the plugin parses, and a reader of an object's fields.
 #pragma once
 
-#include <cstddef>
 #include <optional>
 #include <string>
-#include <string_view>
+#include <vector>
 
-#include <nlohmann/json_fwd.hpp>
-
+#include "base/json/parse.h"
 #include "plugin/cni/core/fault.h"
 
 namespace weft::cni {
 
 using Json = nlohmann::json;
 
-inline constexpr std::size_t kJsonTextMax = 1024 * 1024;
-inline constexpr std::size_t kJsonDepthMax = 32;
+inline constexpr JsonLimits kJsonLimits{.size_max = 1024UL * 1024, .depth_max = 32};
 
-// Returns an object, or a fault of code `undecodable` that begins with `what`.
-Result<Json, Fault> parse_object(std::string_view text, const std::string& what);
+// For an error of parse_json_object(). `what` names the text, and begins the message.
+Fault undecodable(const std::string& what, const Error& error);
 
 // Reads fields of one object. A field of a wrong type counts as absent, and the first one is
 // remembered as a fault, so that a reader of many fields checks once.

@@ -255,8 +255,8 @@ Json kept_network(Json network, Cidr subnet, std::optional<Ipv4Addr> gateway) {
 }
 
 Result<NetavarkCall, Fault> parse_netavark_call(std::string_view text, const std::string& netns) {
-  auto json = parse_object(text, "the input");
-  if (!json) return json.error();
+  auto json = parse_json_object(text, kJsonLimits);
+  if (!json) return undecodable("the input", json.error());
   NetavarkCall call;
   Fields top(*json, "", call.fault);
   const Json* network = top.object("network");

@@ -50,7 +50,7 @@ io::HttpCaller::CallId DaemonApi::ask(HttpCall call, Done done) {
        .on_end = nullptr,
        .on_failure =
            [shared](const Failure& failure) {
-             (*shared)(failure.error);
+             (*shared)(failure.cause);
            }});
 }
 
@@ -63,28 +63,27 @@ void DaemonApi::health(std::function<void(const Health&)> done) {
   });
 }
 
-void DaemonApi::expose(std::optional<Cidr> wish, std::function<void(const Exposed&)> done) {
+void DaemonApi::expose(std::optional<Cidr> wish, OnExposed done) {
   HttpCall call = wish ? daemon_client::claim(kExposeIdent, *wish)
                        : daemon_client::allocate(kExposeIdent, std::nullopt);
   call.timeout = std::nullopt;
-  exposing_ = ask(std::move(call),
-                  [this, wish, done = std::move(done)](const Result<HttpResponse>& answer) {
-                    exposing_ = 0;
-                    if (!good(answer))
-                      return done("no address for the bridge: " + complaint(answer));
-                    const auto address = wish ? wish : daemon_client::parse_address(answer->body);
-                    if (!address)
-                      return done("no address for the bridge: weaver says '" + answer->body + "'");
-                    expose_address(*address, done);
-                  });
+  exposing_ = ask(
+      std::move(call), [this, wish, done = std::move(done)](const Result<HttpResponse>& answer) {
+        exposing_ = 0;
+        if (!good(answer)) return done(Failure{"no address for the bridge: " + complaint(answer)});
+        const auto address = wish ? wish : daemon_client::parse_address(answer->body);
+        if (!address)
+          return done(Failure{"no address for the bridge: weaver says '" + answer->body + "'"});
+        expose_address(*address, done);
+      });
 }
 
-void DaemonApi::expose_address(const Cidr& address,
-                               const std::function<void(const Exposed&)>& done) {
+void DaemonApi::expose_address(const Cidr& address, const OnExposed& done) {
   HttpCall call = daemon_client::expose(address);
   call.timeout = kCallTimeout;
   ask(std::move(call), [address, done](const Result<HttpResponse>& answer) {
-    if (!good(answer)) return done("cannot expose " + address.text() + ": " + complaint(answer));
+    if (!good(answer))
+      return done(Failure{"cannot expose " + address.text() + ": " + complaint(answer)});
     done(address);
   });
 }

@@ -5,11 +5,11 @@
 #include <functional>
 #include <optional>
 #include <string>
-#include <variant>
 #include <vector>
 
 #include "base/ip.h"
 #include "base/peer_name.h"
+#include "base/result.h"
 #include "plugin/kube/core/effects.h"
 #include "router/io/http_address.h"
 #include "router/io/http_caller.h"
@@ -28,9 +28,9 @@ class DaemonApi {
   void health(std::function<void(const Health&)> done);
 
   // Gives the bridge an address: this one, or the one it has, or a new one. Waits as long as there
-  // is no address ring. A string in the result says why it failed.
-  using Exposed = std::variant<Cidr, std::string>;
-  void expose(std::optional<Cidr> wish, std::function<void(const Exposed&)> done);
+  // is no address ring.
+  using OnExposed = std::function<void(const Result<Cidr, Failure>&)>;
+  void expose(std::optional<Cidr> wish, OnExposed done);
   void cancel_expose();
 
   void connect(const std::vector<std::string>& peers, bool replace, std::function<void(bool)> done);
@@ -51,7 +51,7 @@ class DaemonApi {
   using Done = std::function<void(const Result<HttpResponse>&)>;
   io::HttpCaller::CallId ask(HttpCall call, Done done);
   void change(HttpCall call, std::function<void(bool)> done);
-  void expose_address(const Cidr& address, const std::function<void(const Exposed&)>& done);
+  void expose_address(const Cidr& address, const OnExposed& done);
 
   io::HttpCaller caller_;
   io::HttpCaller::CallId exposing_ = 0;

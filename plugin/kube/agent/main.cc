@@ -34,14 +34,15 @@ int main(int argc, char** argv) {
   std::vector<std::string> environment;
   auto parsed =
       kube::parse_options({argv + 1, argv + argc}, variables(environment), process::own_folder());
-  if (const auto* early = std::get_if<kube::EarlyExit>(&parsed)) {
-    std::fputs(early->text.c_str(), early->code == 0 ? stdout : stderr);
-    return early->code;
+  if (!parsed) {
+    const kube::EarlyExit early = parsed.error();
+    std::fputs(early.text.c_str(), early.code == 0 ? stdout : stderr);
+    return early.code;
   }
-  if (const auto* leaving = std::get_if<kube::UninstallOptions>(&parsed)) {
+  if (const auto* leaving = std::get_if<kube::UninstallOptions>(&*parsed)) {
     return kube::uninstall(*leaving, kube::log_to_stderr(LogLevel::info));
   }
-  const auto& options = std::get<kube::AgentOptions>(parsed);
+  const auto& options = std::get<kube::AgentOptions>(*parsed);
   const kube::Log log = kube::log_to_stderr(options.log_level);
   kube::LeaderElector elector({.role = options.role,
                                .db_prefix = options.launch.db_prefix,

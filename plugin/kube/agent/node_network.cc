@@ -69,12 +69,10 @@ void NodeNetwork::expose() {
   not_serving(Phase::exposing,
               "no address for the bridge: the peers have not agreed on the "
               "address ring; see weave status ipam");
-  daemon_.expose(expose_wish_, [this](const DaemonApi::Exposed& exposed) {
+  daemon_.expose(expose_wish_, [this](const Result<Cidr, Failure>& exposed) {
     if (phase_ != Phase::exposing) return;
-    if (const auto* why = std::get_if<std::string>(&exposed)) {
-      return not_serving(Phase::starting, *why);
-    }
-    exposed_ = std::get<Cidr>(exposed);
+    if (!exposed) return not_serving(Phase::starting, exposed.error().text);
+    exposed_ = *exposed;
     phase_ = Phase::serving;
     handlers_.log(line(LogLevel::info, "node",
                        "the bridge has the address " + exposed_->text() + "; pods can be served"));

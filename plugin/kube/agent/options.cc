@@ -4,8 +4,8 @@
 #include <algorithm>
 #include <array>
 
+#include "base/os/file.h"
 #include "base/version.h"
-#include "plugin/kube/files/files.h"
 
 namespace weft::kube {
 namespace {
@@ -57,8 +57,7 @@ struct Raw {
   std::vector<std::string> rest;
 };
 
-// A string in the result says what is wrong.
-std::variant<Raw, std::string> take_own(const std::vector<std::string>& arguments) {
+Result<Raw, Failure> take_own(const std::vector<std::string>& arguments) {
   Raw raw;
   const std::array<std::pair<std::string_view, std::string*>, 6> valued{
       std::pair{std::string_view("--server"), &raw.server},
@@ -89,7 +88,7 @@ std::variant<Raw, std::string> take_own(const std::vector<std::string>& argument
     } else if (i + 1 < arguments.size()) {
       *known->second = arguments[++i];
     } else {
-      return std::string(name) + " needs a value";
+      return Failure{std::string(name) + " needs a value"};
     }
   }
   return raw;
@@ -103,7 +102,8 @@ std::string take(LaunchVariables& variables, const std::string& name) {
 std::string name_space_of(const Raw& raw, const std::string& pod_name_space) {
   if (!raw.name_space.empty()) return raw.name_space;
   if (!pod_name_space.empty()) return pod_name_space;
-  auto text = read_file(std::string(kServiceAccountFolder) + "/namespace", kNameSpaceMax);
+  auto text = os::read_file(std::string(kServiceAccountFolder) + "/namespace", kNameSpaceMax,
+                            os::Pipe::skip);
   return text && !text->empty() ? *text : "kube-system";
 }
 
@@ -121,18 +121,18 @@ EarlyExit fault(const std::string& text) {
   return {.code = kUsageError, .text = "weave-kube: " + text + "\n"};
 }
 
-std::optional<EarlyExit> set_addresses(AgentOptions& out, std::string status) {
+Result<void, EarlyExit> set_addresses(AgentOptions& out, std::string status) {
   auto daemon = io::HttpAddress::parse(out.launch.http_addr);
   if (!daemon) {
     return fault("WEAVE_HTTP_ADDR '" + out.launch.http_addr + "': " + to_string(daemon.error()));
   }
   out.daemon = *daemon;
   if (status.empty()) status = out.role == Role::standby ? kStandbyDefault : kStatusDefault;
-  if (status == "none") return std::nullopt;
+  if (status == "none") return {};
   auto at = io::HttpAddress::parse(status);
   if (!at) return fault("WEFT_KUBE_STATUS_ADDR '" + status + "': " + to_string(at.error()));
   out.status = *at;
-  return std::nullopt;
+  return {};
 }
 
 void set_places(AgentOptions& out, const Raw& raw, const std::string& own_folder) {
@@ -162,12 +162,12 @@ std::string usage() {
   return kHelp;
 }
 
-std::variant<AgentOptions, UninstallOptions, EarlyExit> parse_options(
-    const std::vector<std::string>& arguments, const LaunchVariables& variables,
-    const std::string& own_folder) {
+Result<Command, EarlyExit> parse_options(const std::vector<std::string>& arguments,
+                                         const LaunchVariables& variables,
+                                         const std::string& own_folder) {
   auto taken = take_own(arguments);
-  if (const auto* wrong = std::get_if<std::string>(&taken)) return fault(*wrong);
-  const Raw& raw = std::get<Raw>(taken);
+  if (!taken) return fault(taken.error().text);
+  const Raw& raw = *taken;
   if (raw.stay && !raw.uninstall) return fault("--stay goes with --uninstall");
   if (raw.standby && raw.uninstall) return fault("--standby and --uninstall exclude each other");
   if (raw.help) return EarlyExit{.code = 0, .text = usage()};
@@ -189,8 +189,8 @@ std::variant<AgentOptions, UninstallOptions, EarlyExit> parse_options(
   out.pod_uid = take(left, "POD_UID");
   out.name_space = name_space_of(raw, take(left, "POD_NAMESPACE"));
   auto launch = read_launch_environment(left, raw.rest);
-  if (const auto* failure = std::get_if<Failure>(&launch)) return fault(failure->text);
-  out.launch = std::move(std::get<LaunchSettings>(launch));
+  if (!launch) return fault(launch.error().text);
+  out.launch = std::move(*launch);
   set_places(out, raw, own_folder);
   if (raw.uninstall) return uninstall_options(out, raw, own_folder);
   auto cluster =
@@ -199,9 +199,9 @@ std::variant<AgentOptions, UninstallOptions, EarlyExit> parse_options(
                      const auto at = variables.find(name);
                      return at == variables.end() ? std::string() : at->second;
                    });
-  if (const auto* wrong = std::get_if<std::string>(&cluster)) return fault(*wrong);
-  out.cluster = std::get<Cluster>(cluster);
-  if (auto wrong = set_addresses(out, status)) return *wrong;
+  if (!cluster) return fault(cluster.error().text);
+  out.cluster = *cluster;
+  if (auto set = set_addresses(out, status); !set) return set.error();
   return out;
 }
 

@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "base/log.h"
+#include "base/result.h"
 #include "plugin/kube/agent/uninstall.h"
 #include "plugin/kube/client/cluster.h"
 #include "plugin/kube/core/launch_environment.h"
@@ -40,10 +41,12 @@ struct EarlyExit {
   std::string text;
 };
 
+using Command = std::variant<AgentOptions, UninstallOptions>;
+
 std::string usage();
 // `own_folder` has our program, weaver and weave-net.
-std::variant<AgentOptions, UninstallOptions, EarlyExit> parse_options(
-    const std::vector<std::string>& arguments, const LaunchVariables& variables,
-    const std::string& own_folder);
+Result<Command, EarlyExit> parse_options(const std::vector<std::string>& arguments,
+                                         const LaunchVariables& variables,
+                                         const std::string& own_folder);
 
 }  // namespace weft::kube

@@ -3,7 +3,7 @@
 
 #include <utility>
 
-#include "plugin/kube/files/files.h"
+#include "base/os/file.h"
 
 namespace weft::kube {
 namespace {
@@ -44,14 +44,14 @@ std::vector<std::string> PasswordSource::look() {
 
 // The Secret's keys are files side by side. The older password alone is none.
 std::vector<std::string> PasswordSource::read_files() const {
-  const auto text = read_file(config_.file, kPasswordMax);
+  const auto text = os::read_file(config_.file, kPasswordMax, os::Pipe::skip);
   if (!text && text.error().code != Errc::not_found) {
     handlers_.log(
         line(LogLevel::warning, "password", config_.file + ": " + to_string(text.error())));
   }
   if (!text || text->empty()) return {};
   std::vector<std::string> out{*text};
-  const auto older = read_file(config_.file + "-old", kPasswordMax);
+  const auto older = os::read_file(config_.file + "-old", kPasswordMax, os::Pipe::skip);
   if (older && !older->empty()) out.push_back(*older);
   return out;
 }

@@ -3,10 +3,10 @@
 
 #include <filesystem>
 
+#include "base/os/file.h"
 #include "ipam-crdt/boltdb.h"
 #include "ipam-crdt/weave_db.h"
 #include "plugin/kube/core/json_text.h"
-#include "plugin/kube/files/files.h"
 
 namespace weft::kube {
 namespace {
@@ -39,15 +39,15 @@ bool StateFile::weave_ran_since() const {
 bool StateFile::listed_by_weave() const {
   std::error_code failed;
   if (fs::exists(db_prefix_ + kOurs, failed)) return false;
-  auto database = read_file(db_prefix_ + kWeaves, ipam::kBoltFileMax);
+  auto database = os::read_file(db_prefix_ + kWeaves, ipam::kBoltFileMax, os::Pipe::skip);
   return database && ipam::has_reclaim_flag(as_bytes(*database));
 }
 
 AgentState StateFile::load() const {
   const bool listed = listed_by_weave();
-  auto text = read_file(path_, kSizeMax);
+  auto text = os::read_file(path_, kSizeMax, os::Pipe::skip);
   if (!text) return {.listed_by_weave = listed};
-  auto json = parse_object(*text, kSizeMax);
+  auto json = parse_json_object(*text, json_limits(kSizeMax));
   if (!json) return {.listed_by_weave = listed};
   AgentState state{.served = flag_of(*json, "served") && !weave_ran_since(),
                    .ring = flag_of(*json, "ring"),
@@ -65,7 +65,7 @@ Result<> StateFile::store(const AgentState& state) const {
                      {"ring", state.ring},
                      {"listedIn", state.listed_in},
                      {"fromWeave", state.from_weave}};
-  return replace_file(path_, print(json) + "\n", kMode);
+  return os::replace_file(path_, print(json) + "\n", {.mode = kMode});
 }
 
 void StateFile::set_aside() const {

@@ -59,8 +59,7 @@ bool pods_are_here(const std::string& db_prefix) {
   return file && (file->taken(serving) || file->taken(heir) || file->taken(standby));
 }
 
-// Returns an error; empty: done.
-std::string reset(const UninstallOptions& options) {
+Result<void, Failure> reset(const UninstallOptions& options) {
   const std::string& prefix = options.places.db_prefix;
   const std::string folder = std::filesystem::path(prefix).parent_path().string();
   std::vector<std::string> environment{"WEFT_CNI_STATE_DIR=" + folder + "/cni"};
@@ -72,9 +71,9 @@ std::string reset(const UninstallOptions& options) {
        .environment = environment,
        .input = {},
        .timeout = kResetMax});
-  if (!end) return "weave reset: " + to_string(end.error());
-  if (end->exit_code != 0) return "weave reset: " + std::string(trim(end->err));
-  return "";
+  if (!end) return Failure{"weave reset: " + to_string(end.error())};
+  if (end->exit_code != 0) return Failure{"weave reset: " + std::string(trim(end->err))};
+  return {};
 }
 
 }  // namespace
@@ -90,8 +89,8 @@ int uninstall(const UninstallOptions& options, const Log& log) {
     }
     if (signals.came_within(kPoll)) return EXIT_FAILURE;
   }
-  if (const std::string why = reset(options); !why.empty()) {
-    log(line(LogLevel::error, "uninstall", why));
+  if (const auto done = reset(options); !done) {
+    log(line(LogLevel::error, "uninstall", done.error().text));
     return EXIT_FAILURE;
   }
   auto removed = remove_leftovers(options.places);

@@ -3,9 +3,9 @@
 
 #include <cerrno>
 
+#include "base/os/file.h"
 #include "base/text.h"
 #include "plugin/kube/client/tls.h"
-#include "plugin/kube/files/files.h"
 
 namespace weft::kube {
 namespace {
@@ -31,7 +31,7 @@ ApiClient::ApiClient(io::EventLoop& loop, Cluster cluster, ApiAnswers& answers,
                      .calls_max = kCallsMax}) {}
 
 Result<std::unique_ptr<io::StreamFilter>> ApiClient::connect_tls() const {
-  auto pem = read_file(cluster_.ca_file, kCaFileMax);
+  auto pem = os::read_file(cluster_.ca_file, kCaFileMax, os::Pipe::skip);
   if (!pem)
     return Error{pem.error().code, pem.error().sys_errno, "cannot read the file of authorities"};
   return make_tls_client({.ca_pem = *pem, .host = cluster_.server.host});
@@ -39,7 +39,7 @@ Result<std::unique_ptr<io::StreamFilter>> ApiClient::connect_tls() const {
 
 Result<std::string> ApiClient::token() const {
   if (cluster_.token_file.empty()) return std::string();
-  auto text = read_file(cluster_.token_file, kTokenMax);
+  auto text = os::read_file(cluster_.token_file, kTokenMax, os::Pipe::skip);
   if (!text) return Error{text.error().code, text.error().sys_errno, "cannot read the token"};
   return std::string(trim(*text));
 }
@@ -51,8 +51,7 @@ void ApiClient::send(const Send& send) {
     loop_.post([self = std::weak_ptr(self_), id = send.id, why = bearer.error()] {
       const auto living = self.lock();
       if (!living || !(*living)->calls_.contains(id)) return;
-      (*living)->fail(id, {.error = why, .subject = (*living)->cluster_.token_file, .hint = {}},
-                      false);
+      (*living)->fail(id, Failure::of(why, (*living)->cluster_.token_file), false);
     });
     return;
   }
@@ -109,15 +108,15 @@ void ApiClient::succeed() {
 void ApiClient::fail(RequestId id, const Failure& failure, bool streaming) {
   calls_.erase(id);
   // Watches break off all the time; the next request shows whether the server is there.
-  if (streaming && failure.error.code == Errc::truncated) {
+  if (streaming && failure.cause.code == Errc::truncated) {
     return answers_.on_stream_end(id, StreamEnd::cut_short);
   }
-  if (streaming && failure.error.sys_errno == ETIMEDOUT) {
+  if (streaming && failure.cause.sys_errno == ETIMEDOUT) {
     return answers_.on_stream_end(id, StreamEnd::silent);
   }
   std::string why = failure.text;
   // An answer that is too long is still an answer; lists ask for smaller pages.
-  if (why != trouble_ && failure.error.code != Errc::too_large) {
+  if (why != trouble_ && failure.cause.code != Errc::too_large) {
     trouble_ = std::move(why);
     log_({.level = LogLevel::warning,
           .component = "api",
@@ -125,7 +124,7 @@ void ApiClient::fail(RequestId id, const Failure& failure, bool streaming) {
           .address = server(),
           .text = "no answer from the API server: " + trouble_});
   }
-  answers_.on_failure(id, failure.error);
+  answers_.on_failure(id, failure.cause);
 }
 
 }  // namespace weft::kube

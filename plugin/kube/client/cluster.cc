@@ -39,7 +39,7 @@ std::optional<io::HostAndPort> parse_host(std::string_view text, std::uint16_t d
   return out;
 }
 
-std::variant<Cluster, std::string> named_server(const ClusterOptions& options) {
+Result<Cluster, Failure> named_server(const ClusterOptions& options) {
   std::string_view url = options.server;
   Cluster out{.server = {}, .tls = !url.starts_with(kHttp), .token_file = {}, .ca_file = {}};
   if (url.starts_with(kHttps)) url.remove_prefix(kHttps.size());
@@ -47,18 +47,18 @@ std::variant<Cluster, std::string> named_server(const ClusterOptions& options) {
   if (url.ends_with('/')) url.remove_suffix(1);
   const auto host = parse_host(url, out.tls ? kHttpsPort : kHttpPort);
   if (!host || url.find('/') != std::string_view::npos) {
-    return "--server '" + options.server + "' is not https://HOST[:PORT]";
+    return Failure{"--server '" + options.server + "' is not https://HOST[:PORT]"};
   }
   out.server = *host;
   return out;
 }
 
-std::variant<Cluster, std::string> server_of_pod(const Environ& environ) {
+Result<Cluster, Failure> server_of_pod(const Environ& environ) {
   Cluster out;
   out.server.host = environ("KUBERNETES_SERVICE_HOST");
   if (out.server.host.empty()) {
-    return std::string(
-        "KUBERNETES_SERVICE_HOST is not set: outside of a pod, name the API server by --server");
+    return Failure{
+        "KUBERNETES_SERVICE_HOST is not set: outside of a pod, name the API server by --server"};
   }
   // Manifests set this variable, with the host, to reach the server without kube-proxy. The kubelet
   // still sets the other one.
@@ -66,18 +66,16 @@ std::variant<Cluster, std::string> server_of_pod(const Environ& environ) {
   if (port.empty()) port = environ("KUBERNETES_SERVICE_PORT_HTTPS");
   if (port.empty()) port = std::to_string(kHttpsPort);
   const auto number = parse_port(port);
-  if (!number) return "KUBERNETES_SERVICE_PORT '" + port + "' is not a port";
+  if (!number) return Failure{"KUBERNETES_SERVICE_PORT '" + port + "' is not a port"};
   out.server.port = *number;
   return out;
 }
 
 }  // namespace
 
-std::variant<Cluster, std::string> find_cluster(const ClusterOptions& options,
-                                                const Environ& environ) {
-  auto found = options.server.empty() ? server_of_pod(environ) : named_server(options);
-  auto* cluster = std::get_if<Cluster>(&found);
-  if (cluster == nullptr) return found;
+Result<Cluster, Failure> find_cluster(const ClusterOptions& options, const Environ& environ) {
+  auto cluster = options.server.empty() ? server_of_pod(environ) : named_server(options);
+  if (!cluster) return cluster;
   const std::string folder(kServiceAccountFolder);
   cluster->token_file = options.token_file;
   cluster->ca_file = options.ca_file;
@@ -85,13 +83,13 @@ std::variant<Cluster, std::string> find_cluster(const ClusterOptions& options,
   if (cluster->token_file.empty() && in_pod) cluster->token_file = folder + "/token";
   if (cluster->ca_file.empty() && in_pod) cluster->ca_file = folder + "/ca.crt";
   if (cluster->tls && cluster->ca_file.empty()) {
-    return std::string("--server needs --ca-file: whom are we to believe that it is the server?");
+    return Failure{"--server needs --ca-file: whom are we to believe that it is the server?"};
   }
   // Anybody on the path could read a token sent in the clear.
   if (!cluster->tls && !cluster->token_file.empty()) {
-    return std::string("--token-file needs https: a token is not sent in the clear");
+    return Failure{"--token-file needs https: a token is not sent in the clear"};
   }
-  return found;
+  return cluster;
 }
 
 }  // namespace weft::kube

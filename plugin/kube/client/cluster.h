@@ -7,8 +7,8 @@
 #include <functional>
 #include <optional>
 #include <string>
-#include <variant>
 
+#include "base/result.h"
 #include "router/io/http_caller.h"
 
 namespace weft::kube {
@@ -26,7 +26,7 @@ struct ClusterOptions {
 struct Cluster {
   io::HostAndPort server;
   bool tls = true;
-  // Read anew for every connection or request, since both rotate; empty: none.
+  // Read again for every connection or request, since both rotate; empty: none.
   std::string token_file;
   std::string ca_file;
 };
@@ -34,9 +34,7 @@ struct Cluster {
 // The value of a variable of the environment; empty if it is not set.
 using Environ = std::function<std::string(const std::string&)>;
 
-// Flags override KUBERNETES_SERVICE_HOST and KUBERNETES_SERVICE_PORT (or _PORT_HTTPS). A string in
-// the result says what is missing.
-std::variant<Cluster, std::string> find_cluster(const ClusterOptions& options,
-                                                const Environ& environ);
+// Flags override KUBERNETES_SERVICE_HOST and KUBERNETES_SERVICE_PORT (or _PORT_HTTPS).
+Result<Cluster, Failure> find_cluster(const ClusterOptions& options, const Environ& environ);
 
 }  // namespace weft::kube

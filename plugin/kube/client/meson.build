@@ -1,4 +1,4 @@
-kube_client_deps = [base_dep, kube_core_dep, kube_files_dep, io_dep, openssl_dep]
+kube_client_deps = [base_dep, kube_core_dep, io_dep, openssl_dep]
 kube_client_lib = static_library('weft_kube_client', ['api_client.cc', 'cluster.cc', 'tls.cc'],
   override_options: control_plane,
   include_directories: root_inc, dependencies: kube_client_deps)

@@ -50,7 +50,7 @@ CompareAndSwap::Outcome CompareAndSwap::on_response(TimePoint now, RequestId id,
           out);
     return std::nullopt;
   }
-  auto object = parse_object(response.body, kObjectTextMax);
+  auto object = parse_json_object(response.body, json_limits(kObjectTextMax));
   // A write without a resourceVersion would overwrite any other change.
   auto meta = object ? parse_meta(*object) : Result<ObjectMeta>(object.error());
   if (meta && !meta->resource_version.empty()) {
@@ -75,9 +75,9 @@ CompareAndSwap::Outcome CompareAndSwap::take_object(TimePoint now, Json object, 
 CompareAndSwap::Outcome CompareAndSwap::take_written(TimePoint now, const HttpResponse& response,
                                                      Effects& out) {
   if (response.status == 200 || response.status == 201) {
-    auto object = parse_object(response.body, kObjectTextMax);
+    auto object = parse_json_object(response.body, json_limits(kObjectTextMax));
     if (object) return finish(std::move(*object));
-    retry(now, "writing: " + to_string(object.error()), std::nullopt, out);
+    retry(now, "writing: the response " + to_string(object.error()), std::nullopt, out);
     return std::nullopt;
   }
   if (response.status == kInvalid) {

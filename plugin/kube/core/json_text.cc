@@ -2,7 +2,6 @@
 #include "plugin/kube/core/json_text.h"
 
 #include <cstdio>
-#include <utility>
 
 namespace weft::kube {
 
@@ -29,21 +28,6 @@ CivilTime civil(std::chrono::system_clock::time_point wall) {
 }
 
 }  // namespace
-
-Result<Json> parse_object(std::string_view text, std::size_t size_max) {
-  if (text.size() > size_max) return Error{Errc::too_large, 0, "the JSON text is too long"};
-  bool too_deep = false;
-  auto limit = [&](int depth, Json::parse_event_t, Json&) {
-    too_deep = too_deep || depth > static_cast<int>(kJsonDepthMax);
-    return !too_deep;
-  };
-  Json json = Json::parse(text, limit, false);
-  if (too_deep) return Error{Errc::too_large, 0, "the JSON text is nested too deeply"};
-  if (json.is_discarded()) return Error{Errc::bad_value, 0, "this is no valid JSON"};
-  if (!json.is_object()) return Error{Errc::bad_value, 0, "this is no JSON object"};
-  // Construct in place: a JSON value converts to anything, so the conversion would be ambiguous.
-  return Result<Json>(boost::system::in_place_value, std::move(json));
-}
 
 std::string print(const Json& json) {
   return json.dump(-1, ' ', false, Json::error_handler_t::replace);

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-// Parses JSON from the API server and the daemon, with limits of size and depth, and reads fields
-// without exceptions: an absent field, or one of another type, counts as empty.
+// The limits of JSON from the API server and the daemon, and readers of fields that never throw: an
+// absent field, or one of another type, counts as empty.
 #pragma once
 
 #include <chrono>
@@ -9,7 +9,7 @@
 #include <string>
 #include <string_view>
 
-#include "base/json/json.h"
+#include "base/json/parse.h"
 #include "base/result.h"
 
 namespace weft::kube {
@@ -20,8 +20,10 @@ using Json = nlohmann::json;
 // read them.
 inline constexpr std::size_t kJsonDepthMax = 40;
 
-// Parses an object of at most `size_max` bytes of text. Refuses deeper nesting before building it.
-Result<Json> parse_object(std::string_view text, std::size_t size_max);
+// The limits for parse_json_object() of a text of at most `size_max` bytes.
+constexpr JsonLimits json_limits(std::size_t size_max) {
+  return {.size_max = size_max, .depth_max = kJsonDepthMax};
+}
 
 // Returns one line of text. Replaces bytes that are not UTF-8: escapes in the input may have
 // produced them.

@@ -89,7 +89,7 @@ bool of_a_service(std::string_view name) {
 
 // A list of objects that each name a plugin.
 bool is_chain(const std::string& text) {
-  const auto held = parse_object(R"({"plugins":)" + text + "}", kChainMax);
+  const auto held = parse_json_object(R"({"plugins":)" + text + "}", json_limits(kChainMax));
   const Json* plugins = held ? member(*held, "plugins") : nullptr;
   return plugins != nullptr && held->size() == 1 && plugins->is_array() &&
          std::all_of(plugins->begin(), plugins->end(),
@@ -101,7 +101,7 @@ class LaunchReader {
   LaunchReader(const LaunchVariables& variables, const std::vector<std::string>& arguments)
       : variables_(variables), arguments_(arguments) {}
 
-  std::variant<LaunchSettings, Failure> read() {
+  Result<LaunchSettings, Failure> read() {
     line_.add(words_of(text("EXTRA_ARGS")));
     read_numbers();
     read_addresses();
@@ -276,10 +276,11 @@ class LaunchReader {
     }
     const std::string range6 = line_.value("--ipalloc-range6");
     const auto mapping = AddressMapping::of_options(range6, line_.value("--ipalloc-families"));
-    if (const auto* wrong = std::get_if<std::string>(&mapping)) {
-      refuse("IPALLOC_RANGE6", range6, "it or IPALLOC_FAMILIES cannot be used", *wrong);
+    if (!mapping) {
+      refuse("IPALLOC_RANGE6", range6, "it or IPALLOC_FAMILIES cannot be used",
+             mapping.error().text);
     } else {
-      out_.mapping = std::get<AddressMapping>(mapping);
+      out_.mapping = *mapping;
     }
     out_.http_addr = line_.value("--http-addr");
     out_.db_prefix = line_.value("--db-prefix");
@@ -327,8 +328,8 @@ class LaunchReader {
 
 }  // namespace
 
-std::variant<LaunchSettings, Failure> read_launch_environment(
-    const LaunchVariables& variables, const std::vector<std::string>& arguments) {
+Result<LaunchSettings, Failure> read_launch_environment(const LaunchVariables& variables,
+                                                        const std::vector<std::string>& arguments) {
   return LaunchReader(variables, arguments).read();
 }
 

@@ -7,7 +7,6 @@
 
 #include <map>
 #include <string>
-#include <variant>
 #include <vector>
 
 #include "base/address_mapping.h"
@@ -44,8 +43,8 @@ struct LaunchSettings {
 
 using LaunchVariables = std::map<std::string, std::string>;
 // `arguments` are the container's own. They override variables, as in Weave.
-std::variant<LaunchSettings, Failure> read_launch_environment(
-    const LaunchVariables& variables, const std::vector<std::string>& arguments);
+Result<LaunchSettings, Failure> read_launch_environment(const LaunchVariables& variables,
+                                                        const std::vector<std::string>& arguments);
 
 // Returns weaver's whole command line.
 std::vector<std::string> weaver_arguments(const LaunchSettings& settings, const std::string& init,

@@ -4,7 +4,6 @@
 #include <algorithm>
 #include <optional>
 #include <string>
-#include <utility>
 
 #include "base/json/parse.h"
 
@@ -39,7 +38,7 @@ class Cutter {
         on_key();
       }
     }
-    if (!closers_.empty()) return Error{Errc::bad_value, 0, "this is no valid JSON"};
+    if (!closers_.empty()) return Error{Errc::bad_value, 0, "is not valid JSON"};
     return kept_.append(text_.substr(copied_));
   }
 
@@ -97,14 +96,10 @@ class Cutter {
 }  // namespace
 
 Result<Json> parse_lean(std::string_view text, std::size_t size_max, const LeaveOut& out) {
-  if (text.size() > size_max) return Error{Errc::too_large, 0, "the JSON text is too long"};
+  if (text.size() > size_max) return Error{Errc::too_large, 0, "is too large"};
   const auto kept = Cutter(text, out).cut();
   if (!kept) return kept.error();
-  Json json = parse_json<Json>(*kept);
-  if (json.is_discarded()) return Error{Errc::bad_value, 0, "this is no valid JSON"};
-  if (!json.is_object()) return Error{Errc::bad_value, 0, "this is no JSON object"};
-  // Construct in place: a JSON value converts to anything, so the conversion would be ambiguous.
-  return Result<Json>(boost::system::in_place_value, std::move(json));
+  return parse_json_object(*kept);  // the Cutter has limited its depth
 }
 
 }  // namespace weft::kube

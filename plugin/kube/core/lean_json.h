@@ -15,9 +15,9 @@ struct LeaveOut {
   std::size_t around = 0;                    // levels of JSON around the objects
 };
 
-// As parse_object. The fields that are left out are null, which member() takes for absent; of their
-// text only the strings and brackets have to be right. A value that is nested too deeply becomes a
-// string, so that one object cannot make a whole list unreadable.
+// As parse_json_object. The fields that are left out are null, which member() takes for absent; of
+// their text only the strings and brackets have to be right. A value that is nested too deeply
+// becomes a string, so that one object cannot make a whole list unreadable.
 Result<Json> parse_lean(std::string_view text, std::size_t size_max, const LeaveOut& out);
 
 }  // namespace weft::kube

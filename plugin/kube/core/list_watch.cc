@@ -74,7 +74,7 @@ void ListWatch::on_response(TimePoint now, RequestId id, const HttpResponse& res
   }
   auto page =
       parse_lean(response.body, kResponseBodyMax, {.fields = config_.leave_out, .around = 2});
-  if (!page) return give_up(now, {.why = "listing: " + to_string(page.error())}, out);
+  if (!page) return give_up(now, {.why = "listing: the response " + to_string(page.error())}, out);
   if (response.body.size() < kResponseBodyMax / 8) {
     page_limit_ = std::min(2 * page_limit_, config_.page_limit);
   }

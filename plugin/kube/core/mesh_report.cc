@@ -42,7 +42,7 @@ std::string host_of(PeerName peer, const std::string& nickname, const PeerList& 
 }  // namespace
 
 Result<MeshReport> parse_report(std::string_view text) {
-  auto json = parse_object(text, kReportTextMax);
+  auto json = parse_json_object(text, json_limits(kReportTextMax));
   if (!json) return json.error();
   MeshReport report;
   const Json* router = member(*json, "Router");

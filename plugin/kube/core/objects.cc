@@ -111,7 +111,7 @@ std::optional<ApiStatus> parse_status(const Json& object) {
 
 std::string refusal_text(unsigned http_status, std::string_view body) {
   std::string text = std::to_string(http_status);
-  auto json = parse_object(body, kObjectTextMax);
+  auto json = parse_json_object(body, json_limits(kObjectTextMax));
   auto status = json ? parse_status(*json) : std::nullopt;
   if (!status) return text;
   if (!status->reason.empty()) text += " " + status->reason;

@@ -60,7 +60,7 @@ Result<PeerList> read_peer_list(const Json& config_map) {
   const auto text = annotation(config_map, kListKey);
   if (!text) return list;
   const Error damaged{Errc::bad_value, 0, "the annotation kube-peers.weave.works/peers is damaged"};
-  auto json = parse_object(*text, kAnnotationsMax);
+  auto json = parse_json_object(*text, json_limits(kAnnotationsMax));
   if (!json) return damaged;
   const Json* peers = member(*json, "Peers");
   if (peers == nullptr) return list;  // Go writes an empty list as null

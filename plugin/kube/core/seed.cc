@@ -44,7 +44,7 @@ Result<std::optional<SeedRecord>> read_seed(const Json& config_map, Cidr range) 
   if (value == nullptr) return std::optional<SeedRecord>();
   const Error damaged{Errc::bad_value, 0, "the record ipam-seed is damaged"};
   if (!value->is_string()) return damaged;
-  auto json = parse_object(value->get<std::string>(), kObjectTextMax);
+  auto json = parse_json_object(value->get<std::string>(), json_limits(kObjectTextMax));
   if (!json) return damaged;
   SeedRecord record{.formed = flag_of(*json, "formed"), .from_weave = flag_of(*json, "fromWeave")};
   const Json* peers = member(*json, "peers");

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // A lock file through which processes of one host see one another, whatever containers they run in.
-// It has four places. One process at most holds each, and the place is free again when that process
+// It has four slots. One process at most holds each, and the slot is free again when that process
 // ends, however it does. Uses locks of open file descriptions (fcntl(2), F_OFD_SETLK).
 #pragma once
 
@@ -8,6 +8,7 @@
 #include <string>
 #include <utility>
 
+#include "base/os/unique_fd.h"
 #include "base/result.h"
 
 namespace weft::kube {
@@ -18,12 +19,6 @@ class TurnFile {
 
   // Creates the file if need be, mode 0600. system: the kernel's error.
   static Result<TurnFile> open(const std::string& path);
-  TurnFile(TurnFile&& other) noexcept;
-  TurnFile& operator=(TurnFile&& other) noexcept;
-  TurnFile(const TurnFile&) = delete;
-  TurnFile& operator=(const TurnFile&) = delete;
-  ~TurnFile();
-
   // Returns false if another process holds it. Taking one's own again succeeds.
   bool take(Slot slot) const;
   void leave(Slot slot) const;
@@ -33,9 +28,9 @@ class TurnFile {
   bool stale() const;
 
  private:
-  TurnFile(int fd, std::string path) : fd_(fd), path_(std::move(path)) {}
+  TurnFile(UniqueFd fd, std::string path) : fd_(std::move(fd)), path_(std::move(path)) {}
 
-  int fd_ = -1;
+  UniqueFd fd_;
   std::string path_;
 };
 

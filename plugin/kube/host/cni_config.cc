@@ -8,7 +8,7 @@
 #include <unistd.h>
 
 #include "base/json/parse.h"
-#include "plugin/kube/files/files.h"
+#include "base/os/file.h"
 
 namespace weft::kube {
 namespace {
@@ -59,17 +59,18 @@ std::vector<std::string> sorted_before_ours(const std::vector<std::string>& name
 Result<CniConfig::Report> CniConfig::ensure(bool offer_1_1) {
   const std::string& text = offer_1_1 ? text_1_1_ : text_;
   Report report;
-  auto there = read_file(path(), kCniFileMax);
+  auto there = os::read_file(path(), kCniFileMax, os::Pipe::skip);
   const bool right = there && *there == text;
   if (!right) {
     ::mkdir(folder_.c_str(), kFolderMode);
-    if (auto written = replace_file(path(), text, kFileMode); !written) return written.error();
+    if (auto written = os::replace_file(path(), text, {.mode = kFileMode}); !written)
+      return written.error();
     const bool ours = there && (*there == text_ || *there == text_1_1_);
     report.outcome = seen_ && !ours ? Report::Outcome::mended : Report::Outcome::written;
   }
   seen_ = true;
   ::unlink((folder_ + "/" + std::string(kCniFileOfOld)).c_str());
-  report.before_ours = sorted_before_ours(names_in(folder_));
+  report.before_ours = sorted_before_ours(os::names_in(folder_));
   return report;
 }
 

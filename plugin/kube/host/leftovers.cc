@@ -7,8 +7,8 @@
 
 #include <unistd.h>
 
+#include "base/os/file.h"
 #include "base/state_names.h"
-#include "plugin/kube/files/files.h"
 #include "plugin/kube/host/cni_config.h"
 
 namespace weft::kube {
@@ -24,11 +24,11 @@ std::vector<std::string> leftovers(const HostPaths& places) {
   std::vector<std::string> out{places.cni_conf_dir + "/" + std::string(kCniFile),
                                places.db_prefix + "weft-kube.json",
                                places.db_prefix + "weft-kube.turn"};
-  for (const std::string& name : names_in(places.cni_bin_dir)) {
+  for (const std::string& name : os::names_in(places.cni_bin_dir)) {
     if (is_plugin(name)) out.push_back(places.cni_bin_dir + "/" + name);
   }
   const std::string folder = fs::path(places.db_prefix).parent_path().string();
-  const auto names = names_in(folder);
+  const auto names = os::names_in(folder);
   const bool weaves = std::any_of(names.begin(), names.end(), [](const std::string& name) {
     return name.ends_with("data.db");
   });

@@ -126,37 +126,39 @@ Readiness Agent::attach(const Attachment& attachment) {
 }
 
 void Agent::settle(const OnAdmitted& done) {
-  if (enforcer_.act()) return done("");
-  done(with_reasons("the kernel does not have its policies yet", {enforcer_.trouble()}));
+  if (enforcer_.act()) return done({});
+  done(Failure{with_reasons("the kernel does not have its policies yet", {enforcer_.trouble()})});
 }
 
 void Agent::admit(const Attachment& attachment, const OnAdmitted& done) {
-  if (enforcer_.stopped()) return done("");
+  if (enforcer_.stopped()) return done({});
   switch (attach(attachment)) {
     case Readiness::ready:
       return settle(done);
     case Readiness::not_synced:
-      return done(with_reasons("policies are not known yet", objects_.problems()));
+      return done(Failure{with_reasons("policies are not known yet", objects_.problems())});
     case Readiness::unknown_pod:
       break;
   }
-  objects_.fetch_pod(attachment.pod, [this, attachment, done](const std::string& problem) {
-    if (!problem.empty()) return done("pod " + attachment.pod.key() + " is not known: " + problem);
-    if (attach(attachment) == Readiness::ready) return settle(done);
-    done("pod " + attachment.pod.key() + " is another at the API server");
-  });
+  objects_.fetch_pod(
+      attachment.pod, [this, attachment, done](const Result<void, Failure>& fetched) {
+        if (!fetched)
+          return done(
+              Failure{"pod " + attachment.pod.key() + " is not known: " + fetched.error().text});
+        if (attach(attachment) == Readiness::ready) return settle(done);
+        done(Failure{"pod " + attachment.pod.key() + " is another at the API server"});
+      });
 }
 
 void Agent::forget(const std::string& interface) {
   enforcer_.tell([&](NodePolicy& policy, TimePoint now) { policy.on_detached(now, interface); });
 }
 
-std::string Agent::switch_off() {
-  const auto gone = enforcer_.stop();
-  if (!gone) return to_string(gone.error());
+Result<> Agent::switch_off() {
+  if (const auto gone = enforcer_.stop(); !gone) return gone.error();
   log_(kube::line(LogLevel::warning, "policy",
                   "policies are switched off: nothing is enforced until weave-npc starts anew"));
-  return "";
+  return {};
 }
 
 void Agent::open_deny_log() {

@@ -38,14 +38,14 @@ class Agent {
   // `loop` outlives this.
   Agent(io::EventLoop& loop, Options options, KernelParts parts, kube::Log log);
 
-  // The CNI plugin waits for the answer: why the pod's policies are not in force; empty: they are.
-  using OnAdmitted = std::function<void(const std::string& problem)>;
+  // The CNI plugin waits for the result, which is a success once the pod's policies are in force.
+  using OnAdmitted = std::function<void(const Result<void, Failure>&)>;
   void admit(const Attachment& attachment, const OnAdmitted& done);
   void forget(const std::string& interface);
   // Call before this program ends in good order.
   void save() { saved_.save(); }
-  // Removes the tables until this program starts anew. Returns what went wrong; empty: nothing.
-  std::string switch_off();
+  // Removes the tables until this program restarts.
+  Result<> switch_off();
 
   const Options& options() const { return options_; }
   const Enforcer& enforcer() const { return enforcer_; }

@@ -122,7 +122,7 @@ void ClusterObjects::on_group(const HttpResponse* answer) {
   if (unsure) return look_at_versions(policy_versions({}).known);
   if (status == kube::kNotFound) return no_cluster_policies("");
   if (status != kube::kOk) return look_.arm(loop_.now() + kLookSoon);
-  const auto group = kube::parse_object(answer->body, kube::kObjectTextMax);
+  const auto group = parse_json_object(answer->body, kube::json_limits(kube::kObjectTextMax));
   PolicyVersions versions = policy_versions(group ? *group : kube::Json());
   other_versions_ = std::move(versions.others);
   look_at_versions(std::move(versions.known));
@@ -172,20 +172,22 @@ void ClusterObjects::no_cluster_policies(const std::string& why) {
   handlers_.on_synced(Kind::cluster_network_policies);
 }
 
-void ClusterObjects::fetch_pod(const PodRef& pod, std::function<void(const std::string&)> done) {
+void ClusterObjects::fetch_pod(const PodRef& pod,
+                               std::function<void(const Result<void, Failure>&)> done) {
   const std::string target =
       "/api/v1/namespaces/" + percent_encode(pod.name_space) + "/pods/" + percent_encode(pod.name);
   machines_.request(
       kube::api_request({.target = target}, kFetchTimeout),
       [this, key = pod.key(), done = std::move(done)](const HttpResponse* answer) {
-        if (answer == nullptr) return done("the API server does not answer");
+        if (answer == nullptr) return done(Failure{"the API server does not answer"});
         if (answer->status != kube::kOk) {
-          return done("the API server says: " + kube::refusal_text(answer->status, answer->body));
+          return done(
+              Failure{"the API server says: " + kube::refusal_text(answer->status, answer->body)});
         }
         auto object = kube::parse_lean(answer->body, kube::kObjectTextMax, {.fields = kNotOfPods});
-        if (!object) return done("the API server's answer: " + to_string(object.error()));
+        if (!object) return done(Failure{"the API server's response " + to_string(object.error())});
         handlers_.on_object(Kind::pods, key, *object);
-        done("");
+        done({});
       });
 }
 

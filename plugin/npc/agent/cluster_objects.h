@@ -27,9 +27,8 @@ class ClusterObjects {
                  Handlers handlers);
 
   void start();
-  // Fetches one pod at once; its object goes to on_object before the answer. The answer says what
-  // is wrong; empty: nothing.
-  void fetch_pod(const PodRef& pod, std::function<void(const std::string&)> done);
+  // Fetches one pod at once; its object goes to on_object before `done` is called.
+  void fetch_pod(const PodRef& pod, std::function<void(const Result<void, Failure>&)> done);
 
   // Reasons why our copy is not the server's, one sentence each.
   std::vector<std::string> problems() const;

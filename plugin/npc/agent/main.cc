@@ -103,11 +103,12 @@ int main(int argc, char** argv) {
     const char* value = std::getenv(name.c_str());
     return std::string(value == nullptr ? "" : value);
   });
-  if (const auto* early = std::get_if<npc::EarlyExit>(&parsed)) {
-    std::fputs(early->text.c_str(), early->code == 0 ? stdout : stderr);
-    return early->code;
+  if (!parsed) {
+    const npc::EarlyExit early = parsed.error();
+    std::fputs(early.text.c_str(), early.code == 0 ? stdout : stderr);
+    return early.code;
   }
-  const auto& options = std::get<npc::Options>(parsed);
+  const auto& options = *parsed;
   const kube::Log log = kube::log_to_stderr(options.log_level);
   for (const std::string& warning : options.warnings)
     log(kube::line(LogLevel::warning, "main", warning));

@@ -59,7 +59,7 @@ void MeshNews::ask() {
                  .on_end = {},
                  .on_failure =
                      [this](const Failure& why) {
-                       on_failure(to_string(why.error));
+                       on_failure(to_string(why.cause));
                      }});
 }
 

@@ -53,29 +53,29 @@ void declare(CLI::App& app, Given& given) {
   app.footer(kVariables);
 }
 
-EarlyExit fault(const std::string& text) {
+EarlyExit usage_error(const std::string& text) {
   return {.code = kUsageError, .text = "weave-npc: " + text + "\n"};
 }
 
 // The variable must hold one of two words. Returns whether it is the second; unset means the first.
-std::variant<bool, EarlyExit> second_word(const kube::Environ& environ, const char* name,
-                                          const char* first, const char* second) {
+Result<bool, Failure> second_word(const kube::Environ& environ, const char* name, const char* first,
+                                  const char* second) {
   const std::string value = environ(name);
   if (value.empty() || value == first) return false;
   if (value == second) return true;
-  return fault(std::string(name) + " '" + value + "' is neither " + first + " nor " + second);
+  return Failure{std::string(name) + " '" + value + "' is neither " + first + " nor " + second};
 }
 
-std::optional<EarlyExit> read_variables(const kube::Environ& environ, Options& out) {
+Result<void, EarlyExit> read_variables(const kube::Environ& environ, Options& out) {
   const auto audit = second_word(environ, "WEFT_NPC_MODE", "enforce", "audit");
   const auto keep = second_word(environ, "WEFT_NPC_ESTABLISHED", "cut", "keep");
   const auto closed = second_word(environ, "WEFT_NPC_OWN_NODE", "allow", "enforce");
   for (const auto* word : {&audit, &keep, &closed}) {
-    if (const auto* wrong = std::get_if<EarlyExit>(word)) return *wrong;
+    if (!*word) return usage_error(word->error().text);
   }
-  out.policy.mode = std::get<bool>(audit) ? Mode::audit : Mode::enforce;
-  out.cut_connections = !std::get<bool>(keep);
-  out.policy.own_node_open = !std::get<bool>(closed);
+  out.policy.mode = *audit ? Mode::audit : Mode::enforce;
+  out.cut_connections = !*keep;
+  out.policy.own_node_open = !*closed;
   const std::string expected = environ("EXPECT_NPC");
   out.expected = expected.empty() || parse_bool(expected).value_or(true);
   out.folder = environ("WEFT_NPC_DIR");
@@ -84,7 +84,7 @@ std::optional<EarlyExit> read_variables(const kube::Environ& environ, Options& o
   if (!environ("IPTABLES_BACKEND").empty()) {
     out.warnings.emplace_back("IPTABLES_BACKEND has no effect: policies are rules of nftables");
   }
-  return std::nullopt;
+  return {};
 }
 
 // Weave's took what logrus knows.
@@ -104,32 +104,32 @@ std::optional<LogLevel> parse_level(std::string_view text) {
   return std::nullopt;
 }
 
-std::optional<EarlyExit> read_flags(const Given& given, const kube::Environ& environ,
-                                    Options& out) {
+Result<void, EarlyExit> read_flags(const Given& given, const kube::Environ& environ, Options& out) {
   const auto level = parse_level(given.log_level);
-  if (!level) return fault("--log-level '" + given.log_level + "' is not a level");
+  if (!level) return usage_error("--log-level '" + given.log_level + "' is not a level");
   out.log_level = *level;
   auto metrics = io::HttpAddress::parse(given.metrics);
   if (!metrics) {
-    return fault("--metrics-addr '" + given.metrics + "': " + to_string(metrics.error()));
+    return usage_error("--metrics-addr '" + given.metrics + "': " + to_string(metrics.error()));
   }
   out.metrics = *metrics;
   out.policy.multicast = given.multicast;
   out.policy.node_name = given.node_name.empty() ? environ("HOSTNAME") : given.node_name;
   if (out.policy.node_name.empty()) {
-    return fault("which node is this? Set HOSTNAME or --node-name to its name in the cluster");
+    return usage_error(
+        "which node is this? Set HOSTNAME or --node-name to its name in the cluster");
   }
   for (const auto& [name, value] : {std::pair("--max-list-size", given.max_list_size),
                                     std::pair("--bridge-port-name", given.bridge_port)}) {
     if (!value.empty()) out.warnings.push_back(std::string(name) + " has no effect any more");
   }
-  return std::nullopt;
+  return {};
 }
 
 }  // namespace
 
-std::variant<Options, EarlyExit> parse_options(const std::vector<std::string>& arguments,
-                                               const kube::Environ& environ) {
+Result<Options, EarlyExit> parse_options(const std::vector<std::string>& arguments,
+                                         const kube::Environ& environ) {
   Given given;
   CLI::App app(kAbout, "weave-npc");
   declare(app, given);
@@ -144,12 +144,12 @@ std::variant<Options, EarlyExit> parse_options(const std::vector<std::string>& a
   }
   if (given.version) return EarlyExit{.code = 0, .text = "weave-npc " + version() + "\n"};
   Options out;
-  if (auto wrong = read_variables(environ, out)) return *wrong;
+  if (const auto read = read_variables(environ, out); !read) return read.error();
   if (!out.expected) return out;  // whatever else is said or missing
-  if (auto wrong = read_flags(given, environ, out)) return *wrong;
+  if (const auto read = read_flags(given, environ, out); !read) return read.error();
   auto cluster = kube::find_cluster(given.cluster, environ);
-  if (const auto* wrong = std::get_if<std::string>(&cluster)) return fault(*wrong);
-  out.cluster = std::get<kube::Cluster>(cluster);
+  if (!cluster) return usage_error(cluster.error().text);
+  out.cluster = *cluster;
   return out;
 }
 

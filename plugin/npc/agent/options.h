@@ -3,10 +3,10 @@
 #pragma once
 
 #include <string>
-#include <variant>
 #include <vector>
 
 #include "base/log.h"
+#include "base/result.h"
 #include "plugin/kube/client/cluster.h"
 #include "plugin/npc/core/node_policy.h"
 #include "router/io/http_address.h"
@@ -30,7 +30,7 @@ struct EarlyExit {
   std::string text;  // for stdout if the code is 0, else for stderr
 };
 
-std::variant<Options, EarlyExit> parse_options(const std::vector<std::string>& arguments,
-                                               const kube::Environ& environ);
+Result<Options, EarlyExit> parse_options(const std::vector<std::string>& arguments,
+                                         const kube::Environ& environ);
 
 }  // namespace weft::npc

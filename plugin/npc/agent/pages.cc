@@ -73,8 +73,7 @@ HttpResponse verdict_page(const Agent& agent, const HttpRequest& request) {
   return answer ? words_of(agent, std::move(*answer), request) : refuse(answer.error(), "");
 }
 
-// A string in the result says what is wrong with the request.
-std::variant<Attachment, std::string> read_attachment(const HttpRequest& request) {
+Result<Attachment, Failure> read_attachment(const HttpRequest& request) {
   Attachment out{.pod = {.name_space = value(request, "namespace"),
                          .name = value(request, "name"),
                          .uid = value(request, "uid")},
@@ -84,18 +83,19 @@ std::variant<Attachment, std::string> read_attachment(const HttpRequest& request
   for (const auto& [name, text] : request.parameters) {
     if (name != "address") continue;
     const auto address = IpAddr::parse(text);
-    if (!address) return "address '" + text + "' is no IP address";
+    if (!address) return Failure{"address '" + text + "' is no IP address"};
     out.addresses.push_back(*address);
   }
   if (out.pod.name_space.empty() || out.pod.name.empty() || out.interface.empty() ||
       out.addresses.empty()) {
-    return std::string("namespace, name, link and address are needed");
+    return Failure{"namespace, name, link and address are needed"};
   }
   return out;
 }
 
-// Answers questions from people, and none before everything is known: the answer could be wrong.
-HttpResponse question_page(const Agent& agent, const HttpRequest& request) {
+// Answers queries of `weave policy`, and none before everything is known: the answer could be
+// wrong.
+HttpResponse query_page(const Agent& agent, const HttpRequest& request) {
   if (const std::string why = agent.not_ready(); !why.empty()) {
     return page(kube::kUnavailable, why + "\n");
   }
@@ -107,17 +107,16 @@ HttpResponse question_page(const Agent& agent, const HttpRequest& request) {
 
 void answer_pod_request(Agent& agent, const std::shared_ptr<io::HttpExchange>& exchange) {
   const HttpRequest& request = exchange->request();
-  if (request.method == "GET") return exchange->reply(question_page(agent, request));
+  if (request.method == "GET") return exchange->reply(query_page(agent, request));
   if (request.method == "DELETE") {
     agent.forget(value(request, "link"));
     return exchange->reply(page(200, ""));
   }
   const auto attachment = read_attachment(request);
-  if (const auto* wrong = std::get_if<std::string>(&attachment)) {
-    return exchange->reply(page(kBadRequest, *wrong + "\n"));
-  }
-  agent.admit(std::get<Attachment>(attachment), [exchange](const std::string& problem) {
-    exchange->reply(problem.empty() ? page(200, "") : page(kube::kUnavailable, problem + "\n"));
+  if (!attachment) return exchange->reply(page(kBadRequest, attachment.error().text + "\n"));
+  agent.admit(*attachment, [exchange](const Result<void, Failure>& admitted) {
+    exchange->reply(admitted ? page(200, "")
+                             : page(kube::kUnavailable, admitted.error().text + "\n"));
   });
 }
 
@@ -146,8 +145,8 @@ HttpResponse names_page(const Agent& agent, const HttpRequest& request) {
 }
 
 HttpResponse off_page(Agent& agent) {
-  const std::string wrong = agent.switch_off();
-  return wrong.empty() ? page(200, "") : page(500, wrong + "\n");
+  const auto done = agent.switch_off();
+  return done ? page(200, "") : page(500, to_string(done.error()) + "\n");
 }
 
 }  // namespace
@@ -158,7 +157,7 @@ void answer_socket(Agent& agent, const std::shared_ptr<io::HttpExchange>& exchan
   if (request.path == "/tables" && request.method == "DELETE") {
     return exchange->reply(off_page(agent));
   }
-  if (request.path == "/verdict") return exchange->reply(question_page(agent, request));
+  if (request.path == "/verdict") return exchange->reply(query_page(agent, request));
   if (request.path == "/refused") return exchange->reply(refused_page(agent));
   if (request.path == "/names") return exchange->reply(names_page(agent, request));
   if (request.path != "/status") {

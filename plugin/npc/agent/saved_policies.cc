@@ -6,7 +6,7 @@
 
 #include <unistd.h>
 
-#include "plugin/kube/files/files.h"
+#include "base/os/file.h"
 
 namespace weft::npc {
 namespace {
@@ -34,7 +34,7 @@ SavedPolicies::SavedPolicies(io::EventLoop& loop, Enforcer& enforcer, std::strin
       saving_(loop, [this] { save(); }),
       started_(loop.now()) {
   looking_.arm(started_ + kServerLook);
-  if (const auto saved = kube::read_file(path_, kSavedMax)) {
+  if (const auto saved = os::read_file(path_, kSavedMax, os::Pipe::skip)) {
     enforcer_.tell([&](NodePolicy& policy, TimePoint) { policy.recall(*saved); });
   }
 }
@@ -45,7 +45,7 @@ void SavedPolicies::look() {
   if (server_away_().empty() && loop_.now() < started_ + kPatience) {
     return looking_.arm(loop_.now() + kServerLook);
   }
-  const auto saved = kube::read_file(path_, kSavedMax);
+  const auto saved = os::read_file(path_, kSavedMax, os::Pipe::skip);
   if (!saved && saved.error().code == Errc::not_found) return;
   const auto restored = saved ? enforcer_.tell([&](NodePolicy& policy, TimePoint now) {
     return policy.restore(now, *saved);
@@ -90,7 +90,7 @@ void SavedPolicies::save() {
   // Nodes and pods tell of themselves all day, mostly what has no part in this.
   const std::size_t hash = std::hash<std::string>{}(text);
   if (written_ == hash && ::access(path_.c_str(), F_OK) == 0) return;
-  const auto done = kube::replace_file(path_, text, 0600);
+  const auto done = os::replace_file(path_, text, {.mode = 0600});
   written_ = done ? std::optional(hash) : std::nullopt;
   const std::string problem = done ? "" : path_ + ": " + to_string(done.error());
   if (!problem.empty() && problem != problem_) {

@@ -31,7 +31,7 @@ Result<Announcement> parse_announced_pod(const kube::Json& object) {
 }  // namespace
 
 Result<AnnouncedPods> parse_announced_pods(std::string_view text) {
-  const auto object = kube::parse_object(text, kAnnouncedPodsTextMax);
+  const auto object = parse_json_object(text, kube::json_limits(kAnnouncedPodsTextMax));
   if (!object) return object.error();
   AnnouncedPods out{.next = kube::text_of(*object, "next"), .pods = {}};
   const kube::Json* pods = kube::member(*object, "pods");

@@ -36,14 +36,16 @@ Result<std::string_view> objects_in(std::string_view saved) {
   if (first_end == std::string_view::npos || last_start == std::string_view::npos) {
     return Error{Errc::truncated, 0, "the saved policies are cut short"};
   }
-  const auto head = kube::parse_object(saved.substr(0, first_end), kube::kObjectTextMax);
+  const auto head =
+      parse_json_object(saved.substr(0, first_end), kube::json_limits(kube::kObjectTextMax));
   if (!head || !kube::number_of(*head, "format")) {
     return Error{Errc::bad_value, 0, "these are no saved policies"};
   }
   if (kube::number_of(*head, "format") != kFormat) {
     return Error{Errc::unsupported, 0, "the saved policies are of another version's format"};
   }
-  const auto tail = kube::parse_object(saved.substr(last_start + 1), kube::kObjectTextMax);
+  const auto tail =
+      parse_json_object(saved.substr(last_start + 1), kube::json_limits(kube::kObjectTextMax));
   if (!tail || !kube::number_of(*tail, "objects")) {
     return Error{Errc::truncated, 0, "the saved policies are cut short"};
   }
@@ -112,7 +114,7 @@ void NodePolicy::recall(std::string_view saved) {
   for (std::string_view rest = *objects; !rest.empty();) {
     const std::string_view line = take_line(rest);
     if (line.find(kGivenField) == std::string_view::npos) continue;  // nearly all
-    const auto object = kube::parse_object(line, kube::kObjectTextMax);
+    const auto object = parse_json_object(line, kube::json_limits(kube::kObjectTextMax));
     if (!object) continue;
     const auto meta = kube::parse_meta(*object);
     if (!meta || meta->uid.empty()) continue;
@@ -126,7 +128,7 @@ Result<> NodePolicy::restore(TimePoint now, std::string_view saved) {
   const auto objects = objects_in(saved);
   if (!objects) return objects.error();
   for (std::string_view rest = *objects; !rest.empty();) {
-    auto object = kube::parse_object(take_line(rest), kube::kObjectTextMax);
+    auto object = parse_json_object(take_line(rest), kube::json_limits(kube::kObjectTextMax));
     const auto kind = object ? parse_kind(kube::text_of(*object, kKindField)) : std::nullopt;
     if (!kind) continue;
     const auto meta = kube::parse_meta(*object);

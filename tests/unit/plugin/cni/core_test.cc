@@ -154,7 +154,7 @@ TEST_CASE("cni role: the end of the program's name decides") {
 }
 
 TEST_CASE("cni config: limits: what is too big, too deep or broken is refused with code 6") {
-  CHECK(code_of(parse(std::string(kJsonTextMax + 1, ' ')).error()) == 6);
+  CHECK(code_of(parse(std::string(kJsonLimits.size_max + 1, ' ')).error()) == 6);
   CHECK(code_of(parse(std::string(900'000, '[')).error()) == 6);
   CHECK(code_of(parse(R"({"name": ")" + std::string("\xff\xfe") + "\"}").error()) == 6);
   for (const char* text : {"", "{", "[]", "null", "7", R"({"name": "x"} trailing)", "{\"a\":}"}) {
@@ -165,8 +165,8 @@ TEST_CASE("cni config: limits: what is too big, too deep or broken is refused wi
     return R"({"name": "n", "x": )" + std::string(depth - 1, '[') + std::string(depth - 1, ']') +
            "}";
   };
-  CHECK(parse(nested(kJsonDepthMax)));
-  CHECK_FALSE(parse(nested(kJsonDepthMax + 1)));
+  CHECK(parse(nested(kJsonLimits.depth_max)));
+  CHECK_FALSE(parse(nested(kJsonLimits.depth_max + 1)));
   // Brackets in strings are no nesting.
   CHECK(parse(R"({"name": "n", "x": "\")" + std::string(100, '[') + "\"}"));
 }

@@ -7,6 +7,7 @@
 #include <unistd.h>
 
 #include "base/json/json.h"
+#include "base/os/file.h"
 #include "plugin/kube/agent/state_file.h"
 #include "plugin/kube/files/files.h"
 #include "plugin/kube/host/bridge_filter.h"
@@ -35,11 +36,11 @@ struct Folder {
   Folder& operator=(const Folder&) = delete;
   ~Folder() { fs::remove_all(path); }
   std::string write(const std::string& name, const std::string& text, mode_t mode = 0644) const {
-    CHECK(replace_file(path + "/" + name, text, mode));
+    CHECK(os::replace_file(path + "/" + name, text, {.mode = mode}));
     return path + "/" + name;
   }
   std::string read(const std::string& name) const {
-    return read_file(path + "/" + name, 1 << 20).value();
+    return os::read_file(path + "/" + name, 1 << 20).value();
   }
 };
 
@@ -50,13 +51,13 @@ TEST_CASE("files: replaced whole, with nothing left beside, or not at all") {
   folder.write("a", "one", 0600);
   folder.write("a", "two", 0600);
   CHECK(folder.read("a") == "two");
-  CHECK(names_in(folder.path) == std::vector<std::string>{"a"});
-  CHECK(read_file(folder.path + "/none", 10).error().code == Errc::not_found);
-  CHECK(read_file(folder.path + "/a", 2).error().code == Errc::too_large);
-  CHECK_FALSE(replace_file(folder.path + "/no/such", "x", 0600));
+  CHECK(os::names_in(folder.path) == std::vector<std::string>{"a"});
+  CHECK(os::read_file(folder.path + "/none", 10).error().code == Errc::not_found);
+  CHECK(os::read_file(folder.path + "/a", 2).error().code == Errc::too_large);
+  CHECK_FALSE(os::replace_file(folder.path + "/no/such", "x", {.mode = 0600}));
   fs::create_directory(folder.path + "/taken");
-  CHECK_FALSE(replace_file(folder.path + "/taken", "x", 0600));
-  CHECK(names_in(folder.path) == std::vector<std::string>{"a", "taken"});
+  CHECK_FALSE(os::replace_file(folder.path + "/taken", "x", {.mode = 0600}));
+  CHECK(os::names_in(folder.path) == std::vector<std::string>{"a", "taken"});
 }
 
 TEST_CASE("cni configuration: what runtimes read") {
@@ -101,7 +102,7 @@ TEST_CASE("cni configuration: written once, mended when changed or gone, Weave's
   CHECK(config.ensure()->outcome == Outcome::mended);
   fs::remove(config.path());
   CHECK(config.ensure()->outcome == Outcome::mended);
-  CHECK(names_in(folder.path + "/net.d") == std::vector<std::string>{"10-weave.conflist"});
+  CHECK(os::names_in(folder.path + "/net.d") == std::vector<std::string>{"10-weave.conflist"});
 }
 
 TEST_CASE("cni configuration: CNI 1.1 is offered only if all plugins of the chain support it") {
@@ -295,7 +296,7 @@ TEST_CASE("agent state: set aside, weaver starts as a new peer, and nothing is l
   folder.write("weave-netdata.db", "Weave's");
   CHECK(file.store({.served = true, .ring = true, .listed_in = "uid"}));
   file.set_aside();
-  CHECK(names_in(folder.path) ==
+  CHECK(os::names_in(folder.path) ==
         std::vector<std::string>{"weave-netreclaimed-data.db", "weave-netreclaimed-weft.db"});
 }
 
@@ -318,17 +319,17 @@ TEST_CASE(
                          .db_prefix = folder.path + "/state/weave-net"};
   SUBCASE("nothing of Weave's") {
     CHECK(remove_leftovers(places).value().size() == 13);
-    CHECK(names_in(folder.path + "/state") == std::vector<std::string>{"weave-netweft.db.bak"});
+    CHECK(os::names_in(folder.path + "/state") == std::vector<std::string>{"weave-netweft.db.bak"});
   }
   SUBCASE("a database of Weave's keeps the note beside it") {
     folder.write("state/weave-netdata.db", "bolt");
     CHECK(remove_leftovers(places).value().size() == 12);
-    CHECK(names_in(folder.path + "/state") == std::vector<std::string>{"weave-netdata.db",
-                                                                       "weave-netweft.db.bak",
-                                                                       "weave-netweft.moved"});
+    CHECK(os::names_in(folder.path + "/state") == std::vector<std::string>{"weave-netdata.db",
+                                                                           "weave-netweft.db.bak",
+                                                                           "weave-netweft.moved"});
   }
-  CHECK(names_in(places.cni_conf_dir) == std::vector<std::string>{"05-other.conf"});
-  CHECK(names_in(places.cni_bin_dir) == std::vector<std::string>{"portmap"});
+  CHECK(os::names_in(places.cni_conf_dir) == std::vector<std::string>{"05-other.conf"});
+  CHECK(os::names_in(places.cni_bin_dir) == std::vector<std::string>{"portmap"});
   CHECK(remove_leftovers(places).value().empty());
 }
 

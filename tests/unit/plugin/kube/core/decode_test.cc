@@ -16,7 +16,7 @@ using namespace weft::kube;
 namespace {
 
 Json json(const std::string& text) {
-  auto parsed = parse_object(text, kObjectTextMax);
+  auto parsed = parse_json_object(text, json_limits(kObjectTextMax));
   REQUIRE(parsed.has_value());
   return *parsed;
 }
@@ -31,17 +31,18 @@ std::vector<std::string> lines_of(WatchLines& lines) {
 }  // namespace
 
 TEST_CASE("kube: json: size and depth are refused before anything is built") {
-  CHECK(parse_object("{\"a\":1}", 7).has_value());
-  CHECK(parse_object("{\"a\":1}", 6).error().code == Errc::too_large);
+  CHECK(parse_json_object("{\"a\":1}", json_limits(7)).has_value());
+  CHECK(parse_json_object("{\"a\":1}", json_limits(6)).error().code == Errc::too_large);
   const std::string deep(200'000, '[');
-  CHECK(parse_object("{\"a\":" + deep, kObjectTextMax).error().code == Errc::too_large);
+  CHECK(parse_json_object("{\"a\":" + deep, json_limits(kObjectTextMax)).error().code ==
+        Errc::too_large);
   std::string fits = "{\"a\":";
   for (std::size_t i = 1; i < kJsonDepthMax; ++i)
     fits += "[";
   fits += std::string(kJsonDepthMax - 1, ']') + "}";
-  CHECK(parse_object(fits, kObjectTextMax).has_value());
-  CHECK(parse_object("[]", 100).error().code == Errc::bad_value);
-  CHECK(parse_object("{\"a\":", 100).error().code == Errc::bad_value);
+  CHECK(parse_json_object(fits, json_limits(kObjectTextMax)).has_value());
+  CHECK(parse_json_object("[]", json_limits(100)).error().code == Errc::bad_value);
+  CHECK(parse_json_object("{\"a\":", json_limits(100)).error().code == Errc::bad_value);
 }
 
 TEST_CASE("kube: json: fields that nobody uses are left out, and only where they are meant") {

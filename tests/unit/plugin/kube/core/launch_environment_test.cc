@@ -15,21 +15,21 @@ namespace {
 
 using Texts = std::vector<std::string>;
 
-std::variant<LaunchSettings, Failure> read(LaunchVariables variables, const Texts& arguments = {}) {
+Result<LaunchSettings, Failure> read(LaunchVariables variables, const Texts& arguments = {}) {
   variables.emplace("HOSTNAME", "node1");
   return read_launch_environment(variables, arguments);
 }
 
 LaunchSettings good(const LaunchVariables& variables, const Texts& arguments = {}) {
   auto result = read(variables, arguments);
-  if (const auto* failure = std::get_if<Failure>(&result)) FAIL(failure->text);
-  return std::get<LaunchSettings>(result);
+  if (!result) FAIL(result.error().text);
+  return *result;
 }
 
 std::string failure(const LaunchVariables& variables, const Texts& arguments = {}) {
   auto result = read(variables, arguments);
-  REQUIRE(std::holds_alternative<Failure>(result));
-  return std::get<Failure>(result).text();
+  REQUIRE(result.has_error());
+  return result.error().text;
 }
 
 bool has(const LaunchSettings& settings, const std::string& argument) {

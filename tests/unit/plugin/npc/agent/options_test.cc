@@ -10,8 +10,8 @@ namespace {
 
 using Variables = std::map<std::string, std::string>;
 
-std::variant<Options, EarlyExit> parse(const std::vector<std::string>& arguments,
-                                       Variables variables = {}) {
+Result<Options, EarlyExit> parse(const std::vector<std::string>& arguments,
+                                 Variables variables = {}) {
   variables.insert({{"HOSTNAME", "n1"}, {"KUBERNETES_SERVICE_HOST", "10.96.0.1"}});
   return parse_options(arguments, [&](const std::string& name) {
     const auto at = variables.find(name);
@@ -21,16 +21,15 @@ std::variant<Options, EarlyExit> parse(const std::vector<std::string>& arguments
 
 Options good(const std::vector<std::string>& arguments, const Variables& variables = {}) {
   auto parsed = parse(arguments, variables);
-  if (const auto* early = std::get_if<EarlyExit>(&parsed)) FAIL(early->text);
-  return std::get<Options>(parsed);
+  if (!parsed) FAIL(parsed.error().text);
+  return *parsed;
 }
 
 std::string refused(const std::vector<std::string>& arguments, const Variables& variables = {}) {
   const auto parsed = parse(arguments, variables);
-  const auto* early = std::get_if<EarlyExit>(&parsed);
-  REQUIRE(early != nullptr);
-  CHECK(early->code == 2);
-  return early->text;
+  REQUIRE(parsed.has_error());
+  CHECK(parsed.error().code == 2);
+  return parsed.error().text;
 }
 
 bool has(const std::string& text, const char* part) {
