@@ -12,13 +12,13 @@ Result<AddressMapping> AddressMapping::both(const IpNet& prefix) {
   const auto refuse = [](std::string_view why) {
     return Error{.code = Errc::bad_value, .what = why};
   };
-  if (prefix.family() == Family::ipv4) return refuse("is IPv4: that is --ipalloc-range");
+  if (prefix.family() == Family::ipv4) return refuse("is IPv4: use --ipalloc-range for that");
   if (prefix.prefix_len() > kPrefixLenMax) return refuse("is longer than /96");
-  if (!prefix.is_subnet()) return refuse("has bits after its length that are not zero");
+  if (!prefix.is_subnet()) return refuse("has non-zero bits after the prefix length");
   // Below 100:: are loopback, mapped IPv4 and NAT64.
   const IpAddr& first = prefix.addr();
   if (first.octets()[0] == std::byte{0} || first.multicast() || first.link_local()) {
-    return refuse("is no prefix for pods");
+    return refuse("is a reserved prefix that pods cannot use");
   }
   AddressMapping out;
   out.prefix_ = IpNet::make(first, kPrefixLenMax);
@@ -48,7 +48,7 @@ Result<AddressMapping, Failure> AddressMapping::of_options(std::string_view rang
   const auto prefix = IpNet::parse(text);
   if (!prefix) {
     return Failure{subject +
-                   (IpAddr::parse(text) ? ": its prefix length is missing" : " is no prefix") +
+                   (IpAddr::parse(text) ? ": its prefix length is missing" : " is not a prefix") +
                    ", as in fd10:32::/64"};
   }
   if (prefix->family() == Family::ipv6 && !prefix->is_subnet()) {

@@ -78,7 +78,7 @@ Result<Secret<64>> Cpace::finish(Role role, const CpacePoint& theirs, const Cpac
   Secret<32> shared;
   if (crypto_scalarmult_ristretto255(out(shared.fill().data()), in(scalar_.reveal().data()),
                                      in(theirs.data())) != 0) {
-    return Error{.code = Errc::refused, .what = "peer's share is not a usable one"};
+    return Error{.code = Errc::refused, .what = "peer's share is invalid"};
   }
   Bytes text;
   text.reserve(2 * kSha512Block + session_id_.size() + said.ours.size() + said.theirs.size());

@@ -14,7 +14,7 @@ static_assert(Secret<32>::kSize == crypto_sign_ed25519_SEEDBYTES);
 Result<PublicKey> HostKey::to_x25519() const {
   PublicKey converted;
   if (crypto_sign_ed25519_pk_to_curve25519(out(converted.data()), in(bytes.data())) != 0) {
-    return Error{.code = Errc::refused, .what = "peer's host key is not a usable one"};
+    return Error{.code = Errc::refused, .what = "peer's host key is invalid"};
   }
   return converted;
 }

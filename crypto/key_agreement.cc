@@ -23,7 +23,7 @@ Result<Secret<32>> EphemeralKey::agree(const PublicKey& theirs) && {
   Secret<32> shared;
   if (crypto_scalarmult(out(shared.fill().data()), in(ours.reveal().data()), in(theirs.data())) !=
       0) {
-    return Error{.code = Errc::refused, .what = "peer's public key is not a usable one"};
+    return Error{.code = Errc::refused, .what = "peer's public key is invalid"};
   }
   return Result<Secret<32>>(std::move(shared));
 }

@@ -37,7 +37,7 @@ void derive_two(const Secret<32>& chaining_key, ByteView input, Secret<32>& firs
   second = Secret<32>(both.reveal().last<32>());
 }
 
-constexpr Error kNotTheirs{.code = Errc::refused, .what = "a handshake message does not open"};
+constexpr Error kNotTheirs{.code = Errc::refused, .what = "cannot decrypt a handshake message"};
 
 }  // namespace
 
@@ -141,7 +141,7 @@ Result<> NoiseXx::mix_agreement(const KeyPair& ours, const PublicKey& theirs) {
   Secret<32> shared;
   if (crypto_scalarmult(out(shared.fill().data()), in(ours.private_key.reveal().data()),
                         in(theirs.data())) != 0) {
-    return Error{.code = Errc::refused, .what = "peer's public key is not a usable one"};
+    return Error{.code = Errc::refused, .what = "peer's public key is invalid"};
   }
   state_.mix_key(shared);
   return {};

@@ -46,7 +46,7 @@ Result<SharedSecret> SharedSecret::agree(const KeyPair& ours, const PublicKey& t
   Secret<32> shared;
   if (crypto_box_beforenm(out(shared.fill().data()), in(theirs.data()),
                           in(ours.private_key.reveal().data())) != 0) {
-    return Error{.code = Errc::refused, .what = "peer's public key is not a usable one"};
+    return Error{.code = Errc::refused, .what = "peer's public key is invalid"};
   }
   return Result<SharedSecret>(SharedSecret(std::move(shared)));
 }

@@ -66,12 +66,12 @@ void Handshake::on_frame(ByteView frame, Bytes& out) {
     case Awaited::proof:
       break;
     case Awaited::permission:
-      return fail("the peer does not wait for our answer");
+      return fail("the peer sent data before our handshake reply");
     case Awaited::nothing:
       return;
   }
   auto message = box_->open(frame);
-  if (!message) return fail("the handshake does not open: corrupted or forged");
+  if (!message) return fail("cannot decrypt the handshake: corrupted or forged");
   if (awaited_ == Awaited::share) return on_share(*message);
   if (awaited_ == Awaited::answer) return on_answer(*message, out);
   return on_proof(*message);
@@ -117,13 +117,13 @@ void Handshake::on_third(ByteView frame) {
 bool Handshake::meet(ByteView frame) {
   auto payload = noise_.read(frame);
   if (!payload || payload->size() != crypto::HostKey::kSize) {
-    fail("the handshake does not open: something on the way changes it");
+    fail("cannot decrypt the handshake: it was modified in transit");
     return false;
   }
   std::ranges::copy(*payload, peer_.bytes.begin());
   auto converted = peer_.to_x25519();
   if (converted && *converted == noise_.peer()) return true;
-  fail("the peer shows a host key that is not its own");
+  fail("the peer presents a host key that is not its own");
   return false;
 }
 

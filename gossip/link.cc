@@ -99,8 +99,8 @@ void Link::on_deadline(TimePoint now, Bytes& out) {
         return fail("no protocol header within " + std::to_string(kHeaderTimeMax.count()) + " s");
       case State::secret:
         return fail(
-            "it speaks version 2 but says nothing: a port scan, or something on the way changes "
-            "the header");
+            "the peer offered protocol version 2 but sent nothing more: a port scan, or the header "
+            "was modified in transit");
       case State::flag:
       case State::key:
       case State::handshake:
@@ -243,7 +243,7 @@ bool Link::read_key() {
 bool Link::read_handshake(Bytes& out) {
   if (handshake_->asked()) {
     // A stranger that goes on talking while it waits would fill our memory.
-    if (available() != 0) fail("the peer does not wait for our answer");
+    if (available() != 0) fail("the peer sent data before our handshake reply");
     return false;
   }
   auto frame = take_frame();
@@ -296,7 +296,7 @@ std::optional<Bytes> Link::read_frame() {
   if (!box_) return to_bytes(*body);
   auto plain = box_->open(*body);
   if (!plain) {
-    fail("a message does not open: corrupted or forged");
+    fail("cannot decrypt a message: corrupted or forged");
     return std::nullopt;
   }
   return std::move(*plain);

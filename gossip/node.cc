@@ -98,8 +98,8 @@ Result<> Node::connect(TimePoint now, const std::vector<std::string>& targets, b
       continue;
     }
     result = target.error();
-    out.emplace_back(
-        LogLine{LogLevel::warning, "mesh", "", text, "not a target: " + to_string(target.error())});
+    out.emplace_back(LogLine{LogLevel::warning, "mesh", "", text,
+                             "invalid peer address: " + to_string(target.error())});
   }
   if (connector_.add(now, good, replace)) out.emplace_back(TargetsChanged{});
   if (replace) book_.clear();

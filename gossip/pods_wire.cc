@@ -41,7 +41,7 @@ Result<std::optional<PodAddress>> parse_pod_address(ByteView entry) {
   said.uid = read_pod_text(r);
   said.name_space = read_pod_text(r);
   said.name = read_pod_text(r);
-  if (r.failed()) return Error{Errc::truncated, 0, "an announcement of a pod is cut short"};
+  if (r.failed()) return Error{Errc::truncated, 0, "a pod announcement is truncated"};
   if (address_size != kIpv4Size) return std::optional<PodAddress>();
   said.address = {load_u32(address)};
   if (!names_a_pod(said)) return Error{Errc::bad_value, 0, "an announcement names no pod"};

@@ -64,9 +64,10 @@ RecordSigning::Findings RecordSigning::report(TimePoint now,
   if (complained_at_ && now - *complained_at_ < kComplainedEvery) return findings;
   complained_at_ = now;
   const auto* about = topology_.find(claim.name);
-  findings.complaint =
-      "brought a record of " + display_name(claim.name, about == nullptr ? "" : about->nickname) +
-      " that its host has not signed: ignored; so far " + std::to_string(forged_count_);
+  findings.complaint = "sent a topology record of " +
+                       display_name(claim.name, about == nullptr ? "" : about->nickname) +
+                       " that its host has not signed: ignored; so far " +
+                       std::to_string(forged_count_);
   return findings;
 }
 

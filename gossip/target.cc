@@ -64,7 +64,7 @@ Result<> take_ipv6(std::string_view host, Target& into) {
   }
   const std::string_view zone = host.substr(percent + 1);
   if (address->is_ipv4() || zone.empty() || !std::ranges::all_of(zone, host_character)) {
-    return Error{Errc::bad_value, 0, "% stands between an IPv6 address and an interface"};
+    return Error{Errc::bad_value, 0, "% must separate an IPv6 address from an interface name"};
   }
   return {};
 }

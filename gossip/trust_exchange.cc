@@ -21,9 +21,11 @@ std::string why_refused(const TrustExchange::Peer& peer, trust::Verdict verdict)
                           : "a peer without a host key uses the name " + who +
                                 ", whose host has one and is alive";
     case trust::Verdict::uninvited:
-      return who + " is not on the roll, and nobody else is let in (weave secret door)";
+      return who +
+             " is not on the member list, and the join policy admits only members "
+             "(weave secret join-policy)";
     case trust::Verdict::keyless:
-      return "peers without a host key are not let in (weave secret door)";
+      return "peers without a host key are not admitted (weave secret join-policy)";
     case trust::Verdict::no_secret:
     case trust::Verdict::admitted:
       break;
@@ -173,8 +175,8 @@ Result<> TrustExchange::take_document(trust::MembershipDocument document) {
   if (members_.has_signed_document() && document.number <= members_.document().number) {
     return Error{.code = Errc::conflict,
                  .what =
-                     "another change was signed a moment ago, and this one does not know of it: "
-                     "see weave secret, and run this again if it is still wanted"};
+                     "another change was signed a moment ago, and this one does not include it: "
+                     "check weave secret, then run this command again if it is still needed"};
   }
   const std::uint64_t number = document.number;
   if (auto taken = members_.offer(std::move(document)); !taken) return taken;
@@ -203,10 +205,10 @@ Result<> TrustExchange::invite(TimePoint now, crypto::Password secret, Duration 
   const auto& document = members_.document();
   if (document.number == 0) return refused("there is no admin key yet: run weave secret change");
   if (document.secrets.size() >= trust::kSecretsMax) {
-    return refused("too many secrets are accepted: first weave secret finish");
+    return refused("too many secrets are accepted: run weave secret finish first");
   }
   if (invites(now)) {
-    return refused("another invitation is open on this host: wait for it, or end that command");
+    return refused("another invitation is open on this host: wait for it, or stop that command");
   }
   const auto digest = trust::digest_of(secret);
   invitation_ = Invitation{.secret = std::move(secret), .digest = digest, .until = now + valid};
@@ -217,9 +219,9 @@ void TrustExchange::on_members_changed() {
   const auto& document = members_.document();
   orders_.emplace_back(
       LogLine{LogLevel::info, "mesh", "", "",
-              "charter " + std::to_string(document.number) +
+              "membership document " + std::to_string(document.number) +
                   ": secrets accepted: " + std::to_string(document.secrets.size()) +
-                  ", door: " + std::string(trust::to_string(document.join_policy)) +
+                  ", join policy: " + std::string(trust::to_string(document.join_policy)) +
                   ", hosts: " + std::to_string(document.member_list.size())});
   timers_.cancel(Timer::document);
   ask_again_after_ = {};

@@ -39,13 +39,13 @@ std::string our_refusal(trust::Verdict why) {
       return "our name belongs to another host's key: if this host lost its state, start it with "
              "another --name";
     case trust::Verdict::uninvited:
-      return "the peer lets in nobody who is not on the roll (weave secret door)";
+      return "the peer admits only hosts on the member list (weave secret join-policy)";
     case trust::Verdict::keyless:
     case trust::Verdict::no_secret:
     case trust::Verdict::admitted:
       break;
   }
-  return "the peer does not take our password any more: it was changed; put the newest into the "
+  return "the peer no longer accepts our password: it was changed; put the current one into the "
          "password file and restart weaver";
 }
 
@@ -119,7 +119,8 @@ void TrustExchange::on_document(const Neighbour& from, const trust::MembershipDo
   const bool undoes = members_.undoes(document);
   if (auto taken = members_.offer(document); !taken) {
     if (taken.error().code == Errc::refused) {
-      orders_.emplace_back(warning(from.peer, "not taken: " + to_string(taken.error())));
+      orders_.emplace_back(
+          warning(from.peer, "membership document rejected: " + to_string(taken.error())));
     }
     return;
   }
@@ -161,9 +162,9 @@ void TrustExchange::on_traces(const Neighbour& from, const trust::Traces& traces
 
 void TrustExchange::note_undone(const Neighbour& by, std::uint64_t number) {
   orders_.emplace_back(
-      warning(by.peer, "charter " + std::to_string(members_.document().number) +
+      warning(by.peer, "membership document " + std::to_string(members_.document().number) +
                            " was signed without knowledge of " + std::to_string(number) +
-                           ", and counts in its place: what that one changed is undone"));
+                           ", and replaces it: the changes of that document are undone"));
   if (number == signed_here_) undone_ = Undone{.at = now_, .number = number};
 }
 

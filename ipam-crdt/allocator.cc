@@ -41,7 +41,7 @@ void Allocator::start(TimePoint now, const StoredAllocator& stored, Effects& out
 void Allocator::restore_ring(const Bytes& stored) {
   if (restore_promise(stored)) return;
   auto set_aside = [&](const std::string& why) {
-    log(LogLevel::warning, "the stored ring is set aside: " + why);
+    log(LogLevel::warning, "the stored ring is ignored: " + why);
   };
   auto data = parse_ring(stored);
   if (!data) return set_aside(std::string(data.error().what));
@@ -51,7 +51,7 @@ void Allocator::restore_ring(const Bytes& stored) {
                      "), but the range is now " + config_.universe.text());
   }
   if (data->holder != config_.name) {
-    return set_aside("it is that of " + data->holder.text() + ", but we are now " +
+    return set_aside("it belongs to " + data->holder.text() + ", but we are now " +
                      config_.name.text());
   }
   auto ring = Ring::restore(std::move(*data), config_.name);
@@ -88,9 +88,9 @@ void Allocator::restore_owned(const OwnedMap& stored) {
     for (Cidr address : addresses) {
       if (owned_.add(owner, address)) continue;
       owned_changed_.insert(owner);
-      log(LogLevel::error, "the stored table gives " + address.text() + " to " + owner +
+      log(LogLevel::error, "the stored table assigns " + address.text() + " to " + owner +
                                " and to " + *owned_.holder(address.addr()) +
-                               ": it is left to the latter");
+                               ": the latter keeps it");
     }
   }
 }

@@ -88,7 +88,7 @@ Allocator::Verdict Allocator::refusal(Cidr subnet,
     if (away && has_free) unreachable += (unreachable.empty() ? "" : ", ") + display(peer);
     if (++named > kOwnersNamedMax) continue;
     owners += (owners.empty() ? "" : ", ") + display(peer) + " holds " + std::to_string(count);
-    owners += !has_free ? " with none free" : away ? " but is unreachable" : " and gives none";
+    owners += !has_free ? " with none free" : away ? " but is unreachable" : " but donates none";
   }
   if (named > kOwnersNamedMax) {
     owners += " and " + std::to_string(named - kOwnersNamedMax) + " others";
@@ -164,18 +164,18 @@ void Allocator::serve(RequestId id, const GiveAllAway&) {
                       std::any_of(ring_.entries().begin(), ring_.entries().end(),
                                   [this](const RingEntry& e) { return e.peer != config_.name; });
   if (shared && !to.known() && !shut_down_) {
-    return reply(id, effect::Refused{"no other host that owns addresses can be reached, so none "
-                                     "would hear that this host gives its own away"});
+    return reply(id, effect::Refused{"no other host that owns addresses can be reached, so this "
+                                     "host cannot hand over its addresses"});
   }
   reply(id, effect::Done{});
   if (std::exchange(shut_down_, true)) return before_departure_.reset();
   cancel_all();
   if (ring_.empty()) return;
   if (!to.known()) {
-    log(LogLevel::info, "nobody is there to give our space to");
+    log(LogLevel::info, "no peer is available to take over our address ranges");
     return;
   }
-  log(LogLevel::info, "shutting down: all our space goes to this peer", to);
+  log(LogLevel::info, "shutting down: handing all our address ranges over to this peer", to);
   before_departure_ = ring_;
   ring_.transfer(config_.name, to);
   follow_ring();
@@ -199,8 +199,8 @@ void Allocator::serve(RequestId id, const TakeOver& wanted) {
   if (meant.size() > 1) return reply(id, ask_which(wanted.peer, meant));
   if (!meant.empty() && !wanted.force && mesh_.reachable(meant.front())) {
     return reply(id, effect::Refused{"peer " + wanted.peer +
-                                     " is alive: its addresses may be in use, and giving them out "
-                                     "again would break both"});
+                                     " is alive: its addresses may be in use, and allocating them "
+                                     "again would create duplicates"});
   }
   if (meant.empty() || ring_.empty() || shut_down_) {
     log(LogLevel::warning, "no space can be taken over from '" + wanted.peer + "'");

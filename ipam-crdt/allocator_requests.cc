@@ -151,9 +151,8 @@ std::optional<std::string> Allocator::why_no_host(const Claim& wanted) const {
   const std::string* holder = owned_.holder(address.addr());
   if (holder != nullptr && *holder == wanted.owner) return std::nullopt;
   return "address " + address.text() +
-         (address.is_subnet()
-              ? " is the network address of its subnet, which no host can have"
-              : " is the last of its subnet, which neighbours take for a broadcast") +
+         (address.is_subnet() ? " is the network address of its subnet, which no host can have"
+                              : " is the last of its subnet, which is the broadcast address") +
          ": choose another";
 }
 
@@ -212,7 +211,7 @@ Allocator::Progress Allocator::claim_from(PendingClaim& request, PeerName range_
   if (mesh_.reachable(range_owner)) {
     Ipv4Addr addr = request.wanted.address.addr();
     unicast(range_owner, write_space_request({addr, addr + 1}));
-    request.waits_for = display(range_owner) + " to give it";
+    request.waits_for = display(range_owner) + " to hand it over";
     return Progress::waiting;
   }
   request.waits_for = display(range_owner) + ", which owns it, to be reachable";

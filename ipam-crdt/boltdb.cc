@@ -184,7 +184,7 @@ Result<BoltBucket> parse_bolt_bucket(ByteView bytes, std::string_view name) {
     return Error{.code = Errc::too_large, .what = "boltdb: the file is too large"};
   }
   auto meta = newest_meta(bytes);
-  if (!meta) return damaged("boltdb: no sound meta page");
+  if (!meta) return damaged("boltdb: no valid meta page");
   File file(bytes, meta->page_size);
   std::optional<ByteView> bucket;
   Result<> found = file.walk(meta->root, [&](const Element& e) -> Result<> {

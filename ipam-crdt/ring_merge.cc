@@ -52,7 +52,7 @@ class Merge {
     }
     if (auto ok = check_ring(theirs_); !ok) {
       return refuse(ok.error(), "the ring of " + theirs_.holder.text() +
-                                    " breaks the rules: " + std::string(ok.error().what));
+                                    " is invalid: " + std::string(ok.error().what));
     }
     if (!own.seeds.empty() && !theirs_.seeds.empty() && own.seeds != theirs_.seeds) {
       out_.other_seeds = true;
@@ -190,7 +190,7 @@ class Merge {
       clamp(result, i);
     if (auto ok = check_ring(result); !ok) {
       refuse(ok.error(), "merging the ring of " + theirs_.holder.text() +
-                             " breaks the rules: " + std::string(ok.error().what));
+                             " would make ours invalid: " + std::string(ok.error().what));
       return;
     }
     if (!keeps_used_addresses(result)) return;

@@ -16,7 +16,7 @@ std::string_view log_text(RefusedSecret secret) {
     case RefusedSecret::earlier:
       return "; it has an earlier password of this mesh";
     case RefusedSecret::foreign:
-      return "; this mesh has never had the one that it has";
+      return "; its password was never used in this mesh";
     case RefusedSecret::none:
     case RefusedSecret::unsure:
       break;
@@ -311,7 +311,7 @@ bool Node::make_room(PeerLink& link) {
   if (config_.conn_limit != 0 && links_.table().size() >= config_.conn_limit) {
     settle_routes();
     if (let_in(*link.theirs)) {
-      shed(config_.conn_limit - 1, "to let a newcomer in");
+      shed(config_.conn_limit - 1, "to make room for a new host");
       return true;
     }
     close_link(link.id,
@@ -345,9 +345,9 @@ void Node::shed(std::size_t keep, std::string_view why) {
   std::sort(order.begin(), order.end());
   for (const auto& [rank_of, ticket, id] : order) {
     if (!routes_.redundant(links_.find(id)->theirs->name)) continue;
-    auto reason = "given up " + std::string(why) + ": connection limit (" +
+    auto reason = "closed " + std::string(why) + ": connection limit (" +
                   std::to_string(config_.conn_limit) +
-                  ") reached on this host, and the peer is reached by way of others";
+                  ") reached on this host, and the peer is reachable through other hosts";
     return close_link(id, LinkEnding{.reason = reason});
   }
 }

@@ -75,7 +75,7 @@ std::optional<TimePoint> Node::next_deadline() const {
 void Node::finish() {
   carry_out_trust();
   while (const auto id = outbox_.take_overfull())
-    close_link(*id, {.reason = "the peer does not read what it is sent"});
+    close_link(*id, {.reason = "the peer does not read the data sent to it"});
   trust_.on_event_end();
   carry_out_trust();
   timers_.cancel(Timer::trust);

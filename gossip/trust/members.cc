@@ -205,8 +205,8 @@ Result<MembershipDocument> Members::draft() const {
       })) {
     return Error{.code = Errc::too_large,
                  .what =
-                     "the present password is longer than 255 bytes: put a shorter one into "
-                     "the password files first"};
+                     "the current password is longer than 255 bytes: put a shorter one into the "
+                     "password files first"};
   }
   return next;
 }

@@ -96,7 +96,8 @@ std::optional<JoinPolicy> parse_join_policy(std::string_view text) {
 Result<MembershipDocument> parse_document(ByteView in) {
   Reader reader(in);
   if (reader.u8() != kDocumentVersion) {
-    return Error{.code = Errc::unsupported, .what = "a charter of another version"};
+    return Error{.code = Errc::unsupported,
+                 .what = "unsupported version of the membership document"};
   }
   MembershipDocument document{.number = reader.u64()};
   const std::uint8_t join_policy = reader.u8();
@@ -131,7 +132,7 @@ Result<std::vector<Revocation>> parse_revocations(ByteView in) {
   Reader reader(in);
   const std::size_t count = reader.u16();
   if (count > kRevocationsMax) {
-    return Error{.code = Errc::too_large, .what = "more strikes than a mesh may have"};
+    return Error{.code = Errc::too_large, .what = "too many revocations"};
   }
   std::vector<Revocation> revocations;
   for (std::size_t i = 0; i < count && !reader.failed(); ++i) {

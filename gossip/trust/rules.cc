@@ -91,20 +91,23 @@ bool recognises(const Knowledge& known, const crypto::HostKey& key) {
 
 Result<> take(const MembershipDocument& held, const MembershipDocument& offered) {
   if (held.number != 0 && offered.admin != held.admin) {
-    return Error{.code = Errc::refused, .what = "the charter is signed by another admin key"};
+    return Error{.code = Errc::refused,
+                 .what = "the membership document is signed by another admin key"};
   }
   if (held.number == 0 && !held.secrets.empty()) {
     const auto named = named_admin(held.secrets.front().reveal());
     if (named && *named != fingerprint(offered.admin)) {
-      return Error{.code = Errc::refused,
-                   .what = "the charter is signed by another admin key than our password names"};
+      return Error{
+          .code = Errc::refused,
+          .what = "the membership document is not signed by the admin key that our password names"};
     }
   }
   if (held.number != 0 && !is_greater(offered, held)) {
-    return Error{.code = Errc::conflict, .what = "a charter at least as new is held"};
+    return Error{.code = Errc::conflict,
+                 .what = "this host already has the same or a newer membership document"};
   }
   if (!is_signed(offered)) {
-    return Error{.code = Errc::refused, .what = "the charter's signature is wrong"};
+    return Error{.code = Errc::refused, .what = "the membership document has an invalid signature"};
   }
   return {};
 }

@@ -70,10 +70,12 @@ std::string cure_of(const Obstacle& obstacle, const std::string& folder) {
            "; then systemctl daemon-reload";
   }
   return obstacle.path + " belongs to the user " + obstacle.owner +
-         ", and we lack the capability CAP_DAC_OVERRIDE, by which root uses the files of others: "
-         "chown root " +
+         ", and this process lacks CAP_DAC_OVERRIDE, which root needs to access other users' "
+         "files: run chown root " +
          obstacle.path +
-         (obstacle.unit.empty() ? "" : ", or add it to CapabilityBoundingSet= of " + obstacle.unit);
+         (obstacle.unit.empty()
+              ? ""
+              : ", or add the capability to CapabilityBoundingSet= of " + obstacle.unit);
 }
 
 std::string why_refused(const std::string& path, int sys_errno, const std::string& folder) {

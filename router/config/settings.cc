@@ -212,7 +212,7 @@ Result<void, Failure> Parser::read_heading(std::string_view line) const {
 Result<void, Failure> Parser::unknown(std::string_view written, const std::string& name) const {
   const std::string_view first = written.substr(0, written.find_first_of(" \t:"));
   if (auto known = vocabulary_.kinds.find(canonical(first)); known != vocabulary_.kinds.end()) {
-    return Failure{"there is no = behind " + known->first + ": write " +
+    return Failure{"missing = after " + known->first + ": write " +
                    example(known->first, known->second)};
   }
   std::vector<std::string> names;
@@ -262,7 +262,7 @@ Result<void, Failure> Parser::check_end(const Setting& setting, Kind kind, std::
   rest = trim_invisible(rest);
   if (rest.empty() || begins_comment(rest.front())) return {};
   return Failure{setting.name + ": " + (kind == Kind::secret ? "something" : shown(rest)) +
-                 " stands behind the end of the value: write " + example(setting.name, kind) +
+                 " follows the end of the value: write " + example(setting.name, kind) +
                  ", and \\\" for a quote within it"};
 }
 
@@ -274,7 +274,7 @@ Result<void, Failure> Parser::read_bare_text(Setting& into, Kind kind, std::stri
     if (rest[i] == ';' && i == 0 && rest.size() > 1 && !is_blank(rest[1])) continue;
     if (rest[i] == ';') {
       return Failure{into.name + ": is what follows ; a comment or part of the value? Write " +
-                     example(into.name, kind) + ", and comments behind #"};
+                     example(into.name, kind) + ", and start comments with #"};
     }
     end = i;
     break;
@@ -320,7 +320,8 @@ bool hides_end(std::string_view rest) {
 
 Result<void, Failure> Parser::take_item(Setting& into, Kind kind, std::string_view& rest,
                                         bool bracketed) {
-  const std::string by_commas = into.name + ": a list is divided by commas, not by ;: write " +
+  const std::string by_commas = into.name +
+                                ": list items are separated by commas, not by ;: write " +
                                 example(into.name, Kind::words);
   std::string item;
   if (is_quote(rest.front())) {
@@ -365,7 +366,7 @@ Result<void, Failure> Parser::settle(Setting& setting, Kind kind) {
   }
   if (kind != Kind::flag) return {};
   const auto yes = truth(value);
-  if (!yes) return Failure{setting.name + " is true or false, not " + shown(value)};
+  if (!yes) return Failure{setting.name + " must be true or false, not " + shown(value)};
   value = *yes ? "true" : "false";
   return {};
 }
@@ -398,8 +399,8 @@ void Parser::add(Setting setting, Kind kind) {
     return;
   }
   if (before->values != setting.values) {
-    out_.warnings.push_back(at(begun_) + setting.name + " is given again: that of line " +
-                            std::to_string(before->line) + " does not count");
+    out_.warnings.push_back(at(begun_) + setting.name + " is set again: the value on line " +
+                            std::to_string(before->line) + " is ignored");
   }
   *before = std::move(setting);
 }
@@ -408,7 +409,7 @@ void Parser::add(Setting setting, Kind kind) {
 
 Result<Settings, Failure> parse_settings(std::string_view text, const Vocabulary& vocabulary) {
   if (text.find('\0') != std::string_view::npos) {
-    return Failure{"this is no text, or UTF-16 without its byte-order mark: save it as UTF-8"};
+    return Failure{"the file is binary, or UTF-16 without its byte-order mark: save it as UTF-8"};
   }
   return Parser(text, vocabulary).run();
 }

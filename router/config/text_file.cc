@@ -10,7 +10,8 @@ namespace weft::config {
 namespace {
 
 Result<std::string> decode_utf16(std::string_view bytes, bool big_endian) {
-  constexpr Error kNotUtf16{.code = Errc::bad_value, .what = "is not the UTF-16 it says it is"};
+  constexpr Error kNotUtf16{.code = Errc::bad_value,
+                            .what = "has a UTF-16 byte-order mark but is not valid UTF-16"};
   if (bytes.size() % 2 != 0) return kNotUtf16;
   std::u16string units;
   units.reserve(bytes.size() / 2);

@@ -193,7 +193,7 @@ void Dataplane::on_sent(TimePoint now, const Link& link, const sleeve::Frame& fr
                      .peer = link.peer_text,
                      .text = "dropped a flooded frame of " + std::to_string(frame.bytes.size()) +
                              " bytes, too big for the path; " + std::to_string(*occasions) +
-                             " since last told"});
+                             " since the last report"});
 }
 
 void Dataplane::flush(TimePoint now, Output& out) {
@@ -228,7 +228,7 @@ void Dataplane::log_conflict(TimePoint now, MacAddr mac, PeerName owner, Output&
                      .address = {},
                      .text = "captured a frame from " + mac.text() +
                              ", which belongs to this peer; dropped " + std::to_string(*occasions) +
-                             " since last told"});
+                             " since the last report"});
 }
 
 }  // namespace weft::dataplane

@@ -258,7 +258,7 @@ void Dataplane::on_condition(Link& link, std::size_t overlay, overlay::Condition
                      .component = link.overlays.name(overlay),
                      .peer = link.peer_text,
                      .address = {},
-                     .text = "frames go by " + link.overlays.name(*best) + " now"});
+                     .text = "frames use " + link.overlays.name(*best) + " now"});
 }
 
 void Dataplane::send_control(const Link& link, std::string_view overlay, std::uint8_t tag,
@@ -302,7 +302,7 @@ void Dataplane::on_bad_control(TimePoint now, Link& link, const Error& error, Ou
                      .peer = link.peer_text,
                      .address = link.remote.text(),
                      .text = "ignored: " + to_string(error) + "; " + std::to_string(*count) +
-                             " since last told"});
+                             " since the last report"});
 }
 
 void Dataplane::on_path_mtu(TimePoint now, gossip::LinkId id, int path_mtu, Output& out) {

@@ -166,13 +166,13 @@ std::vector<RelayedPeer> Dataplane::relayed() const {
 
 void Dataplane::add_direct(RelayedPeer& host) const {
   if (!pairs_ || swift_->direct_port == 0) {
-    host.why_relayed = "this host finds no direct paths";
+    host.why_relayed = "NAT traversal is off on this host";
     return;
   }
   const auto known = pairs_->hosts().find(host.peer);
   if (known == pairs_->hosts().end() ||
       (known->second.abilities & gossip::Signer::kDirectPaths) == 0) {
-    host.why_relayed = "it finds no direct paths";
+    host.why_relayed = "NAT traversal is off or unsupported on the other host";
     return;
   }
   const swift::HolePunch* hole_punch = pairs_->hole_punch(host.peer);

@@ -53,15 +53,15 @@ Result<bool> OutputFile::reopen() const {
   if (path_.empty()) return false;
   struct stat open {};
   struct stat named {};
-  if (::fstat(fd_, &open) != 0) return Error{Errc::system, errno, "cannot look at the log"};
+  if (::fstat(fd_, &open) != 0) return Error{Errc::system, errno, "cannot stat the log file"};
   if (::stat(path_.c_str(), &named) == 0 && same_file(open, named)) return false;
   const int flags = O_WRONLY | O_APPEND | O_CREAT | O_NOCTTY | O_CLOEXEC;
   const int fresh = ::open(path_.c_str(), flags, open.st_mode & kPermissions);
-  if (fresh < 0) return Error{Errc::system, errno, "cannot open the log anew"};
+  if (fresh < 0) return Error{Errc::system, errno, "cannot reopen the log file"};
   const bool done = ::dup2(fresh, fd_) >= 0;
   const int number = errno;
   ::close(fresh);
-  if (!done) return Error{Errc::system, number, "cannot open the log anew"};
+  if (!done) return Error{Errc::system, number, "cannot reopen the log file"};
   return true;
 }
 
@@ -93,9 +93,9 @@ void HangUp::on_signal() {
     if (!opened) failed = file.path() + ": " + to_string(opened.error());
     if (opened && *opened) anew = file.path();
   }
-  tell_(!failed.empty() ? "hung up (SIGHUP); the log goes on in the renamed file: " + failed
-        : !anew.empty() ? "hung up (SIGHUP): the log was renamed, and goes on in a new " + anew
-                        : "hung up (SIGHUP): goes on; options are read at a start only");
+  tell_(!failed.empty() ? "received SIGHUP; still logging to the renamed file: " + failed
+        : !anew.empty() ? "received SIGHUP: the log was renamed; reopened " + anew
+                        : "received SIGHUP: still running; options are read only at startup");
 }
 
 }  // namespace weft::io

@@ -35,7 +35,7 @@ Result<std::vector<StreamAddress>> ask_system(const std::string& host, std::uint
     case EAI_NODATA:
       return Error{Errc::not_found, 0, "no such host"};
     case EAI_AGAIN:
-      return Error{Errc::system, 0, "the name server does not answer"};
+      return Error{Errc::system, 0, "the DNS server does not answer"};
     case EAI_SYSTEM:
       return Error{Errc::system, errno, "cannot resolve the name"};
     default:
@@ -62,7 +62,7 @@ void Resolver::look_up(std::string host, std::uint16_t port, int family, OnAddre
       });
   if (taken) return;
   helper_.follow([done = std::move(done)] {
-    done(Error{Errc::too_large, 0, "too many names wait to be resolved"});
+    done(Error{Errc::too_large, 0, "too many DNS lookups are pending"});
   });
 }
 

@@ -55,7 +55,7 @@ Result<std::unique_ptr<UdpQuestion>> UdpQuestion::ask(EventLoop& loop, const Str
     return socket_error(errno, "cannot reach the server");
   }
   if (::send(fd->value(), question.data(), question.size(), MSG_DONTWAIT) < 0) {
-    return socket_error(errno, "cannot send the question");
+    return socket_error(errno, "cannot send the query");
   }
   auto state = std::make_shared<State>(loop.context(), std::move(*fd), std::move(on_answer));
   state->wait();

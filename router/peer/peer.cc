@@ -22,7 +22,7 @@ bool brings_address(const ipam::Request& request) {
 
 ipam::effect::Refused untold() {
   return {.reason =
-              "the address ring cannot be stored, so no other host may be told of a change: see "
+              "the address ring cannot be stored, so changes cannot be sent to other hosts: see "
               "weave status",
           .unstored = true};
 }
@@ -73,8 +73,8 @@ void Peer::on_request(TimePoint now, ipam::RequestId id, ipam::Request request, 
   if (node_.revoked() && brings_address(request)) {
     out.replies.push_back(
         {.id = id,
-         .outcome = ipam::effect::Refused{"this host was revoked, and its addresses may be "
-                                          "another host's now: see weave status"}});
+         .outcome = ipam::effect::Refused{"this host was revoked, and its addresses may now belong "
+                                          "to another host: see weave status"}});
     return;
   }
   if (departs) out.departure = id;
@@ -110,7 +110,7 @@ Result<> Peer::announce_pod(TimePoint now, const AnnouncedPod& pod, PeerEffects&
   const bool ours =
       allocator_ && std::all_of(pod.addresses.begin(), pod.addresses.end(),
                                 [&](Ipv4Addr address) { return allocator_->gave(address); });
-  if (!ours) return Error{Errc::refused, 0, "weaver has not given this address"};
+  if (!ours) return Error{Errc::refused, 0, "weaver has not allocated this address"};
   auto message = pod_news_->announce(now, pod);
   if (!message) return message.error();
   on_mesh(now, out, &gossip::Node::broadcast_message, gossip::Channel::pods, node_.name(),

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// A file of options: whatever is accepted has known names, each once, and as many values as its
+// A configuration file: whatever is accepted has known names, each once, and as many values as its
 // kind allows; what is refused says where.
 
 #include <set>
@@ -22,13 +22,14 @@ const Vocabulary kAll{.kinds = {{"on", Kind::flag},
                                 {"password-file", Kind::texts}}};
 const Vocabulary kFew{.kinds = {{"port", Kind::number}}, .others_allowed = true};
 
-void check(const std::variant<Settings, std::string>& read, const Vocabulary& vocabulary) {
-  if (const auto* wrong = std::get_if<std::string>(&read)) {
-    ensure(!wrong->empty() && wrong->size() < 1000, "a refusal without words, or with too many");
+void check(const Result<Settings, Failure>& read, const Vocabulary& vocabulary) {
+  if (!read) {
+    const std::string& wrong = read.error().text;
+    ensure(!wrong.empty() && wrong.size() < 1000, "a refusal without words, or with too many");
     return;
   }
   std::set<std::string> names;
-  for (const Setting& setting : std::get<Settings>(read).settings) {
+  for (const Setting& setting : read->settings) {
     ensure(names.insert(setting.name).second, "a name twice");
     const Kind kind = vocabulary.kinds.at(setting.name);
     const bool several = kind == Kind::words || kind == Kind::texts;

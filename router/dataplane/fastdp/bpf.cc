@@ -56,7 +56,7 @@ Result<> describe(int fd, Info& info) {
   attributes.info.info_len = sizeof info;
   attributes.info.info = pointer(&info);
   if (call(BPF_OBJ_GET_INFO_BY_FD, attributes) != 0) {
-    return error_of(errno, "cannot look at a BPF object");
+    return error_of(errno, "cannot inspect a BPF object");
   }
   return {};
 }

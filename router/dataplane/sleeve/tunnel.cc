@@ -82,7 +82,8 @@ void Tunnel::on_control(TimePoint now, std::uint8_t tag, ByteView body, Effects&
   } else if (const auto count = control_log_.admit(now)) {
     log(out, LogLevel::warning,
         "ignored a control message with tag " + std::to_string(tag) + " and " +
-            std::to_string(body.size()) + " bytes; " + std::to_string(*count) + " since last told");
+            std::to_string(body.size()) + " bytes; " + std::to_string(*count) +
+            " since the last report");
   }
 }
 
@@ -222,7 +223,7 @@ void Tunnel::learn_remote(TimePoint now, Endpoint from, Effects& out) {
     if (const auto count = address_log_.admit(now)) {
       log(out, LogLevel::info,
           "remote address changed from " + known->text() + "; " + std::to_string(*count) +
-              " changes since last told");
+              " changes since the last report");
     }
     return;
   }
@@ -248,7 +249,7 @@ std::string Tunnel::waiting_for() const {
   if (config_.may_be_forgotten && confirmed_ && !acknowledged_) {
     return them + " has not answered on UDP " + theirs + (alive_ ? " yet" : "") +
            ": Weave may have lost track of this connection, having had two with us at once; " +
-           (alive_ ? "if so another is made within seconds" : "another is made");
+           (alive_ ? "if so, it reconnects within seconds" : "reconnecting");
   }
   if (!alive_) {
     const std::string what = "timed out waiting for UDP heartbeat of " + them + ": ";

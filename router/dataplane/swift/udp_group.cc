@@ -65,7 +65,7 @@ Result<UniqueFd> open_socket(Endpoint at, Use use) {
   UniqueFd fd(::socket(address.any.sa_family, SOCK_DGRAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0));
   if (!fd.valid()) return failure("cannot open a socket");
   if (!set(fd.value(), IPPROTO_IP, IP_MTU_DISCOVER, kProbeMtu)) {
-    return failure("cannot have a socket set DF");
+    return failure("cannot set the DF flag on a socket");
   }
   if (!at.ip.is_ipv4() && !prepare_ipv6(fd.value(), at.ip)) {
     return failure("cannot prepare a socket for IPv6");

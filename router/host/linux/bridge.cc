@@ -15,7 +15,7 @@ namespace {
 Result<std::optional<std::uint8_t>> port_setting(Netlink& nl, Request& request,
                                                  std::uint16_t setting) {
   std::optional<std::uint8_t> found;
-  const auto done = nl.query(request, "cannot look at the bridge port", [&](nlmsghdr* answer) {
+  const auto done = nl.query(request, "cannot inspect the bridge port", [&](nlmsghdr* answer) {
     const Attributes<IFLA_MAX> attributes(answer, sizeof(ifinfomsg));
     const Attributes<IFLA_INFO_MAX> info(attributes.find(IFLA_LINKINFO));
     if (info.text(IFLA_INFO_SLAVE_KIND) != "bridge") return;
@@ -37,7 +37,7 @@ Result<> set_port(Netlink& nl, IfIndex port, int setting, std::uint8_t value,
 }  // namespace
 
 Result<Link> create_bridge(Netlink& nl, std::string_view name) {
-  if (!valid_link_name(name)) return sys_error(EINVAL, "not a name for a bridge");
+  if (!valid_link_name(name)) return sys_error(EINVAL, "invalid bridge name");
   Request request(RTM_NEWLINK, NLM_F_REQUEST | NLM_F_CREATE | NLM_F_EXCL);
   request.fixed(ifinfomsg{}).text(IFLA_IFNAME, name).nest(IFLA_LINKINFO, [&] {
     request.text(IFLA_INFO_KIND, "bridge").nest(IFLA_INFO_DATA, [&] {
@@ -61,7 +61,7 @@ Result<> set_port_hairpin(Netlink& nl, IfIndex port, bool on) {
 
 Result<> set_multicast_router_port(Netlink& nl, IfIndex port) {
   return set_port(nl, port, IFLA_BRPORT_MULTICAST_ROUTER, MDB_RTR_TYPE_PERM,
-                  "cannot have all multicast sent to the port");
+                  "cannot enable multicast flooding to the port");
 }
 
 Result<bool> wait_until_forwarding(Netlink& nl, IfIndex port, std::chrono::milliseconds limit) {

@@ -18,7 +18,7 @@ Result<std::optional<BridgeNetfilter>> bridge_netfilter(Netlink& nl, std::string
   request.fixed(ifinfomsg{}).text(IFLA_IFNAME, bridge);
   std::optional<BridgeNetfilter> found;
   bool is_bridge = false;
-  const auto done = nl.query(request, "cannot look at the bridge", [&](nlmsghdr* answer) {
+  const auto done = nl.query(request, "cannot inspect the bridge", [&](nlmsghdr* answer) {
     const Attributes<IFLA_MAX> attributes(answer, sizeof(ifinfomsg));
     const Attributes<IFLA_INFO_MAX> info(attributes.find(IFLA_LINKINFO));
     is_bridge = info.text(IFLA_INFO_KIND) == "bridge";

@@ -17,7 +17,7 @@ namespace {
 
 constexpr Error kNotABridge{
     Errc::conflict, 0,
-    "an interface with the bridge's name is no Linux bridge: run 'weave reset' and start again"};
+    "an interface with the bridge's name is not a Linux bridge: run 'weave reset' and restart"};
 
 // The bridge that we made, if it has another name now. Pods are its ports, and would be alone there
 // if we made a second one. Bridges of others may have our MAC, too.

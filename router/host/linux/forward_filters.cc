@@ -32,7 +32,7 @@ Result<> ForwardFilters::learn() {
   if (!nl) return nl.error();
   Request request(nftables_message(NFT_MSG_GETCHAIN), NLM_F_REQUEST | NLM_F_DUMP);
   request.fixed(netfilter_header(NFPROTO_UNSPEC));
-  return nl->query(request, "nftables does not list its chains",
+  return nl->query(request, "cannot list nftables chains",
                    [&](nlmsghdr* answer) { static_cast<void>(on_chain(answer)); });
 }
 

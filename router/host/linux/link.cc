@@ -113,14 +113,14 @@ Result<> set_link_mac(Netlink& nl, IfIndex link, MacAddr mac) {
 Result<> set_link_master(Netlink& nl, IfIndex link, IfIndex master) {
   LinkChange change(link);
   change.request().i32(IFLA_MASTER, master.value);
-  return nl.call(change.request(), "cannot plug the interface into the bridge");
+  return nl.call(change.request(), "cannot attach the interface to the bridge");
 }
 
 Result<> plug_in_link(Netlink& nl, IfIndex link, IfIndex bridge) {
   Request request(RTM_NEWLINK, NLM_F_REQUEST);
   request.fixed(ifinfomsg{.ifi_index = link.value, .ifi_flags = IFF_UP, .ifi_change = IFF_UP})
       .i32(IFLA_MASTER, bridge.value);
-  return nl.call(request, "cannot plug the interface into the bridge");
+  return nl.call(request, "cannot attach the interface to the bridge");
 }
 
 Result<> set_link_alias(Netlink& nl, IfIndex link, std::string_view alias) {
@@ -133,7 +133,7 @@ Result<std::optional<int>> namespace_number(Netlink& nl, const NetNs& other) {
   Request request(RTM_GETNSID, 0);
   request.fixed(rtgenmsg{.rtgen_family = AF_UNSPEC}).i32(NETNSA_FD, other.fd());
   std::optional<int> number;
-  auto done = nl.query(request, "cannot ask for the number of a namespace", [&](nlmsghdr* answer) {
+  auto done = nl.query(request, "cannot get the ID of a namespace", [&](nlmsghdr* answer) {
     const Attributes<NETNSA_MAX> attributes(answer, sizeof(rtgenmsg));
     const int given = attributes.i32(NETNSA_NSID, NETNSA_NSID_NOT_ASSIGNED);
     if (given >= 0) number = given;

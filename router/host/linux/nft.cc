@@ -23,8 +23,8 @@ struct Nft::State {
 
 namespace {
 
-constexpr std::string_view kNoChains = "nftables does not list its chains";
-constexpr std::string_view kNoRules = "nftables does not list its rules";
+constexpr std::string_view kNoChains = "cannot list nftables chains";
+constexpr std::string_view kNoRules = "cannot list nftables rules";
 
 std::string line_at(std::string_view text, std::uint32_t number) {
   for (; number > 1; --number)

@@ -14,7 +14,7 @@ namespace {
 // Lists the objects of a table; `parse` gives an optional<T> for each answer.
 template <class T, class Parse>
 Result<std::vector<T>> list_of(Netlink& nl, Request& request, Parse parse) {
-  return collect<T>(nl, request, "nftables does not list its rules", parse);
+  return collect<T>(nl, request, "cannot list nftables rules", parse);
 }
 
 }  // namespace

@@ -17,7 +17,7 @@ Result<NftTableState> nft_table_state(Netlink& netfilter, NftFamily family,
   Request request(nftables_message(NFT_MSG_GETTABLE), NLM_F_REQUEST);
   request.fixed(netfilter_header(netfilter_family(family))).text(NFTA_TABLE_NAME, table);
   NftTableState out;
-  auto done = netfilter.query(request, "nftables does not tell of a table", [&](nlmsghdr* answer) {
+  auto done = netfilter.query(request, "cannot read an nftables table", [&](nlmsghdr* answer) {
     const Attributes<NFTA_TABLE_MAX> found(answer, sizeof(nfgenmsg));
     const std::uint64_t flags = found.be(NFTA_TABLE_FLAGS, 4);
     out = {.dormant = (flags & NFT_TABLE_F_DORMANT) != 0, .owned = (flags & kOwnedFlag) != 0};
@@ -30,8 +30,8 @@ Result<std::map<std::string, std::size_t>> nft_rule_counts(Netlink& netfilter, N
                                                            std::string_view table) {
   Request request(nftables_message(NFT_MSG_GETRULE), NLM_F_REQUEST | NLM_F_DUMP);
   request.fixed(netfilter_header(netfilter_family(family))).text(NFTA_RULE_TABLE, table);
-  const auto chains = collect<std::string>(
-      netfilter, request, "nftables does not list its rules", [](nlmsghdr* answer) {
+  const auto chains =
+      collect<std::string>(netfilter, request, "cannot list nftables rules", [](nlmsghdr* answer) {
         const Attributes<NFTA_RULE_MAX> rule(answer, sizeof(nfgenmsg));
         return std::optional(rule.text(NFTA_RULE_CHAIN));
       });

@@ -209,7 +209,7 @@ Result<GuardTable> list_guards(Nft& nft) {
 Result<> guard_pod(Nft& nft, const PodGuard& guard,
                    const std::function<std::vector<PodGuard>()>& others) {
   if (!fit_for_nft(guard.host_name)) {
-    return Error{Errc::bad_value, 0, "not a name for a guarded interface"};
+    return Error{Errc::bad_value, 0, "invalid interface name for anti-spoofing rules"};
   }
   return as_of_now([&]() -> Result<> {
     auto listing = list_guard_table(nft);

@@ -114,7 +114,7 @@ Result<RouteChanges> keep_routes(Netlink& nl, IfIndex link, std::uint32_t table,
     if (!added) {
       out.refused.emplace_back(to, added.error());
     } else if (!*added) {
-      out.refused.emplace_back(to, Error{Errc::conflict, 0, "another route is in its place"});
+      out.refused.emplace_back(to, Error{Errc::conflict, 0, "a conflicting route exists"});
     } else {
       out.added.push_back(to);
     }

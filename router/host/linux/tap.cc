@@ -55,7 +55,7 @@ Result<UniqueFd> open_queue(std::string_view name) {
     const bool other_kind = errno == EINVAL || errno == EBUSY;
     if (!other_kind) return sys_error(errno, "cannot open a queue of the TAP device");
     return Error{Errc::conflict, errno,
-                 "the TAP device's name is another kind of interface's: run 'weave reset'"};
+                 "the TAP device's name is in use by another kind of interface: run 'weave reset'"};
   }
   const int size = static_cast<int>(kVnetHeaderSize);
   if (::ioctl(fd.value(), TUNSETVNETHDRSZ, &size) != 0) {
@@ -94,7 +94,7 @@ std::string TapOffloads::text() const {
 
 Result<Tap> Tap::open(const TapSpec& spec) {
   if (!valid_link_name(spec.name) || spec.queues < 1 || spec.queues > kTapQueuesMax) {
-    return Error{Errc::bad_value, 0, "a TAP device has a name and 1 to 256 queues"};
+    return Error{Errc::bad_value, 0, "a TAP device needs a name and 1 to 256 queues"};
   }
   std::vector<UniqueFd> fds;
   for (int i = 0; i < spec.queues; ++i) {

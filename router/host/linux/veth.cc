@@ -20,7 +20,7 @@ void describe_end(Request& request, const std::string& name, int mtu,
 
 Result<> create_veth(Netlink& nl, const VethSpec& spec) {
   if (!valid_link_name(spec.name) || !valid_link_name(spec.peer_name)) {
-    return sys_error(EINVAL, "not a name for an interface");
+    return sys_error(EINVAL, "invalid interface name");
   }
   Request request(RTM_NEWLINK, NLM_F_REQUEST | NLM_F_CREATE | NLM_F_EXCL);
   request.fixed(ifinfomsg{});

@@ -79,7 +79,7 @@ Result<Link> ensure_vxlan(Netlink& nl, const VxlanSpec& spec) {
   auto found = find_optional(nl, spec.name);
   if (!found) return found.error();
   if (*found && (*found)->kind != kVxlanKind) {
-    return Error{Errc::conflict, 0, "the VXLAN device's name is another interface's"};
+    return Error{Errc::conflict, 0, "the VXLAN device's name is in use by another interface"};
   }
   bool there = found->has_value();
   if (there) {

@@ -17,7 +17,7 @@ Result<> make_rule() {
   if (::unshare(CLONE_NEWNET) != 0) {
     return Error{Errc::system, errno, "cannot make a network namespace"};
   }
-  Result<> result = Error{Errc::not_found, 0, "there is no iptables"};
+  Result<> result = Error{Errc::not_found, 0, "iptables is not installed"};
   for (const Iptables& iptables : Iptables::present(Family::ipv4)) {
     result = iptables.restore(kRule);
     if (result) break;

@@ -38,7 +38,7 @@ void remove_rules(const Iptables& iptables, std::string_view bridge, WeavePart p
     }
     if (attempt < kAttempts) static_cast<void>(iptables.restore(plan.input));
   }
-  out.problems.push_back(iptables.name() + " keeps rules of Weave's: " + iptables.last_message());
+  out.problems.push_back(iptables.name() + " still has Weave's rules: " + iptables.last_message());
 }
 
 void remove_sets(WeavePart part, WeaveRemoved& out) {
@@ -48,7 +48,7 @@ void remove_sets(WeavePart part, WeaveRemoved& out) {
   if (wrong.empty()) {
     out.sets = plan.chains;
   } else {
-    out.problems.push_back("ipsets of Weave's stay: " + wrong);
+    out.problems.push_back("cannot remove Weave's ipsets: " + wrong);
   }
 }
 

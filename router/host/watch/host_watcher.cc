@@ -32,7 +32,7 @@ void HostWatcher::listen(Result<linux_net::ChangeMonitor> monitor) {
   }
   log_({.level = LogLevel::warning,
         .component = "host",
-        .text = to_string(monitor.error()) + ": what others change is noticed late"});
+        .text = to_string(monitor.error()) + ": changes by other programs will be detected late"});
 }
 
 void HostWatcher::keep(Part part, linux_net::HostChanges concerns, Restore restore) {
@@ -71,7 +71,7 @@ void HostWatcher::look_at(Reconciler::Id id) {
           timer_.arm(upkeep_.next_deadline());
         };
       });
-  if (!taken) on_finding(id, {.put_back = {}, .wrong = {"too much is waiting to be looked at"}});
+  if (!taken) on_finding(id, {.put_back = {}, .wrong = {"too many checks are queued"}});
 }
 
 void HostWatcher::on_finding(Reconciler::Id id, Finding finding) {

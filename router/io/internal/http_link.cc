@@ -69,7 +69,7 @@ void HttpLink::become_ready() {
 
 void HttpLink::on_plain(ByteView plain) {
   if (!reader_) {
-    return broken({Errc::bad_value, 0, "the server speaks without being asked"});
+    return broken({Errc::bad_value, 0, "the server sent data without a request"});
   }
   answered_ = true;
   auto fed = reader_->feed(plain);

@@ -97,7 +97,7 @@ Result<UniqueFd> listen_tcp(Endpoint at) {
   constexpr std::string_view kLoopback = "lo";
   if (at.ip.loopback() && ::setsockopt(fd->value(), SOL_SOCKET, SO_BINDTODEVICE, kLoopback.data(),
                                        kLoopback.size()) != 0) {
-    return socket_error(errno, "cannot keep other hosts off an address of the loopback device");
+    return socket_error(errno, "cannot restrict the socket to the loopback device");
   }
   if (auto bound = bind_socket(fd->value(), at); !bound) return bound.error();
   if (::listen(fd->value(), kBacklog) != 0) return socket_error(errno, "cannot listen");
@@ -126,7 +126,8 @@ Result<UniqueFd> listen_unix(const std::string& path) {
     if (!S_ISSOCK(there.st_mode)) {
       return Error{Errc::conflict, EEXIST, "a file with the socket's name is in the way"};
     }
-    if (is_served(address)) return socket_error(EADDRINUSE, "somebody serves that socket");
+    if (is_served(address))
+      return socket_error(EADDRINUSE, "another process is listening on that socket");
     ::unlink(path.c_str());
   }
   // The socket has the right mode from the start. umask is per process, but only the loop's thread

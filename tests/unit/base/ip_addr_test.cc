@@ -117,18 +117,17 @@ TEST_CASE("spelling: a number is spelt behind the prefix, and read back from eit
 TEST_CASE("spelling: options: a typing error is told with its cure") {
   const auto said = [](const char* range6, const char* families = "") {
     const auto read = AddressMapping::of_options(range6, families);
-    return std::holds_alternative<std::string>(read) ? std::get<std::string>(read) : "";
+    return read ? std::string() : read.error().text;
   };
   CHECK(said("fd10:32::1/64").ends_with("the subnet it lies in is fd10:32::/64"));
   CHECK(said("fd10:32::").ends_with("its prefix length is missing, as in fd10:32::/64"));
   CHECK(said("fd10:32::/97").ends_with("is longer than /96"));
-  CHECK(said("10.0.0.0/8").ends_with("is IPv4: that is --ipalloc-range"));
+  CHECK(said("10.0.0.0/8").ends_with("is IPv4: use --ipalloc-range for that"));
   CHECK(said("", "both").ends_with("needs --ipalloc-range6"));
   CHECK(said("fd10:32::/64", "6").ends_with("write ipv4, ipv6 or both"));
-  CHECK(std::get<AddressMapping>(AddressMapping::of_options(" FD10:32::/64 ", "IPv6")) ==
+  CHECK(AddressMapping::of_options(" FD10:32::/64 ", "IPv6").value() ==
         *AddressMapping::ipv6_alone(net_of("fd10:32::/96")));
-  CHECK(std::get<AddressMapping>(AddressMapping::of_options("fd10:32::/64", "ipv4")) ==
-        AddressMapping());
+  CHECK(AddressMapping::of_options("fd10:32::/64", "ipv4").value() == AddressMapping());
 }
 
 TEST_CASE("spelling: a prefix that pods cannot have is refused") {

@@ -223,7 +223,7 @@ TEST_CASE("handshake: headers: both ends must have seen the same ones") {
                   said);
   ends.acceptor.on_frame(Ends::take(said), ends.to_dialler);
   other.on_frame(Ends::take(ends.to_dialler), said);
-  CHECK(other.error() == "the handshake does not open: something on the way changes it");
+  CHECK(other.error() == "cannot decrypt the handshake: it was modified in transit");
 }
 
 TEST_CASE("admission messages: limits: counts, lengths and kinds are checked") {

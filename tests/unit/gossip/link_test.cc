@@ -125,7 +125,7 @@ TEST_CASE("link: seal: nothing of a message is readable on the wire, and no bit 
   CHECK(as_text(pair.to_b).find("canary") == std::string_view::npos);
   pair.to_b.back() ^= Byte{1};
   pair.exchange(kStart);
-  CHECK(pair.b.error() == "a message does not open: corrupted or forged");
+  CHECK(pair.b.error() == "cannot decrypt a message: corrupted or forged");
 }
 
 TEST_CASE("link: password: a different one is recognised as such on both sides") {
@@ -240,7 +240,7 @@ TEST_CASE("link: version 2: who says nothing hears 40 bytes and is let go after 
   CHECK_FALSE(link.failed());
   link.on_deadline(kStart + 60s, written);
   CHECK(written.size() == 40);
-  CHECK(link.error().find("it speaks version 2 but says nothing") == 0);
+  CHECK(link.error().find("the peer offered protocol version 2 but sent nothing more") == 0);
 }
 
 TEST_CASE("link: downgrade: two peers whose headers are rewritten give nothing away") {
@@ -253,7 +253,7 @@ TEST_CASE("link: downgrade: two peers whose headers are rewritten give nothing a
   CHECK(pair.heard_by_a.empty());
   CHECK(pair.heard_by_b.empty());
   pair.a.on_deadline(kStart + 60s, pair.to_b);
-  CHECK(pair.a.error().find("it speaks version 2 but says nothing") == 0);
+  CHECK(pair.a.error().find("the peer offered protocol version 2 but sent nothing more") == 0);
 }
 
 TEST_CASE("link: header: versions of this protocol that we do not speak are refused in words") {
@@ -309,7 +309,7 @@ TEST_CASE("link: limits: who waits for our answer to its secrets has to be silen
   CHECK_FALSE(acceptor.failed());
   acceptor.feed(Bytes(1));
   CHECK_FALSE(acceptor.next(kStart + 5s, to_dialler).has_value());
-  CHECK(acceptor.error() == "the peer does not wait for our answer");
+  CHECK(acceptor.error() == "the peer sent data before our handshake reply");
 }
 
 TEST_CASE("link: low-order key: is refused") {

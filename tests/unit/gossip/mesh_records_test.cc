@@ -173,7 +173,7 @@ TEST_CASE("records: with the door closed a member cannot speak for another host"
     const auto& log = mesh.host(1).log;
     const bool named = std::any_of(log.begin(), log.end(), [](const LogLine& line) {
       return line.peer.find("member") != std::string::npos &&
-             line.text.find("a record of 7a:00:00:00:00:02(host2)") != std::string::npos;
+             line.text.find("a topology record of 7a:00:00:00:00:02(host2)") != std::string::npos;
     });
     return named && known_h2(mesh).version == before.version;
   };

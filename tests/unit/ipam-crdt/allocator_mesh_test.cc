@@ -134,7 +134,7 @@ TEST_CASE("allocators: claims: an address of another peer is asked for, taken or
   world.start_all();
   auto taken = world.claim(0, "c", "10.32.0.200/24");
   CHECK(world.outcome(taken).empty());
-  CHECK(world.at(0).status().pending_claims.at(0).reason == "7a:00:00:00:00:02 to give it");
+  CHECK(world.at(0).status().pending_claims.at(0).reason == "7a:00:00:00:00:02 to hand it over");
   world.run(seconds(5));
   CHECK(world.outcome(taken) == "done");
   auto theirs = world.allocate(1, "d");

@@ -89,8 +89,8 @@ TEST_CASE("allocator: claim: no host can have the first or the last address of i
   Solo solo({});
   for (std::string address : {"10.32.0.255/24", "10.32.0.63/26", "192.168.7.255/24"}) {
     CHECK(solo.claim("a", address) == "refused: address " + address +
-                                          " is the last of its subnet, which neighbours take for a "
-                                          "broadcast: choose another");
+                                          " is the last of its subnet, which is the "
+                                          "broadcast address: choose another");
   }
   CHECK(solo.claim("a", "10.32.0.64/26") ==
         "refused: address 10.32.0.64/26 is the network address of its subnet, which no host can "

@@ -53,20 +53,20 @@ TEST_CASE("allocator: restart: a ring of another range or name, or none, is set 
 
   solo.config.universe = "10.40.0.0/24";
   solo.restart();
-  CHECK(solo.said("log: the stored ring is set aside: it covers [10.32.0.0,10.32.1.0)"));
+  CHECK(solo.said("log: the stored ring is ignored: it covers [10.32.0.0,10.32.1.0)"));
   CHECK(solo.ring().universe == Cidr::parse("10.40.0.0/24")->range());
 
   solo.config = good;
   solo.config.name = kOther;
   solo.quiet();
   solo.restart();
-  CHECK(solo.said("set aside: it is that of 7a:00:00:00:00:01"));
+  CHECK(solo.said("ignored: it belongs to 7a:00:00:00:00:01"));
 
   solo.config = good;
   solo.config.disk.ring = Bytes(40, Byte{0x55});
   solo.quiet();
   solo.restart();
-  CHECK(solo.said("log: the stored ring is set aside: "));
+  CHECK(solo.said("log: the stored ring is ignored: "));
   CHECK(solo->status().active == 1);  // the seed's ring, with what containers hold
 }
 

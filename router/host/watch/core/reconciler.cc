@@ -66,8 +66,8 @@ std::vector<LogLine> Reconciler::on_finding(TimePoint now, Id id, Finding findin
   if (!finding.put_back.empty()) {
     state.last_put_back = join(finding.put_back, ", ");
     state.mended.push_back(now);
-    out.push_back(
-        line("somebody changed the " + state.part.name + "; put back: " + state.last_put_back));
+    out.push_back(line("another program changed the " + state.part.name +
+                       "; restored: " + state.last_put_back));
   }
   while (!state.mended.empty() && state.mended.front() + kFightWithin < now)
     state.mended.pop_front();
@@ -100,13 +100,14 @@ std::vector<std::string> Reconciler::problems(TimePoint now) const {
         std::count_if(state.mended.begin(), state.mended.end(),
                       [&](TimePoint at) { return now < at + kFightWithin; }));
     if (recent >= kFightFrom) {
-      out.push_back("another program changes the " + state.part.name + " again and again (" +
-                    std::to_string(recent) + " times in the last minute; we put back " +
-                    state.last_put_back + "): tell it to leave that alone");
+      out.push_back("another program changes the " + state.part.name + " repeatedly (" +
+                    std::to_string(recent) + " times in the last minute; restored " +
+                    state.last_put_back + "): configure that program to stop changing it");
     }
     if (!state.due && now > state.begun + kLookMax) {
-      out.push_back("looking at the " + state.part.name +
-                    " takes long: does another program hold a lock, such as /run/xtables.lock?");
+      out.push_back(
+          "checking the " + state.part.name +
+          " is taking too long: does another program hold a lock, such as /run/xtables.lock?");
     }
   }
   return out;

@@ -30,7 +30,8 @@ TEST_CASE("file access: cure: a disk that the unit may not write, and whose file
       .path = "/etc/p", .belongs_to_another = true, .owner = "puppet (52)", .unit = "w.service"};
   const std::string chown = cure_of(owned, "");
   CHECK(chown.find("/etc/p belongs to the user puppet (52)") == 0);
-  CHECK(chown.find("chown root /etc/p, or add it to CapabilityBoundingSet= of w.service") !=
+  CHECK(chown.find(
+            "chown root /etc/p, or add the capability to CapabilityBoundingSet= of w.service") !=
         chown.npos);
 }
 

@@ -10,15 +10,14 @@ namespace {
 
 JsonText parsed(std::string_view bytes) {
   auto out = JsonText::parse(bytes);
-  const auto* wrong = std::get_if<std::string>(&out);
-  REQUIRE_MESSAGE(wrong == nullptr, *wrong);
-  return std::get<JsonText>(std::move(out));
+  if (!out) FAIL(out.error().text);
+  return std::move(*out);
 }
 
 std::string refused(std::string_view bytes) {
   const auto out = JsonText::parse(bytes);
-  REQUIRE(std::holds_alternative<std::string>(out));
-  return std::get<std::string>(out);
+  REQUIRE(out.has_error());
+  return out.error().text;
 }
 
 std::string with_dns(std::string_view bytes) {

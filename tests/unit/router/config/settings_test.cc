@@ -25,8 +25,8 @@ const Vocabulary kWords{.kinds = {{"on", Kind::flag},
 
 Settings taken(const std::string& text, const Vocabulary& vocabulary = kWords) {
   auto read = parse_settings(text, vocabulary);
-  if (auto* wrong = std::get_if<std::string>(&read)) FAIL(text << " is refused: " << *wrong);
-  return std::get<Settings>(read);
+  if (!read) FAIL(text << " is refused: " << read.error().text);
+  return *read;
 }
 
 Values values(const std::string& text) {
@@ -37,8 +37,7 @@ Values values(const std::string& text) {
 
 std::string refusal(const std::string& text) {
   auto read = parse_settings(text, kWords);
-  const auto* wrong = std::get_if<std::string>(&read);
-  return wrong != nullptr ? *wrong : "taken";
+  return read ? "taken" : read.error().text;
 }
 
 bool has(const std::string& text, const std::string& part) {
@@ -115,7 +114,7 @@ TEST_CASE("settings: lists: a semicolon right behind an item is no comma, and th
   CHECK(values("hosts = a, b;c") == Values{"a", "b"});
   // In brackets it would hide the end of the list, and with it the next settings.
   for (const char* hidden : {"hosts = [\"a\";\"b\"]", "hosts = [a;b]\nkey-file = [c]"})
-    CHECK(has(refusal(hidden), "divided by commas"));
+    CHECK(has(refusal(hidden), "separated by commas"));
   for (const char* written : {"a;", "a ; b", "a ;b", "a;# b", "[a]; b", "\"a\" ; b"}) {
     INFO(written);
     const Settings plain = taken("hosts = " + std::string(written));
@@ -133,7 +132,7 @@ TEST_CASE("settings: flags and numbers: words for yes and no, comments right beh
     CHECK(values(no) == Values{"false"});
   for (const char* size : {"size = 7", "size=7#x", "size = 7 ; x", "size = '7'", "size = [7]"})
     CHECK(values(size) == Values{"7"});
-  CHECK(has(refusal("on = perhaps"), "line 1: on is true or false, not 'perhaps'"));
+  CHECK(has(refusal("on = perhaps"), "line 1: on must be true or false, not 'perhaps'"));
   CHECK(has(refusal("on ="), "true or false"));
   CHECK(has(refusal("size ="), "size has no value: write size = 1"));
   CHECK(has(refusal("\n\nsize"), "line 3: size has no value"));
@@ -151,11 +150,11 @@ TEST_CASE("settings: mistakes are told with the line and the right form") {
   CHECK(refusal("size = 1\n\nracc-name = x") ==
         "line 3: there is no option 'racc-name'; did you mean rack-name?");
   CHECK(refusal("colour = red") == "line 1: there is no option 'colour'");
-  CHECK(has(refusal("size: 7"), "there is no = behind size: write size = 1"));
-  CHECK(has(refusal("size 7"), "there is no = behind size"));
+  CHECK(has(refusal("size: 7"), "missing = after size: write size = 1"));
+  CHECK(has(refusal("size 7"), "missing = after size"));
   CHECK(has(refusal("[left]\nsize = 7"), "'[left]' is a heading"));
   CHECK(has(refusal("rack-name = \"left"), "the quote \" is not closed"));
-  CHECK(has(refusal("rack-name = \"a\" b"), "'b' stands behind the end of the value"));
+  CHECK(has(refusal("rack-name = \"a\" b"), "'b' follows the end of the value"));
   CHECK(has(refusal("size = [1, 2]"), "size takes one value, not 2"));
   CHECK(has(refusal("size = 1\nhosts = [a,\nb"), "line 2: hosts: the list is not closed"));
   CHECK(has(refusal("s\0i\0z\0e\0"s), "UTF-16 without its byte-order mark"));
@@ -177,7 +176,7 @@ TEST_CASE("settings: secrets are in no message") {
 TEST_CASE("settings: of one that is given twice the last counts, and the first is named") {
   const Settings read = taken("size = 1\non = yes\nsize = 2");
   CHECK(read.settings[0].values == Values{"2"});
-  CHECK(read.warnings == Values{"line 3: size is given again: that of line 1 does not count"});
+  CHECK(read.warnings == Values{"line 3: size is set again: the value on line 1 is ignored"});
   CHECK(taken("size = 1\nsize = 1").warnings.empty());
 }
 
@@ -197,13 +196,13 @@ TEST_CASE("settings: file: the path is named, the encoding found, the size limit
   const std::string path = "/tmp/weft-settings-" + std::to_string(::getpid());
   std::ofstream(path) << "\xFF\xFEs\0i\0z\0e\0=\0"s
                       << "7\0\r\0\n\0"s;
-  CHECK(std::get<Settings>(read_settings(path, kWords)).settings.at(0).values == Values{"7"});
+  CHECK(read_settings(path, kWords).value().settings.at(0).values == Values{"7"});
   std::ofstream(path) << "sice = 7\n";
-  CHECK(std::get<std::string>(read_settings(path, kWords)).starts_with(path + ", line 1: "));
+  CHECK(read_settings(path, kWords).error().text.starts_with(path + ", line 1: "));
   std::filesystem::resize_file(path, kSettingsFileMax + 1);
-  CHECK(std::get<std::string>(read_settings(path, kWords)) == path + " is too large");
+  CHECK(read_settings(path, kWords).error().text == path + " is too large");
   std::filesystem::remove(path);
-  CHECK(std::get<std::string>(read_settings(path, kWords)) ==
+  CHECK(read_settings(path, kWords).error().text ==
         path + " cannot be read: No such file or directory");
 }
 

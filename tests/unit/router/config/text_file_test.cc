@@ -9,6 +9,8 @@
 #include <doctest/doctest.h>
 #include <unistd.h>
 
+#include "base/os/file.h"
+
 using namespace weft;
 using namespace weft::config;
 using namespace std::string_literals;
@@ -29,11 +31,11 @@ TEST_CASE("text file: encoding: half characters after a UTF-16 mark are refused"
 TEST_CASE("text file: reading: the limit, and the kernel's reason for what cannot be read") {
   const std::string path = "/tmp/weft-text-file-" + std::to_string(::getpid());
   std::ofstream(path) << "12345678";
-  CHECK(read_file(path, 8).value() == "12345678");
-  CHECK(read_file(path, 7).error().code == Errc::too_large);
+  CHECK(os::read_file(path, 8).value() == "12345678");
+  CHECK(os::read_file(path, 7).error().code == Errc::too_large);
   std::filesystem::remove(path);
-  CHECK(read_file(path, 8).error().code == Errc::not_found);
-  CHECK(read_file("/tmp", 8).error().sys_errno == EISDIR);
-  CHECK(read_file("/dev/zero", 100'000).error().code == Errc::too_large);
-  CHECK(read_file("/dev/null", 0).value().empty());
+  CHECK(os::read_file(path, 8).error().code == Errc::not_found);
+  CHECK(os::read_file("/tmp", 8).error().sys_errno == EISDIR);
+  CHECK(os::read_file("/dev/zero", 100'000).error().code == Errc::too_large);
+  CHECK(os::read_file("/dev/null", 0).value().empty());
 }

@@ -190,5 +190,5 @@ TEST_CASE("direct paths: a host that does not know them: is relayed as before") 
   for (int i = 0; i < 100; ++i)
     CHECK(line.say(0, mac(3)) == Hosts{2});
   CHECK_FALSE(far(line, 0).direct.has_value());
-  CHECK(far(line, 0).why_relayed == "it finds no direct paths");
+  CHECK(far(line, 0).why_relayed == "NAT traversal is off or unsupported on the other host");
 }

@@ -170,7 +170,7 @@ TEST_CASE("dataplane: kernel path: when it fails, workers flood again before the
   pair.run_for(5s);
   CHECK(pair.a.overlay() == "sleeve");
   CHECK(pair.a.told == Told{"spec without", "link 2 off"});
-  CHECK(pair.a.log.back() == "fastdp: frames go by sleeve now");
+  CHECK(pair.a.log.back() == "fastdp: frames use sleeve now");
   CHECK(pair.a.plane.link_status(kLink).no_kernel.find("UDP 6784") != std::string::npos);
   pair.blocked = false;
   pair.run_for(5s);

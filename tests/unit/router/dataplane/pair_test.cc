@@ -163,7 +163,7 @@ TEST_CASE("dataplane: Weave: a connection whose UDP side it forgot is given up w
   pair.world.blocked = {{0, 1}};
   pair.connect();
   pair.world.run_for(3s);
-  CHECK(pair.world.plane(0).link_status(pair.link).waiting_for.find("another is made within") !=
+  CHECK(pair.world.plane(0).link_status(pair.link).waiting_for.find("it reconnects within") !=
         std::string::npos);
   CHECK(pair.world.run_until([&] { return pair.world.host(0).failed.contains(pair.link); }, 3s));
   CHECK(pair.world.host(0).failed[pair.link].find("lost track of this connection") !=

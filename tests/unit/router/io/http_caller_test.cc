@@ -126,8 +126,8 @@ TEST_CASE("http caller: nobody there: refused, and later") {
   caller.start(get("/"), outcome.handlers());
   CHECK_FALSE(outcome.over());
   REQUIRE(run_until(loop, [&] { return outcome.over(); }));
-  CHECK(outcome.failure->error.code == Errc::refused);
-  CHECK(outcome.failure->subject == nobody.text());
+  CHECK(outcome.failure->cause.code == Errc::refused);
+  CHECK(outcome.failure->text.starts_with(nobody.text() + ": "));
 }
 
 TEST_CASE("http caller: a kept connection that was closed meanwhile is replaced, unseen") {
@@ -159,7 +159,7 @@ TEST_CASE("http caller: a stream is handed on as it comes; an end in the middle 
   CHECK_FALSE(outcome.over());
   server.streams.front()->close();
   REQUIRE(run_until(loop, [&] { return outcome.over(); }));
-  CHECK(outcome.failure->error.code == Errc::truncated);
+  CHECK(outcome.failure->cause.code == Errc::truncated);
 }
 
 TEST_CASE("http caller: silence is a failure, before the head and in the middle of a stream") {
@@ -172,7 +172,7 @@ TEST_CASE("http caller: silence is a failure, before the head and in the middle 
     Outcome outcome;
     caller.start(get("/watch", true, milliseconds(50)), outcome.handlers());
     REQUIRE(run_until(loop, [&] { return outcome.over(); }));
-    CHECK(outcome.failure->error.sys_errno == ETIMEDOUT);
+    CHECK(outcome.failure->cause.sys_errno == ETIMEDOUT);
   }
 }
 

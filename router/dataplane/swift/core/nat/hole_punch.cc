@@ -100,7 +100,7 @@ void HolePunch::on_answer(TimePoint now, const Candidates& theirs, const OwnAddr
     if (std::ranges::find(theirs_, address) == theirs_.end()) theirs_.push_back(address);
   }
   if (theirs_.size() > kAddressesMax) theirs_.resize(kAddressesMax);
-  if (theirs_.empty()) return fail(now, "it knows no address at which it could be reached", out);
+  if (theirs_.empty()) return fail(now, "it knows no public address of its own", out);
   state_ = State::probing;
   until_ = now + kProbeFor;
   probe_all(now, out);
@@ -204,9 +204,9 @@ void HolePunch::end_path(TimePoint now, HolePunchEffects& out) {
   if (!since) return fail(now, why_nothing_came(), out);
   if (in_use_) {
     ++out.lost;
-    out.log.push_back(
-        {.level = LogLevel::info,
-         .text = "no answer any more by the direct path to " + to.text() + ": relays carry it on"});
+    out.log.push_back({.level = LogLevel::info,
+                       .text = "no more replies on the direct path to " + to.text() +
+                               ": falling back to relays"});
   }
   const bool settled = now - *since >= kSettled;
   if (!std::exchange(lost_before_, true) || settled) back_off_ = kBackOffAfterLoss;
@@ -291,7 +291,7 @@ std::optional<TimePoint> HolePunch::next_deadline() const {
 }
 
 std::string HolePunch::trouble() const {
-  if (under_way()) return "a direct path is being sought";
+  if (under_way()) return "trying to establish a direct path";
   if (trouble_.empty() && in_use_) return "the other host has not asked for a direct path";
   return trouble_;
 }

@@ -24,7 +24,7 @@ std::string_view words(Refusal reason) {
     case Refusal::sealing:
       return "it does not agree on whether frames are to be encrypted";
   }
-  return "it does not say why";
+  return "no reason given";
 }
 
 }  // namespace

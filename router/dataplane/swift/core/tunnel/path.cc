@@ -184,7 +184,7 @@ void Path::tell_moved(TimePoint now, Endpoint to, TunnelEffects& out) {
   if (!occasions) return;
   out.log.push_back({.level = LogLevel::info,
                      .text = "peer has moved from " + remote_.text() + " to " + to.text() + "; " +
-                             std::to_string(*occasions) + " since last told"});
+                             std::to_string(*occasions) + " since the last report"});
 }
 
 void Path::answer(TimePoint now, std::uint8_t stream, Endpoint from, const Probe& probe,

@@ -8,6 +8,7 @@
 
 #include <doctest/doctest.h>
 
+#include "base/os/unique_fd.h"
 #include "tests/unit/router/dataplane/swift/core/packets/hosts.h"
 #include "tests/unit/router/dataplane/swift/loopback.h"
 

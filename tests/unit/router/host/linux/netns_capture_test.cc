@@ -11,6 +11,7 @@
 #include <poll.h>
 #include <sys/socket.h>
 
+#include "base/os/unique_fd.h"
 #include "router/dataplane/capture/capture.h"
 #include "router/dataplane/packet/checksum.h"
 #include "router/dataplane/packet/headers.h"
