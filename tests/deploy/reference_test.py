@@ -143,7 +143,7 @@ class Endpoints(unittest.TestCase):
 
     def documented(self):
         out = set()
-        page = read("docs/reference/http-api.md").split("## Weave's that are not there")[0]
+        page = read("docs/reference/http-api.md").split("## Unsupported Weave endpoints")[0]
         for cell in first_cells(page):
             method = ""
             for span in re.findall(r"`([^`]+)`", cell):
@@ -156,7 +156,7 @@ class Endpoints(unittest.TestCase):
         self.assertEqual(self.served, self.documented())
 
     def test_every_one_of_weaves_is_served_or_its_absence_told(self):
-        page = section("docs/reference/http-api.md", "Weave's that are not there")
+        page = section("docs/reference/http-api.md", "Unsupported Weave endpoints")
         for wanted in weaves.ENDPOINTS:
             path = wanted.split()[1].split("/{}")[0]
             self.assertTrue(wanted in self.served or path in page, wanted)
@@ -235,7 +235,8 @@ class Words(unittest.TestCase):
             "router/daemon/edges/host_network.cc",
             "plugin/kube/core/troubles.h"))
         page = read("docs/troubleshooting.md")
-        for words in ("somebody changed the ", "set the accepts for ", "overlaps the host's route",
+        for words in ("another program changed the ",
+                      "set the accepts for ", "overlaps the host's route",
                       "adopted ", "weave-kube: "):
             self.assertIn(words, page)
             self.assertIn(words, sources)
