@@ -27,7 +27,7 @@ Fault plumbing_fault(const Error& error, const std::string& doing) {
   std::string cure = "see the kernel's log; the plugin needs CAP_NET_ADMIN and CAP_SYS_ADMIN";
   if (error.code == Errc::not_found) {
     code = FaultCode::try_again;
-    cure = "the bridge is made by weaver: is it running?";
+    cure = "weaver creates the bridge: check that it is running";
   } else if (error.code == Errc::conflict) {
     code = FaultCode::conflict;
     cure = "another interface has that name; use another CNI_IFNAME or interfaceName";
@@ -42,7 +42,7 @@ Result<void, Fault> check_namespace(const std::string& path) {
   auto ns = net::NetNs::open(path);
   // If a namespace was mounted there, an ordinary file is left.
   if (!ns && (ns.error().code == Errc::not_found || ns.error().code == Errc::bad_value)) {
-    return Fault{FaultCode::unknown_container, "CNI_NETNS " + path + " is no network namespace",
+    return Fault{FaultCode::unknown_container, "CNI_NETNS " + path + " is not a network namespace",
                  "the container is gone"};
   }
   if (!ns) {
@@ -154,7 +154,7 @@ class AddOperation {
     if (!call_.state.release_is_queued(ident_)) return {};
     if (!call_.state.withdraw_release(ident_, call_.timeouts.call)) {
       return Fault{FaultCode::try_again,
-                   "the address of an earlier container of this id is still being released", ""};
+                   "the address of an earlier container with this ID is still being released", ""};
     }
     undo_.emplace_back(
         [this](const Deadline& deadline) { return release_or_queue(call_, ident_, deadline); });
@@ -225,7 +225,7 @@ class AddOperation {
   }
 
   Result<std::vector<IpNet>, Fault> bridge_addresses() const {
-    const std::string doing = "looking at the bridge " + call_.conf.bridge;
+    const std::string doing = "inspecting the bridge " + call_.conf.bridge;
     auto nl = net::Netlink::open();
     if (!nl) return plumbing_fault(nl.error(), doing);
     auto link = net::find_link(*nl, call_.conf.bridge);
@@ -261,7 +261,7 @@ class AddOperation {
     auto link = net::attach_pod(spec);
     if (!prepared) return prepared.error();
     if (!link) {
-      return plumbing_fault(link.error(), "plugging " + spec.ifname + " into " + spec.bridge);
+      return plumbing_fault(link.error(), "attaching " + spec.ifname + " to " + spec.bridge);
     }
     const PluggedLinks links{
         .bridge = {.name = spec.bridge, .mac = bridge_mac()},

@@ -19,11 +19,11 @@ namespace {
 namespace net = linux_net;
 
 Fault mismatch(const std::string& what) {
-  return {FaultCode::mismatch, what, "delete the container's sandbox, to have it made anew"};
+  return {FaultCode::mismatch, what, "delete the container's sandbox so that it is recreated"};
 }
 
 Fault cannot_look(const Error& error) {
-  return {FaultCode::try_again, "cannot look into the container: " + to_string(error), ""};
+  return {FaultCode::try_again, "cannot inspect the container's network: " + to_string(error), ""};
 }
 
 // Our interface as prevResult describes it.
@@ -47,7 +47,7 @@ Result<Expected, Fault> expectation(const Call& call) {
     index = find_in_sandbox(result, call.env.ifname);
   }
   if (!index && call.role == Role::network) {
-    return Fault{FaultCode::bad_config, "prevResult does not hold our interface", ""};
+    return Fault{FaultCode::bad_config, "prevResult does not contain this plugin's interface", ""};
   }
   Expected out;
   if (index) {
@@ -135,7 +135,8 @@ class Inspection {
     auto host = net::find_link(*nl, name);
     if (!host) return mismatch("the host's interface " + name + " is gone");
     if (!host->up || host->master != bridge->index) {
-      return mismatch("the host's interface " + name + " is not plugged into " + call_.conf.bridge);
+      return mismatch("the host's interface " + name + " is down or not attached to " +
+                      call_.conf.bridge);
     }
     auto mac = MacAddr::parse(expected_.mac);
     if (!call_.conf.anti_spoofing || !record || !mac) return {};

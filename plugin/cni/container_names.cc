@@ -29,7 +29,7 @@ void give_names(const Call& call, const DaemonClient& client, const std::vector<
       if (address.family() == Family::ipv6 && call.conf.ipam.delegated()) continue;
       const auto added = client.add_name(call.env.container_id, address.addr(), name, role);
       if (added) continue;
-      call.note("the container is not found by the name " + name + ": " + added.error().msg);
+      call.note("cannot register the DNS name " + name + ": " + added.error().msg);
       // Further requests would only wait as long again.
       if (added.error().code == FaultCode::try_again) return;
       break;

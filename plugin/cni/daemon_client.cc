@@ -14,14 +14,14 @@ constexpr unsigned kOk = 200;
 constexpr unsigned kNoContent = 204;
 constexpr unsigned kNotFound = 404;
 constexpr unsigned kServerErrors = 500;
-constexpr std::string_view kUnknown = "the daemon does not know ";
+constexpr std::string_view kUnknown = "the daemon does not serve ";
 // Addresses are short, and the plugin never requests a listing of all of a host's.
 constexpr std::uint64_t kReplyMax = 1024 * 1024;
 
 Fault odd_reply(const std::string& target, const std::string& body) {
   return {FaultCode::try_again,
-          "the daemon's reply to " + target + " makes no sense: \"" + body.substr(0, 100) + "\"",
-          "is it weaver that listens there?"};
+          "the daemon's reply to " + target + " is invalid: \"" + body.substr(0, 100) + "\"",
+          "check that the program listening at that address is weaver"};
 }
 
 Result<Allocation, Fault> parse_cidr(const std::string& target, const std::string& body) {
@@ -40,7 +40,7 @@ Fault DaemonClient::unreachable(const Error& error) const {
   const std::string where = address_.text();
   if (error.sys_errno == ETIMEDOUT) {
     return {FaultCode::try_again, "the daemon weaver at " + where + " did not answer in time",
-            "no ring yet, or no free address: see weave status ipam"};
+            "IPAM is not initialized yet, or no address is free: see weave status ipam"};
   }
   return {FaultCode::try_again,
           "cannot reach the daemon weaver at " + where + ": " + to_string(error),
@@ -62,8 +62,8 @@ Result<std::string, Fault> DaemonClient::ask(HttpCall call, Duration cap) const 
   }
   if (reply->status == kNotFound) {
     return Fault{FaultCode::address, std::string(kUnknown) + call.target,
-                 "weaver runs without address allocation: give it --ipalloc-range, or configure "
-                 "another ipam.type"};
+                 "weaver runs without address allocation: start it with --ipalloc-range, or "
+                 "configure another ipam.type"};
   }
   return Fault{FaultCode::address,
                "the daemon refused " + call.method + " " + call.target + ": " +

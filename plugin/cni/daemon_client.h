@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // Client for the parts of the daemon's HTTP API that the plugin needs. Every failure becomes a
-// Fault that names the daemon's address and the cure. See docs/cni.md.
+// Fault that names the daemon's address and says what to do. See docs/cni.md.
 #pragma once
 
 #include <optional>
@@ -16,7 +16,7 @@
 
 namespace weft::cni {
 
-// A number of the ring, or a subnet of them, and how the daemon spells it.
+// A number of the ring, or a subnet of them, and how the daemon maps it to addresses.
 struct Allocation {
   Cidr number;
   AddressMapping mapping;

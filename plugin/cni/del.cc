@@ -105,7 +105,8 @@ Result<void, Fault> release_or_queue(const Call& call, const std::string& ident,
     return {};
   }
   if (call.state.queue_release(ident)) {
-    call.note("the release of " + ident + " waits for the daemon: " + released.error().msg);
+    call.note("the release of " + ident +
+              " is queued until the daemon responds: " + released.error().msg);
     return {};
   }
   return Fault{FaultCode::try_again,

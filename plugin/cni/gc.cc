@@ -48,7 +48,7 @@ Result<void, Fault> ask_delegate(const Call& call, Duration timeout) {
 Result<void, Fault> gc(const Call& call) {
   if (!call.conf.valid_attachments) {
     return Fault{FaultCode::bad_config, "GC needs cni.dev/valid-attachments",
-                 "without it every container would be cut off"};
+                 "without it, every container would be disconnected"};
   }
   const Deadline deadline(call.timeouts.del_total);
   Result<void, Fault> first;
@@ -75,7 +75,7 @@ Result<void, Fault> status(const Call& call) {
     if (!bridge) {
       return Fault{FaultCode::limited,
                    "the bridge " + call.conf.bridge + ": " + to_string(bridge.error()),
-                   "weaver makes it: is it running?"};
+                   "weaver creates the bridge: check that it is running"};
     }
   }
   if (const auto policies = call.policies()) {

@@ -42,7 +42,7 @@ bool impossible_here(const Error& error) {
 }  // namespace
 
 Result<void, Fault> guard_container(const Call& call, const AttachmentRecord* own) {
-  const std::string doing = "setting the rules against spoofing";
+  const std::string doing = "setting the anti-spoofing rules";
   auto records = call.state.attachments_of(call.env.container_id);
   if (own != nullptr) {
     std::erase_if(records, [&](const auto& r) { return r.attachment == own->attachment; });
@@ -63,8 +63,7 @@ Result<void, Fault> leave_unguarded(const std::string& host_link) {
   auto nft = net::Nft::open();
   auto gone = nft ? net::unguard_pod(*nft, host_link) : Result<bool>(nft.error());
   if (gone || impossible_here(gone.error())) return {};
-  return refused("removing the rules against spoofing", gone.error(),
-                 nft ? nft->last_message() : "");
+  return refused("removing the anti-spoofing rules", gone.error(), nft ? nft->last_message() : "");
 }
 
 Result<void, Fault> drop_guard(const std::string& host_link) {
@@ -72,15 +71,15 @@ Result<void, Fault> drop_guard(const std::string& host_link) {
   auto gone = nft ? net::unguard_if_gone(*nft, host_link) : Result<>(nft.error());
   if (!gone && !impossible_here(gone.error())) {
     return Fault{FaultCode::try_again,
-                 "removing the rules against spoofing: " + to_string(gone.error()),
+                 "removing the anti-spoofing rules: " + to_string(gone.error()),
                  nft ? nft->last_message() : ""};
   }
   return {};
 }
 
 Result<void, Fault> check_guard(const Call& call, const AttachmentRecord& record, MacAddr mac) {
-  const std::string rules = "the rules against spoofing of " + record.host_link;
-  const std::string cure = "delete the container's sandbox, to have it made anew";
+  const std::string rules = "the anti-spoofing rules of " + record.host_link;
+  const std::string cure = "delete the container's sandbox so that it is recreated";
   auto nft = net::Nft::open();
   auto table = nft ? net::list_guards(*nft) : Result<net::GuardTable>(nft.error());
   if (!table) return Fault{FaultCode::try_again, rules + ": " + to_string(table.error()), ""};
@@ -91,7 +90,7 @@ Result<void, Fault> check_guard(const Call& call, const AttachmentRecord& record
   const auto expected = effective(call.state.attachments_of(call.env.container_id));
   const bool as_recorded = std::find(expected.begin(), expected.end(), *found) != expected.end();
   if (found->mac == mac && as_recorded) return {};
-  return Fault{FaultCode::mismatch, rules + " let something else through", cure};
+  return Fault{FaultCode::mismatch, rules + " do not match the container's addresses", cure};
 }
 
 }  // namespace weft::cni

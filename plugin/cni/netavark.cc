@@ -21,7 +21,7 @@ namespace {
 
 constexpr std::string_view kNetavarkApi = "1.0.0";
 constexpr std::string_view kPortmap = "portmap";
-// Where podman looks for CNI plugins, too. Netavark names no folder.
+// Where podman looks for CNI plugins, too. Netavark names no directory.
 constexpr const char* kPluginDirectories[] = {"/opt/cni/bin", "/usr/lib/cni", "/usr/libexec/cni",
                                               "/usr/local/lib/cni", "/usr/local/libexec/cni"};
 
@@ -34,8 +34,8 @@ struct ContainerRun {
 std::vector<std::string> plugin_directories(const Lookup& variable) {
   std::vector<std::string> out;
   const std::string path = variable("CNI_PATH").value_or("");
-  for (const std::string_view folder : split(path, ':'))
-    if (!folder.empty()) out.emplace_back(folder);
+  for (const std::string_view directory : split(path, ':'))
+    if (!directory.empty()) out.emplace_back(directory);
   out.push_back(process::own_folder());
   out.insert(out.end(), std::begin(kPluginDirectories), std::end(kPluginDirectories));
   return out;
@@ -45,7 +45,8 @@ std::vector<std::string> plugin_directories(const Lookup& variable) {
 Result<void, Fault> check_root(const Invocation& invocation) {
   const std::string user = invocation.variable("_CONTAINERS_ROOTLESS_UID").value_or("0");
   if (user.empty() || user == "0") return {};
-  return Fault{FaultCode::bad_environment, "Weft needs podman run as root: sudo podman …", ""};
+  return Fault{FaultCode::bad_environment, "Weft requires podman to run as root: sudo podman …",
+               ""};
 }
 
 // The address by which containers of that subnet leave it.
@@ -97,7 +98,7 @@ Result<ContainerRun, Fault> read_run(const Invocation& invocation, Verb verb, st
   if (!wanted) return wanted.error();
   if (wanted->fault) {
     if (verb != Verb::del) return *wanted->fault;
-    log += "teardown goes on in spite of: " + wanted->fault->msg + "\n";
+    log += "teardown continues despite this error: " + wanted->fault->msg + "\n";
   }
   wanted->env.verb = verb;
   wanted->env.path = plugin_directories(invocation.variable);
@@ -124,7 +125,7 @@ Result<void, Fault> publish_ports(const ContainerRun& run, const CniResult& resu
   if (!process::find_program(run.call.env.path, kPortmap)) {
     return Fault{FaultCode::delegate,
                  "ports are published by the CNI plugin portmap, which is not installed",
-                 "Debian has it in the package containernetworking-plugins"};
+                 "on Debian, install the package containernetworking-plugins"};
   }
   const std::string config = portmap_config(run.wanted, &result);
   const Delegate portmap(run.call.env, std::string(kPortmap), config, "CNI plugin");
@@ -212,14 +213,15 @@ const NetavarkCommand* find_command(const std::vector<std::string>& arguments) {
 Result<std::string, Fault> run_command(const Invocation& invocation, std::string& log) {
   const NetavarkCommand* command = find_command(invocation.arguments);
   if (command == nullptr) {
-    return Fault{FaultCode::bad_environment,
-                 "no such command of a netavark plugin; known are info, create, setup, teardown",
-                 "the command weave is another program: /usr/bin/weave"};
+    return Fault{
+        FaultCode::bad_environment,
+        "unknown netavark plugin command; the commands are info, create, setup and teardown",
+        "the weave command-line tool is a different program: /usr/bin/weave"};
   }
   if (invocation.arguments.size() != (command->needs_netns ? 2U : 1U)) {
     return Fault{FaultCode::bad_environment,
                  std::string(command->name) + (command->needs_netns
-                                                   ? " takes the path of a network namespace"
+                                                   ? " requires the path of a network namespace"
                                                    : " takes no arguments"),
                  ""};
   }
@@ -254,10 +256,9 @@ bool netavark_reads(const std::vector<std::string>& arguments) {
 
 std::string netavark_explanation() {
   return "weave " + version() +
-         " in this folder is the driver of podman's networks: podman runs it through netavark.\n"
-         "The command weave is another program. To have a container join:\n\n"
-         "  podman network create -d weave weave\n  podman run --network weave …\n\n"
-         "See docs/podman.md.\n";
+         " in this directory is a Podman network driver, which Podman runs through netavark.\nThe "
+         "weave command-line tool is a different program. To connect a container:\n\n  podman "
+         "network create -d weave weave\n  podman run --network weave …\n\nSee docs/podman.md.\n";
 }
 
 }  // namespace weft::cni

@@ -22,9 +22,10 @@ Result<io::HttpAddress, Fault> daemon_address(const Lookup& variable, const NetC
                                                     : conf.http_addr;
   auto address = io::HttpAddress::parse(text);
   if (address) return *address;
-  return Fault{given ? FaultCode::bad_environment : FaultCode::bad_config,
-               (given ? "WEAVE_HTTP_ADDR \"" : "weaveHttpAddr \"") + text + "\" is no address",
-               "host:port, or the path of a unix socket"};
+  return Fault{
+      given ? FaultCode::bad_environment : FaultCode::bad_config,
+      (given ? "WEAVE_HTTP_ADDR \"" : "weaveHttpAddr \"") + text + "\" is not a valid address",
+      "host:port, or the path of a unix socket"};
 }
 
 std::string state_dir(const Lookup& variable) {
@@ -69,7 +70,7 @@ Result<std::string, Fault> run_configured(const Invocation& invocation, const En
   if (!parsed) return parsed.error();
   if (parsed->fault) {
     if (env.verb != Verb::del) return *parsed->fault;
-    log += "DEL goes on in spite of: " + parsed->fault->msg + "\n";
+    log += "DEL continues despite this error: " + parsed->fault->msg + "\n";
   }
   auto call = make_call(invocation, env, std::move(parsed->conf), log);
   if (!call) return call.error();
@@ -87,21 +88,21 @@ std::string usual_cure(FaultCode code) {
       return "the container runtime sets it; to try by hand, see weave-net --help";
     case FaultCode::io_failure:
     case FaultCode::undecodable:
-      return "the runtime passes a file of /etc/cni/net.d on stdin: mend it there";
+      return "the runtime passes a file from /etc/cni/net.d on stdin: fix that file";
     case FaultCode::bad_config:
-      return "correct it in /etc/cni/net.d; docs/cni.md has all fields";
+      return "correct it in /etc/cni/net.d; docs/cni.md lists all fields";
     case FaultCode::try_again:
     case FaultCode::not_available:
     case FaultCode::limited:
-      return "the runtime tries again by itself; weave status tells of the daemon";
+      return "the runtime retries automatically; check the daemon with weave status";
     case FaultCode::plumbing:
       return "see the kernel's log";
     case FaultCode::address:
-      return "ask for another address; weave ps tells who holds which";
+      return "request another address; weave ps lists the addresses in use";
     case FaultCode::delegate:
-      return "that plugin is to be mended, or ipam.type to be another";
+      return "fix that plugin, or change ipam.type";
     case FaultCode::mismatch:
-      return "delete the container's sandbox, to have it made anew";
+      return "delete the container's sandbox so that it is recreated";
     case FaultCode::conflict:
       return "use another CNI_IFNAME or interfaceName";
   }
@@ -127,8 +128,8 @@ Result<Call, Fault> make_call(const Invocation& invocation, Environment env, Net
   if (!daemon) {
     if (env.verb != Verb::del) return daemon.error();
     // If nobody answers there, the release is queued.
-    log += "DEL goes on with " + std::string(kDefaultDaemon) +
-           " in spite of: " + daemon.error().msg + "\n";
+    log += "DEL continues with " + std::string(kDefaultDaemon) +
+           " despite this error: " + daemon.error().msg + "\n";
     daemon = *io::HttpAddress::parse(kDefaultDaemon);
   }
   return Call{.role = invocation.role == Role::ipam ? Role::ipam : Role::network,
@@ -176,14 +177,17 @@ std::string explanation(Role role) {
   const std::string name(plugin_name(role));
   if (role == Role::netavark) return netavark_explanation();
   return name + " " + version() +
-         " is a CNI plugin: container runtimes (kubelet with containerd, "
-         "podman, …) run it.\nIt takes no arguments. The runtime sets CNI_COMMAND (ADD, DEL, "
-         "CHECK, GC, STATUS or VERSION), CNI_CONTAINERID,\nCNI_NETNS, CNI_IFNAME and CNI_PATH, "
-         "and passes the network configuration on stdin. To try it by hand:\n\n"
+         " is a CNI plugin: container runtimes such as containerd and CRI-O run it.\n\n"
+         "Usage: CNI_COMMAND=ADD|DEL|CHECK|GC|STATUS|VERSION " +
+         name +
+         " < CONFIG\n\n"
+         "It takes no arguments. The runtime also sets CNI_CONTAINERID, CNI_NETNS, CNI_IFNAME\n"
+         "and CNI_PATH, and passes the network configuration on stdin.\n\n"
+         "Example:\n"
          "  echo '{\"cniVersion\": \"1.0.0\", \"name\": \"weave\", \"type\": \"" +
          name + "\"}' |\n    CNI_COMMAND=VERSION " + name +
          "\n\n"
-         "To plug in a container without a runtime: weave attach NETNS|PID|CONTAINER\n"
+         "To attach a container without a runtime: weave attach NETNS|PID|CONTAINER\n"
          "See docs/cni.md.\n";
 }
 

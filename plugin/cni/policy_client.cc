@@ -15,7 +15,7 @@ constexpr std::uint64_t kWhyMax = 64 * 1024;
 // Pause between attempts while weave-npc is away: a restart takes less than a second.
 constexpr Duration kPause = std::chrono::milliseconds(100);
 constexpr const char* kRemedy =
-    "see the log of the container weave-npc in weave-net's pod of this node";
+    "see the log of the weave-npc container in this node's weave-net pod";
 
 }  // namespace
 
@@ -29,7 +29,8 @@ Result<void, Failure> PolicyClient::ask(HttpCall call) const {
   if (reply->status == kDone) return {};
   std::string why(trim(reply->body));
   std::replace(why.begin(), why.end(), '\n', ' ');
-  return Failure{why.empty() ? "weave-npc answers " + std::to_string(reply->status) : why};
+  return Failure{why.empty() ? "weave-npc responded with status " + std::to_string(reply->status)
+                             : why};
 }
 
 Result<void, Fault> PolicyClient::enforce(const PolicyPod& pod) const {

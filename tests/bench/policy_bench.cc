@@ -70,7 +70,7 @@ class Cluster10k {
     for (int i = 0; i < kPolicies; ++i)
       tell(Kind::network_policies, policy(i, 0));
     for (int i = 0; i < kPods; ++i)
-      tell(Kind::pods, *parse_json_object(pod_text(i, kube::json_limits(0)), 1U << 20));
+      tell(Kind::pods, *parse_json_object(pod_text(i, 0), kube::json_limits(1U << 20)));
     for (Kind kind : {Kind::pods, Kind::namespaces, Kind::nodes, Kind::network_policies,
                       Kind::cluster_network_policies}) {
       node.on_synced(now, kind);

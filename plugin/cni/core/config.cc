@@ -34,7 +34,7 @@ class ConfReader {
     if (conf_.name.empty()) {
       top_.refuse("name", "is missing");
     } else if (!valid_name(conf_.name)) {
-      top_.refuse("name", "is no valid network name");
+      top_.refuse("name", "is not a valid network name");
     }
     read_link_name("bridge", conf_.bridge);
     read_link_name("interfaceName", conf_.second_ifname);
@@ -60,7 +60,7 @@ class ConfReader {
     if (valid_interface_name(name)) {
       into = name;
     } else {
-      top_.refuse(field, "is no valid interface name");
+      top_.refuse(field, "is not a valid interface name");
     }
   }
 
@@ -88,7 +88,8 @@ class ConfReader {
       const auto dst = IpNet::parse(inner.text("dst"));
       if (!dst || !dst->is_subnet()) return inner.refuse("dst", "must be a subnet");
       const auto gw = ip(inner, "gw");
-      if (gw && gw->family() != dst->family()) return inner.refuse("gw", "must be of dst's family");
+      if (gw && gw->family() != dst->family())
+        return inner.refuse("gw", "must be in the same address family as dst");
       conf_.ipam.routes.push_back({*dst, gw});
     }
   }
@@ -163,14 +164,14 @@ class ConfReader {
     for (const std::string& text : texts) {
       auto cidr = IpNet::parse(text);
       auto addr = cidr ? std::optional(cidr->addr()) : IpAddr::parse(text);
-      if (!addr) return top_.refuse(where, "\"" + text + "\" is no IP address");
+      if (!addr) return top_.refuse(where, "\"" + text + "\" is not an IP address");
       conf_.ips.push_back({*addr, cidr});
     }
   }
 
   void want_mac(const std::string& text, const std::string& where) {
     conf_.mac = parse_unicast_mac(text);
-    if (!conf_.mac) top_.refuse(where, "\"" + text + "\" is no unicast MAC address");
+    if (!conf_.mac) top_.refuse(where, "\"" + text + "\" is not a unicast MAC address");
   }
 
   void read_prev_result() {
@@ -236,7 +237,7 @@ Result<void, Fault> knows_verb(SpecVersion version, Verb verb) {
   if (known) return {};
   return Fault{FaultCode::incompatible_version,
                "config version does not allow " + std::string(text(verb)),
-               "config is \"" + std::string(text(version)) + "\", needed is at least " +
+               "config is \"" + std::string(text(version)) + "\", but the minimum is " +
                    (verb == Verb::check ? "0.4.0" : "1.1.0")};
 }
 

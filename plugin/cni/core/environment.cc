@@ -46,7 +46,7 @@ Result<void, Fault> read_args(std::string_view args, Environment& into) {
     std::size_t at = pair.find('=');
     if (pair.empty()) continue;
     if (at == std::string_view::npos) {
-      return bad("CNI_ARGS holds \"" + std::string(pair) + "\", which is not KEY=VALUE", "");
+      return bad("CNI_ARGS contains \"" + std::string(pair) + "\", which is not KEY=VALUE", "");
     }
     for (const auto& [name, value] : known) {
       if (pair.substr(0, at) == name) *value = pair.substr(at + 1);
@@ -66,13 +66,13 @@ Result<void, Fault> check(const VerbRow& row, const Environment& env) {
   }
   if (!row.needs_container) return {};
   if (!valid_name(env.container_id) || env.container_id.size() > kContainerIdMax) {
-    return bad("CNI_CONTAINERID is no valid container id",
+    return bad("CNI_CONTAINERID is not a valid container id",
                "letters, digits, '_', '.' and '-', at most " + std::to_string(kContainerIdMax) +
                    ", beginning with a letter or digit");
   }
   if (!valid_interface_name(env.ifname)) {
-    return bad("CNI_IFNAME is no valid interface name",
-               "1 to 15 characters without '/', ':' and blanks");
+    return bad("CNI_IFNAME is not a valid interface name",
+               "1 to 15 characters without '/', ':' or spaces");
   }
   return {};
 }

@@ -73,7 +73,7 @@ void read_options(Fields& parent, std::optional<Fault>& fault, NetConf& into) {
     const auto* row = std::find_if(std::begin(kNetworkOptions), std::end(kNetworkOptions),
                                    [&](const NetworkOption& r) { return r.name == name; });
     if (row == std::end(kNetworkOptions)) {
-      return fields.refuse(name, "is unknown; known are " + option_names());
+      return fields.refuse(name, "is unknown; the valid options are " + option_names());
     }
     if (!row->read(fields.text(name.c_str()), into)) {
       return fields.refuse(name, "must be " + std::string(row->form));
@@ -85,7 +85,7 @@ void read_network_subnet(Fields& network, std::optional<Fault>& fault, NetConf& 
   const Json* subnets = network.array("subnets");
   if (subnets == nullptr || subnets->empty()) return;
   if (subnets->size() > 1 || !subnets->front().is_object()) {
-    return network.refuse("subnets", "must be a single one: give --subnet once");
+    return network.refuse("subnets", "must contain a single subnet: specify --subnet only once");
   }
   Fields fields(subnets->front(), network.where() + "subnets.", fault);
   const std::string text = fields.text("subnet");
@@ -93,20 +93,20 @@ void read_network_subnet(Fields& network, std::optional<Fault>& fault, NetConf& 
     into.ipam.subnet = *subnet;
   } else {
     fields.refuse("subnet", "\"" + text + "\": " + std::string(subnet.error().what) +
-                                "; name it by its IPv4 addresses");
+                                "; specify an IPv4 subnet");
   }
   const Json* range = fields.object("lease_range");
   if (range != nullptr && !range->empty()) {
     fields.refuse("lease_range",
-                  "must be absent: weaver gives out the whole subnet, so leave --ip-range away");
+                  "is not supported: weaver allocates from the whole subnet, so omit --ip-range");
   }
 }
 
 // Lists that only make sense for networks of podman's own.
 void refuse_lists(Fields& network) {
   constexpr std::pair<const char*, const char*> kLists[] = {
-      {"routes", "must be empty: leave --route away"},
-      {"network_dns_servers", "must be empty: weaver answers for names, so leave --dns away"}};
+      {"routes", "must be empty: omit --route"},
+      {"network_dns_servers", "must be empty: weaver is the DNS server, so omit --dns"}};
   for (const auto& [name, why] : kLists) {
     const Json* list = network.array(name);
     if (list != nullptr && !list->empty()) network.refuse(name, why);
@@ -120,8 +120,7 @@ void refuse_other_ipam(Fields& network, std::optional<Fault>& fault) {
   const std::string driver = fields.text("driver");
   if (!driver.empty() && driver != "weave") {
     fields.refuse("driver",
-                  "must be absent: weaver gives out the addresses, so leave "
-                  "--ipam-driver away");
+                  "is not supported: weaver allocates the addresses, so omit --ipam-driver");
   }
 }
 
@@ -129,16 +128,16 @@ NetConf read_network(const Json& json, const std::string& where, std::optional<F
   Fields network(json, where, fault);
   NetConf conf;
   conf.name = network.text("name");
-  if (!valid_name(conf.name)) network.refuse("name", "is missing, or no valid network name");
+  if (!valid_name(conf.name)) network.refuse("name", "is missing or is not a valid network name");
   const std::string bridge = network.text("network_interface");
   if (valid_interface_name(bridge)) {
     conf.bridge = bridge;
   } else if (!bridge.empty()) {
-    network.refuse("network_interface", "is no valid interface name");
+    network.refuse("network_interface", "is not a valid interface name");
   }
   if (network.boolean("ipv6_enabled").value_or(false)) {
     network.refuse("ipv6_enabled",
-                   "must be false: leave --ipv6 away, and give weaver --ipalloc-range6");
+                   "must be false: omit --ipv6, and start weaver with --ipalloc-range6");
   }
   read_options(network, fault, conf);
   read_network_subnet(network, fault, conf);
@@ -168,19 +167,19 @@ void read_port_mapping(Fields& mapping, std::vector<PublishedPort>& into) {
   if (!host || !container) return mapping.refuse("host_port", "and container_port must be given");
   const int range = std::max(1, mapping.number("range", 0, kPortMax).value_or(1));
   if (std::max(*host, *container) + range - 1 > kPortMax) {
-    return mapping.refuse("range", "ends behind port 65535");
+    return mapping.refuse("range", "extends beyond port 65535");
   }
   const auto protocols = read_protocols(mapping.text("protocol"));
   if (protocols.empty()) return mapping.refuse("protocol", "must be tcp, udp or sctp");
   std::string host_ip = mapping.text("host_ip");
   if (!host_ip.empty()) {
     const auto address = IpAddr::parse(host_ip);
-    if (!address) return mapping.refuse("host_ip", "\"" + host_ip + "\" is no IP address");
+    if (!address) return mapping.refuse("host_ip", "\"" + host_ip + "\" is not an IP address");
     if (*address == IpAddr::unspecified(Family::ipv4)) host_ip.clear();
   }
   if (into.size() + protocols.size() * static_cast<std::size_t>(range) > kPublishedPortsMax) {
     return mapping.refuse(
-        "range", "makes more than " + std::to_string(kPublishedPortsMax) + " published ports");
+        "range", "results in more than " + std::to_string(kPublishedPortsMax) + " published ports");
   }
   for (const std::string& protocol : protocols) {
     for (int i = 0; i < range; ++i)
@@ -208,8 +207,8 @@ void read_container_options(Fields& options, std::optional<Fault>& fault, NetCon
   read_options(options, fault, into);
   for (const std::string& text : options.texts("static_ips")) {
     const auto address = IpAddr::parse(text);
-    if (!address) return options.refuse("static_ips", "\"" + text + "\" is no IP address");
-    // `podman network reload` adds the present addresses to those that were wished for.
+    if (!address) return options.refuse("static_ips", "\"" + text + "\" is not an IP address");
+    // `podman network reload` adds the present addresses to those that were requested.
     const bool is_new = std::none_of(into.ips.begin(), into.ips.end(),
                                      [&](const auto& known) { return known.addr == *address; });
     if (is_new) into.ips.push_back({*address, std::nullopt});
@@ -217,7 +216,7 @@ void read_container_options(Fields& options, std::optional<Fault>& fault, NetCon
   const std::string mac = options.text("static_mac");
   if (mac.empty()) return;
   into.mac = parse_unicast_mac(mac);
-  if (!into.mac) options.refuse("static_mac", "\"" + mac + "\" is no unicast MAC address");
+  if (!into.mac) options.refuse("static_mac", "\"" + mac + "\" is not a unicast MAC address");
 }
 
 Json mapping_json(const PublishedPort& port) {
@@ -236,7 +235,7 @@ Result<NetConf, Fault> parse_new_network(const Json& network) {
   if (conf.ipam.subnet) {
     Fields subnet(network["subnets"][0], "subnets.", fault);
     if (!subnet.text("gateway").empty()) {
-      subnet.refuse("gateway", "is the bridge's own address: leave --gateway away");
+      subnet.refuse("gateway", "is the bridge's own address: omit --gateway");
     }
   }
   if (fault) return *fault;
@@ -264,9 +263,9 @@ Result<NetavarkCall, Fault> parse_netavark_call(std::string_view text, const std
   if (network == nullptr || options == nullptr) {
     return Fault{FaultCode::bad_config, "the input has no network, or no network_options", ""};
   }
-  Fields wishes(*options, "network_options.", call.fault);
+  Fields requested(*options, "network_options.", call.fault);
   call.env.container_id = top.text("container_id");
-  call.env.ifname = wishes.text("interface_name");
+  call.env.ifname = requested.text("interface_name");
   call.env.netns = netns;
   if (!valid_name(call.env.container_id) || call.env.container_id.size() > kContainerIdMax ||
       !valid_interface_name(call.env.ifname)) {
@@ -274,11 +273,11 @@ Result<NetavarkCall, Fault> parse_netavark_call(std::string_view text, const std
                  "the input has no valid container_id, or no valid interface_name", ""};
   }
   call.conf = read_network(*network, "network.", call.fault);
-  read_container_options(wishes, call.fault, call.conf);
+  read_container_options(requested, call.fault, call.conf);
   call.names = Fields(*network, "network.", call.fault).boolean("dns_enabled").value_or(true);
   if (call.names) {
     call.env.pod_name = top.text("container_name");
-    call.conf.aliases = wishes.texts("aliases");
+    call.conf.aliases = requested.texts("aliases");
   }
   call.ports = read_port_mappings(top, call.fault);
   return call;

@@ -41,7 +41,7 @@ std::optional<Cidr> number_of(const WantedIp& ip, Cidr subnet, const AddressMapp
 Result<std::vector<Cidr>, Fault> wanted_numbers(const std::vector<WantedIp>& wanted, Cidr subnet,
                                                 const AddressMapping& mapping) {
   const auto refuse = [](const std::string& why) {
-    return Fault{FaultCode::bad_config, "the wanted address " + why, ""};
+    return Fault{FaultCode::bad_config, "the requested address " + why, ""};
   };
   std::vector<Cidr> out;
   std::optional<Cidr> first_ipv4;
@@ -52,8 +52,8 @@ Result<std::vector<Cidr>, Fault> wanted_numbers(const std::vector<WantedIp>& wan
       if (!number) return refuse(mapping.why_no_number(ip.cidr.value_or(IpNet::single(ip.addr))));
       if (std::ranges::count(out, number->addr(), &Cidr::addr) != 0) continue;
       if (family == Family::ipv6 && first_ipv4) {
-        return refuse(ip.addr.text() + " does not go with " + first_ipv4->addr().text() + ": " +
-                      mapping.in(family, first_ipv4->addr()).text() + " would fit");
+        return refuse(ip.addr.text() + " does not match " + first_ipv4->addr().text() + ": " +
+                      mapping.in(family, first_ipv4->addr()).text() + " would match");
       }
       if (family == Family::ipv4 && !first_ipv4) first_ipv4 = number;
       out.push_back(*number);
@@ -77,16 +77,16 @@ Result<IpamOutcome, Fault> delegated_outcome(const CniResult& result, const std:
   IpamOutcome out{.addresses = {}, .gateways = {}, .routes = {}, .dns = result.dns};
   for (const ResultIp& ip : result.ips) {
     auto cidr = IpNet::parse(ip.address);
-    if (!cidr) return delegate_fault(plugin, "\"" + ip.address + "\" is no IP address");
+    if (!cidr) return delegate_fault(plugin, "\"" + ip.address + "\" is not an IP address");
     out.addresses.push_back(*cidr);
     if (const auto gateway = IpAddr::parse(ip.gateway)) out.gateways.push_back(*gateway);
   }
-  if (out.addresses.empty()) return delegate_fault(plugin, "its result holds no address");
+  if (out.addresses.empty()) return delegate_fault(plugin, "its result contains no address");
   for (const ResultRoute& route : result.routes) {
     auto dst = IpNet::parse(route.dst);
     auto gw = IpAddr::parse(route.gw);
     if (!dst || !dst->is_subnet() || (gw ? gw->family() != dst->family() : !route.gw.empty())) {
-      return delegate_fault(plugin, "the route to \"" + route.dst + "\" makes no sense");
+      return delegate_fault(plugin, "the route to \"" + route.dst + "\" is invalid");
     }
     out.routes.push_back({*dst, gw});
   }

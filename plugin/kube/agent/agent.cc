@@ -88,8 +88,7 @@ Supervisor::Handlers Agent::supervisor_handlers() {
               [this] {
                 network_.on_daemon_ended();
                 status_.event({true, "WeaverRestarted",
-                               "weaver ended and is started again; its "
-                               "log says why"});
+                               "weaver exited and is being restarted; see its log for the reason"});
               },
           .on_over =
               [this](int exit_code) {
@@ -167,7 +166,8 @@ void Agent::on_signal(int number) {
   look_at_leadership();
   if (stopping_) return;
   if (supervisor_.pid()) {
-    log_(line(LogLevel::info, "main", "asked to end; goes on until another is there to take over"));
+    log_(line(LogLevel::info, "main",
+              "shutdown requested; continuing to serve until another pod can take over"));
   }
   supervisor_.end_with_weaver();
 }
@@ -180,8 +180,8 @@ void Agent::look_at_leadership() {
   stopping_ = true;
   log_(line(LogLevel::info, "main",
             verdict == LeaderElector::Verdict::end
-                ? "asked to end; weaver ends first"
-                : "weave-net's pod is back; weaver ends here first"));
+                ? "shutdown requested; stopping weaver first"
+                : "the weave-net pod is back; stopping weaver to hand over"));
   supervisor_.stop();
 }
 
@@ -196,10 +196,10 @@ std::optional<PeerName> Agent::own_name() const {
   const auto name = end ? PeerName::parse(trim(end->out)) : std::nullopt;
   if (name) return name;
   const std::string why =
-      end ? "it ended with code " + std::to_string(end->exit_code) : to_string(end.error());
+      end ? "it exited with status " + std::to_string(end->exit_code) : to_string(end.error());
   log_(line(LogLevel::error, "main",
             options_.weaver + " --print-peer-name: " + why + "; is " + options_.launch.db_prefix +
-                "… in a folder that can be written?"));
+                "… in a writable directory?"));
   return std::nullopt;
 }
 
@@ -235,11 +235,10 @@ void Agent::on_seed_decided(const SeedDecided& decided) {
   if (!password_.known() && decided.from_weave) {
     // A password of ours would cut this node off from those that still run Weave.
     password_.do_without();
-    note(LogLevel::warning,
-         {true, "NotEncrypted",
-          "Weave ran this mesh without a password, so it stays without encryption. Once Weft runs "
-          "on all nodes, put a password into Secret " +
-              options_.password_secret + " and restart the DaemonSet"});
+    note(LogLevel::warning, {true, "NotEncrypted",
+                             "Weave ran this mesh without a password, so it remains unencrypted. "
+                             "Once Weft runs on all nodes, put a password into Secret " +
+                                 options_.password_secret + " and restart the DaemonSet"});
   }
   if (!password_.known()) password_.ask();
   launch_if_settled();
@@ -319,8 +318,8 @@ void Agent::store(const AgentState& state) {
   auto stored = state_file_.store(state_);
   if (!stored) {
     log_(line(LogLevel::error, "main",
-              state_file_.path() + " cannot be written: " + to_string(stored.error()) +
-                  "; without the API server the next start will not be possible"));
+              state_file_.path() + " " + to_string(stored.error()) +
+                  "; the next start will require the API server"));
   }
 }
 

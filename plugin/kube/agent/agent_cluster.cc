@@ -44,7 +44,7 @@ void Agent::on_report(const std::optional<std::string>& text) {
   auto report = parse_report(*text);
   if (!report) {
     return log_(line(LogLevel::warning, "reclaim",
-                     "weaver's report cannot be read: " + to_string(report.error())));
+                     "cannot read weaver's report: " + to_string(report.error())));
   }
   for (const std::string& sentence :
        troubles_.on_report(loop_.now(), report->degraded, mesh_.starting()))
@@ -68,10 +68,11 @@ std::string Agent::waiting_for() const {
   }
   if (!seeding_) {
     const std::string why = (*seed_)->last_error();
-    return "the API server must say who seeds the address ring" + (why.empty() ? "" : ": " + why);
+    return "waiting for the API server to determine which peers seed the address ring" +
+           (why.empty() ? "" : ": " + why);
   }
   const std::string why = password_.last_error();
-  return "the password is to come from Secret " + options_.password_secret +
+  return "waiting for the password from Secret " + options_.password_secret +
          (why.empty() ? "" : ": " + why);
 }
 
@@ -95,15 +96,16 @@ std::vector<Problem> Agent::problems() const {
   add(Source::services, host_.findings().of(Source::services));
   add(Source::standby, elector_.bridging(loop_.now()));
   if (!network_.before_ours().empty()) {
-    add(Source::shadowed_config, join(network_.before_ours(), ", ") + " sorts before ours");
+    add(Source::shadowed_config,
+        join(network_.before_ours(), ", ") + " sorts before Weft's configuration");
   }
   if (const auto status = reclaim()) {
     add(Source::reclaim, status->last_error);
     add(Source::reclaim, status->list_full);
     if (status->evicted) {
       add(Source::reclaim,
-          "others took this node for gone and took its addresses over; delete this "
-          "pod to start anew");
+          "other nodes considered this node deleted and reclaimed its addresses; delete this pod "
+          "to restart it");
     }
   }
   if (launched_ && policy_probe_) {

@@ -21,12 +21,11 @@ constexpr Duration kSetupPeriod = std::chrono::minutes(5);
 constexpr Duration kSetupRetry = std::chrono::seconds(10);
 constexpr const char* kPortmapDirectory = "/usr/lib/cni";
 constexpr const char* kIpv6Services =
-    "they have IPv6 addresses first, and pods have IPv4 alone: pods reach neither cluster DNS nor "
-    "the API server. Name an IPv4 range first in --service-cluster-ip-range, or set IPALLOC_RANGE6";
+    "their primary family is IPv6, but pods are IPv4-only, so pods cannot reach cluster DNS or the "
+    "API server. List an IPv4 range first in --service-cluster-ip-range, or set IPALLOC_RANGE6";
 constexpr const char* kIpv4Services =
-    "they have IPv4 addresses first, and pods have IPv6 alone: pods reach neither cluster DNS nor "
-    "the API server. Name an IPv6 range first in --service-cluster-ip-range, or leave "
-    "IPALLOC_FAMILIES out";
+    "their primary family is IPv4, but pods are IPv6-only, so pods cannot reach cluster DNS or the "
+    "API server. List an IPv6 range first in --service-cluster-ip-range, or unset IPALLOC_FAMILIES";
 
 }  // namespace
 
@@ -52,12 +51,12 @@ void HostSetup::on_unenforced() {
 
 // Repeated, since the pod that takes our place in a hand-over may have a weave-npc until later.
 void HostSetup::remove_policies() {
-  const auto folder = std::filesystem::path(options_.launch.db_prefix).parent_path();
-  const auto removed = remove_stale_policies(folder.string());
+  const auto directory = std::filesystem::path(options_.launch.db_prefix).parent_path();
+  const auto removed = remove_stale_policies(directory.string());
   if (!removed) {
     handlers_.log(
         line(LogLevel::warning, "policy",
-             "what weave-npc left in nftables cannot be removed: " + to_string(removed.error())));
+             "cannot remove weave-npc's leftover nftables rules: " + to_string(removed.error())));
   } else if (*removed) {
     handlers_.log(line(LogLevel::info, "policy",
                        "removed the rules that weave-npc left: nothing enforces NetworkPolicy"));
@@ -121,7 +120,7 @@ void HostSetup::check_kernel() {
     unfiltered = ensure_bridge_filter(this_kernel(family));
   }
   look(Source::bridge_filter, unfiltered, "BridgeFilterOff");
-  // Of IPv6's forwarding weaver tells, since the cure depends on the host's routes.
+  // Of IPv6's forwarding weaver tells, since the fix depends on the host's routes.
   look(Source::ip_forward, pods.has(Family::ipv4) ? check_ip_forward("/proc/sys") : "",
        "IpForwardOff");
   const bool ipv6 = options_.ipv6_services;

@@ -31,7 +31,7 @@ HttpResponse waiting_page(const std::string& path, const std::string& node,
   if (path == "/healthz" || path == "/readyz") return {.status = 200, .body = "ok\n"};
   if (path != "/status") {
     return {.status = kNotFound,
-            .body = "a standby that waits has /healthz, /readyz and /status\n"};
+            .body = "a waiting standby serves only /healthz, /readyz and /status\n"};
   }
   std::string body = "         Version: " + version() + "\n            Node: " + node +
                      "\n           Ready: yes\n            Role: standby, waits\n";
@@ -71,7 +71,7 @@ int LeaderElector::run(const std::function<int()>& serve) {
     serving_since_.reset();
     displaced_ = false;
     file_->leave(Slot::serving);
-    log_(line(LogLevel::info, "turn", "handed over to weave-net's new pod"));
+    log_(line(LogLevel::info, "turn", "handed over to the new weave-net pod"));
   }
 }
 
@@ -86,7 +86,7 @@ void LeaderElector::open_file(TimePoint now) {
     return;
   }
   const std::string why = path_ + ": " + to_string(file.error()) +
-                          "; by it the pods of weave-net and weave-net-standby see each other";
+                          "; the weave-net and weave-net-standby pods need this file to coordinate";
   if (why != trouble_) log_(line(LogLevel::error, "turn", why));
   trouble_ = why;
 }
@@ -98,7 +98,7 @@ void LeaderElector::renew_file(TimePoint now) {
   file_ = std::move(*file);
   leadership_.forget(now);
   displaced_ = serving_since_ && !file_->take(Slot::serving);
-  log_(line(LogLevel::warning, "turn", path_ + " was removed by somebody, and made anew"));
+  log_(line(LogLevel::warning, "turn", path_ + " was deleted and has been recreated"));
 }
 
 void LeaderElector::observe(TimePoint now) {
@@ -144,7 +144,7 @@ std::unique_ptr<io::HttpServer> LeaderElector::waiting_server(io::EventLoop& loo
   if (server) return std::move(*server);
   log_(line(LogLevel::error, "turn",
             "cannot listen on " + config_.status->text() + ": " + to_string(server.error()) +
-                "; WEFT_KUBE_STATUS_ADDR chooses another address"));
+                "; set WEFT_KUBE_STATUS_ADDR to another address"));
   return nullptr;
 }
 
@@ -154,8 +154,9 @@ std::optional<int> LeaderElector::wait() {
   if (leadership_.may_leave()) return 0;
   const bool standby = config_.role == Role::standby;
   log_(line(LogLevel::info, "turn",
-            standby ? "standby: serves this node when weave-net's pod, once here, has gone"
-                    : "another weave-kube serves this node; waiting until it hands over"));
+            standby
+                ? "standby: will serve this node if its weave-net pod stops after having run here"
+                : "another weave-kube serves this node; waiting until it hands over"));
   std::optional<int> exit_code;
   io::Timer timer(loop, [&] {
     if (!try_to_lead(loop.now())) {
@@ -213,8 +214,8 @@ bool LeaderElector::another_would_serve() const {
 std::string LeaderElector::bridging(TimePoint now) const {
   if (config_.role != Role::standby || !serving_since_) return "";
   if (now - *serving_since_ < kBridgingLong) return "";
-  return "weave-net's pod is away from this node, which its standby serves: kubectl describe that "
-         "pod, or the DaemonSet weave-net if there is none";
+  return "the weave-net pod is not running on this node, so the standby serves it: run kubectl "
+         "describe on that pod, or on the DaemonSet weave-net if there is no pod";
 }
 
 }  // namespace weft::kube

@@ -115,7 +115,7 @@ void MeshUpkeep::carry_out(const Effect& effect) {
              (connect->replace ? "the peers are " : "new peers: ") + join(connect->peers, " ")));
     weaver_.api.connect(connect->peers, connect->replace, told);
   } else if (const auto* forget = std::get_if<Forget>(&effect)) {
-    handlers_.log(line(LogLevel::info, "peers", "no peers any more: " + join(forget->peers, " ")));
+    handlers_.log(line(LogLevel::info, "peers", "removed peers: " + join(forget->peers, " ")));
     weaver_.api.forget(forget->peers, told);
   } else if (const auto* removal = std::get_if<RemovePeer>(&effect)) {
     remove_peer(removal->peer);

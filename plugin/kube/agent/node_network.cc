@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "plugin/kube/agent/node_network.h"
 
+#include <system_error>
+
 #include "base/text.h"
 
 namespace weft::kube {
@@ -23,7 +25,7 @@ void NodeNetwork::on_daemon_started() {
 
 void NodeNetwork::on_daemon_ended() {
   daemon_.cancel_expose();
-  not_serving(Phase::stopped, "weaver has ended and is started again");
+  not_serving(Phase::stopped, "weaver has exited and is being restarted");
   timer_.arm(loop_.now() + kPoll);  // to report it, if it takes long
 }
 
@@ -86,7 +88,8 @@ void NodeNetwork::keep_config() {
   }
   auto report = cni_.ensure(handlers_.offer_cni_1_1());
   if (!report) {
-    const std::string why = "cannot write " + cni_.path() + ": " + to_string(report.error());
+    const std::string why = "cannot write " + cni_.path() + ": " +
+                            std::generic_category().message(report.error().sys_errno);
     if (why != last_complaint_) note(LogLevel::error, {true, "CniConfigFailed", why});
     last_complaint_ = why;
     return handlers_.on_state(false, why);
@@ -96,17 +99,17 @@ void NodeNetwork::keep_config() {
   if (report->outcome == Outcome::written) {
     note(LogLevel::info, {false, "CniConfigWritten", "wrote " + cni_.path()});
   } else if (report->outcome == Outcome::mended) {
-    note(LogLevel::warning, {true, "CniConfigMended",
-                             cni_.path() + " had been changed or removed; it is as it must be"});
+    note(LogLevel::warning,
+         {true, "CniConfigMended", cni_.path() + " was changed or removed, and has been restored"});
   }
   if (report->before_ours != before_ours_) {
     before_ours_ = report->before_ours;
     if (!before_ours_.empty()) {
-      note(LogLevel::warning,
-           {true, "CniConfigShadowed",
-            join(before_ours_, ", ") + " sorts before " + std::string(kCniFile) +
-                ", so pods of this node get their network from there: remove it if they should "
-                "not"});
+      note(
+          LogLevel::warning,
+          {true, "CniConfigShadowed",
+           join(before_ours_, ", ") + " sorts before " + std::string(kCniFile) +
+               ", so pods on this node use that configuration: remove it if they should use Weft"});
     }
   }
   handlers_.on_state(true, "");

@@ -57,7 +57,7 @@ void NodeStatus::write() {
 void NodeStatus::on_answer(const HttpResponse& response) {
   std::string refusal;
   if (response.status != kOk)
-    refusal = "the API server refuses it: " + refusal_text(response.status, response.body);
+    refusal = "the API server rejected the update: " + refusal_text(response.status, response.body);
   if (!refusal.empty() && refusal != refusal_) {
     log_(line(LogLevel::warning, "node", "this node's status: " + refusal));
   }

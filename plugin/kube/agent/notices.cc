@@ -118,8 +118,9 @@ std::unique_ptr<io::HttpServer> stand_in_for_weaver(io::EventLoop& loop, const i
         exchange->reply(stand_in_answer(exchange->request(), node, as_notices(say())));
       });
   if (server) return std::move(*server);
-  log(line(LogLevel::warning, "main",
-           "somebody else is at weaver's address " + at.text() + ": " + to_string(server.error())));
+  log(line(
+      LogLevel::warning, "main",
+      "another process is using weaver's address " + at.text() + ": " + to_string(server.error())));
   return nullptr;
 }
 

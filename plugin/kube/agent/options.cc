@@ -15,40 +15,43 @@ constexpr std::string_view kStatusDefault = "0.0.0.0:6785";
 constexpr std::string_view kStandbyDefault = "127.0.0.1:6786";
 constexpr std::size_t kNameSpaceMax = 1024;
 constexpr const char* kHelp =
-    R"(weave-kube runs weaver on a Kubernetes node: finds the peers among the cluster's nodes,
-settles who seeds the address ring, takes back the addresses of nodes that are gone, and installs
-the CNI plugin. The entry point of the DaemonSet's container; the variables of Weave's DaemonSet are
-read as there, and arguments that are not below are weaver's (see weaver --help).
+    R"(weave-kube runs weaver on a Kubernetes node. It finds peers among the cluster's nodes,
+chooses which of them seed the address ring, reclaims the addresses of deleted nodes, and installs
+the CNI plugin. It is the entry point of the DaemonSet's container, and reads Weave's environment
+variables. Arguments that are not listed here are passed to weaver (see weaver --help).
 
-usage: weave-kube [FLAGS] [WEAVER-FLAGS] [PEER...]
+Usage: weave-kube [OPTIONS] [WEAVER-OPTIONS] [PEER...]
 
-  --server URL        API server: https://HOST[:PORT] (default: KUBERNETES_SERVICE_HOST and _PORT);
-                      http:// sends everything in the clear
-  --token-file FILE   bearer token, read for each request (default: the service account's)
-  --ca-file FILE      authorities that the server's certificate must come from (default: likewise)
-  --namespace NAME    of ConfigMap, Lease and Secret (default: POD_NAMESPACE, else the service
-                      account's, else kube-system)
-  --weaver FILE       the daemon (default: beside this program)
-  --plugin FILE       the CNI plugin weave-net (default: beside this program)
-  --standby           serve this node only while the weave-kube that served it is away: where its
-                      pod is replaced, and until the new one is there
-  --uninstall         instead of running: wait for weaver's end, then remove from the node what both
-                      have put there
-  --stay              with --uninstall: then wait to be stopped
+Options:
+  --server URL        API server, as https://HOST[:PORT] (default: KUBERNETES_SERVICE_HOST and
+                      _PORT); http:// is unencrypted
+  --token-file FILE   Bearer token, read for each request (default: the service account's)
+  --ca-file FILE      CA certificates that verify the API server (default: the service account's)
+  --namespace NAME    Namespace of the ConfigMap, Lease and Secret (default: POD_NAMESPACE, then
+                      the service account's, then kube-system)
+  --weaver FILE       Path of the daemon (default: in this program's directory)
+  --plugin FILE       Path of the CNI plugin weave-net (default: in this program's directory)
+  --standby           Serve this node only while its weave-net pod is being replaced
+  --uninstall         Wait for weaver to exit, then remove Weft from the node
+  --stay              With --uninstall: keep running afterward until stopped
   --help, --version
 
-  WEFT_KUBE_STATUS_ADDR  /healthz, /readyz, /status and /metrics of this program
-                         (default 0.0.0.0:6785, of a standby 127.0.0.1:6786; none: not served)
-  WEFT_PASSWORD_SECRET   Secret that holds the password where WEAVE_PASSWORD is empty; a random one
-                         is put there if there is none (default: no encryption without a password)
-  WEFT_PASSWORD_FILE     file with that Secret's value, which the kubelet keeps up to date; used
-                         instead of WEAVE_PASSWORD if it is not empty; beside it FILE-old for
-                         WEAVE_PASSWORD_OLD. Changes count while weaver runs; the password before
-                         is accepted for another hour
-  WEFT_DOOR              who may enter an encrypted mesh beside the cluster's nodes: weave (who has
-                         the password: the default), secret (the same, with a host key), invited
-                         (nobody)
-  POD_NAMESPACE, POD_NAME, POD_UID  of this pod, for Events
+Environment:
+  WEFT_KUBE_STATUS_ADDR  Address for /healthz, /readyz, /status and /metrics, or none
+                         (default: 0.0.0.0:6785; for a standby, 127.0.0.1:6786)
+  WEFT_PASSWORD_SECRET   Secret that holds the password if WEAVE_PASSWORD is empty. A random
+                         password is stored there if it has none (default: no Secret, so no
+                         encryption without a password)
+  WEFT_PASSWORD_FILE     File where the kubelet mounts that Secret. Unless empty, it overrides
+                         WEAVE_PASSWORD, and FILE-old overrides WEAVE_PASSWORD_OLD. Changes apply
+                         while weaver runs; the previous password is accepted for another hour
+  WEFT_DOOR              Join policy of an encrypted mesh for hosts outside the cluster: weave
+                         (any with the password; the default), secret (password and host key)
+                         or invited (none)
+  POD_NAMESPACE, POD_NAME, POD_UID  Identify this pod in Events
+
+Example:
+  HOSTNAME=node1 weave-kube --server https://10.0.0.1:6443 --ca-file ca.crt --token-file token
 )";
 
 struct Raw {
@@ -168,8 +171,9 @@ Result<Command, EarlyExit> parse_options(const std::vector<std::string>& argumen
   auto taken = take_own(arguments);
   if (!taken) return fault(taken.error().text);
   const Raw& raw = *taken;
-  if (raw.stay && !raw.uninstall) return fault("--stay goes with --uninstall");
-  if (raw.standby && raw.uninstall) return fault("--standby and --uninstall exclude each other");
+  if (raw.stay && !raw.uninstall) return fault("--stay requires --uninstall");
+  if (raw.standby && raw.uninstall)
+    return fault("--standby and --uninstall cannot be used together");
   if (raw.help) return EarlyExit{.code = 0, .text = usage()};
   if (raw.version) return EarlyExit{.code = 0, .text = "weave-kube " + version() + "\n"};
   LaunchVariables left = variables;
@@ -183,7 +187,7 @@ Result<Command, EarlyExit> parse_options(const std::vector<std::string>& argumen
   if (const std::string join_policy = take(left, "WEFT_DOOR"); !join_policy.empty())
     out.join_policy = join_policy;
   if (out.join_policy != "weave" && out.join_policy != "secret" && out.join_policy != "invited") {
-    return fault("WEFT_DOOR=" + out.join_policy + ": it is weave, secret or invited");
+    return fault("WEFT_DOOR=" + out.join_policy + ": must be weave, secret or invited");
   }
   out.pod_name = take(left, "POD_NAME");
   out.pod_uid = take(left, "POD_UID");

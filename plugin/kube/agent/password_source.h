@@ -16,7 +16,7 @@ namespace weft::kube {
 
 class PasswordSource {
  public:
-  // How often the files are read anew: the kubelet brings a changed Secret there.
+  // How often the files are read again: the kubelet brings a changed Secret there.
   static constexpr Duration kInterval = std::chrono::seconds(10);
 
   struct Config {

@@ -18,7 +18,7 @@ class RestartPolicy {
  public:
   static constexpr Duration kFirst = std::chrono::milliseconds(100);
   static constexpr Duration kMax = std::chrono::seconds(10);
-  // A weaver that lived this long had started well, so the back-off begins anew.
+  // A weaver that lived this long had started well, so the back-off starts over.
   static constexpr Duration kAlive = std::chrono::seconds(20);
   static constexpr int kEarlyDeathsMax = 8;  // in a row: 23 seconds of trying
   // The same if a standby would serve the node meanwhile: half a second of trying.

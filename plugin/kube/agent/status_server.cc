@@ -29,7 +29,7 @@ HttpResponse answer(const Agent& agent, const HttpRequest& request) {
   if (request.path == "/metrics") {
     return {.status = 200, .content_type = kMetricsContentType, .body = metrics_text(agent)};
   }
-  return text(kNotFound, "there are /healthz, /readyz, /status and /metrics\n");
+  return text(kNotFound, "the endpoints are /healthz, /readyz, /status and /metrics\n");
 }
 
 void append_line(std::string& out, const std::string& label, const std::string& value) {
@@ -52,7 +52,7 @@ StatusServer::StatusServer(io::EventLoop& loop, const Agent& agent, const Log& l
   }
   log(line(LogLevel::error, "main",
            "cannot listen on " + at->text() + ": " + to_string(server.error()) +
-               "; WEFT_KUBE_STATUS_ADDR chooses another address"));
+               "; set WEFT_KUBE_STATUS_ADDR to another address"));
 }
 
 std::string status_text(const Agent& agent) {
@@ -92,13 +92,13 @@ std::string metrics_text(const Agent& agent) {
   out.gauge("weft_kube_reclaim_waiting_peers",
             "Peers whose nodes are gone and whose addresses are not taken over.",
             reclaim.waiting_count);
-  out.gauge("weft_kube_nodes", "Nodes of the cluster as last known.", agent.nodes().objects);
-  out.gauge("weft_kube_api_reachable", "Whether the API server answered last.",
+  out.gauge("weft_kube_nodes", "Last known number of nodes in the cluster.", agent.nodes().objects);
+  out.gauge("weft_kube_api_reachable", "Whether the last request to the API server was answered.",
             agent.machines().api().trouble().empty() ? 1 : 0);
   out.gauge("weft_kube_ready", "Whether new pods can be served.",
             agent.not_ready().empty() ? 1 : 0);
   out.counter("weft_kube_weaver_restarts_total",
-              "How often weaver ended by itself and was started again.",
+              "Number of times that weaver exited and was restarted.",
               agent.supervisor().restarts());
   return out.take();
 }

@@ -57,7 +57,7 @@ void Supervisor::end_with_weaver() {
 
 void Supervisor::kill_hanging(const std::string& why) {
   if (!pid_) return;
-  log(LogLevel::error, "weaver hangs and is killed: " + why);
+  log(LogLevel::error, "killing weaver, which is not responding: " + why);
   signal(SIGKILL);
 }
 
@@ -79,17 +79,16 @@ void Supervisor::on_end(int exit_code) {
   if (stopping_) return handlers_.on_over(0);
   const Duration lived = loop_.now() - started_at_;
   const std::string what =
-      "weaver ended with code " + std::to_string(exit_code) + " after " + seconds_text(lived);
+      "weaver exited with status " + std::to_string(exit_code) + " after " + seconds_text(lived);
   const auto verdict = policy_.on_exit(lived, exit_code, handlers_.another_would_serve());
   if (const auto* give_up = std::get_if<RestartPolicy::GiveUp>(&verdict)) {
     log(LogLevel::error, what +
-                             "; its last lines say why. Leaving the restart to the kubelet, and "
-                             "the node to its standby if "
-                             "there is one");
+                             "; see its last log lines for the reason. Leaving the restart to the "
+                             "kubelet, and the node to its standby if there is one");
     return handlers_.on_over(give_up->exit_code);
   }
   const Duration wait = std::get<RestartPolicy::Restart>(verdict).after;
-  log(LogLevel::error, what + "; starting it again in " + seconds_text(wait));
+  log(LogLevel::error, what + "; restarting it in " + seconds_text(wait));
   ++restarts_;
   restart_.arm(loop_.now() + wait);
   handlers_.on_ended();

@@ -84,8 +84,8 @@ int uninstall(const UninstallOptions& options, const Log& log) {
        told = true) {
     if (!told) {
       log(line(LogLevel::warning, "uninstall",
-               "Weft runs on this node: waiting for the end of its DaemonSets, weave-net and "
-               "weave-net-standby"));
+               "Weft is still running on this node: waiting for the DaemonSets weave-net and "
+               "weave-net-standby to be deleted"));
     }
     if (signals.came_within(kPoll)) return EXIT_FAILURE;
   }

@@ -32,8 +32,7 @@ ApiClient::ApiClient(io::EventLoop& loop, Cluster cluster, ApiAnswers& answers,
 
 Result<std::unique_ptr<io::StreamFilter>> ApiClient::connect_tls() const {
   auto pem = os::read_file(cluster_.ca_file, kCaFileMax, os::Pipe::skip);
-  if (!pem)
-    return Error{pem.error().code, pem.error().sys_errno, "cannot read the file of authorities"};
+  if (!pem) return Error{pem.error().code, pem.error().sys_errno, "cannot read the CA file"};
   return make_tls_client({.ca_pem = *pem, .host = cluster_.server.host});
 }
 

@@ -58,7 +58,7 @@ Result<Cluster, Failure> server_of_pod(const Environ& environ) {
   out.server.host = environ("KUBERNETES_SERVICE_HOST");
   if (out.server.host.empty()) {
     return Failure{
-        "KUBERNETES_SERVICE_HOST is not set: outside of a pod, name the API server by --server"};
+        "KUBERNETES_SERVICE_HOST is not set: outside a pod, specify the API server with --server"};
   }
   // Manifests set this variable, with the host, to reach the server without kube-proxy. The kubelet
   // still sets the other one.
@@ -83,11 +83,11 @@ Result<Cluster, Failure> find_cluster(const ClusterOptions& options, const Envir
   if (cluster->token_file.empty() && in_pod) cluster->token_file = folder + "/token";
   if (cluster->ca_file.empty() && in_pod) cluster->ca_file = folder + "/ca.crt";
   if (cluster->tls && cluster->ca_file.empty()) {
-    return Failure{"--server needs --ca-file: whom are we to believe that it is the server?"};
+    return Failure{"--server needs --ca-file to verify the server's certificate"};
   }
   // Anybody on the path could read a token sent in the clear.
   if (!cluster->tls && !cluster->token_file.empty()) {
-    return Failure{"--token-file needs https: a token is not sent in the clear"};
+    return Failure{"--token-file needs https: tokens are never sent unencrypted"};
   }
   return cluster;
 }

@@ -75,7 +75,7 @@ class TlsClient final : public io::StreamFilter {
 
   Result<> receive(ByteView in, Bytes& plain, Bytes& wire) override {
     if (BIO_write(in_, in.data(), static_cast<int>(in.size())) != static_cast<int>(in.size())) {
-      return Error{Errc::too_large, 0, "TLS: no memory for what came"};
+      return Error{Errc::too_large, 0, "TLS: out of memory for received data"};
     }
     if (!ready_) {
       if (auto shaken = shake_hands(wire); !shaken || !ready_) return shaken;
@@ -112,7 +112,7 @@ class TlsClient final : public io::StreamFilter {
     if (verdict == X509_V_OK) return fail("TLS: the handshake failed");
     ERR_clear_error();
     detail_ = X509_verify_cert_error_string(verdict);
-    return Error{Errc::refused, 0, "TLS: the server's certificate is not to be trusted"};
+    return Error{Errc::refused, 0, "TLS: the server's certificate is not trusted"};
   }
 
   Result<> open_records(Bytes& plain) {
@@ -127,7 +127,7 @@ class TlsClient final : public io::StreamFilter {
       const int why = SSL_get_error(session_.get(), n);
       // The connection's end follows the close_notify alert.
       if (why == SSL_ERROR_WANT_READ || why == SSL_ERROR_ZERO_RETURN) return {};
-      return fail("TLS: what came cannot be opened");
+      return fail("TLS: cannot decrypt the received data");
     }
   }
 
@@ -154,17 +154,17 @@ class TlsClient final : public io::StreamFilter {
 
 Result<std::unique_ptr<io::StreamFilter>> make_tls_client(const TlsOptions& options) {
   Context context(SSL_CTX_new(TLS_client_method()));
-  if (!context) return Error{Errc::system, 0, "TLS: OpenSSL cannot be used"};
+  if (!context) return Error{Errc::system, 0, "TLS: cannot initialize OpenSSL"};
   SSL_CTX_set_min_proto_version(context.get(), TLS1_2_VERSION);
   SSL_CTX_set_verify(context.get(), SSL_VERIFY_PEER, nullptr);
   // The cluster's CA may be an intermediate one, and the pod does not get its issuer.
   X509_VERIFY_PARAM_set_flags(SSL_CTX_get0_param(context.get()), X509_V_FLAG_PARTIAL_CHAIN);
   if (!trust(*context, options.ca_pem)) {
-    return Error{Errc::bad_value, 0, "TLS: the file of authorities has no certificate in it"};
+    return Error{Errc::bad_value, 0, "TLS: the CA file contains no certificate"};
   }
   Session session(SSL_new(context.get()));
   if (!session || !expect_host(*session, options.host)) {
-    return Error{Errc::bad_value, 0, "TLS: the server's name is no host name"};
+    return Error{Errc::bad_value, 0, "TLS: the server's name is not a valid host name"};
   }
   return std::unique_ptr<io::StreamFilter>(
       std::make_unique<TlsClient>(std::move(context), std::move(session)));

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // Kubernetes Events on nodes and pods, which `kubectl describe` shows. Repetitions are
 // deduplicated: they raise the count of one Event, at growing intervals. Different ones are rate
-// limited by a token bucket, so that a fault never floods the API server. Events that the server
+// limited by a token bucket, so that a problem never floods the API server. Events that the server
 // did not accept are kept, and sent once it accepts another.
 #pragma once
 

@@ -22,14 +22,14 @@ struct Replaced {
 
 // Variables of Weave's scripts and image that mean nothing here.
 constexpr std::array kReplaced{
-    Replaced{"CHECKPOINT_DISABLE", "nothing is ever asked of a server on the Internet"},
+    Replaced{"CHECKPOINT_DISABLE", "Weft never checks for updates"},
     Replaced{"IPTABLES_BACKEND",
-             "rules are in an nftables table of Weft's own; what Weave left is removed through "
-             "whichever backend holds it"},
-    Replaced{"WEAVE_NO_BRIDGED_FASTDP", "the bridge is always the kernel's plain one"},
-    Replaced{"DOCKER_API_VERSION", "no container engine is asked"},
-    Replaced{"DOCKER_HOST", "no container engine is asked"},
-    Replaced{"DOCKER_BRIDGE", "no rule concerns Docker's bridge"},
+             "Weft uses its own nftables table, and removes Weave's rules from whichever backend "
+             "holds them"},
+    Replaced{"WEAVE_NO_BRIDGED_FASTDP", "Weft always uses a plain Linux bridge"},
+    Replaced{"DOCKER_API_VERSION", "weave-kube does not use a container engine"},
+    Replaced{"DOCKER_HOST", "weave-kube does not use a container engine"},
+    Replaced{"DOCKER_BRIDGE", "no rules refer to Docker's bridge"},
     Replaced{"EXEC_IMAGE", "no container is started"},
     Replaced{"DOCKERHUB_USER", "the manifest names the image"},
     Replaced{"WEAVE_VERSION", "the manifest names the image"},
@@ -37,9 +37,9 @@ constexpr std::array kReplaced{
     Replaced{"WEAVE_DOCKER_ARGS", "the manifest describes the container"},
     Replaced{"WEAVEEXEC_DOCKER_ARGS", "the manifest describes the container"},
     Replaced{"PROXY_HOST", "there is no Docker proxy"},
-    Replaced{"AWSVPC", "routes of a cloud are not made; links use an overlay"},
-    Replaced{"WEAVE_KUBERNETES_VERSION", "it was for telemetry, which there is not"},
-    Replaced{"WEAVE_KUBERNETES_UID", "it was for telemetry, which there is not"},
+    Replaced{"AWSVPC", "Weft does not create VPC routes; it uses an overlay"},
+    Replaced{"WEAVE_KUBERNETES_VERSION", "it was used for telemetry, which Weft does not have"},
+    Replaced{"WEAVE_KUBERNETES_UID", "it was used for telemetry, which Weft does not have"},
 };
 
 // `weave policy` reads this one when it is run in the same container.
@@ -133,7 +133,8 @@ class LaunchReader {
   void read_number(std::string_view name, std::string_view flag, std::string_view otherwise) {
     const std::string value = text(name, otherwise);
     if (value.empty()) return;
-    if (!parse_u64(value)) refuse(name, value, "not a number", "give a whole number, or nothing");
+    if (!parse_u64(value))
+      refuse(name, value, "not a number", "set a whole number, or leave it unset");
     line_.set(flag, value);
   }
 
@@ -162,7 +163,7 @@ class LaunchReader {
   void read_kernel_path() {
     const std::string kernel_path = text("WEFT_KERNEL_PATH", "1");
     if (kernel_path != "0" && kernel_path != "1") {
-      refuse("WEFT_KERNEL_PATH", kernel_path, "neither 0 nor 1", "leave it out for 1");
+      refuse("WEFT_KERNEL_PATH", kernel_path, "neither 0 nor 1", "the default is 1");
     }
     const bool off = kernel_path == "0" || !text("WEAVE_NO_FASTDP").empty();
     if (off && !line_.has("--overlays")) line_.set("--no-fastdp");
@@ -174,7 +175,7 @@ class LaunchReader {
     const std::string hairpin = text("HAIRPIN_MODE", "true");
     out_.hairpin = hairpin == "true";
     if (hairpin != "true" && hairpin != "false") {
-      refuse("HAIRPIN_MODE", hairpin, "neither true nor false", "leave it out for true");
+      refuse("HAIRPIN_MODE", hairpin, "neither true nor false", "the default is true");
     }
     read_cni();
     read_kernel_path();
@@ -185,7 +186,8 @@ class LaunchReader {
     const std::string allow = text(kAllowUnenforced, "0");
     out_.allow_unenforced = allow == "1";
     if (allow != "0" && allow != "1") {
-      refuse(kAllowUnenforced, allow, "neither 0 nor 1", "1 takes nodes over all the same");
+      refuse(kAllowUnenforced, allow, "neither 0 nor 1",
+             "set it to 1 to take over nodes even if policies are not enforced");
     }
     if (out_.allow_unenforced && out_.expect_npc) {
       out_.warnings.push_back(std::string(kAllowUnenforced) +
@@ -205,8 +207,8 @@ class LaunchReader {
     if (const auto at = known.find(guard); at != known.end()) {
       out_.anti_spoofing = at->second;
     } else {
-      refuse("WEFT_CNI_ANTI_SPOOFING", guard, "none of true, false, annotation",
-             "leave it out for true");
+      refuse("WEFT_CNI_ANTI_SPOOFING", guard, "not true, false or annotation",
+             "the default is true");
     }
     out_.cni_chain = text("WEFT_CNI_CHAIN");
     if (!out_.cni_chain.empty() && !is_chain(out_.cni_chain)) {
@@ -243,16 +245,15 @@ class LaunchReader {
     const bool known = mode == "consensus" || init == "observer" ||
                        (mode == "seed" && init.size() > std::string_view("seed=").size());
     if (!init.empty() && !known) {
-      refuse(
-          "IPALLOC_INIT", out_.forced_init, "no such mode",
-          "consensus, consensus=N, seed=NAME,NAME… or observer; leave it out to have it decided");
+      refuse("IPALLOC_INIT", out_.forced_init, "no such mode",
+             "consensus, consensus=N, seed=NAME,NAME… or observer; leave it unset to choose "
+             "automatically");
     }
     if (mode == "consensus") {
       out_.warnings.push_back(
           "IPALLOC_INIT=" + out_.forced_init +
-          ": a number of nodes is a guess, and nodes that start apart may guess "
-          "differently; leave it out to have the seed settled once, through the "
-          "API server");
+          ": the number of nodes is a guess, and nodes that start at different times may guess "
+          "differently; leave it unset to choose the seed once, through the API server");
     }
   }
 
@@ -277,7 +278,7 @@ class LaunchReader {
     const std::string range6 = line_.value("--ipalloc-range6");
     const auto mapping = AddressMapping::of_options(range6, line_.value("--ipalloc-families"));
     if (!mapping) {
-      refuse("IPALLOC_RANGE6", range6, "it or IPALLOC_FAMILIES cannot be used",
+      refuse("IPALLOC_RANGE6", range6, "this value or IPALLOC_FAMILIES is invalid",
              mapping.error().text);
     } else {
       out_.mapping = *mapping;
@@ -295,8 +296,8 @@ class LaunchReader {
       out_.weaver_args.push_back(flag);
       return;
     }
-    refuse("--password", "…", "a password among the arguments can be read by everybody",
-           "put it into a Secret and hand it over as WEAVE_PASSWORD");
+    refuse("--password", "…", "a password on the command line is visible to all users",
+           "put it into a Secret and pass it as WEAVE_PASSWORD");
   }
 
   void warn_of_others() {
@@ -314,8 +315,8 @@ class LaunchReader {
       const bool read = std::find(kRead.begin(), kRead.end(), name) != kRead.end();
       if (!ours || read || of_a_service(name) || name == kOfWeavePolicy) continue;
       out_.warnings.push_back(name +
-                              " is not known here and has no effect; the variables are in "
-                              "docs/reference/weave-kube.md");
+                              " is not known here and has no effect; the supported variables are "
+                              "listed in docs/reference/weave-kube.md");
     }
   }
 

@@ -96,7 +96,7 @@ class Cutter {
 }  // namespace
 
 Result<Json> parse_lean(std::string_view text, std::size_t size_max, const LeaveOut& out) {
-  if (text.size() > size_max) return Error{Errc::too_large, 0, "is too large"};
+  if (text.size() > size_max) return Error{Errc::too_large, 0, "is too long"};
   const auto kept = Cutter(text, out).cut();
   if (!kept) return kept.error();
   return parse_json_object(*kept);  // the Cutter has limited its depth

@@ -86,7 +86,7 @@ void ListWatch::take_page(TimePoint now, Json page, Effects& out) {
   const Json* meta = member(page, "metadata");
   const std::string version = meta != nullptr ? text_of(*meta, "resourceVersion") : "";
   if (version.empty() || !(items.is_array() || items.is_null())) {
-    return give_up(now, {.why = "listing: the answer is no list"}, out);
+    return give_up(now, {.why = "listing: the response is not a list"}, out);
   }
   for (Json& item : items) {
     auto object = parse_meta(item);
@@ -129,7 +129,7 @@ bool ListWatch::upsert(const ObjectMeta& meta, Json object, Effects& out) {
 
 std::string ListWatch::too_many() const {
   return "there are more than " + std::to_string(config_.objects_max) +
-         " objects, which is all that this agent keeps";
+         " objects, which is this agent's limit";
 }
 
 // Who is served already is better off without the newest objects than without any news.
@@ -193,7 +193,7 @@ void ListWatch::on_stream_open(TimePoint now, RequestId id, const HttpResponse& 
   }
   const bool expired = head.status == kGone;
   give_up(now,
-          {.why = expired ? "the server no longer knows where the watch was"
+          {.why = expired ? "the watch's resourceVersion has expired"
                           : "watching: refused with " + std::to_string(head.status) +
                                 advice(head.status),
            .then = expired ? Then::list : Then::watch,
@@ -220,7 +220,7 @@ bool ListWatch::take_event(TimePoint now, WatchEvent event, Effects& out) {
     const ApiStatus& status = *event.status;
     const bool expired = gone(status);
     give_up(now,
-            {.why = expired ? "the server no longer knows where the watch was"
+            {.why = expired ? "the watch's resourceVersion has expired"
                             : "watching: the server reports " + std::to_string(status.code) + " " +
                                   status.reason + ": " + status.message,
              .level = expired ? LogLevel::info : LogLevel::warning,
@@ -248,7 +248,7 @@ void ListWatch::on_stream_end(TimePoint now, RequestId id, StreamEnd why, Effect
   if (id != request_ || phase_ != Phase::watching) return;
   request_ = {};
   if (why == StreamEnd::silent) {
-    return give_up(now, {.why = "the watch fell silent", .then = Then::watch}, out);
+    return give_up(now, {.why = "the watch timed out", .then = Then::watch}, out);
   }
   // A server ends a watch when its time is over. Half a line means that it was cut short.
   const bool usual = why == StreamEnd::complete && !lines_.partial();
@@ -280,7 +280,7 @@ void ListWatch::on_deadline(TimePoint now, Effects& out) {
   if (!deadline_ || now < *deadline_) return;
   if (phase_ == Phase::listing) return give_up(now, {.why = "listing: no answer"}, out);
   if (phase_ == Phase::watching) {
-    return give_up(now, {.why = "the watch fell silent", .then = Then::watch}, out);
+    return give_up(now, {.why = "the watch timed out", .then = Then::watch}, out);
   }
   if (then_ == Then::list) return list_page(now, out);
   watch(now, out);
@@ -317,8 +317,8 @@ void ListWatch::note(const Trouble& trouble, Duration wait, Effects& out) {
   out.emplace_back(LogLine{.level = trouble.level,
                            .component = std::string(kComponent),
                            .text = "following " + std::string(to_string(config_.resource)) + ": " +
-                                   trouble.why + "; again in " + std::to_string(tenths / 10) + "." +
-                                   std::to_string(tenths % 10) + " s"});
+                                   trouble.why + "; retrying in " + std::to_string(tenths / 10) +
+                                   "." + std::to_string(tenths % 10) + " s"});
 }
 
 ListWatch::Status ListWatch::status() const {

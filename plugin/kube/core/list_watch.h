@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // Reflector: keeps a copy of one kind of objects equal to the API server's. It lists them page by
-// page, then watches from the end of the list. It survives faults of servers and networks: lists
+// page, then watches from the end of the list. It survives failures of servers and networks: lists
 // that expire half-way, watches that end, hang or lie, and refusals with or without Retry-After.
 //
 //   idle ─start─▶ listing ─last page─▶ watching

@@ -15,7 +15,7 @@ Result<> read_peers(const Json& object, const char* list, const char* name_field
   if (!entries->is_array()) return Error{Errc::bad_value, 0, "the report has no list of peers"};
   for (const Json& entry : *entries) {
     const auto name = PeerName::parse(text_of(entry, name_field));
-    if (!name) return Error{Errc::bad_value, 0, "the report names a peer that is none"};
+    if (!name) return Error{Errc::bad_value, 0, "the report contains an invalid peer name"};
     if (into.size() >= kReportPeersMax) return Error{Errc::too_large, 0, "the report is too long"};
     std::string& nickname = into[*name];
     if (nickname.empty()) nickname = text_of(entry, nickname_field);

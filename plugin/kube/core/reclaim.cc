@@ -293,8 +293,9 @@ void Reclaim::heed_list(const std::string& uid, Effects& out) {
   }
   if (listed || evicted_ || listed_in_.empty() || listed_in_ != uid) return;
   evicted_ = true;
-  last_error_ = "another peer took over this peer's addresses, since its node " + config_.own_node +
-                " was gone for a while; restart this pod: it begins without its old addresses";
+  last_error_ =
+      "another peer took over this peer's addresses, since its node " + config_.own_node +
+      " was gone for a while; restart this pod, which will start without its old addresses";
   log(LogLevel::error, last_error_, out);
   out.emplace_back(Tell{"NodeEvicted", last_error_});
 }
@@ -304,11 +305,12 @@ void Reclaim::heed_room(Effects& out) {
   const bool full = !evicted_ && !list_.contains(config_.own.text()) &&
                     !has_room(*config_map_, {config_.own.text(), config_.own_node});
   const bool known = !list_full_.empty();
-  list_full_ = !full ? ""
-                     : "the list of peers in ConfigMap " + config_.config_map + " is full with " +
-                           std::to_string(list_.peers.size()) +
-                           " nodes, so this one is not in it: its pods are served, and the listed "
-                           "nodes take back the addresses of those that are gone, which makes room";
+  list_full_ =
+      !full ? ""
+            : "the list of peers in ConfigMap " + config_.config_map + " is full with " +
+                  std::to_string(list_.peers.size()) +
+                  " nodes, so this node is not listed. Its pods are still served, and it will be "
+                  "added once the listed nodes reclaim the addresses of deleted nodes";
   if (!full || known) return;
   log(LogLevel::warning, list_full_, out);
   out.emplace_back(Tell{"PeerListFull", list_full_});
@@ -354,7 +356,7 @@ void Reclaim::on_job_deadline(TimePoint now, Effects& out) {
     out.emplace_back(Cancel{job_->request});
     return end_job(now, kReclaimRetry, out);
   }
-  last_error_ = "the daemon did not say whether it took over from " + job_->peer.text();
+  last_error_ = "the daemon did not confirm the takeover from " + job_->peer.text();
   log(LogLevel::warning, last_error_, out);
   unlock(now, out);
 }

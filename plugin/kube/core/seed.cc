@@ -122,14 +122,14 @@ void Seed::on_record(TimePoint now, const Json& object, Effects& out) {
                       .from_weave = record && *record ? (*record)->from_weave : stored_.from_weave};
   if (!config_.forced_init.empty()) {
     decided.ipalloc_init = config_.forced_init;
-    decided.reason = "IPALLOC_INIT says so";
+    decided.reason = "set by IPALLOC_INIT";
   } else if (!record || !*record) {
     decided.reason = "the record is damaged";
   } else if (recorded_formed_) {
     decided.reason = "the mesh has a ring";
   } else {
     decided.ipalloc_init = "seed=" + join((*record)->peers, ",");
-    decided.reason = "the first agent settled it";
+    decided.reason = "chosen by the first agent";
   }
   decide(std::move(decided), out);
   if (!ring_known_) ring_late_at_ = now + kRingPatience;
@@ -155,7 +155,7 @@ void Seed::decide(SeedDecided decided, Effects& out) {
   give_up_at_.reset();
   stored_.from_weave = decided.from_weave;
   if (decided.discard_state) {
-    decided.reason += "; this peer was taken for gone, so its old addresses are given up";
+    decided.reason += "; this peer was considered deleted, so it gives up its old addresses";
   }
   out.emplace_back(std::move(decided));
 }
@@ -185,15 +185,15 @@ void Seed::on_deadline(TimePoint now, Effects& out) {
     decide(
         {.ipalloc_init = config_.forced_init.empty() ? std::string(kObserver) : config_.forced_init,
          .from_weave = stored_.from_weave,
-         .reason = "the API server does not answer; starting from what is stored"},
+         .reason = "the API server does not answer; starting from the stored state"},
         out);
   }
   if (next_check_ && now >= *next_check_) check(now, out);
   if (ring_late_at_ && now >= *ring_late_at_) {
     ring_late_at_.reset();
     ring_late_ =
-        "no peer has told of an address ring for two minutes. Are the peers connected "
-        "('weave status connections')? If the state of all nodes was deleted, delete " +
+        "no peer has advertised an address ring for two minutes. Are the peers connected ('weave "
+        "status connections')? If the state of all nodes was deleted, delete " +
         seed_key(config_.range) + " from ConfigMap " + config_.config_map + " and restart the pods";
     warn("NoAddressRing", ring_late_, out);
   }

@@ -77,7 +77,7 @@ class Seed {
   bool decided() const { return decided_; }
   // Why there is no decision yet; for status.
   const std::string& last_error() const { return object_.last_error(); }
-  // A fault that an operator must fix; empty: none.
+  // A problem that an operator must fix; empty: none.
   const std::string& trouble() const { return damage_.empty() ? ring_late_ : damage_; }
 
  private:

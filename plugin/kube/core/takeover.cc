@@ -13,7 +13,7 @@ std::string found(const TakeoverFacts& facts) {
 }
 
 std::string unenforced(const std::string& found) {
-  return found + ", which nothing enforces: all traffic between pods is let through";
+  return found + ", which nothing enforces: all traffic between pods is allowed";
 }
 
 std::string refused(const std::string& found) {
@@ -30,7 +30,8 @@ TakeoverDecision decide_takeover(const TakeoverFacts& facts) {
   if (!facts.policy_count) {
     // A node that Weft already serves loses nothing.
     if (facts.served_before || facts.allowed) return {Verdict::go, "", ""};
-    return {Verdict::wait, "the API server has not said yet whether there are NetworkPolicies", ""};
+    return {Verdict::wait, "waiting for the API server to report whether there are NetworkPolicies",
+            ""};
   }
   if (*facts.policy_count == 0) return {Verdict::go, "", ""};
   const bool go = facts.served_before || facts.allowed;

@@ -25,7 +25,7 @@ enum class Verdict : std::uint8_t {
   go,
   go_unenforced,  // and report it: log, Event, status
   wait,           // until the API server has said whether there are policies
-  refuse,         // and report it; decide anew when the policies change
+  refuse,         // and report it; decide again when the policies change
 };
 
 constexpr bool is_go(Verdict verdict) {

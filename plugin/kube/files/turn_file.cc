@@ -23,10 +23,10 @@ struct flock lock_of(TurnFile::Slot slot, short kind) {
 
 Result<TurnFile> TurnFile::open(const std::string& path) {
   UniqueFd fd(::open(path.c_str(), O_RDWR | O_CREAT | O_CLOEXEC, 0600));
-  if (!fd.valid()) return Error{Errc::system, errno, "the file of turns cannot be opened"};
+  if (!fd.valid()) return Error{Errc::system, errno, "cannot open the lock file"};
   struct flock look = lock_of(Slot::serving, F_WRLCK);
   if (::fcntl(fd.value(), F_OFD_GETLK, &look) != 0) {
-    return Error{Errc::system, errno, "the file of turns cannot be locked"};
+    return Error{Errc::system, errno, "cannot lock the file"};
   }
   return TurnFile(std::move(fd), path);
 }

@@ -30,15 +30,15 @@ BridgeFilterKernel this_kernel(Family family) {
 std::string ensure_bridge_filter(const BridgeFilterKernel& kernel) {
   if (kernel.value().empty()) kernel.load();
   if (kernel.value().empty()) {
-    return "the kernel module br_netfilter is not loaded, so Services whose pods are on the "
-           "caller's "
-           "node fail: run 'modprobe br_netfilter' on the node, and name it in /etc/modules-load.d";
+    return "the kernel module br_netfilter is not loaded, so connections to Services fail if "
+           "client and backend are on the same node: run 'modprobe br_netfilter' on the node, and "
+           "add it to /etc/modules-load.d";
   }
   if (kernel.value() != kOn) kernel.switch_on();
   if (kernel.value() == kOn) return "";
   return "net.bridge." + setting_of(kernel.family) +
-         " is not 1 and cannot be set from here, so Services whose pods are on the caller's node "
-         "fail: set it on the node, for good in /etc/sysctl.d";
+         " is not 1 and cannot be set from here, so connections to Services fail if client and "
+         "backend are on the same node: set it on the node, and persist it in /etc/sysctl.d";
 }
 
 }  // namespace weft::kube

@@ -21,7 +21,7 @@ struct BridgeFilterKernel {
 // Works in the calling thread's network namespace.
 BridgeFilterKernel this_kernel(Family family);
 
-// Switches it on. Returns what is wrong, and the cure; empty: nothing.
+// Switches it on. Returns what is wrong, and how to fix it; empty: nothing.
 std::string ensure_bridge_filter(const BridgeFilterKernel& kernel);
 
 }  // namespace weft::kube

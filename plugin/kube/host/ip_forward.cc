@@ -7,9 +7,8 @@ namespace weft::kube {
 
 std::string check_ip_forward(const std::string& proc_sys) {
   if (!os::text_or_empty(proc_sys + "/net/ipv4/ip_forward").starts_with('0')) return "";
-  return "net.ipv4.ip_forward is 0, so pods reach neither Services nor anything outside: set it to "
-         "1 "
-         "on the node, for good in /etc/sysctl.d";
+  return "net.ipv4.ip_forward is 0, so pods cannot reach Services or external networks: set it to "
+         "1 on the node, and persist it in /etc/sysctl.d";
 }
 
 }  // namespace weft::kube

@@ -7,8 +7,8 @@
 
 namespace weft::kube {
 
-// Returns what is wrong, and the cure; empty: nothing. It does not change the setting, since the
-// host's owner decides whether it is a router. `proc_sys` is /proc/sys.
+// Returns what is wrong, and how to fix it; empty: nothing. It does not change the setting, since
+// the host's owner decides whether it is a router. `proc_sys` is /proc/sys.
 std::string check_ip_forward(const std::string& proc_sys);
 
 }  // namespace weft::kube

@@ -74,7 +74,7 @@ Result<std::string> missing_kernel_option(const std::vector<KernelOption>& optio
       return used.error();
     }
     return option.name +
-           " is missing, or its module cannot be loaded; see \"What the nodes need\" in "
+           " is missing, or its module cannot be loaded; see \"Kernel and runtime\" in "
            "docs/kubernetes.md";
   }
   return std::string();

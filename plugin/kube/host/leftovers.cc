@@ -53,7 +53,7 @@ Result<std::vector<std::string>> remove_leftovers(const HostPaths& places) {
     std::error_code failed;
     if (fs::remove(path, failed)) removed.push_back(path);
     if (failed) {
-      return Error{Errc::system, failed.value(), "a file of ours cannot be removed from the node"};
+      return Error{Errc::system, failed.value(), "cannot remove one of Weft's files from the node"};
     }
   }
   return removed;

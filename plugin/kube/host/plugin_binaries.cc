@@ -102,7 +102,7 @@ std::string why_plugin_fails(const std::string& folder) {
   if (end && end->exit_code == 0) return "";
   const std::string what = "the plugin in " + folder + " does not run, so no pod can start: ";
   if (mounted_noexec(folder)) {
-    return what + "the folder is mounted noexec; mount it without that option";
+    return what + "the directory is mounted noexec; mount it without that option";
   }
   if (!end) return what + to_string(end.error());
   const std::string said(trim(end->err.empty() ? end->out : end->err));

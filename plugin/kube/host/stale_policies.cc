@@ -9,9 +9,9 @@
 
 namespace weft::kube {
 
-Result<bool> remove_stale_policies(const std::string& folder) {
+Result<bool> remove_stale_policies(const std::string& directory) {
   // weave-npc makes the file before its first rule.
-  const UniqueFd lock(::open((folder + "/npc.lock").c_str(), O_RDWR | O_CLOEXEC));
+  const UniqueFd lock(::open((directory + "/npc.lock").c_str(), O_RDWR | O_CLOEXEC));
   if (!lock.valid() || ::flock(lock.value(), LOCK_EX | LOCK_NB) != 0) return false;
   auto nft = linux_net::Nft::open();
   if (!nft) return nft.error();

@@ -9,7 +9,7 @@
 
 namespace weft::kube {
 
-// Removes them, unless a weave-npc has locked `folder`. True: there were some.
-Result<bool> remove_stale_policies(const std::string& folder);
+// Removes them, unless a weave-npc has locked `directory`. True: there were some.
+Result<bool> remove_stale_policies(const std::string& directory);
 
 }  // namespace weft::kube

@@ -53,9 +53,9 @@ Agent::Agent(io::EventLoop& loop, Options options, KernelParts parts, kube::Log 
                       on_synced(kind);
                     }}),
       saved_(
-          loop, enforcer_, options_.folder + "/npc.state",
+          loop, enforcer_, options_.directory + "/npc.state",
           [this] { return objects_.machines().api().trouble(); }, log_),
-      mesh_news_(loop, options_.folder + "/weaver.sock", log_,
+      mesh_news_(loop, options_.directory + "/weaver.sock", log_,
                  [this](const Announcement& pod) {
                    enforcer_.tell(
                        [&](NodePolicy& policy, TimePoint now) { policy.on_announced(now, pod); });
@@ -127,7 +127,8 @@ Readiness Agent::attach(const Attachment& attachment) {
 
 void Agent::settle(const OnAdmitted& done) {
   if (enforcer_.act()) return done({});
-  done(Failure{with_reasons("the kernel does not have its policies yet", {enforcer_.trouble()})});
+  done(Failure{with_reasons("the pod's policies are not installed in the kernel yet",
+                            {enforcer_.trouble()})});
 }
 
 void Agent::admit(const Attachment& attachment, const OnAdmitted& done) {
@@ -146,7 +147,8 @@ void Agent::admit(const Attachment& attachment, const OnAdmitted& done) {
           return done(
               Failure{"pod " + attachment.pod.key() + " is not known: " + fetched.error().text});
         if (attach(attachment) == Readiness::ready) return settle(done);
-        done(Failure{"pod " + attachment.pod.key() + " is another at the API server"});
+        done(Failure{"pod " + attachment.pod.key() +
+                     " does not match the pod of that name at the API server"});
       });
 }
 
@@ -157,7 +159,7 @@ void Agent::forget(const std::string& interface) {
 Result<> Agent::switch_off() {
   if (const auto gone = enforcer_.stop(); !gone) return gone.error();
   log_(kube::line(LogLevel::warning, "policy",
-                  "policies are switched off: nothing is enforced until weave-npc starts anew"));
+                  "policies are switched off: nothing is enforced until weave-npc restarts"));
   return {};
 }
 
@@ -251,7 +253,7 @@ std::string Agent::not_ready() const {
     return with_reasons(open, problems_of_kernel());
   }
   if (!enforcer_.keeps_failing()) return "";
-  return with_reasons("the kernel does not take the policies", problems_of_kernel());
+  return with_reasons("the kernel rejects the policy rules", problems_of_kernel());
 }
 
 }  // namespace weft::npc

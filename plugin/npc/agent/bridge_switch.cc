@@ -54,7 +54,8 @@ void BridgeSwitch::look() {
     problem = "bridge " + bridge_ + ": " + to_string(changed.error());
   } else if (*changed) {
     log_(kube::line(LogLevel::info, "policy",
-                    "frames on bridge " + bridge_ + " pass the firewall now (nf_call_iptables" +
+                    "frames on bridge " + bridge_ +
+                        " now pass through netfilter (nf_call_iptables" +
                         (ipv6_ ? ", nf_call_ip6tables)" : ")")));
   }
   // Logged only if the second look finds it too: weave-kube, which may load modules, has this one

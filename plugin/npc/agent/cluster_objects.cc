@@ -152,8 +152,8 @@ void ClusterObjects::on_looked(std::vector<std::string> versions, const HttpResp
   }
   if (status != kForbidden) return look_.arm(loop_.now() + kLookSoon);
   no_cluster_policies(
-      "ClusterNetworkPolicies are not enforced: the ClusterRole weave-net must allow to list and "
-      "watch clusternetworkpolicies");
+      "ClusterNetworkPolicies are not enforced: the ClusterRole weave-net must allow list and "
+      "watch on clusternetworkpolicies");
 }
 
 void ClusterObjects::follow_cluster_policies(const std::string& version) {
@@ -181,8 +181,8 @@ void ClusterObjects::fetch_pod(const PodRef& pod,
       [this, key = pod.key(), done = std::move(done)](const HttpResponse* answer) {
         if (answer == nullptr) return done(Failure{"the API server does not answer"});
         if (answer->status != kube::kOk) {
-          return done(
-              Failure{"the API server says: " + kube::refusal_text(answer->status, answer->body)});
+          return done(Failure{"the API server responded: " +
+                              kube::refusal_text(answer->status, answer->body)});
         }
         auto object = kube::parse_lean(answer->body, kube::kObjectTextMax, {.fields = kNotOfPods});
         if (!object) return done(Failure{"the API server's response " + to_string(object.error())});

@@ -56,11 +56,11 @@ void ConnectionCutter::look() {
   cut_total_ += cut;
   if (cut > 0) {
     log_(kube::line(LogLevel::info, "policy",
-                    "connections cut that policies forbid now: " + std::to_string(cut)));
+                    "cut connections that policies now deny: " + std::to_string(cut)));
   }
   if (!wrong.empty()) {
     log_(kube::line(LogLevel::warning, "policy",
-                    wrong + "; connections that policies forbid now may go on until they end"));
+                    wrong + "; connections that policies now deny may stay open"));
   }
 }
 

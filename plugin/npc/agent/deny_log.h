@@ -18,7 +18,7 @@
 namespace weft::npc {
 
 inline constexpr Duration kDenyRepeat = std::chrono::minutes(1);
-// Limit of remembered attempts. Beyond it the oldest are forgotten and logged anew.
+// Limit of remembered attempts. Beyond it the oldest are forgotten and logged again.
 inline constexpr std::size_t kDenialsMax = 4096;
 
 class DenyLog {

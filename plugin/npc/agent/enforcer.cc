@@ -99,11 +99,13 @@ void Enforcer::on_refused(const Error& why, const Step& step) {
   ++counters_.errors;
   trouble_ = to_string(why) + refused_text(step, kernel_.last_message());
   if (why.sys_errno == EPERM && kernel_.owned_by_others()) {
-    trouble_ = "a process owns our nftables tables, and nobody else can change them until it ends";
+    trouble_ =
+        "another process owns the policy tables in nftables, so they cannot be changed until it "
+        "exits";
   }
   if (!troubled_since_) troubled_since_ = loop_.now();
   log_(kube::line(LogLevel::warning, "policy",
-                  trouble_ + "; the kernel keeps what it had, and this is tried again"));
+                  trouble_ + "; the previous rules stay in force, and the update will be retried"));
   policy_.on_refused(loop_.now());
 }
 
@@ -122,9 +124,9 @@ void Enforcer::on_tables() {
   act();
   log_(kube::line(LogLevel::warning, "policy",
                   changed_by_ +
-                      " deleted or changed our nftables tables, as by a ruleset that is "
-                      "flushed or loaded again; " +
-                      (changed_since_ ? "they are being mended" : "they are mended")));
+                      " deleted or changed our nftables tables, for example by flushing or "
+                      "reloading the ruleset; " +
+                      (changed_since_ ? "they are being restored" : "they have been restored")));
 }
 
 void Enforcer::note_repaired() {
@@ -135,7 +137,8 @@ void Enforcer::note_repaired() {
 
 std::string Enforcer::open_because() const {
   if (!changed_since_) return "";
-  return "pods may be open, since " + changed_by_ + " deleted or changed our nftables tables";
+  return "pods may not be isolated, because " + changed_by_ +
+         " deleted or changed our nftables tables";
 }
 
 Duration Enforcer::open_time() const {

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// Drives the core: arms its timer, carries out its steps in the kernel, and mends the tables when
+// Drives the core: arms its timer, carries out its steps in the kernel, and repairs the tables when
 // somebody else has deleted or changed them.
 #pragma once
 
@@ -62,7 +62,7 @@ class Enforcer {
   const std::string& trouble() const { return trouble_; }
   // Whether that has lasted for some seconds.
   bool keeps_failing() const;
-  // Who changed the tables, while they are not mended; empty: they are as they should be.
+  // Who changed the tables, while they are not repaired; empty: they are as they should be.
   std::string open_because() const;
   // For how long others' changes were in force, up to now.
   Duration open_time() const;

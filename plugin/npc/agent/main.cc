@@ -44,14 +44,14 @@ void wait_for_lock(int lock, const kube::Log& log) {
   const std::string pod = holder_of(lock);
   log(kube::line(LogLevel::info, "main",
                  "another weave-npc serves this node" + (pod.empty() ? "" : ", in the pod " + pod) +
-                     ": waiting until it ends. What it blocks is in its log"));
+                     ": waiting until it exits. Denied connections appear in its log"));
   while (::flock(lock, LOCK_EX) != 0 && errno == EINTR) {
   }
 }
 
 // The lock is held until this process ends, however it does.
 UniqueFd take_lock(const npc::Options& options, const kube::Log& log) {
-  const std::string path = options.folder + "/npc.lock";
+  const std::string path = options.directory + "/npc.lock";
   UniqueFd lock(::open(path.c_str(), O_RDWR | O_CREAT | O_CLOEXEC, 0600));
   if (!lock.valid()) return lock;
   wait_for_lock(lock.value(), log);
@@ -90,7 +90,8 @@ int serve(const npc::Options& options, const kube::Log& log) {
   const npc::Pages pages(loop, agent, log);
   loop.run();
   agent.save();
-  log(kube::line(LogLevel::info, "main", "ends; the kernel goes on with the last policies"));
+  log(kube::line(LogLevel::info, "main",
+                 "exiting; the kernel continues to enforce the last policies"));
   return 0;
 }
 
@@ -115,7 +116,8 @@ int main(int argc, char** argv) {
   end_when_asked();
   const auto lock = take_lock(options, log);
   if (!lock.valid()) {
-    return fail(log, "cannot open " + options.folder + "/npc.lock; WEFT_NPC_DIR names the folder");
+    return fail(log,
+                "cannot open " + options.directory + "/npc.lock; WEFT_NPC_DIR sets the directory");
   }
   return options.expected ? serve(options, log) : leave(log);
 }

@@ -66,7 +66,8 @@ void MeshNews::ask() {
 void MeshNews::on_answer(const HttpResponse& answer) {
   const auto news = answer.status == 200
                         ? parse_announced_pods(answer.body)
-                        : Error{Errc::refused, 0, "it has no news of pods; is it an older one?"};
+                        : Error{Errc::refused, 0,
+                                "it does not serve pod announcements and may be an older version"};
   if (!news) return on_failure(to_string(news.error()));
   silent_since_.reset();
   warned_ = false;
@@ -77,14 +78,14 @@ void MeshNews::on_answer(const HttpResponse& answer) {
 }
 
 void MeshNews::on_failure(const std::string& why) {
-  since_.clear();  // another run of weaver counts anew
+  since_.clear();  // another run of weaver counts from the start
   again_.arm(loop_.now() + kAskWeaverAgain);
   if (!silent_since_) silent_since_ = loop_.now();
   if (loop_.now() < *silent_since_ + kWeaverPatience || std::exchange(warned_, true)) return;
   log_(kube::line(LogLevel::warning, "mesh",
                   "weaver at " + socket_ + ": " + why +
-                      "; policies learn of other nodes' new pods from the API server only, "
-                      "seconds later"));
+                      "; new pods on other nodes are learned only from the API server, which takes "
+                      "seconds longer"));
 }
 
 }  // namespace weft::npc

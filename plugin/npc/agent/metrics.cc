@@ -10,7 +10,7 @@ void write_blocked(Agent& agent, MetricsText& out) {
   const bool audit = agent.options().policy.mode == Mode::audit;
   const char* name = audit ? "weavenpc_would_block_total" : "weavenpc_blocked_connections_total";
   out.family(name, "counter",
-             audit ? "Connection attempts that policies would block, were they enforced."
+             audit ? "Connection attempts that policies would deny outside audit mode."
                    : "Connection attempts blocked by policy controller.");
   for (const auto& [port, count] : agent.count_blocked().totals())
     out.value(count, {{"dport", std::to_string(port.second)}, {"protocol", port.first}});
@@ -24,8 +24,8 @@ void write_sizes(const Summary& summary, MetricsText& out) {
   out.value(summary.isolated_ingress, {{"direction", "ingress"}});
   out.value(summary.isolated_egress, {{"direction", "egress"}});
   out.gauge("weavenpc_pods_announced",
-            "Pods of other nodes whose addresses are known by announcement alone: the API server "
-            "does not tell them yet.",
+            "Pods on other nodes whose addresses were announced through the mesh but not yet "
+            "reported by the API server.",
             summary.announced);
   out.counter("weavenpc_unsupported_total",
               "Parts of policies that were not understood, and so allow nothing.",
@@ -34,24 +34,24 @@ void write_sizes(const Summary& summary, MetricsText& out) {
 
 void write_work(Agent& agent, WallOffset wall, MetricsText& out) {
   const Enforcer::Counters& counters = agent.enforcer().counters();
-  out.family("weavenpc_sync_seconds", "histogram", "From an event to the kernel's rules.");
+  out.family("weavenpc_sync_seconds", "histogram",
+             "Time from an event until the kernel's rules are updated.");
   counters.sync.write(out);
   out.gauge("weavenpc_last_sync_timestamp_seconds",
-            "When the kernel's rules were last made equal to the policies.",
+            "When the kernel's rules were last synchronized with the policies.",
             counters.last_sync ? wall.unix_seconds(*counters.last_sync) : 0);
   out.counter("weavenpc_connections_cut_total",
-              "Established connections that were cut because a policy forbids them now.",
+              "Established connections that were cut because a policy now denies them.",
               agent.cutter().cut_total());
-  out.counter("weavenpc_unsure_total",
-              "Packets dropped in the instant in which a pod's rules were exchanged.",
+  out.counter("weavenpc_unsure_total", "Packets dropped while a pod's rules were being replaced.",
               agent.packets(Table::inet, "unsure"));
-  out.counter("weavenpc_log_lost_total", "How often more was blocked at once than could be logged.",
+  out.counter("weavenpc_log_lost_total",
+              "Times that more packets were denied at once than could be logged.",
               agent.log_lost());
-  out.counter(
-      "weavenpc_open_seconds_total",
-      "For how long pods may have been open because somebody else had deleted or changed our "
-      "nftables tables.",
-      agent.enforcer().open_time());
+  out.counter("weavenpc_open_seconds_total",
+              "Time during which pods may not have been isolated because another process deleted "
+              "or changed the policy tables.",
+              agent.enforcer().open_time());
 }
 
 }  // namespace

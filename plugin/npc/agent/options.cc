@@ -20,14 +20,17 @@ constexpr const char* kAbout =
     "weave-npc enforces the cluster's NetworkPolicy and ClusterNetworkPolicy objects on this node.";
 constexpr const char* kVariables = R"(
 Environment:
-  HOSTNAME              this node's name, as --node-name
-  EXTRA_ARGS            more flags, before those of the command line
-  EXPECT_NPC=0          take our rules away and enforce nothing
-  WEFT_NPC_MODE         enforce, or audit: log and count what would be dropped, and let it through
-  WEFT_NPC_ESTABLISHED  cut connections that a change of policies forbids, or keep them
-  WEFT_NPC_OWN_NODE     allow pods that are closed for egress to reach their own node, or enforce
-  WEFT_NPC_DIR          folder of socket, lock and state (/var/lib/weave)
-  KUBERNETES_SERVICE_HOST, KUBERNETES_SERVICE_PORT  the API server, without --server)";
+  HOSTNAME              Name of this node, as with --node-name
+  EXTRA_ARGS            Additional options; the command line overrides them
+  EXPECT_NPC=0          Remove the policy rules and enforce nothing
+  WEFT_NPC_MODE         enforce (default), or audit: log and count denied traffic, but allow it
+  WEFT_NPC_ESTABLISHED  cut (default) or keep connections that a policy change denies
+  WEFT_NPC_OWN_NODE     allow (default) egress from isolated pods to their own node, or enforce
+  WEFT_NPC_DIR          Directory of the socket, lock and state (default: /var/lib/weave)
+  KUBERNETES_SERVICE_HOST, KUBERNETES_SERVICE_PORT  API server, unless --server is given
+
+Example:
+  WEFT_NPC_MODE=audit weave-npc --node-name node1 --log-level debug)";
 
 struct Given {
   std::string metrics = ":6781", log_level = "info", node_name, max_list_size, bridge_port;
@@ -37,19 +40,30 @@ struct Given {
 
 void declare(CLI::App& app, Given& given) {
   app.option_defaults()->take_last();  // the command line overrides EXTRA_ARGS
-  app.add_option("--metrics-addr", given.metrics, "where metrics are served")
+  app.add_option("--metrics-addr", given.metrics, "Address to serve metrics on")
+      ->type_name("ADDR")
       ->capture_default_str();
-  app.add_option("--log-level", given.log_level, "debug, info, warning or error")
+  app.add_option("--log-level", given.log_level, "Log level: debug, info, warning or error")
+      ->type_name("LEVEL")
       ->capture_default_str();
-  app.add_option("--node-name", given.node_name, "this node's name (HOSTNAME)");
+  app.add_option("--node-name", given.node_name,
+                 "Name of this node in the cluster (default: HOSTNAME)")
+      ->type_name("NAME");
   app.add_flag("--allow-mcast", given.multicast,
-               "let multicast pass to and from closed pods (true)");
-  app.add_option("--server", given.cluster.server, "the API server: https://HOST[:PORT]");
-  app.add_option("--token-file", given.cluster.token_file, "bearer token, read for each request");
-  app.add_option("--ca-file", given.cluster.ca_file, "authorities of the API server's certificate");
-  app.add_option("--max-list-size", given.max_list_size, "of Weave's; has no effect");
-  app.add_option("--bridge-port-name", given.bridge_port, "of Weave's; has no effect");
-  app.add_flag("--version", given.version, "print the version");
+               "Allow multicast to and from isolated pods (default: true)");
+  app.add_option("--server", given.cluster.server, "API server, as https://HOST[:PORT]")
+      ->type_name("URL");
+  app.add_option("--token-file", given.cluster.token_file, "Bearer token, read for each request")
+      ->type_name("FILE");
+  app.add_option("--ca-file", given.cluster.ca_file, "CA certificates that verify the API server")
+      ->type_name("FILE");
+  app.add_option("--max-list-size", given.max_list_size,
+                 "Ignored; accepted for compatibility with Weave")
+      ->type_name("N");
+  app.add_option("--bridge-port-name", given.bridge_port,
+                 "Ignored; accepted for compatibility with Weave")
+      ->type_name("NAME");
+  app.add_flag("--version", given.version, "Print the version");
   app.footer(kVariables);
 }
 
@@ -78,11 +92,12 @@ Result<void, EarlyExit> read_variables(const kube::Environ& environ, Options& ou
   out.policy.own_node_open = !*closed;
   const std::string expected = environ("EXPECT_NPC");
   out.expected = expected.empty() || parse_bool(expected).value_or(true);
-  out.folder = environ("WEFT_NPC_DIR");
-  if (out.folder.empty()) out.folder = kDirectory;
+  out.directory = environ("WEFT_NPC_DIR");
+  if (out.directory.empty()) out.directory = kDirectory;
   out.pod_name = environ("POD_NAME");
   if (!environ("IPTABLES_BACKEND").empty()) {
-    out.warnings.emplace_back("IPTABLES_BACKEND has no effect: policies are rules of nftables");
+    out.warnings.emplace_back(
+        "IPTABLES_BACKEND has no effect: policies are enforced with nftables");
   }
   return {};
 }
@@ -117,7 +132,7 @@ Result<void, EarlyExit> read_flags(const Given& given, const kube::Environ& envi
   out.policy.node_name = given.node_name.empty() ? environ("HOSTNAME") : given.node_name;
   if (out.policy.node_name.empty()) {
     return usage_error(
-        "which node is this? Set HOSTNAME or --node-name to its name in the cluster");
+        "the node's name is unknown: set HOSTNAME or --node-name to its name in the cluster");
   }
   for (const auto& [name, value] : {std::pair("--max-list-size", given.max_list_size),
                                     std::pair("--bridge-port-name", given.bridge_port)}) {

@@ -17,7 +17,7 @@ struct Options {
   NodePolicyOptions policy;
   bool expected = true;         // EXPECT_NPC=0: take the tables away and do nothing
   bool cut_connections = true;  // cut those that a change forbids
-  std::string folder;           // for socket, lock and state
+  std::string directory;        // for socket, lock and state
   std::string pod_name;         // ours; empty: not known
   io::HttpAddress metrics;
   LogLevel log_level = LogLevel::info;

@@ -24,7 +24,7 @@ HttpResponse public_page(Agent& agent, const HttpRequest& request, WallOffset wa
     const std::string why = agent.not_ready();
     return why.empty() ? page(200, "ok\n") : page(kube::kUnavailable, why + "\n");
   }
-  return page(kube::kNotFound, "there are /metrics, /healthz and /readyz\n");
+  return page(kube::kNotFound, "the endpoints are /metrics, /healthz and /readyz\n");
 }
 
 std::string value(const HttpRequest& request, std::string_view name) {
@@ -83,7 +83,7 @@ Result<Attachment, Failure> read_attachment(const HttpRequest& request) {
   for (const auto& [name, text] : request.parameters) {
     if (name != "address") continue;
     const auto address = IpAddr::parse(text);
-    if (!address) return Failure{"address '" + text + "' is no IP address"};
+    if (!address) return Failure{"address '" + text + "' is not an IP address"};
     out.addresses.push_back(*address);
   }
   if (out.pod.name_space.empty() || out.pod.name.empty() || out.interface.empty() ||
@@ -161,9 +161,9 @@ void answer_socket(Agent& agent, const std::shared_ptr<io::HttpExchange>& exchan
   if (request.path == "/refused") return exchange->reply(refused_page(agent));
   if (request.path == "/names") return exchange->reply(names_page(agent, request));
   if (request.path != "/status") {
-    return exchange->reply(page(kube::kNotFound,
-                                "there are /pod, /verdict, /refused, /names, /status and "
-                                "/tables\n"));
+    return exchange->reply(
+        page(kube::kNotFound,
+             "the endpoints are /pod, /verdict, /refused, /names, /status and /tables\n"));
   }
   const unsigned status = agent.not_ready().empty() ? 200 : kube::kUnavailable;
   exchange->reply(page(status, status_text(agent)));
@@ -206,7 +206,7 @@ bool Pages::serve(std::unique_ptr<io::HttpServer>& server, const io::HttpAddress
 }
 
 void Pages::listen() {
-  const io::HttpAddress socket{io::UnixPath{agent_.options().folder + "/npc.sock"}};
+  const io::HttpAddress socket{io::UnixPath{agent_.options().directory + "/npc.sock"}};
   const bool asked =
       serve(socket_, socket, [this](const std::shared_ptr<io::HttpExchange>& exchange) {
         answer_socket(agent_, exchange);

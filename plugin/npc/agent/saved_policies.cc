@@ -57,7 +57,7 @@ void SavedPolicies::look() {
                                "; the kernel's rules stay as they are, and new pods wait"));
   }
   log_(kube::line(LogLevel::info, "policy",
-                  "the API server is away: going on with what was known before"));
+                  "the API server is unreachable: continuing with the saved policies"));
 }
 
 void SavedPolicies::on_told(Kind kind) {
@@ -94,8 +94,9 @@ void SavedPolicies::save() {
   written_ = done ? std::optional(hash) : std::nullopt;
   const std::string problem = done ? "" : path_ + ": " + to_string(done.error());
   if (!problem.empty() && problem != problem_) {
-    log_(kube::line(LogLevel::warning, "policy",
-                    problem + "; a restart while the API server is away would know less"));
+    log_(kube::line(
+        LogLevel::warning, "policy",
+        problem + "; a restart while the API server is unreachable would use outdated policies"));
   }
   problem_ = problem;
 }

@@ -25,7 +25,7 @@ void WeaveRules::look() {
 void WeaveRules::on_removed(const netfilter::WeaveRemoved& removed) const {
   if (removed.any()) {
     log_(kube::line(LogLevel::info, "policy",
-                    "removed what Weave's weave-npc left: " + removed.text()));
+                    "removed the rules left by Weave's weave-npc: " + removed.text()));
   }
   for (const std::string& problem : removed.problems)
     log_(kube::line(LogLevel::warning, "policy", problem));

@@ -22,7 +22,7 @@ Result<Announcement> parse_announced_pod(const kube::Json& object) {
   }
   for (const kube::Json& text : *addresses) {
     const auto address = text.is_string() ? IpAddr::parse(text.get<std::string>()) : std::nullopt;
-    if (!address) return Error{Errc::bad_value, 0, "an announced address is no IP address"};
+    if (!address) return Error{Errc::bad_value, 0, "an announced address is not an IP address"};
     out.addresses.push_back(*address);
   }
   return out;
@@ -36,7 +36,7 @@ Result<AnnouncedPods> parse_announced_pods(std::string_view text) {
   AnnouncedPods out{.next = kube::text_of(*object, "next"), .pods = {}};
   const kube::Json* pods = kube::member(*object, "pods");
   if (!parse_u64(out.next) || pods == nullptr || !pods->is_array()) {
-    return Error{Errc::bad_value, 0, "this is no news of pods"};
+    return Error{Errc::bad_value, 0, "this is not a list of pod announcements"};
   }
   if (pods->size() > kAnnouncedPodsMax) {
     return Error{Errc::too_large, 0, "too many pods are announced"};

@@ -12,7 +12,7 @@
 
 namespace weft::npc {
 
-// Weaver keeps no more than 4,096 announcements, of less than 2 KiB with both spellings of each
+// Weaver keeps no more than 4,096 announcements, of less than 2 KiB with both forms of each
 // number.
 inline constexpr std::size_t kAnnouncedPodsTextMax = std::size_t{8} * 1024 * 1024;
 inline constexpr std::size_t kAnnouncedPodsMax = 4096;

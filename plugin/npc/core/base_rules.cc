@@ -225,7 +225,7 @@ std::string render_deletions(const std::string& of, const std::set<std::string>&
 }
 
 // Empties the tables without deleting them: packets may slip past hooks that are being created
-// anew.
+// again.
 std::string render_clearing(const KernelTables& there) {
   std::string flush, remove;
   for (Table table : {Table::inet, Table::bridge}) {

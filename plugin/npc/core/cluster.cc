@@ -16,7 +16,7 @@ auto claim_of(const KnownPod& known) {
                     std::string_view(known.pod.name_space), std::string_view(known.pod.name));
 }
 
-auto place_of(const Policy& policy) {
+auto sort_key(const Policy& policy) {
   return std::tuple(policy.tier, policy.priority, std::string_view(policy.name));
 }
 
@@ -156,7 +156,7 @@ bool Cluster::put_policy(Policy policy) {
   }
   auto place =
       std::upper_bound(cluster_policies_.begin(), cluster_policies_.end(), policy,
-                       [](const Policy& a, const Policy& b) { return place_of(a) < place_of(b); });
+                       [](const Policy& a, const Policy& b) { return sort_key(a) < sort_key(b); });
   cluster_policies_.insert(place, std::move(policy));
   return true;
 }

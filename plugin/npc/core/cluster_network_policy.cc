@@ -51,7 +51,7 @@ class ClusterPolicyReader {
     if (subject != nullptr && unknown_field(*subject, {"namespaces", "pods"}).empty()) {
       policy_.subject = selection(*subject);
     }
-    if (!policy_.subject) note("spec.subject", "something in it");
+    if (!policy_.subject) note("spec.subject", "part of its content");
   }
 
   // {"namespaces": selector} or {"pods": {"namespaceSelector": …, "podSelector": …}}
@@ -80,8 +80,8 @@ class ClusterPolicyReader {
   std::optional<std::vector<Rule>> rules(const Json* list, Direction direction) {
     const std::string field = direction == Direction::ingress ? "ingress" : "egress";
     if (list == nullptr || (list->is_array() && list->empty())) return std::nullopt;
-    if (const auto fault = list_fault(*list, kRulesMax, "rules"); !fault.empty()) {
-      note("spec." + field, fault);
+    if (const auto problem = list_problem(*list, kRulesMax, "rules"); !problem.empty()) {
+      note("spec." + field, problem);
       return std::vector{deny_all("")};
     }
     std::vector<Rule> out;
@@ -116,7 +116,7 @@ class ClusterPolicyReader {
   // Returns what is not understood, or "".
   static std::string read_peers(const Json* list, Direction direction, Peers& out) {
     if (list == nullptr || (list->is_array() && list->empty())) return "a rule without peers";
-    if (auto fault = list_fault(*list, kPeersMax, "peers"); !fault.empty()) return fault;
+    if (auto problem = list_problem(*list, kPeersMax, "peers"); !problem.empty()) return problem;
     for (const Json& entry : *list) {
       const bool known =
           add_selection(entry, out) || (direction == Direction::egress && add_outside(entry, out));
@@ -156,7 +156,8 @@ class ClusterPolicyReader {
   static std::string read_protocols(const Json* list, std::optional<std::vector<PortMatch>>& out) {
     if (list == nullptr) return "";
     if (list->is_array() && list->empty()) return "an empty list of protocols";
-    if (auto fault = list_fault(*list, kPortsMax, "protocols"); !fault.empty()) return fault;
+    if (auto problem = list_problem(*list, kPortsMax, "protocols"); !problem.empty())
+      return problem;
     out.emplace();
     for (const Json& entry : *list) {
       auto port = protocol(entry);

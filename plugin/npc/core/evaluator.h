@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // Says whether a connection may start, and what decided it, straight from the objects as the API
 // reference words it: no sets, no classes, and only the API's own order of evaluation. It is the
-// reference for tests of the kernel's rules, and it answers users' questions.
+// reference for tests of the kernel's rules, and it answers users' queries.
 #pragma once
 
 #include "plugin/npc/core/cluster.h"

@@ -181,8 +181,8 @@ void KernelView::make_new(const Wanted& wanted, Members& members, std::vector<St
   std::vector<std::pair<std::string, const Definition*>> fresh;
   std::vector<std::string> to_fill;
   // Rules that are doubted are replaced within one transaction, so that no packet misses them.
-  const bool anew = std::exchange(doubtful_, false);
-  std::string flushes = anew ? render_base_rules(options_) : "";
+  const bool rewrite = std::exchange(doubtful_, false);
+  std::string flushes = rewrite ? render_base_rules(options_) : "";
   // Both are in the order of names, and hardly ever differ: a search for each would cost more.
   auto at = there_.inet_names.begin();
   for (const auto& [name, definition] : wanted.definitions) {
@@ -192,8 +192,8 @@ void KernelView::make_new(const Wanted& wanted, Members& members, std::vector<St
     if (!there) at = there_.inet_names.insert(at, name);
     const bool idle = idle_.erase(name) != 0;
     const bool has_members = std::holds_alternative<MemberSet>(*definition);
-    if (!there || (anew && !has_members)) fresh.emplace_back(name, definition.get());
-    if (there && anew && !has_members) flushes += render_flush(name, *definition);
+    if (!there || (rewrite && !has_members)) fresh.emplace_back(name, definition.get());
+    if (there && rewrite && !has_members) flushes += render_flush(name, *definition);
     if (!has_members || (there && !idle)) continue;
     // An idle set still has the members from when it was last used.
     if (there) flushes += "flush set" + of(name);

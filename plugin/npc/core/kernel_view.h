@@ -28,7 +28,7 @@ class KernelView {
 
   bool known() const { return known_; }
   void forget() { known_ = false; }
-  // Somebody else may have changed anything: the next steps write all rules anew, in place, besides
+  // Somebody else may have changed anything: the next steps rewrite all rules, in place, besides
   // what the next listing shows.
   void doubt() { known_ = false, doubtful_ = true; }
   // Whether the kernel holds what steps() said last, as far as anybody knows.
@@ -36,7 +36,7 @@ class KernelView {
   // `tables` has elements, or none if they were known before.
   void on_listed(KernelTables tables, bool with_elements, const Wanted& wanted, Members& members);
   bool has_base(const KernelTables& tables) const;
-  // Makes the next steps create everything anew; `whole`: the tables themselves, too.
+  // Makes the next steps recreate everything; `whole`: the tables themselves, too.
   void distrust(bool whole) { base_ = false, whole_ = whole; }
 
   // Whether the kernel has hooks, and the addresses of closed pods.

@@ -42,7 +42,7 @@ class NetworkPolicyReader {
     if (selector) {
       policy_.subject->pods = std::move(*selector);
     } else {
-      note("spec.podSelector", "something in it");
+      note("spec.podSelector", "part of its content");
     }
     return selector.has_value();
   }
@@ -71,8 +71,8 @@ class NetworkPolicyReader {
     std::vector<Rule> out;
     const Json* list = kube::member(spec, field);
     if (list == nullptr) return out;
-    if (const auto fault = list_fault(*list, kRulesMax, "rules"); !fault.empty()) {
-      note(std::string("spec.") + field, fault);
+    if (const auto problem = list_problem(*list, kRulesMax, "rules"); !problem.empty()) {
+      note(std::string("spec.") + field, problem);
       return out;
     }
     for (const Json& entry : *list) {
@@ -93,8 +93,8 @@ class NetworkPolicyReader {
   std::optional<Peers> peers(const Json* list, const std::string& where) {
     if (list == nullptr || (list->is_array() && list->empty())) return std::nullopt;
     Peers out;
-    if (const auto fault = list_fault(*list, kPeersMax, "peers"); !fault.empty()) {
-      note(where, fault);
+    if (const auto problem = list_problem(*list, kPeersMax, "peers"); !problem.empty()) {
+      note(where, problem);
       return out;
     }
     for (const Json& entry : *list) {
@@ -132,7 +132,7 @@ class NetworkPolicyReader {
     IpBlock block;
     const BlockKind kind = parse_block(kube::member(json, "cidr"), block.cidr);
     if (const Json* except = kube::member(json, "except")) {
-      too_long_ = list_fault(*except, kPeersMax, "exceptions of an ipBlock");
+      too_long_ = list_problem(*except, kPeersMax, "exceptions of an ipBlock");
       if (!too_long_.empty()) return false;
       for (const Json& entry : *except) {
         IpNet cidr;
@@ -151,8 +151,8 @@ class NetworkPolicyReader {
   std::optional<std::vector<PortMatch>> ports(const Json* list, const std::string& where) {
     if (list == nullptr || (list->is_array() && list->empty())) return std::nullopt;
     std::vector<PortMatch> out;
-    if (const auto fault = list_fault(*list, kPortsMax, "ports"); !fault.empty()) {
-      note(where, fault);
+    if (const auto problem = list_problem(*list, kPortsMax, "ports"); !problem.empty()) {
+      note(where, problem);
       return out;
     }
     for (const Json& entry : *list) {

@@ -23,8 +23,8 @@ void take_out(std::vector<IpAddr>& from, const std::vector<IpAddr>& what) {
   std::erase_if(from, [&](const IpAddr& address) { return contains(what, address); });
 }
 
-// Whether the API server names all that was announced. Weaver spells each number in both families,
-// also for a pod that has one, so either spelling will do.
+// Whether the API server names all that was announced. Weaver writes each number in both families,
+// also for a pod that has one, so either form will do.
 bool is_told(const std::vector<IpAddr>& announced, const std::vector<IpAddr>& named) {
   return std::all_of(announced.begin(), announced.end(), [&](const IpAddr& address) {
     return std::any_of(named.begin(), named.end(), [&](const IpAddr& other) {
@@ -130,7 +130,7 @@ void NodePolicy::State::put_pod(TimePoint now, Pod pod) {
   bool same = known != nullptr && known->pod.uid == next.pod.uid;
   if (known != nullptr && !same && lives_here(*known)) {
     if (next.pod.created < known->pod.created) return;  // late news of the one before it
-    // The object of a static pod is made anew while the pod runs on.
+    // The object of a static pod is recreated while the pod runs on.
     same = std::any_of(next.pod.addresses.begin(), next.pod.addresses.end(),
                        [&](const IpAddr& address) { return contains(known->claims(), address); });
     if (!same) {

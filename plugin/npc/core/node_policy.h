@@ -81,7 +81,7 @@ class NodePolicy {
   KernelUpdate update(TimePoint now);
   std::optional<TimePoint> next_deadline() const;
   void on_listed(TimePoint now, KernelTables tables);
-  // A step failed. The tables are listed and compared, and after some failures made anew.
+  // A step failed. The tables are listed and compared, and after some failures recreated.
   void on_refused(TimePoint now);
   // Somebody else deleted or changed the tables, or put an older state of them back. The next
   // update, due at once, closes what must be closed.

@@ -34,20 +34,20 @@ Result<std::string_view> objects_in(std::string_view saved) {
   const std::size_t last_start =
       saved.size() < 2 ? std::string_view::npos : saved.rfind('\n', saved.size() - 2);
   if (first_end == std::string_view::npos || last_start == std::string_view::npos) {
-    return Error{Errc::truncated, 0, "the saved policies are cut short"};
+    return Error{Errc::truncated, 0, "the saved policies are truncated"};
   }
   const auto head =
       parse_json_object(saved.substr(0, first_end), kube::json_limits(kube::kObjectTextMax));
   if (!head || !kube::number_of(*head, "format")) {
-    return Error{Errc::bad_value, 0, "these are no saved policies"};
+    return Error{Errc::bad_value, 0, "the file does not contain saved policies"};
   }
   if (kube::number_of(*head, "format") != kFormat) {
-    return Error{Errc::unsupported, 0, "the saved policies are of another version's format"};
+    return Error{Errc::unsupported, 0, "the saved policies are in another version's format"};
   }
   const auto tail =
       parse_json_object(saved.substr(last_start + 1), kube::json_limits(kube::kObjectTextMax));
   if (!tail || !kube::number_of(*tail, "objects")) {
-    return Error{Errc::truncated, 0, "the saved policies are cut short"};
+    return Error{Errc::truncated, 0, "the saved policies are truncated"};
   }
   return saved.substr(first_end + 1, last_start - first_end);
 }

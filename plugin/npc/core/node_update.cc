@@ -21,7 +21,7 @@ constexpr std::chrono::seconds kCheckEvery{30};
 constexpr int kElementsEvery = 10;
 constexpr std::chrono::seconds kFailurePauseMax{10};
 constexpr int kFailuresToRemake = 3;
-// The same while others' changes are mended, since pods may be open.
+// The same while others' changes are being repaired, since pods may not be isolated.
 constexpr std::chrono::seconds kRepairPauseMax{1};
 constexpr int kRepairFailuresToRemake = 1;
 constexpr std::chrono::minutes kReasonsKept{1};
@@ -200,7 +200,7 @@ KernelUpdate NodePolicy::update(TimePoint now) {
   s.due.reset();
   if (std::exchange(s.changing, false)) {
     s.failure_count = 0;
-    s.mending = false;
+    s.repairing = false;
   }
   // Pods that are open because the tables are gone are closed by what is known.
   const bool restoring = !s.kernel.based() && !s.wanted.local.empty();
@@ -233,7 +233,7 @@ void NodePolicy::on_listed(TimePoint now, KernelTables tables) {
   const bool restoring = !s.kernel.has_base(tables) && !s.wanted.local.empty();
   if (s.stale && s.listing_elements && !restoring) s.recompile(now);
   s.kernel.on_listed(std::move(tables), s.listing_elements, s.wanted, s.members);
-  const int enough = s.mending ? kRepairFailuresToRemake : kFailuresToRemake;
+  const int enough = s.repairing ? kRepairFailuresToRemake : kFailuresToRemake;
   if (s.failure_count >= enough) s.kernel.distrust(s.failure_count > enough);
   s.next_check = now + kCheckEvery;
   s.due_by(now);
@@ -245,7 +245,7 @@ void NodePolicy::on_refused(TimePoint now) {
   s.kernel.doubt();
   ++s.failure_count;
   const auto pause = kBetweenUpdates * (1 << std::min(s.failure_count, 7));
-  s.due = now + std::min<Duration>(pause, s.mending ? kRepairPauseMax : kFailurePauseMax);
+  s.due = now + std::min<Duration>(pause, s.repairing ? kRepairPauseMax : kFailurePauseMax);
   s.next_check.reset();
 }
 
@@ -253,7 +253,7 @@ void NodePolicy::on_tables_changed(TimePoint now) {
   State& s = *state_;
   s.kernel.doubt();
   s.changing = false;
-  s.mending = true;
+  s.repairing = true;
   s.due_by(now);
 }
 

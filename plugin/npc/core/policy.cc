@@ -31,8 +31,8 @@ std::string Policy::title() const {
   return (tier == Tier::network_policy ? name_space : std::string("cnp")) + "/" + name;
 }
 
-std::string list_fault(const Json& list, std::size_t max, const std::string& what) {
-  if (!list.is_array()) return "what is no list of " + what;
+std::string list_problem(const Json& list, std::size_t max, const std::string& what) {
+  if (!list.is_array()) return "a value that is not a list of " + what;
   if (list.size() <= max) return "";
   return "a list of " + std::to_string(list.size()) + " " + what + ", more than " +
          std::to_string(max) + ",";

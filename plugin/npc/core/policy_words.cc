@@ -125,14 +125,14 @@ Answer show_direction(const Cluster& cluster, const KnownPod& known, Direction d
   const auto policies = out.json["policies"].get<std::vector<std::string>>();
   std::string head = direction == Direction::ingress ? "ingress: " : "egress: ";
   if (policies.empty()) {
-    head += "open, no policy concerns it";
+    head += "not isolated, no policy applies";
   } else if (!isolated) {
-    head += "open but for what these deny: " + join(policies, ", ");
+    head += "not isolated, allowed unless denied by: " + join(policies, ", ");
   } else {
     const auto first = policies.begin() + static_cast<std::ptrdiff_t>(admins);
-    head += "closed but for what these allow: " + join(std::vector(first, policies.end()), ", ");
+    head += "isolated, denied unless allowed by: " + join(std::vector(first, policies.end()), ", ");
     if (admins != 0)
-      head += "; before them decide " + join(std::vector(policies.begin(), first), ", ");
+      head += "; evaluated first: " + join(std::vector(policies.begin(), first), ", ");
   }
   out.text = head + "\n" + out.text;
   return out;
@@ -158,13 +158,13 @@ std::string reason_words(const Ruling& ruling) {
   const std::string name = ruling.rule_name.empty() ? "" : " (" + one_line(ruling.rule_name) + ")";
   switch (ruling.why) {
     case Why::no_pod:
-      return "it is no pod of the cluster";
+      return "it is not a pod in the cluster";
     case Why::itself:
-      return "a pod always reaches itself";
+      return "a pod can always reach itself";
     case Why::own_node:
-      return "a pod and its own node reach each other";
+      return "a pod and its own node can reach each other";
     case Why::multicast:
-      return "multicast passes";
+      return "multicast is allowed";
     case Why::not_isolated:
       return "no policy says otherwise";
     case Why::accepted:
@@ -204,12 +204,12 @@ Result<std::vector<IpAddr>> addresses_meant(const Cluster& cluster, std::string_
   if (auto address = IpAddr::parse(text)) return std::vector{*address};
   const KnownPod* known = cluster.find(std::string(text));
   if (known == nullptr) {
-    return Error{Errc::not_found, 0, "no such pod; write NAMESPACE/POD, or an address of anybody"};
+    return Error{Errc::not_found, 0, "no such pod; write NAMESPACE/POD, or an IP address"};
   }
   if (known->pod.host_network) {
-    return Error{Errc::unsupported, 0,
-                 "the pod uses its node's network, where no policy applies; ask for the node's "
-                 "address"};
+    return Error{
+        Errc::unsupported, 0,
+        "the pod uses its node's network, where no policy applies; use the node's address"};
   }
   if (known->claims().empty()) return Error{Errc::not_found, 0, "the pod has no address (yet)"};
   return known->claims();
@@ -247,7 +247,7 @@ Result<Answer> test_connection(const Cluster& cluster, const EvaluatorOptions& o
   if (!target) return target.error();
   const auto port = parse_what(what);
   if (!port) {
-    return Error{Errc::bad_value, 0, "write what is to pass as tcp/80, udp/53, sctp/9003 or icmp"};
+    return Error{Errc::bad_value, 0, "specify the traffic as tcp/80, udp/53, sctp/9003 or icmp"};
   }
   std::vector<Answer> answers;
   for (const Family family : kFamilies) {
@@ -264,12 +264,13 @@ Result<Answer> test_connection(const Cluster& cluster, const EvaluatorOptions& o
                              .port = port->second}));
   }
   if (answers.empty()) {
-    return Error{Errc::bad_value, 0, "one end has IPv4 alone and the other IPv6: they cannot talk"};
+    return Error{Errc::bad_value, 0,
+                 "one end is IPv4-only and the other IPv6-only: they cannot communicate"};
   }
   Answer out = std::move(answers.front());
   if (answers.size() == 1) return out;
   Answer& ipv6 = answers.back();
-  if (ipv6.json["allowed"] != out.json["allowed"]) out.text += "but by IPv6: " + ipv6.text;
+  if (ipv6.json["allowed"] != out.json["allowed"]) out.text += "but over IPv6: " + ipv6.text;
   out.json["ipv6"] = std::move(ipv6.json);
   return out;
 }

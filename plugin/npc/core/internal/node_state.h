@@ -130,8 +130,8 @@ struct NodePolicy::State {
   std::optional<TimePoint> next_check;   // of the kernel's tables
   int check_count = 0;
   bool listing = false, listing_elements = false;
-  bool changing = false;  // the last update changed the kernel, and nobody has complained
-  bool mending = false;   // what somebody else did to the tables
+  bool changing = false;   // the last update changed the kernel, and nobody has complained
+  bool repairing = false;  // what somebody else did to the tables
   int failure_count = 0;
 };
 

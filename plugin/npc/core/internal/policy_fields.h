@@ -14,7 +14,7 @@ namespace weft::npc {
 std::string unknown_field(const Json& object, std::initializer_list<std::string_view> known);
 
 // What of a list is not supported: "a list of 60000 rules, more than 10000,"; "": nothing.
-std::string list_fault(const Json& list, std::size_t max, const std::string& what);
+std::string list_problem(const Json& list, std::size_t max, const std::string& what);
 
 // The kind of an IP block. A mapped one (::ffff:10.0.0.0/104) is valid and matches nothing: it is
 // written as IPv6, and no packet of IPv6 has such an address.

@@ -425,7 +425,7 @@ TEST_CASE("cni plan: fixed addresses: those of both families must be one number"
   };
   CHECK(wanted(R"(["fd10:32::a20:9", "10.32.0.9/24"])", both) == "10.32.0.9/24");
   CHECK(wanted(R"(["fd10:32::a20:9/120"])", both) == "10.32.0.9/24");
-  CHECK(wanted(R"(["fd10:32::a20:a", "10.32.0.9"])", both).ends_with("fd10:32::a20:9 would fit"));
+  CHECK(wanted(R"(["fd10:32::a20:a", "10.32.0.9"])", both).ends_with("fd10:32::a20:9 would match"));
   CHECK(wanted(R"(["fd11::9"])", both).ends_with("is not in fd10:32::/96"));
   CHECK(wanted(R"(["fd10:32::a20:9"])", {}).ends_with("without --ipalloc-range6"));
 }

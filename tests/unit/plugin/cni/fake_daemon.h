@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// A daemon that answers by script, on a unix socket in a temporary folder, and a plugin call
+// A daemon that answers by script, on a unix socket in a temporary directory, and a plugin call
 // against it.
 #pragma once
 
@@ -142,7 +142,7 @@ class FakeDaemon {
   int last_ = 0;
 };
 
-// One folder with a socket, a state directory and short timeouts.
+// One directory with a socket, a state directory and short timeouts.
 struct Bench {
   TempDir dir;
   Timeouts timeouts{.add_total = std::chrono::seconds(10),
@@ -175,7 +175,7 @@ struct Bench {
         {.role = role, .variable = lookup, .config_text = config, .timeouts = timeouts});
   }
 
-  // Files in a folder of the state directory.
+  // Files in a directory of the state directory.
   std::vector<std::string> files(const std::string& folder) const {
     std::vector<std::string> out;
     std::error_code error;

@@ -194,7 +194,7 @@ TEST_CASE("netavark: errors: one object with the key `error` alone, whatever is 
     for (const char* command : {"setup", "teardown"})
       CHECK_FALSE(error_of(run_driver(bench, {command, "/run/netns/x"}, input)).empty());
   }
-  CHECK(mentions(error_of(run_driver(bench, {"nonsense"}, "")), "setup, teardown"));
+  CHECK(mentions(error_of(run_driver(bench, {"nonsense"}, "")), "setup and teardown"));
   CHECK(mentions(error_of(run_driver(bench, {"setup"}, kRecordedContainer)), "path"));
   CHECK(mentions(error_of(run_driver(bench, {"create", "x"}, kRecordedNetwork)), "no arguments"));
   bench.variables["_CONTAINERS_ROOTLESS_UID"] = "1000";

@@ -232,7 +232,7 @@ TEST_CASE("cni check: whatever is missing is found") {
   daemon.hold("0123456789abcdef", "10.32.0.1/12");
   auto host = net::find_link(world.nl, "vethwepl0123456").value();
   REQUIRE(net::set_link_master(world.nl, host.index, {}));
-  broken("not plugged");
+  broken("not attached");
   REQUIRE(net::set_link_master(world.nl, host.index, net::find_link(world.nl, "weave")->index));
   auto inside = net::Netlink::open(world.pod_ns.open()).value();
   auto eth0 = net::find_link(inside, "eth0").value();

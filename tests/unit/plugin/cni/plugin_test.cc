@@ -225,7 +225,7 @@ TEST_CASE("cni del: a slow daemon does not hold it up, and a refusal is queued")
     FakeDaemon daemon(bench.socket(), script);
     const Reply reply = bench.call("DEL", config("1.0.0"));
     CHECK(reply.exit_code == 0);
-    CHECK(reply.log.find("waits for the daemon") != std::string::npos);
+    CHECK(reply.log.find("is queued until the daemon") != std::string::npos);
     CHECK(bench.files("pending").size() == 1);
   }
 }

@@ -69,7 +69,7 @@ FakeDaemon::Script to(const std::string& method, Fate fate,
 
 struct Blow {
   const char* name;
-  std::function<void(Table&)> revocation = [](Table&) {
+  std::function<void(Table&)> inject = [](Table&) {
   };
   // ADD, DEL, CHECK, GC, STATUS; 0: success.
   std::array<int, 5> codes{};
@@ -87,38 +87,37 @@ std::vector<Blow> failures_of_the_daemon() {
   return {
       {.name = "none", .codes = {0, 0, 0, 0, 0}},
       {.name = "daemon down",
-       .revocation = [](Table& t) { t.daemon.reset(); },
+       .inject = [](Table& t) { t.daemon.reset(); },
        .codes = {11, 0, 11, 0, 51}},
       {.name = "daemon slow",
-       .revocation = [](Table& t) { t.ill(to("", Fate::silence)); },
+       .inject = [](Table& t) { t.ill(to("", Fate::silence)); },
        .codes = {11, 0, 11, 0, 51},
        .silent = true},
       {.name = "daemon fails",
-       .revocation = [=](Table& t) { t.ill(to("", Fate::normal, reply(500, "boom"))); },
+       .inject = [=](Table& t) { t.ill(to("", Fate::normal, reply(500, "boom"))); },
        .codes = {11, 0, 11, 0, 50}},
       {.name = "daemon dies in the reply's head",
-       .revocation = [](Table& t) { t.cut("HTTP/1.1 200 OK\r\nContent-Le"); },
+       .inject = [](Table& t) { t.cut("HTTP/1.1 200 OK\r\nContent-Le"); },
        .codes = {11, 0, 11, 0, 51}},
       {.name = "daemon dies in the reply's body",
-       .revocation = [](Table& t) { t.cut("HTTP/1.1 200 OK\r\nContent-Length: 12\r\n\r\n10.32."); },
+       .inject = [](Table& t) { t.cut("HTTP/1.1 200 OK\r\nContent-Length: 12\r\n\r\n10.32."); },
        .codes = {11, 0, 11, 0, 51}},
       {.name = "daemon dies once it has allocated",
-       .revocation = [](Table& t) { t.ill(to("POST", Fate::hang_up)); },
+       .inject = [](Table& t) { t.ill(to("POST", Fate::hang_up)); },
        .codes = {11, 0, 0, 0, 0},
        .silent = true},
       {.name = "daemon has no ring",
-       .revocation = [=](Table& t) { t.ill(to("GET", Fate::normal, reply(503, "no ring"))); },
+       .inject = [=](Table& t) { t.ill(to("GET", Fate::normal, reply(503, "no ring"))); },
        .codes = {11, 0, 11, 0, 50}},
       {.name = "no address allocation",
-       .revocation =
-           [=](Table& t) { t.ill(to("", Fate::normal, reply(404, "404 page not found"))); },
+       .inject = [=](Table& t) { t.ill(to("", Fate::normal, reply(404, "404 page not found"))); },
        .codes = {101, 0, 101, 0, 50}},
       {.name = "range full: nobody answers",
-       .revocation = [](Table& t) { t.ill(to("POST", Fate::silence)); },
+       .inject = [](Table& t) { t.ill(to("POST", Fate::silence)); },
        .codes = {11, 0, 0, 0, 0},
        .silent = true},
       {.name = "duplicate: the address is another's",
-       .revocation = [=](Table& t) { t.ill(to("PUT", Fate::normal, reply(409, "owned by b"))); },
+       .inject = [=](Table& t) { t.ill(to("PUT", Fate::normal, reply(409, "owned by b"))); },
        .codes = {101, 0, 0, 0, 0},
        .fields = ips},
   };
@@ -129,10 +128,10 @@ std::vector<Blow> failures_of_others() {
   const std::string deep = R"({"name": "n", "x": )" + std::string(100'000, '[');
   return {
       {.name = "namespace gone",
-       .revocation = [](Table& t) { t.variables["CNI_NETNS"] = "/run/netns/wf-c-none"; },
+       .inject = [](Table& t) { t.variables["CNI_NETNS"] = "/run/netns/wf-c-none"; },
        .codes = {3, 0, 3, 0, 0}},
       {.name = "namespace is the host's",
-       .revocation = [](Table& t) { t.variables["CNI_NETNS"] = t.host_ns.path(); },
+       .inject = [](Table& t) { t.variables["CNI_NETNS"] = t.host_ns.path(); },
        .codes = {4, 0, 103, 0, 0}},
       {.name = "no such bridge", .codes = {11, 0, 103, 0, 51}, .fields = R"("bridge": "br7")"},
       {.name = "delegate fails",
@@ -148,14 +147,14 @@ std::vector<Blow> failures_of_others() {
        .codes = {7, 0, 7, 7, 7},
        .fields = R"("mtu": "big")"},
       {.name = "daemon's address malformed",
-       .revocation = [](Table& t) { t.variables["WEAVE_HTTP_ADDR"] = "not an address"; },
+       .inject = [](Table& t) { t.variables["WEAVE_HTTP_ADDR"] = "not an address"; },
        .codes = {4, 0, 4, 4, 4}},
       {.name = "daemon's address malformed in the configuration",
-       .revocation = [](Table& t) { t.variables.erase("WEAVE_HTTP_ADDR"); },
+       .inject = [](Table& t) { t.variables.erase("WEAVE_HTTP_ADDR"); },
        .codes = {7, 0, 7, 7, 7},
        .fields = R"("weaveHttpAddr": "x y")"},
       {.name = "interface name malformed",
-       .revocation = [](Table& t) { t.variables["CNI_IFNAME"] = "a/b"; },
+       .inject = [](Table& t) { t.variables["CNI_IFNAME"] = "a/b"; },
        .codes = {4, 4, 4, 0, 0},
        .before_version = true},
       {.name = "stdin empty", .codes = {6, 6, 6, 6, 6}, .input = "", .before_version = true},
@@ -250,7 +249,7 @@ void one_cell(Table& table, const Blow& blow, SpecVersion version, std::size_t v
     REQUIRE_MESSAGE(added.exit_code == 0, added.out);
     if (verb != "GC") prev = parse_reply(added);
   }
-  blow.revocation(table);
+  blow.inject(table);
   const bool waits = blow.codes[verb_index] != 0 || verb == "DEL" || verb == "GC";
   table.be_patient(!blow.silent || !waits);
   const Reply reply = table.call(verb, call_config(blow, version_text, verb, prev));

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-// A host namespace with a bridge, a container's namespace, a folder with scripted IPAM plugins, and
-// what a container may leave behind in them.
+// A host namespace with a bridge, a container's namespace, a directory with scripted IPAM plugins,
+// and what a container may leave behind in them.
 #pragma once
 
 #include <algorithm>

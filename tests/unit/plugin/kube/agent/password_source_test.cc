@@ -16,7 +16,7 @@ namespace {
 
 using Texts = std::vector<std::string>;
 
-// The kubelet's folder with the Secret's keys, and what comes of it.
+// The kubelet's directory with the Secret's keys, and what comes of it.
 struct Bench {
   Bench() { std::filesystem::create_directory(folder); }
   Bench(const Bench&) = delete;
@@ -24,7 +24,7 @@ struct Bench {
   ~Bench() { std::filesystem::remove_all(folder); }
 
   void write(const char* key, const char* text) const { std::ofstream(folder + "/" + key) << text; }
-  // Starts anew, with `config` and the folder's file.
+  // Restarts, with `config` and the directory's file.
   PasswordSource& start(PasswordSource::Config config) {
     config.file = folder + "/weave-passwd";
     source.emplace(loop, machines, rng, std::move(config),

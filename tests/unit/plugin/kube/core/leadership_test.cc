@@ -189,7 +189,7 @@ class Node {
     if (served) last_served_ = now;
     longest_gap_ = std::max(longest_gap_, now - last_served_);
   }
-  void member_list(Role role, TimePoint now) {
+  void roll(Role role, TimePoint now) {
     Process& p = all_[role == Role::primary ? 0 : 1];
     if (!p.here) return;
     p.leadership.on_end_asked(now);
@@ -265,8 +265,8 @@ TEST_CASE(
     const Role early = rng.next() % 2 == 0 ? Role::primary : Role::standby;
     const Role late = early == Role::primary ? Role::standby : Role::primary;
     for (TimePoint now = kStart; now < kStart + seconds(120); now += milliseconds(50)) {
-      if (now >= first && now < first + milliseconds(50)) node.member_list(early, now);
-      if (now >= second && now < second + milliseconds(50)) node.member_list(late, now);
+      if (now >= first && now < first + milliseconds(50)) node.roll(early, now);
+      if (now >= second && now < second + milliseconds(50)) node.roll(late, now);
       node.step(now);
     }
     CHECK(node.longest_gap() < milliseconds(800));

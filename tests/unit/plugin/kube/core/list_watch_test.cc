@@ -315,7 +315,7 @@ TEST_CASE("list-watch: list: no answer and half an answer are asked for again") 
   b.wait();
   CHECK(b.lists());
   CHECK(!b.machine.status().synced);
-  CHECK(b.machine.status().last_error == "listing: the answer is no list");
+  CHECK(b.machine.status().last_error == "listing: the response is not a list");
 }
 
 TEST_CASE("list-watch: watch: while a server says nothing its watches end before silence counts") {
@@ -392,7 +392,7 @@ TEST_CASE("list-watch: bookmarks: a server that sends none is no trouble, one th
   b.open();
   b.end(StreamEnd::silent);
   CHECK(b.logged.size() == 1);
-  CHECK(b.machine.status().last_error == "the watch fell silent");
+  CHECK(b.machine.status().last_error == "the watch timed out");
 }
 
 TEST_CASE(

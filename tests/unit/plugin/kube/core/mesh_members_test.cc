@@ -88,7 +88,7 @@ TEST_CASE("mesh members: at most three passwords, those of the Secret first") {
   CHECK(cluster.secret({"c", "a"})->passwords == Texts{"c", "a", "d"});
 }
 
-TEST_CASE("mesh members: with a closed door the cluster's nodes are those who belong") {
+TEST_CASE("mesh members: with the join policy invited the cluster's nodes are those who belong") {
   Cluster cluster("invited");
   cluster.started();
   cluster.secret({"one"});

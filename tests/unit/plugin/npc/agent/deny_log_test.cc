@@ -37,7 +37,7 @@ TEST_CASE("deny log: Weave's sentence, once a minute for the same attempt") {
         "TCP connection from 10.32.0.7:56650 to 10.32.0.11:80 blocked by Weave NPC. more=2");
 }
 
-TEST_CASE("deny log: only what begins a connection is told, and a rehearsal says that it is one") {
+TEST_CASE("deny log: only what begins a connection is told, and audit mode is named as such") {
   const NodePolicy policy({.node_name = "n1"});
   DenyLog log(Mode::audit);
   auto middle = packet("10.32.0.7:56648", "10.32.0.11:80");

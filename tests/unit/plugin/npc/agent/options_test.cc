@@ -70,7 +70,7 @@ TEST_CASE("npc options: ways to enforce are words, and any other is refused") {
   CHECK(options.policy.mode == Mode::audit);
   CHECK_FALSE(options.cut_connections);
   CHECK_FALSE(options.policy.own_node_open);
-  CHECK(options.folder == "/weavedb");
+  CHECK(options.directory == "/weavedb");
   CHECK(has(refused({}, {{"WEFT_NPC_MODE", "rehearse"}}), "WEFT_NPC_MODE 'rehearse'"));
   CHECK(has(refused({"--log-level=loud"}), "loud"));
   CHECK(has(refused({"--metrics-addr=nowhere"}), "nowhere"));

@@ -20,7 +20,7 @@ TEST_CASE("sync clock: an event that changes nothing here does not start it") {
   CHECK_FALSE(clock.on_update(start + seconds(13), true));
 }
 
-TEST_CASE("sync clock: an update without steps was no change, and the next one begins anew") {
+TEST_CASE("sync clock: an update without steps was no change, and the next one starts over") {
   SyncClock clock;
   const TimePoint start{seconds(100)};
   clock.on_event(start, std::nullopt, start + milliseconds(20));

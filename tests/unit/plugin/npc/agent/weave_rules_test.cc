@@ -56,7 +56,8 @@ TEST_CASE("weave rules: while iptables waits for its lock, the event loop goes o
 
   iptables->lock.set_value();
   REQUIRE(run_until(loop, [&logged] { return logged.size() == 2; }));
-  CHECK(logged[0] == "removed what Weave's weave-npc left: 2 rules and 0 chains of iptables");
+  CHECK(logged[0] ==
+        "removed the rules left by Weave's weave-npc: 2 rules and 0 chains of iptables");
   CHECK(logged[1] == "one stays");
 }
 

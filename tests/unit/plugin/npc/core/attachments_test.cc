@@ -148,7 +148,7 @@ TEST_CASE("attached pods: a restart closes one whose address the API server does
   };
   World::Host same = next("v6", "");
   CHECK_FALSE(w.open(same, "10.32.9.6"));
-  World::Host elsewhere = next("v8", "");  // its sandbox was made anew meanwhile
+  World::Host elsewhere = next("v8", "");  // its sandbox was recreated meanwhile
   CHECK(w.open(elsewhere, "10.32.9.6"));
   World::Host named = next("v6", "10.32.9.9");
   CHECK(w.open(named, "10.32.9.6"));

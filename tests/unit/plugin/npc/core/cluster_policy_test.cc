@@ -184,7 +184,7 @@ void check_networks(const std::string& tier) {
   }
 }
 
-struct JoinPolicy {
+struct PortCase {
   Protocol protocol;
   std::uint16_t port;
   bool open;
@@ -192,19 +192,18 @@ struct JoinPolicy {
 
 // Servers in the host's network, on the pod's own node as well as on the other.
 void check_nodes(const std::string& tier, const std::vector<Rule>& rules,
-                 const std::vector<JoinPolicy>& policies) {
+                 const std::vector<PortCase>& cases) {
   Houses w(tier, {Way::out});
   w.policy(rules);
   w.world.settle();
   for (const auto& host : w.world.hosts()) {
-    for (const JoinPolicy& join_policy : policies) {
-      const bool does =
-          w.world.connects({.from = w.world.address_of("gold/0"),
-                            .to = host.address,
-                            .protocol = static_cast<std::uint8_t>(join_policy.protocol),
-                            .port = join_policy.port});
-      CHECK_MESSAGE(does == join_policy.open, host.name, " ", to_string(join_policy.protocol), "/",
-                    join_policy.port);
+    for (const PortCase& wanted : cases) {
+      const bool does = w.world.connects({.from = w.world.address_of("gold/0"),
+                                          .to = host.address,
+                                          .protocol = static_cast<std::uint8_t>(wanted.protocol),
+                                          .port = wanted.port});
+      CHECK_MESSAGE(does == wanted.open, host.name, " ", to_string(wanted.protocol), "/",
+                    wanted.port);
     }
   }
 }

@@ -134,7 +134,7 @@ TEST_CASE("doubtful: unknown fields: what has one allows nothing, and is told") 
   }
 }
 
-TEST_CASE("doubtful: spellings: absent, null and empty rules are the same rules") {
+TEST_CASE("doubtful: forms: absent, null and empty rules are the same rules") {
   Letters w;
   w.policy("x", "deny", "{'podSelector':{}}");
   w.expect(80, [](L, L t) { return !t.in("x"); });
@@ -146,7 +146,7 @@ TEST_CASE("doubtful: spellings: absent, null and empty rules are the same rules"
   }
 }
 
-TEST_CASE("doubtful: IPv6 blocks match no IPv4 address, and are no fault") {
+TEST_CASE("doubtful: IPv6 blocks match no IPv4 address, and are no problem") {
   Letters w;
   w.policy("x", "six", ingress(kAll, "[" + from("{'ipBlock':{'cidr':'fd00::/8'}}") + "]"));
   w.expect(80, [](L, L t) { return !t.in("x"); });

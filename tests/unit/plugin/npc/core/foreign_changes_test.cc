@@ -28,8 +28,8 @@ struct Mended {
         .accepted;
   }
   void others(const std::string& commands) {
-    const std::string fault = host.kernel.apply(RunNft{commands});
-    REQUIRE_MESSAGE(fault.empty(), fault);
+    const std::string problem = host.kernel.apply(RunNft{commands});
+    REQUIRE_MESSAGE(problem.empty(), problem);
   }
   // Lists the tables once, and gives the steps that follow. Fails unless they come at once.
   std::vector<Step> steps_now() {
@@ -150,7 +150,7 @@ TEST_CASE("foreign changes: unsure: tables that are as they should be are left a
   CHECK_FALSE(m.steps_now().empty());
 }
 
-TEST_CASE("foreign changes: refused: tables that do not take our rules are made anew, soon") {
+TEST_CASE("foreign changes: refused: tables that do not take our rules are recreated, soon") {
   Mended m;
   m.w.policy("x", "only-b", kOnlyB);
   m.w.world.settle();

@@ -40,7 +40,7 @@ void play(std::uint64_t seed) {
     world.catch_up();
     world.settle();
     for (auto& host : world.hosts()) {
-      CHECK_MESSAGE(host.kernel.text() == world.anew(host).text(), host.name,
+      CHECK_MESSAGE(host.kernel.text() == world.rewrite(host).text(), host.name,
                     ": what changed bit by bit is not what is made at once");
     }
     for (int i = 0; i < kChangesMax; ++i)

@@ -57,7 +57,7 @@ struct Dual {
   bool passes(const char* chain, const Packet& packet) {
     return world.host(0).kernel.pass(chain, packet).accepted;
   }
-  // Starts n1's weave-npc anew, on the same kernel.
+  // Restarts n1's weave-npc, on the same kernel.
   void restart() { n1() = NodePolicy({.node_name = "n1"}); }
 
   World world;
@@ -274,7 +274,7 @@ TEST_CASE("IPv6: saved state: both families come back, also from a version that 
   }
 }
 
-TEST_CASE("IPv6: announcements: both spellings count, and one that the server names is enough") {
+TEST_CASE("IPv6: announcements: both forms count, and one that the server names is enough") {
   const auto news =
       parse_announced_pods(R"({"next":"1","pods":[{"uid":"d","namespace":"x","name":"d",)"
                            R"("addresses":["10.32.0.9","fd10::a20:9"]}]})");
@@ -302,7 +302,7 @@ TEST_CASE("IPv6: words: an address chooses the family, and pods are asked about 
         "allowed\n"
         "egress of x/c: allowed, no policy says otherwise\n"
         "ingress of x/b: allowed, by x/p rule 1\n"
-        "but by IPv6: denied\n"
+        "but over IPv6: denied\n"
         "egress of x/c: allowed, no policy says otherwise\n"
         "ingress of x/b: denied, isolated by x/p, and none allows it\n");
   CHECK(both.json["ipv6"]["allowed"] == false);

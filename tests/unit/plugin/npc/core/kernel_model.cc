@@ -42,20 +42,20 @@ std::string key_of_text(std::string_view text) {
 
 std::string KernelModel::apply(const Step& step) {
   const KernelModel before = *this;
-  std::string fault;
+  std::string problem;
   if (const auto* text = std::get_if<RunNft>(&step)) {
     // The text that the kernel would get must be one that we can send to it.
-    static_cast<void>(linux_net::compile_nft(text->commands, 1, fault));
+    static_cast<void>(linux_net::compile_nft(text->commands, 1, problem));
     for (std::string_view line : split(text->commands, '\n')) {
-      if (fault.empty() && !line.empty()) fault = run(std::string(line));
+      if (problem.empty() && !line.empty()) problem = run(std::string(line));
     }
   } else if (const auto* elements = std::get_if<ChangeElements>(&step)) {
     for (const ElementChange& part : elements->changes)
-      if (fault.empty()) fault = change(part);
+      if (problem.empty()) problem = change(part);
   }
-  if (fault.empty()) fault = dangling();
-  if (!fault.empty()) *this = before;
-  return fault;
+  if (problem.empty()) problem = dangling();
+  if (!problem.empty()) *this = before;
+  return problem;
 }
 
 std::string KernelModel::run(const std::string& command) {

@@ -28,7 +28,7 @@ struct Packet {
 
 class KernelModel {
  public:
-  // What is wrong with the step, or nothing. A step with a fault changes nothing.
+  // What is wrong with the step, or nothing. A step with a problem changes nothing.
   std::string apply(const Step& step);
   KernelTables list(bool elements) const;
   void flush_ruleset() { *this = {}; }

@@ -125,7 +125,7 @@ TEST_CASE("node policy: flushed tables: the first transaction closes the closed 
   CHECK_FALSE(host.kernel.pass("ingress", packet(w.world, "y/a", "x/a")).accepted);
 }
 
-TEST_CASE("node policy: refusals: the tables are compared again, and in the end made anew") {
+TEST_CASE("node policy: refusals: the tables are compared again, and in the end recreated") {
   Letters w;
   w.policy("x", "from-b", kFromB);
   w.world.settle();
@@ -139,8 +139,8 @@ TEST_CASE("node policy: refusals: the tables are compared again, and in the end 
   const auto steps = next_steps(w.world, host);
   CHECK(std::get<RunNft>(steps[0]).commands.find("flush table inet") != std::string::npos);
   for (const Step& step : steps) {
-    const std::string fault = host.kernel.apply(step);
-    REQUIRE_MESSAGE(fault.empty(), fault);
+    const std::string problem = host.kernel.apply(step);
+    REQUIRE_MESSAGE(problem.empty(), problem);
   }
   w.expect(80, [](const Letter& f, const Letter& t) {
     return !f.in("x") && (!t.in("x") || f.is("x/b"));

@@ -36,10 +36,10 @@ TEST_CASE("policy words: show: who isolates a pod, and what is let through") {
   CHECK(
       answer->text ==
       "x/a on n1, 10.32.0.10\n"
-      "ingress: closed but for what these allow: x/deny, x/web\n"
+      "ingress: isolated, denied unless allowed by: x/deny, x/web\n"
       "  x/web rule 1: accept tcp/80, port http (tcp) from pods with pod=b in namespace x, or pods "
       "in all namespaces, or 10.0.0.0/8 except 10.1.0.0/16\n"
-      "egress: open, no policy concerns it\n");
+      "egress: not isolated, no policy applies\n");
   CHECK(answer->json["ingress"]["isolated"] == true);
   CHECK(answer->json["ingress"]["rules"][0]["ports"][0] == "tcp/80");
   CHECK(answer->json["egress"]["policies"].empty());
@@ -55,12 +55,12 @@ TEST_CASE("policy words: show: an administrator's policies are not among those t
   REQUIRE(closed.has_value());
   CHECK(closed->text ==
         "x/a on n1, 10.32.0.10\n"
-        "ingress: closed but for what these allow: x/deny; before them decide cnp/first\n"
+        "ingress: isolated, denied unless allowed by: x/deny; evaluated first: cnp/first\n"
         "  cnp/first rule 1: accept every protocol from pods in all namespaces\n"
-        "egress: open, no policy concerns it\n");
+        "egress: not isolated, no policy applies\n");
   const auto open = show_policies(w.world.cluster(), "y/a");
   REQUIRE(open.has_value());
-  CHECK(open->text.find("ingress: open but for what these deny: cnp/first, cnp/last\n") !=
+  CHECK(open->text.find("ingress: not isolated, allowed unless denied by: cnp/first, cnp/last\n") !=
         std::string::npos);
 }
 

@@ -97,7 +97,7 @@ void World::introduce(Host& host) const {
   }
 }
 
-KernelModel World::anew(const Host& host) {
+KernelModel World::rewrite(const Host& host) {
   NodePolicyOptions options = options_;
   options.node_name = host.name;
   Host fresh{.name = host.name,
@@ -205,8 +205,8 @@ std::size_t World::settle(Host& host) {
         continue;
       }
       ++steps;
-      const std::string fault = host.kernel.apply(step);
-      REQUIRE_MESSAGE(fault.empty(), fault);
+      const std::string problem = host.kernel.apply(step);
+      REQUIRE_MESSAGE(problem.empty(), problem);
     }
   }
   FAIL("a node does not come to rest");

@@ -20,7 +20,7 @@ namespace weft::npc::test {
 // JSON with ' for ".
 Json json(std::string text);
 IpAddr ip(const char* text);
-// The IPv6 spelling of an IPv4 address or block, behind fd10::/96; an IPv6 one as it is.
+// The IPv6 form of an IPv4 address or block, behind fd10::/96; an IPv6 one as it is.
 IpAddr six(const IpAddr& address);
 std::string six(const std::string& block);
 
@@ -88,7 +88,7 @@ class World {
   // One node's updates until it has nothing to do.
   std::size_t settle(Host& host);
   // The kernel of a node that has learned all objects just now.
-  KernelModel anew(const Host& host);
+  KernelModel rewrite(const Host& host);
 
  private:
   const Host* host_of(const IpAddr& address) const;
