@@ -29,15 +29,15 @@ void tell_lacks(const PacketEdges& edges) {
   if (!offloads.udp_segments) {
     log(LogLevel::info, "capture",
         edges.tap->name() + " has offloads: " + offloads.text() +
-            "; the kernel cuts what else pods send in trains, which costs throughput");
+            "; the kernel segments other GSO packets from pods in software, which reduces "
+            "throughput");
   }
   if (!edges.sockets.front().receives_trains) {
     log(LogLevel::info, "swift",
-        "datagrams are received singly, which costs throughput: the kernel joins none (UDP_GRO)");
+        "datagrams are received one by one, which reduces throughput: the kernel lacks UDP_GRO");
   }
   if (!edges.why_no_direct_port.empty()) {
-    log(LogLevel::warning, "swift",
-        "no direct paths to hosts behind relays: " + edges.why_no_direct_port);
+    log(LogLevel::warning, "swift", "NAT traversal is disabled: " + edges.why_no_direct_port);
   }
 }
 
@@ -136,13 +136,13 @@ void Daemon::watch_host() {
 host_watch::Finding Daemon::check_capture() {
   const std::string lost = packets_->capture_status().lost;
   if (lost.empty()) return {};
-  log(LogLevel::warning, "main", "starting anew, for somebody has taken " + lost);
-  start_anew();
+  log(LogLevel::warning, "main", "restarting, because the capture device was removed: " + lost);
+  restart();
   return {};
 }
 
-void Daemon::start_anew() {
-  end_ = End::start_anew;
+void Daemon::restart() {
+  end_ = End::restart;
   mesh_->close_all();
   loop_.post([this] { loop_.stop(); });
 }
@@ -230,7 +230,7 @@ crypto::HostKeyPair Daemon::host_key() {
   if (stored && *stored) return std::move(**stored);
   if (!stored) {
     log(LogLevel::warning, "store",
-        store_->path() + ": " + to_string(stored.error()) + "; we take a new host key");
+        store_->path() + ": " + to_string(stored.error()) + "; generating a new host key");
   }
   auto key = crypto::HostKeyPair::generate(rng_);
   const auto copy =
@@ -356,8 +356,8 @@ Result<void, Failure> Daemon::open_api() {
     if (options_.http_addr_given) return done;
     log(LogLevel::warning, "main",
         done.error().text +
-            "; serving without an API, so neither 'weave' nor the CNI plugin reaches " +
-            "this daemon: give it another --http-addr");
+            "; serving without an API, so neither 'weave' nor the CNI plugin can reach this "
+            "daemon: choose another --http-addr");
   }
   if (auto done = listen_http(options_.status_addr, "--status-addr", api_.status_handler()); !done)
     return done;
@@ -370,7 +370,7 @@ Result<void, Failure> Daemon::listen_http(const std::string& at, std::string_vie
   auto address = io::HttpAddress::parse(at.starts_with(':') && families().ipv6 ? "[::]" + at : at);
   if (!address) {
     return Failure::of(address.error(), std::string(flag) + " " + at,
-                       "write 127.0.0.1:6784 or the path of a unix socket");
+                       "use an address such as 127.0.0.1:6784, or the path of a unix socket");
   }
   auto server = io::HttpServer::listen(loop_, *address, std::move(handler));
   if (!server) {
@@ -392,7 +392,7 @@ void Daemon::open_local_api() {
                         .engine = *engine_,
                         .peer = *peer_,
                         .nickname = [this](PeerName peer) { return nickname(peer); },
-                        .start_anew = [this] { start_anew(); },
+                        .restart = [this] { restart(); },
                         .options = options_,
                         .families = families()});
   trust_api_ = std::make_unique<TrustApi>(*membership_);
@@ -409,7 +409,8 @@ void Daemon::open_local_api() {
       io::HttpServer::listen(loop_, io::HttpAddress{io::UnixPath{path}}, local_api_.handler());
   if (server) return servers_.push_back(std::move(*server));
   log(LogLevel::warning, "main",
-      path + ": " + to_string(server.error()) + "; weave-npc cannot tell other hosts of new pods");
+      path + ": " + to_string(server.error()) +
+          "; weave-npc cannot announce new pods to other hosts");
 }
 
 // Releases the addresses of containers that ended while Weave served this host.

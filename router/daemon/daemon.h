@@ -46,9 +46,9 @@ class Daemon final : public Control {
   // Brings everything up; a Failure says what to do. Then call run(): it returns on a signal, or
   // when somebody has deleted a device that only a new Daemon can open again.
   Result<void, Failure> start();
-  enum class End { stop, start_anew };
+  enum class End { stop, restart };
   End run();
-  // Those to start anew with: the cluster may have changed them since this process began.
+  // Those to restart with: the cluster may have changed them since this process began.
   AcceptedPasswords passwords() const;
 
   Snapshot snapshot() const override;
@@ -90,7 +90,7 @@ class Daemon final : public Control {
   bool encrypts() const { return !options_.passwords.empty() || trust::has_joined(stored_.trust); }
   bool wants_direct_paths() const;
   SocketFamilies families() const { return SocketFamilies::bound_to(listening_.ip); }
-  void start_anew();
+  void restart();
   void open_ipv6_if_asked();
   void settle_after_weave();
   void claim_bridge_addresses();
@@ -140,7 +140,7 @@ class Daemon final : public Control {
   std::unique_ptr<io::Timer> serve_at_latest_;
   std::unique_ptr<io::Timer> upkeep_;
   io::Timer open_ipv6_{loop_, [this] {
-                         start_anew();
+                         restart();
                        }};
   TimePoint routes_at_;  // next check of the host's routes
   std::vector<std::string> range_overlaps_;

@@ -59,7 +59,7 @@ Result<void, Failure> Daemon::connect(const std::vector<std::string>& targets, b
 // the peers that are stored.
 void Daemon::open_ipv6_if_asked() {
   if (families().ipv6 || listening_at(options_, peer_->node().targets()).ip.is_ipv4()) return;
-  log(LogLevel::info, "main", "a peer has an IPv6 address: starting anew, with sockets for IPv6");
+  log(LogLevel::info, "main", "a peer has an IPv6 address: restarting to open IPv6 sockets");
   engine_->after_commit([this] { open_ipv6_.arm(loop_.now() + kTimeToAnswer); });
 }
 
@@ -111,8 +111,8 @@ Result<void, Failure> Daemon::expose(Cidr address, bool skip_nat) {
 Result<void, Failure> Daemon::hide(Cidr address) {
   if (docker_->has_gateway(address.addr())) {
     return Failure{address.addr().text() +
-                   " is the gateway of Docker's containers; to take this host off "
-                   "the network, first run: weave setup docker --remove"};
+                   " is the gateway of Docker's containers; to disconnect this host from the "
+                   "network, first run: weave setup docker --remove"};
   }
   auto done = network_.hide(address);
   if (done) names_->on_hidden(address.addr());
@@ -164,8 +164,8 @@ void Daemon::claim_bridge_addresses() {
           const auto* refused = std::get_if<ipam::effect::Refused>(&outcome);
           if (refused == nullptr) return;
           log(LogLevel::warning, "ipam",
-              "the bridge's address " + address.text() + " is not ours: " + refused->reason +
-                  "; 'weave hide' and 'weave expose' choose another");
+              "the bridge's address " + address.text() + " cannot be claimed: " + refused->reason +
+                  "; run 'weave hide' and 'weave expose' to get another");
         });
   };
   for (const Exposed& e : network_.exposed())
@@ -190,7 +190,7 @@ Result<> Daemon::announce_pod(const peer::AnnouncedPod& pod) {
   return done;
 }
 
-// A host that is away may still be named in the ring.
+// An offline host may still be named in the ring.
 std::string Daemon::nickname(PeerName peer) const {
   if (const auto* known = peer_->node().topology().find(peer)) return known->nickname;
   if (peer_->allocator() == nullptr) return "";

@@ -63,9 +63,9 @@ std::optional<MacAddr> weave_bridge(const Options& options, const Store& store,
   if (options.name == lost) return std::nullopt;
   notices.push_back({.level = LogLevel::warning,
                      .component = "store",
-                     .text = "the state of " + lost.text() + ", which made the bridge " +
+                     .text = "the state of " + lost.text() + ", which created the bridge " +
                              options.bridge + ", is not in " + store.path() +
-                             ": we start as a new peer; run 'weave rmpeer " + lost.text() +
+                             ": starting as a new peer; run 'weave rmpeer " + lost.text() +
                              "' to reclaim its addresses"});
   return std::nullopt;
 }
@@ -114,9 +114,8 @@ Result<OpenState, Failure> open_state(const Options& options, const std::string&
   out.stored.given_by_weave = given_by_weave(options.db_prefix, identity->name);
   out.notices.push_back({.level = LogLevel::info,
                          .component = "store",
-                         .text =
-                             "Weave has served this host since our last run: no address is given "
-                             "before a peer has told its ring, or for ten seconds"});
+                         .text = "Weave has served this host since our last run: address "
+                                 "allocation waits for a peer's ring, for at most ten seconds"});
   return out;
 }
 

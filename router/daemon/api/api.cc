@@ -159,11 +159,12 @@ bool has_part(const Route& route, Control& control) {
 void dispatch(ApiCall call, RouteGroup most) {
   call.misled = is_misled(call);
   if (most == RouteGroup::control && call.misled && !call.options.any_host) {
-    call.reply(error_reply(403, "this host has another name: ask for its address, or localhost"));
+    call.reply(error_reply(
+        403, "the Host header does not match this host: use its IP address or localhost"));
     return;
   }
   if (const auto& segments = call.request().segments; !segments.empty() && segments[0] == "trust") {
-    call.reply(error_reply(403, "secrets are told on trust.sock alone: run weave secret as root"));
+    call.reply(error_reply(403, "secrets are served only on trust.sock: run weave secret as root"));
     return;
   }
   const std::array<std::span<const Route>, 6> tables{

@@ -79,11 +79,11 @@ std::optional<IpAddr> parse_client_address(const ApiCall& call, const std::strin
 }
 
 std::vector<std::string> addresses_for(const ApiCall& call, const std::vector<Cidr>& numbers) {
-  std::vector<IpNet> spelt = call.options.mapping.of(numbers);
-  if (call.request().parameter("family") != "all") spelt.resize(numbers.size());
+  std::vector<IpNet> mapped = call.options.mapping.of(numbers);
+  if (call.request().parameter("family") != "all") mapped.resize(numbers.size());
   std::vector<std::string> out;
-  out.reserve(spelt.size());
-  for (const IpNet& address : spelt)
+  out.reserve(mapped.size());
+  for (const IpNet& address : mapped)
     out.push_back(address.text());
   return out;
 }

@@ -28,12 +28,12 @@ enum class Saved : unsigned char { targets, exposed, names, name_server, docker 
 struct ApiOptions {
   // The trackers that GET /ipinfo/tracker lists: "no-masq-local", or nothing.
   std::string range_tracker;
-  // Read anew for every GET /metrics.
+  // Read again for every GET /metrics.
   std::function<ProcessStats()> process_stats = read_process_stats;
   // Clients of the control address may call this host so, beside "localhost" and its addresses.
   std::string host_name;
   bool any_host = false;  // or as they like: it is a unix socket
-  // Who has it is told who talks to whom; empty: nobody is.
+  // Grants access to container connections; empty: nobody has access.
   std::string map_token;
   // Answers now or later.
   std::function<void(std::function<void(const Traffic&)>)> ask_traffic;
@@ -95,13 +95,13 @@ HttpResponse error_reply(unsigned status, std::string_view message);
 HttpResponse empty_reply(unsigned status);
 HttpResponse not_found_reply();
 
-// The number that a client means by an address of either spelling. Nothing after an answer was
+// The number that a client means by an address of either family. Nothing after an answer was
 // sent, which begins with `doing`; if it is no address at all, with `unreadable`.
 std::optional<Cidr> parse_number(const ApiCall& call, const std::string& text,
                                  const std::string& unreadable, const std::string& doing = "");
-// The same of an address without a length; it is returned as it was spelt.
+// The same of an address without a length; it is returned as it was written.
 std::optional<IpAddr> parse_client_address(const ApiCall& call, const std::string& text);
-// A number in the one family that older clients expect, or in all for whoever asks `family=all`.
+// A number in the one family that older clients expect, or in all with `family=all`.
 std::vector<std::string> addresses_for(const ApiCall& call, const std::vector<Cidr>& numbers);
 
 // Sends a request to the allocator; `word` turns its outcome into an answer. The request is

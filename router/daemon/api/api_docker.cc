@@ -30,7 +30,7 @@ HttpResponse docker_reply(const DockerInfo& info) {
   return json_reply(compact_json_text(body) + "\n");
 }
 
-void tell_docker(const ApiCall& call) {
+void serve_docker(const ApiCall& call) {
   call.reply(docker_reply(call.control.docker().info()));
 }
 
@@ -44,14 +44,14 @@ std::optional<DockerRequest> parse_request(const ApiCall& call) {
                       out.block->prefix_len() >= kBlockLenMin && subnet.contains(out.block->addr());
     if (!fits) {
       call.reply(error_reply(
-          400, *text + " is no block of " + subnet.text() + " with 1024 addresses or fewer"));
+          400, *text + " is not a block within " + subnet.text() + " of at most 1024 addresses"));
       return std::nullopt;
     }
   }
   if (const auto text = call.request().parameter("size")) {
     const auto size = parse_u64(*text);
     if (!size || *size < kBlockLenMin || *size > kBlockLenMax) {
-      call.reply(error_reply(400, "the size is a prefix length from " +
+      call.reply(error_reply(400, "size must be a prefix length from " +
                                       std::to_string(kBlockLenMin) + " to " +
                                       std::to_string(kBlockLenMax) + ", not " + *text));
       return std::nullopt;
@@ -84,7 +84,7 @@ void take_docker_back(const ApiCall& call) {
 }
 
 constexpr std::array kDockerRoutes{
-    Route{.method = "GET", .pattern = "/docker", .needs_ipam = true, .handle = tell_docker},
+    Route{.method = "GET", .pattern = "/docker", .needs_ipam = true, .handle = serve_docker},
     Route{.method = "PUT",
           .pattern = "/docker",
           .changes = true,

@@ -144,10 +144,9 @@ void give_space_away(const ApiCall& call) {
   }
   const gossip::MeshStatus mesh = call.control.snapshot().mesh;
   if (mesh.name_collision && mesh.colliding_name == mesh.name) {
-    call.reply(error_reply(
-        409,
-        "another host has had this host's name, and so its addresses, within the last ten minutes: "
-        "on the one that is a copy run weave reset --copy"));
+    call.reply(error_reply(409,
+                           "another host used this host's peer name, and so its addresses, within "
+                           "the last ten minutes: on the cloned host, run weave reset --copy"));
     return;
   }
   ask_allocator(call, ipam::GiveAllAway{}, answer(204));

@@ -12,7 +12,8 @@
 namespace weft::daemon {
 namespace {
 
-constexpr std::string_view kNoServer = "this host answers no questions for names; run: weave setup";
+constexpr std::string_view kNoServer =
+    "the DNS server is not enabled on this host; run: weave setup";
 
 // The name that a request is about, whole: "web" is one of our domain. Empty: none is given.
 std::string parse_name(const ApiCall& call) {
@@ -42,7 +43,7 @@ void add_name(const ApiCall& call) {
   NameControl& service = *call.control.names();
   const auto role = call.request().parameter("role");
   if (role && *role != "own" && *role != "alias") {
-    return call.reply(error_reply(400, "role is own or alias"));
+    return call.reply(error_reply(400, "role must be own or alias"));
   }
   std::string name = parse_name(call);
   if (name.empty()) return call.reply(empty_reply(204));

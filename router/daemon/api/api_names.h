@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// Routes about names: Weave's, and the switch of the name server. Inner header of api.cc.
+// DNS routes: Weave's, and those that open and close the DNS server. Inner header of api.cc.
 #pragma once
 
 #include "router/daemon/api/api_call.h"

@@ -124,7 +124,7 @@ void IpamInspector::on_addresses(const Result<linux_net::AddressesInUse>& in_use
   if (!in_use) return;
   for (const Ipv4Addr address : claims_.on_look(control_.owned(), *in_use)) {
     log(LogLevel::info, "ipam",
-        address.text() + " was claimed for an interface that is gone: it is released");
+        address.text() + " was claimed for an interface that no longer exists: releasing it");
     (void)control_.ask(ipam::Release{.owner = address.text(), .address = address},
                        [](const ipam::Outcome&) {});
   }
@@ -143,8 +143,9 @@ void IpamInspector::claim(const IpamFinding& finding, std::function<void(bool)> 
   const std::string owner = given == given_.end() ? kUnknownOwner : given->second;
   if (owner == kUnknownOwner) claims_.found(address->addr());
   log(LogLevel::info, "ipam",
-      finding.text + ": it is claimed" +
-          (given == given_.end() ? "" : " for " + printable(owner) + ", whom Weave gave it"));
+      finding.text + ": claiming it" +
+          (given == given_.end() ? ""
+                                 : " for " + printable(owner) + ", to which Weave assigned it"));
   (void)control_.ask(ipam::Claim{.owner = owner, .address = *address, .no_error_on_unknown = true},
                      [text = finding.text, ended = std::move(ended)](const ipam::Outcome& outcome) {
                        if (const auto* refused = std::get_if<ipam::effect::Refused>(&outcome)) {
@@ -156,9 +157,9 @@ void IpamInspector::claim(const IpamFinding& finding, std::function<void(bool)> 
                      });
 }
 
-void IpamInspector::store_again(const RepairPtr& mending, std::size_t at) {
+void IpamInspector::store_again(const RepairPtr& repair, std::size_t at) {
   const ipam::Allocator& allocator = *peer_.allocator();
-  const std::string& ident = mending->report.findings[at].ident;
+  const std::string& ident = repair->report.findings[at].ident;
   if (!ident.empty()) {
     ipam::effect::StoreOwned op{.owner = ident, .addresses = {}};
     const auto held = allocator.owned().find(ident);
@@ -169,108 +170,108 @@ void IpamInspector::store_again(const RepairPtr& mending, std::size_t at) {
   } else {
     return;
   }
-  ++mending->asked;
-  state_.when_settled([this, mending, at](bool stored) {
-    mending->report.findings[at].fixed = stored;
-    answered(mending);
+  ++repair->asked;
+  state_.when_settled([this, repair, at](bool stored) {
+    repair->report.findings[at].fixed = stored;
+    answered(repair);
   });
 }
 
 void IpamInspector::check(bool fix, Done done) {
   IpamCheckReport report = look();
-  if (!fix || mendings_.size() >= kRepairsMax) return done(report);
-  auto mending = std::make_shared<Repair>();
+  if (!fix || repairs_.size() >= kRepairsMax) return done(report);
+  auto repair = std::make_shared<Repair>();
   for (const IpamFinding& finding : report.findings) {
-    if (finding.fault == IpamFault::leaked) mending->gone.push_back(finding);
+    if (finding.fault == IpamFault::leaked) repair->gone.push_back(finding);
   }
-  mending->done = std::move(done);
-  mending->report = std::move(report);
-  mendings_.push_back(mending);
-  if (mending->gone.empty()) return mend(mending);
-  mending->second_look = after(around_.look_again_after, mending, &IpamInspector::look_again);
+  repair->done = std::move(done);
+  repair->report = std::move(report);
+  repairs_.push_back(repair);
+  if (repair->gone.empty()) return apply(repair);
+  repair->second_look = after(around_.look_again_after, repair, &IpamInspector::look_again);
 }
 
-std::unique_ptr<io::Timer> IpamInspector::after(Duration wait, const RepairPtr& mending,
+std::unique_ptr<io::Timer> IpamInspector::after(Duration wait, const RepairPtr& repair,
                                                 void (IpamInspector::*then)(const RepairPtr&)) {
-  auto timer = std::make_unique<io::Timer>(loop_, [this, then, weak = std::weak_ptr(mending)] {
+  auto timer = std::make_unique<io::Timer>(loop_, [this, then, weak = std::weak_ptr(repair)] {
     if (auto held = weak.lock()) (this->*then)(held);
   });
   timer->arm(loop_.now() + wait);
   return timer;
 }
 
-void IpamInspector::look_again(const RepairPtr& mending) {
-  mending->report = look();
-  mend(mending);
+void IpamInspector::look_again(const RepairPtr& repair) {
+  repair->report = look();
+  apply(repair);
 }
 
-void IpamInspector::mend(const RepairPtr& mending) {
-  ++mending->asked;  // so that none of them is the last before all are asked for
-  for (std::size_t i = 0; i < mending->report.findings.size(); ++i) {
-    switch (mending->report.findings[i].fault) {
+void IpamInspector::apply(const RepairPtr& repair) {
+  ++repair->asked;  // so that none of them is the last before all are asked for
+  for (std::size_t i = 0; i < repair->report.findings.size(); ++i) {
+    switch (repair->report.findings[i].fault) {
       case IpamFault::unrecorded:
-        claim_unrecorded(mending, i);
+        claim_unrecorded(repair, i);
         break;
       case IpamFault::not_stored:
-        store_again(mending, i);
+        store_again(repair, i);
         break;
       case IpamFault::leaked:
-        if (!mending->report.unsure) release_gone(mending, i);
+        if (!repair->report.unsure) release_gone(repair, i);
         break;
       case IpamFault::stray:
       case IpamFault::duplicate:
         break;
     }
   }
-  mending->limit = after(around_.mended_within, mending, &IpamInspector::end);
-  answered(mending);
+  repair->limit = after(around_.repaired_within, repair, &IpamInspector::end);
+  answered(repair);
 }
 
-void IpamInspector::claim_unrecorded(const RepairPtr& mending, std::size_t at) {
-  ++mending->asked;
-  claim(mending->report.findings[at], [this, mending, at](bool done) {
-    mending->report.findings[at].fixed = done;
-    answered(mending);
+void IpamInspector::claim_unrecorded(const RepairPtr& repair, std::size_t at) {
+  ++repair->asked;
+  claim(repair->report.findings[at], [this, repair, at](bool done) {
+    repair->report.findings[at].fixed = done;
+    answered(repair);
   });
 }
 
 // Releases an address that was unused at both looks. The answer comes when the release is on disk.
-void IpamInspector::release_gone(const RepairPtr& mending, std::size_t at) {
-  const IpamFinding& finding = mending->report.findings[at];
+void IpamInspector::release_gone(const RepairPtr& repair, std::size_t at) {
+  const IpamFinding& finding = repair->report.findings[at];
   auto same = [&](const IpamFinding& f) {
     return f.same_as(finding);
   };
   auto address = Cidr::parse(finding.address);
-  if (!address || std::none_of(mending->gone.begin(), mending->gone.end(), same)) return;
-  log(LogLevel::info, "ipam", finding.text + ": it is released");
-  ++mending->asked;
+  if (!address || std::none_of(repair->gone.begin(), repair->gone.end(), same)) return;
+  log(LogLevel::info, "ipam", finding.text + ": releasing it");
+  ++repair->asked;
   (void)control_.ask(ipam::Release{.owner = finding.ident, .address = address->addr()},
-                     [this, mending, at](const ipam::Outcome& outcome) {
+                     [this, repair, at](const ipam::Outcome& outcome) {
                        bool refused = std::holds_alternative<ipam::effect::Refused>(outcome);
-                       mending->report.findings[at].fixed = !refused;
-                       answered(mending);
+                       repair->report.findings[at].fixed = !refused;
+                       answered(repair);
                      });
 }
 
-void IpamInspector::answered(const RepairPtr& mending) {
-  if (--mending->asked == 0) end(mending);
+void IpamInspector::answered(const RepairPtr& repair) {
+  if (--repair->asked == 0) end(repair);
 }
 
 // Reports once: when all is answered, or when that takes too long.
-void IpamInspector::end(const RepairPtr& mending) {
-  if (!mending->done) return;
+void IpamInspector::end(const RepairPtr& repair) {
+  if (!repair->done) return;
   const IpamCheckReport now = look();
-  for (IpamFinding& finding : mending->report.findings) {
+  for (IpamFinding& finding : repair->report.findings) {
     auto same = [&](const IpamFinding& f) {
       return f.same_as(finding);
     };
     finding.fixed = finding.fixed && std::none_of(now.findings.begin(), now.findings.end(), same);
   }
-  mending->report.held = now.held;
-  mending->report.in_use = now.in_use;
-  std::exchange(mending->done, nullptr)(mending->report);
+  repair->report.held = now.held;
+  repair->report.in_use = now.in_use;
+  std::exchange(repair->done, nullptr)(repair->report);
   // Deferred: this may be its own timer's call.
-  loop_.post([this, mending] { std::erase(mendings_, mending); });
+  loop_.post([this, repair] { std::erase(repairs_, repair); });
 }
 
 }  // namespace weft::daemon

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // Compares the allocator with the state file and with the addresses in use in this host's
-// namespaces, and mends differences: at start, for containers that outlived a lost state, and on an
-// operator's request.
+// namespaces, and repairs differences: at start, for containers that outlived a lost state, and on
+// an operator's request.
 #pragma once
 
 #include <functional>
@@ -29,7 +29,7 @@ inline constexpr Duration kLookAgainAfter = std::chrono::seconds(10);
 // The caller gets the result after this time at the latest. Claims may go on after it, if another
 // peer has yet to give away an address that is in use here.
 inline constexpr Duration kRepairedWithin = std::chrono::seconds(10);
-// The number of requests to mend that may wait at once; further ones only get the report.
+// The number of repair requests that may wait at once; further ones only get the report.
 inline constexpr std::size_t kRepairsMax = 16;
 
 class IpamInspector {
@@ -38,7 +38,7 @@ class IpamInspector {
   struct Surroundings {
     std::function<Result<linux_net::AddressesInUse>()> in_use;
     Duration look_again_after = kLookAgainAfter;
-    Duration mended_within = kRepairedWithin;
+    Duration repaired_within = kRepairedWithin;
   };
 
   // All outlive the inspector, which is made before anything is written; ports of `bridge` count as
@@ -59,8 +59,8 @@ class IpamInspector {
   // second look. Call it at intervals, longer than a container needs to get its address back.
   void release_left_behind();
   bool looking() const { return looking_; }  // until the result is there
-  // Calls `done` once: at once, or with `fix` when all is mended that can be, after kLookAgainAfter
-  // if there is something to release, and kRepairedWithin later at the latest.
+  // Calls `done` once: at once, or with `fix` when all is repaired that can be, after
+  // kLookAgainAfter if there is something to release, and kRepairedWithin later at the latest.
   void check(bool fix, std::function<void(const IpamCheckReport&)> done);
 
  private:
@@ -79,22 +79,22 @@ class IpamInspector {
   void claim(const IpamFinding& finding, std::function<void(bool)> ended);
   void drop_outdated_holders();
   void on_addresses(const Result<linux_net::AddressesInUse>& in_use);
-  void store_again(const RepairPtr& mending, std::size_t at);
-  std::unique_ptr<io::Timer> after(Duration wait, const RepairPtr& mending,
+  void store_again(const RepairPtr& repair, std::size_t at);
+  std::unique_ptr<io::Timer> after(Duration wait, const RepairPtr& repair,
                                    void (IpamInspector::*then)(const RepairPtr&));
-  void look_again(const RepairPtr& mending);
-  void mend(const RepairPtr& mending);
-  void claim_unrecorded(const RepairPtr& mending, std::size_t at);
-  void release_gone(const RepairPtr& mending, std::size_t at);
-  void answered(const RepairPtr& mending);
-  void end(const RepairPtr& mending);
+  void look_again(const RepairPtr& repair);
+  void apply(const RepairPtr& repair);
+  void claim_unrecorded(const RepairPtr& repair, std::size_t at);
+  void release_gone(const RepairPtr& repair, std::size_t at);
+  void answered(const RepairPtr& repair);
+  void end(const RepairPtr& repair);
 
   Control& control_;
   const peer::Peer& peer_;
   StateWriter& state_;
   io::EventLoop& loop_;
   Surroundings around_;
-  std::vector<RepairPtr> mendings_;
+  std::vector<RepairPtr> repairs_;
   std::map<Ipv4Addr, std::string> given_;  // by Weave, to containers
   std::set<Ipv4Addr> claims_stored_;
   LivingClaims claims_;

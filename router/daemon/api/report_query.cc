@@ -18,8 +18,8 @@ constexpr std::size_t kFieldsMax = 64;
 constexpr std::size_t kAnswerMax = std::size_t{64} << 20;
 
 constexpr std::string_view kSupported =
-    "supported are a JSON pointer (/Router/Name), fields ({{.Router.Name}}) and {{json .Router}}, "
-    "with text around them\n";
+    "supported formats are a JSON pointer (/Router/Name), or text with fields ({{.Router.Name}}) "
+    "and {{json .Router}}\n";
 
 QueryAnswer unsupported(std::string_view what) {
   return {.status = 400, .body = "error: " + std::string(what) + "; " + std::string(kSupported)};
@@ -122,7 +122,7 @@ QueryAnswer fill_template(const Json& report, std::string_view format) {
       return {.status = 400, .body = "template: format:1: unclosed action\n"};
     }
     const auto field = parse_field(format.substr(open + 2, close - open - 2));
-    if (!field) return unsupported("this is not a template that can be run");
+    if (!field) return unsupported("unsupported template");
     if (++fields > kFieldsMax) return unsupported("too many fields");
     const Json* value = find(report, *field);
     if (value == nullptr) return {.status = 500, .body = "error during template execution\n"};
@@ -130,7 +130,7 @@ QueryAnswer fill_template(const Json& report, std::string_view format) {
     if (answer.body.size() > kAnswerMax) return unsupported("the answer is too large");
     format.remove_prefix(close + 2);
   }
-  if (fields == 0) return unsupported("no field is asked for");
+  if (fields == 0) return unsupported("the format contains no field");
   return answer;
 }
 

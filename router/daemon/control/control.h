@@ -51,8 +51,8 @@ class Control {
   virtual ipam::RequestId ask(ipam::Request request, IpamCallback done) = 0;
   virtual void cancel(ipam::RequestId request) = 0;
   virtual const ipam::OwnedMap& owned() const = 0;
-  // Compares memory, state file and addresses in use in the namespaces; with `fix`, mends what can
-  // be mended, which may take a while. The callback comes once.
+  // Compares memory, state file and addresses in use in the namespaces; with `fix`, repairs what it
+  // can, which may take a while. The callback comes once.
   virtual void check_ipam(bool fix, std::function<void(const IpamCheckReport&)> done) = 0;
 
   // Null: names are off.

@@ -21,7 +21,7 @@ class NameControl {
   virtual ~NameControl() = default;
 
   virtual std::string domain() const = 0;
-  // Where containers of this host find the name server; nothing: there is none.
+  // Where containers of this host find the DNS server; nothing: there is none.
   virtual std::optional<Endpoint> server() const = 0;
   // The host's search domains, without final dots; none while the server is closed.
   virtual std::vector<std::string> search_domains() const = 0;

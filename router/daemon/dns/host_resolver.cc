@@ -14,7 +14,7 @@ constexpr Duration kTimeout = std::chrono::seconds(10);
 // Returns its output.
 Result<std::string, Failure> resolvectl(const std::vector<std::string>& arguments) {
   const auto program = process::find_program(process::path_folders(), "resolvectl");
-  if (!program) return Failure{"there is no resolvectl"};
+  if (!program) return Failure{"resolvectl is not installed"};
   auto end = process::run_child({.program = *program,
                                  .arguments = arguments,
                                  .environment = {},
@@ -27,7 +27,7 @@ Result<std::string, Failure> resolvectl(const std::vector<std::string>& argument
 
 }  // namespace
 
-// Without a question by domain the server would be asked for everything; and names of this domain
+// Without a routing domain the server would be asked for everything; and names of this domain
 // are signed by nobody.
 Result<void, Failure> keep_host_resolver(const HostResolver& desired) {
   const std::string server = desired.server.text();

@@ -95,7 +95,7 @@ void NameService::on_upkeep() {
   if (!options_.names) return;
   engine_.with_peer(
       [this](TimePoint now, auto& out) { peer_.set_clock(now, loop_.wall_offset(), out); });
-  tell_skew();
+  log_skew();
   if (!serves()) return;
   follow_addresses();
   tend_host_resolver();
@@ -213,7 +213,7 @@ void NameService::try_open(Endpoint at, std::optional<IpNet> clients) {
   const auto opened = sockets_->server().open(at, clients);
   if (opened) {
     closed_.erase(at);
-    log(LogLevel::info, "dns", "names of " + options_.domain + " are answered on " + at.text());
+    log(LogLevel::info, "dns", "serving DNS for " + options_.domain + " on " + at.text());
     return;
   }
   // Who has the port is looked for once, in all processes.
@@ -225,14 +225,15 @@ void NameService::try_open(Endpoint at, std::optional<IpNet> clients) {
 }
 
 std::string NameService::why_not_open(Endpoint at, const Error& error) const {
-  const std::string what = "no names are answered on " + at.text() + ": ";
+  const std::string what = "cannot serve DNS on " + at.text() + ": ";
   if (error.sys_errno == EACCES) {
     return what + "weaver may not open a port below 1024; it needs CAP_NET_BIND_SERVICE";
   }
   if (error.sys_errno != EADDRINUSE) return what + to_string(error);
   const std::string holder = net::port_holder(at);
   return what + (holder.empty() ? "another program" : holder) +
-         " has that port; tell it to listen on its own addresses alone (dnsmasq: bind-interfaces)";
+         " is using that port; configure it to listen only on its own addresses (dnsmasq: "
+         "bind-interfaces)";
 }
 
 Result<Endpoint, Failure> NameService::working_server(bool for_host) const {
@@ -273,7 +274,7 @@ Result<> NameService::add_name(const std::string& container, const IpAddr& addre
     refused_ = added ? 0 : refused_ + 1;
   } else {
     log(LogLevel::info, "dns",
-        printable(name) + " is no name of " + options_.domain + ", and not registered");
+        printable(name) + " is not registered: it is outside the domain " + options_.domain);
   }
   if (added) engine_.after_commit(std::move(done));
   return added;
@@ -310,7 +311,7 @@ host_watch::Finding NameService::look_at_containers() {
   for (const std::string& holder : ended.long_ago) {
     if (!control_.ipam_enabled()) continue;
     log(LogLevel::info, "ipam",
-        printable(holder) + " ended some minutes ago: its address is free again");
+        printable(holder) + " stopped some minutes ago: releasing its address");
     (void)control_.ask(ipam::Release{.owner = holder}, [](const ipam::Outcome&) {});
   }
   if (auto known = containers_.known(); known != containers_stored_) {
@@ -337,7 +338,7 @@ void NameService::remove_names_of_lost_containers(const std::set<std::string>& i
 
 void NameService::on_ended(const std::string& holder) {
   log(LogLevel::info, "ipam",
-      printable(holder) + " has ended; its address is kept for it for five minutes");
+      printable(holder) + " has stopped; its address stays reserved for five minutes");
   if (!options_.names) return;
   // Somebody may have given its address a name under another ID.
   std::vector<dns::Selection> ended{{.container = holder, .address = {}, .name = {}}};
@@ -362,7 +363,8 @@ void NameService::tend_host_resolver() {
   resolver_asked_ = helper_.run([this, desired]() -> io::HelperThread::Then {
     return [this, kept = keep_host_resolver(desired)] {
       resolver_asked_ = false;
-      resolver_problem_ = kept ? "" : "this host itself does not find names: " + kept.error().text;
+      resolver_problem_ =
+          kept ? "" : "this host cannot resolve container names: " + kept.error().text;
       for (const auto& tell : std::exchange(when_resolver_told_, {}))
         tell();
     };
@@ -370,12 +372,12 @@ void NameService::tend_host_resolver() {
 }
 
 // Once a minute, however many messages come.
-void NameService::tell_skew() {
+void NameService::log_skew() {
   const auto& skew = peer_.names()->skew();
   const TimePoint now = loop_.now();
   if (!skew || now > skew->heard + kSkewLasts) return;
-  if (skew_told_ && now < *skew_told_ + std::chrono::minutes(1)) return;
-  skew_told_ = now;
+  if (skew_logged_ && now < *skew_logged_ + std::chrono::minutes(1)) return;
+  skew_logged_ = now;
   log(LogLevel::warning, "dns", problems().front());
 }
 
@@ -387,9 +389,9 @@ std::vector<std::string> NameService::problems() const {
                               (skew->seconds > 0 ? "ahead of" : "behind");
     const auto* known = peer_.node().topology().find(skew->peer);
     const std::string nickname = known == nullptr ? "" : known->nickname;
-    out.push_back("names that " + peer_label(skew->peer, nickname) +
-                  " tells are ignored, for its clock is " + ahead +
-                  " ours; set both right, best by NTP");
+    out.push_back("names from " + peer_label(skew->peer, nickname) +
+                  " are ignored, because its clock is " + ahead +
+                  " ours; synchronize both clocks, preferably with NTP");
   }
   if (refused_ != 0 && peer_.names()->table().full()) {
     out.push_back(std::to_string(refused_) +
@@ -397,9 +399,9 @@ std::vector<std::string> NameService::problems() const {
                   std::to_string(dns::kEntriesOfOnePeerMax) +
                   " per host); remove names or containers");
   }
-  out.insert(out.end(), options_.faults.begin(), options_.faults.end());
+  out.insert(out.end(), options_.problems.begin(), options_.problems.end());
   if (!serves()) return out;
-  out.insert(out.end(), options_.server_faults.begin(), options_.server_faults.end());
+  out.insert(out.end(), options_.server_problems.begin(), options_.server_problems.end());
   const std::vector<std::string> of_server = server_problems();
   out.insert(out.end(), of_server.begin(), of_server.end());
   return out;
@@ -410,16 +412,17 @@ std::vector<std::string> NameService::server_problems() const {
   for (const auto& [at, why] : closed_)
     out.push_back(why);
   if (sockets_ && sockets_->server().endpoints().empty() && closed_.empty() && !awaits_address_) {
-    out.emplace_back("containers find no names, for the bridge has no address: run weave expose");
+    out.emplace_back(
+        "containers cannot resolve names, because the bridge has no address: run weave expose");
   }
   if (sockets_ && sockets_->resolv_conf().trouble() != 0) {
     out.push_back("names outside " + options_.domain +
-                  " are not found: " + sockets_->resolv_conf().path() + ": " +
+                  " cannot be resolved: " + sockets_->resolv_conf().path() + ": " +
                   std::strerror(sockets_->resolv_conf().trouble()) + "; see --resolv-conf");
   } else if (sockets_ && sockets_->host_servers().empty() &&
              sockets_->resolv_conf().names_servers()) {
     out.push_back("names outside " + options_.domain +
-                  " are not found: " + sockets_->resolv_conf().path() +
+                  " cannot be resolved: " + sockets_->resolv_conf().path() +
                   " has no usable DNS server other than weaver; see --resolv-conf");
   }
   if (!resolver_problem_.empty()) out.push_back(resolver_problem_);
@@ -436,7 +439,7 @@ std::optional<DnsStatus> NameService::status() const {
                 .ttl = options_.ttl,
                 .entries = table.entries(),
                 .ignored = table.ignored(),
-                .questions = {},
+                .queries = {},
                 .problems = problems(),
                 .full = table.full(),
                 .advice = {}};
@@ -446,7 +449,7 @@ std::optional<DnsStatus> NameService::status() const {
   if (!out.serves && table.size() == 0 && out.problems.empty()) return std::nullopt;
   if (const auto at = server()) out.server = at->text();
   if (!sockets_) return out;
-  out.questions = sockets_->server().counters();
+  out.queries = sockets_->server().counters();
   for (const io::StreamAddress& other : sockets_->host_servers()) {
     const std::string text = other.text();
     out.upstream.push_back(text.substr(0, text.rfind(':')));
@@ -454,7 +457,7 @@ std::optional<DnsStatus> NameService::status() const {
   if (out.upstream.empty() && !sockets_->resolv_conf().names_servers() &&
       sockets_->resolv_conf().trouble() == 0) {
     out.advice.push_back(sockets_->resolv_conf().path() +
-                         " lists no DNS server, so containers find only names of the mesh");
+                         " lists no DNS server, so containers can resolve only mesh names");
   }
   return out;
 }

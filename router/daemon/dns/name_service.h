@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// Names of containers in the running weaver: joins the peer's table with the name server's sockets,
+// Names of containers in the running weaver: joins the peer's table with the DNS server's sockets,
 // opens these where the bridge has addresses, and notices containers that have ended.
 #pragma once
 
@@ -81,7 +81,7 @@ class NameService final : public NameControl {
   void remove_names_of_lost_containers(const std::set<std::string>& interfaces);
   void on_ended(const std::string& holder);
   void tend_host_resolver();
-  void tell_skew();
+  void log_skew();
 
   const Options& all_options_;
   const DnsOptions& options_;
@@ -113,7 +113,7 @@ class NameService final : public NameControl {
   TimePoint resolver_at_{};
   std::string resolver_problem_;
   std::vector<std::function<void()>> when_resolver_told_;
-  std::optional<TimePoint> skew_told_;
+  std::optional<TimePoint> skew_logged_;
 };
 
 }  // namespace weft::daemon

@@ -25,8 +25,8 @@ void compare_network(const DockerFacts& facts, DockerFindings& out) {
   if (!facts.docker.networks) {
     if (facts.block) return;
     out.problems.emplace_back(
-        "Docker was set up on this host, but weaver's state does not say which addresses it "
-        "assigns, and Docker does not answer; start Docker");
+        "Docker was set up on this host, but weaver's state has no record of its address block, "
+        "and Docker is not responding; start Docker");
     return;
   }
   const DockerNet* network = network_on(facts.docker, facts.bridge);
@@ -35,8 +35,8 @@ void compare_network(const DockerFacts& facts, DockerFindings& out) {
         facts.settings.default_bridge
             ? "Docker's containers do not join the mesh, because Docker has not applied its new "
               "settings; restart Docker, and with live-restore stop all containers first"
-            : "Docker has no network weave, as after docker system prune; run: weave setup docker "
-              "(or, if it is not wanted, weave setup docker --remove)");
+            : "Docker has no network weave, perhaps after docker system prune; run: weave setup "
+              "docker (or, if you no longer need it, weave setup docker --remove)");
     return;
   }
   const std::string name = "Docker's network " + printable(network->name);
@@ -45,14 +45,14 @@ void compare_network(const DockerFacts& facts, DockerFindings& out) {
   if (!network->block || network->block != facts.block) {
     out.problems.push_back(name + " assigns addresses that are not reserved for it (" +
                            (network->block ? network->block->text() : "its whole subnet") +
-                           "), so other containers may get the same" + recreate);
+                           "), so other containers may get the same addresses" + recreate);
   }
   const auto is_gateway = [network](const Cidr& own) {
     return own.addr() == network->gateway;
   };
   if (network->gateway && std::ranges::none_of(facts.exposed, is_gateway)) {
     out.problems.push_back(name + " has the gateway " + network->gateway->text() +
-                           ", which this host cannot claim, so it may be another container's" +
+                           ", which this host cannot claim, so another container may be using it" +
                            recreate);
   }
   for (const IpNet& subnet : network->subnets) {
@@ -81,12 +81,11 @@ void compare_addresses(const DockerFacts& facts, DockerFindings& out) {
       return all.contains(held.first) && held.second == ipam::kReservedOwner;
     });
     if (const auto missing = all.size() - static_cast<std::uint32_t>(reserved); missing != 0) {
-      out.problems.push_back(
-          "Docker assigns the addresses of " + facts.block->text() + ", but " +
-          std::to_string(missing) +
-          " of them are not reserved for it, so other containers may get the same; if this "
-          "host has lost its state, run weave rmpeer with its old name; otherwise see weave status "
-          "ipam");
+      out.problems.push_back("Docker assigns the addresses of " + facts.block->text() + ", but " +
+                             std::to_string(missing) +
+                             " of them are not reserved for it, so other containers may get the "
+                             "same addresses; if this host has lost its state, run weave rmpeer "
+                             "with its old name; otherwise see weave status ipam");
     }
   }
   std::vector<std::string> listed;
@@ -101,8 +100,8 @@ void compare_addresses(const DockerFacts& facts, DockerFindings& out) {
   }
   if (listed.empty()) return;
   out.problems.push_back(
-      "these Docker containers have an address that is not reserved for them, and may be another "
-      "container's: " +
+      "these Docker containers have an address that is not reserved for them, and another "
+      "container may be using it: " +
       join(listed, ", ") + "; recreate them with another --ip, or without one");
 }
 
@@ -119,8 +118,8 @@ void compare_search(const DockerFacts& facts, DockerFindings& out) {
   const auto& search = settings.search.empty() ? facts.host_search.domains : settings.search;
   if (ndots && !settings.default_bridge && !lists(search, facts.domain)) {
     out.problems.push_back(
-        std::string("Docker's containers do not find short names of other hosts, because the "
-                    "resolver option ndots is set; ") +
+        std::string("Docker's containers cannot resolve short names of containers on other hosts, "
+                    "because the resolver option ndots is set; ") +
         kSetUpAgain);
   }
   std::vector<std::string> current = facts.host_search.domains;

@@ -57,7 +57,7 @@ class DockerEvents {
  public:
   struct News {
     std::vector<std::string> containers;  // ids of those that have changed
-    bool missed = false;  // one was about a network, too long or senseless: compare all
+    bool missed = false;  // one was about a network, too long or malformed: compare all
   };
   News feed(std::string_view bytes);
 

@@ -95,7 +95,7 @@ void DockerService::on_networks() {
     return;
   log(LogLevel::warning, "docker",
       "Docker assigns the addresses of " + block.text() +
-          ", which the state file does not say: reserving them again");
+          ", which the state file has no record of: reserving them again");
   DockerSetup found{.block = block, .servers = {}, .search = {}};
   const std::string gateway = network->gateway ? network->gateway->text() : "";
   if (std::ranges::count(settings_.dns, gateway) != 0) found.servers = gateway;
@@ -272,7 +272,7 @@ DockerInfo DockerService::info() const {
 }
 
 void DockerService::set_up(const DockerRequest& request, Done done) {
-  if (changing_) return done(Failure{"another run of weave setup docker is under way"});
+  if (changing_) return done(Failure{"another run of weave setup docker is in progress"});
   DockerSetup wanted = setup_;
   if (request.servers) wanted.servers = *request.servers;
   if (request.search) wanted.search = *request.search;
@@ -281,7 +281,7 @@ void DockerService::set_up(const DockerRequest& request, Done done) {
     return reserve(wanted, done);
   if (setup_.block) {
     return done(
-        Failure{"Docker's containers have addresses of " + setup_.block->text() + " already"});
+        Failure{"Docker's containers already use the address block " + setup_.block->text()});
   }
   names_.need_address([this, request, wanted, done = std::move(done)]() mutable {
     if (setup_.block || changing_) return set_up(request, done);  // by another request, meanwhile
@@ -292,10 +292,10 @@ void DockerService::set_up(const DockerRequest& request, Done done) {
                   "status ipam, and ask for a smaller one, such as --size 26"});
     }
     if (const std::string other = leases_.other_holder(*wanted.block); !other.empty()) {
-      return done(Failure{"Docker may not have the addresses of " + wanted.block->text() +
-                          ": among them is " + other});
+      return done(Failure{"cannot reserve for Docker the addresses of " + wanted.block->text() +
+                          ": the block contains " + other});
     }
-    log(LogLevel::info, "docker", "Docker gives out the addresses of " + wanted.block->text());
+    log(LogLevel::info, "docker", "Docker assigns the addresses of " + wanted.block->text());
     reserve(wanted, done);
   });
 }

@@ -58,7 +58,7 @@ void DockerWatch::listen() {
                           {.on_response = {},
                            .on_open = on_open,
                            .on_bytes = [this](std::string_view bytes) { on_events(bytes); },
-                           .on_end = [this] { on_lost("it has ended the stream of its events"); },
+                           .on_end = [this] { on_lost("it closed the event stream"); },
                            .on_failure =
                                [this](const Failure& why) {
                                  on_lost(to_string(why.cause));
@@ -76,7 +76,8 @@ void DockerWatch::on_events(std::string_view bytes) {
 void DockerWatch::on_lost(const std::string& why) {
   if (!std::exchange(told_, true)) {
     log(LogLevel::info, "docker",
-        parts_.api + " is silent: " + why + "; its containers keep their names while they run");
+        parts_.api + " is not responding: " + why +
+            "; its containers keep their names while they run");
   }
   follows_ = false;
   again_.arm(parts_.loop.now() + kDockerPause);

@@ -16,7 +16,7 @@ const net::Link* find(const std::vector<net::Link>& links, std::string_view name
   return at == links.end() ? nullptr : &*at;
 }
 
-std::vector<std::string> faults_of_bridge(const DesiredBridge& desired, const net::Link* bridge) {
+std::vector<std::string> drift_of_bridge(const DesiredBridge& desired, const net::Link* bridge) {
   if (bridge == nullptr) return {"the bridge"};
   std::vector<std::string> out;
   if (!bridge->up) out.emplace_back("up state");
@@ -25,8 +25,8 @@ std::vector<std::string> faults_of_bridge(const DesiredBridge& desired, const ne
   return out;
 }
 
-std::vector<std::string> faults_of_port(const DesiredBridge& desired, const net::Link* port,
-                                        net::IfIndex bridge) {
+std::vector<std::string> drift_of_port(const DesiredBridge& desired, const net::Link* port,
+                                       net::IfIndex bridge) {
   const std::string name(desired.overlay_port);
   if (port == nullptr) return {name};
   std::vector<std::string> out;
@@ -48,9 +48,9 @@ BridgeDrift compare_bridge(const DesiredBridge& desired, const std::vector<net::
   BridgeDrift out;
   const net::Link* bridge = find(links, desired.name);
   const net::IfIndex index = bridge == nullptr ? net::IfIndex{} : bridge->index;
-  out.texts = faults_of_bridge(desired, bridge);
-  for (std::string& fault : faults_of_port(desired, find(links, desired.overlay_port), index))
-    out.texts.push_back(std::move(fault));
+  out.texts = drift_of_bridge(desired, bridge);
+  for (std::string& text : drift_of_port(desired, find(links, desired.overlay_port), index))
+    out.texts.push_back(std::move(text));
   out.plumbing = !out.texts.empty();
   for (const IpNet& address : desired.addresses) {
     const bool there = std::any_of(addresses.begin(), addresses.end(), [&](const net::IfAddr& a) {

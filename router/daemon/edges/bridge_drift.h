@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // Configuration drift: how the bridge, its ports and addresses differ from what we set up. A
-// function of what the kernel lists, so that a test needs no kernel. HostNetwork puts it right.
+// function of what the kernel lists, so that a test needs no kernel. HostNetwork repairs it.
 #pragma once
 
 #include <map>

@@ -153,7 +153,9 @@ void Engine::on_settled(std::uint64_t batch, bool stored) {
   stall_.arm(waiting_.empty() ? std::nullopt : std::optional(parts_.loop.now() + kDiskStall));
   if (!stored && !std::exchange(disk_refuses_, true)) {
     log(LogLevel::error, "store",
-        storage_problem() + "; links and pods go on, and no new address is given until it can");
+        storage_problem() +
+            "; links and pods keep working, but no new address is allocated until the file is "
+            "writable");
   }
   if (std::exchange(disk_stalls_, false) || !stored) set_muted();
   if (!stored) withhold_from(turn.effects);
@@ -165,7 +167,7 @@ void Engine::on_stall() {
   flush();
   log(LogLevel::warning, "store",
       "the disk has not completed a write in " + std::to_string(kDiskStall.count()) +
-          " s; links and pods go on, and new addresses wait for it");
+          " s; links and pods keep working, but new address allocations wait");
   disk_stalls_ = true;
   set_muted();
   std::vector<peer::PeerEffects*> turns;
@@ -177,7 +179,8 @@ void Engine::on_stall() {
 
 void Engine::on_recovery() {
   if (!std::exchange(disk_refuses_, false)) return;
-  log(LogLevel::info, "store", "the state is written again, with all that was held");
+  log(LogLevel::info, "store",
+      "the state file is writable again, and all pending changes are stored");
   set_muted();
 }
 

@@ -2,7 +2,7 @@
 // Joins the peer, the data plane, the state file and the two drivers on the control thread, and
 // keeps the one order that matters: state is durable before a message or an answer tells of it.
 // The data plane does not wait for the disk. If the disk refuses a commit or stalls, everything
-// goes on except giving out addresses.
+// continues except address allocation.
 #pragma once
 
 #include <functional>

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // Configuration drift of the anti-spoofing rules. The kernel's table may be one that somebody saved
 // earlier and loaded again, so it is compared with the interfaces that are there and with what the
-// CNI plugin recorded when it made them. Pure; HostNetwork puts it right.
+// CNI plugin recorded when it made them. Pure; HostNetwork repairs it.
 #pragma once
 
 #include <map>

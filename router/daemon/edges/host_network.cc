@@ -124,17 +124,17 @@ Result<void, Failure> HostNetwork::prepare(PeerName name, const StoredState& sto
     bool rights = state.error().sys_errno == EPERM;
     return Failure::of(state.error(), "bridge " + options_.bridge,
                        rights ? "weaver needs CAP_NET_ADMIN: run it as root"
-                              : "'weave reset' clears what is in the way");
+                              : "'weave reset' removes conflicting devices");
   }
   mtu_ = state->bridge.mtu;
   if (!spec.mtu && mtu_ == spec.mtu_if_new) weave_mtu_ = kWeaveMtu;
   log(LogLevel::info, "bridge",
-      std::string(state->created ? "made " : "adopted ") + options_.bridge + ", MTU " +
+      std::string(state->created ? "created " : "adopted ") + options_.bridge + ", MTU " +
           std::to_string(mtu_));
   if (mapping_.has(Family::ipv6) && mtu_ < kMtuFloor6) {
     return Failure::of({.code = Errc::conflict, .what = "IPv6 needs an MTU of 1280"},
                        "bridge " + options_.bridge,
-                       "it has " + std::to_string(mtu_) + ": give --mtu=1280");
+                       "it has " + std::to_string(mtu_) + ": set --mtu=1280");
   }
   return settle_addresses(*state, stored);
 }
@@ -174,8 +174,8 @@ void HostNetwork::give_back(const Exposed& exposed, const std::vector<IpNet>& pr
     const auto added = net::add_bridge_address(options_.bridge, address);
     if (added || address != mapping_.first_of(exposed.address)) continue;
     log(LogLevel::warning, "bridge",
-        "cannot give " + address.text() + " back to " + options_.bridge + ": " +
-            to_string(added.error()) + "; 'weave expose' gives another");
+        "cannot restore " + address.text() + " on " + options_.bridge + ": " +
+            to_string(added.error()) + "; run 'weave expose' to get another address");
     return;
   }
   exposed_.push_back(exposed);
@@ -210,12 +210,12 @@ std::vector<std::string> HostNetwork::range_overlaps(Cidr range) const {
   if (!nl) return out;
   net::IfIndex bridge{};
   if (auto link = net::find_link(*nl, options_.bridge)) bridge = link->index;
-  for (const IpNet& spelt : mapping_.of(range)) {
-    const auto routes = net::overlapping_routes(*nl, spelt, bridge);
+  for (const IpNet& mapped : mapping_.of(range)) {
+    const auto routes = net::overlapping_routes(*nl, mapped, bridge);
     for (const net::Route& route : routes ? *routes : std::vector<net::Route>()) {
       // A site routes its whole prefix somewhere, of which pods have a part.
-      if (spelt.family() == Family::ipv6 && route.to.prefix_len() < spelt.prefix_len()) continue;
-      out.push_back(flag_of(spelt) + " overlaps the host's route " + route.to.text() +
+      if (mapped.family() == Family::ipv6 && route.to.prefix_len() < mapped.prefix_len()) continue;
+      out.push_back(flag_of(mapped) + " overlaps the host's route " + route.to.text() +
                     ": pods cannot reach what is behind it");
     }
   }
@@ -237,16 +237,16 @@ void HostNetwork::add_ipv6_findings(std::vector<std::string>& problems,
   if (!mapping_.has(Family::ipv6)) return;
   const auto forwards = net::read_sysctl("net/ipv6/conf/all/forwarding");
   if (!forwards) {
-    problems.emplace_back(
-        "--ipalloc-range6 is given, and this kernel has no IPv6: no pod can start");
+    problems.emplace_back("--ipalloc-range6 is set, but this kernel has no IPv6: no pod can start");
   }
   if (!forwards || *forwards != "0" || exposed_.empty()) return;
   const auto routes = default_routes6();
   // Without a route out, forwarding would bring pods nowhere.
   const bool needed = !routes.empty() || options_.route_table != 0;
   (needed ? problems : advice)
-      .push_back("IPv6 is not forwarded, so pods reach nothing outside the mesh by it; run: " +
-                 how_to_forward_ipv6(routes) + ", and put it into /etc/sysctl.d");
+      .push_back(
+          "IPv6 is not forwarded, so pods cannot reach IPv6 addresses outside the mesh; run: " +
+          how_to_forward_ipv6(routes) + ", and make it permanent in /etc/sysctl.d");
 }
 
 Result<void, Failure> HostNetwork::expose(Cidr address, bool skip_nat) {
@@ -258,11 +258,11 @@ Result<void, Failure> HostNetwork::expose(Cidr address, bool skip_nat) {
     return Failure{"the range " + address.text() + " covers this host's address: " +
                    covered->text() + " is on this host: choose another range"};
   }
-  for (const IpNet& spelt : mapping_.of(address)) {
-    const auto added = net::add_bridge_address(options_.bridge, spelt);
+  for (const IpNet& mapped : mapping_.of(address)) {
+    const auto added = net::add_bridge_address(options_.bridge, mapped);
     if (added) continue;
     if (!known) static_cast<void>(net::delete_bridge_address(options_.bridge, address));
-    return Failure{"cannot give " + spelt.text() + " to " + options_.bridge + ": " +
+    return Failure{"cannot add " + mapped.text() + " to " + options_.bridge + ": " +
                    to_string(added.error())};
   }
   std::erase_if(exposed_, [&](const Exposed& e) { return e.address == address; });
@@ -287,7 +287,7 @@ Result<void, Failure> HostNetwork::hide(Cidr address) {
   const auto removed =
       remove_addresses([&](const IpNet& own) { return number_in(own) == address; });
   if (!removed) {
-    return Failure{"cannot take " + address.text() + " from " + options_.bridge + ": " +
+    return Failure{"cannot remove " + address.text() + " from " + options_.bridge + ": " +
                    to_string(removed.error())};
   }
   if (known != exposed_.end()) exposed_.erase(known);

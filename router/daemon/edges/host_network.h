@@ -52,7 +52,7 @@ class HostNetwork {
   // Docker's block: clients of the published ports of its containers keep their addresses.
   void set_published(std::optional<Cidr> block);
   // For a port that the bridge's plumbing cannot make by itself: called before the bridge is
-  // mended.
+  // repaired.
   void make_port_by(std::function<Result<>()> ensure_port) {
     ensure_port_ = std::move(ensure_port);
   }
@@ -71,7 +71,7 @@ class HostNetwork {
   // it had for those of before.
   bool has_as_ipv4(Cidr number) const;
   // What another program had put on the bridge before we started. It is masqueraded like what is
-  // exposed, but never put back.
+  // exposed, but never restored.
   const std::vector<Cidr>& foreign() const { return foreign_; }
   // True if the host is no router: packets that pods send to the exposed bridge go no further.
   bool forwarding_off() const;

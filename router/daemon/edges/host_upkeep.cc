@@ -37,10 +37,11 @@ std::array<netfilter::LegacyFilter, 2> legacy_filters() {
 }
 
 void log_removal(const netfilter::WeaveRemoved& removed) {
-  if (removed.any()) log(LogLevel::info, "netfilter", "removed what Weave left: " + removed.text());
+  if (removed.any())
+    log(LogLevel::info, "netfilter", "removed Weave's leftover rules: " + removed.text());
   for (const std::string& problem : removed.problems) {
     log(LogLevel::warning, "netfilter",
-        "what Weave left is still there: " + problem + "; 'weave reset' tries again");
+        "cannot remove Weave's leftover rules: " + problem + "; 'weave reset' tries again");
   }
 }
 
@@ -55,10 +56,10 @@ void HostNetwork::watch(host_watch::HostWatcher& watcher) {
     watcher.keep({.name = "table ip6 weft of nftables", .interval = kInterval, .pause = kPause},
                  {.own_rules = true}, [this] { return restore_rules(Family::ipv6); });
   }
-  watcher.keep({.name = "rules against spoofing", .interval = kInterval, .pause = kGuardPause},
+  watcher.keep({.name = "anti-spoofing rules", .interval = kInterval, .pause = kGuardPause},
                {.own_rules = true}, [this] { return restore_guards(); });
   watcher.keep_slowly(
-      {.name = "filters of others", .interval = kOthersInterval, .pause = kOthersPause},
+      {.name = "other firewalls", .interval = kOthersInterval, .pause = kOthersPause},
       {.other_rules = true}, look_at_other_filters());
   watcher.keep({.name = "iptables-legacy", .interval = kLegacyInterval, .pause = kLegacyInterval},
                {}, [&watcher, seen = legacy_filters()]() mutable {
@@ -111,7 +112,7 @@ Finding HostNetwork::restore_bridge() {
     if (!still) out.put_back.push_back(text);
   }
   if (!after->texts.empty()) {
-    out.wrong.push_back("somebody took " + join(after->texts, ", ") + ", which cannot be put back" +
+    out.wrong.push_back("cannot restore " + join(after->texts, ", ") +
                         (repaired ? "" : ": " + to_string(repaired.error())) + "; restart weaver");
   }
   return out;
@@ -161,20 +162,20 @@ Finding HostNetwork::restore_guards() {
   auto nl = net::Netlink::open();
   const auto links = nl ? net::list_links(*nl) : Result<std::vector<net::Link>>(nl.error());
   if (!links) return wrong(to_string(links.error()));
-  const GuardRepair mending = guard_drift_.look(*table, records, *links);
-  Finding out{.put_back = {}, .wrong = {}, .unsure = mending.unsure};
-  if (!mending.any()) return out;
-  const auto done = nft->apply((mending.rules ? net::render_guard_rules() : "") +
-                               (mending.rules6 ? net::render_guard_rules6() : "") +
-                               net::render_guard_entries(mending.stale, {}) +
-                               net::render_guard_entries(mending.remove, mending.add));
+  const GuardRepair repair = guard_drift_.look(*table, records, *links);
+  Finding out{.put_back = {}, .wrong = {}, .unsure = repair.unsure};
+  if (!repair.any()) return out;
+  const auto done = nft->apply((repair.rules ? net::render_guard_rules() : "") +
+                               (repair.rules6 ? net::render_guard_rules6() : "") +
+                               net::render_guard_entries(repair.stale, {}) +
+                               net::render_guard_entries(repair.remove, repair.add));
   if (done) {
-    if (!mending.text().empty()) out.put_back.push_back(mending.text());
+    if (!repair.text().empty()) out.put_back.push_back(repair.text());
   } else if (done.error().code == Errc::not_found) {
     out.unsure = true;  // the plugin has removed something meanwhile
   } else {
-    out.wrong.push_back(mending.text() + " differ from what was set up: " +
-                        to_string(done.error()) + ": " + nft->last_message());
+    out.wrong.push_back(repair.text() + " differ from what was set up: " + to_string(done.error()) +
+                        ": " + nft->last_message());
   }
   return out;
 }
@@ -194,9 +195,9 @@ host_watch::HostWatcher::SlowRestore HostNetwork::look_at_other_filters() {
 }
 
 void HostNetwork::on_forwarding(netfilter::Forwarding now) {
-  for (const std::string& place : now.changed) {
+  for (const std::string& filter : now.changed) {
     log(LogLevel::info, "netfilter",
-        "set the accepts for " + options_.bridge + " right in " + place);
+        "restored the ACCEPT rules for bridge " + options_.bridge + " in " + filter);
   }
   if (now.problems != forwarding_.problems) {
     for (const std::string& problem : now.problems)

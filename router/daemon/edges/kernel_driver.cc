@@ -11,7 +11,7 @@
 namespace weft::daemon {
 namespace {
 
-// Super-frames taken from the kernel before the loop looks at anything else.
+// GSO packets read from the kernel before the loop looks at anything else.
 constexpr int kFramesPerTurn = 64;
 
 }  // namespace
@@ -48,7 +48,7 @@ Result<> KernelDriver::ensure_port() {
 host_watch::Finding KernelDriver::restore() {
   auto nl = linux_net::Netlink::open();
   if (!nl) return {.put_back = {}, .wrong = {to_string(nl.error())}};
-  // A missing port is missed in the bridge, too, which has it made anew.
+  // A missing port is missed in the bridge, too, which recreates it.
   const auto port = linux_net::find_link(*nl, linux_net::kBridgeEnd);
   if (!port) return {};
   host_watch::Finding out;

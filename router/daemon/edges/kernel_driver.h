@@ -25,7 +25,7 @@ class KernelDriver {
   void carry_out(const dataplane::Output& out);
   // Forgets addresses that were silent for long. Call it each minute.
   void sweep();
-  // Makes the bridge's port anew if somebody has deleted it. Its maps survived with us, so links go
+  // Recreates the bridge's port if somebody has deleted it. Its maps survived with us, so links go
   // on at once.
   Result<> ensure_port();
   // Restores the programs, and removes queueing disciplines, which would misdirect frames.

@@ -22,7 +22,7 @@ std::string reason_of(const Error& error, std::uint16_t port, const std::string&
   if (error.sys_errno == EADDRINUSE) {
     reason += "; 'ss -ulpn' shows who has UDP " + std::to_string(port);
   }
-  // The verifier's last line names the fault.
+  // The verifier's last line names the problem.
   const std::size_t end = log.find_last_not_of('\n');
   if (end == std::string::npos) return reason;
   const std::size_t start = log.rfind('\n', end);
@@ -35,7 +35,7 @@ std::string no_device(linux_net::Netlink& nl, const Error& error, std::uint16_t 
   if (error.sys_errno != EEXIST || !devices || devices->empty()) return reason_of(error, port, "");
   const std::string& name = devices->front();
   return "UDP " + std::to_string(port) + " belongs to the VXLAN device " + name +
-         " of another network; if nobody needs that any more: 'ip link del " + name +
+         " of another network; if it is no longer needed, run 'ip link del " + name +
          "', then restart weaver";
 }
 

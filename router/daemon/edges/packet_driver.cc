@@ -92,7 +92,7 @@ void PacketDriver::on_frames() {
     lost_ = capture_->interface() + ": " + to_string(taken.error());
     log(LogLevel::error, "capture",
         "frames can no longer be read from " + lost_ +
-            "; pods are cut off until weaver has started anew");
+            "; pods are cut off until weaver has restarted");
     readable_.reset();
   });
 }

@@ -59,7 +59,7 @@ Result<PacketEdges, Failure> open_packet_edges(io::EventLoop& loop, const Option
   if (edges.tap || options.capture == CaptureKind::automatic) return edges;
   return Failure::of({.code = Errc::unsupported, .what = "--capture=tap is not possible here"},
                      edges.why_no_tap,
-                     "--capture=auto takes libpcap instead; 'modprobe tun' loads the driver");
+                     "--capture=auto falls back to libpcap; 'modprobe tun' loads the driver");
 }
 
 std::vector<crypto::AeadChoice> allowed_aeads(const Options& options) {

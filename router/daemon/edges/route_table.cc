@@ -64,7 +64,7 @@ host_watch::Finding RouteTable::restore() {
   if (!prefixes_) return out;
   auto nl = linux_net::Netlink::open();
   const auto bridge = nl ? linux_net::find_link(*nl, bridge_) : Result<linux_net::Link>(nl.error());
-  // Without a bridge that is up there can be no route. Others put it back, or say why not.
+  // Without a bridge that is up there can be no route. HostNetwork restores it.
   if (!bridge || !bridge->up) return out;
   const auto changes = linux_net::keep_routes(*nl, bridge->index, table_, announced());
   if (!changes) {
@@ -72,14 +72,14 @@ host_watch::Finding RouteTable::restore() {
     return out;
   }
   for (const auto& [to, why] : changes->refused) {
-    out.wrong.push_back("there is none to " + to.text() + ": " + to_string(why) +
+    out.wrong.push_back("cannot add the route to " + to.text() + ": " + to_string(why) +
                         "; see: ip route show table " + std::to_string(table_));
   }
   if (std::exchange(new_prefixes_, false)) return out;  // nobody took anything
   for (const IpNet& to : changes->added)
     out.put_back.push_back(to.text());
   for (const IpNet& to : changes->removed)
-    out.put_back.push_back("none to " + to.text());
+    out.put_back.push_back("no route to " + to.text());
   return out;
 }
 

@@ -26,7 +26,7 @@ class RouteTable {
       : bridge_(std::move(bridge)), table_(table), mapping_(mapping) {}
 
   // Has `watcher` maintain the routes; if none are wanted, removes those of an earlier run. Call it
-  // after the bridge's part, which must be mended first. Outlives `watcher`.
+  // after the bridge's part, which must be repaired first. Outlives `watcher`.
   void watch(host_watch::HostWatcher& watcher);
   // Takes what owners_in() gives. Before the first call an earlier run's routes stay as they are.
   // False if the kernel refused a route; the watcher's next check reports which.

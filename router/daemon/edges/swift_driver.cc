@@ -74,9 +74,9 @@ void SwiftDriver::on_trains_refused(const swift::TrainsRefused& report) {
   if (std::exchange(told_refused_, true)) return;
   log(LogLevel::warning, "swift",
       "datagrams to " + report.refusal.to.text() +
-          " are sent singly, which costs throughput: the kernel does not take trains of them "
+          " are sent one by one, which reduces throughput: the kernel rejects GSO batches "
           "(UDP_SEGMENT: " +
-          std::strerror(report.refusal.sys_errno) + "); it is asked again each minute");
+          std::strerror(report.refusal.sys_errno) + "); retrying every minute");
 }
 
 void SwiftDriver::on_tap_lost(const swift::TapLost& report) {
@@ -84,7 +84,7 @@ void SwiftDriver::on_tap_lost(const swift::TapLost& report) {
   tap_lost_ = pool_.tap().name() + ": " + std::strerror(report.sys_errno);
   log(LogLevel::error, "capture",
       "frames can no longer be read from " + tap_lost_ +
-          "; pods are cut off until weaver has started anew");
+          "; pods are cut off until weaver has restarted");
 }
 
 }  // namespace weft::daemon

@@ -13,7 +13,7 @@ using linux_net::TcpSocket;
 
 // Linux' first port for clients, by default (ip_local_port_range).
 constexpr std::uint16_t kClientPortMin = 32'768;
-// What a scan has been refused must not push out who does talk.
+// A port scan's denied connections must not push out the working ones.
 constexpr std::ptrdiff_t kSilentMax = 100;
 
 struct Connection {

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-// Who talks to whom, and how fast: two readings of the containers' own TCP sockets compared. Pure,
-// but for the type of a socket.
+// Container connections and their throughput: two readings of the containers' own TCP sockets
+// compared. Pure, but for the type of a socket.
 #pragma once
 
 #include <cstdint>

@@ -1,5 +1,5 @@
 "use strict";
-// Draws /map.json, anew every two seconds. What others wrote enters the page by textContent alone.
+// Draws /map.json, again every two seconds. What others wrote enters the page by textContent alone.
 const $ = (id) => document.getElementById(id);
 const SVG = "http://www.w3.org/2000/svg";
 const FEW = 14; // other hosts that have two lines each
@@ -57,10 +57,10 @@ function each(parent, items, key, make, fill) {
   const old = new Map([...parent.children].map((node) => [node.dataset.key, node]));
   const keys = items.map(key), wanted = new Set(keys);
   for (const [name, node] of old) if (!wanted.has(name)) node.remove();
-  items.forEach((item, place) => {
-    const node = old.get(keys[place]) || make(item);
-    node.dataset.key = keys[place];
-    const there = parent.children[place];
+  items.forEach((item, index) => {
+    const node = old.get(keys[index]) || make(item);
+    node.dataset.key = keys[index];
+    const there = parent.children[index];
     if (there !== node) parent.insertBefore(node, there || null);
     if (fill) fill(node, item);
   });
@@ -112,7 +112,7 @@ function draw() {
   }
 
   head(others, ways);
-  faults();
+  problems();
   mesh(self, others, { ways, bits, hit });
   card(data.hosts.find((host) => host.name === chosen) || self, ways);
   const about = chosen === data.self ? null : chosen;
@@ -146,7 +146,7 @@ function side(id, hosts, { ways, bits, hit }) {
     const { kind, link, words } = ways.get(host.name), button = item.firstChild;
     const speed = rate(bits.get(host.name) || 0);
     const texts = [title(host), speed, words, trip(link && link.roundTripMs)];
-    texts.forEach((text, place) => put(button.children[place], text));
+    texts.forEach((text, index) => put(button.children[index], text));
     button.className = `host ${kind}${speed && " busy"}${hit.has(host.name) ? "" : " dim"}`;
     button.title = `${host.nickname || host.name}, ${host.address}: ${words}`;
     button.tabIndex = host.name === (chosen || data.self) ? 0 : -1;
@@ -162,8 +162,8 @@ function lines({ ways, bits, hit }) {
   const top = y(hub.top);
   for (const [id, out] of [["left", 1], ["right", -1]]) {
     const items = [...$(id).children];
-    items.forEach((item, place) => {
-      const at = item.getBoundingClientRect(), part = (place + 1) / (items.length + 1);
+    items.forEach((item, index) => {
+      const at = item.getBoundingClientRect(), part = (index + 1) / (items.length + 1);
       ends.set(item.dataset.key, {
         out, x: x(out > 0 ? at.right : at.left), y: y(at.top + at.height / 2),
         hub: { out: -out, x: x(out > 0 ? hub.left : hub.right), y: y(hub.top + hub.height * part) },
@@ -213,9 +213,9 @@ function step(from, [right, down]) {
 // The words
 
 function head(others, ways) {
-  const wrong = data.degraded.length, verdict = wrong ? `${wrong} to mend` : "All is well";
+  const wrong = data.degraded.length, verdict = wrong ? count(wrong, "problem") : "No problems";
   const parts = [count(data.hosts.length, "host")];
-  for (const [kind, words] of [["bad", "not connected"], ["relay", "reached through others"],
+  for (const [kind, words] of [["bad", "not connected"], ["relay", "relayed"],
     ["slow", "slow or lossy"]]) {
     const n = others.filter((host) => ways.get(host.name).kind === kind).length;
     if (n) parts.push(`${n} ${words}`);
@@ -228,17 +228,17 @@ function head(others, ways) {
   if ($("icon").getAttribute("href") !== icon) $("icon").href = icon;
 }
 
-// The sentences of `weave status`: what is wrong, then why, and the command that mends it. A peer's
+// The sentences of `weave status`: what is wrong, then why, and the command that fixes it. A peer's
 // nickname may look like one, and people copy it: it counts only if it names the peer by its MAC.
-function faults() {
-  each($("faults"), data.degraded, (text) => text, (text) => {
-    const cure = text.match(/^((?:[0-9a-f]{2}:){5}[0-9a-f]{2}).* run: (weave rmpeer \1)$/s);
-    const command = cure ? cure[2] : "";
+function problems() {
+  each($("problems"), data.degraded, (text) => text, (text) => {
+    const fix = text.match(/^((?:[0-9a-f]{2}:){5}[0-9a-f]{2}).* run: (weave rmpeer \1)$/s);
+    const command = fix ? fix[2] : "";
     const plain = text.slice(0, text.length - command.length)
       .replace(/(?:[0-9a-f]{2}:){5}[0-9a-f]{2}\((.+?)\)/g, "$1");
     const [, what, rest] = plain.match(/^(.*?)(?:[;:] (.*))?$/s);
     const box = document.createElement("div");
-    box.className = "fault";
+    box.className = "problem";
     add(box, "b", what);
     if (rest) add(box, "span", rest);
     if (command) add(box, "code", command);
@@ -248,16 +248,16 @@ function faults() {
 
 function card(host, ways) {
   const { link, relay, words, why } = ways.get(host.name), rows = [["Address", host.address]];
-  if (host.name !== data.self) rows.push(["From here", words]);
-  if (why) rows.push(["Why", why]);
+  if (host.name !== data.self) rows.push(["Path", words]);
+  if (why) rows.push(["Reason", why]);
   if (relay) {
-    rows.push(["Privacy", relay.readable ? `${named(relay.by)} can read what passes`
-      : `${named(relay.by)} cannot read what passes`]);
+    rows.push(["Privacy", relay.readable ? `${named(relay.by)} can read the traffic`
+      : `${named(relay.by)} cannot read the traffic`]);
   }
   if (link) {
     rows.push(["Round trip", trip(link.roundTripMs) || "not measured"],
-      ["Lost", link.lostPercent == null ? "not measured" : `${link.lostPercent} %`],
-      ["Carried by", `${link.overlay}, packets of up to ${link.mtu} bytes`]);
+      ["Packet loss", link.lostPercent == null ? "not measured" : `${link.lostPercent} %`],
+      ["Overlay", `${link.overlay}, MTU ${link.mtu}`]);
   }
   const apart = data.links.filter((one) => one.from !== data.self
     && [one.from, one.to].includes(host.name))
@@ -307,16 +307,16 @@ function talk(flows) {
     const other = here ? flow.toHost : flow.fromHost;
     put(ends.children[0], `${flow.from} → ${flow.to}:${flow.port}`);
     const notes = [other && other !== data.self && `${here ? "on" : "from"} ${named(other)}`,
-      flow.resentPercent >= 1 && `${flow.resentPercent} % sent again`, flow.why];
+      flow.resentPercent >= 1 && `${flow.resentPercent} % retransmitted`, flow.why];
     put(ends.children[1], notes.filter(Boolean).join(", "));
     const bits = rate(flow.bitsPerSecond) || "idle";
     put(speed, open(flow) ? bits : flow.state).className = open(flow) ? "" : "bad";
   });
-  put($("more"), !data.flows && token && !asked ? "Looking…"
-    : !data.flows ? `${token ? "weaver was started anew. " : ""}Only root is told. `
-    + "On this host run: weave map, and open the address that it prints."
-    : !flows.length ? "Nobody, just now."
-    : flows.length > SHOWN ? `and ${flows.length - SHOWN} more: look for a name` : "");
+  put($("more"), !data.flows && token && !asked ? "Loading…"
+    : !data.flows ? `${token ? "weaver has restarted. " : ""}Only root sees connections. `
+    + "Run weave map on this host and open the URL that it prints."
+    : !flows.length ? "No connections right now."
+    : flows.length > SHOWN ? `and ${flows.length - SHOWN} more: search to narrow the list` : "");
 }
 
 // Asking weaver
@@ -327,7 +327,7 @@ async function look() {
     heard = Date.now();
   } else {
     try {
-      // At first without the token, since who talks to whom takes weaver a second.
+      // At first without the token, since reading the connections takes weaver a second.
       const headers = token && data ? { Authorization: `Bearer ${token}` } : {};
       const answer = await fetch("map.json", { cache: "no-store", headers,
         signal: AbortSignal.timeout(SILENT_MS) });

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
-// The map as JSON: hosts, how this one reaches them and why not otherwise, and who talks to whom. A
-// function of the same snapshot as status and report. Fields: docs/reference/http-api.md.
+// The map as JSON: hosts, how this one reaches them and why not otherwise, and container
+// connections. A function of the same snapshot as status and report. Fields:
+// docs/reference/http-api.md.
 #pragma once
 
 #include <string>

@@ -53,8 +53,8 @@ class Hosts {
     }
     // A failed dial has no peer name: its address shows which offline host it was meant for.
     for (const auto& [peer, endpoint] : snapshot.last_addresses) {
-      const auto at = places_.find(peer);
-      if (at == places_.end() || !all_[at->second].address.empty()) continue;
+      const auto at = indexes_.find(peer);
+      if (at == indexes_.end() || !all_[at->second].address.empty()) continue;
       all_[at->second].address = without_port(endpoint.text());
     }
     for (const LinkStatus& link : snapshot.mesh.links)
@@ -66,7 +66,7 @@ class Hosts {
 
  private:
   HostReach& named(PeerName peer, const std::string& nickname) {
-    const auto [at, is_new] = places_.emplace(peer, all_.size());
+    const auto [at, is_new] = indexes_.emplace(peer, all_.size());
     if (is_new) all_.push_back({.name = peer.text(), .peer = peer, .nickname = nickname});
     return all_[at->second];
   }
@@ -76,8 +76,8 @@ class Hosts {
     std::size_t missing = all_.size();
     for (const gossip::PeerStatus& peer : snapshot_.mesh.peers) {
       for (const gossip::ConnectionSummary& connection : peer.connections) {
-        const auto at = places_.find(connection.peer);
-        if (at == places_.end() || !all_[at->second].address.empty()) continue;
+        const auto at = indexes_.find(connection.peer);
+        if (at == indexes_.end() || !all_[at->second].address.empty()) continue;
         all_[at->second].address = printable(without_port(connection.address));
         if (--missing == 0) return;
       }
@@ -91,9 +91,9 @@ class Hosts {
     if (host->link == nullptr || hope(link) > hope(*host->link)) host->link = &link;
   }
 
-  // Null: a stranger has knocked here, which is no host of ours.
+  // Null: an inbound attempt from a host that is not in the mesh.
   HostReach* find(const LinkStatus& link) {
-    if (const auto at = places_.find(link.peer); link.peer.known() && at != places_.end()) {
+    if (const auto at = indexes_.find(link.peer); link.peer.known() && at != indexes_.end()) {
       return &all_[at->second];
     }
     const std::string address = address_text(link), ip = without_port(address);
@@ -125,7 +125,7 @@ class Hosts {
       host.why = why_relayed(host);
       host.readable = !listed || known->readable;
       if (listed && !known->trouble.empty()) {
-        host.why = "nothing passes, since hosts on the way would read it: " + known->trouble;
+        host.why = "traffic is dropped, because relays could read it: " + known->trouble;
       }
     }
   }
@@ -136,16 +136,16 @@ class Hosts {
       const std::string reason = describe(snapshot_, *host.link).reason;
       return reason.empty() ? "the connection is not up yet" : reason;
     }
-    if (!mesh.discovery) return "this host connects to its targets alone (--no-discovery)";
+    if (!mesh.discovery) return "this host connects only to its targets (--no-discovery)";
     if (mesh.conn_limit != 0 && all_.front().connections >= mesh.conn_limit) {
-      return "this host has all connections that --conn-limit allows";
+      return "this host has reached its --conn-limit";
     }
     return "neither host has reached the other yet";
   }
 
   const Snapshot& snapshot_;
   std::vector<HostReach> all_;
-  std::map<PeerName, std::size_t> places_;
+  std::map<PeerName, std::size_t> indexes_;
 };
 
 }  // namespace
@@ -156,24 +156,24 @@ std::vector<HostReach> reach(const Snapshot& snapshot) {
 
 std::vector<PairApart> pairs_apart(const gossip::MeshStatus& mesh) {
   enum class Between : char { nothing, pending, established };
-  std::map<PeerName, std::size_t> places;
+  std::map<PeerName, std::size_t> indexes;
   for (const gossip::PeerStatus& peer : mesh.peers)
-    places.emplace(peer.name, places.size());
-  const std::size_t count = places.size();
+    indexes.emplace(peer.name, indexes.size());
+  const std::size_t count = indexes.size();
   if (count > kHostsPairedMax) return {};
   std::vector<Between> between(count * count, Between::nothing);
   for (const gossip::PeerStatus& peer : mesh.peers) {
-    const std::size_t one = places.at(peer.name);
+    const std::size_t one = indexes.at(peer.name);
     for (const gossip::ConnectionSummary& connection : peer.connections) {
-      const auto other = places.find(connection.peer);
-      if (other == places.end()) continue;
+      const auto other = indexes.find(connection.peer);
+      if (other == indexes.end()) continue;
       Between& now = between[std::min(one, other->second) * count + std::max(one, other->second)];
       now = std::max(now, connection.established ? Between::established : Between::pending);
     }
   }
   std::vector<PairApart> out;
-  for (const auto& [one, row] : places) {
-    for (const auto& [other, column] : places) {
+  for (const auto& [one, row] : indexes) {
+    for (const auto& [other, column] : indexes) {
       const Between now = between[row * count + column];
       if (row >= column || now == Between::established) continue;
       if (one == mesh.name || other == mesh.name) continue;

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// All hosts as this one sees them: those of the mesh, those that own addresses and are away, and
+// All hosts as this one sees them: those of the mesh, those that own addresses and are offline, and
 // targets that never answered; and how each is reached.
 #pragma once
 

@@ -5,7 +5,7 @@
 #include <chrono>
 #include <utility>
 
-#include "router/daemon/map/policy_questions.h"
+#include "router/daemon/map/policy_queries.h"
 #include "router/host/linux/addresses_in_use.h"
 #include "router/host/linux/flow_table.h"
 #include "router/host/linux/netns.h"

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
-// Decides when the containers' sockets are read: while somebody asks who talks to whom, at most
-// every other second, and so rarely that it takes a fiftieth of a core. Nobody asks: nothing is
-// read or remembered.
+// Decides when the containers' sockets are read: while somebody requests container connections, at
+// most every other second, and so rarely that it takes a fiftieth of a core. Nobody asks: nothing
+// is read or remembered.
 #pragma once
 
 #include <functional>

@@ -52,7 +52,7 @@ void LocalApi::answer(const std::shared_ptr<io::HttpExchange>& exchange) {
   }
   if (request.path != "/pods") return exchange->reply(not_found_reply());
   if (request.method == "POST") return announce_pod(*exchange);
-  if (request.method == "GET") return tell_pods(exchange);
+  if (request.method == "GET") return serve_pods(exchange);
   HttpResponse refused = empty_reply(405);
   refused.headers.emplace("Allow", "GET, POST");
   exchange->reply(std::move(refused));
@@ -67,13 +67,14 @@ void LocalApi::announce_pod(io::HttpExchange& exchange) const {
   for (const auto& [name, text] : request.parameters) {
     if (name != "address") continue;
     const auto address = IpAddr::parse(text);
-    if (!address) return exchange.reply(error_reply(400, "'" + text + "' is no address"));
+    if (!address) return exchange.reply(error_reply(400, "'" + text + "' is not an IP address"));
     const auto number = pods_.mapping.number_of(*address);
     if (number && std::ranges::count(pod.addresses, *number) == 0) pod.addresses.push_back(*number);
   }
   if (pod.addresses.empty() && request.parameter("address")) {
     const unsigned status = pods_.mapping.has(Family::ipv6) ? kNotGivenHere : 400;
-    return exchange.reply(error_reply(status, "no address is IPv4, or of this host's prefix"));
+    return exchange.reply(
+        error_reply(status, "none of the addresses is IPv4 or within this host's IPv6 prefix"));
   }
   const Result<> done = pods_.announce(pod);
   if (done) return exchange.reply(empty_reply(204));
@@ -82,10 +83,12 @@ void LocalApi::announce_pod(io::HttpExchange& exchange) const {
 }
 
 // Without `since` everything is told at once, so that a new reader need not wait.
-void LocalApi::tell_pods(const std::shared_ptr<io::HttpExchange>& exchange) {
+void LocalApi::serve_pods(const std::shared_ptr<io::HttpExchange>& exchange) {
   const auto text = exchange->request().parameter("since");
   const auto since = text ? parse_u64(*text) : std::optional<std::uint64_t>(0);
-  if (!since) return exchange->reply(error_reply(400, "'since' is the 'next' of an answer"));
+  if (!since)
+    return exchange->reply(
+        error_reply(400, "'since' must be the 'next' value of an earlier response"));
   const auto news = pods_.news(*since);
   if (!text || !news.pods.empty()) return reply_with_pods(*exchange, news, pods_.mapping);
   const std::uint64_t id = ++last_id_;

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // What weaver.sock serves to root's programs on this host alone: weave-npc announces this host's
 // pods and waits for news of others', `weave map` gets the token of the map, and a Docker that
-// looks for Weave's plugin is told what to do instead. Requests: docs/reference/http-api.md.
+// looks for Weave's plugin is told what to do instead. Requests: README.md.
 #pragma once
 
 #include <cstdint>
@@ -23,7 +23,7 @@ class LocalApi {
     std::function<peer::PodNews::News(std::uint64_t since)> news;
     AddressMapping mapping{};
   };
-  // This outlives its handler. `map_token` opens who talks to whom to a browser.
+  // This outlives its handler. `map_token` lets a browser see container connections.
   explicit LocalApi(Pods pods, std::string map_token = {})
       : pods_(std::move(pods)), map_token_(std::move(map_token)) {}
   LocalApi(const LocalApi&) = delete;
@@ -41,7 +41,7 @@ class LocalApi {
 
   void answer(const std::shared_ptr<io::HttpExchange>& exchange);
   void announce_pod(io::HttpExchange& exchange) const;
-  void tell_pods(const std::shared_ptr<io::HttpExchange>& exchange);
+  void serve_pods(const std::shared_ptr<io::HttpExchange>& exchange);
 
   Pods pods_;
   std::string map_token_;

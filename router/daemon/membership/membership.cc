@@ -32,7 +32,7 @@ std::string without_default_port(const std::string& address) {
 Membership::Membership(Parts parts)
     : parts_(std::move(parts)),
       invitation_over_(parts_.loop, [this] { withdraw_invitation(); }),
-      restart_(parts_.loop, [this] { parts_.start_anew(); }) {
+      restart_(parts_.loop, [this] { parts_.restart(); }) {
   parts_.engine.on_joined([this](const gossip::Joined& guest) { on_guest(guest); });
 }
 
@@ -108,11 +108,12 @@ Result<> Membership::follow_cluster(const std::vector<std::string>& passwords,
   const bool storable = std::ranges::all_of(accepted->passwords, [](const crypto::Password& one) {
     return one.reveal().size() <= trust::kSecretSizeMax;
   });
-  // Who belongs to the mesh is stored together with its passwords, while the door is closed.
+  // Who belongs to the mesh is stored together with its passwords, unless the join policy is
+  // `weave`.
   if (join_policy != trust::JoinPolicy::weave && !storable) {
     log(LogLevel::warning, "main",
-        "the door stays as it is, since the cluster's password is longer than 255 bytes: put a "
-        "shorter one into the Secret, or set the door to weave");
+        "the join policy is unchanged, because the cluster's password is longer than 255 bytes: "
+        "put a shorter one into the Secret, or set the join policy to weave");
     return refused("the password is longer than 255 bytes");
   }
   trust::MembershipDocument document{.join_policy = join_policy, .member_list = std::move(nodes)};
@@ -158,8 +159,8 @@ void Membership::on_guest(const std::optional<gossip::Joined>& guest) {
 Result<> Membership::may_join() const {
   if (!parts_.options.passwords.empty()) {
     return refused(
-        "weaver was started with a password, so this host belongs to the mesh that has "
-        "it: take it out of /etc/weave/weaver.conf, run weave reset, start weaver");
+        "weaver was started with a password, so this host already belongs to a mesh: remove the "
+        "password from /etc/weave/weaver.conf, run weave reset, and start weaver again");
   }
   if (node().members().document().number != 0) {
     return refused("this host belongs to a mesh already; to leave it: weave reset");
@@ -167,13 +168,12 @@ Result<> Membership::may_join() const {
   const auto links = node().status(parts_.loop.now()).links;
   if (std::ranges::any_of(links, [](const auto& link) { return link.link.has_value(); })) {
     return refused(
-        "this host is connected with others, without a password; to leave them: weave "
-        "reset");
+        "this host is connected to other hosts without a password; to leave them: weave reset");
   }
   const ipam::Allocator* allocator = parts_.peer.allocator();
   if (allocator != nullptr && !allocator->status().entries.empty()) {
     return refused(
-        "this host has begun a mesh of its own, with addresses: first weave reset, and "
+        "this host has already started a mesh of its own and owns addresses: run weave reset, and "
         "start weaver again");
   }
   return {};
@@ -182,9 +182,9 @@ Result<> Membership::may_join() const {
 Result<> Membership::join(const crypto::Password& invitation, const std::string& peer,
                           const Done& stored) {
   if (auto may = may_join(); !may) return may;
-  if (!check_peer(peer)) return refused("this is no address of a host");
+  if (!check_peer(peer)) return refused("the peer is not a valid host name or address");
   log(LogLevel::info, "main",
-      "joining the mesh of " + peer + " by invitation: starting anew, encrypted");
+      "joining the mesh of " + peer + " by invitation: restarting with encryption");
   store(trust::joining(invitation), {peer}, stored);
   return {};
 }
@@ -192,7 +192,7 @@ Result<> Membership::join(const crypto::Password& invitation, const std::string&
 Result<> Membership::leave(const Done& stored) {
   const trust::MembershipDocument& held = node().members().document();
   if (!parts_.options.passwords.empty() || held.secrets.empty() || held.number != 0) {
-    return refused("no invitation is being tried");
+    return refused("no join is in progress");
   }
   store({}, {}, stored);
   return {};

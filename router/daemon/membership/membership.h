@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-// The part of Daemon that decides who belongs to the mesh, at an operator's word: charters, strikes
-// and invitations of this host, and its own joining of a mesh by the invitation of another.
+// The part of Daemon that decides who belongs to the mesh, at an operator's request: this host's
+// membership documents, revocations and invitations, and joining a mesh by invitation.
 #pragma once
 
 #include <functional>
@@ -23,7 +23,7 @@ class Membership {
     Engine& engine;
     const peer::Peer& peer;
     std::function<std::string(PeerName)> nickname;  // empty: unknown
-    std::function<void()> start_anew;               // what is stored then counts
+    std::function<void()> restart;                  // what is stored then counts
     const Options& options;
     SocketFamilies families{};  // by which this host is reached
   };

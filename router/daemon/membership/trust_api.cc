@@ -46,13 +46,13 @@ io::HttpHandler TrustApi::handler() const {
 }
 
 void TrustApi::answer(const Exchange& exchange) const {
-  static constexpr std::array kRoutes{Route{"GET /trust", &TrustApi::tell_status},
-                                      Route{"GET /trust/draft", &TrustApi::tell_draft},
+  static constexpr std::array kRoutes{Route{"GET /trust", &TrustApi::serve_status},
+                                      Route{"GET /trust/draft", &TrustApi::serve_draft},
                                       Route{"PUT /trust/charter", &TrustApi::take_document},
                                       Route{"DELETE /trust/undone", &TrustApi::forget_undone},
                                       Route{"POST /trust/strikes", &TrustApi::take_revocations},
                                       Route{"POST /trust/invitation", &TrustApi::invite},
-                                      Route{"GET /trust/invitation", &TrustApi::tell_guest},
+                                      Route{"GET /trust/invitation", &TrustApi::serve_guest},
                                       Route{"PUT /trust/membership", &TrustApi::join},
                                       Route{"DELETE /trust/membership", &TrustApi::leave},
                                       Route{"PUT /trust/cluster", &TrustApi::follow_cluster}};
@@ -63,7 +63,7 @@ void TrustApi::answer(const Exchange& exchange) const {
   (this->*route->handle)(exchange);
 }
 
-void TrustApi::tell_status(const Exchange& exchange) const {
+void TrustApi::serve_status(const Exchange& exchange) const {
   const gossip::SecretStatus status = membership_.status();
   const auto host = [this](PeerName name) {
     return TrustJson{{"name", name.text()}, {"nickname", printable(membership_.nickname(name))}};
@@ -105,7 +105,7 @@ void TrustApi::tell_status(const Exchange& exchange) const {
   exchange->reply(json_reply(dump_json(body, 4) + "\n"));
 }
 
-void TrustApi::tell_draft(const Exchange& exchange) const {
+void TrustApi::serve_draft(const Exchange& exchange) const {
   const auto draft = membership_.draft();
   if (!draft) return exchange->reply(error_reply(kNotTaken, draft.error().what));
   HttpResponse response;
@@ -140,16 +140,17 @@ void TrustApi::invite(const Exchange& exchange) const {
   const auto seconds = parse_u64(exchange->request().parameter("seconds").value_or(""));
   if (secret.empty() || secret.size() > trust::kSecretSizeMax || !seconds || *seconds == 0 ||
       *seconds > kInvitationSecondsMax) {
-    return exchange->reply(error_reply(400, "an invitation needs a secret and its seconds"));
+    return exchange->reply(
+        error_reply(400, "an invitation needs the parameters secret and seconds"));
   }
   const auto open = membership_.invite(crypto::Password(secret), std::chrono::seconds(*seconds));
   exchange->reply(open ? empty_reply(204) : error_reply(kNotTaken, open.error().what));
 }
 
-void TrustApi::tell_guest(const Exchange& exchange) const {
+void TrustApi::serve_guest(const Exchange& exchange) const {
   exchange->on_abort([this] { membership_.withdraw_invitation(); });
   membership_.await_guest([exchange](const std::optional<gossip::Joined>& guest) {
-    if (!guest) return exchange->reply(error_reply(kNobodyCame, "nobody has come"));
+    if (!guest) return exchange->reply(error_reply(kNobodyCame, "no host has used the invitation"));
     const TrustJson body{{"name", guest->peer.text()}, {"nickname", printable(guest->nickname)}};
     exchange->reply(json_reply(dump_json(body, 4) + "\n"));
   });
@@ -159,7 +160,7 @@ void TrustApi::join(const Exchange& exchange) const {
   const auto secret = exchange->request().parameter("secret").value_or("");
   const auto peer = exchange->request().parameter("peer").value_or("");
   if (secret.empty() || secret.size() > trust::kSecretSizeMax || peer.empty()) {
-    return exchange->reply(error_reply(400, "to join takes a secret and a peer"));
+    return exchange->reply(error_reply(400, "joining needs the parameters secret and peer"));
   }
   answer_when_stored(exchange, [&](const Membership::Done& stored) {
     return membership_.join(crypto::Password(secret), peer, stored);
@@ -186,7 +187,9 @@ void TrustApi::follow_cluster(const Exchange& exchange) const {
     std::ranges::copy(*key, host.bytes.begin());
     if (nodes.size() < trust::kHostsMax) nodes.emplace(*peer, host);
   }
-  if (!join_policy) return exchange->reply(error_reply(400, "door is weave, secret or invited"));
+  if (!join_policy)
+    return exchange->reply(
+        error_reply(400, "the join policy (door) must be weave, secret or invited"));
   answer_when_stored(exchange, [&](const Membership::Done& stored) {
     return membership_.follow_cluster(passwords, *join_policy, std::move(nodes), stored);
   });

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // What trust.sock serves to `weave secret`, `invite`, `join` and `revoke`: the secrets, and the way
 // in for what changes them. Over TCP every local user could read them, so there these paths are
-// refused. Requests: docs/reference/http-api.md.
+// refused. Requests: README.md.
 #pragma once
 
 #include <memory>
@@ -26,13 +26,13 @@ class TrustApi {
   struct Route;
 
   void answer(const Exchange& exchange) const;
-  void tell_status(const Exchange& exchange) const;
-  void tell_draft(const Exchange& exchange) const;
+  void serve_status(const Exchange& exchange) const;
+  void serve_draft(const Exchange& exchange) const;
   void take_document(const Exchange& exchange) const;
   void forget_undone(const Exchange& exchange) const;
   void take_revocations(const Exchange& exchange) const;
   void invite(const Exchange& exchange) const;
-  void tell_guest(const Exchange& exchange) const;
+  void serve_guest(const Exchange& exchange) const;
   void join(const Exchange& exchange) const;
   void leave(const Exchange& exchange) const;
   void follow_cluster(const Exchange& exchange) const;
@@ -40,7 +40,7 @@ class TrustApi {
   Membership& membership_;
 };
 
-// The socket's place, beside the state file.
+// The socket's path, beside the state file.
 std::string trust_socket_path(const std::string& db_prefix);
 
 }  // namespace weft::daemon

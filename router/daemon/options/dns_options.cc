@@ -48,8 +48,8 @@ void take_domain(const std::string& text, DnsOptions& out) {
   if (dns::is_domain_name(domain)) {
     out.domain = domain;
   } else {
-    out.faults.push_back(
-        not_used("--dns-domain", text, "it is no domain; names are in " + out.domain));
+    out.problems.push_back(
+        not_used("--dns-domain", text, "it is not a valid domain; using " + out.domain));
   }
 }
 
@@ -61,11 +61,11 @@ void take_listen_address(const std::string& text, DnsOptions& out) {
     out.listen = at;
     return;
   }
-  out.server_faults.push_back(
-      not_used("--dns-listen-address", text,
-               anywhere ? "everybody who reaches this host would be served; the bridge's addresses "
-                          "are enough"
-                        : "it is no address:port"));
+  out.server_problems.push_back(not_used("--dns-listen-address", text,
+                                         anywhere
+                                             ? "it would serve anybody who can reach this host; "
+                                               "the bridge's addresses are served already"
+                                             : "expected address:port"));
 }
 
 void take_times(const GivenDns& given, DnsOptions& out) {
@@ -74,8 +74,8 @@ void take_times(const GivenDns& given, DnsOptions& out) {
     if (ttl && *ttl <= kTtlMax) {
       out.ttl = static_cast<std::uint32_t>(*ttl);
     } else {
-      out.server_faults.push_back(
-          not_used("--dns-ttl", given.ttl, "it is no number of seconds up to a day"));
+      out.server_problems.push_back(
+          not_used("--dns-ttl", given.ttl, "expected a number of seconds up to 86400"));
     }
   }
   if (given.patience.empty()) return;
@@ -83,25 +83,28 @@ void take_times(const GivenDns& given, DnsOptions& out) {
   if (patience && *patience >= kPatienceMin && *patience <= kPatienceMax) {
     out.patience = *patience;
   } else {
-    out.server_faults.push_back(
-        not_used("--dns-fallback-timeout", given.patience, "it is no time from 100ms to 60s"));
+    out.server_problems.push_back(not_used("--dns-fallback-timeout", given.patience,
+                                           "expected a duration from 100ms to 60s"));
   }
 }
 
 }  // namespace
 
 void declare_dns(CLI::App& app, GivenDns& given) {
-  app.add_flag("--dns", given.serve,
-               "answer containers' questions for names, on port 53 of the bridge");
-  app.add_flag("--no-dns", given.no_dns, "do without names, own and others'");
-  app.add_option("--dns-domain", given.domain, "the names' domain (default: weave.local.)");
+  app.add_flag("--dns", given.serve, "Serve DNS for containers on port 53 of the bridge");
+  app.add_flag("--no-dns", given.no_dns, "Disable DNS: neither register nor replicate names");
+  app.add_option("--dns-domain", given.domain, "Domain of container names (default: weave.local.)")
+      ->type_name("DOMAIN");
   app.add_option("--dns-listen-address", given.listen,
-                 "another address:port to answer on, besides the bridge's");
-  app.add_option("--dns-ttl", given.ttl, "seconds for which answers hold (default: 1)");
+                 "Serve DNS on this address as well as the bridge's")
+      ->type_name("ADDRESS:PORT");
+  app.add_option("--dns-ttl", given.ttl, "TTL of DNS answers (default: 1)")->type_name("SECONDS");
   app.add_option("--dns-fallback-timeout", given.patience,
-                 "how long other name servers are asked (default: 5s)");
+                 "Timeout for upstream DNS servers (default: 5s)")
+      ->type_name("DURATION");
   app.add_option("--resolv-conf", given.resolv_conf,
-                 "where the other name servers are (default: /etc/resolv.conf)");
+                 "File that lists the upstream DNS servers (default: /etc/resolv.conf)")
+      ->type_name("FILE");
 }
 
 DnsOptions dns_options(const GivenDns& given) {

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-// The flags about names. They are Weave's, and old unit files have them: a value that cannot be
-// used is told, and weaver starts all the same.
+// The flags about names. They are Weave's, and old unit files have them: an invalid value is
+// reported, and weaver still starts.
 #pragma once
 
 #include <chrono>
@@ -26,8 +26,8 @@ struct DnsOptions {
   std::optional<Endpoint> listen;  // besides the bridge's addresses
   std::string resolv_conf = "/etc/resolv.conf";
   // Why a value is not used, a sentence each: of those that names need anywhere, and of those that
-  // only a name server needs.
-  std::vector<std::string> faults, server_faults;
+  // only the DNS server needs.
+  std::vector<std::string> problems, server_problems;
 };
 
 struct GivenDns {

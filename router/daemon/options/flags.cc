@@ -49,7 +49,7 @@ struct Bounds {
   std::string_view zero = {};  // the meaning of 0, if 0 is not a number like others
 };
 
-// Decimal, or as 0x1a7f. Who writes 01400 means no octal number.
+// Decimal, or as 0x1a7f. A leading zero does not mean octal.
 template <class T>
 CLI::Option* add_number(CLI::App& app, const std::string& name, const std::string& help, T& into,
                         Bounds bounds) {
@@ -89,9 +89,9 @@ CLI::Option* add_choice(CLI::App& app, const std::string& name, const std::strin
       }
       words.emplace_back(word);
     }
-    return Failure{in_quotes(text) + " is none of " + join(words, ", ")};
+    return Failure{in_quotes(text) + " is not one of " + join(words, ", ")};
   };
-  return add(app, name, help, take)->default_str(std::string(chosen->first));
+  return add(app, name, help, take)->type_name("CHOICE")->default_str(std::string(chosen->first));
 }
 
 // A list of words between commas; `take_word` takes each. An empty text is an empty list.
@@ -128,7 +128,7 @@ Result<void, Failure> take_name(const std::string& text, std::optional<PeerName>
   }
   if (into->group_bit()) {
     return Failure{into->text() +
-                   " has the group bit set (odd first byte), by which datagrams are told apart; "
+                   " has the group bit set (odd first byte), which marks other kinds of datagram; "
                    "choose an even first byte"};
   }
   return {};
@@ -143,10 +143,10 @@ Result<void, Failure> take_trusted(const std::string& word, std::vector<IpNet>& 
 
 Result<void, Failure> take_overlay(const std::string& word, std::vector<std::string>& into) {
   if (word != "swift" && word != "sleeve" && word != "fastdp") {
-    return Failure{in_quotes(word) + " is none of swift, sleeve, fastdp"};
+    return Failure{in_quotes(word) + " is not one of swift, sleeve, fastdp"};
   }
   if (std::find(into.begin(), into.end(), word) != into.end())
-    return Failure{"names " + word + " twice"};
+    return Failure{"lists " + word + " twice"};
   into.push_back(word);
   return {};
 }
@@ -172,67 +172,75 @@ Result<void, Failure> take_listener(const std::string& text, std::string& into) 
 
 void declare_secrets(CLI::App& app, GivenTexts& given) {
   app.add_option("--password", given.password,
-                 "mesh password; shows in ps: prefer --password-file or WEAVE_PASSWORD");
-  app.add_option(
-         "--password-file", given.password_files,
-         "file whose first line is the password; given again: a newer one, both are accepted")
+                 "Mesh password; visible in ps, so prefer --password-file or WEAVE_PASSWORD")
+      ->type_name("PASSWORD");
+  app.add_option("--password-file", given.password_files,
+                 "File whose first line is the password; repeat to accept several, newest last")
+      ->type_name("FILE")
       ->allow_extra_args(false);
 }
 
 void declare_mesh(CLI::App& app, Options& options, GivenTexts& given) {
-  add(app, "--host", "local address for TCP and UDP (default: all; :: takes IPv6, too)",
-      [&options](const std::string& text) { return take_host(text, options.host); });
-  add_number(app, "--port", "control port, TCP and UDP", options.port, {1, 65534});
-  add(app, "--name", "peer name (default: stored, else the bridge's, else random)",
-      [&options](const std::string& text) { return take_name(text, options.name); });
-  add(app, "--nickname", "name shown to people (default: host name)",
+  add(app, "--host", "Local address to listen on (default: all IPv4; :: adds IPv6)",
+      [&options](const std::string& text) { return take_host(text, options.host); })
+      ->type_name("ADDRESS");
+  add_number(app, "--port", "TCP and UDP port of the mesh", options.port, {1, 65534});
+  add(app, "--name", "Peer name (default: the stored one, else the bridge's MAC, else random)",
+      [&options](const std::string& text) { return take_name(text, options.name); })
+      ->type_name("MAC");
+  add(app, "--nickname", "Display name (default: the host name)",
       [&given](const std::string& text) -> Result<void, Failure> {
         if (text.size() > kNicknameMax) return Failure{"is longer than 256 characters"};
         given.nickname = text;
         return {};
-      });
+      })
+      ->type_name("NAME");
   declare_secrets(app, given);
-  add_number(app, "--conn-limit", "connections at most; 0: no limit", options.conn_limit,
-             {0, std::numeric_limits<int>::max()});
+  add_number(app, "--conn-limit", "Maximum number of connections; 0 means no limit",
+             options.conn_limit, {0, std::numeric_limits<int>::max()});
   app.add_flag("--no-discovery", given.no_discovery,
-               "connect to named peers only, and find no direct paths");
+               "Connect only to the given peers, and disable NAT traversal");
   add_list(
-      app, "--trusted-subnets", "CIDRs, comma separated, towards which traffic needs no encryption",
+      app, "--trusted-subnets", "Comma-separated CIDRs of hosts whose traffic needs no encryption",
       [&options] { options.trusted_subnets.clear(); },
       [&options](const std::string& word) { return take_trusted(word, options.trusted_subnets); });
-  app.add_flag("--resume", options.resume, "use the stored peers; no peer arguments then");
-  add_number(app, "--min-protocol-version", "2 is the only version spoken",
+  app.add_flag("--resume", options.resume,
+               "Connect to the stored peers; cannot be combined with PEER arguments");
+  add_number(app, "--min-protocol-version", "Only version 2 is supported",
              given.min_protocol_version, {1, 2});
   app.add_option_function<std::vector<std::string>>(
-      "peers",
-      [&options](const std::vector<std::string>& peers) {
-        for (const std::string& peer : peers) {
-          if (const auto valid = check_peer(peer); !valid)
-            throw CLI::ValidationError(valid.error().text);
-        }
-        options.peers = peers;
-      },
-      "initial peers, host[:port]");
+         "peers",
+         [&options](const std::vector<std::string>& peers) {
+           for (const std::string& peer : peers) {
+             if (const auto valid = check_peer(peer); !valid)
+               throw CLI::ValidationError(valid.error().text);
+           }
+           options.peers = peers;
+         },
+         "Peers to connect to")
+      ->type_name("HOST[:PORT]");
 }
 
 void declare_host(CLI::App& app, Options& options) {
-  add_number(app, "--mtu", "MTU of the bridge and the pods; 0: from the underlay", options.mtu,
-             {kMtuMin, kMtuMax, "from the underlay"});
-  add(app, "--weave-bridge", "bridge name",
+  add_number(app, "--mtu", "MTU of the bridge and containers; 0 derives it from the underlay",
+             options.mtu, {kMtuMin, kMtuMax, "from the underlay"});
+  add(app, "--weave-bridge", "Name of the bridge",
       [&options](const std::string& text) -> Result<void, Failure> {
         if (text.empty() || text.size() > kBridgeNameMax) {
-          return Failure{"must be 1 to 15 characters, as the kernel wants it, not " +
-                         in_quotes(text)};
+          return Failure{"must be 1 to 15 characters (the kernel's limit), not " + in_quotes(text)};
         }
         options.bridge = text;
         return {};
       })
+      ->type_name("NAME")
       ->default_str(options.bridge);
-  add_number(app, "--bufsz", "capture buffer, MB", options.capture_buffer_mb,
+  add_number(app, "--bufsz", "Size of the capture buffer in MB", options.capture_buffer_mb,
              {1, kCaptureBufferMax});
   app.add_option("--cni-state-dir", options.cni_state_dir,
-                 "where the CNI plugin leaves releases for us (its WEFT_CNI_STATE_DIR)");
-  add(app, "--db-prefix", "state is kept in <prefix>weft.db",
+                 "State directory of the CNI plugin (its WEFT_CNI_STATE_DIR)")
+      ->type_name("DIR");
+  // `weave launch --help` searches for "--db-prefix TEXT=", so its type name stays.
+  add(app, "--db-prefix", "Store state in <prefix>weft.db",
       [&options](const std::string& text) -> Result<void, Failure> {
         if (text.empty()) return Failure{"must not be empty"};
         options.db_prefix = text;
@@ -240,45 +248,54 @@ void declare_host(CLI::App& app, Options& options) {
       })
       ->default_str(options.db_prefix);
   app.add_flag("--no-masq-local", options.no_masq_local,
-               "keep the source address of traffic to addresses allocated here");
+               "Do not masquerade traffic to addresses allocated on this host");
   add_number(app, "--route-table",
-             "keep the prefixes that lead to this host in this routing table, for a BGP daemon",
+             "Write this host's prefixes to this routing table, for a BGP daemon",
              options.route_table, {1, kRouteTableMax})
       ->default_str("");
   app.add_flag("--expect-npc", options.expect_npc,
-               "weave-npc runs here: Weave's rules for NetworkPolicy are its to remove");
+               "Leave the removal of Weave's NetworkPolicy rules to weave-npc");
 }
 
 void declare_api(CLI::App& app, Options& options) {
-  add(app, "--http-addr", "control API: address:port or a unix socket path; empty: none",
+  add(app, "--http-addr",
+      "Serve the control API on address:port or a Unix socket; empty disables it",
       [&options](const std::string& text) {
         options.http_addr_given = true;
         return take_listener(text, options.http_addr);
       })
+      ->type_name("ADDRESS")
       ->default_str(options.http_addr);
   constexpr std::array kAccess{Choice<ApiAccess>{"local", ApiAccess::local},
                                Choice<ApiAccess>{"root", ApiAccess::root}};
-  add_choice(
-      app, "--api-access",
-      "who may make changes through the control API: local (every user of this host) or root",
-      options.api_access, kAccess)
+  add_choice(app, "--api-access",
+             "Who may make changes through the API: local (any user of this host) or root",
+             options.api_access, kAccess)
       ->each([&options](const std::string&) { options.api_access_given = true; });
-  add(app, "--status-addr", "read-only status and metrics: address:port",
-      [&options](const std::string& text) { return take_listener(text, options.status_addr); });
-  add(app, "--metrics-addr", "metrics only: address:port",
-      [&options](const std::string& text) { return take_listener(text, options.metrics_addr); });
+  add(app, "--status-addr", "Serve read-only status and metrics on this address",
+      [&options](const std::string& text) { return take_listener(text, options.status_addr); })
+      ->type_name("ADDRESS:PORT");
+  add(app, "--metrics-addr", "Serve only metrics on this address",
+      [&options](const std::string& text) { return take_listener(text, options.metrics_addr); })
+      ->type_name("ADDRESS:PORT");
 }
 
 void declare_ipam(CLI::App& app, GivenTexts& given) {
-  app.add_option("--ipalloc-range", given.ipalloc_range, "range to allocate from; empty: IPAM off");
+  app.add_option("--ipalloc-range", given.ipalloc_range,
+                 "Range of container addresses; empty disables IPAM")
+      ->type_name("CIDR");
   app.add_option("--ipalloc-range6", given.ipalloc_range6,
-                 "IPv6 prefix, /96 or shorter, the same on all hosts; empty: pods have no IPv6");
+                 "IPv6 prefix for containers, /96 or shorter, the same on all hosts")
+      ->type_name("CIDR");
   app.add_option("--ipalloc-families", given.ipalloc_families,
-                 "what pods get: ipv4, ipv6 or both (default: all that have a range)");
+                 "ipv4, ipv6 or both (default: every family that has a range)")
+      ->type_name("FAMILIES");
   app.add_option("--ipalloc-default-subnet", given.ipalloc_default_subnet,
-                 "subnet of requests that name none (default: the range)");
+                 "Subnet for requests that specify none (default: the whole range)")
+      ->type_name("CIDR");
   app.add_option("--ipalloc-init", given.ipalloc_init,
-                 "consensus[=N], seed=NAME,NAME,… or observer (default: consensus)");
+                 "consensus[=N], seed=NAME,NAME,… or observer (default: consensus)")
+      ->type_name("MODE");
 }
 
 void declare_program(CLI::App& app, Options& options, GivenTexts& given) {
@@ -287,10 +304,11 @@ void declare_program(CLI::App& app, Options& options, GivenTexts& given) {
       Choice<LogLevel>{"warning", LogLevel::warning}, Choice<LogLevel>{"error", LogLevel::error}};
   add_choice(app, "--log-level", "debug, info, warning or error", options.log_level, kLevels);
   app.add_option("--config", given.config,
-                 "file of options, a line name = value each; arguments win");
-  app.add_flag("--pkt-debug", options.packet_debug, "log every packet decision (slow)");
-  app.add_flag("--print-peer-name", options.print_peer_name, "print the peer name and exit");
-  app.add_flag("--version", given.version, "print the version and exit");
+                 "Configuration file with name = value lines; flags override it")
+      ->type_name("FILE");
+  app.add_flag("--pkt-debug", options.packet_debug, "Log every packet decision (slow)");
+  app.add_flag("--print-peer-name", options.print_peer_name, "Print the peer name and exit");
+  app.add_flag("--version", given.version, "Print the version and exit");
 }
 
 void declare_packets(CLI::App& app, Options& options, GivenTexts& given) {
@@ -298,34 +316,32 @@ void declare_packets(CLI::App& app, Options& options, GivenTexts& given) {
                               Choice<CaptureKind>{"tap", CaptureKind::tap},
                               Choice<CaptureKind>{"pcap", CaptureKind::pcap}};
   add_choice(app, "--capture",
-             "where frames are taken: auto, tap (super-frames, swift) or pcap (libpcap)",
+             "How to capture frames: auto, tap, or pcap (libpcap, which disables swift)",
              options.capture, kKinds);
-  add_number(app, "--workers", "packet workers; 0: one per core, 8 at most", options.workers,
-             {0, swift::kWorkersMax});
+  add_number(app, "--workers", "Number of packet worker threads; 0 means one per core, up to 8",
+             options.workers, {0, swift::kWorkersMax});
   add_list(
       app, "--overlays",
-      "overlays to use, where both ends have them: fastdp on links without encryption, else swift, "
-      "else sleeve",
+      "Allowed overlays; a link prefers fastdp (if unencrypted), then swift, then sleeve",
       [&options] {
         options.overlays.clear();
         options.overlays_given = true;
       },
       [&options](const std::string& word) { return take_overlay(word, options.overlays); })
       ->default_str(join(options.overlays, ","));
-  app.add_flag("--no-fastdp", options.no_fastdp,
-               "leave fastdp out: the kernel carries no link by itself");
+  app.add_flag("--no-fastdp", options.no_fastdp, "Disable fastdp, the kernel data path");
   add_list(
-      app, "--ciphers", "what swift may seal with: aes-256-gcm, chacha20-poly1305 (default: both)",
+      app, "--ciphers", "Allowed swift ciphers: aes-256-gcm, chacha20-poly1305 (default: both)",
       [&options] { options.ciphers.clear(); },
       [&options](const std::string& word) { return take_cipher(word, options.ciphers); });
-  add_number(app, "--rekey-interval", "seconds between swift's keys", given.rekey_interval,
+  add_number(app, "--rekey-interval", "Seconds between swift key changes", given.rekey_interval,
              {1, kRekeyIntervalMax});
 }
 
 }  // namespace
 
 void declare_flags(CLI::App& app, Options& options, GivenTexts& given) {
-  app.description("weaver: one peer of a Weft network");
+  app.description("Run the Weft network daemon on this host.");
   app.allow_extras();
   declare_mesh(app, options, given);
   declare_packets(app, options, given);
@@ -334,8 +350,8 @@ void declare_flags(CLI::App& app, Options& options, GivenTexts& given) {
   declare_ipam(app, given);
   declare_dns(app, given.dns);
   app.add_option("--docker-api", given.docker_api,
-                 "path of Docker's socket; read only after `weave setup docker` (default: "
-                 "/var/run/docker.sock)");
+                 "Docker's socket, used after 'weave setup docker' (default: /var/run/docker.sock)")
+      ->type_name("PATH");
   declare_program(app, options, given);
   // As in Go's flags, the last value counts if a flag is given twice.
   for (CLI::Option* option : app.get_options()) {

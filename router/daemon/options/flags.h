@@ -31,7 +31,7 @@ struct GivenTexts {
 // The type that --help shows for options that take several words, between commas.
 inline constexpr std::string_view kListType = "LIST";
 
-// Both outlive the App. A value that makes no sense throws CLI::ValidationError when it is parsed.
+// Both outlive the App. An invalid value throws CLI::ValidationError when it is parsed.
 void declare_flags(CLI::App& app, Options& options, GivenTexts& given);
 
 }  // namespace weft::daemon

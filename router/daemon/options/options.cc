@@ -93,7 +93,7 @@ void take_setting(const config::Setting& setting, CLI::Option& option) {
   if (option.count() > 0) option.run_callback();
 }
 
-// Reads the options file; the command line overrides it.
+// Reads the configuration file; the command line overrides it.
 Result<void, Failure> take_file(CLI::App& app, const GivenTexts& given,
                                 std::vector<std::string>& warnings) {
   const std::string& path = given.config;
@@ -127,7 +127,7 @@ Result<void, Failure> take_file(CLI::App& app, const GivenTexts& given,
 bool takes_value(const CLI::App& app, const std::string& flag) {
   const CLI::Option* option = app.get_option_no_throw(flag);
   if (option == nullptr || option->get_items_expected_max() > 0) return option != nullptr;
-  throw CLI::ValidationError(flag + " is true or false, not empty: leave it out, or write " + flag +
+  throw CLI::ValidationError(flag + " must be true or false, not empty: omit it, or write " + flag +
                              "=false");
 }
 
@@ -157,23 +157,24 @@ Result<void, Failure> check_mesh(const GivenTexts& given, const Environment& env
                                  Options& options) {
   if (given.min_protocol_version == 1) {
     options.warnings.emplace_back(
-        "--min-protocol-version 1 has no effect: no Weave 2.x needs it, version 2 is spoken");
+        "--min-protocol-version 1 has no effect: only version 2 is supported, and every Weave 2.x "
+        "uses it");
   }
   if (options.resume && !options.peers.empty()) {
-    return Failure{"--resume takes the stored peers; leave the peer arguments out"};
+    return Failure{"--resume uses the stored peers; omit the peer arguments"};
   }
   options.nickname = given.nickname.empty() ? environment.host_name : given.nickname;
   options.discovery = !given.no_discovery;
   options.rekey_interval = std::chrono::seconds(given.rekey_interval);
   if (options.http_addr.empty() && !options.print_peer_name) {
     options.warnings.emplace_back(
-        "--http-addr is empty: neither 'weave' nor the CNI plugin can reach this daemon; "
-        "127.0.0.1:6784 is where they look");
+        "--http-addr is empty: neither 'weave' nor the CNI plugin can reach this daemon; they "
+        "connect to 127.0.0.1:6784");
   }
   if (options.no_fastdp) std::erase(options.overlays, "fastdp");
   if (std::find(options.overlays.begin(), options.overlays.end(), "sleeve") ==
       options.overlays.end()) {
-    return Failure{"--overlays must name sleeve, which works where others fail"};
+    return Failure{"--overlays must include sleeve, which is the fallback when the others fail"};
   }
   return {};
 }
@@ -201,7 +202,7 @@ Result<void, Failure> collect_passwords(const GivenTexts& given, const std::stri
   std::vector<std::string> files = given.password_files;
   std::erase(files, "");
   if (!given.password.empty() && !files.empty()) {
-    return Failure{"--password and --password-file exclude one another"};
+    return Failure{"--password and --password-file cannot be used together"};
   }
   if (!given.password.empty()) {
     newest_first.push_back(password_in_value(password_source, given.password));
@@ -219,8 +220,8 @@ Result<void, Failure> collect_passwords(const GivenTexts& given, const std::stri
   if (old.empty()) return {};
   if (newest_first.empty()) {
     return Failure{
-        "WEAVE_PASSWORD_OLD is set, but no password that replaces it: set WEAVE_PASSWORD, or "
-        "unset both for a mesh without encryption"};
+        "WEAVE_PASSWORD_OLD is set, but there is no current password: set WEAVE_PASSWORD, or unset "
+        "both for a mesh without encryption"};
   }
   newest_first.push_back(password_in_value("WEAVE_PASSWORD_OLD", old));
   return {};
@@ -258,7 +259,7 @@ Result<void, Failure> take_subnet(const std::string& flag, const std::string& te
   if (!subnet) {
     std::string why = flag + " " + text + ": " + to_string(subnet.error());
     if (auto cidr = Cidr::parse(text); cidr && !cidr->is_subnet()) {
-      why += "; the subnet it lies in is " + Cidr::make(cidr->first(), cidr->prefix_len())->text();
+      why += "; its subnet is " + Cidr::make(cidr->first(), cidr->prefix_len())->text();
     } else if (auto address = Ipv4Addr::parse(text)) {
       why += "; its prefix length is missing, as in " +
              Cidr::make(Cidr::make(*address, 16)->first(), 16)->text();
@@ -336,7 +337,7 @@ void take_docker_api(const std::string& text, Options& options) {
     options.docker_api = path->path;
   } else if (!text.empty()) {
     options.warnings.push_back("--docker-api " + text +
-                               " is not used: it is no path of a socket on this host");
+                               " is not used: it is not the path of a Unix socket");
   }
 }
 
@@ -360,14 +361,25 @@ std::vector<std::string> open_secrets(const Options& options) {
 }
 
 std::string usage() {
+  constexpr std::size_t kHelpWidth = 80;
   CLI::App app;
   Options options;
   GivenTexts given;
   declare_flags(app, options, given);
   std::string text = app.help("weaver");
-  text += "\nFlags of Weave's that have no meaning here, accepted with a warning:\n ";
-  for (const LegacyFlag& flag : kLegacyFlags)
+  text +=
+      "\nExample:\n  weaver --ipalloc-range 10.32.0.0/12 --password-file /etc/weave/password "
+      "host2\n";
+  text += "\nWeave flags that are accepted with a warning and ignored:\n ";
+  std::size_t column = 1;
+  for (const LegacyFlag& flag : kLegacyFlags) {
+    if (column + 1 + flag.name.size() > kHelpWidth) {
+      text += "\n ";
+      column = 1;
+    }
     text += " " + std::string(flag.name);
+    column += 1 + flag.name.size();
+  }
   return text + "\n";
 }
 
@@ -377,22 +389,18 @@ Result<Options, EarlyExit> parse_options(const std::vector<std::string>& argumen
   GivenTexts given;
   CLI::App app;
   declare_flags(app, options, given);
-  if (auto done = take_arguments(app, arguments, given, options); !done) return done.error();
+  if (auto taken = take_arguments(app, arguments, given, options); !taken) return taken.error();
   const bool password_in_file = given.password.empty();
-  if (!given.config.empty()) {
-    if (auto done = take_file(app, given, options.warnings); !done)
-      return usage_error(done.error().text);
-  }
-  if (auto done = check_mesh(given, environment, options); !done)
-    return usage_error(done.error().text);
-  if (auto done = check_passwords(given, password_in_file, environment, options); !done) {
-    return usage_error(done.error().text);
-  }
-  if (auto done = check_ipam(given, options); !done) return usage_error(done.error().text);
+  Result<void, Failure> done;
+  if (!given.config.empty()) done = take_file(app, given, options.warnings);
+  if (done) done = check_mesh(given, environment, options);
+  if (done) done = check_passwords(given, password_in_file, environment, options);
+  if (done) done = check_ipam(given, options);
+  if (!done) return usage_error(done.error().text);
   options.dns = dns_options(given.dns);
   take_docker_api(given.docker_api, options);
   if (given.dns.serve && given.dns.no_dns) {
-    options.warnings.emplace_back("--dns has no effect beside --no-dns");
+    options.warnings.emplace_back("--dns has no effect with --no-dns");
   }
   options.summary = summarise(app, options);
   return options;

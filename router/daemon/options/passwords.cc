@@ -23,9 +23,10 @@ std::string oddities(const GivenPassword& given) {
   } else if (bytes.ends_with('\r')) {
     found.emplace_back("ends with a carriage return (CR LF, as on Windows)");
   } else if (bytes.ends_with(' ') || bytes.ends_with('\t')) {
-    found.emplace_back("ends with a blank");
+    found.emplace_back("ends with whitespace");
   }
-  if (bytes.starts_with(' ') || bytes.starts_with('\t')) found.emplace_back("begins with a blank");
+  if (bytes.starts_with(' ') || bytes.starts_with('\t'))
+    found.emplace_back("begins with whitespace");
   if (found.empty()) found.emplace_back("has invisible characters at its ends");
   return join(found, " and ");
 }
@@ -75,7 +76,7 @@ Result<AcceptedPasswords, Failure> accept_passwords(
     }
     if (given.cleaned.empty()) {
       out.warnings.push_back("the password of " + given.source +
-                             " is nothing but blanks: anybody can guess it");
+                             " is only whitespace: anybody can guess it");
     } else {
       accept(given.cleaned);
     }
@@ -85,15 +86,15 @@ Result<AcceptedPasswords, Failure> accept_passwords(
   leave_out_second_forms(forms, newest_first);
   if (forms.size() > kPasswordsMax) {
     return Failure{std::to_string(forms.size()) + " passwords are given, and a peer accepts " +
-                   std::to_string(kPasswordsMax) + " at most: leave out the oldest"};
+                   std::to_string(kPasswordsMax) + " at most: remove the oldest"};
   }
   for (const GivenPassword& given : newest_first) {
     if (given.cleaned.empty() || given.cleaned == given.bytes) continue;
     const bool both = std::ranges::find(forms, given.cleaned) != forms.end();
     out.warnings.push_back("the password of " + given.source + " " + oddities(given) +
                            (both ? ": it is accepted with and without that; save it as plain text"
-                                 : ": beside so many others it is accepted with that alone; save "
-                                   "it as plain text"));
+                                 : ": because there are too many passwords, it is accepted only "
+                                   "with that; save it as plain text"));
   }
   for (std::string_view form : forms) {
     out.passwords.emplace_back(form);

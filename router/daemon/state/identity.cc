@@ -21,7 +21,7 @@ std::string_view to_string(NameSource source) {
     case NameSource::stored:
       return "stored by an earlier run";
     case NameSource::weave:
-      return "that under which Weave ran here";
+      return "taken over from Weave";
     case NameSource::bridge:
       return "taken from the existing bridge";
     case NameSource::random:

@@ -17,7 +17,8 @@ namespace fs = std::filesystem;
 Result<> write_note(const std::string& path) {
   const UniqueFd note(::open(path.c_str(), O_WRONLY | O_CREAT | O_CLOEXEC, 0600));
   if (note.valid()) return {};
-  return Error{.code = Errc::system, .sys_errno = errno, .what = "the note cannot be written"};
+  return Error{
+      .code = Errc::system, .sys_errno = errno, .what = "the marker file cannot be written"};
 }
 
 }  // namespace
@@ -41,12 +42,12 @@ Result<std::optional<LogLine>> keep_joined_note(const std::string& db_prefix, St
   const auto nobody = crypto::HostKeyPair::generate(rng);
   const crypto::Password alone(trust::make_secret(nobody.public_key(), rng));
   if (auto kept = store.commit({trust::joining(alone)}); !kept) return kept.error();
-  return std::optional(LogLine{
-      .level = LogLevel::warning,
-      .component = "store",
-      .text = "this host had joined an encrypted mesh by invitation, and what it was given is lost "
-              "with its state: it stays encrypted, and alone until it is invited again (weave "
-              "reset, then weave join)"});
+  return std::optional(
+      LogLine{.level = LogLevel::warning,
+              .component = "store",
+              .text = "this host had joined an encrypted mesh by invitation, but lost the secret "
+                      "with its state: it stays encrypted and disconnected until it is invited "
+                      "again (weave reset, then weave join)"});
 }
 
 }  // namespace weft::daemon

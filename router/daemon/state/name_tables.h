@@ -9,7 +9,7 @@
 
 namespace weft::daemon {
 
-// Fills `names`, `name_server`, `docker` and `attached`. An entry that makes no sense is left out.
+// Fills `names`, `name_server`, `docker` and `attached`. Invalid entries are skipped.
 Result<> read_names(sqlite3* db, StoredState& state);
 // These return false if a statement failed.
 bool put_name(sqlite3* db, const peer::StoreName& stored);

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// The table of the state file with the nicknames of hosts that own addresses: one that is away
+// The table of the state file with the nicknames of hosts that own addresses: one that is offline
 // cannot tell its own. Inner header of store.cc.
 #pragma once
 

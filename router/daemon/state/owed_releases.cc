@@ -15,13 +15,13 @@ struct OwedReleases::Turn {
   releases::ReleaseQueue::Work work;
 };
 
-// Another process may work on them for the moment, but a folder that we may not write stays so.
-void OwedReleases::tell_once(int number) {
+// Another process may work on them for the moment, but a directory that we may not write stays so.
+void OwedReleases::log_once(int number) {
   if (told_ || (number != EROFS && number != EACCES)) return;
   told_ = true;
-  const std::string why = config::why_refused(folder_ + "/pending.lock", number);
+  const std::string why = config::why_refused(directory_ + "/pending.lock", number);
   log(LogLevel::warning, "ipam",
-      "addresses stay taken whose release waits in --cni-state-dir " + folder_ + ": " +
+      "cannot process the pending address releases in --cni-state-dir " + directory_ + ": " +
           to_string(Error{.code = Errc::system, .sys_errno = number, .what = "cannot open it"}) +
           (why.empty() ? "" : "; " + why));
 }
@@ -31,7 +31,7 @@ bool OwedReleases::work() {
   errno = 0;
   auto taken = queue_.take(Duration::zero());
   if (!taken) {
-    tell_once(errno);
+    log_once(errno);
     return false;
   }
   auto turn = std::make_shared<Turn>(Turn{std::move(*taken)});
@@ -44,8 +44,8 @@ bool OwedReleases::work() {
       const bool released = std::holds_alternative<ipam::effect::Done>(outcome);
       log(LogLevel::info, "ipam",
           printable(ident) + (released
-                                  ? ": released, as a CNI DEL had asked while we were down"
-                                  : ": a CNI DEL had asked for its release; it holds nothing"));
+                                  ? ": released, as a CNI DEL requested while weaver was down"
+                                  : ": a CNI DEL requested its release, but it holds no address"));
       turn->work.done(ident);
     });
   }

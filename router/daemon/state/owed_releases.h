@@ -13,9 +13,9 @@ namespace weft::daemon {
 
 class OwedReleases {
  public:
-  // `control` outlives this; `folder` is the plugin's state directory.
-  OwedReleases(Control& control, std::string folder)
-      : control_(control), folder_(folder), queue_(std::move(folder)) {}
+  // `control` outlives this; `directory` is the plugin's state directory.
+  OwedReleases(Control& control, std::string directory)
+      : control_(control), directory_(directory), queue_(std::move(directory)) {}
 
   // Carries out the releases that wait now. Does nothing while a turn is under way or the plugin is
   // working on them. True if something was released: an address may be in use again since, by a
@@ -25,10 +25,10 @@ class OwedReleases {
  private:
   struct Turn;
 
-  void tell_once(int number);
+  void log_once(int number);
 
   Control& control_;
-  std::string folder_;
+  std::string directory_;
   releases::ReleaseQueue queue_;
   std::weak_ptr<Turn> turn_;
   bool told_ = false;

@@ -85,8 +85,8 @@ class StateWriter {
   const Store* store() const { return writing_ ? nullptr : &store_; }
 
  private:
-  // Identifies what a change replaces: the ring, the targets, the charter, one holder's addresses,
-  // one name, or what is noted of one host.
+  // Identifies what a change replaces: the ring, the targets, the membership document, one holder's
+  // addresses, one name, or what is noted of one host.
   using Thing = std::pair<std::size_t, std::string>;
   struct Batch {
     // With a serial number: changes are applied in the order in which they were made.

@@ -82,7 +82,7 @@ Result<std::vector<Cidr>> parse_addresses(std::string_view text) {
   std::vector<Cidr> addresses;
   for (std::string_view part : split(text, ' ')) {
     auto cidr = Cidr::parse(part);
-    if (!cidr) return Error{Errc::bad_value, 0, "the state file holds an address that is none"};
+    if (!cidr) return Error{Errc::bad_value, 0, "the state file contains an invalid address"};
     addresses.push_back(*cidr);
   }
   return addresses;
@@ -256,7 +256,7 @@ class Store::Core {
     Statement exposed(handle(), "SELECT address, skip_nat FROM exposed");
     while (exposed.step()) {
       auto cidr = Cidr::parse(exposed.text(0));
-      if (!cidr) return Error{Errc::bad_value, 0, "the state file holds an address that is none"};
+      if (!cidr) return Error{Errc::bad_value, 0, "the state file contains an invalid address"};
       state.exposed.push_back({.address = *cidr, .skip_nat = exposed.number(1) != 0});
     }
     return read_to_end(exposed);
@@ -284,8 +284,8 @@ Result<std::unique_ptr<Store>, Failure> Store::open(const std::string& path) {
       return Failure::of(why, path, "its pid is " + holder_of(lock_path) + "; stop it first");
     }
     if (why.sys_errno == ENOENT && not_made) why.sys_errno = not_made.value();
-    return Failure::of(
-        why, path, cure(lock_path, why, "choose a folder that can be written with --db-prefix"));
+    return Failure::of(why, path,
+                       cure(lock_path, why, "choose a writable directory with --db-prefix"));
   }
   auto database = open_private(path);
   std::vector<LogLine> notices;
@@ -300,7 +300,7 @@ Result<std::unique_ptr<Store>, Failure> Store::open(const std::string& path) {
   if (!database) {
     return Failure::of(
         database.error(), path,
-        cure(path, database.error(), "check the disk and the permissions of the folder"));
+        cure(path, database.error(), "check the disk and the permissions of the directory"));
   }
   if (std::string who = readable_by(path); !who.empty()) {
     notices.push_back({.level = LogLevel::warning,
@@ -313,7 +313,7 @@ Result<std::unique_ptr<Store>, Failure> Store::open(const std::string& path) {
   if (auto prepared = core->prepare(); !prepared) {
     const bool newer = prepared.error().code == Errc::unsupported;
     return Failure::of(prepared.error(), path,
-                       newer ? "start that version again, or another file with --db-prefix"
+                       newer ? "run that version again, or choose another file with --db-prefix"
                              : cure(path, prepared.error(), "check the disk"));
   }
   if (auto checked = core->check_content(); !checked) {
@@ -380,7 +380,7 @@ Result<std::optional<crypto::HostKeyPair>> Store::host_key() const {
   }
   Bytes seed = select.blob(0);
   if (seed.size() != crypto::Secret<32>::kSize) {
-    return Error{.code = Errc::bad_value, .what = "the state file holds a host key that is none"};
+    return Error{.code = Errc::bad_value, .what = "the state file contains an invalid host key"};
   }
   auto key = crypto::HostKeyPair::from_seed(
       crypto::Secret<32>(std::span<const Byte, 32>(seed.data(), 32)));

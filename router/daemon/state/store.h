@@ -62,7 +62,7 @@ struct StoredState {
 
 class Store {
  public:
-  // Opens or creates `path`, and reads all of it. Fails, naming the cure, if the folder cannot be
+  // Opens or creates `path`, and reads all of it. Fails, naming the fix, if the directory cannot be
   // written, the file cannot be read, or another weaver (whose pid it names) holds it. notices()
   // tells of a damaged file that was put aside.
   static Result<std::unique_ptr<Store>, Failure> open(const std::string& path);

@@ -64,7 +64,7 @@ Result<> read_met(sqlite3* db, trust::StoredTrust& out) {
   return {};
 }
 
-// In a table of its own: an older weaver reads the charter's with the columns that it knows.
+// In a table of its own: an older weaver reads table `charter` with the columns that it knows.
 bool put_earlier(sqlite3* db, const std::vector<trust::SecretDigest>& digests) {
   if (!run_all(db, {"CREATE TABLE IF NOT EXISTS earlier_secrets(place INTEGER PRIMARY KEY, digest "
                     "BLOB)",

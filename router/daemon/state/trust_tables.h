@@ -9,7 +9,8 @@
 
 namespace weft::daemon {
 
-// Charter, struck keys and hosts met; what is damaged is left out, since others tell it again.
+// Membership document, revoked keys and known hosts; what is damaged is left out, since others tell
+// it again.
 Result<trust::StoredTrust> read_trust(sqlite3* db);
 // Both return false if a statement failed.
 bool put_document(sqlite3* db, const trust::StoreDocument& stored);

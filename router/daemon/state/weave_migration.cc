@@ -82,9 +82,9 @@ std::optional<ipam::WeaveDatabase> take(Result<ipam::WeaveDatabase> database,
                                         const std::string& path, const MigrationSource& where,
                                         MigratedState& out) {
   auto refuse = [&](const std::string& why) {
-    out.notices.push_back(notice(LogLevel::warning, "Weave's database " + path +
-                                                        " is not taken over: " + why +
-                                                        "; the ring will be asked from the peers"));
+    out.notices.push_back(
+        notice(LogLevel::warning, "Weave's database " + path + " is not taken over: " + why +
+                                      "; the ring will be requested from the peers"));
     return std::nullopt;
   };
   if (!database) return refuse(to_string(database.error()));
@@ -120,9 +120,9 @@ Result<MigratedState, Failure> migrate_weave_state(const MigrationSource& where,
   if (auto done = store.commit(as_ops(std::move(*database))); !done) {
     return Failure::of(done.error(), store.path(), "check the disk");
   }
-  out.notices.push_back(notice(LogLevel::info, "moved in: the name " + out.name->text() + ", " +
-                                                   what + " were taken from Weave's " + *path +
-                                                   ", which is left as it is"));
+  out.notices.push_back(notice(LogLevel::info, "migrated from Weave: the name " + out.name->text() +
+                                                   ", " + what + " were taken from Weave's " +
+                                                   *path + ", which is left as it is"));
   return out;
 }
 
@@ -160,7 +160,7 @@ Result<> end_migration(const std::string& db_prefix) {
   if (fs::exists(path, ignored)) return {};
   const auto written = os::create_file(path, kNote, 0600);
   if (written) return {};
-  return Error{Errc::system, written.error().sys_errno, "the note cannot be written"};
+  return Error{Errc::system, written.error().sys_errno, "the marker file cannot be written"};
 }
 
 }  // namespace weft::daemon

@@ -53,13 +53,12 @@ std::string advice_on(gossip::RefusedSecret secret) {
       return "";
     case gossip::RefusedSecret::unsure:
       return "; if the mesh's password was changed, put the newest into the password file: weave "
-             "secret show prints it on a host that is in";
+             "secret show prints it on a connected host";
     case gossip::RefusedSecret::earlier:
-      return "; that host has a password that this mesh had before: give it the newest, which "
-             "weave "
+      return "; that host has an earlier password of this mesh: give it the newest, which weave "
              "secret show prints here";
     case gossip::RefusedSecret::foreign:
-      return "; this mesh has never had the password of that host: it belongs to another one, or "
+      return "; this mesh has never had the password of that host: it belongs to another mesh, or "
              "its password file is wrong";
   }
   return "";
@@ -68,19 +67,19 @@ std::string advice_on(gossip::RefusedSecret secret) {
 void add_secrets(const gossip::MeshStatus& mesh, std::vector<std::string>& out) {
   for (const PeerName name : mesh.struck_on_roll) {
     out.push_back(name.text() +
-                  " was revoked, but two charters were signed apart, and this one may have told it "
-                  "the secret; run: weave secret change");
+                  " was revoked, but a conflicting membership change may have given it the current "
+                  "secret; run: weave secret change");
   }
   if (mesh.undone) {
     out.emplace_back(
         "the last change that was signed on this host (weave secret, invite or revoke) is undone: "
-        "another one was signed without knowledge of it, at the same moment or while the mesh was "
-        "parted, and counts; see weave secret, and run it again if it is still wanted");
+        "it was overridden by a change signed at the same time or during a network partition; "
+        "check weave secret, and repeat the change if you still need it");
   }
   if (mesh.revoked) {
     out.emplace_back(
-        "this host was revoked, and no other lets it in; if it is to come back, run weave reset "
-        "--force here, then weave invite on a host of the mesh");
+        "this host was revoked, and other hosts reject it; to rejoin, run weave reset --force "
+        "here, then weave invite on a host of the mesh");
   }
 }
 
@@ -162,8 +161,8 @@ void add_unreachable(const Snapshot& snapshot, std::vector<std::string>& out) {
     const bool lives =
         alive.contains(share.peer) || (way != snapshot.relayed.end() && way->direct.has_value());
     const std::string cure =
-        lives     ? "it is alive: see why its connections with this host end"
-        : cut_off ? "it may well be alive: see why others end their connections with this host"
+        lives     ? "it is alive: check why its connections with this host are closed"
+        : cut_off ? "it may well be alive: check why others close their connections with this host"
                   : "if it is gone for good, run: weave rmpeer " + share.peer.text();
     kind.add(unreachable_text(label, share.size, snapshot.ipam->universe_size) + cure);
   }
@@ -171,23 +170,23 @@ void add_unreachable(const Snapshot& snapshot, std::vector<std::string>& out) {
 
 // Reports addresses in use here whose range belongs to another peer by now.
 void add_strays(const Snapshot& snapshot, std::vector<std::string>& out) {
-  Kind kind(out, "addresses are held though others own them");
+  Kind kind(out, "addresses are in use here but owned by other peers");
   for (const ipam::StrayStatus& stray : snapshot.ipam->strays) {
     kind.add(printable(stray.ident) + " holds " + stray.address.text() + ", which " +
              (stray.owner ? stray.owner->text() : "nobody") +
              " owns and may give to another container; restart " + printable(stray.ident) +
-             " to get an address of our own");
+             " to get a new address");
   }
 }
 
 // Hosts behind others with which no keys can be agreed on: nothing is sent to them readable.
 void add_relayed(const Snapshot& snapshot, std::vector<std::string>& out) {
-  Kind kind(out, "peers that are reached through others get nothing");
+  Kind kind(out, "relayed peers receive no traffic");
   for (const dataplane::RelayedPeer& relayed : snapshot.relayed) {
     if (relayed.trouble.empty()) continue;
     kind.add(
-        "what pods send to " + peer_label(relayed.peer, nickname_of(snapshot, relayed.peer)) +
-        " is dropped, since hosts in between would read it: " + relayed.trouble +
+        "pod traffic to " + peer_label(relayed.peer, nickname_of(snapshot, relayed.peer)) +
+        " is dropped, because relays could read it: " + relayed.trouble +
         "; open the ports so that it connects with this host, give both the same --ciphers, or "
         "restart weaver there");
   }
@@ -199,7 +198,7 @@ void add_ipam(const Snapshot& snapshot, std::vector<std::string>& out) {
     out.emplace_back("IPAM has given its addresses away (weave reset); restart weaver to use it");
   }
   if (ipam.paxos) {
-    out.push_back("no address can be given before the peers agree on the ring: " +
+    out.push_back("no address can be allocated until the peers agree on the ring: " +
                   ipam_state(ipam) + "; start the other peers, or correct --ipalloc-init");
   }
   const auto has_free = [](const ipam::RingEntryStatus& entry) {
@@ -210,7 +209,7 @@ void add_ipam(const Snapshot& snapshot, std::vector<std::string>& out) {
                   ", so no new container can start; remove containers, or look for leaked "
                   "addresses with: weave ipam check");
   }
-  Kind rings(out, "peers have rings of other seeds");
+  Kind rings(out, "peers have conflicting address rings");
   for (const ipam::SeedConflictStatus& conflict : seed_conflicts(ipam, snapshot.now))
     rings.add(seed_conflict_text(conflict));
   add_unreachable(snapshot, out);
@@ -231,12 +230,13 @@ void add_ipam(const Snapshot& snapshot, std::vector<std::string>& out) {
 // Hosts without a prefix are as their owners want them.
 void add_other_prefixes(const Snapshot& snapshot, std::vector<std::string>& out) {
   const auto& ours = snapshot.mapping.prefix();
-  Kind kind(out, "hosts give pods IPv6 addresses of other prefixes");
+  Kind kind(out, "hosts use other IPv6 prefixes");
   for (const gossip::LinkStatus& link : snapshot.mesh.links) {
     if (!ours || !link.pods6 || link.pods6 == ours) continue;
-    kind.add(peer_label(link.peer, nickname_of(snapshot, link.peer)) +
-             " gives pods IPv6 addresses of " + link.pods6->text() + ", we of " + ours->text() +
-             ": they cannot reach one another by IPv6; give all hosts the same --ipalloc-range6");
+    kind.add(
+        peer_label(link.peer, nickname_of(snapshot, link.peer)) + " uses the IPv6 prefix " +
+        link.pods6->text() + ", but this host uses " + ours->text() +
+        ": their pods cannot reach each other over IPv6; give all hosts the same --ipalloc-range6");
   }
 }
 
@@ -252,14 +252,15 @@ void add_dns(const Snapshot& snapshot, std::vector<std::string>& out) {
   }
   Kind kind(out, "hosts have names in other domains");
   for (const auto& [peer, name] : others) {
-    kind.add("no name of " + peer_label(peer, nickname_of(snapshot, peer)) +
-             " is found here: it has " + printable(name) + ", and this host's domain is " +
+    kind.add("DNS names from " + peer_label(peer, nickname_of(snapshot, peer)) +
+             " do not resolve here: it has " + printable(name) + ", and this host's domain is " +
              dns.domain + "; give all hosts the same --dns-domain");
   }
   if (dns.full && dns.ignored != 0) {
-    out.push_back(std::to_string(dns.ignored) + " times a name of another host was ignored, for " +
-                  "there are too many: " + std::to_string(dns::kEntriesOfOnePeerMax) +
-                  " of one host, " + std::to_string(dns::kEntriesMax) + " together, or " +
+    out.push_back(std::to_string(dns.ignored) +
+                  " DNS entries from other hosts were ignored, because there are too many: " +
+                  std::to_string(dns::kEntriesOfOnePeerMax) + " per host, " +
+                  std::to_string(dns::kEntriesMax) + " in total, or " +
                   std::to_string(dns::kTextMax >> 20U) + " MiB of names and container ids");
   }
 }
@@ -281,23 +282,25 @@ std::vector<std::string> degraded(const Snapshot& snapshot) {
                   "; restart weaver");
   }
   if (!snapshot.state_problem.empty()) {
-    out.push_back("no new address is given, for it could not be stored: " + snapshot.state_problem +
-                  "; links and pods go on, and all is stored when the disk takes it");
+    out.push_back(
+        "no new address is allocated, because it could not be stored: " + snapshot.state_problem +
+        "; links and pods keep working, and pending changes are stored when the disk recovers");
   }
   out.insert(out.end(), snapshot.host_problems.begin(), snapshot.host_problems.end());
   for (const std::string& problem : snapshot.forwarding_problems) {
-    out.push_back("another firewall may drop what pods send and get: " + problem);
+    out.push_back("another firewall may drop pod traffic: " + problem);
   }
   if (snapshot.forwarding_off) {
     out.emplace_back(
-        "net.ipv4.ip_forward is 0, so pods reach nothing outside the mesh; run: sysctl -w "
-        "net.ipv4.ip_forward=1, and put it into /etc/sysctl.d");
+        "net.ipv4.ip_forward is 0, so pods cannot reach anything outside the mesh; run: sysctl -w "
+        "net.ipv4.ip_forward=1, and make it permanent in /etc/sysctl.d");
   }
   out.insert(out.end(), snapshot.ipv6_problems.begin(), snapshot.ipv6_problems.end());
   out.insert(out.end(), snapshot.range_overlaps.begin(), snapshot.range_overlaps.end());
   if (!snapshot.capture.why_no_tap.empty()) {
-    out.push_back("frames are taken by libpcap, and swift is off, for there is no TAP device: " +
-                  snapshot.capture.why_no_tap + "; --capture=pcap if that is as it should be");
+    out.push_back(
+        "frames are captured by libpcap and swift is off, because there is no TAP device: " +
+        snapshot.capture.why_no_tap + "; set --capture=pcap if this is intended");
   }
   out.insert(out.end(), snapshot.notices.begin(), snapshot.notices.end());
   return out;

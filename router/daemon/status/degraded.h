@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// Health problems, as sentences that name the cure.
+// Health problems, as sentences that name the fix.
 #pragma once
 
 #include <string>

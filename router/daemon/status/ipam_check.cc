@@ -52,7 +52,8 @@ class Comparison {
       add(IpamFault::stray, stray.ident, stray.address.text(),
           printable(stray.ident) + " holds " + stray.address.text() + ", whose range " +
               (stray.owner ? stray.owner->text() + " owns" : "nobody owns") +
-              "; it is asked for, and if it is not given, restart " + printable(stray.ident));
+              "; it has been requested from the owner, and if that fails, restart " +
+              printable(stray.ident));
     }
   }
 
@@ -98,7 +99,7 @@ class Comparison {
                 "; restart one of the two containers");
       } else if (!held.contains(at.address.addr())) {
         add(IpamFault::unrecorded, at.netns, address,
-            address + " is on " + place_of(at) + ", but nobody is recorded to hold it");
+            address + " is on " + place_of(at) + ", but it is not recorded as allocated");
       }
     }
   }
@@ -114,7 +115,7 @@ class Comparison {
       for (Cidr address : addresses) {
         if (!in_.range.contains(address.addr()) || alive.contains(address.addr())) continue;
         const std::string holder =
-            filed_under_itself(ident, address) ? "somebody unknown" : printable(ident);
+            filed_under_itself(ident, address) ? "an unknown owner" : printable(ident);
         add(IpamFault::leaked, ident, address.text(),
             holder + " holds " + address.text() + ", which is on no interface of this host" +
                 (out_.unsure ? "; it is kept while an interface on the bridge has no address"

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // Consistency check of this host's addresses: compares memory, state file and addresses in use in
-// the namespaces, as plain values. ipam_inspector.h gathers them and mends.
+// the namespaces, as plain values. ipam_inspector.h gathers them and repairs.
 #pragma once
 
 #include <string>
@@ -27,7 +27,7 @@ struct IpamFinding {
   IpamFault fault = IpamFault::stray;
   std::string ident;  // the holder, or the namespace; empty for the ring as a whole
   std::string address;
-  std::string text;  // a sentence, with the cure
+  std::string text;  // a sentence, with the fix
   bool fixed = false;
 
   bool same_as(const IpamFinding& o) const {

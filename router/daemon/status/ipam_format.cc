@@ -61,7 +61,7 @@ std::string seed_conflict_text(const ipam::SeedConflictStatus& conflict) {
   };
   return "two address rings have met: that of " + label(conflict.holder) + " was seeded by " +
          labels(conflict.theirs) + ", ours by " + labels(conflict.ours) +
-         "; each side goes on with its own, and the two do not connect; on every host of one side "
+         "; each side keeps its own ring, and the two do not connect; on every host of one side "
          "run: weave reset; then launch it there again with the other side's peers";
 }
 

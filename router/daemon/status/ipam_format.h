@@ -26,12 +26,12 @@ void add_nicknames(const std::vector<gossip::PeerStatus>& peers, ipam::Allocator
 std::vector<Share> shares(const ipam::AllocatorStatus& status, PeerName self);
 
 // A ring with other seeds than ours is no longer reported if no peer has advertised it for this
-// long. A link is tried again after at most nine minutes, so twice that means that it was mended.
+// long. A link is tried again after at most nine minutes, so twice that means that it was fixed.
 inline constexpr Duration kSeedConflictLasts = std::chrono::minutes(18);
 std::vector<ipam::SeedConflictStatus> seed_conflicts(const ipam::AllocatorStatus& status,
                                                      TimePoint now);
 std::string seeds_text(const std::vector<PeerName>& seeds);  // with commas between
-// Names both seeds, says what it means, and gives the commands that mend it.
+// Names both seeds, says what it means, and gives the commands that fix it.
 std::string seed_conflict_text(const ipam::SeedConflictStatus& conflict);
 
 // The words after "Status:".

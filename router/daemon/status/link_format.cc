@@ -28,7 +28,7 @@ std::string cure(const std::string& error, const gossip::LinkStatus& link) {
     return "no answer: is the host up, and does its firewall admit TCP " + port + " from here?";
   }
   if (mentions(error, "unreachable") || mentions(error, "no route")) {
-    return "look at this host's routes and at firewalls on the way to TCP " + port;
+    return "check this host's routes and the firewalls on the way to TCP " + port;
   }
   return "";
 }

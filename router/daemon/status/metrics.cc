@@ -47,10 +47,10 @@ void add_connections(const Snapshot& snapshot, MetricsText& out) {
 
 // Adds the number of conflicts, and for a limited number of them the seeds of both sides.
 void add_seed_conflicts(const std::vector<ipam::SeedConflictStatus>& conflicts, MetricsText& out) {
-  out.gauge("weft_ipam_seed_conflicts", "Peers whose ring was seeded by other peers than ours.",
+  out.gauge("weft_ipam_seed_conflicts", "Peers whose address ring has different seeds.",
             conflicts.size());
   out.family("weft_ipam_seed_conflict", "gauge",
-             "1 for a peer whose ring was seeded by other peers than ours.");
+             "1 for each peer whose address ring has different seeds.");
   const std::size_t labelled = std::min(conflicts.size(), kSeedConflictsLabelled);
   for (const auto& conflict : std::span(conflicts).first(labelled)) {
     out.value(1, {{"holder", conflict.holder.text()},
@@ -81,26 +81,25 @@ void add_ipam(const Snapshot& snapshot, MetricsText& out) {
             ipam.pending_allocates.size());
   out.gauge("weave_ipam_pending_claims", "Number of pending claims.", ipam.pending_claims.size());
   add_seed_conflicts(seed_conflicts(ipam, snapshot.now), out);
-  out.gauge("weft_ipam_strays", "Addresses held here though another peer owns their range.",
+  out.gauge("weft_ipam_strays", "Addresses in use here whose range another peer owns.",
             ipam.strays.size());
 }
 
-// A host where nobody asks for names has no questions to count.
+// A host where nobody asks for names has no queries to count.
 void add_dns(const Snapshot& snapshot, MetricsText& out) {
   if (!snapshot.dns) return;
   out.gauge("weave_dns_entries", "Number of DNS entries.", living_names(*snapshot.dns));
   if (!snapshot.dns->serves) return;
-  const dns::Counters& questions = snapshot.dns->questions;
-  out.family("weft_dns_queries_total", "counter", "Questions for names, by who answered.");
-  add_counts(out, "result",
-             {{"local", questions.local},
-              {"forwarded", questions.forwarded},
-              {"failed", questions.failed}});
+  const dns::Counters& queries = snapshot.dns->queries;
+  out.family("weft_dns_queries_total", "counter", "DNS queries, by result.");
+  add_counts(
+      out, "result",
+      {{"local", queries.local}, {"forwarded", queries.forwarded}, {"failed", queries.failed}});
 }
 
 void add_data_plane(const Snapshot& snapshot, MetricsText& out) {
   const dataplane::Counters& c = snapshot.counters;
-  out.family("weft_frames_total", "counter", "Ethernet frames, by what was done with them.");
+  out.family("weft_frames_total", "counter", "Ethernet frames, by action.");
   add_counts(out, "action",
              {{"captured", c.captured_frames},
               {"injected", c.injected_frames},
@@ -128,34 +127,32 @@ void add_data_plane(const Snapshot& snapshot, MetricsText& out) {
               {"send_buffer", snapshot.lost.send_buffer},
               {"send_failed", snapshot.lost.send_failed},
               {"receive_buffer", snapshot.lost.receive_buffer}});
-  out.counter("weft_capture_packets_total", "Packets the capture saw on the bridge.",
+  out.counter("weft_capture_packets_total", "Packets captured on the bridge.",
               snapshot.capture.packets_received);
   out.family("weft_swift_paths_lost_total", "counter",
-             "How often frames had to leave swift because its path or its keys failed.");
+             "Times a link stopped using swift because its path or keys failed.");
   add_counts(out, "reason", {{"unanswered", c.swift_lost_unanswered}, {"keys", c.swift_lost_keys}});
   std::size_t readable = 0;
   for (const dataplane::RelayedPeer& relayed : snapshot.relayed)
     readable += relayed.readable ? 1 : 0;
   const std::size_t direct = direct_count(snapshot);
   out.family("weft_relayed_peers", "gauge",
-             "Peers that this host reaches through others, by whether those can read what passes.");
+             "Relayed peers, by whether relays can read the traffic.");
   add_counts(out, "readable",
              {{"yes", readable}, {"no", snapshot.relayed.size() - readable - direct}});
   out.gauge("weft_direct_paths", "Peers that this host reaches directly, without a connection.",
             direct);
   const swift::Pairs::PathCounters& paths = snapshot.direct_paths;
-  out.family("weft_direct_attempts_total", "counter",
-             "Attempts to find a direct path, by what came of them.");
+  out.family("weft_direct_attempts_total", "counter", "NAT traversal attempts, by result.");
   add_counts(out, "result", {{"made", paths.made}, {"failed", paths.failed}});
   out.counter("weft_direct_lost_total", "Direct paths that were lost while they were in use.",
               paths.lost);
   out.counter("weft_forged_records_total",
-              "Records of hosts in the topology that these have not signed, ignored.",
+              "Topology records ignored because their host did not sign them.",
               snapshot.mesh.forged_records);
-  out.gauge("weft_mac_cache_entries", "MAC addresses learnt.", snapshot.macs.size());
+  out.gauge("weft_mac_cache_entries", "Learned MAC addresses.", snapshot.macs.size());
   out.counter("weft_mac_cache_full_total",
-              "How often a MAC address found the cache full, so that frames to it are flooded.",
-              c.unlearnt_macs);
+              "Times a MAC address was not learned because the cache was full.", c.unlearnt_macs);
 }
 
 void add_worker_counts(const Snapshot& snapshot, MetricsText& out, const char* label,
@@ -171,13 +168,13 @@ void add_packet_workers(const Snapshot& snapshot, MetricsText& out) {
   out.gauge("weft_workers", "Packet workers; 0: frames are captured by libpcap.",
             snapshot.workers.size());
   if (snapshot.workers.empty()) return;
-  out.family("weft_worker_actions_total", "counter", "What each packet worker did.");
+  out.family("weft_worker_actions_total", "counter", "Operations of each packet worker.");
   add_worker_counts(snapshot, out, "action", worker_actions);
   out.family("weft_worker_dropped_total", "counter",
              "Frames and datagrams each packet worker dropped.");
   add_worker_counts(snapshot, out, "reason", worker_drops);
   out.counter("weft_worker_orders_dropped_total",
-              "Orders that packet workers did not get, their queue being full.",
+              "Commands to packet workers dropped because a queue was full.",
               snapshot.orders_dropped);
   out.counter("weft_control_tap_failed_total",
               "Frames of other overlays that the TAP device refused.",
@@ -188,15 +185,15 @@ void add_kernel_path(const Snapshot& snapshot, MetricsText& out) {
   if (!snapshot.kernel) return;
   out.gauge("weave_flows", "Number of FastDP flows.", snapshot.kernel->flows);
   out.family("weft_kernel_frames_total", "counter",
-             "Frames, by what the kernel path's programs did.");
+             "Frames handled by the kernel path, by action.");
   add_counts(out, "action", kernel_actions(snapshot.kernel->counters));
 }
 
 void add_daemon(const Snapshot& snapshot, MetricsText& out) {
-  out.family("weft_build_info", "gauge", "Always 1; the label tells the version.");
+  out.family("weft_build_info", "gauge", "Always 1; the label holds the version.");
   out.value(1, {{"version", snapshot.version}});
-  out.gauge("weft_ready", "1 once the daemon serves.", snapshot.ready ? 1 : 0);
-  out.gauge("weft_degraded", "How many things are wrong now; weave status names them.",
+  out.gauge("weft_ready", "1 when the daemon is ready.", snapshot.ready ? 1 : 0);
+  out.gauge("weft_degraded", "Number of current problems; weave status lists them.",
             snapshot.degraded.size());
   out.gauge("weft_peers", "Peers known to the mesh, this one included.",
             snapshot.mesh.peers.size());

@@ -26,7 +26,7 @@ long long seconds(Duration time) {
 
 std::string why(const RelayedPeer& host) {
   if (!host.trouble.empty()) return host.trouble;
-  return host.why_relayed.empty() ? "no frames go there, so no direct path is sought"
+  return host.why_relayed.empty() ? "no traffic to this host, so no direct path was attempted"
                                   : host.why_relayed;
 }
 

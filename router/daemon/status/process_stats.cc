@@ -1,15 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "router/daemon/status/process_stats.h"
 
-#include <filesystem>
 #include <fstream>
-#include <iterator>
 #include <sstream>
 #include <string>
 #include <vector>
 
 #include <sys/resource.h>
 #include <unistd.h>
+
+#include "base/os/file.h"
 
 namespace weft::daemon {
 namespace {
@@ -23,8 +23,7 @@ constexpr std::size_t kVirtualBytes = 20;
 constexpr std::size_t kResidentPages = 21;
 
 std::vector<double> stat_fields() {
-  std::ifstream in("/proc/self/stat");
-  const std::string text{std::istreambuf_iterator<char>(in), {}};
+  const std::string text = os::text_or_empty("/proc/self/stat");
   const std::size_t name_end = text.rfind(')');  // the name may hold blanks and parentheses
   if (name_end == std::string::npos) return {};
   std::istringstream rest(text.substr(name_end + 1));
@@ -45,12 +44,7 @@ double boot_time() {
 }
 
 std::uint64_t open_fds() {
-  std::error_code failed;
-  std::uint64_t count = 0;
-  for (std::filesystem::directory_iterator it("/proc/self/fd", failed), end; !failed && it != end;
-       it.increment(failed)) {
-    ++count;
-  }
+  const std::uint64_t count = os::names_in("/proc/self/fd").size();
   return count == 0 ? 0 : count - 1;  // one of them is the descriptor that lists them
 }
 

@@ -57,8 +57,8 @@ struct DnsStatus {
   std::uint32_t ttl = 0;
   std::vector<dns::Entry> entries;
   std::uint64_t ignored = 0;  // others' entries beyond our limits
-  dns::Counters questions;
-  std::vector<std::string> problems;  // sentences with the cure
+  dns::Counters queries;
+  std::vector<std::string> problems;  // sentences with the fix
   bool full = false;                  // the table of names is at a limit
   std::vector<std::string> advice{};
 };
@@ -110,8 +110,8 @@ struct Snapshot {
   std::vector<std::string> host_problems;        // parts of our setup that are wrong now
   std::string state_problem;                     // why the state is not stored; empty: it is
   std::vector<std::string> notices;              // of the program that runs us
-  std::vector<std::string> advice;  // what works, and should be otherwise: sentences with the cure
-  // Health problems, as sentences that name the cure; empty when all is well.
+  std::vector<std::string> advice;  // what works, and should be otherwise: sentences with the fix
+  // Health problems, as sentences that name the fix; empty when all is well.
   std::vector<std::string> degraded;
 };
 

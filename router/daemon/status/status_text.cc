@@ -115,9 +115,8 @@ std::string relayed_line(const Snapshot& snapshot) {
     readable.emplace_back("…");
   }
   const std::string peers = std::to_string(relays) + (relays == 1 ? " peer, " : " peers, ");
-  return labelled("Relayed", peers + (count == 0 ? "sealed from end to end"
-                                                 : std::to_string(count) +
-                                                       " readable to the hosts in between: " +
+  return labelled("Relayed", peers + (count == 0 ? "encrypted end to end"
+                                                 : std::to_string(count) + " readable by relays: " +
                                                        join(readable, ", ")));
 }
 
@@ -125,7 +124,7 @@ std::string direct_line(const Snapshot& snapshot) {
   const std::size_t count = direct_count(snapshot);
   if (count == 0) return "";
   return labelled("Direct", std::to_string(count) + (count == 1 ? " peer" : " peers") +
-                                " beyond the connections");
+                                " without a connection");
 }
 
 std::string route_table_line(const Snapshot& snapshot) {

@@ -137,12 +137,12 @@ std::vector<std::string> saved(const std::string& text) {
           utf16(text, true)};
 }
 
-class Folder {
+class Directory {
  public:
-  Folder() { std::filesystem::create_directory(path_); }
-  Folder(const Folder&) = delete;
-  Folder& operator=(const Folder&) = delete;
-  ~Folder() { std::filesystem::remove_all(path_); }
+  Directory() { std::filesystem::create_directory(path_); }
+  Directory(const Directory&) = delete;
+  Directory& operator=(const Directory&) = delete;
+  ~Directory() { std::filesystem::remove_all(path_); }
   std::string write(const std::string& name, const std::string& content) const {
     std::ofstream(path_ + "/" + name, std::ios::binary) << content;
     return path_ + "/" + name;
@@ -172,8 +172,8 @@ std::string reading(const std::string& file, const Row& row) {
 }  // namespace
 
 TEST_CASE("config: forms: each option means the same in every way of writing it") {
-  const Folder folder;
-  const std::string password = folder.write("password", "correct horse\n");
+  const Directory directory;
+  const std::string password = directory.write("password", "correct horse\n");
   for (Row row : kRows) {
     row.value = replaced(row.value, "PASSWORD", password);
     const std::string meant =
@@ -181,12 +181,12 @@ TEST_CASE("config: forms: each option means the same in every way of writing it"
     for (const std::string& form : kForms) {
       const std::string text = filled(form, row);
       CAPTURE(text);
-      const std::string read = reading(folder.write("conf", text), row);
+      const std::string read = reading(directory.write("conf", text), row);
       CAPTURE(read);
       CHECK(read.find(meant) != std::string::npos);
     }
     for (const std::string& bytes : saved(filled("# first\nNAME = \"VALUE\"\nbufsz = 16\n", row)))
-      CHECK(reading(folder.write("conf", bytes), row).find(meant) != std::string::npos);
+      CHECK(reading(directory.write("conf", bytes), row).find(meant) != std::string::npos);
   }
 }
 
@@ -195,7 +195,7 @@ TEST_CASE("config: forms: no option is without a row") {
   for (const Row& row : kRows)
     rows.insert(row.name);
   const std::string help = usage();
-  const std::string_view ours = std::string_view(help).substr(0, help.find("\nFlags of Weave's"));
+  const std::string_view ours = std::string_view(help).substr(0, help.find("\nExample:"));
   for (std::string_view line : split(ours, '\n')) {
     line = trim(line);
     const auto at = line.find("--");
@@ -210,9 +210,9 @@ TEST_CASE("config: forms: no option is without a row") {
 }
 
 TEST_CASE("config: values with signs of the form in them") {
-  const Folder folder;
-  const auto summary = [&folder](const std::string& text) {
-    return reading(folder.write("conf", text), {"x", ""});
+  const Directory directory;
+  const auto summary = [&directory](const std::string& text) {
+    return reading(directory.write("conf", text), {"x", ""});
   };
   CHECK(summary("nickname = \"rack #4; left=right, top\"").find("=rack #4; left=right, top ") !=
         std::string::npos);
@@ -223,17 +223,17 @@ TEST_CASE("config: values with signs of the form in them") {
 }
 
 TEST_CASE("config: a value that makes no sense is told with file, line and name") {
-  const Folder folder;
-  const std::string file = folder.write("conf", "\nport = 99999\n");
+  const Directory directory;
+  const std::string file = directory.write("conf", "\nport = 99999\n");
   CHECK(reading(file, {"port", ""}) ==
         "weaver: --config " + file +
             ", line 2: port must be a number between 1 and 65534, not '99999'\n");
 }
 
 TEST_CASE("config: a password on the command line replaces that of the file") {
-  const Folder folder;
-  const std::string file = folder.write("conf", "password = old\n");
-  const std::string fresh = folder.write("password", "new\n");
+  const Directory directory;
+  const std::string file = directory.write("conf", "password = old\n");
+  const std::string fresh = directory.write("password", "new\n");
   auto parsed = parse_options({"--config", file, "--password-file", fresh}, {.host_name = "h"});
   REQUIRE(parsed.has_value());
   CHECK(as_text(parsed->passwords.at(0).reveal()) == "new");
@@ -243,11 +243,11 @@ TEST_CASE("config: a password on the command line replaces that of the file") {
 }
 
 TEST_CASE("config: an empty password on the command line is none, and that of the file counts") {
-  const Folder folder;
-  const std::string secret = folder.write("password", "old\n");
+  const Directory directory;
+  const std::string secret = directory.write("password", "old\n");
   for (const std::string& line :
        {std::string("password = old\n"), "password-file = " + secret + "\n"}) {
-    const std::string file = folder.write("conf", line);
+    const std::string file = directory.write("conf", line);
     for (const char* empty : {"--password-file=", "--password="}) {
       CAPTURE(line);
       CAPTURE(empty);

@@ -53,8 +53,8 @@ TEST_CASE("degraded: addresses of a peer that lives are never to be reclaimed") 
                    .error = "ring refused: we hold 10.32.0.0",
                    .answered = true}};
   CHECK(any_has(degraded(s),
-                "00:00:00:00:00:02 is unreachable and owns 4 addresses (50.0% of the "
-                "range); it is alive: see why"));
+                "00:00:00:00:00:02 is unreachable and owns 4 addresses (50.0% of the range); it is "
+                "alive: check why"));
   CHECK(any_has(degraded(s), "it may well be alive"));  // we are cut off from all
   CHECK_FALSE(any_has(degraded(s), "rmpeer"));
   s.mesh.links.push_back({.link = gossip::LinkId{1},
@@ -82,7 +82,7 @@ TEST_CASE("degraded: names: hosts of another domain are named once each") {
   DnsStatus& dns = control.seen.dns.emplace();
   dns.domain = "weave.local.";
   dns.serves = true;
-  dns.problems = {"no names are answered on 10.32.0.1:53: dnsmasq (pid 9) has that port"};
+  dns.problems = {"cannot serve DNS on 10.32.0.1:53: dnsmasq (pid 9) is using that port"};
   const PeerName other = PeerName::from_u48(2);
   dns.entries = {{.origin = other, .name = "web.example."},
                  {.origin = other, .name = "db.example."},
@@ -210,9 +210,8 @@ TEST_CASE("degraded: a refused password: what this host can tell of it, in one s
   target.address = *Endpoint::parse("10.0.0.2:6783");
   target.target = "10.0.0.2";
   for (const auto& [secret, words] :
-       {std::pair(gossip::RefusedSecret::unsure,
-                  "weave secret show prints it on a host that is in"),
-        std::pair(gossip::RefusedSecret::earlier, "a password that this mesh had before"),
+       {std::pair(gossip::RefusedSecret::unsure, "weave secret show prints it on a connected host"),
+        std::pair(gossip::RefusedSecret::earlier, "an earlier password of this mesh"),
         std::pair(gossip::RefusedSecret::foreign, "this mesh has never had the password")}) {
     refused.refused_secret = target.refused_secret = secret;
     links = {refused};
@@ -260,7 +259,7 @@ TEST_CASE("degraded: a change that another one undid is told on the host where i
   fake::FakeControl control;
   control.seen.mesh.undone = true;
   REQUIRE(degraded(control.seen).size() == 1);
-  CHECK(any_has(degraded(control.seen), "see weave secret, and run it again"));
+  CHECK(any_has(degraded(control.seen), "check weave secret, and repeat the change"));
 }
 
 TEST_CASE("degraded: a target whose name does not resolve is named as given") {

@@ -36,27 +36,27 @@ TEST_CASE("dns options: an old unit file's values count") {
   CHECK(dns.ttl == 30);
   CHECK(dns.patience == 30'500ms);
   CHECK(dns.resolv_conf == "/run/resolv.conf");
-  CHECK(dns.faults.empty());
-  CHECK(dns.server_faults.empty());
+  CHECK(dns.problems.empty());
+  CHECK(dns.server_problems.empty());
   CHECK(parsed({"--dns-listen-address=10.1.2.3"}).listen == Endpoint::parse("10.1.2.3:53"));
   CHECK(parsed({"--dns-fallback-timeout=2.5s"}).patience == 2500ms);
 }
 
 TEST_CASE("dns options: a value that cannot be used is told, and no reason not to start") {
-  const auto fault = [](const std::string& argument) {
+  const auto problem = [](const std::string& argument) {
     const DnsOptions dns = parsed({argument});
-    const std::size_t faults = dns.faults.size() + dns.server_faults.size();
-    REQUIRE_MESSAGE(faults == 1, argument);
+    const std::size_t problems = dns.problems.size() + dns.server_problems.size();
+    REQUIRE_MESSAGE(problems == 1, argument);
     CHECK(dns.domain == "weave.local.");
     CHECK(dns.ttl == 1);
     CHECK(dns.patience == 5s);
     CHECK_FALSE(dns.listen.has_value());
-    return dns.faults.empty() ? dns.server_faults.front() : dns.faults.front();
+    return dns.problems.empty() ? dns.server_problems.front() : dns.problems.front();
   };
-  CHECK(fault("--dns-domain=a..b") ==
-        "--dns-domain a..b is not used: it is no domain; names are in weave.local.");
+  CHECK(problem("--dns-domain=a..b") ==
+        "--dns-domain a..b is not used: it is not a valid domain; using weave.local.");
   for (const char* everybody : {":53", "0.0.0.0:53", "0.0.0.0"}) {
-    CHECK(fault("--dns-listen-address=" + std::string(everybody)).find("everybody") !=
+    CHECK(problem("--dns-listen-address=" + std::string(everybody)).find("anybody") !=
           std::string::npos);
   }
   for (const char* bad :
@@ -65,6 +65,6 @@ TEST_CASE("dns options: a value that cannot be used is told, and no reason not t
         "--dns-fallback-timeout=1ms", "--dns-fallback-timeout=1h", "--dns-fallback-timeout=-5s",
         "--dns-fallback-timeout=1e400s"}) {
     CAPTURE(bad);
-    CHECK(fault(bad).find("is not used") != std::string::npos);
+    CHECK(problem(bad).find("is not used") != std::string::npos);
   }
 }

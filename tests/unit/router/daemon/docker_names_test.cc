@@ -30,9 +30,9 @@ std::string container(const std::string& id, const std::string& name) {
 struct PlayedDocker {
   PlayedDocker() {
     std::string pattern = std::filesystem::temp_directory_path() / "wf-docker-XXXXXX";
-    folder = ::mkdtemp(pattern.data());
+    directory = ::mkdtemp(pattern.data());
     sockaddr_un at{.sun_family = AF_UNIX, .sun_path = {}};
-    (folder + "/docker.sock").copy(at.sun_path, sizeof at.sun_path - 1);
+    (directory + "/docker.sock").copy(at.sun_path, sizeof at.sun_path - 1);
     REQUIRE(::bind(listener, reinterpret_cast<const sockaddr*>(&at), sizeof at) == 0);
     REQUIRE(::listen(listener, SOMAXCONN) == 0);
   }
@@ -43,7 +43,7 @@ struct PlayedDocker {
       ::close(fd);
     ::close(listener);
     std::error_code ignored;
-    std::filesystem::remove_all(folder, ignored);
+    std::filesystem::remove_all(directory, ignored);
   }
 
   // By hand, because HttpServer cannot leave the stream of events open.
@@ -76,7 +76,7 @@ struct PlayedDocker {
     given.emplace(names, kSelf);
     return DockerWatch(
         {.loop = loop,
-         .api = folder + "/docker.sock",
+         .api = directory + "/docker.sock",
          .scope = {.range = Cidr::parse("10.32.0.0/12")->range(), .domain = names.domain()},
          .recall = [this] { return given->containers(); },
          .on_container = [this](const std::string& id,
@@ -94,7 +94,7 @@ struct PlayedDocker {
   }
 
   io::EventLoop loop;
-  std::string folder;
+  std::string directory;
   int listener = ::socket(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK, 0);
   std::vector<int> clients;
   std::map<std::string, HttpResponse> answers{{"/networks", {.status = 200, .body = "[]"}}};

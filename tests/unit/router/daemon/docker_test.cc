@@ -148,7 +148,7 @@ TEST_CASE("docker: api: a block is asked for and given back; sizes have bounds")
         R"("mtu":1410,"subnet":"10.32.0.0/12","gateway":"10.40.0.1","block":"","servers":""})"
         "\n");
   CHECK(ask("PUT", "size=22&servers=10.40.0.1").body.find("10.40.1.0/24") != std::string::npos);
-  CHECK(control.served_docker.wished.prefix_len == 22);
+  CHECK(control.served_docker.requested.prefix_len == 22);
   for (const char* wrong : {"size=21", "size=29", "size=x", "block=10.40.0.0/21",
                             "block=1.2.3.0/24", "block=10.40.1.7/24", "block="}) {
     CAPTURE(wrong);

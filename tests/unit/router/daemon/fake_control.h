@@ -52,7 +52,7 @@ class FakeControl final : public Control {
   FakeDocker served_docker;
   bool wait = false;  // requests are held back until answer_all()
   bool shut_down = false;
-  IpamCheckReport check_report;  // what check_ipam() finds; mending mends all of it
+  IpamCheckReport check_report;  // what check_ipam() finds; a repair fixes all of it
   ipam::OwnedMap addresses;
   std::map<ipam::RequestId, IpamCallback> waiting;
   std::vector<ipam::RequestId> cancelled;

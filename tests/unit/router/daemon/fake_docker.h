@@ -13,7 +13,7 @@ class FakeDocker final : public DockerControl {
  public:
   DockerInfo info() const override { return at; }
   void set_up(const DockerRequest& request, Done done) override {
-    wished = request;
+    requested = request;
     if (why_not.empty()) at.block = request.block ? request.block : Cidr::parse("10.40.1.0/24");
     if (request.servers) at.servers = *request.servers;
     if (request.search) at.search = *request.search;
@@ -33,7 +33,7 @@ class FakeDocker final : public DockerControl {
                 .gateway = Ipv4Addr::parse("10.40.0.1"),
                 .block = {},
                 .servers = {}};
-  DockerRequest wished;
+  DockerRequest requested;
   std::string why_not;
 };
 

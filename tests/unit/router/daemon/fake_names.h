@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// The names of a daemon without one: a table of this host alone, and a name server that opens at a
+// The names of a daemon without one: a table of this host alone, and a DNS server that opens at a
 // word.
 #pragma once
 

@@ -105,7 +105,7 @@ TEST_CASE("ipam check: an address alive on the bridge that nobody holds, and one
   REQUIRE(report.findings.size() == 2);
   CHECK(report.findings[0].fault == IpamFault::unrecorded);
   CHECK(report.findings[0].text ==
-        "10.32.0.9/12 is on eth0 in /run/netns/y, but nobody is recorded to hold it");
+        "10.32.0.9/12 is on eth0 in /run/netns/y, but it is not recorded as allocated");
   CHECK(report.findings[1].fault == IpamFault::duplicate);
   CHECK(report.findings[1].text.find("/run/netns/c and on eth0 in /run/netns/z") !=
         std::string::npos);

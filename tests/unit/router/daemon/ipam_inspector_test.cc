@@ -82,7 +82,7 @@ struct Host {
                                       return on_look(++looks), in_use;
                                     },
                                     .look_again_after = 0ms,
-                                    .mended_within = within});
+                                    .repaired_within = within});
     inspector->check(true, [this](const IpamCheckReport& told) {
       report = told;
       ++reports;

@@ -16,7 +16,7 @@ using namespace weft::daemon;
 
 namespace {
 
-// A host's folder, in which each start opens the state anew.
+// A host's directory, in which each start opens the state again.
 struct Host {
   Host() {
     char name[] = "/tmp/wf-joined-XXXXXX";
@@ -72,7 +72,7 @@ TEST_CASE("joined note: without its state the host stays encrypted, however ofte
   CHECK(host.noted());
 }
 
-TEST_CASE("joined note: a damaged charter counts as lost") {
+TEST_CASE("joined note: a damaged membership document counts as lost") {
   Host host;
   host.join();
   REQUIRE(host.start());

@@ -140,7 +140,7 @@ TEST_CASE("map: relays: by whom, whether they can read it, and why there is no d
   mesh.control.seen.mesh.links.pop_back();
   mesh.control.seen.mesh.discovery = false;
   CHECK(with(mesh.map().at("relayed"), "to", peer(4).text()).at("why") ==
-        "this host connects to its targets alone (--no-discovery)");
+        "this host connects only to its targets (--no-discovery)");
 }
 
 TEST_CASE("map: others: pairs without a connection are told, unless the mesh is meant to be so") {

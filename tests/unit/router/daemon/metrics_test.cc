@@ -66,7 +66,7 @@ TEST_CASE("metrics: names: are counted where there are some, questions where the
   CHECK(all.at("weave_dns_entries") == 1);
   CHECK(!all.contains("weft_dns_queries_total{result=\"local\"}"));
   dns.serves = true;
-  dns.questions = {.local = 7, .forwarded = 2, .failed = 1};
+  dns.queries = {.local = 7, .forwarded = 2, .failed = 1};
   all = samples(metrics_text(control.seen, {}));
   CHECK(all.at("weft_dns_queries_total{result=\"local\"}") == 7);
   CHECK(all.at("weft_dns_queries_total{result=\"forwarded\"}") == 2);

@@ -105,11 +105,11 @@ TEST_CASE("options: empty values: nothing is said, and the next word stays what 
   CHECK_FALSE(o.ipam);
   CHECK(accepted({"--http-addr=", "x"}).http_addr.empty());
   CHECK(contains(refused({"--mtu="}), "--mtu must be 0 (from the underlay) or a number"));
-  CHECK(contains(refused({"--resume="}), "--resume is true or false, not empty"));
+  CHECK(contains(refused({"--resume="}), "--resume must be true or false, not empty"));
 }
 
 TEST_CASE("options: subnets: which would be right is said") {
-  CHECK(contains(refused({"--ipalloc-range=10.118.0.0/12"}), "lies in is 10.112.0.0/12"));
+  CHECK(contains(refused({"--ipalloc-range=10.118.0.0/12"}), "its subnet is 10.112.0.0/12"));
   CHECK(contains(refused({"--ipalloc-range=10.118.0.0"}), "as in 10.118.0.0/16"));
   CHECK(contains(refused({"--trusted-subnets=10.0.0.0"}), "'10.0.0.0' is not a CIDR, such as"));
 }

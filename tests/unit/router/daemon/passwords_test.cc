@@ -40,8 +40,8 @@ TEST_CASE("passwords: file: what an editor adds is taken off, and its bytes stay
       {"tr\xC3\xA4nk\r\nrest", "tr\xC3\xA4nk\r", "carriage return"},
       {"tr\xC3\xA4nk\r", "tr\xC3\xA4nk\r", "carriage return"},
       {"\xEF\xBB\xBFtr\xC3\xA4nk\n", "\xEF\xBB\xBFtr\xC3\xA4nk", "byte-order mark"},
-      {"tr\xC3\xA4nk \t\n", "tr\xC3\xA4nk \t", "ends with a blank"},
-      {" tr\xC3\xA4nk", " tr\xC3\xA4nk", "begins with a blank"},
+      {"tr\xC3\xA4nk \t\n", "tr\xC3\xA4nk \t", "ends with whitespace"},
+      {" tr\xC3\xA4nk", " tr\xC3\xA4nk", "begins with whitespace"},
       {"\xFF\xFEt\0r\0\xE4\0n\0k\0\r\0\n\0"s, "\xFF\xFEt\0r\0\xE4\0n\0k\0\r\0"s, "UTF-16"},
       {"\xFE\xFF\0t\0r\0\xE4\0n\0k\0\n"s, "\xFE\xFF\0t\0r\0\xE4\0n\0k\0"s, "UTF-16"}};
   for (const Row& row : rows) {
@@ -87,7 +87,7 @@ TEST_CASE("passwords: several: where second forms make too many, older ones keep
   CHECK(forms(changed) == Forms{"new", "new\n", "old\n"});
   CHECK(changed.newest_forms == 2);
   CHECK(changed.warnings.at(0).find("with and without that") != std::string::npos);
-  CHECK(changed.warnings.at(1).find("with that alone") != std::string::npos);
+  CHECK(changed.warnings.at(1).find("only with that") != std::string::npos);
   const auto three = accept_passwords({password_in_value("A", "c\r"), password_in_value("B", "b "),
                                        password_in_value("C", "a\n")})
                          .value();

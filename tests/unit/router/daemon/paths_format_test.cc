@@ -53,8 +53,8 @@ TEST_CASE("paths: text: the way to each host without a connection, and why not d
 TEST_CASE("paths: overview, report and metrics: relayed are those without a direct path") {
   const Snapshot seen = snapshot();
   const std::string text = status_overview(seen);
-  CHECK(text.find("        Relayed: 1 peer, sealed from end to end\n") != text.npos);
-  CHECK(text.find("         Direct: 2 peers beyond the connections\n") != text.npos);
+  CHECK(text.find("        Relayed: 1 peer, encrypted end to end\n") != text.npos);
+  CHECK(text.find("         Direct: 2 peers without a connection\n") != text.npos);
   CHECK(status_overview({}).find("Direct") == text.npos);
 
   const auto paths = report(seen).at("Router").at("Paths");

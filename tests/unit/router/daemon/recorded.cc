@@ -168,7 +168,7 @@ DnsStatus parse_dns(const Json& json) {
                 .upstream = {},
                 .ttl = json["TTL"],
                 .entries = {},
-                .questions = {},
+                .queries = {},
                 .problems = {}};
   REQUIRE(json["Upstream"].is_null());
   for (const Json& e : json["Entries"]) {

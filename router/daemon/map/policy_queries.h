@@ -10,7 +10,7 @@
 
 namespace weft::daemon {
 
-// Blocks, a second for each question at most. Adds the names of those who talk and of the
+// Blocks, a second for each request at most. Adds the names of those who talk and of the
 // containers here, and the conversations that were refused.
 void ask_policies(const std::string& socket, const AddressMapping& mapping,
                   const std::vector<ContainerSockets>& here, Traffic& traffic);

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "router/daemon/map/policy_questions.h"
+#include "router/daemon/map/policy_queries.h"
 
 #include <algorithm>
 #include <set>
