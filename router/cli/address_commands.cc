@@ -14,8 +14,6 @@ namespace weft::cli {
 
 namespace {
 
-constexpr std::string_view kAddressGroup = "This host on the network";
-
 struct ExposeOptions {
   std::vector<std::string> words;
   std::string dns_name;
@@ -23,23 +21,23 @@ struct ExposeOptions {
 };
 
 ExitCode no_address(const Context& context, const std::string& word) {
-  context.err << "weave: \"" << word << "\" is no address; see weave help\n";
+  context.err << "weave: \"" << word << "\" is not a valid address; see weave help expose\n";
   return ExitCode::usage;
 }
 
 ExitCode expose(const Context& context, const ExposeOptions& options) {
   const Api api(context);
-  std::vector<AddressRequest> wishes;
+  std::vector<AddressRequest> requests;
   for (const std::string& word : options.words) {
     if (auto bare = parse_bare_address(word)) {
       context.err << "weave: " << lacks_length(api, *bare) << "\n";
       return ExitCode::usage;
     }
-    auto wish = parse_request(word);
-    if (!wish) return no_address(context, word);
-    wishes.push_back(*wish);
+    auto request = parse_request(word);
+    if (!request) return no_address(context, word);
+    requests.push_back(*request);
   }
-  auto acquired = Acquired::acquire(api, std::string(kExposeIdent), wishes);
+  auto acquired = Acquired::acquire(api, std::string(kExposeIdent), requests);
   if (!acquired) return context.fail(acquired.error());
   const auto& held = *acquired;
   for (const Cidr& address : held.numbers()) {
@@ -52,17 +50,18 @@ ExitCode expose(const Context& context, const ExposeOptions& options) {
   }
   name_container(context, api, std::string(kExposeIdent), held.addresses(), options.dns_name, "");
   print_addresses(context, held.addresses());
-  if (held.addresses().front().family() == Family::ipv4) tell_if_not_forwarding(context);
+  if (held.addresses().front().family() == Family::ipv4) warn_if_not_forwarding(context);
   return ExitCode::done;
 }
 
 Action declare_expose(CLI::App& app) {
   auto options = std::make_shared<ExposeOptions>();
-  app.add_option("addresses", options->words, "any of the default subnet if left out");
+  app.add_option("ADDRESS", options->words, "Address to add (default net:default)");
   app.set_help_flag("--help", "Print this help");
-  app.add_option("-h", options->dns_name, "a name for the address");
+  app.add_option("-h", options->dns_name, "Register this DNS name for the address")
+      ->option_text("NAME");
   app.add_flag("--without-masquerade", options->without_masquerade,
-               "containers reach other networks with their own addresses");
+               "Do not masquerade containers' traffic to other networks");
   return [options](const Context& context) {
     return expose(context, *options);
   };
@@ -80,9 +79,9 @@ Result<std::vector<Cidr>, Failure> exposed(const Api& api) {
 // The addresses that a word means. A subnet, or an address without its length, is looked up.
 Result<std::vector<Cidr>, Failure> meant(const Api& api, const AddressMapping& mapping,
                                          const std::string& word) {
-  if (const auto spelt = parse_bare_address(word)) {
-    const auto bare = mapping.number_of(*spelt);
-    if (!bare) return Failure{mapping.why_no_number(IpNet::single(*spelt))};
+  if (const auto written = parse_bare_address(word)) {
+    const auto bare = mapping.number_of(*written);
+    if (!bare) return Failure{mapping.why_no_number(IpNet::single(*written))};
     auto there = exposed(api);
     if (!there) return there.error();
     auto& addresses = *there;
@@ -91,9 +90,9 @@ Result<std::vector<Cidr>, Failure> meant(const Api& api, const AddressMapping& m
     if (addresses.empty()) return std::vector{*Cidr::make(*bare, 32)};
     return addresses;
   }
-  const auto wish = parse_request(word);
-  const auto* fixed = std::get_if<FixedAddress>(&*wish);
-  const auto given = fixed != nullptr ? fixed->cidr : std::get<AnyAddress>(*wish).subnet;
+  const auto request = parse_request(word);
+  const auto* fixed = std::get_if<FixedAddress>(&*request);
+  const auto given = fixed != nullptr ? fixed->cidr : std::get<AnyAddress>(*request).subnet;
   const auto number = given ? mapping.number_of(*given) : std::nullopt;
   if (given && !number) return Failure{mapping.why_no_number(*given)};
   if (fixed != nullptr) return std::vector{*number};
@@ -128,10 +127,7 @@ ExitCode hide(const Context& context, const std::vector<std::string>& words) {
     if (!hidden) return context.fail(hidden.error());
     // An address that was exposed without being allocated cannot be released, which is fine.
     auto released = api.release(std::string(kExposeIdent), address.addr());
-    auto* complaint = std::get_if<Failure>(&released);
-    if (complaint != nullptr && complaint->status != kBadRequest) {
-      return context.fail(complaint->text);
-    }
+    if (!released && released.error().status != kBadRequest) return context.fail(released.error());
   }
   print_addresses(context, mapping.of(list));
   return ExitCode::done;
@@ -139,7 +135,7 @@ ExitCode hide(const Context& context, const std::vector<std::string>& words) {
 
 Action declare_hide(CLI::App& app) {
   auto words = std::make_shared<std::vector<std::string>>();
-  app.add_option("addresses", *words, "all that expose allocated if left out");
+  app.add_option("ADDRESS", *words, "Address to remove (default: all that expose allocated)");
   return [words](const Context& context) {
     return hide(context, *words);
   };
@@ -149,9 +145,22 @@ Action declare_hide(CLI::App& app) {
 
 std::vector<Command> address_commands() {
   return {
-      {"expose", kAddressGroup,
-       "Give this host an address on the network, and containers a way out", declare_expose},
-      {"hide", kAddressGroup, "Take such addresses away", declare_hide},
+      {"expose",
+       kContainerGroup,
+       "Give this host an address on the container network",
+       declare_expose,
+       {"[OPTIONS] [ADDRESS...]",
+        "The host can then reach containers, and containers can reach other networks through "
+        "it.\n" +
+            std::string(kAddressHelp),
+        {"expose", "expose 10.2.1.1/24 -h gateway"}}},
+      {"hide",
+       kContainerGroup,
+       "Remove addresses that expose added",
+       declare_hide,
+       {"[ADDRESS...]",
+        "You can also omit the prefix length of an address.\n" + std::string(kAddressHelp),
+        {"hide", "hide 10.32.0.1"}}},
   };
 }
 

@@ -31,8 +31,7 @@ std::optional<IpAddr> parse_bare_address(std::string_view text) {
 
 std::string lacks_length(const Api& api, const IpAddr& address) {
   auto answer = api.send(daemon_client::default_subnet());
-  const auto* text = std::get_if<std::string>(&answer);
-  const auto subnet = text != nullptr ? daemon_client::parse_address(*text) : std::nullopt;
+  const auto subnet = answer ? daemon_client::parse_address(*answer) : std::nullopt;
   const bool inside = subnet && subnet->contains(address.last_32_bits());
   const unsigned length = (address.is_ipv4() ? 0 : AddressMapping::kPrefixLenMax) +
                           (inside ? subnet->prefix_len() : 24U);
@@ -41,35 +40,36 @@ std::string lacks_length(const Api& api, const IpAddr& address) {
 }
 
 Result<Acquired, Failure> Acquired::acquire(const Api& api, const std::string& ident,
-                                            const std::vector<AddressRequest>& wishes) {
+                                            const std::vector<AddressRequest>& requests) {
   Acquired out;
   out.ident_ = ident;
   const auto mapping = api.mapping();
   if (!mapping) return mapping.error();
   out.mapping_ = *mapping;
   const std::vector<AddressRequest> any{AnyAddress{}};
-  for (const AddressRequest& wish : wishes.empty() ? any : wishes) {
-    if (auto complaint = out.take(api, wish)) {
+  for (const AddressRequest& request : requests.empty() ? any : requests) {
+    if (auto taken = out.take(api, request); !taken) {
       out.undo(api);
-      return *complaint;
+      return taken.error();
     }
   }
   return out;
 }
 
-std::optional<Failure> Acquired::take(const Api& api, const AddressRequest& wish) {
-  const auto* fixed = std::get_if<FixedAddress>(&wish);
-  const auto given = fixed != nullptr ? fixed->cidr : std::get<AnyAddress>(wish).subnet;
+Result<void, Failure> Acquired::take(const Api& api, const AddressRequest& request) {
+  const auto* fixed = std::get_if<FixedAddress>(&request);
+  const auto given = fixed != nullptr ? fixed->cidr : std::get<AnyAddress>(request).subnet;
   // Each refusal names the word that caused it.
-  const auto refused = [&](const Failure& complaint) {
-    if (!given) return complaint;
+  const auto refused = [&](const Failure& failure) {
+    if (!given) return failure;
     const std::string word = (fixed != nullptr ? "" : "net:") + given->text();
-    return Failure{word + ": " + complaint.text, complaint.status};
+    return Failure{word + ": " + failure.text, failure.status};
   };
   if (given && !mapping_.number_of(*given)) return Failure{mapping_.why_no_number(*given)};
   if (given && fixed == nullptr && !given->is_subnet()) {
-    return Failure{"net:" + given->text() +
-                   " is no subnet, for it has host bits: write net:" + given->subnet().text()};
+    return Failure{
+        "net:" + given->text() +
+        " is not a subnet, because it has host bits set: write net:" + given->subnet().text()};
   }
   const auto subnet = given ? number_in(given->subnet()) : std::nullopt;
   auto held = api.lookup(ident_, subnet);
@@ -87,12 +87,12 @@ std::optional<Failure> Acquired::take(const Api& api, const AddressRequest& wish
   numbers_.push_back(address);
   const auto& before = *held;
   if (std::find(before.begin(), before.end(), address) == before.end()) fresh_.push_back(address);
-  return std::nullopt;
+  return {};
 }
 
 void Acquired::undo(const Api& api) const {
   for (const Cidr& address : fresh_)
-    api.release(ident_, address.addr());
+    (void)api.release(ident_, address.addr());
 }
 
 void print_addresses(const Context& context, const std::vector<IpNet>& addresses) {

@@ -15,6 +15,11 @@
 
 namespace weft::cli {
 
+// For the help of commands that accept addresses.
+inline constexpr std::string_view kAddressHelp =
+    "ADDRESS is 10.2.1.1/24 or ip:10.2.1.1/24 for that address, net:10.2.1.0/24 for any address in "
+    "that subnet, or net:default for any address in the default subnet.";
+
 struct FixedAddress {
   IpNet cidr;
 };
@@ -35,7 +40,7 @@ std::string lacks_length(const Api& api, const IpAddr& address);
 // Addresses held for an owner. undo() releases those that were not held before.
 class Acquired {
  public:
-  // Without any wish it asks for one address of any kind. On a Failure nothing is kept.
+  // Without any request it asks for one address of any kind. On a Failure nothing is kept.
   static Result<Acquired, Failure> acquire(const Api& api, const std::string& ident,
                                            const std::vector<AddressRequest>& requests);
   const std::vector<Cidr>& numbers() const { return numbers_; }
@@ -43,7 +48,7 @@ class Acquired {
   void undo(const Api& api) const;
 
  private:
-  std::optional<Failure> take(const Api& api, const AddressRequest& request);
+  Result<void, Failure> take(const Api& api, const AddressRequest& request);
 
   std::string ident_;
   AddressMapping mapping_;
@@ -52,7 +57,7 @@ class Acquired {
 };
 
 // Prints "10.32.0.1 10.32.0.2", as Weave does, or a JSON object with the key "addresses". Scripts
-// take the line for one address a wish, so IPv6 is in it only if there is no IPv4.
+// take the line for one address per request, so IPv6 is in it only if there is no IPv4.
 void print_addresses(const Context& context, const std::vector<IpNet>& addresses);
 
 }  // namespace weft::cli

@@ -1,67 +1,60 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "router/cli/admin_key.h"
 
-#include <cerrno>
-#include <cstring>
 #include <filesystem>
-
-#include <fcntl.h>
-#include <unistd.h>
+#include <span>
 
 #include "base/os/file.h"
 #include "base/text.h"
 #include "crypto/sodium_rng.h"
-#include "router/config/text_file.h"
 
 namespace weft::cli {
 namespace {
 
 constexpr std::size_t kKeyFileMax = 4096;
 
-AdminKey no_key(const std::string& path, const std::string& why) {
-  return {.key = {}, .problem = path + ": " + why};
-}
-
-// True once all of it is on disk: a charter signed by a key that is lost could never be replaced.
-bool write_all(int fd, std::string_view text) {
-  const bool whole = ::write(fd, text.data(), text.size()) == static_cast<ssize_t>(text.size());
-  return whole && ::fsync(fd) == 0;
-}
-
 }  // namespace
 
-AdminKey read_admin_key(const std::string& path) {
+Result<std::optional<crypto::HostKeyPair>, Failure> read_admin_key(const std::string& path) {
   std::error_code missing;
-  if (!std::filesystem::exists(path, missing) && !missing) return {};
+  if (!std::filesystem::exists(path, missing) && !missing) return std::nullopt;
   auto content = os::read_file(path, kKeyFileMax);
-  if (!content) return no_key(path, to_string(content.error()));
+  if (!content) return Failure::of(content.error(), path);
   auto seed = from_hex(trim(*content));
   if (!seed || seed->size() != crypto::Secret<32>::kSize) {
-    return no_key(path, "this is no admin key: 64 hexadecimal digits are expected");
+    return Failure{path + ": not an admin key: expected 64 hexadecimal digits"};
   }
-  AdminKey out{.key = crypto::HostKeyPair::from_seed(
-                   crypto::Secret<32>(std::span<const Byte, 32>(seed->data(), 32))),
-               .problem = {}};
+  auto key = crypto::HostKeyPair::from_seed(
+      crypto::Secret<32>(std::span<const Byte, 32>(seed->data(), 32)));
   crypto::wipe(*seed);
   crypto::wipe(std::as_writable_bytes(std::span(*content)));
-  return out;
+  return key;
 }
 
-AdminKey make_admin_key(const std::string& path) {
+Result<crypto::HostKeyPair, Failure> make_admin_key(const std::string& path) {
   std::error_code ignored;
   std::filesystem::create_directories(std::filesystem::path(path).parent_path(), ignored);
-  const int fd = ::open(path.c_str(), O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
-  if (fd < 0) return no_key(path, std::strerror(errno));
   crypto::SodiumRng rng;
-  AdminKey out{.key = crypto::HostKeyPair::generate(rng), .problem = {}};
-  std::string text = to_hex(out.key->seed().reveal()) + "\n";
-  const bool written = write_all(fd, text);
-  const int why = errno;
-  ::close(fd);
+  auto key = crypto::HostKeyPair::generate(rng);
+  std::string text = to_hex(key.seed().reveal()) + "\n";
+  // Must be on disk first: a membership document signed by a lost key could never be replaced.
+  const auto written = os::create_file(path, text, 0600);
   crypto::wipe(std::as_writable_bytes(std::span(text)));
-  if (written) return out;
-  ::unlink(path.c_str());
-  return no_key(path, std::strerror(why));
+  if (!written) return Failure::of(written.error(), path);
+  return key;
+}
+
+Result<crypto::HostKeyPair, Failure> ensure_admin_key(const Context& context,
+                                                      const std::string& path) {
+  auto found = read_admin_key(path);
+  if (!found) return found.error();
+  if (auto& key = *found) return std::move(*key);
+  auto made = make_admin_key(path);
+  if (made) {
+    context.err << "Created the admin key " << path
+                << ". Whoever has it controls the mesh; keep a backup off the hosts.\n";
+  }
+  return made;
 }
 
 }  // namespace weft::cli

@@ -6,7 +6,6 @@
 
 #include "base/text.h"
 #include "router/cli/launch.h"
-#include "router/cli/setup/docker_client.h"
 #include "router/cli/weaver_options.h"
 #include "router/config/settings.h"
 
@@ -38,19 +37,19 @@ std::vector<std::string> without_flags(const std::vector<std::string>& arguments
   return out;
 }
 
-// Returns what went wrong.
-std::string restart_weaver(const Context& context, std::vector<std::string> arguments) {
+Result<void, Failure> restart_weaver(const Context& context, std::vector<std::string> arguments) {
   std::ostringstream said;
   const Context quiet{said, said, context.variable, context.http_addr, context.status_addr};
   const bool done =
       stop(quiet) == ExitCode::done &&
       launch(quiet, {.arguments = std::move(arguments), .joins = true}) == ExitCode::done;
-  return done ? "" : std::string(trim(said.str()));
+  if (done) return {};
+  return Failure{std::string(trim(said.str()))};
 }
 
 }  // namespace
 
-std::string adopt_options(const Context& context, const Adopted& options) {
+Result<void, Failure> adopt_options(const Context& context, const Adopted& options) {
   const std::string flags = as_flags(options);
   const auto weaver = find_weaver(context);
   const std::string path =
@@ -59,29 +58,29 @@ std::string adopt_options(const Context& context, const Adopted& options) {
           : flag_value(weaver->arguments, "--config").value_or(configuration_path(context));
   if (path.empty()) {
     if (options.contains(kRangeOption)) {
-      return "the mesh has another address range: start weaver with " + flags +
-             ", then join with a new invitation";
+      return Failure{"the mesh uses a different address range: start weaver with " + flags +
+                     ", then join with a new invitation"};
     }
-    context.err << "weave: the mesh has other options than this host: restart weaver with " << flags
-                << "\n";
-    return "";
+    context.err << "weave: this host's options differ from the mesh's: restart weaver with "
+                << flags << "\n";
+    return {};
   }
   const std::string failed = "cannot adopt the mesh's options (" + flags + "): ";
   const auto before = configuration_text(path);
-  if (!before) return failed + before.error().text;
+  if (!before) return Failure{failed + before.error().text};
   std::string text = *before;
   for (const auto& [name, value] : options)
     text = config::with_setting(text, name, value);
-  if (const std::string why = write_file(path, text); !why.empty()) return failed + why;
+  if (auto done = write_file(path, text); !done) return Failure{failed + done.error().text};
   const auto arguments = weaver->under_systemd ? std::vector<std::string>() : weaver->arguments;
-  const std::string why = restart_weaver(context, without_flags(arguments, options));
-  if (why.empty()) {
+  const auto restarted = restart_weaver(context, without_flags(arguments, options));
+  if (restarted) {
     context.err << "weave: wrote the mesh's options to " << path << ": " << flags << "\n";
-    return "";
+    return {};
   }
   (void)write_file(path, *before);
   (void)restart_weaver(context, arguments);
-  return failed + why;
+  return Failure{failed + restarted.error().text};
 }
 
 }  // namespace weft::cli

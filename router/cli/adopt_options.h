@@ -13,8 +13,8 @@ namespace weft::cli {
 // The one option without which no connection lasts.
 inline constexpr const char* kRangeOption = "ipalloc-range";
 
-// Returns why this host cannot join, after restoring its file and its weaver; empty: it can.
-std::string adopt_options(const Context& context,
-                          const std::map<std::string, std::string>& options);
+// On failure this host cannot join; its file and its weaver are restored.
+Result<void, Failure> adopt_options(const Context& context,
+                                    const std::map<std::string, std::string>& options);
 
 }  // namespace weft::cli

@@ -23,13 +23,13 @@ constexpr Duration kReportTimeout = std::chrono::seconds(5);
 
 std::string unreachable(const std::string& where, const Error& error) {
   if (error.sys_errno == EACCES) {
-    return "may not talk to the daemon at " + where + ": permission denied. Try as root.";
+    return "cannot connect to the daemon at " + where + ": permission denied. Try as root.";
   }
   if (error.sys_errno == ETIMEDOUT) {
     return "the daemon at " + where + " did not answer in time. See weave status and its log.";
   }
   return "the daemon (weaver) does not answer at " + where + ": " + to_string(error) +
-         ".\nStart it with `weave launch`. If it listens elsewhere, set WEAVE_HTTP_ADDR or give "
+         ".\nStart it with `weave launch`. If it listens elsewhere, set WEAVE_HTTP_ADDR or pass "
          "--http-addr.";
 }
 
@@ -37,8 +37,7 @@ Result<HttpResponse, Failure> fetch(const std::string& where, const Api::Request
   auto address = io::HttpAddress::parse(where);
   if (!address) {
     return Failure{"\"" + where +
-                   "\" is no address of a daemon: host:port, or the path of a "
-                   "unix socket"};
+                   "\" is not a valid daemon address: use host:port, or the path of a Unix socket"};
   }
   HttpCall call{.method = request.method,
                 .target = request.target,
@@ -50,8 +49,7 @@ Result<HttpResponse, Failure> fetch(const std::string& where, const Api::Request
   if (!request.token.empty()) call.headers["Authorization"] = "Bearer " + request.token;
   auto reply = io::fetch(*address, call);
   if (!reply) {
-    return Failure{.text = unreachable(address->text(), reply.error()),
-                   .timed_out = reply.error().sys_errno == ETIMEDOUT};
+    return Failure{.text = unreachable(address->text(), reply.error()), .cause = reply.error()};
   }
   return std::move(*reply);
 }
@@ -60,7 +58,8 @@ Result<std::string, Failure> body_of(Result<HttpResponse, Failure> answer,
                                      const Api::Request& request) {
   if (!answer) return answer.error();
   auto& reply = *answer;
-  if (reply.status >= kOk && reply.status < kSuccessEnd) return std::move(reply.body);
+  if (reply.status >= kOk && reply.status < kSuccessEnd)
+    return {boost::system::in_place_value, std::move(reply.body)};
   std::string why(trim(reply.body));
   if (reply.status == kNotFound && request.target.starts_with("/ip")) {
     why = "the daemon runs without address allocation (weaver --ipalloc-range)";
@@ -72,12 +71,11 @@ Result<std::string, Failure> body_of(Result<HttpResponse, Failure> answer,
 // True if the daemon allocates no addresses (--ipalloc-range=): none is held, and fixed ones need
 // no claim.
 bool without_ipam(const Result<std::string, Failure>& answer) {
-  const auto* complaint = std::get_if<Failure>(&answer);
-  return complaint != nullptr && complaint->status == kNotFound;
+  return !answer && answer.error().status == kNotFound;
 }
 
-Failure senseless(const std::string& body) {
-  return Failure{"the daemon's reply makes no sense: " + body.substr(0, 100)};
+Failure unparsable(const std::string& body) {
+  return Failure{"cannot parse the daemon's reply: " + body.substr(0, 100)};
 }
 
 }  // namespace
@@ -100,13 +98,11 @@ Result<std::string, Failure> Api::read(const Request& request, bool* ready) cons
   auto answer = fetch(context_.http_addr, request);
   if (!answer && !context_.status_addr.empty()) {
     auto second = fetch(context_.status_addr, request);
-    if (std::holds_alternative<HttpResponse>(second)) answer = std::move(second);
+    if (second) answer = std::move(second);
   }
-  if (auto* reply = std::get_if<HttpResponse>(&answer)) {
-    if (reply->status == kUnavailable && ready != nullptr) {
-      *ready = false;
-      return std::move(reply->body);
-    }
+  if (answer && answer->status == kUnavailable && ready != nullptr) {
+    *ready = false;
+    return {boost::system::in_place_value, std::move(answer->body)};
   }
   return body_of(std::move(answer), request);
 }
@@ -122,24 +118,21 @@ std::string Api::what_is_awaited() const {
                      .form = {},
                      .wants_json = true,
                      .timeout = kReportTimeout});
-  const auto* text = std::get_if<std::string>(&report);
-  return text == nullptr ? "" : awaited(*text);
+  return report ? awaited(*report) : "";
 }
 
 Result<std::string, Failure> Api::await(const Request& request) const {
   const WaitNotice notice(kPatience, [this] {
     const std::string why = what_is_awaited();
     context_.err << "weave: waiting for weaver"
-                 << (why.empty() ? ", which does not say for what: see weave status" : ": " + why)
-                 << std::endl;
+                 << (why.empty() ? "; see weave status for the reason" : ": " + why) << std::endl;
   });
   auto answer = ask(request);
-  auto* complaint = std::get_if<Failure>(&answer);
-  if (complaint == nullptr || !complaint->timed_out) return answer;
-  if (const std::string why = what_is_awaited(); !why.empty()) {
-    complaint->text = "given up, for weaver still waits: " + why;
-  }
-  return answer;
+  if (answer || answer.error().cause.sys_errno != ETIMEDOUT) return answer;
+  const std::string why = what_is_awaited();
+  if (why.empty()) return answer;
+  return Failure{.text = "timed out while weaver was still waiting: " + why,
+                 .cause = answer.error().cause};
 }
 
 Result<std::vector<Cidr>, Failure> Api::lookup(const std::string& ident,
@@ -147,9 +140,8 @@ Result<std::vector<Cidr>, Failure> Api::lookup(const std::string& ident,
   auto answer = send(daemon_client::lookup(ident, subnet));
   if (without_ipam(answer)) return std::vector<Cidr>();
   if (!answer) return answer.error();
-  const std::string& body = *answer;
-  auto addresses = daemon_client::parse_addresses(body);
-  if (!addresses) return senseless(body);
+  auto addresses = daemon_client::parse_addresses(*answer);
+  if (!addresses) return unparsable(*answer);
   return std::move(*addresses);
 }
 
@@ -157,9 +149,8 @@ Result<AddressMapping, Failure> Api::mapping() const {
   auto answer = send(daemon_client::default_subnet());
   if (without_ipam(answer)) return AddressMapping();
   if (!answer) return answer.error();
-  const std::string& body = *answer;
-  const auto mapping = daemon_client::parse_mapping(body);
-  if (!mapping) return senseless(body);
+  const auto mapping = daemon_client::parse_mapping(*answer);
+  if (!mapping) return unparsable(*answer);
   return *mapping;
 }
 
@@ -170,42 +161,39 @@ Result<Cidr, Failure> Api::allocate(const std::string& ident, std::optional<Cidr
                        .form = call.form,
                        .timeout = kAllocationTimeout});
   if (!answer) return answer.error();
-  const std::string& body = *answer;
-  const auto cidr = daemon_client::parse_address(body);
-  if (!cidr) return senseless(body);
+  const auto cidr = daemon_client::parse_address(*answer);
+  if (!cidr) return unparsable(*answer);
   return *cidr;
 }
 
-Result<std::string, Failure> Api::claim(const std::string& ident, Cidr address) const {
+Result<void, Failure> Api::claim(const std::string& ident, Cidr address) const {
   const HttpCall call = daemon_client::claim(ident, address);
   auto answer = await({.method = call.method,
                        .target = call.target,
                        .form = call.form,
                        .timeout = kAllocationTimeout});
-  if (without_ipam(answer)) return std::string();  // no allocator: the caller may use any address
-  auto* body = std::get_if<std::string>(&answer);
-  if (body != nullptr && daemon_client::is_cancelled(*body)) return senseless(*body);
-  return answer;
+  if (without_ipam(answer)) return {};  // no allocator: the caller may use any address
+  if (answer && daemon_client::is_cancelled(*answer)) return unparsable(*answer);
+  return without_value(answer);
 }
 
-Result<std::string, Failure> Api::release(const std::string& ident, Ipv4Addr address) const {
+Result<void, Failure> Api::release(const std::string& ident, Ipv4Addr address) const {
   auto answer = send(daemon_client::release(ident, address));
-  if (without_ipam(answer)) return std::string();
-  return answer;
+  if (without_ipam(answer)) return {};
+  return without_value(answer);
 }
 
 Result<std::vector<Api::Owned>, Failure> Api::owned() const {
   auto answer = ask({.method = "GET", .target = "/ip", .form = {}});
   if (without_ipam(answer)) return std::vector<Owned>();
   if (!answer) return answer.error();
-  const std::string& body = *answer;
-  const auto json = parse_json(body);
-  if (!json.is_object() || !json.contains("owned")) return senseless(body);
+  const auto json = parse_json(*answer);
+  if (!json.is_object() || !json.contains("owned")) return unparsable(*answer);
   std::vector<Owned> out;
   for (const auto& entry : json["owned"]) {
     if (!entry.is_object() || !entry.contains("containerid") || !entry.contains("addrs") ||
         !entry["containerid"].is_string()) {
-      return senseless(body);
+      return unparsable(*answer);
     }
     Owned owner{.ident = entry["containerid"].get<std::string>(), .addresses = {}};
     for (const auto& text : entry["addrs"]) {

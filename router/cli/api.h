@@ -6,7 +6,6 @@
 #include <optional>
 #include <string>
 #include <utility>
-#include <variant>
 #include <vector>
 
 #include "base/address_mapping.h"
@@ -21,15 +20,12 @@ inline constexpr unsigned kNotFound = 404;
 // The status of a change that is in effect, though the disk has refused it.
 inline constexpr unsigned kNotStoredYet = 507;
 
-// A failure as a sentence for people.
-struct Failure {
-  std::string text;
-  unsigned status = 0;     // of the HTTP reply; 0: there was none
-  bool timed_out = false;  // nothing came in time, though somebody listens
-};
-
+// For replies whose body is of no interest.
 template <class T>
-using Answer = std::variant<T, Failure>;
+Result<void, Failure> without_value(const Result<T, Failure>& result) {
+  if (!result) return result.error();
+  return {};
+}
 
 // weave-npc's socket.
 io::HttpAddress policy_socket(const Context& context);
@@ -43,7 +39,7 @@ class Api {
   struct Request {
     std::string method = "GET";
     std::string target;
-    std::vector<std::pair<std::string, std::string>> form;
+    std::vector<std::pair<std::string, std::string>> form{};
     bool wants_json = false;
     std::string token{};  // empty: none
     std::optional<Duration> timeout = std::chrono::seconds(30);
@@ -65,8 +61,8 @@ class Api {
                                             std::optional<Cidr> subnet) const;
   Result<AddressMapping, Failure> mapping() const;
   Result<Cidr, Failure> allocate(const std::string& ident, std::optional<Cidr> subnet) const;
-  Result<std::string, Failure> claim(const std::string& ident, Cidr address) const;
-  Result<std::string, Failure> release(const std::string& ident, Ipv4Addr address) const;
+  Result<void, Failure> claim(const std::string& ident, Cidr address) const;
+  Result<void, Failure> release(const std::string& ident, Ipv4Addr address) const;
 
   struct Owned {
     std::string ident;

@@ -9,16 +9,17 @@
 #include <vector>
 
 #include "router/cli/context.h"
-
-namespace CLI {  // NOLINT(readability-identifier-naming): CLI11's
-class App;
-}
+#include "router/cli/help.h"
 
 namespace weft::cli {
 
-// Headings in the help of commands from two files.
-inline constexpr std::string_view kStatusGroup = "Looking";
-inline constexpr std::string_view kMeshGroup = "The mesh";
+// Headings in `weave help`.
+inline constexpr std::string_view kStatusGroup = "Inspect";
+inline constexpr std::string_view kMeshGroup = "Mesh";
+inline constexpr std::string_view kContainerGroup = "Containers";
+inline constexpr std::string_view kDnsGroup = "DNS";
+inline constexpr std::string_view kPolicyGroup = "Kubernetes";
+inline constexpr std::string_view kDaemonGroup = "Daemon";
 
 using Action = std::function<ExitCode(const Context&)>;
 
@@ -27,6 +28,7 @@ struct Command {
   std::string_view group;  // heading in the help; empty: not listed
   std::string_view summary;
   Action (*declare)(CLI::App& app);
+  Help help;
 };
 
 std::vector<Command> status_commands();

@@ -9,6 +9,7 @@
 #include <string>
 #include <string_view>
 
+#include "base/result.h"
 #include "base/time_point.h"
 
 namespace weft::cli {
@@ -31,6 +32,10 @@ struct Context {
 
   // Prints "weave: …" and returns `failed`.
   ExitCode fail(const std::string& why) const;
+  ExitCode fail(const Failure& failure) const { return fail(failure.text); }
+  ExitCode finish(const Result<void, Failure>& result) const {
+    return result ? ExitCode::done : fail(result.error());
+  }
   std::string variable_or(std::string_view name, std::string_view otherwise) const;
 };
 

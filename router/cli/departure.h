@@ -3,7 +3,6 @@
 // the host that this one is a copy of.
 #pragma once
 
-#include <optional>
 #include <string>
 
 #include "router/cli/context.h"
@@ -16,7 +15,7 @@ struct Departure {
   bool force = false;  // leave even if nobody takes the addresses
 };
 
-// Has weaver give the addresses away. Returns why the host must stay; nothing: it may leave.
-std::optional<std::string> give_addresses_away(const Context& context, const Departure& host);
+// Has weaver hand the addresses over to its peers. On failure the host must stay in the mesh.
+Result<void, Failure> give_addresses_away(const Context& context, const Departure& host);
 
 }  // namespace weft::cli

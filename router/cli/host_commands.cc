@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// Commands about the daemon itself on a bare host: launch, stop, reset, version.
+// Commands about the daemon itself on a standalone host: launch, stop, reset, version.
 #include <filesystem>
 #include <map>
 #include <memory>
@@ -35,8 +35,6 @@ namespace {
 
 namespace fs = std::filesystem;
 namespace net = linux_net;
-
-constexpr std::string_view kHostGroup = "The daemon";
 
 Action declare_launch(CLI::App& app) {
   // All words after the command are weaver's arguments.
@@ -80,49 +78,50 @@ ResetOptions settle(const Context& context, const std::optional<RunningWeaver>& 
   return options;
 }
 
-std::string remove_files(const Context& context, const std::string& db_prefix) {
+Result<void, Failure> remove_files(const Context& context, const std::string& db_prefix) {
   std::error_code error;
   for (const char* suffix : {"", "-wal", "-shm", ".lock"}) {
     fs::remove(db_prefix + "weft.db" + suffix, error);
-    if (error) return db_prefix + "weft.db" + suffix + ": " + error.message();
+    if (error) return Failure{db_prefix + "weft.db" + suffix + ": " + error.message()};
   }
   const fs::path prefix = fs::absolute(db_prefix);
   for (const auto& entry : fs::directory_iterator(prefix.parent_path(), error)) {
     const fs::path& file = entry.path();
     if (!is_state_put_aside(file.filename().string(), prefix.filename().string())) continue;
     fs::remove(file, error);
-    if (error) return file.string() + ": " + error.message();
+    if (error) return Failure{file.string() + ": " + error.message()};
   }
   fs::remove(db_prefix + "weft.joined", error);
-  if (error) return db_prefix + "weft.joined: " + error.message();
+  if (error) return Failure{db_prefix + "weft.joined: " + error.message()};
   const std::string cni = context.variable_or("WEFT_CNI_STATE_DIR", "/var/lib/weave/cni");
   for (const char* folder : {"/attached", "/pending", "/pending.lock"}) {
     fs::remove_all(cni + folder, error);
-    if (error) return cni + folder + ": " + error.message();
+    if (error) return Failure{cni + folder + ": " + error.message()};
   }
-  return "";
+  return {};
 }
 
-std::string remove_plumbing(const std::string& bridge) {
+Result<void, Failure> remove_plumbing(const std::string& bridge) {
   if (auto gone = net::remove_bridge(bridge); !gone) {
-    return "bridge " + bridge + ": " + to_string(gone.error());
+    return Failure{"bridge " + bridge + ": " + to_string(gone.error())};
   }
   auto nft = net::Nft::open();
-  if (!nft) return "nftables: " + to_string(nft.error());
+  if (!nft) return Failure::of(nft.error(), "nftables");
   if (auto gone = net::remove_host_rules(*nft); !gone) {
-    return "nftables: " + to_string(gone.error());
+    return Failure::of(gone.error(), "nftables");
   }
   // A kernel without the bridge family holds no such table.
   if (auto gone = net::remove_guards(*nft); !gone && gone.error().sys_errno != EOPNOTSUPP) {
-    return "nftables: " + to_string(gone.error());
+    return Failure::of(gone.error(), "nftables");
   }
   if (auto gone = net::remove_policy_tables(*nft); !gone) {
-    return "nftables: " + to_string(gone.error());
+    return Failure::of(gone.error(), "nftables");
   }
   std::vector<std::string> problems = netfilter::withdraw_forwarding();
   const auto weave = netfilter::remove_weave(bridge);
   problems.insert(problems.end(), weave.problems.begin(), weave.problems.end());
-  return join(problems, "\n");
+  if (problems.empty()) return {};
+  return Failure{join(problems, "\n")};
 }
 
 // The containers that are on the bridge: "web (0123456789ab)", or what their namespace is called.
@@ -155,32 +154,32 @@ std::string name_from(const std::string& bridge) {
 
 ExitCode reset(const Context& context, const ResetOptions& given) {
   const auto weaver = find_weaver(context);
-  if (auto why = cannot_stop(context, weaver)) return context.fail(*why);
+  if (auto can = check_stoppable(context, weaver); !can) return context.fail(can.error());
   // Before the addresses are given away, which cannot be undone.
   if (weaver && !may_signal(weaver->pid)) return context.fail(may_not_stop(weaver->pid));
   if (const std::string what = dockers_addresses(Api(context)); !what.empty()) {
     if (!given.force) {
-      return context.fail("Docker gives out " + what +
-                          ", which other hosts would give out, too: run weave setup docker "
+      return context.fail("Docker allocates " + what +
+                          ", which other hosts would then allocate too: run weave setup docker "
                           "--remove first");
     }
-    context.err << "weave: Docker still gives out " << what
-                << ", which other hosts will give out, too: docker network rm weave\n";
+    context.err << "weave: Docker still allocates " << what
+                << ", which other hosts will now allocate too; run: docker network rm weave\n";
   }
   const ResetOptions options = settle(context, weaver, given);
   const std::set<std::string> cut_off = containers_on(context, options.bridge);
   std::string name = name_from(options.bridge);
   if (name.empty()) name = "with this host's name";
   const Departure host{.name = name, .copy = options.copy, .force = options.force};
-  if (auto why = give_addresses_away(context, host)) return context.fail(*why);
+  if (auto left = give_addresses_away(context, host); !left) return context.fail(left.error());
   if (!cut_off.empty()) {
     context.err << "weave: these containers lose their network: "
                 << join({cut_off.begin(), cut_off.end()}, ", ") << "\n";
   }
   if (auto code = stop(context); code != ExitCode::done) return code;
-  for (const std::string& why :
+  for (const auto& removed :
        {remove_files(context, options.db_prefix), remove_plumbing(options.bridge)}) {
-    if (!why.empty()) return context.fail(why);
+    if (!removed) return context.fail(removed.error());
   }
   forget_boot(context);
   return ExitCode::done;
@@ -188,11 +187,13 @@ ExitCode reset(const Context& context, const ResetOptions& given) {
 
 Action declare_reset(CLI::App& app) {
   auto options = std::make_shared<ResetOptions>();
-  app.add_flag("--force", options->force, "even if the daemon cannot give its addresses away");
+  app.add_flag("--force", options->force, "Continue even if the IP ranges cannot be handed over");
   app.add_flag("--copy", options->copy,
-               "this host was cloned from another one, which keeps the addresses");
-  app.add_option("--db-prefix", options->db_prefix, "where the state is, as weaver was told");
-  app.add_option("--weave-bridge", options->bridge, "the bridge, as weaver was told");
+               "This host is a clone; leave the IP ranges with the original");
+  app.add_option("--db-prefix", options->db_prefix, "weaver's --db-prefix (default: detected)")
+      ->option_text("PREFIX");
+  app.add_option("--weave-bridge", options->bridge, "weaver's --weave-bridge (default: detected)")
+      ->option_text("NAME");
   return [options](const Context& context) {
     return reset(context, *options);
   };
@@ -200,13 +201,10 @@ Action declare_reset(CLI::App& app) {
 
 // The running daemon's version, else that of the program we would launch.
 std::string daemon_version(const Context& context) {
-  auto answer = Api(context).read({.method = "GET",
-                                   .target = "/report",
-                                   .form = {},
-                                   .wants_json = true,
-                                   .timeout = std::chrono::seconds(5)});
-  if (auto* body = std::get_if<std::string>(&answer)) {
-    const auto report = parse_json(*body);
+  auto answer = Api(context).read(
+      {.target = "/report", .wants_json = true, .timeout = std::chrono::seconds(5)});
+  if (answer) {
+    const auto report = parse_json(*answer);
     if (report.is_object() && report.contains("Version") && report["Version"].is_string()) {
       return report["Version"].get<std::string>();
     }
@@ -230,7 +228,7 @@ ExitCode print_version(const Context& context) {
     return ExitCode::done;
   }
   context.out << "weave script " << version() << "\n";
-  if (daemon.empty()) return context.fail("weaver neither runs nor is installed");
+  if (daemon.empty()) return context.fail("weaver is not running and not installed");
   context.out << "weave " << daemon << "\n";
   return ExitCode::done;
 }
@@ -244,20 +242,19 @@ Action declare_version(CLI::App&) {
 Action declare_completion(CLI::App& app) {
   auto shell = std::make_shared<std::string>();
   auto hosts = std::make_shared<bool>();
-  CLI::Option* which = app.add_option("shell", *shell, "whose completion to print")
+  CLI::Option* which = app.add_option("SHELL", *shell, "bash, zsh or fish")
                            ->check(CLI::IsMember({"bash", "zsh", "fish"}));
-  app.add_flag("--hosts", *hosts, "list the mesh's hosts instead; the scripts call this")
+  app.add_flag("--hosts", *hosts, "List the mesh's hosts instead; used by the completion scripts")
       ->excludes(which);
   return [shell, hosts, &app](const Context& context) {
     if (*hosts) {
-      const auto report =
-          Api(context).read({.method = "GET", .target = "/report", .form = {}, .wants_json = true});
+      const auto report = Api(context).read({.target = "/report", .wants_json = true});
       if (!report) return context.fail(report.error());
       context.out << completion_hosts(*report);
       return ExitCode::done;
     }
     if (shell->empty()) {
-      context.err << "weave completion: name a shell: bash, zsh or fish\n";
+      context.err << "weave completion: missing SHELL: bash, zsh or fish\n";
       return ExitCode::usage;
     }
     // The parent knows all commands when one of them runs.
@@ -278,15 +275,43 @@ Action declare_help(CLI::App& app) {
 
 std::vector<Command> host_commands() {
   return {
-      {"launch", kHostGroup, "Start weaver on this host: [weaver's options] [peers]",
-       declare_launch},
-      {"stop", kHostGroup, "Stop it; containers keep their addresses", declare_stop},
-      {"reset", kHostGroup, "Stop it for good: give its addresses away and clean up",
-       declare_reset},
-      {"version", kHostGroup, "Versions of this program and of weaver", declare_version},
-      {"completion", kHostGroup, "Print the completion of a shell: bash, zsh or fish",
-       declare_completion},
-      {"help", kHostGroup, "Explain a command", declare_help},
+      {"launch",
+       kDaemonGroup,
+       "Start weaver on this host, now and at boot",
+       declare_launch,
+       {"[OPTIONS] [PEER...]",
+        "PEER is a host to connect to, as HOST[:PORT]; one reachable peer is enough. The options "
+        "are weaver's, and `weave launch --help` lists them. With systemd, put options and peers "
+        "in /etc/weave/weaver.conf instead.",
+        {"launch", "launch --password-file /etc/weave/password 192.0.2.1"}}},
+      {"stop",
+       kDaemonGroup,
+       "Stop weaver; containers keep their addresses",
+       declare_stop,
+       {"", "", {"stop"}}},
+      {"reset",
+       kDaemonGroup,
+       "Leave the mesh and remove all state from this host",
+       declare_reset,
+       {"[OPTIONS]",
+        "Hands this host's IP ranges to its peers, stops weaver, and removes its state, bridge and "
+        "rules. Attached containers lose their network.",
+        {"reset", "reset --copy"}}},
+      {"version",
+       kDaemonGroup,
+       "Print the versions of weave and weaver",
+       declare_version,
+       {"", "", {"version"}}},
+      {"completion",
+       kDaemonGroup,
+       "Print the completion script for bash, zsh or fish",
+       declare_completion,
+       {"SHELL", "", {"completion bash > /etc/bash_completion.d/weave"}}},
+      {"help",
+       kDaemonGroup,
+       "Show help for a command",
+       declare_help,
+       {"[COMMAND]", "", {"help attach", "help secret change"}}},
   };
 }
 

@@ -20,7 +20,6 @@ namespace weft::cli {
 
 namespace {
 
-constexpr std::string_view kIpamGroup = "Looking";
 // The daemon checks twice, ten seconds apart, before it reports a holder as gone.
 constexpr Duration kFixTimeout = std::chrono::seconds(60);
 constexpr Duration kClaimTimeout = std::chrono::minutes(5);
@@ -33,23 +32,22 @@ std::string report_text(const nlohmann::json& report) {
   std::string out;
   for (const auto& finding : report.value("findings", nlohmann::json::array())) {
     out += finding.value("fault", "") + ": " + finding.value("text", "");
-    out += finding.value("fixed", false) ? " (mended)\n" : "\n";
+    out += finding.value("fixed", false) ? " (fixed)\n" : "\n";
   }
   out += std::to_string(report.value("held", 0U)) + " addresses held, " +
          std::to_string(report.value("living", 0U)) + " alive on the bridge";
   if (report.value("complete", false)) {
     out += report.value("clean", false) ? ": all is well\n" : "\n";
   } else {
-    out += "; not every namespace could be seen, so nobody was looked for who may be gone\n";
+    out += "; some network namespaces are not visible, so leaks were not checked\n";
   }
   return out;
 }
 
-// Who holds addresses without being alive on the bridge, which reads like a fault in the numbers.
-void tell_holders(const Context& context) {
-  auto owned = Api(context).owned();
-  const auto* owners = std::get_if<std::vector<Api::Owned>>(&owned);
-  if (owners == nullptr) return;
+// Who holds addresses without being alive on the bridge, which looks like an error in the counts.
+void print_holders(const Context& context) {
+  const auto owners = Api(context).owned();
+  if (!owners) return;
   std::size_t bridge = 0;
   std::size_t reserved = 0;
   std::size_t others = 0;
@@ -63,20 +61,19 @@ void tell_holders(const Context& context) {
 }
 
 ExitCode check(const Context& context, bool fix) {
-  Api::Request request{.method = "GET", .target = "/ipam/check", .form = {}};
+  Api::Request request{.method = "GET", .target = "/ipam/check"};
   if (fix) {
-    request = {
-        .method = "POST", .target = "/ipam/check?fix=true", .form = {}, .timeout = kFixTimeout};
+    request = {.method = "POST", .target = "/ipam/check?fix=true", .timeout = kFixTimeout};
   }
   auto answer = Api(context).ask(request);
   if (!answer) return context.fail(answer.error());
   const auto report = parse_json(*answer);
-  if (!report.is_object()) return context.fail("the daemon's answer is no JSON");
+  if (!report.is_object()) return context.fail("the daemon's reply is not valid JSON");
   if (context.json) {
     context.out << dump_json(report, 4) << "\n";
   } else {
     context.out << report_text(report);
-    if (report.value("held", 0U) != report.value("living", 0U)) tell_holders(context);
+    if (report.value("held", 0U) != report.value("living", 0U)) print_holders(context);
   }
   return report.value("clean", false) ? ExitCode::done : ExitCode::degraded;
 }
@@ -98,15 +95,13 @@ std::optional<std::vector<Cidr>> parse_addresses(const Context& context,
   for (const std::string& word : words) {
     const std::string text = word.starts_with("ip:") ? word.substr(3) : word;
     const auto bare = IpAddr::parse(text);
-    const auto spelt = bare ? IpNet::single(*bare) : IpNet::parse(text);
-    auto address = spelt ? spelt->ipv4() : std::nullopt;
-    if (spelt && !address) {
-      const auto asked = Api(context).mapping();
-      if (const auto* mapping = std::get_if<AddressMapping>(&asked))
-        address = mapping->number_of(*spelt);
+    const auto given = bare ? IpNet::single(*bare) : IpNet::parse(text);
+    auto address = given ? given->ipv4() : std::nullopt;
+    if (given && !address) {
+      if (const auto mapping = Api(context).mapping()) address = mapping->number_of(*given);
     }
     if (!address) {
-      context.err << "weave: \"" << word << "\" is no address: write 10.32.0.9\n";
+      context.err << "weave: \"" << word << "\" is not an IP address, such as 10.32.0.9\n";
       return std::nullopt;
     }
     out.push_back(*address);
@@ -114,34 +109,30 @@ std::optional<std::vector<Cidr>> parse_addresses(const Context& context,
   return out;
 }
 
-std::optional<Failure> release(const Api& api, const std::vector<Cidr>& addresses) {
+Result<void, Failure> release(const Api& api, const std::vector<Cidr>& addresses) {
   for (const Cidr& address : addresses) {
-    auto answer = api.ask(
-        {.method = "DELETE", .target = reserved_path() + address.addr().text(), .form = {}});
-    auto* complaint = std::get_if<Failure>(&answer);
-    if (complaint == nullptr) continue;
-    if (complaint->status == kNotHeld) complaint->text = address.addr().text() + " is not reserved";
-    return *complaint;
+    auto answer = api.ask({.method = "DELETE", .target = reserved_path() + address.addr().text()});
+    if (answer) continue;
+    if (answer.error().status != kNotHeld) return answer.error();
+    return Failure{address.addr().text() + " is not reserved"};
   }
-  return std::nullopt;
+  return {};
 }
 
 // An address that weaver gives to nobody needs no reservation; the word may be mistyped.
-void tell_outside(const Context& context, const std::vector<Cidr>& addresses) {
-  auto answer =
-      Api(context).ask({.method = "GET", .target = "/report?format=/IPAM/Range", .form = {}});
-  const auto* text = std::get_if<std::string>(&answer);
-  const auto range = Cidr::parse(text == nullptr ? "" : trim(*text));
+void warn_if_outside(const Context& context, const std::vector<Cidr>& addresses) {
+  auto answer = Api(context).ask({.target = "/report?format=/IPAM/Range"});
+  const auto range = Cidr::parse(answer ? trim(*answer) : "");
   if (!range) return;
   for (const Cidr& address : addresses) {
     if (range->contains(address.addr())) continue;
     context.err << "weave: " << address.addr().text() << " is outside " << range->text()
-                << ", so weaver gives it to nobody in any case\n";
+                << ", so weaver would never allocate it anyway\n";
   }
 }
 
 // Reserves all addresses; on a failure it releases those that were not reserved before.
-std::optional<Failure> reserve(const Api& api, const std::vector<Cidr>& addresses) {
+Result<void, Failure> reserve(const Api& api, const std::vector<Cidr>& addresses) {
   auto owned = api.owned();
   if (!owned) return owned.error();
   std::set<Ipv4Addr> before;
@@ -152,39 +143,46 @@ std::optional<Failure> reserve(const Api& api, const std::vector<Cidr>& addresse
   }
   std::vector<Cidr> fresh;
   for (const Cidr& address : addresses) {
-    auto answer = api.await({.method = "PUT",
-                             .target = reserved_path() + address.text(),
-                             .form = {},
-                             .timeout = kClaimTimeout});
+    auto answer = api.await(
+        {.method = "PUT", .target = reserved_path() + address.text(), .timeout = kClaimTimeout});
     if (!answer) {
       (void)release(api, fresh);
       return answer.error();
     }
     if (before.insert(address.addr()).second) fresh.push_back(address);
   }
-  return std::nullopt;
+  return {};
 }
 
 ExitCode reserve(const Context& context, const ReserveOptions& options) {
   const auto addresses = parse_addresses(context, options.words);
   if (!addresses) return ExitCode::usage;
   const Api api(context);
-  const auto complaint = options.release ? release(api, *addresses) : reserve(api, *addresses);
-  if (complaint) return context.fail(complaint->text);
-  if (!options.release) tell_outside(context, *addresses);
+  const auto done = options.release ? release(api, *addresses) : reserve(api, *addresses);
+  if (!done) return context.fail(done.error());
+  if (!options.release) warn_if_outside(context, *addresses);
   return ExitCode::done;
 }
 
 Action declare_ipam(CLI::App& app) {
   auto fix = std::make_shared<bool>(false);
   auto options = std::make_shared<ReserveOptions>();
-  auto* reserve_app = app.add_subcommand(
-      "reserve", "keep addresses out of allocation: of a gateway, a virtual one");
-  reserve_app->add_option("addresses", options->words, "such as 10.32.0.9")->required();
-  reserve_app->add_flag("--release", options->release, "give them to containers again");
-  auto* check_app = app.add_subcommand(
-      "check", "compare the ring, the state file and what is alive in the namespaces");
-  check_app->add_flag("--fix", *fix, "mend what can be: takes ten seconds if somebody is gone");
+  auto* reserve_app =
+      add_subcommand(app, "reserve", "Keep addresses from being allocated to containers",
+                     {"[OPTIONS] ADDRESS...",
+                      "Use this for a gateway or a virtual IP. Reservations survive restarts.",
+                      {"ipam reserve 10.32.0.9", "ipam reserve --release 10.32.0.9"}});
+  reserve_app->add_option("ADDRESS", options->words, "An IP address, such as 10.32.0.9")
+      ->required();
+  reserve_app->add_flag("--release", options->release,
+                        "Make the addresses available to containers again");
+  auto* check_app = add_subcommand(
+      app, "check", "Compare allocations with the state file and the live interfaces",
+      {"[OPTIONS]",
+       "Prints one line per problem, and exits with status 3 if any remain.",
+       {"ipam check", "ipam check --fix"}});
+  check_app->add_flag("--fix", *fix,
+                      "Repair what can be repaired; releasing a leaked address takes ten seconds");
   app.require_subcommand(1);
   return [fix, options, reserve_app](const Context& context) {
     return reserve_app->parsed() ? reserve(context, *options) : check(context, *fix);
@@ -195,9 +193,11 @@ Action declare_ipam(CLI::App& app) {
 
 std::vector<Command> ipam_commands() {
   return {
-      {"ipam", kIpamGroup,
-       "check [--fix]: whether the addresses of this host are as recorded; reserve ADDRESS...",
-       declare_ipam},
+      {"ipam",
+       kStatusGroup,
+       "Check this host's IP allocations, or reserve addresses",
+       declare_ipam,
+       {"COMMAND", "", {"ipam check", "ipam reserve 10.32.0.9"}}},
   };
 }
 

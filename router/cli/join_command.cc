@@ -19,51 +19,52 @@ namespace {
 
 // How long a newcomer tries to get in, and then waits for connections with the other hosts.
 constexpr std::chrono::seconds kJoinTime{15};
-constexpr std::chrono::seconds kMeetTime{3};
+constexpr std::chrono::seconds kConnectTime{3};
 // How long it then waits for the first frames.
 constexpr std::chrono::seconds kFramesTime{6};
 // So often in a row the same was found: there is no more to come.
-constexpr int kLooksAlike = 5;
+constexpr int kStablePolls = 5;
 
 // Only a host that has answered can have refused the invitation.
 std::string why_not_joined(const std::string& peer, const std::string& trouble) {
   if (trouble.empty() || trouble.starts_with("dial ")) {
     const bool ipv6 = std::ranges::count(peer, ':') > 1 && trouble.ends_with("Connection refused");
-    return peer + " did not let us in: " + (trouble.empty() ? "no answer" : trouble) +
-           (ipv6 ? " (does its weaver take IPv6? --host=:: makes it)" : "") +
+    return "cannot join through " + peer + ": " + (trouble.empty() ? "no answer" : trouble) +
+           (ipv6 ? " (its weaver needs --host=:: to listen on IPv6)" : "") +
            ". Check that weaver runs there and that its TCP port (6783 by default) is open, then "
-           "run this command again while `weave invite` still waits";
+           "run this command again while `weave invite` is still waiting";
   }
-  if (trouble.starts_with("cannot resolve")) return peer + " did not let us in: " + trouble;
-  return peer + " did not let us in: " + trouble +
-         ". An invitation serves once, and only while `weave invite` waits: ask for another one";
+  if (trouble.starts_with("cannot resolve")) return "cannot join through " + peer + ": " + trouble;
+  return "cannot join through " + peer + ": " + trouble +
+         ". An invitation works once, and only while `weave invite` is waiting: create a new one";
 }
 
 bool is_member(const SecretProgress& now) {
   return now.document != 0 && now.connections != 0;
 }
 
-// Returns why this host is not in the mesh; empty: it is.
-std::string enter_mesh(const Context& context, const std::string& secret, const std::string& peer) {
+Result<void, Failure> enter_mesh(const Context& context, const std::string& secret,
+                                 const std::string& peer) {
   const SecretClient client(context);
   auto answer = client.join(secret, peer);
-  if (!answer) return answer.error().text;
+  if (!answer) return answer.error();
   int refusals = 0;  // the first may be that of a connection begun too early
   SecretProgress progress = client.watch(kJoinTime, [&](const SecretProgress& now) {
     if (now.trouble.starts_with("no secret in common")) ++refusals;
     // With another range the connection ends before this host has become a member.
     return is_member(now) || refusals > 3 || now.missing_options.contains(kRangeOption);
   });
-  std::string why;
+  Result<void, Failure> adopted;
   if (!progress.missing_options.empty()) {
-    why = adopt_options(context, progress.missing_options);
-    if (why.empty()) progress = client.watch(kJoinTime, is_member);
+    adopted = adopt_options(context, progress.missing_options);
+    if (adopted) progress = client.watch(kJoinTime, is_member);
   }
-  if (why.empty() && is_member(progress)) return "";
+  if (adopted && is_member(progress)) return {};
   (void)client.take_back_join();
   // weaver restarts as it was before; another try would not find it meanwhile.
-  (void)client.watch(kMeetTime, [](const SecretProgress& now) { return now.secrets == 0; });
-  return why.empty() ? why_not_joined(peer, progress.trouble) : why;
+  (void)client.watch(kConnectTime, [](const SecretProgress& now) { return now.secrets == 0; });
+  if (!adopted) return adopted;
+  return Failure{why_not_joined(peer, progress.trouble)};
 }
 
 ExitCode join_mesh(const Context& context, const std::string& invitation) {
@@ -75,8 +76,8 @@ ExitCode join_mesh(const Context& context, const std::string& invitation) {
   const std::string peer =
       at == invitation.npos ? "" : std::string(trim(invitation.substr(at + 1)));
   if (!trust::named_admin(as_bytes(secret)) || peer.empty()) {
-    context.err << "weave join: this is no invitation. `weave invite` on a host of the mesh prints "
-                   "the whole line, weft1-…-…@HOST\n";
+    context.err << "weave join: invalid invitation. Run `weave invite` on a host in the mesh and "
+                   "copy the whole line: weft1-…-…@HOST\n";
     return ExitCode::usage;
   }
   const auto running = find_weaver(context);
@@ -85,19 +86,19 @@ ExitCode join_mesh(const Context& context, const std::string& invitation) {
     if (launched != ExitCode::done) return launched;
   }
   const SecretClient client(context);
-  if (const std::string why = enter_mesh(context, secret, peer); !why.empty()) {
+  if (auto entered = enter_mesh(context, secret, peer); !entered) {
     // Without a password it would let every host in.
     if (!running) (void)stop(context);
-    return context.fail(why);
+    return context.fail(entered.error());
   }
   (void)client.watch(kFramesTime, [](const SecretProgress& now) { return now.established != 0; });
   // It hears of the other hosts one after the other.
   std::pair<std::size_t, std::size_t> before;
-  int looks_alike = 0;
-  const SecretProgress progress = client.watch(kMeetTime, [&](const SecretProgress& now) {
+  int stable_polls = 0;
+  const SecretProgress progress = client.watch(kConnectTime, [&](const SecretProgress& now) {
     const auto found = std::pair(now.hosts, now.connections);
-    looks_alike = found == std::exchange(before, found) ? looks_alike + 1 : 0;
-    return looks_alike >= kLooksAlike && now.hosts > 1 && now.connections + 1 >= now.hosts;
+    stable_polls = found == std::exchange(before, found) ? stable_polls + 1 : 0;
+    return stable_polls >= kStablePolls && now.hosts > 1 && now.connections + 1 >= now.hosts;
   });
   if (progress.established != 0) {
     context.out << "joined: " << progress.hosts << " hosts, " << progress.connections
@@ -117,7 +118,8 @@ ExitCode join_mesh(const Context& context, const std::string& invitation) {
 
 Action declare_join(CLI::App& app) {
   auto invitation = std::make_shared<std::string>();
-  app.add_option("invitation", *invitation, "as `weave invite` prints it")->required();
+  app.add_option("INVITATION", *invitation, "SECRET@HOST, as printed by `weave invite`")
+      ->required();
   return [invitation](const Context& context) {
     return join_mesh(context, *invitation);
   };
@@ -126,7 +128,14 @@ Action declare_join(CLI::App& app) {
 }  // namespace
 
 Command join_command() {
-  return {"join", kMeshGroup, "Join an encrypted mesh by an invitation", declare_join};
+  return {"join",
+          kMeshGroup,
+          "Join a mesh using an invitation",
+          declare_join,
+          {"INVITATION",
+           "Starts weaver if needed, and exits with status 0 once traffic passes. The host stays "
+           "in the mesh across restarts and needs no password file.",
+           {"join weft1-...@192.0.2.1"}}};
 }
 
 }  // namespace weft::cli

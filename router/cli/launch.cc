@@ -12,6 +12,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "base/os/file.h"
 #include "base/text.h"
 #include "router/cli/api.h"
 #include "router/cli/systemd_unit.h"
@@ -46,14 +47,9 @@ Files files(const Context& context) {
           weaver_log_file(context)};
 }
 
-std::string read_file(const std::string& path) {
-  std::ifstream in(path, std::ios::binary);
-  return {std::istreambuf_iterator<char>(in), std::istreambuf_iterator<char>()};
-}
-
 std::vector<std::string> command_line(pid_t pid) {
   std::vector<std::string> out;
-  const std::string text = read_file("/proc/" + std::to_string(pid) + "/cmdline");
+  const std::string text = os::text_or_empty("/proc/" + std::to_string(pid) + "/cmdline");
   for (std::string_view word : split(text, '\0'))
     out.emplace_back(word);
   if (!out.empty() && out.back().empty()) out.pop_back();
@@ -117,12 +113,12 @@ std::optional<RunningWeaver> in_this_network() {
 
 // The parent process, which would restart weaver: "weave-kube".
 std::string parent_name(pid_t pid) {
-  const std::string status = read_file("/proc/" + std::to_string(pid) + "/status");
+  const std::string status = os::text_or_empty("/proc/" + std::to_string(pid) + "/status");
   const auto at = status.find("\nPPid:");
   if (at == std::string::npos) return "";
   const std::string_view rest = std::string_view(status).substr(at + 6);
   const std::string parent(trim(rest.substr(0, rest.find('\n'))));
-  return std::string(trim(read_file("/proc/" + parent + "/comm")));
+  return std::string(trim(os::text_or_empty("/proc/" + parent + "/comm")));
 }
 
 std::optional<std::string> weaver_program() {
@@ -150,15 +146,14 @@ std::string written_since(const std::string& path, std::uintmax_t size) {
 }
 
 Result<std::string, Failure> ask_readiness(const Context& context) {
-  return Api(context).ask(
-      {.method = "GET", .target = "/readyz", .form = {}, .timeout = std::chrono::seconds(1)});
+  return Api(context).ask({.target = "/readyz", .timeout = std::chrono::seconds(1)});
 }
 
 // Waits until weaver serves, or until `ended` says that waiting is pointless.
 template <class Ended>
 bool wait_until_ready(const Context& context, Ended ended) {
   for (int waited = 0; waited < kReadyWaitMs; waited += kPollMs) {
-    const bool serves = std::holds_alternative<std::string>(ask_readiness(context));
+    const bool serves = ask_readiness(context).has_value();
     if (ended()) return false;  // an answer now is another program's
     if (serves) return true;
     pause();
@@ -169,58 +164,53 @@ bool wait_until_ready(const Context& context, Ended ended) {
 // True if a process answers there, even if only to say that it is not ready.
 bool answers(const Context& context) {
   auto answer = ask_readiness(context);
-  const auto* complaint = std::get_if<Failure>(&answer);
-  return complaint == nullptr || complaint->status != 0;
+  return answer || answer.error().status != 0;
 }
 
 // systemd starts weaver with an environment of its own. A password that would be lost ends the
 // launch, since nobody would expect unencrypted traffic.
-std::optional<std::string> lost_password(const Context& context, const std::string& unit,
-                                         const WeaverOptions& file) {
+Result<void, Failure> check_password(const Context& context, const std::string& unit,
+                                     const WeaverOptions& file) {
   const bool given = !context.variable_or("WEAVE_PASSWORD", "").empty() ||
                      !context.variable_or("WEAVE_PASSWORD_OLD", "").empty();
-  if (!given) return std::nullopt;
+  if (!given) return {};
   const bool unit_has_one = unit.find("WEAVE_PASSWORD") != std::string::npos ||
                             unit.find("EnvironmentFile") != std::string::npos;
   if (unit_has_one || file.has_password()) {
     context.err << "weave: WEAVE_PASSWORD is not used: " << kUnit << " has a password of its own\n";
-    return std::nullopt;
+    return {};
   }
-  return "WEAVE_PASSWORD does not reach " + std::string(kUnit) +
-         ", which systemd starts: write the password to a file that only root can read, "
-         "/etc/weave/password, and in /etc/weave/weaver.conf: password-file = "
-         "\"/etc/weave/password\"; then `weave launch` without the variable";
+  return Failure{"WEAVE_PASSWORD does not reach " + std::string(kUnit) +
+                 ", which systemd starts: write the password to /etc/weave/password, readable only "
+                 "by root, set password-file = \"/etc/weave/password\" in /etc/weave/weaver.conf, "
+                 "and run `weave launch` without the variable"};
 }
 
 // Variables with weaver's address do not reach the unit either.
-void tell_other_address(const Context& context, std::string_view variable,
-                        const std::string& wanted, const std::optional<std::string>& in_file) {
+void warn_if_address_differs(const Context& context, std::string_view variable,
+                             const std::string& wanted, const std::optional<std::string>& in_file) {
   if (wanted.empty() || wanted == in_file) return;
   context.err << "weave: " << variable << " is " << wanted << ", but " << kUnit << " has "
-              << (in_file ? *in_file : "its own default")
-              << ": it belongs into /etc/weave/weaver.conf\n";
+              << (in_file ? *in_file : "its own default") << ": set it in /etc/weave/weaver.conf\n";
 }
 
 // A mesh without a password is allowed, but nobody should have one without knowing. A host that has
 // joined by an invitation has no password file, so the daemon is asked.
-void tell_if_plain(const Context& context, const std::string& options_file) {
-  auto answer = Api(context).ask(
-      {.method = "GET", .target = "/report?format=/Router/Encryption", .form = {}});
-  const auto* encrypted = std::get_if<std::string>(&answer);
-  if (encrypted == nullptr || trim(*encrypted) != "false") return;
-  const std::string file = options_file.empty() ? std::string(kOptionsFile) : options_file;
+void warn_if_unencrypted(const Context& context, const std::string& config_file) {
+  auto answer = Api(context).ask({.target = "/report?format=/Router/Encryption"});
+  if (!answer || trim(*answer) != "false") return;
+  const std::string file = config_file.empty() ? std::string(kConfigFile) : config_file;
   context.err
-      << "weave: this host has no password, so nothing is encrypted. To join a mesh that has "
-         "one, run what `weave invite` prints there. To begin one: weave secret new > "
-         "/etc/weave/password; in " +
-             file + ": password-file = \"/etc/weave/password\"; then weave stop; weave launch\n";
+      << "weave: this host has no password, so nothing is encrypted. To join an encrypted mesh, "
+         "run the command that `weave invite` prints there. To start one, run `weave secret new > "
+         "/etc/weave/password`, set password-file = \"/etc/weave/password\" in " +
+             file + ", and run `weave stop; weave launch`\n";
 }
 
 // What remains to be said once weaver serves; `join` says its own.
-void tell_afterwards(const Context& context, const LaunchSpec& spec,
-                     const std::string& options_file) {
+void finish_launch(const Context& context, const LaunchSpec& spec, const std::string& config_file) {
   if (spec.joins) return;
-  tell_if_plain(context, options_file);
+  warn_if_unencrypted(context, config_file);
   // The options are not repeated: a password may be among them.
   start_at_boot(context,
                 spec.arguments.empty() ? "weave launch" : "weave launch, with the same options");
@@ -230,24 +220,24 @@ ExitCode launch_by_systemd(const Context& context, const LaunchSpec& spec,
                            const std::string& unit) {
   if (!spec.arguments.empty()) {
     return context.fail(std::string(kUnit) +
-                        " is installed, so its options belong in /etc/weave/weaver.conf; then "
+                        " is installed, so its options belong in /etc/weave/weaver.conf; then run "
                         "`weave launch` without arguments");
   }
   const WeaverOptions file = WeaverOptions::of_unit(unit);
-  if (auto why = lost_password(context, unit, file)) return context.fail(*why);
+  if (auto kept = check_password(context, unit, file); !kept) return context.fail(kept.error());
   Context target = context;
   if (auto at = file.value("--http-addr"); at && !at->empty()) target.http_addr = *at;
-  tell_other_address(context, "WEAVE_HTTP_ADDR", context.variable_or("WEAVE_HTTP_ADDR", ""),
-                     target.http_addr);
-  tell_other_address(context, "WEAVE_STATUS_ADDR", context.status_addr,
-                     file.value("--status-addr"));
-  if (const std::string why = tell_unit("start"); !why.empty()) return context.fail(why);
+  warn_if_address_differs(context, "WEAVE_HTTP_ADDR", context.variable_or("WEAVE_HTTP_ADDR", ""),
+                          target.http_addr);
+  warn_if_address_differs(context, "WEAVE_STATUS_ADDR", context.status_addr,
+                          file.value("--status-addr"));
+  if (auto done = systemctl("start"); !done) return context.fail(done.error());
   if (!wait_until_ready(target, [] { return false; })) {
     return context.fail("weaver did not become ready; see journalctl -u " + std::string(kUnit) +
                         "; it wrote:\n" + written_at_last_start());
   }
   context.out << "weaver runs as " << kUnit << "; API at " << target.http_addr << std::endl;
-  tell_afterwards(target, spec, file.path());
+  finish_launch(target, spec, file.path());
   return ExitCode::done;
 }
 
@@ -263,8 +253,8 @@ ExitCode launch_process(const Context& context, const LaunchSpec& spec) {
   const LaunchPlan plan = plan_launch(context, spec.arguments);
   if (plan.http_addr.empty()) {
     return context.fail(
-        "without --http-addr nobody would know whether weaver serves: leave it out, "
-        "or start weaver by itself");
+        "launch needs the API to tell when weaver is ready: do not pass an empty --http-addr, or "
+        "start weaver directly");
   }
   Context target = context;
   target.http_addr = plan.http_addr;
@@ -273,7 +263,7 @@ ExitCode launch_process(const Context& context, const LaunchSpec& spec) {
                         " already; stop it, or choose another --http-addr");
   }
   auto program = weaver_program();
-  if (!program) return context.fail("weaver is neither beside this program nor in PATH");
+  if (!program) return context.fail("cannot find weaver next to this program or in PATH");
   const Files where = files(context);
   std::error_code error;
   fs::create_directories(fs::path(plan.db_prefix).parent_path(), error);
@@ -294,7 +284,7 @@ ExitCode launch_process(const Context& context, const LaunchSpec& spec) {
   }
   context.out << "weaver runs with pid " << *pid << " (" << where.pid_file << "), log "
               << where.log_file << ", API at " << plan.http_addr << std::endl;
-  tell_afterwards(target, spec, plan.options_file);
+  finish_launch(target, spec, plan.config_file);
   return ExitCode::done;
 }
 
@@ -307,7 +297,7 @@ bool asks_for_help(const std::vector<std::string>& given) {
 // The options are weaver's, so weaver prints their help.
 ExitCode show_weavers_help(const Context& context) {
   auto program = weaver_program();
-  if (!program) return context.fail("weaver is neither beside this program nor in PATH");
+  if (!program) return context.fail("cannot find weaver next to this program or in PATH");
   auto end = process::run_child(
       {.program = *program, .arguments = {"--help"}, .environment = {}, .input = {}});
   if (!end) return context.fail(*program + ": " + to_string(end.error()));
@@ -317,8 +307,8 @@ ExitCode show_weavers_help(const Context& context) {
     end->out.replace(value, end->out.find_first_of(" \n", value) - value, kDefaultDbPrefix);
   }
   context.out << "usage: weave launch [OPTIONS] [PEER...], with the options of weaver.\n"
-                 "Unless they are given, here or in "
-              << kOptionsFile << ": --http-addr " << kDefaultDaemon << " --ipalloc-range "
+                 "Defaults, unless set here or in "
+              << kConfigFile << ": --http-addr " << kDefaultDaemon << " --ipalloc-range "
               << kDefaultRange << " --db-prefix " << kDefaultDbPrefix << "\n\n"
               << end->out;
   return end->exit_code == 0 ? ExitCode::done : context.fail(end->err);
@@ -331,7 +321,7 @@ WeaverOptions options_of(const Context& context, const std::vector<std::string>&
   WeaverOptions usual = WeaverOptions::usual(context);
   if (context.variable_or("WEAVE_PASSWORD", "").empty() || !usual.has_password()) return usual;
   context.err << "weave: " << usual.path()
-              << " is not read, since it names a password and WEAVE_PASSWORD is another\n";
+              << " is not read, because it sets a password and WEAVE_PASSWORD is also set\n";
   return WeaverOptions("");
 }
 
@@ -344,7 +334,7 @@ ExitCode stop_process(const Context& context, pid_t pid) {
   for (int waited = 0; alive(pid) && waited < kStopWaitMs; waited += kPollMs)
     pause();
   if (alive(pid)) {
-    context.err << "weave: weaver did not stop when asked to; it is killed\n";
+    context.err << "weave: weaver did not exit in time; killing it\n";
     ::kill(pid, SIGKILL);
   }
   ::unlink(files(context).pid_file.c_str());
@@ -356,7 +346,7 @@ ExitCode stop_process(const Context& context, pid_t pid) {
 LaunchPlan plan_launch(const Context& context, const std::vector<std::string>& given) {
   LaunchPlan plan;
   const WeaverOptions file = options_of(context, given);
-  plan.options_file = file.path();
+  plan.config_file = file.path();
   if (!file.path().empty() && !flag_value(given, "--config")) {
     plan.arguments = {"--config", file.path()};
   }
@@ -381,24 +371,24 @@ LaunchPlan plan_launch(const Context& context, const std::vector<std::string>& g
 std::optional<RunningWeaver> find_weaver(const Context& context) {
   auto pid = parse_u64(unit_property("MainPID"));
   if (pid && *pid != 0) return running(static_cast<pid_t>(*pid), true);
-  pid = parse_u64(trim(read_file(files(context).pid_file)));
+  pid = parse_u64(trim(os::text_or_empty(files(context).pid_file)));
   auto launched = pid && *pid != 0 ? running(static_cast<pid_t>(*pid), false) : std::nullopt;
   if (!launched) return in_this_network();
   launched->launched = true;
   return launched;
 }
 
-std::optional<std::string> cannot_stop(const Context& context,
-                                       const std::optional<RunningWeaver>& weaver) {
+Result<void, Failure> check_stoppable(const Context& context,
+                                      const std::optional<RunningWeaver>& weaver) {
   if (!weaver && answers(context)) {
-    return "a daemon answers at " + context.http_addr +
-           ", but no weaver is seen on this host: stop it where it runs";
+    return Failure{"a daemon answers at " + context.http_addr +
+                   ", but no weaver process was found on this host: stop it where it runs"};
   }
   if (weaver && parent_name(weaver->pid) == "weave-kube") {
-    return "weave-kube runs weaver (pid " + std::to_string(weaver->pid) +
-           ") and would start it again: delete its DaemonSet first";
+    return Failure{"weave-kube runs weaver (pid " + std::to_string(weaver->pid) +
+                   ") and would start it again: delete its DaemonSet first"};
   }
-  return std::nullopt;
+  return {};
 }
 
 bool may_signal(pid_t pid) {
@@ -406,14 +396,14 @@ bool may_signal(pid_t pid) {
 }
 
 std::string may_not_stop(pid_t pid) {
-  return "may not stop weaver (pid " + std::to_string(pid) + "). Try as root.";
+  return "not permitted to stop weaver (pid " + std::to_string(pid) + "). Try as root.";
 }
 
 ExitCode launch(const Context& context, const LaunchSpec& spec) {
   if (asks_for_help(spec.arguments)) return show_weavers_help(context);
   if (auto weaver = find_weaver(context)) {
-    return context.fail("weaver runs already, pid " + std::to_string(weaver->pid) +
-                        "; `weave stop` first");
+    return context.fail("weaver is already running, pid " + std::to_string(weaver->pid) +
+                        "; run `weave stop` first");
   }
   if (auto unit = unit_text()) return launch_by_systemd(context, spec, *unit);
   return launch_process(context, spec);
@@ -421,15 +411,14 @@ ExitCode launch(const Context& context, const LaunchSpec& spec) {
 
 ExitCode stop(const Context& context) {
   auto weaver = find_weaver(context);
-  if (auto why = cannot_stop(context, weaver)) return context.fail(*why);
+  if (auto can = check_stoppable(context, weaver); !can) return context.fail(can.error());
   if (!weaver && !systemd_restarts_it()) {
     ::unlink(files(context).pid_file.c_str());
     context.err << "weave: weaver does not run here\n";
     return ExitCode::done;
   }
   if (weaver && !weaver->under_systemd) return stop_process(context, weaver->pid);
-  const std::string why = tell_unit("stop");
-  return why.empty() ? ExitCode::done : context.fail(why);
+  return context.finish(systemctl("stop"));
 }
 
 }  // namespace weft::cli

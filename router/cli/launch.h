@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-// Starts and stops weaver on a bare host: through systemd if that runs, else as a process of our
-// own with a pid file and a log file.
+// Starts and stops weaver on a standalone host: through systemd if that runs, else as a process of
+// our own with a pid file and a log file.
 #pragma once
 
 #include <optional>
@@ -17,13 +17,13 @@ namespace weft::cli {
 inline constexpr std::string_view kDefaultDbPrefix = "/var/lib/weave/weave";
 
 // The arguments of weaver: the user's, and Weave's defaults for options that neither they nor the
-// options file set.
+// configuration file set.
 struct LaunchPlan {
   std::vector<std::string> arguments;
   std::string http_addr;
   std::string db_prefix;
   std::string bridge;
-  std::string options_file;  // that is read; empty: none
+  std::string config_file;  // that is read; empty: none
 };
 LaunchPlan plan_launch(const Context& context, const std::vector<std::string>& given);
 
@@ -35,9 +35,9 @@ struct RunningWeaver {
 };
 // Finds the unit's weaver, else the one that launch() started, else any in this network namespace.
 std::optional<RunningWeaver> find_weaver(const Context& context);
-// Why stop() would fail, for callers that must know before: another program keeps weaver running.
-std::optional<std::string> cannot_stop(const Context& context,
-                                       const std::optional<RunningWeaver>& weaver);
+// Fails if stop() would, because another program keeps weaver running.
+Result<void, Failure> check_stoppable(const Context& context,
+                                      const std::optional<RunningWeaver>& weaver);
 // Whether this user may stop it, and what to say if not.
 bool may_signal(pid_t pid);
 std::string may_not_stop(pid_t pid);

@@ -15,7 +15,7 @@ namespace weft::cli {
 
 namespace {
 
-constexpr unsigned kTokenTold = 200;
+constexpr unsigned kTokenOk = 200;
 constexpr Duration kTokenTimeout = std::chrono::seconds(2);
 // Two readings of all containers' sockets, and the second between them.
 constexpr Duration kMapTimeout = std::chrono::seconds(30);
@@ -34,7 +34,7 @@ std::string map_token(const Context& context) {
   const io::HttpAddress socket{
       io::UnixPath{given ? *given : state_directory(context) + "weaver.sock"}};
   const auto reply = io::fetch(socket, {.target = "/map-token", .timeout = kTokenTimeout});
-  return reply && reply->status == kTokenTold ? std::string(trim(reply->body)) : "";
+  return reply && reply->status == kTokenOk ? std::string(trim(reply->body)) : "";
 }
 
 ExitCode show_map(const Context& context) {
@@ -43,7 +43,7 @@ ExitCode show_map(const Context& context) {
   // Another host's weaver has another token, and is not told ours.
   const bool here = port || (address && address->is_unix());
   const Api api(context);
-  Api::Request request{.method = "GET", .target = "/map.json", .form = {}, .timeout = kMapTimeout};
+  Api::Request request{.method = "GET", .target = "/map.json", .timeout = kMapTimeout};
   if (here) request.token = map_token(context);
   auto answer = request.token.empty() ? api.read(request) : api.ask(request);
   if (!answer) return context.fail(answer.error());
@@ -53,14 +53,16 @@ ExitCode show_map(const Context& context) {
     return ExitCode::done;
   }
   const auto text = map_text(body);
-  if (!text) return context.fail("weaver's map makes no sense: are both of one version?");
+  if (!text)
+    return context.fail(
+        "cannot parse weaver's map; check that weave and weaver are the same version");
   context.out << *text;
   const std::string token = request.token.empty() ? "" : "#" + request.token;
   if (port) {
     context.out << "\npage: http://127.0.0.1:" << *port << "/map" << token << "\n";
   }
   if (token.empty()) {
-    context.err << "weave: who talks to whom is told to root of that host alone\n";
+    context.err << "weave: only root on the daemon's host sees container connections\n";
   }
   return ExitCode::done;
 }
@@ -72,8 +74,13 @@ Action declare_map(CLI::App& /*app*/) {
 }  // namespace
 
 std::vector<Command> map_commands() {
-  return {{"map", "Looking", "Who talks to whom, by which way and how well; and a page of it",
-           declare_map}};
+  return {{"map",
+           kStatusGroup,
+           "Show hosts, links and container connections (also as a web page)",
+           declare_map,
+           {"",
+            "The last line is the URL of the web page. Only root sees container connections.",
+            {"map", "map -o json"}}}};
 }
 
 }  // namespace weft::cli

@@ -6,7 +6,7 @@
 #include <cstdio>
 #include <vector>
 
-#include "base/json/json.h"
+#include "base/json/parse.h"
 #include "base/text.h"
 
 namespace weft::cli {
@@ -69,7 +69,7 @@ class MapText {
   std::string text() const {
     std::string out;
     for (const MapJson& sentence : map_.at("degraded"))
-      out += "to mend: " + sentence.get<std::string>() + "\n";
+      out += "problem: " + sentence.get<std::string>() + "\n";
     const MapJson& self = host(map_.at("self"));
     out += label(self) + " " + self.at("address").get<std::string>() + std::string(kColumnGap);
     if (const MapJson& held = self.at("containers"); held.is_array()) {
@@ -78,11 +78,11 @@ class MapText {
     out += number(self.at("share"), 1) + " % of addresses\n";
     std::vector<Row> rows;
     for (const MapJson& other : map_.at("hosts"))
-      if (&other != &self) rows.push_back(way(other));
+      if (&other != &self) rows.push_back(path_row(other));
     std::ranges::sort(rows);  // by name
     out += table(rows);
     const MapJson& flows = map_.at("flows");
-    return flows.empty() ? out : out + "\n" + table(conversations(flows));
+    return flows.empty() ? out : out + "\n" + table(flow_rows(flows));
   }
 
  private:
@@ -98,7 +98,7 @@ class MapText {
     return nickname.empty() ? host.at("name").get<std::string>() : nickname;
   }
 
-  Row way(const MapJson& other) const {
+  Row path_row(const MapJson& other) const {
     Row row{label(other), other.at("address")};
     const std::string name = other.at("name");
     for (const MapJson& relay : map_.at("relayed")) {
@@ -109,7 +109,7 @@ class MapText {
         return row;
       }
       const bool readable = relay.at("readable");
-      row.push_back("relayed by " + label(host(relay.at("by"))) + (readable ? "" : ", sealed") +
+      row.push_back("relayed by " + label(host(relay.at("by"))) + (readable ? "" : ", encrypted") +
                     ": " + relay.at("why").get<std::string>());
       return row;
     }
@@ -135,14 +135,14 @@ class MapText {
     return row;
   }
 
-  std::vector<Row> conversations(const MapJson& flows) const {
+  std::vector<Row> flow_rows(const MapJson& flows) const {
     std::vector<Row> rows;
     for (const MapJson& flow : flows) {
       const std::string state = flow.at("state");
       const std::string bits = speed(flow.at("bitsPerSecond")), why = flow.at("why");
       const std::string port = ":" + std::to_string(flow.at("port").get<int>());
-      rows.push_back({end(flow, "from") + place(flow, "fromHost") + " -> " + end(flow, "to") +
-                          port + place(flow, "toHost"),
+      rows.push_back({end(flow, "from") + host_suffix(flow, "fromHost") + " -> " + end(flow, "to") +
+                          port + host_suffix(flow, "toHost"),
                       state != "open" ? with_reason(state, why)
                       : bits.empty()  ? "idle"
                                       : bits});
@@ -156,7 +156,7 @@ class MapText {
   }
 
   // Nothing for this host, and outside the mesh.
-  std::string place(const MapJson& flow, const char* which) const {
+  std::string host_suffix(const MapJson& flow, const char* which) const {
     const std::string name = flow.at(which);
     return name.empty() || map_.at("self") == name ? "" : " on " + label(host(name));
   }
@@ -168,7 +168,7 @@ class MapText {
 
 std::optional<std::string> map_text(const std::string& json) {
   try {
-    return MapText(MapJson::parse(json)).text();
+    return MapText(parse_json(json)).text();
   } catch (const MapJson::exception&) {
     return std::nullopt;
   }

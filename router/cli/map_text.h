@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// The map for a terminal: what is to be mended, how this host reaches each other one, and who talks
-// to whom.
+// The map for a terminal: problems, the path to each other host, and container connections.
 #pragma once
 
 #include <optional>
@@ -8,7 +7,7 @@
 
 namespace weft::cli {
 
-// Nothing if the answer of GET /map.json makes no sense.
+// Nothing if the answer of GET /map.json cannot be parsed.
 std::optional<std::string> map_text(const std::string& json);
 
 }  // namespace weft::cli

@@ -48,14 +48,15 @@ std::string full_name(const NamedHost& host) {
 }
 
 void add_key_option(CLI::App& app, std::string& key_file) {
-  app.add_option("--admin-key", key_file, "file of the key that signs changes")
-      ->capture_default_str();
+  app.add_option("--admin-key", key_file,
+                 "File with the admin key, which signs changes (default /etc/weave/admin.key)")
+      ->option_text("FILE");
 }
 
-// Signs the present state: for the first time, or to put newcomers onto the roll.
-std::string sign_present(const Context& context, const std::string& key_file) {
+// Signs the present state: for the first time, or to put newcomers on the member list.
+Result<void, Failure> sign_present(const Context& context, const std::string& key_file) {
   Signer signer(context, key_file);
-  if (std::string why = signer.prepare(); !why.empty()) return why;
+  if (auto done = signer.prepare(); !done) return done;
   return signer.insist([](trust::MembershipDocument&) {});
 }
 
@@ -66,22 +67,23 @@ ExitCode invite(const Context& context, const InviteOptions& options) {
   const auto& progress = *answer;
   if (progress.secrets == 0) {
     return context.fail(
-        "this mesh has no password, so hosts join it by `weave connect`. To invite them, give it "
-        "one: weave secret new > /etc/weave/password; in /etc/weave/weaver.conf: password-file = "
-        "\"/etc/weave/password\"; then weave stop; weave launch");
+        "this mesh has no password, so hosts join it with `weave connect`. To use invitations, run "
+        "`weave secret new > /etc/weave/password`, set password-file = \"/etc/weave/password\" in "
+        "/etc/weave/weaver.conf, and run `weave stop; weave launch`");
   }
   const std::string address = options.address.empty() ? progress.address : options.address;
   if (address.empty()) {
     return context.fail(
-        "where does the new host reach this one? Name it: --address HOST. If this host has IPv6 "
+        "cannot determine the address at which the new host reaches this one; pass --address HOST. "
+        "If this host has IPv6 "
         "only, start weaver with --host=::");
   }
-  const bool needs_roll = progress.join_policy == "invited";
-  if (progress.document == 0 || needs_roll) {
-    if (const std::string why = sign_present(context, options.key_file); !why.empty()) {
-      return context.fail(why);
+  const bool by_invitation = progress.join_policy == "invited";
+  if (progress.document == 0 || by_invitation) {
+    if (auto done = sign_present(context, options.key_file); !done) {
+      return context.fail(done.error());
     }
-    tell_newcomers(context, progress);
+    print_newcomers(context, progress);
   }
   auto draft = client.draft();
   if (!draft) return context.fail(draft.error());
@@ -91,14 +93,16 @@ ExitCode invite(const Context& context, const InviteOptions& options) {
   if (!open) return context.fail(open.error());
   context.out << "weave join " << secret << "@" << address << std::endl;
   context.err << "Run this on the new host, as root, within " << options.seconds
-              << " seconds; it serves once. Waiting; Ctrl-C ends the invitation.\n";
+              << " seconds. It works once. Waiting; press Ctrl-C to cancel the invitation.\n";
   auto came = client.await_guest();
   if (!came) return context.fail(came.error());
   const auto& guest = *came;
-  if (!guest) return context.fail("nobody has come in time; the invitation is over");
-  if (needs_roll) {
-    if (const std::string why = sign_present(context, options.key_file); !why.empty()) {
-      return context.fail(full_name(*guest) + " has come, but is not on the roll: " + why);
+  if (!guest) return context.fail("the invitation expired before a host joined");
+  if (by_invitation) {
+    if (auto done = sign_present(context, options.key_file); !done) {
+      return context.fail(
+          full_name(*guest) +
+          " connected, but could not be added to the member list: " + done.error().text);
     }
   }
   context.out << full_name(*guest) << " has joined\n";
@@ -108,11 +112,12 @@ ExitCode invite(const Context& context, const InviteOptions& options) {
 Action declare_invite(CLI::App& app) {
   auto options = std::make_shared<InviteOptions>();
   const std::map<std::string, std::size_t> units{{"s", 1}, {"m", 60}, {"h", 3600}};
-  app.add_option("--for", options->seconds, "how long it is valid: 30s, 10m, 2h (10m)")
+  app.add_option("--for", options->seconds, "How long it is valid, such as 30s or 2h (default 10m)")
+      ->option_text("DURATION")
       ->transform(CLI::AsNumberWithUnit(units))
       ->check(CLI::PositiveNumber);
-  app.add_option("--address", options->address,
-                 "HOST[:PORT] at which the new host reaches this one");
+  app.add_option("--address", options->address, "Address at which the new host can reach this one")
+      ->option_text("HOST[:PORT]");
   add_key_option(app, options->key_file);
   return [options](const Context& context) {
     return invite(context, *options);
@@ -120,19 +125,17 @@ Action declare_invite(CLI::App& app) {
 }
 
 // Only a host with a key of its own can be revoked.
-std::variant<NamedHost, std::string> chosen_host(const SecretProgress& progress,
-                                                 const NamedHost& host) {
+Result<NamedHost, Failure> chosen_host(const SecretProgress& progress, const NamedHost& host) {
   const bool keyless = std::ranges::any_of(
       progress.keyless, [&](const NamedHost& other) { return other.name == host.name; });
   if (!keyless) return host;
-  return host.label +
-         " has no host key (Weave, or an older Weft), only the password: shut it out by "
-         "weave secret change, and weave secret finish --force";
+  return Failure{host.label +
+                 " has no host key because it runs Weave or an older Weft. To lock it out, run "
+                 "weave secret change, then weave secret finish --force"};
 }
 
-// The host of that name or nickname; a sentence if there is not exactly one.
-std::variant<NamedHost, std::string> choose(const SecretProgress& progress,
-                                            const std::string& wanted) {
+// The host of that name or nickname; fails if there is not exactly one.
+Result<NamedHost, Failure> choose(const SecretProgress& progress, const std::string& wanted) {
   std::vector<NamedHost> hosts = progress.member_list;
   hosts.insert(hosts.end(), progress.newcomers.begin(), progress.newcomers.end());
   const auto is_in = [](const std::vector<NamedHost>& list, const std::string& name) {
@@ -147,16 +150,17 @@ std::variant<NamedHost, std::string> choose(const SecretProgress& progress,
   }
   if (found.size() == 1) return chosen_host(progress, found.front());
   if (found.empty()) {
-    return "no host " + wanted + " belongs to this mesh; these do: " + labels_of(hosts);
+    return Failure{"no host " + wanted +
+                   " belongs to this mesh; its members are: " + labels_of(hosts)};
   }
   std::vector<Namesake> namesakes;
   for (const NamedHost& host : found) {
     const bool away = is_in(progress.away, host.name);
     namesakes.push_back({.name = PeerName::parse(host.name).value_or(PeerName{}),
                          .alive = !away,
-                         .state = away ? "away" : "connected"});
+                         .state = away ? "offline" : "connected"});
   }
-  return which_namesake(wanted, "weave revoke", std::move(namesakes));
+  return Failure{which_namesake(wanted, "weave revoke", std::move(namesakes))};
 }
 
 // Its addresses can be taken when the mesh no longer knows it.
@@ -164,33 +168,33 @@ std::string take_addresses(const Context& context, const NamedHost& host) {
   const auto end = steady_clock::now() + kLeaveTime;
   while (true) {
     auto answer = Api(context).send(daemon_client::take_over(host.name, false));
-    const auto* complaint = std::get_if<Failure>(&answer);
-    if (complaint == nullptr) return "Its addresses are this host's now.";
-    if (complaint->status != kStillAlive || steady_clock::now() > end) {
-      return "Its addresses are still its own (" + complaint->text + "): later run weave rmpeer " +
-             host.name + ".";
+    if (answer) return "This host has reclaimed its addresses.";
+    if (answer.error().status != kStillAlive || steady_clock::now() > end) {
+      return "Its addresses could not be reclaimed yet (" + answer.error().text +
+             "): later run weave rmpeer " + host.name + ".";
     }
-    std::this_thread::sleep_for(kLookInterval);
+    std::this_thread::sleep_for(kPollInterval);
   }
 }
 
-void tell_revoked(const Context& context, const NamedHost& host, const SecretProgress& before,
-                  SecretProgress after) {
+void print_revoked(const Context& context, const NamedHost& host, const SecretProgress& before,
+                   SecretProgress after) {
   const auto is_host = [&host](const NamedHost& other) {
     return other.name == host.name;
   };
   after.hosts -= std::erase_if(after.behind, is_host);  // the mesh may still know it
-  context.err << full_name(host) << " is out on " << after.holders << " of " << after.hosts
+  context.err << "Revoked " << full_name(host) << " on " << after.holders << " of " << after.hosts
               << " hosts.";
   if (!after.behind.empty()) context.err << " Not yet on " << labels_of(after.behind) << ".";
   if (!after.away.empty()) {
-    context.err << " Away, and will hear of it: " << labels_of(after.away) << ".";
+    context.err << " Offline hosts will be updated when they reconnect: " << labels_of(after.away)
+                << ".";
   }
   context.err << "\n";
   std::vector<NamedHost> others = before.newcomers;
   std::erase_if(others, is_host);
   if (!others.empty()) {
-    context.err << "New since the last change: " << labels_of(others) << ". If " << host.label
+    context.err << "Joined since the last change: " << labels_of(others) << ". If " << host.label
                 << " brought one of them in, revoke that one, too.\n";
   }
 }
@@ -202,54 +206,54 @@ ExitCode revoke(const Context& context, const RevokeOptions& options) {
   const auto& before = *answer;
   if (before.document == 0) {
     return context.fail(
-        "nobody can be revoked yet, since no charter says who belongs to the mesh: "
-        "first weave secret change");
+        "cannot revoke a host, because the mesh has no member list yet: run weave secret change "
+        "first");
   }
   auto chosen = choose(before, options.host);
-  if (auto* why = std::get_if<std::string>(&chosen)) return context.fail(*why);
+  if (!chosen) return context.fail(chosen.error());
   const auto& host = *chosen;
   const bool cuts_off = !before.keyless.empty() && !options.keep_secret;
   if (cuts_off && !options.force) {
-    return context.fail("the secret changes with this, which cuts off " +
-                        labels_of(before.keyless) +
-                        " (Weave, or an older Weft). If that is meant: --force. Or --keep-secret: "
-                        "but then " +
-                        host.label + " can come back under another name");
+    return context.fail(
+        "revoking changes the secret, which disconnects " + labels_of(before.keyless) +
+        " (Weave or an older Weft). Use --force to accept that, or --keep-secret, in which case " +
+        host.label + " can come back under another name");
   }
   Signer signer(context, options.key_file);
-  if (const std::string why = signer.prepare(); !why.empty()) return context.fail(why);
+  if (auto done = signer.prepare(); !done) return context.fail(done.error());
   const auto& member_list = signer.document().member_list;
   const auto entry = member_list.find(PeerName::parse(host.name).value_or(PeerName{}));
-  if (entry == member_list.end()) return context.fail(full_name(host) + " is gone already");
+  if (entry == member_list.end()) return context.fail(full_name(host) + " is no longer a member");
   const auto [name, key] = *entry;
-  auto struck = client.revocation(trust::revocation(key, signer.admin()));
-  if (!struck) {
-    const bool unchanged = struck.error().status == kNotStoredYet && !options.keep_secret;
-    return context.fail(
-        struck.error().text +
-        (unchanged
-             ? ". " + host.label +
-                   " still knows the secret: then run weave secret change, and weave secret finish"
-             : ""));
+  auto revoked = client.revocation(trust::revocation(key, signer.admin()));
+  if (!revoked) {
+    const bool unchanged = revoked.error().status == kNotStoredYet && !options.keep_secret;
+    return context.fail(revoked.error().text +
+                        (unchanged ? ". " + host.label +
+                                         " still knows the secret: afterward, run weave secret "
+                                         "change, then weave secret finish"
+                                   : ""));
   }
   crypto::SodiumRng rng;
   const std::string secret = trust::make_secret(signer.admin().public_key(), rng);
-  const std::string why = signer.insist([&, gone = name](trust::MembershipDocument& document) {
+  const auto changed = signer.insist([&, gone = name](trust::MembershipDocument& document) {
     document.member_list.erase(gone);
     if (!options.keep_secret) document.secrets = {crypto::Password(secret)};
   });
-  if (!why.empty()) {
-    return context.fail(full_name(host) + " is out, but the rest of this is not done: " + why +
-                        (options.keep_secret ? "" : ". It knows the secret: weave secret change"));
+  if (!changed) {
+    return context.fail(
+        full_name(host) + " is revoked, but the remaining steps failed: " + changed.error().text +
+        (options.keep_secret ? "" : ". It still knows the secret: run weave secret change"));
   }
   if (!options.keep_secret) context.out << secret << std::endl;
   const auto spread = client.watch(kSpreadTime, [&host](const SecretProgress& now) {
     return std::ranges::all_of(now.behind,
                                [&](const NamedHost& other) { return other.name == host.name; });
   });
-  tell_revoked(context, host, before, spread);
+  print_revoked(context, host, before, spread);
   if (cuts_off) {
-    context.err << "Cut off until they have the new secret: " << labels_of(before.keyless) << ".\n";
+    context.err << "Disconnected until they have the new secret: " << labels_of(before.keyless)
+                << ".\n";
   }
   context.err << take_addresses(context, host) << "\n";
   return ExitCode::done;
@@ -257,12 +261,13 @@ ExitCode revoke(const Context& context, const RevokeOptions& options) {
 
 Action declare_revoke(CLI::App& app) {
   auto options = std::make_shared<RevokeOptions>();
-  app.add_option("host", options->host, "its nickname or name")
+  app.add_option("HOST", options->host, "Nickname or peer name of the host")
       ->type_name(kHostArgument)
       ->required();
   app.add_flag("--keep-secret", options->keep_secret,
-               "do not change the secret, for the sake of peers without a host key");
-  app.add_flag("--force", options->force, "even if that cuts such peers off");
+               "Keep the password, so that peers without a host key stay connected");
+  app.add_flag("--force", options->force,
+               "Continue even if that disconnects peers without a host key");
   add_key_option(app, options->key_file);
   return [options](const Context& context) {
     return revoke(context, *options);
@@ -273,9 +278,23 @@ Action declare_revoke(CLI::App& app) {
 
 std::vector<Command> member_commands() {
   return {
-      {"invite", kMeshGroup, "Let one host join an encrypted mesh", declare_invite},
+      {"invite",
+       kMeshGroup,
+       "Create a one-time invitation for a new host",
+       declare_invite,
+       {"[OPTIONS]",
+        "Prints the `weave join` command to run on the new host, and waits until that host has "
+        "joined.",
+        {"invite", "invite --for 1h --address vpn.example.com"}}},
       join_command(),
-      {"revoke", kMeshGroup, "Shut a host out for good, and change the password", declare_revoke},
+      {"revoke",
+       kMeshGroup,
+       "Remove a host permanently and rotate the password",
+       declare_revoke,
+       {"[OPTIONS] HOST",
+        "Rejects the host's key, prints the new password, and reclaims the host's IP addresses. "
+        "Needs the admin key.",
+        {"revoke h3"}}},
   };
 }
 

@@ -35,8 +35,7 @@ struct RmpeerOptions {
 Result<std::string, Failure> change_targets(const Context& context, const HttpCall& call,
                                             const std::vector<std::string>& peers) {
   auto answer = Api(context).send(call);
-  const bool done = std::holds_alternative<std::string>(answer);
-  if (done && context.json) {
+  if (answer && context.json) {
     context.out << dump_json(nlohmann::json{{"peers", peers}}, 4) << "\n";
   }
   return answer;
@@ -54,7 +53,7 @@ bool seems_to_end_in_port(const std::string& peer) {
          IpAddr::parse(peer.substr(0, colon));
 }
 
-// For its first peer of IPv6 weaver starts anew, a tenth of a second after its answer. The next
+// For its first IPv6 peer weaver restarts, a tenth of a second after its answer. The next
 // command is to find it there.
 void await_weaver(const Context& context) {
   constexpr std::chrono::milliseconds kPause{250};
@@ -63,19 +62,18 @@ void await_weaver(const Context& context) {
   int answers = 0;
   for (int look = 0; look < kLooks && answers < 2; ++look) {
     std::this_thread::sleep_for(kPause);
-    const auto answer =
-        Api(context).ask({.method = "GET", .target = "/status/targets", .form = {}});
-    answers = std::holds_alternative<std::string>(answer) ? answers + 1 : 0;
+    const auto answer = Api(context).ask({.target = "/status/targets"});
+    answers = answer ? answers + 1 : 0;
   }
 }
 
 Action declare_connect(CLI::App& app) {
   auto options = std::make_shared<ConnectOptions>();
-  app.add_option("peers", options->peers, "host[:port] …");
-  app.add_flag("--replace", options->replace, "these and no others; forget those given before");
+  app.add_option("PEER", options->peers, "HOST[:PORT], or [IPV6]:PORT");
+  app.add_flag("--replace", options->replace, "Forget all previously added peers");
   return [options](const Context& context) {
     if (options->peers.empty() && !options->replace) {
-      context.err << "weave connect: name a peer (host[:port])\n";
+      context.err << "weave connect: missing PEER: HOST[:PORT], or [IPV6]:PORT\n";
       return ExitCode::usage;
     }
     auto answer = change_targets(context, daemon_client::connect(options->peers, options->replace),
@@ -84,8 +82,8 @@ Action declare_connect(CLI::App& app) {
     for (const std::string& peer : options->peers) {
       if (!seems_to_end_in_port(peer)) continue;
       context.err << "weave: all of " << peer
-                  << " is taken as the address, with the mesh's port, by "
-                  << "default port 6783; for another write [ADDRESS]:PORT\n";
+                  << " is used as the address, with the mesh's port (by default port 6783); to set "
+                     "a port, write [ADDRESS]:PORT\n";
     }
     if (std::ranges::any_of(options->peers, is_ipv6)) await_weaver(context);
     return ExitCode::done;
@@ -94,11 +92,10 @@ Action declare_connect(CLI::App& app) {
 
 // The peers that the daemon was told to connect to; nothing if it does not say.
 std::optional<std::vector<std::string>> targets(const Context& context) {
-  auto answer = Api(context).ask({.method = "GET", .target = "/status/targets", .form = {}});
-  const auto* text = std::get_if<std::string>(&answer);
-  if (text == nullptr) return std::nullopt;
+  auto answer = Api(context).ask({.target = "/status/targets"});
+  if (!answer) return std::nullopt;
   std::vector<std::string> out;
-  for (std::string_view line : split(*text, '\n'))
+  for (std::string_view line : split(*answer, '\n'))
     if (!trim(line).empty()) out.emplace_back(trim(line));
   return out;
 }
@@ -111,15 +108,15 @@ ExitCode forget(const Context& context, const std::vector<std::string>& peers) {
   const auto after = targets(context);
   if (!before || !after || before->size() >= after->size() + peers.size()) return ExitCode::done;
   context.err << "weave: "
-              << (peers.size() == 1 ? peers.front() + " was no target"
-                                    : "not each of " + join(peers, ", ") + " was a target")
+              << (peers.size() == 1 ? peers.front() + " was not a target"
+                                    : "not all of " + join(peers, ", ") + " were targets")
               << "; targets now: " << (after->empty() ? "none" : join(*after, ", ")) << "\n";
   return ExitCode::done;
 }
 
 Action declare_forget(CLI::App& app) {
   auto peers = std::make_shared<std::vector<std::string>>();
-  app.add_option("peers", *peers, "as given to connect, or as status connections shows them")
+  app.add_option("PEER", *peers, "A peer as passed to connect, or as shown by status connections")
       ->required();
   return [peers](const Context& context) {
     return forget(context, *peers);
@@ -127,9 +124,9 @@ Action declare_forget(CLI::App& app) {
 }
 
 Result<nlohmann::json, Failure> read_report(const Api& api) {
-  auto answer = api.read({.method = "GET", .target = "/report", .form = {}, .wants_json = true});
+  auto answer = api.read({.target = "/report", .wants_json = true});
   if (!answer) return answer.error();
-  return parse_json(*answer);
+  return {boost::system::in_place_value, parse_json(*answer)};
 }
 
 // The owners of addresses, "name(nickname)", from the daemon's report.
@@ -156,14 +153,14 @@ Result<Owners, Failure> owners(const Api& api) {
 }
 
 // If nothing was taken over, the name may be mistyped: lists the known peers.
-std::string nothing_taken(const Api& api, const std::string& peer) {
+Result<void, Failure> check_owner(const Api& api, const std::string& peer) {
   auto answer = owners(api);
-  if (!answer) return answer.error().text;
+  if (!answer) return answer.error();
   const Owners& known = *answer;
-  if (known.names.contains(peer)) return "";
+  if (known.names.contains(peer)) return {};
   const std::vector<std::string> labels(known.labels.begin(), known.labels.end());
-  return "no peer " + peer + " owns addresses, so there is nothing to take over; owners: " +
-         (labels.empty() ? "none" : join(labels, ", "));
+  return Failure{"no peer " + peer + " owns addresses, so there is nothing to take over; owners: " +
+                 (labels.empty() ? "none" : join(labels, ", "))};
 }
 
 // The daemon's advice for those who speak HTTP.
@@ -176,12 +173,10 @@ ExitCode remove_peers(const Context& context, const RmpeerOptions& options) {
   const Api api(context);
   ExitCode code = ExitCode::done;
   nlohmann::json results = nlohmann::json::array();
-  const auto told = read_report(api);
-  const auto* report = std::get_if<nlohmann::json>(&told);
+  const auto report = read_report(api);
   for (const std::string& peer : options.peers) {
-    const std::string which = report == nullptr ? "" : shared_nickname(*report, peer);
-    if (!which.empty()) {
-      code = context.fail(which);
+    if (auto unique = report ? check_nickname(*report, peer) : Result<void, Failure>(); !unique) {
+      code = context.fail(unique.error());
       continue;
     }
     auto answer = api.send(daemon_client::take_over(peer, options.force));
@@ -194,8 +189,8 @@ ExitCode remove_peers(const Context& context, const RmpeerOptions& options) {
     }
     const std::string& text = *answer;
     if (daemon_client::parse_taken_over(text) == 0) {
-      if (const std::string why = nothing_taken(api, peer); !why.empty()) {
-        code = context.fail(why);
+      if (auto known = check_owner(api, peer); !known) {
+        code = context.fail(known.error());
         continue;
       }
     }
@@ -211,10 +206,10 @@ ExitCode remove_peers(const Context& context, const RmpeerOptions& options) {
 
 Action declare_rmpeer(CLI::App& app) {
   auto options = std::make_shared<RmpeerOptions>();
-  app.add_option("peers", options->peers, "names or nicknames of dead peers")
+  app.add_option("PEER", options->peers, "Nickname or peer name")
       ->type_name(kHostArgument)
       ->required();
-  app.add_flag("--force", options->force, "even if the peer seems to be alive");
+  app.add_flag("--force", options->force, "Continue even if the peer seems to be alive");
   return [options](const Context& context) {
     return remove_peers(context, *options);
   };
@@ -222,8 +217,7 @@ Action declare_rmpeer(CLI::App& app) {
 
 Action declare_prime(CLI::App&) {
   return [](const Context& context) {
-    auto answer =
-        Api(context).await({.method = "GET", .target = "/ring", .form = {}, .timeout = {}});
+    auto answer = Api(context).await({.target = "/ring", .timeout = {}});
     if (!answer) return context.fail(answer.error());
     return ExitCode::done;
   };
@@ -233,11 +227,30 @@ Action declare_prime(CLI::App&) {
 
 std::vector<Command> mesh_commands() {
   return {
-      {"connect", kMeshGroup, "Connect to peers, now and after restarts", declare_connect},
-      {"forget", kMeshGroup, "Do not connect to peers any more", declare_forget},
-      {"rmpeer", kMeshGroup, "Take over the addresses of peers that will not come back",
-       declare_rmpeer},
-      {"prime", kMeshGroup, "Wait until addresses can be allocated", declare_prime},
+      {"connect",
+       kMeshGroup,
+       "Add peers to connect to",
+       declare_connect,
+       {"[OPTIONS] PEER...",
+        "The peers are remembered across restarts.",
+        {"connect 192.0.2.1 host2:7000", "connect --replace host3"}}},
+      {"forget",
+       kMeshGroup,
+       "Stop connecting to peers",
+       declare_forget,
+       {"PEER...", "", {"forget 192.0.2.1"}}},
+      {"rmpeer",
+       kMeshGroup,
+       "Reclaim the IP addresses of a peer that is permanently gone",
+       declare_rmpeer,
+       {"[OPTIONS] PEER...",
+        "Run this on one host only, and only for a peer that will not return.",
+        {"rmpeer h3"}}},
+      {"prime",
+       kMeshGroup,
+       "Wait until IP addresses can be allocated",
+       declare_prime,
+       {"", "", {"prime"}}},
   };
 }
 

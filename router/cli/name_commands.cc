@@ -20,7 +20,6 @@ namespace weft::cli {
 
 namespace {
 
-constexpr std::string_view kNameGroup = "Names";
 // Weave's container for addresses that are no container's.
 constexpr std::string_view kNobody = "weave:extern";
 // For weaver any container, also one that has ended.
@@ -37,8 +36,7 @@ struct NameCommand {
   std::optional<PodTarget> container;
 };
 
-std::variant<NameCommand, ExitCode> parse_names(const Context& context,
-                                                const NameOptions& options) {
+Result<NameCommand, ExitCode> parse_names(const Context& context, const NameOptions& options) {
   NameCommand out;
   std::vector<std::string> others;
   for (const std::string& word : options.words) {
@@ -51,16 +49,16 @@ std::variant<NameCommand, ExitCode> parse_names(const Context& context,
     }
   }
   if (others.size() > 1) {
-    context.err << "weave: give one container, not " << join(others, " and ") << "\n";
+    context.err << "weave: specify one container, not " << join(others, " and ") << "\n";
     return ExitCode::usage;
   }
   if (others.empty()) {
     if (!options.name.empty()) return out;
-    context.err << "weave: whose address is it? Give a container, or a name: -h NAME\n";
+    context.err << "weave: specify a container, or a DNS name with -h NAME\n";
     return ExitCode::usage;
   }
   auto target = find_target(others.front());
-  if (auto* why = std::get_if<std::string>(&target)) return context.fail(*why);
+  if (!target) return context.fail(target.error());
   out.container = std::move(*target);
   return out;
 }
@@ -80,14 +78,14 @@ Result<std::vector<IpNet>, Failure> addresses_of(const PodTarget& target,
 
 ExitCode add_names(const Context& context, const NameOptions& options) {
   auto parsed = parse_names(context, options);
-  if (auto* code = std::get_if<ExitCode>(&parsed)) return *code;
+  if (!parsed) return parsed.error();
   auto& command = *parsed;
   const Api api(context);
   const auto opened = Names::open(api);
   if (!opened) return context.fail(opened.error());
   const auto& names = *opened;
   if (options.name.empty() && command.container->name.empty()) {
-    return context.fail("nobody knows what that container is called: -h NAME");
+    return context.fail("the container has no known name; specify one with -h NAME");
   }
   const auto name = options.name.empty() ? names.whole(names.of_container(command.container->name))
                                          : names.whole(options.name);
@@ -98,13 +96,12 @@ ExitCode add_names(const Context& context, const NameOptions& options) {
     command.addresses = std::move(*found);
   }
   const std::string container = command.container ? command.container->ident : std::string(kNobody);
-  const auto wrong = names.add(container, command.addresses, *name);
-  return wrong ? context.fail(wrong->text) : ExitCode::done;
+  return context.finish(names.add(container, command.addresses, *name));
 }
 
 ExitCode remove_names(const Context& context, const NameOptions& options) {
   auto parsed = parse_names(context, options);
-  if (auto* code = std::get_if<ExitCode>(&parsed)) return *code;
+  if (!parsed) return parsed.error();
   const auto& command = *parsed;
   const Api api(context);
   const auto opened = Names::open(api);
@@ -132,11 +129,16 @@ ExitCode remove_names(const Context& context, const NameOptions& options) {
 
 Action declare_names(CLI::App& app, ExitCode (*act)(const Context&, const NameOptions&)) {
   auto options = std::make_shared<NameOptions>();
-  app.add_option("words", options->words, "[addresses] [NETNS|PID|CONTAINER]")->required();
+  app.add_option("CONTAINER", options->words,
+                 "Container name or ID, process ID, or network namespace (name or path)")
+      ->required();
   app.set_help_flag("--help", "Print this help");
-  app.add_option("-h", options->name, "the name: web, or web.weave.local");
+  app.add_option("-h", options->name, "The DNS name, such as web or web.weave.local")
+      ->option_text("NAME");
   if (act == add_names) {
-    app.add_option("--bridge", options->bridge, "weaver's --weave-bridge (weave)");
+    app.add_option("--bridge", options->bridge,
+                   "Name of the bridge, if weaver uses another --weave-bridge (default weave)")
+        ->option_text("NAME");
   }
   return [options, act](const Context& context) {
     return act(context, *options);
@@ -151,7 +153,7 @@ Action declare_dns_remove(CLI::App& app) {
   return declare_names(app, remove_names);
 }
 
-// Weaver's own table, so that it works where no name server is open, too. A name that is not there
+// Weaver's own table, so that it works where no DNS server listens, too. A name that is not there
 // is no failure: scripts look at what is printed.
 ExitCode look_up(const Context& context, const std::string& name) {
   const Api api(context);
@@ -159,16 +161,13 @@ ExitCode look_up(const Context& context, const std::string& name) {
   if (!opened) return context.fail(opened.error());
   const auto whole = opened->whole(name);
   std::set<std::string> addresses;
-  if (const auto* known = std::get_if<std::string>(&whole)) {
-    auto answer = api.ask({.method = "GET",
-                           .target = "/name?fqdn=" + percent_encode(*known),
-                           .form = {},
-                           .wants_json = true});
+  if (whole) {
+    auto answer = api.ask({.target = "/name?fqdn=" + percent_encode(*whole), .wants_json = true});
     if (!answer) return context.fail(answer.error());
     const auto entries = parse_json(*answer);
-    if (!entries.is_array()) return context.fail("the daemon's list of names is no JSON");
+    if (!entries.is_array()) return context.fail("the daemon's list of names is not valid JSON");
     for (const auto& entry : entries) {
-      if (!entry.is_object()) return context.fail("the daemon's list of names makes no sense");
+      if (!entry.is_object()) return context.fail("cannot parse the daemon's list of names");
       if (entry.value("Tombstone", 0LL) == 0) addresses.insert(entry.value("Addr", ""));
     }
   }
@@ -183,7 +182,7 @@ ExitCode look_up(const Context& context, const std::string& name) {
 
 Action declare_dns_lookup(CLI::App& app) {
   auto name = std::make_shared<std::string>();
-  app.add_option("name", *name, "web, or web.weave.local")->required();
+  app.add_option("NAME", *name, "A DNS name, such as web or web.weave.local")->required();
   return [name](const Context& context) {
     return look_up(context, *name);
   };
@@ -195,7 +194,7 @@ ExitCode print_arguments(const Context& context) {
   const auto opened = Names::open(api);
   if (!opened) return context.fail(opened.error());
   const std::string& domain = opened->domain();
-  const auto answer = api.ask({.method = "GET", .target = "/dns-address", .form = {}});
+  const auto answer = api.ask({.target = "/dns-address"});
   if (!answer) return context.fail(answer.error());
   const std::string server(trim(*answer));
   if (context.json) {
@@ -216,11 +215,33 @@ Action declare_dns_args(CLI::App&) {
 
 std::vector<Command> name_commands() {
   return {
-      {"dns-add", kNameGroup, "Give a container or an address a name", declare_dns_add},
-      {"dns-remove", kNameGroup, "Take such names away", declare_dns_remove},
-      {"dns-lookup", kNameGroup, "Print the addresses of a name", declare_dns_lookup},
-      {"dns-args", kNameGroup, "Print the options by which docker and podman find names",
-       declare_dns_args},
+      {"dns-add",
+       kDnsGroup,
+       "Register a DNS name for a container or an address",
+       declare_dns_add,
+       {"[OPTIONS] [ADDRESS...] [CONTAINER]",
+        "Without an address, uses all of the container's addresses. Without a container, -h is "
+        "required.",
+        {"dns-add web -h shop", "dns-add 192.0.2.7 -h printer"}}},
+      {"dns-remove",
+       kDnsGroup,
+       "Remove DNS names",
+       declare_dns_remove,
+       {"[OPTIONS] [ADDRESS...] [CONTAINER]",
+        "Without -h, removes all of the container's names. Without a container, -h is required.",
+        {"dns-remove web -h shop", "dns-remove 192.0.2.7 -h printer"}}},
+      {"dns-lookup",
+       kDnsGroup,
+       "Print the addresses of a DNS name",
+       declare_dns_lookup,
+       {"NAME",
+        "Prints one address per line, or nothing if the name is unknown.",
+        {"dns-lookup web"}}},
+      {"dns-args",
+       kDnsGroup,
+       "Print the DNS options for docker run and podman run",
+       declare_dns_args,
+       {"", "Pass them as in `docker run $(weave dns-args) IMAGE`.", {"dns-args"}}},
   };
 }
 

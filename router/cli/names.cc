@@ -8,21 +8,20 @@
 namespace weft::cli {
 
 Result<Names, Failure> Names::open(const Api& api) {
-  auto answer = api.ask({.method = "GET", .target = "/domain", .form = {}});
-  if (!answer) {
-    if (answer.error().status == kNotFound) {
-      answer.error().text = "weaver does without names on this host (--no-dns)";
-    }
-    return answer.error();
+  auto answer = api.ask({.target = "/domain"});
+  if (!answer && answer.error().status == kNotFound) {
+    return Failure{"DNS is disabled on this host (weaver --no-dns)", kNotFound};
   }
+  if (!answer) return answer.error();
   return Names(api, std::string(trim(*answer)));
 }
 
 Result<std::string, Failure> Names::whole(const std::string& name) const {
   const std::string with_dot = dns::with_dot(name);
   const std::string full = dns::has_one_label(with_dot) ? with_dot + domain_ : with_dot;
-  if (dns::is_domain_name(full) && dns::is_below(dns::lower_case(full), domain_)) return full;
-  return Failure{"\"" + name + "\" is no name of " + domain_ + ", so nobody would find it"};
+  if (dns::is_domain_name(full) && dns::is_below(dns::lower_case(full), domain_))
+    return {boost::system::in_place_value, full};
+  return Failure{"\"" + name + "\" is not a valid name in the domain " + domain_};
 }
 
 std::string Names::of_container(const std::string& name) const {
@@ -30,33 +29,34 @@ std::string Names::of_container(const std::string& name) const {
   return dns::is_below(dns::lower_case(full), domain_) ? full : full + domain_;
 }
 
-std::optional<Failure> Names::add(const std::string& container, const std::vector<IpNet>& addresses,
-                                  const std::string& name) const {
+Result<void, Failure> Names::add(const std::string& container, const std::vector<IpNet>& addresses,
+                                 const std::string& name) const {
   for (const IpNet& address : addresses) {
     auto answer = api_->send(daemon_client::add_name(container, address.addr(), name));
     if (!answer) return answer.error();
   }
-  return std::nullopt;
+  return {};
 }
 
 void name_container(const Context& context, const Api& api, const std::string& container,
                     const std::vector<IpNet>& addresses, const std::string& wanted,
                     const std::string& own) {
   if (wanted.empty() && own.empty()) return;
-  const auto tell = [&](const Failure& complaint) {
-    context.err << "weave: no name is given: " << complaint.text << "\n";
+  const auto warn = [&](const Failure& failure) {
+    context.err << "weave: no DNS name was registered: " << failure.text << "\n";
   };
   const auto opened = Names::open(api);
   if (!opened) {
     // With --no-dns nobody expects a name that was not asked for.
-    if (!wanted.empty() || opened.error().status != kNotFound) tell(opened.error());
+    if (!wanted.empty() || opened.error().status != kNotFound) warn(opened.error());
     return;
   }
   const auto& names = *opened;
-  const auto name =
-      wanted.empty() ? Result<std::string, Failure>(names.of_container(own)) : names.whole(wanted);
-  if (!name) return tell(name.error());
-  if (const auto wrong = names.add(container, addresses, *name)) tell(*wrong);
+  const auto name = wanted.empty() ? Result<std::string, Failure>(boost::system::in_place_value,
+                                                                  names.of_container(own))
+                                   : names.whole(wanted);
+  if (!name) return warn(name.error());
+  if (const auto added = names.add(container, addresses, *name); !added) warn(added.error());
 }
 
 }  // namespace weft::cli

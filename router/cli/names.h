@@ -21,8 +21,8 @@ class Names {
   std::string of_container(const std::string& name) const;
 
   // `name` is whole.
-  std::optional<Failure> add(const std::string& container, const std::vector<IpNet>& addresses,
-                             const std::string& name) const;
+  Result<void, Failure> add(const std::string& container, const std::vector<IpNet>& addresses,
+                            const std::string& name) const;
 
  private:
   Names(const Api& api, std::string domain) : api_(&api), domain_(std::move(domain)) {}

@@ -23,7 +23,6 @@ namespace {
 
 namespace net = linux_net;
 
-constexpr std::string_view kPodGroup = "Containers";
 // Weave's name for the interface that attach makes.
 constexpr std::string_view kInterface = "ethwe";
 
@@ -41,18 +40,18 @@ struct PodOptions {
 
 struct PodCommand {
   PodTarget target;
-  std::vector<AddressRequest> wishes;
+  std::vector<AddressRequest> requests;
   std::vector<IpAddr> bare;  // without prefix length
 };
 
 // Separates the container from the addresses. Weave's script took the container last, ours takes it
 // anywhere: no container's name reads as an address.
-std::variant<PodCommand, ExitCode> parse(const Context& context, const PodOptions& options) {
+Result<PodCommand, ExitCode> parse(const Context& context, const PodOptions& options) {
   PodCommand out;
   std::vector<std::string> names;
   for (const std::string& word : options.words) {
-    if (auto wish = parse_request(word)) {
-      out.wishes.push_back(*wish);
+    if (auto request = parse_request(word)) {
+      out.requests.push_back(*request);
     } else if (auto address = parse_bare_address(word)) {
       out.bare.push_back(*address);
     } else {
@@ -60,12 +59,12 @@ std::variant<PodCommand, ExitCode> parse(const Context& context, const PodOption
     }
   }
   if (names.size() != 1) {
-    context.err << "weave: give one container (namespace, process or name)"
+    context.err << "weave: specify one container (name, process ID or network namespace)"
                 << (names.empty() ? "" : ", not " + join(names, " and ")) << "\n";
     return ExitCode::usage;
   }
   auto target = find_target(names.front());
-  if (auto* why = std::get_if<std::string>(&target)) return context.fail(*why);
+  if (!target) return context.fail(target.error());
   out.target = *target;
   return out;
 }
@@ -74,7 +73,7 @@ std::string plumbing_failed(const PodTarget& target, const Error& error,
                             const std::string& bridge) {
   const bool absent = error.code == Errc::not_found;
   return target.netns + ": " + to_string(error) +
-         (absent ? " (does the bridge " + bridge + " exist? weaver makes it)" : "");
+         (absent ? " (does the bridge " + bridge + " exist? weaver creates it)" : "");
 }
 
 // The container's interfaces that a CNI plugin made.
@@ -87,8 +86,8 @@ std::vector<net::PodInterface> others_of(const PodTarget& target, const std::str
 
 // Linux answers by the first interface in a subnet. If that is guarded against spoofing, it may use
 // its own addresses alone. Returns its name; empty: there is no such one.
-std::string silencer(const std::vector<net::PodInterface>& others,
-                     const std::vector<IpNet>& addresses) {
+std::string conflicting_interface(const std::vector<net::PodInterface>& others,
+                                  const std::vector<IpNet>& addresses) {
   auto nft = net::Nft::open();
   const auto guards = nft ? net::list_guards(*nft) : Result<net::GuardTable>(nft.error());
   if (!guards) return "";
@@ -108,10 +107,10 @@ std::string silencer(const std::vector<net::PodInterface>& others,
 
 ExitCode attach(const Context& context, const PodOptions& options) {
   auto parsed = parse(context, options);
-  if (auto* code = std::get_if<ExitCode>(&parsed)) return *code;
+  if (!parsed) return parsed.error();
   const auto& command = *parsed;
   if (options.rewrite_hosts || !options.added_hosts.empty()) {
-    context.err << "weave: /etc/hosts of the container stays as it is: --rewrite-hosts and "
+    context.err << "weave: the container's /etc/hosts is not changed: --rewrite-hosts and "
                    "--add-host have no effect\n";
   }
   const Api api(context);
@@ -123,7 +122,7 @@ ExitCode attach(const Context& context, const PodOptions& options) {
   // A CNI plugin's address is held under the container's ID, so ours needs another owner.
   const auto owners = owners_of(command.target);
   const std::string& owner = others.empty() ? owners.front() : owners.back();
-  auto acquired = Acquired::acquire(api, owner, command.wishes);
+  auto acquired = Acquired::acquire(api, owner, command.requests);
   if (!acquired) return context.fail(acquired.error());
   const auto& held = *acquired;
   net::PodLinkSpec spec{.netns = command.target.netns,
@@ -141,10 +140,12 @@ ExitCode attach(const Context& context, const PodOptions& options) {
     held.undo(api);
     return context.fail(plumbing_failed(command.target, link.error(), options.bridge));
   }
-  if (const std::string by = silencer(others, held.addresses()); !by.empty()) {
-    context.err << "weave: the container answers by " << by << ", which is in the same subnet and "
-                << "held to its own addresses: the new one will not be reached. Give one of "
-                   "another subnet, or see antiSpoofing in docs/cni.md\n";
+  if (const std::string by = conflicting_interface(others, held.addresses()); !by.empty()) {
+    context.err
+        << "weave: the new address will be unreachable, because the container replies through "
+        << by
+        << ", which is in the same subnet and has anti-spoofing rules. Use an address in another "
+           "subnet, or see antiSpoofing in docs/cni.md\n";
   }
   // An older weaver does not know the request, nor does it notice when containers end.
   (void)api.send(daemon_client::attached(owner));
@@ -157,39 +158,45 @@ ExitCode attach(const Context& context, const PodOptions& options) {
 
 Action declare_attach(CLI::App& app) {
   auto options = std::make_shared<PodOptions>();
-  app.add_option("words", options->words, "NETNS|PID|CONTAINER [addresses]")->required();
-  app.add_option("--bridge", options->bridge, "weaver's --weave-bridge (weave)");
+  app.add_option("CONTAINER", options->words,
+                 "Container name or ID, process ID, or network namespace (name or path)")
+      ->required();
+  app.add_option("--bridge", options->bridge,
+                 "Name of the bridge, if weaver uses another --weave-bridge (default weave)")
+      ->option_text("NAME");
   app.add_flag("--no-multicast-route", options->no_multicast_route,
-               "leave multicast to the container's other interfaces");
+               "Do not route multicast through ethwe");
   app.set_help_flag("--help", "Print this help");
-  app.add_option("-h", options->dns_name, "its name on the network (default: its own)");
-  app.add_flag("--without-dns", options->without_dns, "give it no name");
-  app.add_flag("--rewrite-hosts", options->rewrite_hosts, "Weave's; has no effect");
-  app.add_option("--add-host", options->added_hosts, "Weave's NAME:ADDRESS; has no effect")
+  app.add_option("-h", options->dns_name, "DNS name to register (default: the container's own)")
+      ->option_text("NAME");
+  app.add_flag("--without-dns", options->without_dns, "Do not register a DNS name");
+  app.add_flag("--rewrite-hosts", options->rewrite_hosts, "Ignored; accepted for Weave scripts");
+  app.add_option("--add-host", options->added_hosts, "Ignored; accepted for Weave scripts")
+      ->option_text("NAME:ADDRESS")
       ->allow_extra_args(false);
   return [options](const Context& context) {
     return attach(context, *options);
   };
 }
 
-// The interface's addresses to detach: all of them, or those that match a wish.
-// An address goes with its other spelling.
+// The interface's addresses to detach: all of them, or those that match a request.
+// The IPv4 and IPv6 forms of an address are removed together.
 std::vector<IpNet> chosen(const std::vector<IpNet>& present, const PodCommand& command) {
-  const std::vector<AddressRequest>& wishes = command.wishes;
-  if (wishes.empty() && command.bare.empty()) return present;
+  const std::vector<AddressRequest>& requests = command.requests;
+  if (requests.empty() && command.bare.empty()) return present;
   std::vector<IpNet> named;
   // IPv4 is the number itself, so it names an address of either family.
   std::vector<IpNet> mappings = present;
   for (const Cidr number : numbers_in(present))
     mappings.emplace_back(number);
   for (const IpNet& address : mappings) {
-    const auto matches = [&](const AddressRequest& wish) {
-      if (const auto* fixed = std::get_if<FixedAddress>(&wish)) return fixed->cidr == address;
-      const auto& subnet = std::get<AnyAddress>(wish).subnet;
+    const auto matches = [&](const AddressRequest& request) {
+      if (const auto* fixed = std::get_if<FixedAddress>(&request)) return fixed->cidr == address;
+      const auto& subnet = std::get<AnyAddress>(request).subnet;
       return !subnet || subnet->contains(address.addr());
     };
     const bool bare = std::ranges::count(command.bare, address.addr()) != 0;
-    if (bare || std::ranges::any_of(wishes, matches)) named.push_back(address);
+    if (bare || std::ranges::any_of(requests, matches)) named.push_back(address);
   }
   const std::vector<Cidr> numbers = numbers_in(named);
   std::vector<IpNet> out;
@@ -200,17 +207,16 @@ std::vector<IpNet> chosen(const std::vector<IpNet>& present, const PodCommand& c
   return out;
 }
 
-std::optional<Failure> release_all(const Api& api, const std::vector<Api::Owned>& owned,
-                                   const std::vector<Cidr>& addresses) {
+Result<void, Failure> release_all(const Api& api, const std::vector<Api::Owned>& owned,
+                                  const std::vector<Cidr>& addresses) {
   for (const auto& owner : owned) {
     for (const Cidr& address : owner.addresses) {
       if (std::find(addresses.begin(), addresses.end(), address) == addresses.end()) continue;
       auto answer = api.release(owner.ident, address.addr());
-      auto* complaint = std::get_if<Failure>(&answer);
-      if (complaint != nullptr && complaint->status != kBadRequest) return *complaint;
+      if (!answer && answer.error().status != kBadRequest) return answer;
     }
   }
-  return std::nullopt;
+  return {};
 }
 
 // Names end with their addresses, but for those of addresses that nobody allocated.
@@ -223,7 +229,7 @@ void end_names(const Api& api, const PodTarget& target, const std::vector<Cidr>&
 
 ExitCode detach(const Context& context, const PodOptions& options) {
   auto parsed = parse(context, options);
-  if (auto* code = std::get_if<ExitCode>(&parsed)) return *code;
+  if (!parsed) return parsed.error();
   const auto& command = *parsed;
   const PodTarget& target = command.target;
   auto interfaces = net::pod_interfaces(target.netns, options.bridge);
@@ -234,7 +240,7 @@ ExitCode detach(const Context& context, const PodOptions& options) {
                          [](const auto& i) { return i.name == kInterface; });
   if (at == interfaces->end()) return context.fail(target.netns + " is not attached");
   const std::vector<IpNet> addresses = chosen(at->addresses, command);
-  const bool all = command.wishes.empty() && command.bare.empty();
+  const bool all = command.requests.empty() && command.bare.empty();
   if (addresses.empty() && !all) {
     return context.fail(target.netns + " does not have that address");
   }
@@ -252,9 +258,7 @@ ExitCode detach(const Context& context, const PodOptions& options) {
   }
   if (!gone) return context.fail(plumbing_failed(target, gone.error(), options.bridge));
   const std::vector<Cidr> numbers = numbers_in(addresses);
-  if (auto complaint = release_all(api, *owned, numbers)) {
-    return context.fail(complaint->text);
-  }
+  if (auto done = release_all(api, *owned, numbers); !done) return context.fail(done.error());
   end_names(api, target, numbers);
   print_addresses(context, addresses);
   return ExitCode::done;
@@ -262,8 +266,12 @@ ExitCode detach(const Context& context, const PodOptions& options) {
 
 Action declare_detach(CLI::App& app) {
   auto options = std::make_shared<PodOptions>();
-  app.add_option("words", options->words, "NETNS|PID|CONTAINER [addresses]")->required();
-  app.add_option("--bridge", options->bridge, "weaver's --weave-bridge (weave)");
+  app.add_option("CONTAINER", options->words,
+                 "Container name or ID, process ID, or network namespace (name or path)")
+      ->required();
+  app.add_option("--bridge", options->bridge,
+                 "Name of the bridge, if weaver uses another --weave-bridge (default weave)")
+      ->option_text("NAME");
   return [options](const Context& context) {
     return detach(context, *options);
   };
@@ -279,7 +287,7 @@ ExitCode list(const Context& context, const PodOptions& options) {
     context.err << "weave: "
                 << (options.words.empty()
                         ? "nothing is attached"
-                        : "no id begins with " + join(options.words, " or ") + "; see weave ps")
+                        : "no ID starts with " + join(options.words, " or ") + "; see weave ps")
                 << "\n";
   }
   return ExitCode::done;
@@ -287,9 +295,11 @@ ExitCode list(const Context& context, const PodOptions& options) {
 
 Action declare_ps(CLI::App& app) {
   auto options = std::make_shared<PodOptions>();
-  app.add_option("ids", options->words, "beginnings of container ids; all if left out");
-  app.add_flag("--names", options->names, "add each container's DNS names after its id");
-  app.add_option("--bridge", options->bridge, "weaver's --weave-bridge (weave)");
+  app.add_option("ID", options->words, "Show only containers whose ID starts with this");
+  app.add_flag("--names", options->names, "Add each container's DNS names after its ID");
+  app.add_option("--bridge", options->bridge,
+                 "Name of the bridge, if weaver uses another --weave-bridge (default weave)")
+      ->option_text("NAME");
   return [options](const Context& context) {
     return list(context, *options);
   };
@@ -299,9 +309,27 @@ Action declare_ps(CLI::App& app) {
 
 std::vector<Command> pod_commands() {
   return {
-      {"attach", kPodGroup, "Plug a container or namespace into the network", declare_attach},
-      {"detach", kPodGroup, "Unplug it", declare_detach},
-      {"ps", kPodGroup, "List what is attached, with MAC and addresses", declare_ps},
+      {"attach",
+       kContainerGroup,
+       "Connect a container or network namespace to the network",
+       declare_attach,
+       {"[OPTIONS] CONTAINER [ADDRESS...]",
+        "Adds the interface ethwe and prints its addresses (by default one from net:default).\n" +
+            std::string(kAddressHelp),
+        {"attach web", "attach /run/netns/blue 10.2.1.1/24"}}},
+      {"detach",
+       kContainerGroup,
+       "Disconnect a container, or remove some of its addresses",
+       declare_detach,
+       {"[OPTIONS] CONTAINER [ADDRESS...]",
+        "Without an address, removes the interface. You can omit the prefix length.\n" +
+            std::string(kAddressHelp),
+        {"detach web", "detach web 10.2.1.1"}}},
+      {"ps",
+       kContainerGroup,
+       "List attached containers with their MAC and IP addresses",
+       declare_ps,
+       {"[OPTIONS] [ID...]", "", {"ps", "ps --names"}}},
   };
 }
 

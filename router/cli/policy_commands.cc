@@ -16,7 +16,6 @@ namespace weft::cli {
 
 namespace {
 
-constexpr std::string_view kPolicyGroup = "Kubernetes";
 constexpr unsigned kPolicyOk = 200;
 // Short, since weave-npc answers from memory.
 constexpr Duration kPolicyTimeout = std::chrono::seconds(5);
@@ -33,9 +32,9 @@ ExitCode ask_npc(const Context& context, const std::string& path, Parameters que
       io::fetch(socket, {.target = path + "?" + form_text(query), .timeout = kPolicyTimeout});
   if (!reply && nobody_answers(reply.error())) {
     return context.fail(
-        "weave-npc does not run here (nobody answers at " + socket.text() +
-        "). It enforces policies on the nodes of a Kubernetes cluster: ask on one of them, in its "
-        "pod weave-net. Without Kubernetes there are no policies.");
+        "weave-npc does not run here (nothing listens at " + socket.text() +
+        "). It enforces policies on the nodes of a Kubernetes cluster: run this command in a "
+        "node's weave-net pod. Without Kubernetes there are no policies.");
   }
   if (!reply)
     return context.fail("weave-npc at " + socket.text() + ": " + to_string(reply.error()));
@@ -62,10 +61,10 @@ ExitCode switch_policies_off(const Context& context) {
   } else {
     const bool gone = !reply && nobody_answers(reply.error());
     context.out << (gone ? "policies are off on this host; weave-npc does not run\n"
-                         : "policies are off on this host until weave-npc starts anew\n");
+                         : "policies are off on this host until weave-npc restarts\n");
     if (!reply && !gone) {
       context.out << "weave-npc does not answer (" << to_string(reply.error())
-                  << "): it may put them back when it does, so look again\n";
+                  << "): it may restore them when it recovers, so check again\n";
     }
   }
   return ExitCode::done;
@@ -77,14 +76,20 @@ struct PolicyWords {
 
 Action declare_policy(CLI::App& app) {
   auto words = std::make_shared<PolicyWords>();
-  CLI::App* show = app.add_subcommand("show", "who may reach a pod, and whom it may reach");
-  show->add_option("pod", words->pod, "NAMESPACE/POD")->required();
-  CLI::App* test = app.add_subcommand("test", "whether a connection may start, and what says so");
-  test->add_option("from", words->from, "NAMESPACE/POD or an address")->required();
-  test->add_option("to", words->to, "NAMESPACE/POD or an address")->required();
-  test->add_option("port", words->port, "tcp/80, udp/53, sctp/9003 or icmp")->required();
-  CLI::App* off =
-      app.add_subcommand("off", "enforce nothing on this host, until weave-npc starts anew");
+  CLI::App* show = add_subcommand(app, "show", "Show the allowed sources and destinations of a pod",
+                                  {"POD", "", {"policy show shop/db"}});
+  show->add_option("POD", words->pod, "NAMESPACE/POD")->required();
+  CLI::App* test = add_subcommand(
+      app, "test", "Show whether a connection is allowed, and which rule decides",
+      {"FROM TO PORT",
+       "Exits with status 0 for both answers.",
+       {"policy test shop/web shop/db tcp/5432", "policy test 192.0.2.7 shop/web icmp"}});
+  test->add_option("FROM", words->from, "NAMESPACE/POD or an IP address")->required();
+  test->add_option("TO", words->to, "NAMESPACE/POD or an IP address")->required();
+  test->add_option("PORT", words->port, "tcp/80, udp/53, sctp/9003 or icmp")->required();
+  CLI::App* off = add_subcommand(
+      app, "off", "Stop enforcing policies on this host until weave-npc restarts",
+      {"", "Also removes the rules that a stopped weave-npc left behind.", {"policy off"}});
   app.require_subcommand(1);
   return [words, show, off](const Context& context) {
     if (off->parsed()) return switch_policies_off(context);
@@ -98,8 +103,13 @@ Action declare_policy(CLI::App& app) {
 
 std::vector<Command> policy_commands() {
   return {
-      {"policy", kPolicyGroup,
-       "show, test, off: what network policies allow, and switching them off", declare_policy},
+      {"policy",
+       kPolicyGroup,
+       "Inspect, test or disable network policies",
+       declare_policy,
+       {"COMMAND",
+        "Run this on a cluster node, or in the weave-npc container of a weave-net pod.",
+        {"policy show shop/db", "policy test shop/web shop/db tcp/5432"}}},
   };
 }
 

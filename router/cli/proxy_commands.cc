@@ -14,9 +14,9 @@ namespace {
 
 constexpr std::string_view kUnlisted;
 
-void tell_no_proxy(const Context& context) {
-  context.err << "weave: there is no proxy: containers join by \"docker run --network weave\", or "
-                 "all of them after \"weave setup docker --default\"\n";
+void warn_no_proxy(const Context& context) {
+  context.err << "weave: there is no proxy: use \"docker run --network weave\", or run \"weave "
+                 "setup docker --default\" to attach all containers\n";
 }
 
 // Weave's proxy listened there.
@@ -26,13 +26,13 @@ bool names_proxy(const std::string& docker_host) {
 
 ExitCode print_environment(const Context& context) {
   if (names_proxy(context.variable_or("DOCKER_HOST", ""))) context.out << "unset DOCKER_HOST\n";
-  tell_no_proxy(context);
+  warn_no_proxy(context);
   return ExitCode::done;
 }
 
 Action declare_env(CLI::App& app) {
   auto restore = std::make_shared<bool>(false);
-  app.add_flag("--restore", *restore, "Weave's: the same");
+  app.add_flag("--restore", *restore, "Ignored; accepted for Weave scripts");
   return [restore](const Context& context) {
     return print_environment(context);
   };
@@ -40,7 +40,7 @@ Action declare_env(CLI::App& app) {
 
 Action declare_config(CLI::App&) {
   return [](const Context& context) {
-    tell_no_proxy(context);
+    warn_no_proxy(context);
     return ExitCode::done;
   };
 }
@@ -49,8 +49,16 @@ Action declare_config(CLI::App&) {
 
 std::vector<Command> proxy_commands() {
   return {
-      {"env", kUnlisted, "Have a shell talk to Docker itself, not to Weave's proxy", declare_env},
-      {"config", kUnlisted, "Options of the docker client for a proxy: none", declare_config},
+      {"env",
+       kUnlisted,
+       "Print shell commands that point the docker client at Docker, not Weave's proxy",
+       declare_env,
+       {"[OPTIONS]", "Use it as `eval $(weave env)`.", {"env"}}},
+      {"config",
+       kUnlisted,
+       "Print nothing: the docker client needs no options, since there is no proxy",
+       declare_config,
+       {"", "", {"config"}}},
   };
 }
 

@@ -70,9 +70,8 @@ struct DnsEntry {
 
 // Empty if weaver has no DNS.
 std::vector<DnsEntry> dns_entries(const Api& api) {
-  const auto answer = api.ask({.method = "GET", .target = "/name", .form = {}, .wants_json = true});
-  const auto* body = std::get_if<std::string>(&answer);
-  const auto entries = parse_json(body == nullptr ? "" : *body);
+  const auto answer = api.ask({.target = "/name", .wants_json = true});
+  const auto entries = parse_json(answer ? *answer : "");
   std::vector<DnsEntry> out;
   if (!entries.is_array()) return out;
   std::ptrdiff_t own = 0;
@@ -132,8 +131,7 @@ Holders holders(const std::vector<Api::Owned>& owned) {
 
 std::vector<PodRow> living_pods(const Context& context, const std::string& bridge) {
   auto owned = Api(context).owned();
-  const auto* known = std::get_if<std::vector<Api::Owned>>(&owned);
-  const Holders owners = known == nullptr ? Holders() : holders(*known);
+  const Holders owners = owned ? holders(*owned) : Holders();
   Holders unclaimed = owners;
   std::vector<PodRow> rows;
   for (const auto& [inode, path] : net::all_namespaces()) {
@@ -184,11 +182,10 @@ Result<std::vector<PodRow>, Failure> list_pods(const Context& context, const std
 
 void add_dns_names(const Context& context, std::vector<PodRow>& rows) {
   const Api api(context);
-  const auto domain = api.ask({.method = "GET", .target = "/domain", .form = {}});
-  const auto* suffix = std::get_if<std::string>(&domain);
+  const auto domain = api.ask({.target = "/domain"});
   std::map<IpAddr, std::vector<std::string>> known;
-  for (const DnsEntry& entry : suffix != nullptr ? dns_entries(api) : std::vector<DnsEntry>())
-    known[entry.address].push_back(dns::without_domain(entry.name, *suffix));
+  for (const DnsEntry& entry : domain ? dns_entries(api) : std::vector<DnsEntry>())
+    known[entry.address].push_back(dns::without_domain(entry.name, *domain));
   for (PodRow& row : rows) {
     std::vector<std::string>& all = row.names.emplace();
     for (const IpNet& address : row.addresses) {

@@ -2,7 +2,6 @@
 #include "router/cli/run.h"
 
 #include <algorithm>
-#include <array>
 #include <map>
 #include <sstream>
 
@@ -18,25 +17,19 @@ namespace weft::cli {
 
 namespace {
 
-constexpr std::string_view kAddressFooter =
-    "\nAddresses: 10.2.1.1/24 or ip:10.2.1.1/24 (that one), net:10.2.1.0/24 (any of that subnet),\n"
-    "net:default (any of the default subnet).";
-constexpr std::string_view kLaunchFooter =
-    "\nPEER...: hosts to connect to, host[:port]; one that is up is enough.\n"
-    "The options are weaver's: `weave launch --help` lists them. They may also stand in\n"
-    "/etc/weave/weaver.conf.";
 constexpr std::string_view kFooter =
-    "\nEnvironment: WEAVE_HTTP_ADDR (127.0.0.1:6784, or the path of a unix socket), "
+    "\nEnvironment: WEAVE_HTTP_ADDR (127.0.0.1:6784, or the path of a Unix socket), "
     "WEAVE_STATUS_ADDR.\n"
-    "Exit codes: 0 done, 1 failed, 2 usage, 3 degraded (status --check, "
-    "ipam check).";
+    "Exit codes: 0 success, 1 failure, 2 usage error, 3 degraded (status --check, ipam check).\n"
+    "Run `weave help COMMAND` for the options and examples of a command.\n";
 
+// In the order of the help; commands of one group must be adjacent.
 std::vector<Command> all_commands() {
   std::vector<Command> out;
   for (auto group :
        {status_commands, map_commands, support_commands, ipam_commands, init_commands,
-        mesh_commands, secret_commands, member_commands, address_commands, pod_commands,
-        name_commands, setup_commands, proxy_commands, policy_commands, host_commands}) {
+        member_commands, mesh_commands, secret_commands, setup_commands, pod_commands,
+        address_commands, name_commands, proxy_commands, policy_commands, host_commands}) {
     const std::vector<Command> more = group();
     out.insert(out.end(), more.begin(), more.end());
   }
@@ -52,24 +45,19 @@ struct Globals {
 
 // Options that may stand before or after the command.
 void declare_globals(CLI::App& app, Globals& globals) {
+  app.set_help_flag("-h,--help", "Print this help");
   app.fallthrough();
   app.require_subcommand(0, 1);
-  app.add_option("--http-addr", globals.http_addr, "the daemon's API: host:port or a path");
-  app.add_option("-o,--output", globals.output, "text, json or yaml")
+  app.add_option("--http-addr", globals.http_addr,
+                 "Address of the daemon's API: HOST:PORT, or a socket path")
+      ->option_text("ADDR");
+  app.add_option("-o,--output", globals.output, "Output format: text, json or yaml")
+      ->option_text("FORMAT")
       ->check(CLI::IsMember({"text", "json", "yaml"}));
-  app.add_flag("--local", globals.local,
-               "talk to the daemon on this host, which is always so; for Weave's runbooks");
-  app.add_flag("--version", globals.version, "print the version of this program");
-  app.footer(std::string(kAddressFooter).append(kFooter));
-}
-
-// Commands would have the program's footer, whatever they are about.
-std::string_view footer_of(std::string_view command) {
-  constexpr std::array<std::string_view, 4> kTakeAddresses{"expose", "hide", "attach", "detach"};
-  if (command == "launch") return kLaunchFooter;
-  const bool takes =
-      std::find(kTakeAddresses.begin(), kTakeAddresses.end(), command) != kTakeAddresses.end();
-  return takes ? kAddressFooter : "";
+  app.add_flag("--local", globals.local, "Ignored; accepted for Weave scripts");
+  app.add_flag("--version", globals.version, "Print the version of this program");
+  app.footer(std::string(kFooter));
+  set_help(app, {.usage = "[OPTIONS] COMMAND", .about = "", .examples = {}});
 }
 
 bool was_removed(const std::string& name, std::ostream& err) {
@@ -96,7 +84,7 @@ std::string command_word(const std::vector<std::string>& arguments) {
 
 const CLI::App* find_command(const CLI::App& app, const std::string& name) {
   const auto found =
-      app.get_subcommands([&](const CLI::App* sub) { return sub->get_name() == name; });
+      app.get_subcommands([&](const CLI::App* sub) { return sub->check_name(name); });
   return found.empty() ? nullptr : found.front();
 }
 
@@ -118,7 +106,9 @@ ExitCode help(const CLI::App& app, const std::vector<std::string>& arguments, st
     err << "weave: " << no_such_command(app, *(at + 1)) << "\n";
     return ExitCode::usage;
   }
-  out << command->help("weave");
+  for (auto word = at + 2; word != arguments.end(); ++word)
+    if (const CLI::App* sub = find_command(*command, *word)) command = sub;
+  out << command->help();
   return ExitCode::done;
 }
 
@@ -152,14 +142,14 @@ ExitCode act(const Action& action, const Globals& globals, Context context) {
 
 ExitCode run(const std::vector<std::string>& given, const Variables& variable, std::ostream& out,
              std::ostream& err) {
-  CLI::App app("weave: looks at and steers the Weft daemon of this host.", "weave");
+  CLI::App app("Manage the Weft network on this host", "weave");
   Globals globals;
   declare_globals(app, globals);
   std::map<const CLI::App*, Action> actions;
   for (const Command& command : all_commands()) {
-    CLI::App* sub = app.add_subcommand(std::string(command.name), std::string(command.summary));
+    CLI::App* sub = add_subcommand(app, command.name, command.summary, command.help);
     sub->group(std::string(command.group));
-    sub->footer(std::string(footer_of(command.name)));
+
     actions[sub] = command.declare(*sub);
   }
   std::vector<std::string> arguments = with_empty_values(app, given);

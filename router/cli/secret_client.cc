@@ -17,10 +17,10 @@ using SecretJson = nlohmann::json;
 constexpr unsigned kSecretsOk = 200;
 constexpr unsigned kSecretsTaken = 204;
 constexpr unsigned kNobodyCame = 408;
-// How long a new charter may take to reach the neighbours, before it is called good without them.
+// How long a new document may take to reach the neighbors, before it is called good without them.
 constexpr std::chrono::seconds kSettleTime{3};
 constexpr std::chrono::milliseconds kSettleInterval{20};
-// How often one that must hold is signed anew.
+// How often one that must hold is signed again.
 constexpr int kTriesMax = 4;
 // Hosts that one line names; the rest are counted.
 constexpr std::size_t kNamedMax = 10;
@@ -46,7 +46,7 @@ std::vector<NamedHost> hosts_in(const SecretJson& list) {
 }
 
 SecretProgress parse_progress(const std::string& text) {
-  const SecretJson in = SecretJson::parse(text);
+  const SecretJson in = parse_json(text);
   return {.document = in.at("charter"),
           .join_policy = in.at("door"),
           .admin_key = in.at("adminKey"),
@@ -60,7 +60,7 @@ SecretProgress parse_progress(const std::string& text) {
           .need_older_elsewhere = hosts_in(in.at("needOlderElsewhere")),
           .member_list = hosts_in(in.at("roll")),
           .newcomers = hosts_in(in.at("newcomers")),
-          .struck_on_roll = hosts_in(in.at("struckOnRoll")),
+          .revoked_members = hosts_in(in.at("struckOnRoll")),
           .connections = in.at("connections"),
           .connections_newest = in.at("connectionsNewest"),
           .established = in.value("established", in.at("connections").get<std::size_t>()),
@@ -79,13 +79,14 @@ SecretClient::SecretClient(const Context& context) : socket_(trust_socket(contex
 Result<std::string, Failure> SecretClient::ask(const HttpCall& call) const {
   auto reply = io::fetch(io::HttpAddress{io::UnixPath{socket_}}, call);
   if (!reply && reply.error().sys_errno == EACCES) {
-    return Failure{"secrets are root's business: " + socket_ + ": permission denied"};
+    return Failure{"only root can manage secrets: " + socket_ + ": permission denied"};
   }
   if (!reply) {
     return Failure{"weaver does not answer at " + socket_ + ": " + to_string(reply.error()) +
                    ".\nIs it running on this host? See weave status."};
   }
-  if (reply->status == kSecretsOk || reply->status == kSecretsTaken) return std::move(reply->body);
+  if (reply->status == kSecretsOk || reply->status == kSecretsTaken)
+    return {boost::system::in_place_value, std::move(reply->body)};
   return Failure{std::string(trim(reply->body)), reply->status};
 }
 
@@ -95,7 +96,7 @@ Result<SecretProgress, Failure> SecretClient::progress() const {
   try {
     return parse_progress(*answer);
   } catch (const SecretJson::exception&) {
-    return Failure{"weaver's answer makes no sense: are weave and weaver of one version?"};
+    return Failure{"cannot parse weaver's reply; check that weave and weaver are the same version"};
   }
 }
 
@@ -104,12 +105,11 @@ SecretProgress SecretClient::watch(std::chrono::seconds limit,
   SecretProgress latest;
   const auto end = std::chrono::steady_clock::now() + limit;
   while (std::chrono::steady_clock::now() < end) {
-    std::this_thread::sleep_for(kLookInterval);
+    std::this_thread::sleep_for(kPollInterval);
     auto answer = progress();
-    if (auto* now = std::get_if<SecretProgress>(&answer)) {
-      latest = std::move(*now);
-      if (over(latest)) break;
-    }
+    if (!answer) continue;
+    latest = std::move(*answer);
+    if (over(latest)) break;
   }
   return latest;
 }
@@ -120,8 +120,8 @@ Result<trust::MembershipDocument, Failure> SecretClient::draft() const {
   auto document = trust::parse_document(as_bytes(*answer));
   if (!document) {
     return Failure{
-        "weaver's draft of a charter makes no sense: are weave and weaver of one "
-        "version?"};
+        "cannot parse weaver's membership document; check that weave and weaver are the same "
+        "version"};
   }
   return std::move(*document);
 }
@@ -156,8 +156,8 @@ Result<std::optional<NamedHost>, Failure> SecretClient::await_guest() const {
     if (answer.error().status == kNobodyCame) return std::nullopt;
     return answer.error();
   }
-  const SecretJson guest = parse_json<SecretJson>(*answer);
-  if (!guest.is_object()) return Failure{"weaver's answer makes no sense"};
+  const SecretJson guest = parse_json(*answer);
+  if (!guest.is_object()) return Failure{"cannot parse weaver's reply"};
   return host_in(guest);
 }
 
@@ -172,88 +172,81 @@ Result<std::string, Failure> SecretClient::take_back_join() const {
   return ask({.method = "DELETE", .target = "/trust/membership"});
 }
 
-std::string Signer::prepare() {
+Result<void, Failure> Signer::prepare() {
   // There the Secret decides, and a new node would be given what it holds.
   if (context_.variable("KUBERNETES_SERVICE_HOST")) {
-    return "on Kubernetes the password is in the Secret weave-passwd: change it there, and give it "
-           "to a host that is to join; see docs/kubernetes.md";
+    return Failure{
+        "on Kubernetes the password is in the Secret weave-passwd: change it there, or copy it "
+        "from there to a new host; see docs/kubernetes.md"};
   }
   auto answer = client_.draft();
-  if (!answer) return answer.error().text;
+  if (!answer) return answer.error();
   document_ = std::move(*answer);
-  admin_ = read_admin_key(key_file_);
-  if (!admin_.problem.empty()) return admin_.problem;
   const auto wanted = expected_key();
   if (!wanted) {
-    if (!admin_.key) admin_ = make_announced_key(context_, key_file_);
-    return admin_.problem;
+    auto key = ensure_admin_key(context_, key_file_);
+    if (key) admin_ = std::move(*key);
+    return without_value(key);
   }
-  if (admin_.key && trust::fingerprint(admin_.key->public_key()) == *wanted) return "";
-  return "the admin key " + trust::to_string(*wanted) + " is not on this host" +
-         (admin_.key ? ": " + key_file_ + " has another" : " (" + key_file_ + ")");
+  auto found = read_admin_key(key_file_);
+  if (!found) return found.error();
+  admin_ = std::move(*found);
+  if (admin_ && trust::fingerprint(admin_->public_key()) == *wanted) return {};
+  return Failure{"the admin key " + trust::to_string(*wanted) + " is not on this host" +
+                 (admin_ ? ": " + key_file_ + " holds a different key" : " (" + key_file_ + ")")};
 }
 
-std::string Signer::hand_over() {
-  trust::sign(document_, *admin_.key);
+Result<void, Failure> Signer::hand_over() {
+  trust::sign(document_, *admin_);
   auto answer = client_.hand_over(document_);
-  auto* complaint = std::get_if<Failure>(&answer);
-  return complaint == nullptr ? settle() : complaint->text;
+  if (!answer) return answer.error();
+  return settle();
 }
 
-std::string Signer::settle() {
+Result<void, Failure> Signer::settle() {
   settled_ = false;
   const auto end = std::chrono::steady_clock::now() + kSettleTime;
   while (true) {
-    const auto answer = client_.progress();
-    const auto* progress = std::get_if<SecretProgress>(&answer);
-    if (progress == nullptr) return "";
-    if (std::string why = undone(*progress); !why.empty()) return why;
+    const auto progress = client_.progress();
+    if (!progress) return {};
+    if (auto done = check_not_undone(*progress); !done) return done;
     settled_ = progress->spreading == 0;
-    if (settled_) return "";
-    if (std::chrono::steady_clock::now() > end) return "";
+    if (settled_) return {};
+    if (std::chrono::steady_clock::now() > end) return {};
     std::this_thread::sleep_for(kSettleInterval);
   }
 }
 
-std::string Signer::undone(const SecretProgress& now) const {
-  if (now.undone != document_.number) return "";
+Result<void, Failure> Signer::check_not_undone(const SecretProgress& now) const {
+  if (now.undone != document_.number) return {};
   client_.forget_undone();
-  return std::string(kOvertaken);
+  return Failure{std::string(kOvertaken)};
 }
 
 bool Signer::accepts(const std::string& secret) const {
-  const auto answer = client_.draft();
-  const auto* next = std::get_if<trust::MembershipDocument>(&answer);
-  return next == nullptr || next->number <= document_.number ||
+  const auto next = client_.draft();
+  return !next || next->number <= document_.number ||
          std::ranges::any_of(next->secrets, [&secret](const crypto::Password& one) {
            return as_text(one.reveal()) == secret;
          });
 }
 
-std::string Signer::insist(const std::function<void(trust::MembershipDocument&)>& change) {
-  std::string why;
+Result<void, Failure> Signer::insist(
+    const std::function<void(trust::MembershipDocument&)>& change) {
+  Result<void, Failure> done;
   for (int i = 0; i < kTriesMax; ++i) {
-    if (i > 0 && !prepare().empty()) break;
+    if (i > 0 && !prepare()) break;
     change(document_);
-    why = hand_over();
-    if (why.empty()) break;
+    done = hand_over();
+    if (done) break;
   }
-  return why;
+  return done;
 }
 
 // The key that has signed before, or that the password names; nothing: the first may sign.
 std::optional<trust::Fingerprint> Signer::expected_key() const {
   if (document_.admin != crypto::HostKey{}) return trust::fingerprint(document_.admin);
   return trust::named_admin(document_.secrets.front().reveal());
-}
-
-AdminKey make_announced_key(const Context& context, const std::string& path) {
-  AdminKey made = make_admin_key(path);
-  if (made.key) {
-    context.err << "This host now has the admin key, " << path
-                << ", which rules the mesh: keep a copy of it off the hosts.\n";
-  }
-  return made;
 }
 
 std::string listed(std::vector<std::string> items) {
@@ -273,10 +266,10 @@ std::string labels_of(const std::vector<NamedHost>& hosts) {
   return listed(std::move(out));
 }
 
-void tell_newcomers(const Context& context, const SecretProgress& before) {
+void print_newcomers(const Context& context, const SecretProgress& before) {
   if (before.document == 0 || before.newcomers.empty()) return;
-  context.err << "New since the last change: " << labels_of(before.newcomers)
-              << ". Not yours? weave revoke\n";
+  context.err << "Joined since the last change: " << labels_of(before.newcomers)
+              << ". Remove any that you do not recognize with weave revoke\n";
 }
 
 }  // namespace weft::cli

@@ -1,10 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
-// What `weave secret`, `invite`, `join` and `revoke` ask of the daemon, by trust.sock: how far a
-// secret has come, charters to sign, invitations.
+// What `weave secret`, `invite`, `join` and `revoke` ask of the daemon, over trust.sock: the
+// progress of a secret, membership documents to sign, invitations.
 #pragma once
 
 #include <functional>
 #include <map>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -28,20 +29,20 @@ struct SecretProgress {
   std::size_t secrets = 0;
   std::size_t hosts = 0, holders = 0;
   std::vector<NamedHost> behind, away, keyless, need_older, need_older_elsewhere;
-  std::vector<NamedHost> member_list;     // of the charter
-  std::vector<NamedHost> newcomers;       // would be on the next one's, too
-  std::vector<NamedHost> struck_on_roll;  // revoked, but may have been told the secrets
+  std::vector<NamedHost> member_list;      // of the document
+  std::vector<NamedHost> newcomers;        // would be on the next one's, too
+  std::vector<NamedHost> revoked_members;  // revoked, but may have been told the secrets
   std::size_t connections = 0, connections_newest = 0;
   std::size_t established = 0;  // connections that carry frames
-  std::size_t spreading = 0;    // neighbours that do not have this host's charter yet
-  std::uint64_t undone = 0;     // the last charter that was signed here, if another has undone it
+  std::size_t spreading = 0;    // neighbors that lack this host's document
+  std::uint64_t undone = 0;     // the last document signed here, if another replaced it
   std::string address;          // of this host, as others reach it
   std::string trouble;          // why a peer does not let this host in
   std::map<std::string, std::string> missing_options;  // that the inviting host has
   std::string json;                                    // as the daemon told it
 };
 
-inline constexpr std::chrono::milliseconds kLookInterval{100};
+inline constexpr std::chrono::milliseconds kPollInterval{100};
 
 class SecretClient {
  public:
@@ -51,7 +52,7 @@ class SecretClient {
   // meanwhile.
   SecretProgress watch(std::chrono::seconds limit,
                        const std::function<bool(const SecretProgress&)>& over) const;
-  // The next charter, to be changed and signed.
+  // The next document, to be changed and signed.
   Result<trust::MembershipDocument, Failure> draft() const;
   Result<std::string, Failure> hand_over(const trust::MembershipDocument& document) const;
   Result<std::string, Failure> revocation(const trust::Revocation& revocation) const;
@@ -73,57 +74,53 @@ class SecretClient {
 
 // Why a change that was signed does not count.
 inline constexpr std::string_view kOvertaken =
-    "another change was signed at the same moment, and counts in place of this one: see weave "
-    "secret, and run this again if it is still wanted";
+    "another change was signed at the same moment and replaced this one: check weave secret, and "
+    "retry if needed";
 
-// Signs charters in answer to the daemon's drafts, with the admin key of this host.
+// Signs membership documents in answer to the daemon's drafts, with the admin key of this host.
 class Signer {
  public:
   // Both outlive it.
   Signer(const Context& context, const std::string& key_file)
       : context_(context), key_file_(key_file), client_(context) {}
 
-  // Reads draft and key; makes the key if nobody has signed yet. Returns why this host cannot sign;
-  // empty: it can.
-  std::string prepare();
+  // Reads the draft and the key; creates the key if nobody has signed yet.
+  Result<void, Failure> prepare();
   trust::MembershipDocument& document() { return document_; }
-  const crypto::HostKeyPair& admin() const { return *admin_.key; }
+  const crypto::HostKeyPair& admin() const { return *admin_; }
   const SecretClient& client() const { return client_; }
-  // Signs and gives it to the daemon, and waits until the neighbours have it, for two admins may
-  // have signed at once. Returns why it does not count; empty: it does, as far as can be known.
-  std::string hand_over();
-  // Why the charter that was handed over does not count any more; empty: nobody has undone it.
-  std::string undone(const SecretProgress& now) const;
-  // Whether a secret of the charter that was handed over still counts. An older weaver tells of no
+  // Signs and gives it to the daemon, and waits until the neighbors have it, for two admins may
+  // have signed at once. Fails if the other change is known to have won.
+  Result<void, Failure> hand_over();
+  // Fails if another document has superseded the one that was handed over.
+  Result<void, Failure> check_not_undone(const SecretProgress& now) const;
+  // Whether a secret of the document that was handed over still counts. An older weaver tells of no
   // undoing, but every one has a next draft.
   bool accepts(const std::string& secret) const;
   // As hand_over(), and tries again on top of whatever came first: for what is to hold in any case.
   // `change` is applied to each draft.
-  std::string insist(const std::function<void(trust::MembershipDocument&)>& change);
-  // Whether all neighbours had the charter before hand_over() gave up waiting.
+  Result<void, Failure> insist(const std::function<void(trust::MembershipDocument&)>& change);
+  // Whether all neighbors had the document before hand_over() gave up waiting.
   bool settled() const { return settled_; }
 
  private:
-  std::string settle();
+  Result<void, Failure> settle();
   std::optional<trust::Fingerprint> expected_key() const;
 
   const Context& context_;
   const std::string& key_file_;
   SecretClient client_;
   trust::MembershipDocument document_;
-  AdminKey admin_;
+  std::optional<crypto::HostKeyPair> admin_;
   bool settled_ = false;
 };
-
-// As make_admin_key(), and tells what the file is.
-AdminKey make_announced_key(const Context& context, const std::string& path);
 
 // "a, b, c"; of many the first ones, and how many more.
 std::string listed(std::vector<std::string> items);
 std::string labels_of(const std::vector<NamedHost>& hosts);
 
-// Names the hosts that a charter puts onto the roll. Somebody who is revoked later may have brought
-// one of them in, and then only this line has told.
-void tell_newcomers(const Context& context, const SecretProgress& before);
+// Lists the hosts that a change adds to the member list. A host that is revoked later may have
+// brought one of them in, and this line is the only notice.
+void print_newcomers(const Context& context, const SecretProgress& before);
 
 }  // namespace weft::cli

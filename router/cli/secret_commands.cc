@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-// `weave secret`: changes the mesh's password while it runs. Charters are signed here, with a key
-// that the daemon never sees.
+// `weave secret`: changes the mesh's password while it runs. Membership documents are signed here,
+// with a key that the daemon never sees.
 #include <algorithm>
 #include <chrono>
 #include <memory>
@@ -19,7 +19,6 @@
 namespace weft::cli {
 namespace {
 
-constexpr std::string_view kSecretGroup = "The mesh";
 // How long `change` waits for all hosts to have the new secret, to say who has not.
 constexpr int kSpreadChecks = 30;
 constexpr std::chrono::milliseconds kSpreadInterval{100};
@@ -64,12 +63,12 @@ void print_progress(const Context& context, const SecretProgress& progress,
     // On Kubernetes the Secret decides, and that command is refused.
     const std::string unused = context.variable("KUBERNETES_SERVICE_HOST")
                                    ? "nobody"
-                                   : "nobody: `weave secret finish` ends it";
+                                   : "nobody: `weave secret finish` removes it";
     out << "           older    needed by " << (users.empty() ? unused : users) << "\n";
   }
-  out << "door       " << progress.join_policy;
+  out << "policy     " << progress.join_policy;
   if (progress.join_policy == "weave" && progress.keyless.empty()) {
-    out << "    (no Weave peer left? `weave secret door secret`)";
+    out << "    (no Weave peer left? `weave secret join-policy secret`)";
   }
   if (context.variable("KUBERNETES_SERVICE_HOST")) {
     out << "\nadmin key  none: the cluster's Secret and nodes decide\n";
@@ -77,12 +76,13 @@ void print_progress(const Context& context, const SecretProgress& progress,
   }
   out << "\nadmin key  ";
   if (progress.admin_key.empty()) {
-    out << "none yet: `weave secret change` makes it\n";
+    out << "none yet: `weave secret change` creates it\n";
     return;
   }
-  const AdminKey ours = read_admin_key(options.key_file);
-  const bool here = ours.key && trust::to_string(trust::fingerprint(ours.key->public_key())) ==
-                                    progress.admin_key;
+  const auto ours = read_admin_key(options.key_file);
+  const bool here =
+      ours && ours->has_value() &&
+      trust::to_string(trust::fingerprint((*ours)->public_key())) == progress.admin_key;
   out << progress.admin_key << (here ? ", in " + options.key_file : ", not") << " on this host\n";
 }
 
@@ -111,14 +111,13 @@ ExitCode show_newest(const Context& context) {
 // Without a mesh: for the password file of the first host.
 ExitCode make_first(const Context& context, const SecretOptions& options) {
   crypto::SodiumRng rng;
-  AdminKey admin = read_admin_key(options.key_file);
-  if (!admin.key && admin.problem.empty()) admin = make_announced_key(context, options.key_file);
-  if (!admin.key) return context.fail(admin.problem);
-  context.out << trust::make_secret(admin.key->public_key(), rng) << "\n";
+  const auto admin = ensure_admin_key(context, options.key_file);
+  if (!admin) return context.fail(admin.error());
+  context.out << trust::make_secret(admin->public_key(), rng) << "\n";
   return ExitCode::done;
 }
 
-// Waits a little for the news to get round. Nothing: weaver does not answer any more.
+// Waits a little for the change to propagate. Nothing: weaver does not answer any more.
 std::optional<SecretProgress> await_spread(const SecretClient& client, int checks) {
   std::optional<SecretProgress> progress;
   for (int i = 0; i < checks; ++i) {
@@ -131,17 +130,17 @@ std::optional<SecretProgress> await_spread(const SecretClient& client, int check
   return progress;
 }
 
-// Tells who has the newest secret, and who has not.
-void tell_spread(const Context& context, const SecretProgress& progress) {
-  std::string text = held_by(progress) + ".";
-  text.front() = 'H';
-  if (!progress.behind.empty()) text += " Not yet by " + labels_of(progress.behind) + ".";
+// Prints which hosts have the newest secret.
+void print_spread(const Context& context, const SecretProgress& progress) {
+  std::string text = "The new secret is on " + std::to_string(progress.holders) + " of " +
+                     std::to_string(progress.hosts) + " hosts.";
+  if (!progress.behind.empty()) text += " Not yet on " + labels_of(progress.behind) + ".";
   if (!progress.away.empty()) {
-    text += " Away: " + labels_of(progress.away) + " (will be given it).";
+    text += " Offline hosts will receive it when they reconnect: " + labels_of(progress.away) + ".";
   }
   if (!progress.keyless.empty()) {
-    text += " Not given by us: " + labels_of(progress.keyless) +
-            " (Weave, or an older Weft): restart it with the new one.";
+    text += " Restart the hosts that run Weave or an older Weft with the new secret: " +
+            labels_of(progress.keyless) + ".";
   }
   context.err << text << "\n";
 }
@@ -149,35 +148,34 @@ void tell_spread(const Context& context, const SecretProgress& progress) {
 ExitCode change_secret(const Context& context, const SecretOptions& options) {
   crypto::SodiumRng rng;
   Signer signer(context, options.key_file);
-  if (const std::string why = signer.prepare(); !why.empty()) return context.fail(why);
+  if (auto done = signer.prepare(); !done) return context.fail(done.error());
   auto answer = signer.client().progress();
   if (!answer) return context.fail(answer.error());
   const auto& before = *answer;
   auto& secrets = signer.document().secrets;
-  const bool known_to_revoked = !before.struck_on_roll.empty();
+  const bool known_to_revoked = !before.revoked_members.empty();
   if (known_to_revoked) secrets.clear();
   if (secrets.size() >= trust::kSecretsMax) {
-    return context.fail(std::to_string(secrets.size()) +
-                        " secrets are accepted, and there can be no more: first `weave secret "
-                        "finish`");
+    return context.fail(
+        std::to_string(secrets.size()) +
+        " secrets are already accepted, which is the maximum: run `weave secret finish` first");
   }
   const std::string secret = trust::make_secret(signer.admin().public_key(), rng);
   secrets.insert(secrets.begin(), crypto::Password(secret));
-  std::string why = signer.hand_over();
-  const auto after = why.empty()
-                         ? await_spread(signer.client(), signer.settled() ? kSpreadChecks : 1)
-                         : std::nullopt;
+  auto changed = signer.hand_over();
+  const auto after =
+      changed ? await_spread(signer.client(), signer.settled() ? kSpreadChecks : 1) : std::nullopt;
   // It may come from far away.
-  if (after) why = signer.undone(*after);
-  if (why.empty() && !signer.accepts(secret)) why = kOvertaken;
-  if (!why.empty()) return context.fail(why + ". The secret made here is accepted nowhere");
+  if (after) changed = signer.check_not_undone(*after);
+  if (changed && !signer.accepts(secret)) changed = Failure{std::string(kOvertaken)};
+  if (!changed) return context.fail(changed.error().text + ". The new secret was discarded");
   context.out << secret << std::endl;
-  if (after) tell_spread(context, *after);
-  context.err << (known_to_revoked
-                      ? "Earlier secrets no longer count: " + labels_of(before.struck_on_roll) +
-                            ", which was revoked, may have them.\n"
-                      : "Both secrets are accepted until `weave secret finish`.\n");
-  tell_newcomers(context, before);
+  if (after) print_spread(context, *after);
+  context.err << (known_to_revoked ? "Earlier secrets are no longer accepted: " +
+                                         labels_of(before.revoked_members) +
+                                         ", which was revoked, may have them.\n"
+                                   : "Both secrets are accepted until `weave secret finish`.\n");
+  print_newcomers(context, before);
   return ExitCode::done;
 }
 
@@ -189,20 +187,21 @@ ExitCode finish_change(const Context& context, const SecretOptions& options) {
   if (progress.document == 0) {
     return context.fail("there is nothing to finish: begin with `weave secret change`");
   }
-  if (const std::string why = signer.prepare(); !why.empty()) return context.fail(why);
+  if (auto done = signer.prepare(); !done) return context.fail(done.error());
   if (const std::size_t users = count_users_of_older(progress); users != 0 && !options.force) {
-    return context.fail(
-        std::to_string(users) + (users == 1 ? " peer still uses" : " peers still use") +
-        " the older secret: " + users_of_older(progress) + ". Give them the newest, or --force");
+    return context.fail(std::to_string(users) +
+                        (users == 1 ? " peer still uses" : " peers still use") +
+                        " the older secret: " + users_of_older(progress) +
+                        ". Give them the newest secret, or use --force");
   }
   auto& secrets = signer.document().secrets;
   secrets.erase(secrets.begin() + 1, secrets.end());
-  if (const std::string why = signer.hand_over(); !why.empty()) return context.fail(why);
+  if (auto done = signer.hand_over(); !done) return context.fail(done.error());
   context.err << "Only the newest secret is accepted now.\n";
   if (count_users_of_older(progress) != 0) {
-    context.err << "Cut off until they have it: " << users_of_older(progress) << ".\n";
+    context.err << "Disconnected until they have it: " << users_of_older(progress) << ".\n";
   }
-  tell_newcomers(context, progress);
+  print_newcomers(context, progress);
   // They joined by the older one while the change went on, so they were not given the newest.
   std::vector<NamedHost> lost = progress.behind;
   std::erase_if(lost, [&](const NamedHost& host) {
@@ -210,8 +209,9 @@ ExitCode finish_change(const Context& context, const SecretOptions& options) {
     return name && signer.document().member_list.contains(*name);
   });
   if (!lost.empty()) {
-    context.err << "Cut off, since they joined by the older one: " << labels_of(lost)
-                << ". If they belong here, put the newest into their password files (weave secret "
+    context.err << "Disconnected because they joined with the older secret: " << labels_of(lost)
+                << ". If they belong to the mesh, put the newest secret into their password files "
+                   "(weave secret "
                    "show)\n";
   }
   return ExitCode::done;
@@ -219,41 +219,56 @@ ExitCode finish_change(const Context& context, const SecretOptions& options) {
 
 ExitCode set_join_policy(const Context& context, const SecretOptions& options) {
   Signer signer(context, options.key_file);
-  if (const std::string why = signer.prepare(); !why.empty()) return context.fail(why);
+  if (auto done = signer.prepare(); !done) return context.fail(done.error());
   auto answer = signer.client().progress();
   if (!answer) return context.fail(answer.error());
   const auto& before = *answer;
   const auto& keyless = before.keyless;
   const bool cuts_off = options.join_policy != "weave" && !keyless.empty();
   if (cuts_off && !options.force) {
-    return context.fail("this would cut off " + labels_of(keyless) +
-                        " (Weave, or an older Weft). If that is meant: --force");
+    return context.fail("this would disconnect " + labels_of(keyless) +
+                        " (Weave or an older Weft). Use --force to accept that");
   }
   signer.document().join_policy =
       trust::parse_join_policy(options.join_policy).value_or(signer.document().join_policy);
-  if (const std::string why = signer.hand_over(); !why.empty()) return context.fail(why);
-  if (cuts_off) context.err << "Cut off: " << labels_of(keyless) << ".\n";
-  tell_newcomers(context, before);
+  if (auto done = signer.hand_over(); !done) return context.fail(done.error());
+  if (cuts_off) context.err << "Disconnected: " << labels_of(keyless) << ".\n";
+  print_newcomers(context, before);
   return ExitCode::done;
 }
 
 Action declare_secret(CLI::App& app) {
   auto options = std::make_shared<SecretOptions>();
-  app.add_option("--admin-key", options->key_file, "file of the key that signs changes")
-      ->capture_default_str();
-  CLI::App* fresh = app.add_subcommand("new", "print a secret for the first host's password file");
-  CLI::App* show = app.add_subcommand("show", "print the newest secret, for hosts that are added");
-  CLI::App* change = app.add_subcommand("change", "make a new one and give it to all hosts");
-  CLI::App* finish = app.add_subcommand("finish", "accept only the newest from now on");
-  finish->add_flag("--force", options->force, "even if that cuts peers off");
+  app.add_option("--admin-key", options->key_file,
+                 "File with the admin key, which signs changes (default /etc/weave/admin.key)")
+      ->option_text("FILE");
+  CLI::App* fresh = add_subcommand(
+      app, "new", "Generate a password for the first host of a new mesh",
+      {"",
+       "Also creates the admin key if it is missing. `weave init` does this for you.",
+       {"secret new > /etc/weave/password"}});
+  CLI::App* show = add_subcommand(app, "show", "Print the newest password",
+                                  {"", "Use it for a new host's password file.", {"secret show"}});
+  CLI::App* change = add_subcommand(
+      app, "change", "Generate a new password and distribute it to all hosts",
+      {"",
+       "Prints the new password. The old one stays valid until `weave secret finish`.",
+       {"secret change"}});
+  CLI::App* finish = add_subcommand(
+      app, "finish", "Stop accepting older passwords",
+      {"[OPTIONS]", "Refuses while a peer still uses an older password.", {"secret finish"}});
+  finish->add_flag("--force", options->force, "Continue even if that disconnects peers");
   CLI::App* join_policy =
-      app.add_subcommand("door", "who may enter beside the hosts that belong to us");
+      add_subcommand(app, "join-policy", "Set which hosts can join, besides existing members",
+                     {"[OPTIONS] POLICY", "", {"secret join-policy invited"}});
+  join_policy->alias("door");  // its name in earlier releases
   join_policy
-      ->add_option("who", options->join_policy,
-                   "weave: who has a secret; secret: only with a host key; invited: nobody")
+      ->add_option("POLICY", options->join_policy,
+                   "weave: any host with the password; secret: hosts with the password and a host "
+                   "key; invited: only invited hosts")
       ->required()
       ->check(CLI::IsMember({"weave", "secret", "invited"}));
-  join_policy->add_flag("--force", options->force, "even if that cuts peers off");
+  join_policy->add_flag("--force", options->force, "Continue even if that disconnects peers");
   app.require_subcommand(0, 1);
   return [options, fresh, show, change, finish, join_policy](const Context& context) {
     if (fresh->parsed()) return make_first(context, *options);
@@ -269,8 +284,14 @@ Action declare_secret(CLI::App& app) {
 
 std::vector<Command> secret_commands() {
   return {
-      {"secret", kSecretGroup, "The password: who has it; change it while the mesh runs",
-       declare_secret},
+      {"secret",
+       kMeshGroup,
+       "Show or rotate the mesh's password, and set the join policy",
+       declare_secret,
+       {"[OPTIONS] [COMMAND]",
+        "Without a command, shows which hosts have the newest password and which still need an "
+        "older one.",
+        {"secret", "secret change"}}},
   };
 }
 

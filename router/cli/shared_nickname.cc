@@ -43,8 +43,8 @@ void each_called(const Report& report, const char* path, const char* name_key,
 
 }  // namespace
 
-std::string shared_nickname(const Report& report, const std::string& peer) {
-  if (!report.is_object()) return "";
+Result<void, Failure> check_nickname(const Report& report, const std::string& peer) {
+  if (!report.is_object()) return {};
   std::map<PeerName, CalledSo> found;
   each_called(report, "/Router/Peers", "Name", "NickName", peer,
               [&](const Report&, PeerName name) { found[name].alive = true; });
@@ -58,7 +58,7 @@ std::string shared_nickname(const Report& report, const std::string& peer) {
   if (report.contains(own) && report.at(own).is_string()) {
     if (const auto name = PeerName::parse(report.at(own).get<std::string>())) found.erase(*name);
   }
-  if (found.size() < 2) return "";
+  if (found.size() < 2) return {};
   std::vector<Namesake> hosts;
   hosts.reserve(found.size());
   for (const auto& [name, host] : found) {
@@ -67,7 +67,7 @@ std::string shared_nickname(const Report& report, const std::string& peer) {
                      .state = std::string(host.alive ? "alive" : "unreachable") + ", owns " +
                               std::to_string(host.addresses) + " addresses"});
   }
-  return which_namesake(peer, "weave rmpeer", std::move(hosts));
+  return Failure{which_namesake(peer, "weave rmpeer", std::move(hosts))};
 }
 
 }  // namespace weft::cli

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// The folder of this host's weaver, where its state and its sockets for root are.
+// The directory of this host's weaver, where its state and its sockets for root are.
 #pragma once
 
 #include <string>
@@ -8,7 +8,7 @@
 
 namespace weft::cli {
 
-// Ends with a slash. From the weaver that runs here, else from its options file.
+// Ends with a slash. From the weaver that runs here, else from its configuration file.
 std::string state_directory(const Context& context);
 
 }  // namespace weft::cli

@@ -28,34 +28,32 @@ struct StatusOptions {
 // them.
 ExitCode check_health(const Context& context, const Api& api) {
   bool ready = true;  // the report says it as well
-  auto answer =
-      api.read({.method = "GET", .target = "/report", .form = {}, .wants_json = true}, &ready);
+  auto answer = api.read({.target = "/report", .wants_json = true}, &ready);
   if (!answer) return context.fail(answer.error());
   const auto report = parse_json(*answer);
-  if (!report.is_object()) return context.fail("the daemon's report is no JSON");
-  std::vector<std::string> wrong;
-  if (!report.value("Ready", true)) wrong.emplace_back(kNotReady);
+  if (!report.is_object()) return context.fail("the daemon's report is not valid JSON");
+  std::vector<std::string> problems;
+  if (!report.value("Ready", true)) problems.emplace_back(kNotReady);
   if (auto list = report.find("Degraded"); list != report.end() && list->is_array()) {
     for (const auto& sentence : *list) {
-      if (sentence.is_string()) wrong.push_back(sentence.get<std::string>());
+      if (sentence.is_string()) problems.push_back(sentence.get<std::string>());
     }
   }
-  for (const std::string& sentence : wrong)
+  for (const std::string& sentence : problems)
     context.err << "degraded: " << sentence << "\n";
-  return wrong.empty() ? ExitCode::done : ExitCode::degraded;
+  return problems.empty() ? ExitCode::done : ExitCode::degraded;
 }
 
-// For those who take an empty answer for a fault.
+// Empty output is easily mistaken for an error.
 void explain_nothing(const Context& context, const std::string& view) {
   static const std::map<std::string, std::string_view> kReasons{
-      {"connections",
-       "no connections yet; let a host join: weave invite; or name one: weave connect HOST"},
-      {"targets", "no targets; name a host: weave connect HOST"},
-      {"dns", "no names; containers get them by weave attach, CNI or weave dns-add"},
+      {"connections", "no connections yet; add a host with weave invite or weave connect HOST"},
+      {"targets", "no targets; add one with weave connect HOST"},
+      {"dns", "no DNS entries; weave attach, the CNI plugin and weave dns-add create them"},
       {"peers", "no peers"},
-      {"paths", "no host is reached without a connection; weave status connections shows those"},
+      {"paths", "no relayed hosts or direct paths; see weave status connections"},
       {"ipam", "weaver runs without address allocation (--ipalloc-range)"}};
-  if (view == "ipam" && std::holds_alternative<std::vector<Api::Owned>>(Api(context).owned())) {
+  if (view == "ipam" && Api(context).owned()) {
     context.err << "weave: the range has not been divided among the hosts yet; that happens when "
                    "the first container needs an address\n";
     return;
@@ -68,13 +66,12 @@ ExitCode show_status(const Context& context, const StatusOptions& options) {
   const Api api(context);
   std::string target = options.view.empty() ? "/status" : "/status/" + options.view;
   if (options.names && options.view != "dns") {
-    context.err << "weave status: --names is an option of the view dns\n";
+    context.err << "weave status: --names applies only to the dns view\n";
     return ExitCode::usage;
   }
   target += context.json ? "?format=json" : options.names ? "?names=true" : "";
   bool ready = true;
-  auto answer =
-      api.read({.method = "GET", .target = target, .form = {}, .wants_json = context.json}, &ready);
+  auto answer = api.read({.target = target, .wants_json = context.json}, &ready);
   if (!answer) return context.fail(answer.error());
   const std::string& body = *answer;
   // Blank lines surround the overview, as in Weave's script.
@@ -89,11 +86,12 @@ ExitCode show_status(const Context& context, const StatusOptions& options) {
 
 Action declare_status(CLI::App& app) {
   auto options = std::make_shared<StatusOptions>();
-  app.add_option("view", options->view,
-                 "connections, paths, peers, targets, ipam or dns; the overview if left out")
+  app.add_option("VIEW", options->view,
+                 "connections, paths, peers, targets, ipam or dns (default: an overview)")
       ->check(CLI::IsMember({"connections", "paths", "peers", "targets", "ipam", "dns"}));
-  app.add_flag("--check", options->check, "exit with 3 if anything is wrong, and say what");
-  app.add_flag("--names", options->names, "in the view dns, add each host's nickname");
+  app.add_flag("--check", options->check,
+               "List problems on stderr and exit with status 3 if there are any");
+  app.add_flag("--names", options->names, "With the dns view, add each host's nickname");
   return [options](const Context& context) {
     return show_status(context, *options);
   };
@@ -120,9 +118,8 @@ std::string unknown_field(const nlohmann::json& report, const std::string& forma
 // Weave's answer does not say which field is wrong.
 std::string explain_failure(const Api& api, const std::string& format, const std::string& text) {
   if (text != "error during template execution") return text;
-  auto answer = api.read({.method = "GET", .target = "/report", .form = {}, .wants_json = true});
-  const auto* body = std::get_if<std::string>(&answer);
-  const auto report = parse_json(body == nullptr ? "" : *body);
+  auto answer = api.read({.target = "/report", .wants_json = true});
+  const auto report = parse_json(answer ? *answer : "");
   const std::string field = report.is_object() ? unknown_field(report, format) : "";
   return field.empty() ? text : text + ": the report has no ." + field;
 }
@@ -130,8 +127,7 @@ std::string explain_failure(const Api& api, const std::string& format, const std
 ExitCode show_report(const Context& context, const std::string& format) {
   const std::string query = format.empty() ? "" : "?format=" + percent_encode(format);
   const Api api(context);
-  auto answer = api.read(
-      {.method = "GET", .target = "/report" + query, .form = {}, .wants_json = format.empty()});
+  auto answer = api.read({.target = "/report" + query, .wants_json = format.empty()});
   if (!answer) {
     return context.fail(explain_failure(api, format, answer.error().text));
   }
@@ -143,7 +139,8 @@ ExitCode show_report(const Context& context, const std::string& format) {
 Action declare_report(CLI::App& app) {
   auto format = std::make_shared<std::string>();
   app.add_option("-f,--format", *format,
-                 "a part of it: /Router/Name, {{.Router.Name}} or {{json .Router}}");
+                 "Print one part: /Router/Name, {{.Router.Name}} or {{json .Router}}")
+      ->option_text("FORMAT");
   return [format](const Context& context) {
     return show_report(context, *format);
   };
@@ -153,8 +150,16 @@ Action declare_report(CLI::App& app) {
 
 std::vector<Command> status_commands() {
   return {
-      {"status", kStatusGroup, "How the daemon and its peers are", declare_status},
-      {"report", kStatusGroup, "Everything the daemon knows, as JSON", declare_report},
+      {"status",
+       kStatusGroup,
+       "Show the state of the daemon, its connections, IPAM and DNS",
+       declare_status,
+       {"[OPTIONS] [VIEW]", "", {"status connections", "status --check"}}},
+      {"report",
+       kStatusGroup,
+       "Print the full state as JSON",
+       declare_report,
+       {"[OPTIONS]", "", {"report", "report -f /Router/Name"}}},
   };
 }
 

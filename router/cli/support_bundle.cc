@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // weave support-bundle: one archive with what a bug report needs. It reads no configuration, state
 // or password file and no process's environment, since those hold the secrets.
-#include <algorithm>
 #include <cerrno>
 #include <cstring>
 #include <ctime>
@@ -9,12 +8,11 @@
 #include <memory>
 
 #include <CLI/CLI.hpp>
-#include <fcntl.h>
 #include <sys/utsname.h>
-#include <unistd.h>
 
 #include "base/json/dump.h"
 #include "base/json/json.h"
+#include "base/os/file.h"
 #include "base/text.h"
 #include "base/version.h"
 #include "router/cli/api.h"
@@ -36,10 +34,10 @@ class Bundle {
   void add_pages() {
     for (const std::string view : {"", "connections", "peers", "paths", "ipam", "dns"}) {
       add_page(view.empty() ? "status.txt" : "status-" + view + ".txt",
-               {.target = view.empty() ? "/status" : "/status/" + view, .form = {}});
+               {.target = view.empty() ? "/status" : "/status/" + view});
     }
-    add_page("report.json", {.target = "/report", .form = {}, .wants_json = true});
-    add_page("metrics.txt", {.target = "/metrics", .form = {}});
+    add_page("report.json", {.target = "/report", .wants_json = true});
+    add_page("metrics.txt", {.target = "/metrics"});
     const auto policy =
         io::fetch(policy_socket(context_), {.target = "/status", .timeout = kPartPatience});
     if (policy) add("policy.txt", policy->body);  // only nodes of Kubernetes have it
@@ -82,10 +80,9 @@ class Bundle {
     request.timeout = kPartPatience;
     bool ready = true;
     auto answer = Api(context_).read(request, &ready);
-    const auto* complaint = std::get_if<Failure>(&answer);
-    if (complaint == nullptr) return add(name, std::move(*answer));
-    hangs_ = complaint->timed_out;
-    lack(name, complaint->text);
+    if (answer) return add(name, std::move(*answer));
+    hangs_ = answer.error().cause.sys_errno == ETIMEDOUT;
+    lack(name, answer.error().text);
   }
 
   // Of a long file its end.
@@ -119,21 +116,6 @@ class Bundle {
   bool hangs_ = false;
 };
 
-// Returns why not; empty: it is written.
-std::string write_new_file(const std::string& path, std::string_view bytes) {
-  const int fd = ::open(path.c_str(), O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
-  if (fd < 0) return std::strerror(errno);
-  std::string wrong;
-  while (!bytes.empty() && wrong.empty()) {
-    const ssize_t written = ::write(fd, bytes.data(), bytes.size());
-    if (written < 0) wrong = std::strerror(errno);
-    bytes.remove_prefix(static_cast<std::size_t>(std::max<ssize_t>(written, 0)));
-  }
-  if (::close(fd) != 0 && wrong.empty()) wrong = std::strerror(errno);
-  if (!wrong.empty()) ::unlink(path.c_str());
-  return wrong;
-}
-
 ExitCode write_bundle(const Context& context, const std::string& path) {
   if (path == "-" && context.json) {
     context.err << "weave support-bundle: -o needs a file for the archive\n";
@@ -146,8 +128,9 @@ ExitCode write_bundle(const Context& context, const std::string& path) {
     context.out << bundle.archive();
     return ExitCode::done;
   }
-  const std::string wrong = write_new_file(path, bundle.archive());
-  if (!wrong.empty()) return context.fail("cannot write " + path + ": " + wrong);
+  const auto written = os::create_file(path, bundle.archive(), 0600);
+  if (!written)
+    return context.fail("cannot write " + path + ": " + std::strerror(written.error().sys_errno));
   if (context.json) {
     context.out << dump_json(nlohmann::json{{"file", path}, {"missing", bundle.missing()}}, 4)
                 << "\n";
@@ -157,13 +140,14 @@ ExitCode write_bundle(const Context& context, const std::string& path) {
     context.err << "weave: left out " << part << "\n";
   context.out
       << "wrote " << path
-      << ". It has no secrets, but addresses, names, logs and this host's firewall rules.\n";
+      << ". It contains no secrets, but does contain addresses, names, logs and firewall rules.\n";
   return ExitCode::done;
 }
 
 Action declare_support_bundle(CLI::App& app) {
   auto path = std::make_shared<std::string>("weft-support.tar");
-  app.add_option("file", *path, "the archive to create, or - for stdout (weft-support.tar)");
+  app.add_option("FILE", *path,
+                 "The tar archive to create, or - for stdout (default weft-support.tar)");
   return [path](const Context& context) {
     return write_bundle(context, *path);
   };
@@ -172,9 +156,13 @@ Action declare_support_bundle(CLI::App& app) {
 }  // namespace
 
 std::vector<Command> support_commands() {
-  return {{"support-bundle", kStatusGroup,
-           "Write status, logs, rules and routes into an archive for a bug report",
-           declare_support_bundle}};
+  return {{"support-bundle",
+           kStatusGroup,
+           "Write status, logs, rules and routes to an archive for a bug report",
+           declare_support_bundle,
+           {"[FILE]",
+            "The archive contains no passwords or keys. An existing file is not overwritten.",
+            {"support-bundle", "support-bundle - > bundle.tar"}}}};
 }
 
 }  // namespace weft::cli

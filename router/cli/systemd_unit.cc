@@ -51,13 +51,13 @@ bool systemd_restarts_it() {
   return state == "activating" || state == "deactivating";
 }
 
-std::string tell_unit(const std::string& verb) {
+Result<void, Failure> systemctl(const std::string& verb) {
   auto end = run_tool("systemctl", {verb, std::string(kUnit)});
-  if (end && end->exit_code == 0) return "";
+  if (end && end->exit_code == 0) return {};
   const std::string said = verb == "start" ? written_at_last_start() : "";
-  if (!said.empty()) return std::string(kUnit) + " did not start; it wrote:\n" + said;
-  return "systemctl " + verb + " " + std::string(kUnit) +
-         " failed: " + std::string(trim(end ? end->err : "no answer"));
+  if (!said.empty()) return Failure{std::string(kUnit) + " did not start; it wrote:\n" + said};
+  return Failure{"systemctl " + verb + " " + std::string(kUnit) +
+                 " failed: " + std::string(trim(end ? end->err : "no answer"))};
 }
 
 std::string written_at_last_start() {
@@ -71,14 +71,14 @@ std::string written_at_last_start() {
 
 void start_at_boot(const Context& context, const std::string& command) {
   if (!unit_text()) {
-    context.err << "weave: nothing starts weaver at boot here: let this host's init, or @reboot in "
+    context.err << "weave: nothing starts weaver at boot here: have the init system, or @reboot in "
                    "root's crontab, run: "
                 << command << "\n";
     return;
   }
   if (unit_property("UnitFileState") != "disabled") return;
-  if (const std::string why = tell_unit("enable"); !why.empty()) {
-    context.err << "weave: weaver does not start at boot: " << why << "\n";
+  if (auto done = systemctl("enable"); !done) {
+    context.err << "weave: weaver does not start at boot: " << done.error().text << "\n";
     return;
   }
   std::error_code ignored;
@@ -90,8 +90,8 @@ void start_at_boot(const Context& context, const std::string& command) {
 void forget_boot(const Context& context) {
   std::error_code ignored;
   if (!fs::exists(kEnabledNote, ignored)) return;
-  if (const std::string why = tell_unit("disable"); !why.empty()) {
-    context.err << "weave: weaver starts again at the next boot: " << why << "\n";
+  if (auto done = systemctl("disable"); !done) {
+    context.err << "weave: weaver starts again at the next boot: " << done.error().text << "\n";
   }
   fs::remove(kEnabledNote, ignored);
 }

@@ -19,8 +19,8 @@ std::string unit_property(const std::string& name);
 // Between two starts of a weaver that fails, systemd has no process of it but will start the next.
 bool systemd_restarts_it();
 
-// "start", "stop" …; returns what went wrong: after a failed start what weaver said.
-std::string tell_unit(const std::string& verb);
+// Applies "start", "stop" … to the unit. The failure of a start quotes what weaver logged.
+Result<void, Failure> systemctl(const std::string& verb);
 // The last lines that weaver wrote to the journal since it was last started; empty: unknown.
 std::string written_at_last_start();
 

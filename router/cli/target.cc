@@ -15,7 +15,7 @@ namespace {
 
 namespace fs = std::filesystem;
 
-constexpr std::string_view kNamedFolder = "/run/netns";
+constexpr std::string_view kNetnsDirectory = "/run/netns";
 constexpr Duration kInspectTimeout = std::chrono::seconds(20);
 // Names are a courtesy, for which nobody waits long.
 constexpr Duration kNamesTimeout = std::chrono::seconds(5);
@@ -35,7 +35,7 @@ std::optional<PodTarget> by_path(const std::string& path) {
   auto inode = inode_of(path);
   if (!inode) return std::nullopt;
   std::error_code error;
-  for (fs::directory_iterator at(kNamedFolder, error), end; !error && at != end;
+  for (fs::directory_iterator at(kNetnsDirectory, error), end; !error && at != end;
        at.increment(error)) {
     if (inode_of(at->path()) != inode) continue;
     const std::string name = at->path().filename();
@@ -96,21 +96,22 @@ std::vector<std::string> owners_of(const PodTarget& target) {
   return {target.ident, target.ident + ":ethwe"};
 }
 
-std::variant<PodTarget, std::string> find_target(const std::string& text) {
-  if (text.empty()) return std::string("name a namespace, a process or a container");
+Result<PodTarget, Failure> find_target(const std::string& text) {
+  if (text.empty()) return Failure{"specify a container, a process ID or a network namespace"};
   if (text.find('/') != std::string::npos) {
     if (auto target = by_path(text)) return *target;
-    return "there is no network namespace at " + text;
+    return Failure{"there is no network namespace at " + text};
   }
-  if (auto target = by_path(std::string(kNamedFolder) + "/" + text)) return *target;
+  if (auto target = by_path(std::string(kNetnsDirectory) + "/" + text)) return *target;
   if (parse_u64(text)) {
     if (auto target = by_path(process_path(text))) return *target;
   }
   for (const char* engine : {"podman", "docker"}) {
     if (auto target = by_engine(engine, text)) return *target;
   }
-  return "\"" + text + "\" is no namespace under " + std::string(kNamedFolder) +
-         ", no process, and no running container of podman or docker";
+  return Failure{"\"" + text + "\" is not a network namespace under " +
+                 std::string(kNetnsDirectory) +
+                 ", a process ID, or a running Podman or Docker container"};
 }
 
 }  // namespace weft::cli

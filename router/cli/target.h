@@ -6,8 +6,9 @@
 #include <map>
 #include <string>
 #include <string_view>
-#include <variant>
 #include <vector>
+
+#include "base/result.h"
 
 namespace weft::cli {
 
@@ -25,7 +26,7 @@ struct PodTarget {
 std::vector<std::string> owners_of(const PodTarget& target);
 
 // The error text lists what was tried.
-std::variant<PodTarget, std::string> find_target(const std::string& text);
+Result<PodTarget, Failure> find_target(const std::string& text);
 
 // The running containers of podman and docker: names by IDs. Without an engine there are none.
 std::map<std::string, std::string> container_names();

@@ -2,9 +2,7 @@
 #include "router/cli/usage_errors.h"
 
 #include <algorithm>
-#include <array>
 #include <string_view>
-#include <utility>
 
 #include <CLI/CLI.hpp>
 
@@ -15,25 +13,6 @@
 namespace weft::cli {
 
 namespace {
-
-// What the words of a command stand for, by the names that they are declared with.
-constexpr std::array<std::pair<std::string_view, std::string_view>, 9> kNouns{{
-    {"words", "a container"},
-    {"peers", "a peer"},
-    {"addresses", "an address"},
-    {"host", "a host"},
-    {"invitation", "the invitation"},
-    {"pod", "a pod"},
-    {"from", "who connects"},
-    {"to", "whom to"},
-    {"port", "a port"},
-}};
-
-std::string noun_of(const std::string& name) {
-  for (const auto& [declared, noun] : kNouns)
-    if (declared == name) return std::string(noun);
-  return name;
-}
 
 struct Position {
   const CLI::App* app;
@@ -81,10 +60,10 @@ std::string shown(const std::string& word) {
   return word.empty() ? "\"\"" : word;
 }
 
-std::string there_is_no(const std::string& word, const std::vector<std::string>& known) {
+std::string unknown_argument(const std::string& word, const std::vector<std::string>& known) {
   const std::string near = config::nearest_name(word, known);
-  return "there is no " + shown(word) + "; " +
-         (near.empty() ? "give " + alternatives(known) : "did you mean " + near + "?");
+  return "unknown argument " + shown(word) + "; " +
+         (near.empty() ? "expected " + alternatives(known) : "did you mean " + near + "?");
 }
 
 std::string unknown_option(const CLI::App& root, const Position& at, const std::string& word) {
@@ -92,7 +71,7 @@ std::string unknown_option(const CLI::App& root, const Position& at, const std::
   const std::string near = name.starts_with("--")
                                ? config::nearest_name(name.substr(2), option_names(root, *at.app))
                                : "";
-  return "there is no option " + name + "; " +
+  return "unknown option " + name + "; " +
          (near.empty() ? "see " + at.path + " --help" : "did you mean --" + near + "?");
 }
 
@@ -118,11 +97,11 @@ const CLI::Option* missing(const CLI::App& app) {
 
 std::string missing_word(const CLI::Option& option) {
   const std::vector<std::string> known = choices(option);
-  if (!known.empty()) return alternatives(known);
-  return "name " + noun_of(option.get_name()) + " (" + option.get_description() + ")";
+  return "missing " + option.get_name() + ": " +
+         (known.empty() ? option.get_description() : alternatives(known));
 }
 
-// The option that an error is about: "view: x not in {…}", "Could not convert: --check = x".
+// The option that an error is about: "VIEW: x not in {…}", "Could not convert: --check = x".
 const CLI::Option* named_in(const std::string& what, const CLI::App& root, const CLI::App& app) {
   for (const CLI::App* owner : {&app, &root}) {
     for (const CLI::Option* option : owner->get_options()) {
@@ -143,11 +122,11 @@ std::string wrong_value(const CLI::Option& option, const std::vector<std::string
     return std::find(known.begin(), known.end(), value) == known.end();
   });
   if (!known.empty() && wrong != given.end()) {
-    return option.get_positional() ? there_is_no(*wrong, known)
-                                   : name + " is " + alternatives(known) + ", not " + *wrong;
+    return option.get_positional() ? unknown_argument(*wrong, known)
+                                   : name + " must be " + alternatives(known) + ", not " + *wrong;
   }
-  return name + " cannot be " + flag_value(arguments, name).value_or("that") + " (" +
-         option.get_description() + ")";
+  return name + " cannot be " + flag_value(arguments, name).value_or("that") + ". " +
+         option.get_description();
 }
 
 }  // namespace
@@ -167,7 +146,7 @@ std::vector<std::string> choices(const CLI::Option& option) {
 
 std::string no_such_command(const CLI::App& root, const std::string& word) {
   const std::string near = config::nearest_name(word, command_names(root));
-  return "there is no command " + shown(word) + "; " +
+  return "unknown command " + shown(word) + "; " +
          (near.empty() ? "see weave help" : "did you mean " + near + "?");
 }
 
@@ -183,15 +162,15 @@ std::string usage_error(const CLI::App& root, const CLI::ParseError& error,
   const std::vector<std::string> commands = command_names(*at.app);
   if (!commands.empty() && !unused.empty()) {
     return prefix + (at.app == &root ? no_such_command(root, unused.front())
-                                     : there_is_no(unused.front(), commands));
+                                     : unknown_argument(unused.front(), commands));
   }
   if (const CLI::Option* word = missing(*at.app)) return prefix + missing_word(*word);
   const std::string what = error.what();
   if (dynamic_cast<const CLI::RequiredError*>(&error) != nullptr && !commands.empty()) {
-    return prefix + alternatives(commands);
+    return prefix + "missing COMMAND: " + alternatives(commands);
   }
   if (!unused.empty()) {
-    return prefix + (unused.size() == 1 ? "one word too many: " : "words too many: ") +
+    return prefix + (unused.size() == 1 ? "unexpected argument: " : "unexpected arguments: ") +
            join(unused, " ");
   }
   if (dynamic_cast<const CLI::ArgumentMismatch*>(&error) != nullptr) {

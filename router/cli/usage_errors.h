@@ -17,10 +17,10 @@ namespace weft::cli {
 // The values that an option is limited to; empty: any.
 std::vector<std::string> choices(const CLI::Option& option);
 
-// "there is no command stauts; did you mean status?"
+// "unknown command stauts; did you mean status?"
 std::string no_such_command(const CLI::App& root, const std::string& word);
 
-// For what root.parse() threw on `arguments`: "weave ipam: there is no chek; did you mean check?"
+// For what root.parse() threw on `arguments`: "weave ipam: unknown argument chek; …"
 std::string usage_error(const CLI::App& root, const CLI::ParseError& error,
                         const std::vector<std::string>& arguments);
 

@@ -12,10 +12,11 @@
 namespace weft::cli {
 
 std::string awaited(std::string_view report) {
-  // How the sentences of `Degraded` read that explain why a request for an address waits.
-  constexpr std::array<std::string_view, 4> kAboutWaiting{
-      "no address can be given", "no new address is given", " waits for an address in ",
-      " waits to claim "};
+  // Phrases of the `Degraded` sentences that explain why a request for an address waits. Those
+  // with "given" come from an older weaver.
+  constexpr std::array<std::string_view, 6> kAboutWaiting{
+      "no address can be allocated", "no new address is allocated", "no address can be given",
+      "no new address is given",     " waits for an address in ",   " waits to claim "};
   const auto json = parse_json(report);
   if (!json.is_object() || !json.contains("Degraded")) return "";
   std::vector<std::string> out;
@@ -29,12 +30,12 @@ std::string awaited(std::string_view report) {
   return join(out, "\n");
 }
 
-WaitNotice::WaitNotice(Duration patience, std::function<void()> tell)
-    : thread_([this, patience, tell = std::move(tell)] {
+WaitNotice::WaitNotice(Duration patience, std::function<void()> notify)
+    : thread_([this, patience, notify = std::move(notify)] {
         std::unique_lock lock(mutex_);
         if (done_changed_.wait_for(lock, patience, [this] { return done_; })) return;
         lock.unlock();
-        tell();
+        notify();
       }) {}
 
 WaitNotice::~WaitNotice() {

@@ -17,13 +17,13 @@ namespace weft::cli {
 // Sentences about waiting requests, from weaver's report as JSON: a line each. Empty: none waits.
 std::string awaited(std::string_view report);
 
-// Calls `tell` once, on a thread of its own, unless it is destroyed before `patience` has passed.
+// Calls `notify` once, on a thread of its own, unless it is destroyed before `patience` has passed.
 class WaitNotice {
  public:
-  WaitNotice(Duration patience, std::function<void()> tell);
+  WaitNotice(Duration patience, std::function<void()> notify);
   WaitNotice(const WaitNotice&) = delete;
   WaitNotice& operator=(const WaitNotice&) = delete;
-  ~WaitNotice();  // waits until `tell` has returned
+  ~WaitNotice();  // waits until `notify` has returned
 
  private:
   std::mutex mutex_;

@@ -2,11 +2,13 @@
 #include "router/cli/weaver_options.h"
 
 #include <algorithm>
+#include <cstring>
 #include <filesystem>
 
 #include "base/os/file.h"
 #include "base/text.h"
 #include "router/cli/systemd_unit.h"
+#include "router/config/file_access.h"
 #include "router/config/settings.h"
 #include "router/config/text_file.h"
 
@@ -25,17 +27,31 @@ std::optional<std::string> flag_value(const std::vector<std::string>& arguments,
 std::string configuration_path(const Context& context) {
   const auto unit = unit_text();
   return unit ? WeaverOptions::of_unit(*unit).path()
-              : context.variable_or("WEFT_CONFIG", kOptionsFile);
+              : context.variable_or("WEFT_CONFIG", kConfigFile);
 }
 
 Result<std::string, Failure> configuration_text(const std::string& path) {
   const auto bytes = os::read_file(path, config::kSettingsFileMax);
   if (!bytes && bytes.error().code != Errc::not_found) {
-    return Failure{path + ": " + to_string(bytes.error())};
+    return Failure::of(bytes.error(), path);
   }
   auto text = config::decode_text(bytes ? *bytes : std::string());
-  if (!text) return Failure{path + ": " + to_string(text.error())};
-  return std::move(*text);
+  if (!text) return Failure::of(text.error(), path);
+  return {boost::system::in_place_value, std::move(*text)};
+}
+
+Result<void, Failure> write_file(const std::string& path, const std::string& text) {
+  std::error_code error;
+  std::filesystem::create_directories(std::filesystem::path(path).parent_path(), error);
+  const auto written =
+      os::replace_file(path, text, {.mode = 0644, .keep_attributes = true, .concurrent = true});
+  if (written) return {};
+  const std::string resolved = std::filesystem::weakly_canonical(path, error);
+  const std::string& target = error ? path : resolved;
+  const int sys_errno = written.error().sys_errno;
+  const std::string hint = config::why_refused(target, sys_errno);
+  return Failure{"cannot write " + target + ": " + std::strerror(sys_errno) +
+                 (hint.empty() ? "" : "; " + hint)};
 }
 
 WeaverOptions::WeaverOptions(std::string path) : path_(std::move(path)) {
@@ -49,9 +65,8 @@ WeaverOptions::WeaverOptions(std::string path) : path_(std::move(path)) {
                                                    {"password-file", Kind::texts}},
                                          .others_allowed = true};
   if (path_.empty()) return;
-  const auto read = config::read_settings(path_, kAsked);
-  const auto* file = std::get_if<config::Settings>(&read);
-  if (file == nullptr) return;
+  const auto file = config::read_settings(path_, kAsked);
+  if (!file) return;
   for (const config::Setting& setting : file->settings)
     if (!setting.values.empty()) values_["--" + setting.name] = setting.values.back();
 }
@@ -70,7 +85,7 @@ WeaverOptions WeaverOptions::of_unit(std::string_view unit) {
 }
 
 WeaverOptions WeaverOptions::usual(const Context& context) {
-  std::string path = context.variable("WEFT_CONFIG").value_or(std::string(kOptionsFile));
+  std::string path = context.variable("WEFT_CONFIG").value_or(std::string(kConfigFile));
   std::error_code ignored;
   return WeaverOptions(std::filesystem::exists(path, ignored) ? std::move(path) : "");
 }

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// weaver's options file, as far as `weave launch` must know it.
+// weaver's configuration file, as far as `weave launch` must know it.
 #pragma once
 
 #include <map>
@@ -13,7 +13,7 @@
 namespace weft::cli {
 
 // Where the unit and `launch` look for options.
-inline constexpr std::string_view kOptionsFile = "/etc/weave/weaver.conf";
+inline constexpr std::string_view kConfigFile = "/etc/weave/weaver.conf";
 
 // "--name value" or "--name=value"; the last one counts.
 std::optional<std::string> flag_value(const std::vector<std::string>& arguments,
@@ -23,6 +23,10 @@ std::optional<std::string> flag_value(const std::vector<std::string>& arguments,
 std::string configuration_path(const Context& context);
 // Its text as UTF-8; empty if there is no such file.
 Result<std::string, Failure> configuration_text(const std::string& path);
+
+// Replaces a user's configuration file atomically, keeping its owner and mode, and creates its
+// directory if needed. A symbolic link stays one.
+Result<void, Failure> write_file(const std::string& path, const std::string& text);
 
 class WeaverOptions {
  public:

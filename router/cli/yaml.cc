@@ -104,7 +104,8 @@ std::string block_text(const Json& root) {
 }  // namespace
 
 std::string as_yaml(std::string_view json) {
-  const Json value = parse_json<Json>(json);
+  // Nothing here recurses, so any depth is fine.
+  const Json value = parse_json<Json>(json, {.depth_max = json.size()});
   if (value.is_discarded()) return std::string(json);
   if (!value.is_structured() || value.empty()) return scalar_text(value) + "\n";
   return block_text(value);

@@ -94,7 +94,7 @@ std::string firewall_rule_for(const std::string& server) {
 
 void verify_dns(const Context& context, const std::string& bridge) {
   const Api api(context);
-  const std::string server = name_server_address(api);
+  const std::string server = dns_server_address(api);
   const auto at = Ipv4Addr::parse(server);
   if (!at) return;
   const auto untested = [&](const std::string& why) {
@@ -111,7 +111,7 @@ void verify_dns(const Context& context, const std::string& bridge) {
   if (!*answered) {
     context.err << "weave: a DNS lookup through the bridge " << bridge
                 << " gets no answer, so containers "
-                << "will not find names. Allow it in this host's firewall: "
+                << "cannot resolve names. Allow it in this host's firewall: "
                 << firewall_rule_for(server) << "\n";
   } else if (!context.json) {
     context.out << "A DNS lookup through the bridge " << bridge << " works.\n";

@@ -19,10 +19,9 @@ namespace {
 
 // The objects in Docker's answer; none if it is no list.
 std::vector<nlohmann::json> docker_list(const DockerClient& docker, const std::string& target) {
-  const auto answer = docker.ask("GET", target);
-  const auto* list = std::get_if<nlohmann::json>(&answer);
+  const auto list = docker.ask("GET", target);
   std::vector<nlohmann::json> out;
-  if (list == nullptr || !list->is_array()) return out;
+  if (!list || !list->is_array()) return out;
   std::ranges::copy_if(*list, std::back_inserter(out),
                        [](const nlohmann::json& one) { return one.is_object(); });
   return out;
@@ -32,9 +31,8 @@ std::vector<nlohmann::json> docker_list(const DockerClient& docker, const std::s
 std::optional<DnsProbe> other_bridge(const DockerClient& docker, const std::string& ours,
                                      Ipv4Addr server) {
   auto nl = linux_net::Netlink::open();
-  const auto answer = docker.ask("GET", "/networks/bridge");
-  const auto* network = std::get_if<nlohmann::json>(&answer);
-  if (!nl || network == nullptr || bridge_of(*network) == ours) return std::nullopt;
+  const auto network = docker.ask("GET", "/networks/bridge");
+  if (!nl || !network || bridge_of(*network) == ours) return std::nullopt;
   const auto link = linux_net::find_link(*nl, bridge_of(*network));
   const auto addresses = link ? linux_net::link_addrs(*nl, link->index) : link.error();
   for (const IpNet& address : addresses ? *addresses : std::vector<IpNet>()) {
@@ -53,24 +51,25 @@ std::optional<DnsProbe> other_bridge(const DockerClient& docker, const std::stri
 
 }  // namespace
 
-std::string check_port_53(const DockerClient& docker) {
+Result<void, Failure> check_port_53(const DockerClient& docker) {
   constexpr unsigned kDns = 53;
   for (const nlohmann::json& container : docker_list(docker, "/containers/json")) {
     for (const nlohmann::json& port : container.value("Ports", nlohmann::json())) {
       if (port.value("PublicPort", 0U) != kDns || port.value("IP", "") != "0.0.0.0") continue;
       const std::string name = container.value(nlohmann::json::json_pointer("/Names/0"), "/?");
-      return "the container " + printable(name.substr(1)) +
-             " publishes port 53 on all addresses, and weaver needs that port on its bridge. "
-             "Recreate it with this host's own "
-             "address, as in -p ADDRESS:53:53/udp -p ADDRESS:53:53/tcp, or do without names: weave "
-             "setup docker --keep-dns";
+      return Failure{
+          "the container " + printable(name.substr(1)) +
+          " publishes port 53 on all addresses, and weaver needs that port on its bridge. "
+          "Recreate it with this host's own "
+          "address, as in -p ADDRESS:53:53/udp -p ADDRESS:53:53/tcp, or skip the DNS setup: weave "
+          "setup docker --keep-dns"};
     }
   }
-  return "";
+  return {};
 }
 
-std::string check_other_networks(const Context& context, const DockerClient& docker,
-                                 const std::string& bridge, Ipv4Addr server) {
+Result<void, Failure> check_other_networks(const Context& context, const DockerClient& docker,
+                                           const std::string& bridge, Ipv4Addr server) {
   for (const nlohmann::json& network : docker_list(docker, "/networks")) {
     const std::string driver = network.value("Driver", "");
     if (driver != "macvlan" && driver != "ipvlan") continue;
@@ -81,23 +80,25 @@ std::string check_other_networks(const Context& context, const DockerClient& doc
   }
   const auto probe = other_bridge(docker, bridge, server);
   const auto answered = probe ? probe_dns(*probe) : Result<bool>(true);
-  if (!answered || *answered) return "";
-  return "this host's firewall drops DNS queries from Docker's containers to " + server.text() +
-         ", so all their lookups would be slow. Allow them, then run this again: " +
-         firewall_rule_for(server.text());
+  if (!answered || *answered) return {};
+  return Failure{"this host's firewall drops DNS queries from Docker's containers to " +
+                 server.text() +
+                 ", so all their lookups would be slow. Allow them, then run this again: " +
+                 firewall_rule_for(server.text())};
 }
 
-std::string ipv6_forwarding_harm() {
+Result<void, Failure> check_ipv6_forwarding() {
   const auto forwards = linux_net::read_sysctl("net/ipv6/conf/all/forwarding");
   auto nl = linux_net::Netlink::open();
-  if (!nl || !forwards || *forwards != "0") return "";
+  if (!nl || !forwards || *forwards != "0") return {};
   const auto routes = linux_net::list_routes(*nl, Family::ipv6);
   const auto advertised = [](const linux_net::Route& route) {
     return route.is_default() && route.protocol == linux_net::kAdvertised;
   };
-  if (!routes || std::ranges::none_of(*routes, advertised)) return "";
-  return "Docker would enable IPv6 forwarding, which can remove this host's default route; weave "
-         "status shows how to enable it safely";
+  if (!routes || std::ranges::none_of(*routes, advertised)) return {};
+  return Failure{
+      "Docker would enable IPv6 forwarding, which can remove this host's default route; weave "
+      "status shows how to enable it safely"};
 }
 
 }  // namespace weft::cli

@@ -1,10 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
-// Docker as `weave setup docker` sees it: its API over a unix socket, and files that it reads.
+// A client of Docker's API on its unix socket.
 #pragma once
 
-#include <optional>
 #include <string>
-#include <vector>
+#include <utility>
 
 #include "base/json/json.h"
 #include "router/cli/api.h"
@@ -23,9 +22,5 @@ class DockerClient {
  private:
   std::string socket_;
 };
-
-// Replaces a file at once, and keeps its owner and mode; a link stays one. Makes its folder.
-// Returns why it cannot; empty: it is done.
-std::string write_file(const std::string& path, const std::string& text);
 
 }  // namespace weft::cli

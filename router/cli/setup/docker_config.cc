@@ -32,14 +32,15 @@ std::string flag_for(const std::string& key, const std::vector<std::string>& arg
   return "";
 }
 
-std::string in_both(const std::string& key, const std::string& flag) {
-  return "dockerd runs with " + flag + ", and does not start with \"" + key +
-         "\" in its file, too: move that setting from its command line into the file";
+Failure in_both(const std::string& key, const std::string& flag) {
+  return Failure{"dockerd runs with " + flag + ", and will not start if \"" + key +
+                 "\" is also in its configuration file: move that setting from its command line "
+                 "into the file"};
 }
 
 using Texts = std::vector<std::string>;
 
-// The list under `key` without `others`; nothing if it is no list of texts.
+// The list under `key` without `others`; nothing if it is not a list of texts.
 std::optional<Texts> list_without(const json& config, const char* key, const Texts& others) {
   const auto known = config.find(key);
   if (known == config.end()) return Texts();
@@ -57,38 +58,36 @@ void set_list(config::JsonText& config, const char* key, const Texts& list) {
 
 }  // namespace
 
-std::string add_dns(config::JsonText& config, const DnsRequest& wanted_dns, DockerDns& added,
-                    const std::vector<std::string>& arguments) {
+Result<void, Failure> add_dns(config::JsonText& config, const DnsRequest& request, DockerDns& added,
+                              const std::vector<std::string>& arguments) {
   if (const std::string flag = flag_for("dns", arguments); !flag.empty())
     return in_both("dns", flag);
   Texts ours = added.servers;
-  ours.push_back(wanted_dns.servers.front());
+  ours.push_back(request.servers.front());
   auto servers = list_without(config.values(), "dns", ours);
-  if (!servers) return R"("dns" is no list of addresses: write ["192.0.2.1"])";
+  if (!servers) return Failure{R"("dns" is not a list of addresses: write ["192.0.2.1"])"};
   auto search = list_without(config.values(), "dns-search", added.search);
-  if (!search) return R"("dns-search" is no list of domains: write ["example.com"])";
-  DockerDns now{
-      .servers = servers->empty() ? wanted_dns.servers : Texts{wanted_dns.servers.front()},
-      .search = {},
-      .options = {}};
+  if (!search) return Failure{R"("dns-search" is not a list of domains: write ["example.com"])"};
+  DockerDns now{.servers = servers->empty() ? request.servers : Texts{request.servers.front()},
+                .search = {},
+                .options = {}};
   auto options = list_without(config.values(), "dns-opts", {});
-  if (!options) return R"("dns-opts" is no list of options: write ["rotate"])";
+  if (!options) return Failure{R"("dns-opts" is not a list of options: write ["rotate"])"};
   if (*options == added.options) options->clear();
   // Docker's own options replace the host's.
   const Texts& own_options = flag_for("dns-opt", arguments).empty() ? *options : arguments;
-  const bool ndots = sets_ndots(own_options.empty() ? wanted_dns.host.options : own_options);
-  if (!wanted_dns.domain.empty() && !ndots && own_options.empty()) {
-    now.options = docker_files::pinned_options(wanted_dns.host.options);
+  const bool ndots = sets_ndots(own_options.empty() ? request.host.options : own_options);
+  if (!request.domain.empty() && !ndots && own_options.empty()) {
+    now.options = docker_files::pinned_options(request.host.options);
     options = now.options;
   }
-  const Texts& effective = search->empty() ? wanted_dns.host.domains : *search;
-  if (!wanted_dns.domain.empty() && ndots &&
-      std::ranges::count(effective, wanted_dns.domain) == 0) {
+  const Texts& effective = search->empty() ? request.host.domains : *search;
+  if (!request.domain.empty() && ndots && std::ranges::count(effective, request.domain) == 0) {
     if (const std::string flag = flag_for("dns-search", arguments); !flag.empty()) {
       return in_both("dns-search", flag);
     }
-    if (search->empty()) now.search = wanted_dns.host.domains;
-    now.search.push_back(wanted_dns.domain);
+    if (search->empty()) now.search = request.host.domains;
+    now.search.push_back(request.domain);
   }
   servers->insert(servers->begin(), now.servers.begin(), now.servers.end());
   search->insert(search->end(), now.search.begin(), now.search.end());
@@ -96,20 +95,21 @@ std::string add_dns(config::JsonText& config, const DnsRequest& wanted_dns, Dock
   set_list(config, "dns-search", *search);
   set_list(config, "dns-opts", *options);
   added = std::move(now);
-  return "";
+  return {};
 }
 
-std::string add_bridge(config::JsonText& config, const DefaultBridge& bridge,
-                       const std::vector<std::string>& arguments) {
+Result<void, Failure> add_bridge(config::JsonText& config, const DefaultBridge& bridge,
+                                 const std::vector<std::string>& arguments) {
   const json& now = config.values();
-  if (has_bridge(now, bridge.name)) return "";
+  if (has_bridge(now, bridge.name)) return {};
   // These apply to the default bridge, whichever it is.
   constexpr std::array kOfAnotherNetwork{
       "bip",        "bip6",         "bridge", "default-gateway", "default-gateway-v6",
       "fixed-cidr", "fixed-cidr-v6"};
   for (const char* key : kOfAnotherNetwork) {
     if (now.contains(key)) {
-      return "\"" + std::string(key) + "\" is another default network: take it out first";
+      return Failure{"\"" + std::string(key) +
+                     "\" configures another default network: remove it first"};
     }
     if (const std::string flag = flag_for(key, arguments); !flag.empty()) return in_both(key, flag);
   }
@@ -117,19 +117,20 @@ std::string add_bridge(config::JsonText& config, const DefaultBridge& bridge,
     return in_both("mtu", flag);
   const auto icc = now.find("icc");
   if ((icc != now.end() && *icc == false) || std::ranges::count(arguments, "--icc=false") != 0) {
-    return "with \"icc\" set to false, Docker would drop all traffic between the mesh's "
-           "containers: "
-           "take it out first, or leave out --default";
+    return Failure{
+        "with \"icc\" set to false, Docker would drop all traffic between the mesh's "
+        "containers: "
+        "remove it first, or omit --default"};
   }
   const auto mtu = now.find("mtu");
   if (mtu != now.end() && (!mtu->is_number_integer() || *mtu > bridge.mtu)) {
-    return "\"mtu\" is more than the " + std::to_string(bridge.mtu) +
-           " that pass between hosts: take it out first";
+    return Failure{"\"mtu\" exceeds the mesh's MTU of " + std::to_string(bridge.mtu) +
+                   ": remove it first"};
   }
   config.set("bridge", bridge.name);
   config.set("fixed-cidr", bridge.block.text());
   if (mtu == now.end()) config.set("mtu", bridge.mtu);
-  return "";
+  return {};
 }
 
 bool has_bridge(const json& config, const std::string& bridge) {

@@ -9,6 +9,7 @@
 
 #include "base/ip.h"
 #include "base/resolv_conf.h"
+#include "base/result.h"
 #include "router/config/json_text.h"
 
 namespace weft::cli {
@@ -24,7 +25,7 @@ struct DockerDns {  // in "dns", "dns-search" and "dns-opts"
   std::vector<std::string> servers, search, options;
 };
 
-// Each returns why it cannot be, as a clause with the cure; empty: it is done. `arguments` are
+// A failure of add_dns() or add_bridge() is a clause that includes the fix. `arguments` are
 // those of a running dockerd, which does not start with the same setting in both places.
 // Puts the first of `servers`, weaver, in front of "dns". The others are a fallback for a list that
 // is empty. Docker does not pass on short names if ndots is set, so then `domain` is appended to
@@ -36,10 +37,10 @@ struct DnsRequest {
   std::string domain;  // without a final dot; empty: Docker passes on all names
   SearchRules host;
 };
-std::string add_dns(config::JsonText& config, const DnsRequest& wanted_dns, DockerDns& added,
-                    const std::vector<std::string>& arguments);
-std::string add_bridge(config::JsonText& config, const DefaultBridge& bridge,
-                       const std::vector<std::string>& arguments);
+Result<void, Failure> add_dns(config::JsonText& config, const DnsRequest& request, DockerDns& added,
+                              const std::vector<std::string>& arguments);
+Result<void, Failure> add_bridge(config::JsonText& config, const DefaultBridge& bridge,
+                                 const std::vector<std::string>& arguments);
 
 // Takes these out of Docker's DNS settings, and the bridge if it is of that name. "mtu" goes with
 // it if it is ours.

@@ -28,12 +28,12 @@ std::vector<std::string> blank_separated(const std::string& text) {
 Result<DockerInfo, Failure> parse_docker_info(const Result<std::string, Failure>& answer) {
   if (!answer) {
     if (answer.error().status != kNoSuchPath) return answer.error();
-    return Failure{"this weaver gives out no addresses (--ipalloc-range), or is too old",
+    return Failure{"weaver runs without address allocation (--ipalloc-range), or is too old",
                    kNoSuchPath};
   }
   const json body = parse_json(*answer);
   const auto subnet = Cidr::parse(body.is_object() ? body.value("subnet", "") : "");
-  if (!subnet) return Failure{"the daemon's reply makes no sense"};
+  if (!subnet) return Failure{"cannot parse the daemon's reply"};
   DockerInfo out{.api = body.value("api", ""),
                  .plugin = body.value("plugin", ""),
                  .bridge = body.value("bridge", ""),
@@ -48,7 +48,7 @@ Result<DockerInfo, Failure> parse_docker_info(const Result<std::string, Failure>
 }
 
 Result<DockerInfo, Failure> docker_info(const Api& api) {
-  return parse_docker_info(api.ask({.method = "GET", .target = "/docker", .form = {}}));
+  return parse_docker_info(api.ask({.target = "/docker"}));
 }
 
 std::string bridge_of(const json& network) {
@@ -64,7 +64,7 @@ std::string block_of(const json& network) {
   return network[info].get<std::string>();
 }
 
-std::variant<DockerFile, std::string> read_docker_file() {
+Result<DockerFile, Failure> read_docker_file() {
   DockerFile out{
       .path = std::string(docker_files::kConfiguration),
       .arguments = docker_files::dockerd_arguments().value_or(std::vector<std::string>()),
@@ -72,11 +72,12 @@ std::variant<DockerFile, std::string> read_docker_file() {
   if (auto other = flag_value(out.arguments, "--config-file")) out.path = std::move(*other);
   const auto bytes = os::read_file(out.path, config::kSettingsFileMax);
   if (!bytes && bytes.error().code != Errc::not_found) {
-    return out.path + ": " + to_string(bytes.error());
+    return Failure::of(bytes.error(), out.path);
   }
   auto parsed = config::JsonText::parse(bytes ? *bytes : "");
-  if (const auto* wrong = std::get_if<std::string>(&parsed)) {
-    return out.path + ", " + *wrong + "; Docker cannot read it either: mend that first";
+  if (!parsed) {
+    return Failure{out.path + ", " + parsed.error().text +
+                   "; Docker cannot read it either: fix it first"};
   }
   out.text = std::move(*parsed);
   return out;

@@ -5,7 +5,6 @@
 
 #include <string>
 #include <string_view>
-#include <variant>
 #include <vector>
 
 #include "base/ip.h"
@@ -45,7 +44,7 @@ struct DockerFile {
   std::vector<std::string> arguments;  // of the running dockerd
   config::JsonText text;
 };
-// The string says which line of the file is wrong, and what to do.
-std::variant<DockerFile, std::string> read_docker_file();
+// A failure says which line of the file is wrong, and what to do.
+Result<DockerFile, Failure> read_docker_file();
 
 }  // namespace weft::cli

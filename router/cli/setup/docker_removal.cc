@@ -9,6 +9,7 @@
 #include "router/cli/setup/docker_info.h"
 #include "router/cli/setup/docker_setup.h"
 #include "router/cli/setup/runtime_setup.h"
+#include "router/cli/weaver_options.h"
 #include "router/host/process/child.h"
 
 namespace weft::cli {
@@ -32,10 +33,10 @@ std::string containers_of(const json& network) {
 
 // Without a Docker that could answer, nobody has the addresses.
 bool docker_is_installed() {
-  std::vector<std::string> folders = process::path_folders();
-  folders.insert(folders.end(), {"/usr/sbin", "/usr/bin", "/usr/local/bin", "/snap/bin"});
-  return process::find_program(folders, "dockerd") ||
-         process::find_program(folders, "docker.dockerd") || docker_files::dockerd_arguments();
+  std::vector<std::string> directories = process::path_folders();
+  directories.insert(directories.end(), {"/usr/sbin", "/usr/bin", "/usr/local/bin", "/snap/bin"});
+  return process::find_program(directories, "dockerd") ||
+         process::find_program(directories, "docker.dockerd") || docker_files::dockerd_arguments();
 }
 
 class DockerRemoval {
@@ -49,12 +50,12 @@ class DockerRemoval {
         file_(std::move(file)) {}
 
   ExitCode run() {
-    std::string wrong;
+    Result<void, Failure> done;
     for (const auto step : {&DockerRemoval::remove_network, &DockerRemoval::clean_file,
                             &DockerRemoval::remove_files, &DockerRemoval::release}) {
-      if (wrong.empty()) wrong = (this->*step)();
+      if (done) done = (this->*step)();
     }
-    if (!wrong.empty()) return context_.fail(wrong);
+    if (!done) return context_.fail(done.error());
     if (context_.json) context_.out << dump_json(json{{"changes", changes_}}, 4) << "\n";
     return ExitCode::done;
   }
@@ -66,10 +67,10 @@ class DockerRemoval {
     if (!context_.json) context_.out << changes_.back() << "\n";
     return !print_;
   }
-  std::string remove_network();
-  std::string clean_file();
-  std::string remove_files();
-  std::string release();
+  Result<void, Failure> remove_network();
+  Result<void, Failure> clean_file();
+  Result<void, Failure> remove_files();
+  Result<void, Failure> release();
 
   const Context& context_;
   bool print_;
@@ -80,44 +81,42 @@ class DockerRemoval {
   std::vector<std::string> changes_;
 };
 
-std::string DockerRemoval::remove_network() {
+Result<void, Failure> DockerRemoval::remove_network() {
   // With --default there is no network of that name, and Docker may be down because of that
   // setting.
-  if (has_bridge(file_.text.values(), info_.bridge)) return "";
+  if (has_bridge(file_.text.values(), info_.bridge)) return {};
   const std::string target = "/networks/" + std::string(kDockerNetwork);
   const auto answer = docker_.ask("GET", target);
   if (!answer) {
-    if (answer.error().status == kGone || !docker_is_installed()) return "";
-    return answer.error().text + "; start it, for it has to forget its network";
+    if (answer.error().status == kGone || !docker_is_installed()) return {};
+    return Failure{answer.error().text + "; start Docker, so that its network can be removed"};
   }
   const json& network = *answer;
-  if (bridge_of(network) != info_.bridge) return "";  // another's
+  if (bridge_of(network) != info_.bridge) return {};  // another's
   if (const std::string who = containers_of(network); !who.empty()) {
-    return "containers are on Docker's network weave: " + who +
-           "; end them, or take each off it: docker network disconnect -f weave NAME";
+    return Failure{"containers are on Docker's network weave: " + who +
+                   "; stop them, or disconnect each one: docker network disconnect -f weave NAME"};
   }
-  if (!begins("remove", "removed", "Docker's network weave")) return "";
-  const auto removed = docker_.ask("DELETE", target);
-  const auto* complaint = std::get_if<Failure>(&removed);
-  return complaint == nullptr ? "" : complaint->text;
+  if (!begins("remove", "removed", "Docker's network weave")) return {};
+  return without_value(docker_.ask("DELETE", target));
 }
 
-std::string DockerRemoval::clean_file() {
+Result<void, Failure> DockerRemoval::clean_file() {
   const std::string before = file_.text.bytes();
   std::vector<std::string> servers = info_.servers;
   servers.push_back(info_.gateway);  // weaver may have lost what it knew
   take_out(file_.text, {.servers = servers, .search = info_.search, .options = info_.options},
            info_.bridge, info_.mtu);
-  if (file_.text.bytes() == before) return "";
-  if (!begins("take our settings out of", "took our settings out of", file_.path)) return "";
-  if (std::string wrong = write_file(file_.path, file_.text.bytes()); !wrong.empty()) return wrong;
+  if (file_.text.bytes() == before) return {};
+  if (!begins("remove Weft's settings from", "removed Weft's settings from", file_.path)) return {};
+  if (auto done = write_file(file_.path, file_.text.bytes()); !done) return done;
   if (!context_.json) {
-    context_.out << "Docker reads its settings when it starts: systemctl restart docker\n";
+    context_.out << "Restart Docker to apply the settings: systemctl restart docker\n";
   }
-  return "";
+  return {};
 }
 
-std::string DockerRemoval::remove_files() {
+Result<void, Failure> DockerRemoval::remove_files() {
   std::vector<std::string> ours{std::string(kDockerUnitFile)};
   for (const char* path : docker_files::kPluginSpecs) {
     // Weaver's state may have moved since.
@@ -128,35 +127,33 @@ std::string DockerRemoval::remove_files() {
     std::error_code error;
     if (!fs::exists(path, error) || !begins("remove", "removed", path)) continue;
     fs::remove(path, error);
-    if (error) return path + ": " + error.message();
+    if (error) return Failure{path + ": " + error.message()};
   }
-  return "";
+  return {};
 }
 
-std::string DockerRemoval::release() {
+Result<void, Failure> DockerRemoval::release() {
   const auto own = docker_.ask("GET", "/networks/bridge");
-  if (const auto* silent = std::get_if<Failure>(&own);
-      silent != nullptr && silent->status != kGone && !info_.block.empty() &&
-      docker_is_installed()) {
-    return silent->text +
-           "; start it, then run this again: it may have containers with addresses of " +
-           info_.block;
+  if (!own && own.error().status != kGone && !info_.block.empty() && docker_is_installed()) {
+    return Failure{own.error().text +
+                   "; start it, then run this again: it may have containers with addresses in " +
+                   info_.block};
   }
-  if (const auto* network = std::get_if<json>(&own);
-      network != nullptr && bridge_of(*network) == info_.bridge) {
-    return "Docker's containers have addresses of " + info_.block +
-           " until it starts anew: systemctl restart docker, then run this again";
+  if (own && bridge_of(*own) == info_.bridge) {
+    return Failure{"Docker's containers use addresses in " + info_.block +
+                   " until it restarts: run systemctl restart docker, then run this again"};
   }
-  const std::string what = "the addresses of " + info_.block;
+  const std::string what = "the addresses in " + info_.block;
   // Without a block weaver may still be waiting to learn it from Docker.
-  if (info_.block.empty() ? print_ : !begins("release", "released", what)) return "";
-  const auto released = api_.ask({.method = "DELETE", .target = "/docker", .form = {}});
-  if (!released) return released.error().text;
-  const auto server = api_.ask({.method = "GET", .target = "/dns-address", .form = {}});
-  if (std::holds_alternative<std::string>(server) && !info_.block.empty() && !context_.json) {
-    context_.out << "Other containers still find names here; weave setup --remove ends that, too\n";
+  if (info_.block.empty() ? print_ : !begins("release", "released", what)) return {};
+  const auto released = api_.ask({.method = "DELETE", .target = "/docker"});
+  if (!released) return released.error();
+  const auto server = api_.ask({.target = "/dns-address"});
+  if (server && !info_.block.empty() && !context_.json) {
+    context_.out
+        << "This host still serves DNS to other containers; weave setup --remove disables that\n";
   }
-  return "";
+  return {};
 }
 
 }  // namespace
@@ -165,19 +162,18 @@ ExitCode remove_docker(const Context& context, const DockerOptions& options) {
   auto info = docker_info(Api(context));
   if (!info) return context.fail(info.error());
   auto file = read_docker_file();
-  if (const auto* wrong = std::get_if<std::string>(&file)) return context.fail(*wrong);
+  if (!file) return context.fail(file.error());
   return DockerRemoval(context, options.print, std::move(*info), std::move(*file)).run();
 }
 
 std::string docker_block(const Api& api) {
   const auto info = docker_info(api);
-  const auto* known = std::get_if<DockerInfo>(&info);
-  return known == nullptr ? "" : known->block;
+  return info ? info->block : "";
 }
 
 std::string dockers_addresses(const Api& api) {
   if (const std::string block = docker_block(api); !block.empty())
-    return "the addresses of " + block;
+    return "the addresses in " + block;
   // The file goes when the setting is taken back.
   std::error_code error;
   return fs::exists(docker_files::kPluginSpecs[0], error) ? "addresses of this host" : "";

@@ -11,6 +11,7 @@
 #include "router/cli/setup/docker_info.h"
 #include "router/cli/setup/firewalld.h"
 #include "router/cli/setup/runtime_setup.h"
+#include "router/cli/weaver_options.h"
 #include "router/client/host_servers.h"
 
 namespace weft::cli {
@@ -39,19 +40,18 @@ class DockerPreparation {
   ExitCode run();
 
  private:
-  // Each returns what is wrong; empty: nothing.
-  std::string look_at_docker();
-  std::string look_at_network();
-  std::string check() const;
-  std::string check_settings() const;
-  std::string open_names();
-  std::string reserve();
-  std::string put_zone();
-  std::string name_servers();
-  std::string put_default_bridge();
-  std::string change_files();
-  std::string make_network();
-  std::string put(const std::string& path, const std::string& text);
+  Result<void, Failure> inspect_docker();
+  Result<void, Failure> inspect_network();
+  Result<void, Failure> check() const;
+  Result<void, Failure> check_settings() const;
+  Result<void, Failure> enable_dns();
+  Result<void, Failure> reserve();
+  Result<void, Failure> put_zone();
+  Result<void, Failure> put_dns_servers();
+  Result<void, Failure> put_default_bridge();
+  Result<void, Failure> change_files();
+  Result<void, Failure> make_network();
+  Result<void, Failure> put(const std::string& path, const std::string& text);
 
   // That which Docker gives out by its own settings, whatever weaver knows.
   std::string dockers_block() const {
@@ -68,9 +68,9 @@ class DockerPreparation {
   void say(const std::string& what) const {
     if (!context_.json) context_.out << what << "\n";
   }
-  void tell_plan() const;
-  void tell_done() const;
-  void tell_limits() const;
+  void print_plan() const;
+  void print_result() const;
+  void print_warnings() const;
 
   const Context& context_;
   const DockerOptions& options_;
@@ -84,72 +84,75 @@ class DockerPreparation {
   std::optional<json> network_;  // Docker's, of our name
   Result<Names, Failure> names_ = Names::open(api_);
   // Docker's containers are to ask weaver.
-  bool sets_dns_ = std::holds_alternative<Names>(names_) && !options_.keep_dns;
+  bool sets_dns_ = names_ && !options_.keep_dns;
   std::vector<std::string> written_;
   bool live_restore_ = false;
   bool restart_ = false;  // Docker must
 };
 
 // Podman answers at Docker's socket, too, and a Docker without root has its bridge elsewhere.
-std::string DockerPreparation::look_at_docker() {
+Result<void, Failure> DockerPreparation::inspect_docker() {
   const auto version = docker_.ask("GET", "/version");
-  if (!version) return version.error().text;
+  if (!version) return version.error();
   const json& known = *version;
   if (dump_json(known).find("Podman") != std::string::npos) {
-    return "it is podman that answers at " + docker_.socket() + ": run weave setup podman";
+    return Failure{"Podman, not Docker, answers at " + docker_.socket() +
+                   ": run weave setup podman"};
   }
   if (known.is_object()) api_version_ = known.value("ApiVersion", "");
-  const auto info = docker_.ask("GET", "/info");
-  const auto* about = std::get_if<json>(&info);
-  if (about == nullptr || !about->is_object()) return "";
+  const auto about = docker_.ask("GET", "/info");
+  if (!about || !about->is_object()) return {};
   live_restore_ = about->value("LiveRestoreEnabled", false);
   if (about->contains("SecurityOptions") &&
       dump_json((*about)["SecurityOptions"]).find("rootless") != std::string::npos) {
-    return "this Docker runs without root, and cannot use this host's bridge";
+    return Failure{"rootless Docker cannot use this host's bridge"};
   }
-  return "";
+  return {};
 }
 
-std::string DockerPreparation::look_at_network() {
+Result<void, Failure> DockerPreparation::inspect_network() {
   auto answer = docker_.ask("GET", "/networks/" + std::string(kDockerNetwork));
-  if (!answer) {
-    return answer.error().status == kNoSuchThing ? "" : answer.error().text;
-  }
+  if (!answer && answer.error().status == kNoSuchThing) return {};
+  if (!answer) return answer.error();
   network_ = std::move(*answer);
-  return network_->is_object() ? "" : "Docker's reply makes no sense";
+  if (!network_->is_object()) return Failure{"cannot parse Docker's reply"};
+  return {};
 }
 
 // All that can be seen before anything is changed.
-std::string DockerPreparation::check() const {
+Result<void, Failure> DockerPreparation::check() const {
   constexpr std::string_view kRecreate = ": docker network rm weave, then run this again";
   const std::string block = dockers_block();
   const std::string known = block.empty() ? info_.block : block;
   const json& file = file_.text.values();
   if (network_ && bridge_of(*network_) != info_.bridge) {
-    return "Docker has another network weave, of the driver " + network_->value("Driver", "?") +
-           std::string(kRecreate);
+    return Failure{"Docker already has a network weave, with the driver " +
+                   network_->value("Driver", "?") + std::string(kRecreate)};
   }
   if (network_ && as_default_) {
-    return "Docker's network weave is in the way: run weave setup docker --remove first";
+    return Failure{
+        "Docker's network weave conflicts with --default: run weave setup docker --remove first"};
   }
   if (network_ && !Cidr::parse(block)) {
-    return "Docker's network weave has no --ip-range, so other hosts give out the same addresses" +
-           std::string(kRecreate);
+    return Failure{
+        "Docker's network weave has no --ip-range, so other hosts allocate the same addresses" +
+        std::string(kRecreate)};
   }
   if (!network_ && has_bridge(file, info_.bridge) && !Cidr::parse(block)) {
-    return file_.path +
-           ": \"bridge\" without a \"fixed-cidr\" has Docker give out the addresses of " +
-           "other hosts: take \"bridge\" out, then run this again";
+    return Failure{file_.path +
+                   ": \"bridge\" without a \"fixed-cidr\" makes Docker allocate other hosts' "
+                   "addresses: remove \"bridge\", then run this again"};
   }
   if (!info_.block.empty() && info_.block != known) {
-    return "Docker gives out " + block + ", and " + info_.block +
-           " is reserved for it: run weave setup docker --remove first";
+    return Failure{"Docker allocates from " + block + ", but " + info_.block +
+                   " is reserved for it: run weave setup docker --remove first"};
   }
   if (options_.size != 0 && !known.empty() && Cidr::parse(known)->prefix_len() != options_.size) {
-    return "Docker gives out " + known + ": run weave setup docker --remove first";
+    return Failure{"Docker already allocates from " + known +
+                   ": run weave setup docker --remove first"};
   }
-  if (std::string wrong = check_settings(); !wrong.empty()) return wrong;
-  return sets_dns_ ? check_port_53(docker_) : "";
+  if (auto done = check_settings(); !done || !sets_dns_) return done;
+  return check_port_53(docker_);
 }
 
 std::vector<std::string> DockerPreparation::subnets() const {
@@ -158,136 +161,137 @@ std::vector<std::string> DockerPreparation::subnets() const {
   return out;
 }
 
-std::string DockerPreparation::put_zone() {
+Result<void, Failure> DockerPreparation::put_zone() {
   const auto change = put_firewalld_zone(info_.bridge, subnets(), false);
-  if (!change) return change.error().text;
+  if (!change) return change.error();
   if (const auto& text = *change; !text.empty()) say(text);
   const std::string warning = firewalld_warning(info_.bridge, subnets());
   if (!warning.empty()) context_.err << "weave: " << warning << "\n";
-  return "";
+  return {};
 }
 
-std::string DockerPreparation::check_settings() const {
+Result<void, Failure> DockerPreparation::check_settings() const {
   config::JsonText trial = file_.text;
-  std::string wrong;
+  Result<void, Failure> done;
   if (sets_dns_) {
     DockerDns added{.servers = info_.servers, .search = info_.search, .options = info_.options};
-    wrong = add_dns(trial, dns_request(info_.gateway), added, file_.arguments);
-    if (wrong.empty() && trial.values().at("dns").size() == 1) {
-      return "this host has no DNS server that a container could ask while weaver is stopped: name "
-             "one, as in --fallback-dns 192.0.2.1, or leave Docker's DNS alone with --keep-dns";
+    done = add_dns(trial, dns_request(info_.gateway), added, file_.arguments);
+    if (done && trial.values().at("dns").size() == 1) {
+      return Failure{
+          "this host has no DNS server that a container could use while weaver is stopped: specify "
+          "one, as in --fallback-dns 192.0.2.1, or leave Docker's DNS alone with --keep-dns"};
     }
   }
-  if (wrong.empty() && as_default_) wrong = add_bridge(trial, default_bridge(), file_.arguments);
-  return wrong.empty() ? "" : file_.path + ": " + wrong;
+  if (done && as_default_) done = add_bridge(trial, default_bridge(), file_.arguments);
+  if (done) return {};
+  return Failure{file_.path + ": " + done.error().text};
 }
 
 DnsRequest DockerPreparation::dns_request(const std::string& server) const {
   const std::string& domain = names_->domain();
-  DnsRequest wanted_dns{.servers = servers_behind(server),
-                        .domain = as_default_ ? "" : domain.substr(0, domain.size() - 1),
-                        .host = host_servers::search_rules()};
-  if (wanted_dns.servers.size() > 1) return wanted_dns;
+  DnsRequest request{.servers = servers_behind(server),
+                     .domain = as_default_ ? "" : domain.substr(0, domain.size() - 1),
+                     .host = host_servers::search_rules()};
+  if (request.servers.size() > 1) return request;
   if (!options_.fallback_dns.empty()) {
-    wanted_dns.servers.push_back(options_.fallback_dns);
+    request.servers.push_back(options_.fallback_dns);
   } else if (!info_.servers.empty()) {
-    wanted_dns.servers.insert(wanted_dns.servers.end(), info_.servers.begin() + 1,
-                              info_.servers.end());
+    request.servers.insert(request.servers.end(), info_.servers.begin() + 1, info_.servers.end());
   }
-  return wanted_dns;
+  return request;
 }
 
 // Docker's settings stay as they are unless its containers get answers.
-std::string DockerPreparation::open_names() {
-  if (options_.keep_dns && !check_port_53(docker_).empty()) {
+Result<void, Failure> DockerPreparation::enable_dns() {
+  if (options_.keep_dns && !check_port_53(docker_)) {
     context_.err
         << "weave: a container has port 53, so weaver answers no DNS queries on this host\n";
-    return "";
+    return {};
   }
-  const auto server = open_name_server(context_, api_);
-  if (!server) return server.error().text;
-  if (!sets_dns_) return "";
+  const auto server = start_dns_server(context_, api_);
+  if (!server) return server.error();
+  if (!sets_dns_) return {};
   const auto address = Ipv4Addr::parse(*server);
   if (address) return check_other_networks(context_, docker_, info_.bridge, *address);
-  return "weaver's DNS server does not run, so Docker's settings are unchanged; fix that, or add "
-         "--keep-dns";
+  return Failure{
+      "weaver's DNS server does not run, so Docker's settings are unchanged; fix that, or add "
+      "--keep-dns"};
 }
 
-std::string DockerPreparation::reserve() {
+Result<void, Failure> DockerPreparation::reserve() {
   Parameters form{{"size", std::to_string(size())}};
   // Weaver has lost its state, and Docker has not.
   if (info_.block.empty() && !dockers_block().empty()) form = {{"block", dockers_block()}};
   auto answer = parse_docker_info(
       api_.await({.method = "PUT", .target = "/docker", .form = form, .timeout = kSetupPatience}));
-  if (!answer) return answer.error().text;
+  if (!answer) return answer.error();
   info_ = std::move(*answer);
-  if (!info_.gateway.empty()) return "";
-  return "the bridge has no address of " + info_.subnet.text() + ": run weave expose net:default";
+  if (!info_.gateway.empty()) return {};
+  return Failure{"the bridge has no address in " + info_.subnet.text() +
+                 ": run weave expose net:default"};
 }
 
-std::string DockerPreparation::name_servers() {
+Result<void, Failure> DockerPreparation::put_dns_servers() {
   DockerDns added{.servers = info_.servers, .search = info_.search, .options = info_.options};
-  std::string wrong = add_dns(file_.text, dns_request(info_.gateway), added, file_.arguments);
-  if (!wrong.empty()) return wrong;
+  auto done = add_dns(file_.text, dns_request(info_.gateway), added, file_.arguments);
+  if (!done) return done;
   // So that weaver and --remove can tell them from the operator's own.
-  const auto stored = api_.ask({.method = "PUT",
-                                .target = "/docker",
-                                .form = {{"servers", join(added.servers, " ")},
-                                         {"search", join(added.search, " ")},
-                                         {"options", join(added.options, " ")}}});
-  const auto* complaint = std::get_if<Failure>(&stored);
-  return complaint == nullptr ? "" : complaint->text;
+  return without_value(api_.ask({.method = "PUT",
+                                 .target = "/docker",
+                                 .form = {{"servers", join(added.servers, " ")},
+                                          {"search", join(added.search, " ")},
+                                          {"options", join(added.options, " ")}}}));
 }
 
-std::string DockerPreparation::put_default_bridge() {
+Result<void, Failure> DockerPreparation::put_default_bridge() {
   const auto address = Cidr::parse(info_.gateway + "/" + std::to_string(info_.subnet.prefix_len()));
-  if (!address) return "the bridge's address makes no sense";
-  std::string wrong = put(std::string(kDockerUnitFile), bridge_unit(default_bridge(), *address));
-  return wrong.empty() ? add_bridge(file_.text, default_bridge(), file_.arguments) : wrong;
+  if (!address) return Failure{"cannot parse the bridge's address"};
+  auto done = put(std::string(kDockerUnitFile), bridge_unit(default_bridge(), *address));
+  return done ? add_bridge(file_.text, default_bridge(), file_.arguments) : done;
 }
 
-std::string DockerPreparation::change_files() {
+Result<void, Failure> DockerPreparation::change_files() {
   const std::string before = file_.text.bytes();
-  std::string wrong = sets_dns_ ? name_servers() : "";
-  if (wrong.empty() && as_default_) wrong = put_default_bridge();
-  if (wrong.empty() && file_.text.bytes() != before) wrong = put(file_.path, file_.text.bytes());
+  auto done = sets_dns_ ? put_dns_servers() : Result<void, Failure>();
+  if (done && as_default_) done = put_default_bridge();
+  if (done && file_.text.bytes() != before) done = put(file_.path, file_.text.bytes());
   restart_ = !written_.empty();
   for (const char* path : docker_files::kPluginSpecs)
-    if (wrong.empty()) wrong = put(path, docker_files::plugin_spec(info_.plugin));
-  return wrong;
+    if (done) done = put(path, docker_files::plugin_spec(info_.plugin));
+  return done;
 }
 
-std::string DockerPreparation::put(const std::string& path, const std::string& text) {
-  if (text_of_file(path) == text) return "";
-  std::string wrong = write_file(path, text);
-  if (!wrong.empty()) return wrong;
+Result<void, Failure> DockerPreparation::put(const std::string& path, const std::string& text) {
+  if (text_of_file(path) == text) return {};
+  if (auto done = write_file(path, text); !done) return done;
   written_.push_back(path);
   say("wrote " + path);
-  return "";
+  return {};
 }
 
-std::string DockerPreparation::make_network() {
-  if (network_ || as_default_) return "";
+Result<void, Failure> DockerPreparation::make_network() {
+  if (network_ || as_default_) return {};
   DockerNetwork wanted{.bridge = info_.bridge,
                        .subnet = info_.subnet.text(),
                        .block = info_.block,
                        .gateway = info_.gateway,
                        .mtu = info_.mtu};
-  const std::string harm = mapping_.has(Family::ipv6) ? ipv6_forwarding_harm() : "";
-  if (!harm.empty()) context_.err << "weave: Docker's containers get no IPv6: " << harm << "\n";
-  if (mapping_.has(Family::ipv6) && harm.empty()) {
+  const auto safe = mapping_.has(Family::ipv6) ? check_ipv6_forwarding() : Result<void, Failure>();
+  if (!safe)
+    context_.err << "weave: Docker's containers get no IPv6: " << safe.error().text << "\n";
+  if (mapping_.has(Family::ipv6) && safe) {
     wanted.subnet6 = mapping_.in(Family::ipv6, info_.subnet).text();
     wanted.block6 = mapping_.in(Family::ipv6, *Cidr::parse(info_.block)).text();
     wanted.gateway6 = mapping_.in(Family::ipv6, *Ipv4Addr::parse(info_.gateway)).text();
   }
   const auto made =
       docker_.ask("POST", "/networks/create", dump_json(network_request(wanted, api_version_)));
-  if (!made) return made.error().text;
-  say("made Docker's network weave");
-  return "";
+  if (!made) return made.error();
+  say("created Docker's network weave");
+  return {};
 }
 
-void DockerPreparation::tell_plan() const {
+void DockerPreparation::print_plan() const {
   std::vector<std::string> plan;
   const auto would = [&](const std::string& what) {
     plan.push_back("would " + what);
@@ -297,39 +301,38 @@ void DockerPreparation::tell_plan() const {
     would("reserve " + std::to_string(1U << (32 - size())) + " addresses for Docker");
   }
   if (sets_dns_ && info_.servers.empty()) {
-    would("have Docker's containers ask for names here: \"dns\" in " + file_.path);
+    would("point Docker's containers at weaver's DNS server: \"dns\" in " + file_.path);
   }
   if (as_default_ && !has_bridge(file_.text.values(), info_.bridge)) {
     would("put all of Docker's containers on the bridge " + info_.bridge + ": \"bridge\" in " +
           file_.path + ", and " + std::string(kDockerUnitFile));
   }
   const auto zone = put_firewalld_zone(info_.bridge, subnets(), true);
-  if (const auto* text = std::get_if<std::string>(&zone); text != nullptr && !text->empty())
-    would(*text);
-  if (!as_default_ && !network_) would("make Docker's network weave");
+  if (zone && !zone->empty()) would(*zone);
+  if (!as_default_ && !network_) would("create Docker's network weave");
   for (const char* path : docker_files::kPluginSpecs)
     if (!std::filesystem::exists(path)) would("write " + std::string(path));
   if (context_.json) context_.out << dump_json(json{{"changes", plan}}, 4) << "\n";
 }
 
-void DockerPreparation::tell_done() const {
+void DockerPreparation::print_result() const {
   if (context_.json) {
     context_.out << dump_json(
                         json{{"block", info_.block}, {"files", written_}, {"restart", restart_}}, 4)
                  << "\n";
   }
-  say("Docker gives its containers addresses of " + info_.block +
+  say("Docker assigns container addresses from " + info_.block +
       (as_default_ ? "." : ": docker run --network weave --name NAME IMAGE"));
-  if (options_.keep_dns) say("To find names of other hosts, add: $(weave dns-args)");
+  if (options_.keep_dns) say("To resolve containers on other hosts, add: $(weave dns-args)");
   if (restart_) {
-    say(std::string("Docker reads its settings when it starts: ") +
+    say(std::string("Restart Docker to apply the settings: ") +
         (as_default_ ? "systemctl daemon-reload && " : "") + "systemctl restart docker");
   }
-  tell_limits();
+  print_warnings();
   verify_host(context_);
 }
 
-void DockerPreparation::tell_limits() const {
+void DockerPreparation::print_warnings() const {
   const auto note = [this](const char* what) {
     context_.err << "weave: " << what << "\n";
   };
@@ -353,40 +356,39 @@ void DockerPreparation::tell_limits() const {
 }
 
 ExitCode DockerPreparation::run() {
-  std::string wrong = look_at_docker();
-  if (wrong.empty()) wrong = look_at_network();
-  if (wrong.empty()) wrong = check();
-  if (wrong.empty() && options_.print) {
-    tell_plan();
+  auto done = inspect_docker();
+  if (done) done = inspect_network();
+  if (done) done = check();
+  if (done && options_.print) {
+    print_plan();
     return ExitCode::done;
   }
   for (const auto step :
-       {&DockerPreparation::open_names, &DockerPreparation::reserve, &DockerPreparation::put_zone,
+       {&DockerPreparation::enable_dns, &DockerPreparation::reserve, &DockerPreparation::put_zone,
         &DockerPreparation::make_network, &DockerPreparation::change_files}) {
-    if (wrong.empty()) wrong = (this->*step)();
+    if (done) done = (this->*step)();
   }
   // weaver reads Docker's settings with each such request.
-  if (wrong.empty()) wrong = reserve();
-  if (!wrong.empty()) return context_.fail(wrong);
-  tell_done();
+  if (done) done = reserve();
+  if (!done) return context_.fail(done.error());
+  print_result();
   return ExitCode::done;
 }
 
 }  // namespace
 
 ExitCode set_up_docker(const Context& context, const DockerOptions& options) {
-  const auto asked = Api(context).mapping();
-  const auto* mapping = std::get_if<AddressMapping>(&asked);
-  if (mapping != nullptr && !mapping->has(Family::ipv4)) {
+  const auto mapping = Api(context).mapping();
+  if (mapping && !mapping->has(Family::ipv4)) {
     return context.fail(
         "Docker's network needs IPv4, and weaver runs with --ipalloc-families=ipv6");
   }
   auto info = docker_info(Api(context));
   if (!info) return context.fail(info.error());
   auto file = read_docker_file();
-  if (const auto* wrong = std::get_if<std::string>(&file)) return context.fail(*wrong);
+  if (!file) return context.fail(file.error());
   return DockerPreparation(context, options, std::move(*info), std::move(*file),
-                           mapping != nullptr ? *mapping : AddressMapping())
+                           mapping ? *mapping : AddressMapping())
       .run();
 }
 

@@ -113,7 +113,7 @@ bool firewalld_runs() {
 
 Result<std::string, Failure> put_firewalld_zone(const std::string& bridge, const BusWords& subnets,
                                                 bool print) {
-  if (!firewalld_runs()) return std::string();
+  if (!firewalld_runs()) return {};
   FirewalldCalls bus;
   const std::string zone = bus.zone_of("Interface", bridge);
   std::string change;
@@ -124,7 +124,7 @@ Result<std::string, Failure> put_firewalld_zone(const std::string& bridge, const
   } else if (zone.empty() && bus.zone_of("Source", subnets.front()).empty()) {
     const json usual =
         bus.call(kFirewalldPath, ".zone", {"getZoneSettings2", "s", bus.default_zone()});
-    if (FirewalldCalls::setting(usual, "target") == "ACCEPT") return std::string();
+    if (FirewalldCalls::setting(usual, "target") == "ACCEPT") return {};
     change = std::string(print ? "create" : "created") + " the firewalld zone weave for " +
              join(subnets, " and ") + ", which keeps this host's other ports closed, and " +
              (print ? "reload" : "reloaded") + " firewalld";
@@ -132,7 +132,7 @@ Result<std::string, Failure> put_firewalld_zone(const std::string& bridge, const
     if (!print) match_by_source(bus, kMeshZone, bridge, subnets);
   }
   if (!bus.failure().empty()) return Failure{"cannot configure firewalld: " + bus.failure()};
-  return change;
+  return {boost::system::in_place_value, change};
 }
 
 std::string firewalld_warning(const std::string& bridge, const BusWords& subnets) {

@@ -30,7 +30,7 @@ std::string quoted_list(const std::vector<std::string>& words) {
 
 }  // namespace
 
-bool reads_name_servers(std::string_view version) {
+bool reads_dns_servers(std::string_view version) {
   version = trim(version);
   version.remove_prefix(version.rfind(' ') + 1);
   if (version.starts_with('v')) version.remove_prefix(1);

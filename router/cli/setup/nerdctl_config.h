@@ -15,9 +15,9 @@ struct NerdctlBlock {
   std::vector<std::string> servers;  // that containers ask for names; empty: nerdctl's own choice
 };
 
-// Whether it reads name servers from its file, of what `nerdctl --version` prints. Older ones
+// Whether it reads DNS servers from its file, of what `nerdctl --version` prints. Older ones
 // refuse a file with such lines.
-bool reads_name_servers(std::string_view version);
+bool reads_dns_servers(std::string_view version);
 
 std::string with_block(std::string_view toml, const NerdctlBlock& block);
 std::string without_block(std::string_view toml);

@@ -31,45 +31,44 @@ struct PodmanKind {
 };
 
 Result<PodmanKind, Failure> find_podman() {
-  if (::geteuid() != 0) return Failure{"podman's containers join only if root runs them"};
+  if (::geteuid() != 0) return Failure{"rootless Podman is not supported: run this as root"};
   const auto answer = run_program(
       "podman", {"info", "--format",
                  "{{.Host.NetworkBackend}} {{.Version.Version}}{{range .Plugins.Network}} {{.}}"
                  "{{end}}"});
   if (!answer) return answer.error();
   const auto words = split(*answer, ' ');
-  if (words.size() < 2) return Failure{"podman info makes no sense"};
+  if (words.size() < 2) return Failure{"cannot parse the output of podman info"};
   const PodmanKind kind{.version = std::string(words[1]), .by_cni = words[0] == "cni"};
   if (kind.by_cni || std::find(words.begin() + 2, words.end(), kDriver) != words.end()) return kind;
   return Failure{"podman " + kind.version +
-                 " does not know our driver. Podman 5 looks for /usr/lib/netavark/weave. Podman 4 "
-                 "joins by CNI: see docs/podman.md"};
+                 " does not find Weft's network driver. Podman 5 looks for "
+                 "/usr/lib/netavark/weave. Podman 4 must use CNI: see docs/podman.md"};
 }
 
 // Empty: podman has no network of that name.
 std::string driver_of_network() {
   const auto answer =
       run_program("podman", {"network", "inspect", "--format", "{{.Driver}}", kNetwork});
-  const auto* driver = std::get_if<std::string>(&answer);
-  return driver == nullptr ? "" : *driver;
+  return answer ? *answer : "";
 }
 
-std::string make_podman_network(const Context& context, SetupSteps& steps) {
+Result<void, Failure> make_podman_network(const Context& context, SetupSteps& steps) {
   std::string driver = driver_of_network();
   if (driver != kDriver && !driver.empty() && podman_is_set_up()) {
     // The network is gone, and podman makes one up, since it is the default. It makes none beside.
-    if (std::string wrong = steps.remove_file(kPodmanFile); !wrong.empty()) return wrong;
+    if (auto done = steps.remove_file(kPodmanFile); !done) return done;
     driver = podman_is_set_up() ? "" : driver_of_network();  // it still is with --print
   }
-  if (driver == kDriver) return "";
+  if (driver == kDriver) return {};
   if (!driver.empty()) {
-    return "podman has another network weave, of the driver " + driver +
-           ": podman network rm weave or, if containers.conf has default_network = \"weave\", take "
-           "that line out; then run this again";
+    return Failure{"podman already has a network weave, with the driver " + driver +
+                   ": run podman network rm weave or, if containers.conf has default_network = "
+                   "\"weave\", remove that line; then run this again"};
   }
-  if (steps.only_plans("make podman's network weave")) return "";
+  if (steps.only_plans("create podman's network weave")) return {};
   const auto answer = docker_info(Api(context));  // where bridge and subnet are told
-  if (!answer) return answer.error().text;
+  if (!answer) return answer.error();
   const auto& info = *answer;
   std::vector<std::string> arguments{
       "network",  "create",           "--driver",         kDriver,
@@ -79,39 +78,38 @@ std::string make_podman_network(const Context& context, SetupSteps& steps) {
   }
   arguments.emplace_back(kNetwork);
   const auto made = run_program("podman", arguments);
-  if (!made) return made.error().text;
-  steps.did("made podman's network weave");
-  return "";
+  if (!made) return made.error();
+  steps.did("created podman's network weave");
+  return {};
 }
 
 // Returns what the file that makes ours the default says of it.
 Result<std::string, Failure> keep_own_network(SetupSteps& steps) {
-  if (std::filesystem::exists(kOwnNetworkFile)) return "";
+  if (std::filesystem::exists(kOwnNetworkFile)) return {};
   const auto known =
       run_program("podman", {"network", "inspect", "--format", "{{json .}}", "podman"});
   if (!known) {
     // Another network is the default, so there is none of podman's own to keep.
-    if (known.error().text.find("network not found") != std::string::npos) return "";
+    if (known.error().text.find("network not found") != std::string::npos) return {};
     return known.error();
   }
-  const std::string wrong = steps.put_file(kOwnNetworkFile, *known + "\n");
-  if (!wrong.empty()) return Failure{wrong};
-  return kOwnNetworkMade;
+  if (auto done = steps.put_file(kOwnNetworkFile, *known + "\n"); !done) return done.error();
+  return {boost::system::in_place_value, kOwnNetworkMade};
 }
 
-std::string remove_podman_network(SetupSteps& steps) {
-  if (steps.only_plans("remove podman's network weave")) return "";
+Result<void, Failure> remove_podman_network(SetupSteps& steps) {
+  if (steps.only_plans("remove podman's network weave")) return {};
   const auto removed = run_program("podman", {"network", "rm", kNetwork});
-  if (!removed) return removed.error().text;
+  if (!removed) return removed.error();
   steps.did("removed podman's network weave");
-  return "";
+  return {};
 }
 
 // Ports are published by another program than ours.
 void look_for_portmap(const Context& context) {
   const bool found = std::any_of(
       std::begin(kCniDirectories), std::end(kCniDirectories),
-      [](const std::string& folder) { return std::filesystem::exists(folder + "/portmap"); });
+      [](const std::string& directory) { return std::filesystem::exists(directory + "/portmap"); });
   if (found) return;
   context.err << "weave: to publish ports, install the CNI plugin portmap. Debian has it in "
                  "containernetworking-plugins\n";
@@ -126,27 +124,28 @@ ExitCode set_up_podman(const Context& context, bool print) {
   SetupSteps steps(context, print);
   const bool made_own = text_of_file(kPodmanFile).find(kOwnNetworkMade) != std::string::npos;
   if (!print) {
-    const auto server = open_name_server(context, Api(context));
+    const auto server = start_dns_server(context, Api(context));
     if (!server) {
       return context.fail(server.error());
     }
   }
   // The network comes first: podman would make up one of the default's name, of its own driver.
-  std::string wrong = by_cni ? put_cni_network(steps) : make_podman_network(context, steps);
+  auto done = by_cni ? put_cni_network(steps) : make_podman_network(context, steps);
   // Every user's podman reads this file, so it sets nothing but the default network.
   std::string more;
-  if (wrong.empty() && !by_cni) {
+  if (done && !by_cni) {
     const auto own =
-        made_own ? Result<std::string, Failure>(kOwnNetworkMade) : keep_own_network(steps);
+        made_own ? Result<std::string, Failure>(boost::system::in_place_value, kOwnNetworkMade)
+                 : keep_own_network(steps);
     if (!own) return context.fail(own.error());
     more = *own;
   }
-  if (wrong.empty()) wrong = steps.put_file(kPodmanFile, kDefaultNetwork + more);
-  if (wrong.empty() && !print) {
-    steps.say("Podman's containers join by themselves: podman run --name NAME IMAGE");
+  if (done) done = steps.put_file(kPodmanFile, kDefaultNetwork + more);
+  if (done && !print) {
+    steps.say("Podman containers now join the network by default: podman run --name NAME IMAGE");
     look_for_portmap(context);
   }
-  return steps.end(wrong);
+  return steps.end(done);
 }
 
 ExitCode remove_podman(const Context& context, bool print) {
@@ -166,12 +165,12 @@ ExitCode remove_podman(const Context& context, bool print) {
   }
   const bool made_own = text_of_file(kPodmanFile).find(kOwnNetworkMade) != std::string::npos;
   // Podman does not remove its default network.
-  std::string wrong = steps.remove_file(kPodmanFile);
-  if (wrong.empty() && made_own) wrong = steps.remove_file(kOwnNetworkFile);
+  auto done = steps.remove_file(kPodmanFile);
+  if (done && made_own) done = steps.remove_file(kOwnNetworkFile);
   const bool is_shared = nerdctl_is_set_up();
-  if (wrong.empty() && by_cni && !is_shared) wrong = remove_cni_network(steps);
-  if (wrong.empty() && !by_cni && is_ours) wrong = remove_podman_network(steps);
-  return steps.end(wrong);
+  if (done && by_cni && !is_shared) done = remove_cni_network(steps);
+  if (done && !by_cni && is_ours) done = remove_podman_network(steps);
+  return steps.end(done);
 }
 
 bool podman_is_set_up() {

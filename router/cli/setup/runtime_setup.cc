@@ -10,6 +10,7 @@
 #include "router/cli/setup/cni_network.h"
 #include "router/cli/setup/dns_probe.h"
 #include "router/cli/setup/docker_info.h"
+#include "router/cli/weaver_options.h"
 #include "router/client/host_servers.h"
 #include "router/config/settings.h"
 #include "router/config/text_file.h"
@@ -28,8 +29,8 @@ constexpr unsigned kNoNames = 404;
 
 bool has_cni_network() {
   std::error_code error;
-  const fs::path folder = fs::path(kCniNetworkFile).parent_path();
-  for (fs::directory_iterator at(folder, error), end; !error && at != end; at.increment(error)) {
+  const fs::path directory = fs::path(kCniNetworkFile).parent_path();
+  for (fs::directory_iterator at(directory, error), end; !error && at != end; at.increment(error)) {
     // Podman reads no others, and would make up a network of that name.
     if (at->path().extension() != ".conflist") continue;
     const auto parsed = parse_json(text_of_file(at->path()));
@@ -60,24 +61,24 @@ void SetupSteps::did(const std::string& what) {
   say(what);
 }
 
-std::string SetupSteps::put_file(const std::string& path, const std::string& text) {
-  if (text_of_file(path) == text || only_plans("write " + path)) return "";
-  std::string wrong = write_file(path, text);
-  if (wrong.empty()) did("wrote " + path);
-  return wrong;
+Result<void, Failure> SetupSteps::put_file(const std::string& path, const std::string& text) {
+  if (text_of_file(path) == text || only_plans("write " + path)) return {};
+  auto done = write_file(path, text);
+  if (done) did("wrote " + path);
+  return done;
 }
 
-std::string SetupSteps::remove_file(const std::string& path) {
+Result<void, Failure> SetupSteps::remove_file(const std::string& path) {
   std::error_code error;
-  if (!fs::exists(fs::symlink_status(path, error)) || only_plans("remove " + path)) return "";
+  if (!fs::exists(fs::symlink_status(path, error)) || only_plans("remove " + path)) return {};
   fs::remove(path, error);
-  if (error) return path + ": " + error.message();
+  if (error) return Failure{path + ": " + error.message()};
   did("removed " + path);
-  return "";
+  return {};
 }
 
-ExitCode SetupSteps::end(const std::string& wrong) const {
-  if (!wrong.empty()) return context_.fail(wrong);
+ExitCode SetupSteps::end(const Result<void, Failure>& done) const {
+  if (!done) return context_.fail(done.error());
   if (context_.json) context_.out << dump_json(nlohmann::json{{"changes", changes_}}, 4) << "\n";
   return ExitCode::done;
 }
@@ -91,31 +92,29 @@ Result<std::string, Failure> run_program(const std::string& name,
                                        .environment = {},
                                        .input = "",
                                        .timeout = kProgramPatience});
-  if (!end) return Failure{name + ": " + to_string(end.error())};
-  if (end->exit_code == 0) return std::string(trim(end->out));
+  if (!end) return Failure::of(end.error(), name);
+  if (end->exit_code == 0) return {boost::system::in_place_value, std::string(trim(end->out))};
   const std::string said(trim(end->err));
   return Failure{name + " " + join(arguments, " ") + ": " +
                  (said.empty() ? "exit code " + std::to_string(end->exit_code) : said)};
 }
 
-Result<std::string, Failure> open_name_server(const Context& context, const Api& api) {
-  const auto opened =
-      api.await({.method = "PUT", .target = "/dns", .form = {}, .timeout = kUntilAddresses});
+Result<std::string, Failure> start_dns_server(const Context& context, const Api& api) {
+  const auto opened = api.await({.method = "PUT", .target = "/dns", .timeout = kUntilAddresses});
   if (!opened) {
     if (opened.error().status == 0) return opened.error();
     context.err << "weave: "
                 << (opened.error().status == kNoNames
-                        ? "containers get no names, for weaver has --no-dns"
+                        ? "containers get no DNS names, because weaver runs with --no-dns"
                         : opened.error().text)
                 << "\n";
   }
-  return name_server_address(api);
+  return {boost::system::in_place_value, dns_server_address(api)};
 }
 
-std::string name_server_address(const Api& api) {
-  const auto answer = api.ask({.method = "GET", .target = "/dns-address", .form = {}});
-  const auto* address = std::get_if<std::string>(&answer);
-  return address == nullptr ? "" : std::string(trim(*address));
+std::string dns_server_address(const Api& api) {
+  const auto answer = api.ask({.target = "/dns-address"});
+  return answer ? std::string(trim(*answer)) : "";
 }
 
 std::vector<std::string> servers_behind(const std::string& weaver) {
@@ -125,31 +124,31 @@ std::vector<std::string> servers_behind(const std::string& weaver) {
   return out;
 }
 
-void tell_if_not_forwarding(const Context& context) {
+void warn_if_not_forwarding(const Context& context) {
   const auto forwards = linux_net::read_sysctl("net/ipv4/ip_forward");
   if (!forwards || *forwards != "0") return;
-  context.err << "weave: net.ipv4.ip_forward is 0: containers reach nothing outside the mesh, and "
-                 "ports that they publish answer on this host alone. Run: sysctl -w "
+  context.err << "weave: net.ipv4.ip_forward is 0: containers cannot reach anything outside the "
+                 "mesh, and published ports work only from this host. Run: sysctl -w "
                  "net.ipv4.ip_forward=1, and put it into /etc/sysctl.d\n";
 }
 
 void verify_host(const Context& context) {
-  tell_if_not_forwarding(context);
+  warn_if_not_forwarding(context);
   const auto info = docker_info(Api(context));  // where the bridge is told
-  if (const auto* known = std::get_if<DockerInfo>(&info)) verify_dns(context, known->bridge);
+  if (info) verify_dns(context, info->bridge);
 }
 
-std::string put_cni_network(SetupSteps& steps) {
-  if (has_cni_network()) return "";
+Result<void, Failure> put_cni_network(SetupSteps& steps) {
+  if (has_cni_network()) return {};
   if (!text_of_file(kCniNetworkFile).empty()) {
-    return std::string(kCniNetworkFile) +
-           " is not of a network weave: give that file another name, then run this again";
+    return Failure{std::string(kCniNetworkFile) +
+                   " does not define a network named weave: rename that file, then run this again"};
   }
   return steps.put_file(kCniNetworkFile, marked_cni_network());
 }
 
-std::string remove_cni_network(SetupSteps& steps) {
-  if (text_of_file(kCniNetworkFile) != marked_cni_network()) return "";
+Result<void, Failure> remove_cni_network(SetupSteps& steps) {
+  if (text_of_file(kCniNetworkFile) != marked_cni_network()) return {};
   return steps.remove_file(kCniNetworkFile);
 }
 

@@ -19,7 +19,6 @@ namespace weft::cli {
 
 namespace {
 
-constexpr std::string_view kSetupGroup = "This host on the network";
 // Until the mesh has agreed on its addresses.
 constexpr Duration kSetupPatience = std::chrono::minutes(5);
 
@@ -35,44 +34,41 @@ void say(const Context& context, const std::string& what) {
 
 // Where containers find names now; a Failure: nowhere.
 Result<std::string, Failure> server_of(const Api& api) {
-  auto answer = api.ask({.method = "GET", .target = "/dns-address", .form = {}});
-  if (auto* body = std::get_if<std::string>(&answer)) *body = trim(*body);
+  auto answer = api.ask({.target = "/dns-address"});
+  if (answer) *answer = std::string(trim(*answer));
   return answer;
 }
 
-ExitCode remove_names_of_host(const Context& context, const Api& api) {
-  const auto answer = api.ask({.method = "DELETE", .target = "/dns", .form = {}});
+ExitCode remove_dns(const Context& context, const Api& api) {
+  const auto answer = api.ask({.method = "DELETE", .target = "/dns"});
   if (!answer) return context.fail(answer.error());
-  const auto server = server_of(api);
-  if (const auto* still = std::get_if<std::string>(&server)) {
-    context.err << "weave: names are still answered at " << *still
-                << ", for weaver was started with --dns: see /etc/weave/weaver.conf\n";
+  if (const auto still = server_of(api)) {
+    context.err << "weave: DNS is still served at " << *still
+                << ", because weaver was started with --dns: see /etc/weave/weaver.conf\n";
     return ExitCode::done;
   }
-  say(context, "No names are answered on this host any more.");
+  say(context, "This host no longer serves DNS.");
   return ExitCode::done;
 }
 
-ExitCode set_up_names(const Context& context, const Api& api, const std::string& domain) {
+ExitCode set_up_dns(const Context& context, const Api& api, const std::string& domain) {
   const auto answer = api.await(
       {.method = "PUT", .target = "/dns", .form = {{"host", "true"}}, .timeout = kSetupPatience});
-  const auto* complaint = std::get_if<Failure>(&answer);
   const auto server = server_of(api);
-  if (!server) {
-    return context.fail(complaint != nullptr ? complaint->text : server.error().text);
-  }
+  if (!server) return context.fail(answer ? server.error() : answer.error());
   const std::string& at = *server;
   if (context.json) {
-    context.out << dump_json(nlohmann::json{{"server", at}, {"host", complaint == nullptr}}, 4)
+    context.out << dump_json(nlohmann::json{{"server", at}, {"host", answer.has_value()}}, 4)
                 << "\n";
   }
-  say(context, "Containers find names of " + domain + " at " + at + ", port 53.");
-  if (complaint == nullptr) {
-    say(context, "This host finds them, too: its resolver asks there.");
+  say(context, "Containers can resolve names in " + domain + " at " + at + ", port 53.");
+  if (answer) {
+    say(context, "This host's resolver uses it too.");
   } else {
-    context.err << "weave: " << complaint->text << "\nHave this host's resolver ask " << at
-                << " for " << domain << " yourself; dnsmasq: server=/"
-                << domain.substr(0, domain.size() - 1) << "/" << at << "\n";
+    context.err << "weave: " << answer.error().text
+                << "\nConfigure this host's resolver to forward " << domain << " to " << at
+                << "; for dnsmasq: server=/" << domain.substr(0, domain.size() - 1) << "/" << at
+                << "\n";
   }
   return ExitCode::done;
 }
@@ -88,16 +84,16 @@ constexpr Runtime kRuntimes[] = {{"podman", set_up_podman, remove_podman, podman
                                  {"nerdctl", set_up_nerdctl, remove_nerdctl, nerdctl_is_set_up}};
 
 // None is touched unless it is named.
-void tell_of_runtimes(const Context& context, const Api& api) {
+void suggest_runtimes(const Context& context, const Api& api) {
   const auto is_installed = [](std::string_view program) {
     return process::find_program(process::path_folders(), program).has_value();
   };
   if (is_installed("dockerd") && docker_block(api).empty()) {
-    context.err << "weave: Docker's containers join by: weave setup docker\n";
+    context.err << "weave: to connect Docker containers, run: weave setup docker\n";
   }
   for (const Runtime& runtime : kRuntimes) {
     if (!is_installed(runtime.name) || runtime.is_set_up()) continue;
-    context.err << "weave: containers of " << runtime.name << " join by: weave setup "
+    context.err << "weave: to connect " << runtime.name << " containers, run: weave setup "
                 << runtime.name << "\n";
   }
 }
@@ -130,45 +126,47 @@ ExitCode set_up(const Context& context, const SetupOptions& options) {
   if (!opened) return context.fail(opened.error());
   const std::string& domain = opened->domain();
   if (options.docker.print) {
-    const bool is_open = std::holds_alternative<std::string>(server_of(api));
+    const bool is_open = server_of(api).has_value();
     if (options.remove) {
       say(context, "would close port 53 of the bridge, and run: resolvectl revert");
     } else {
       say(context, std::string(is_open ? "port 53 of the bridge is open"
                                        : "would open port 53 of the bridge to containers") +
-                       "; would have this host's resolver ask there for " + domain +
-                       ", by resolvectl domain, dnssec and dns");
+                       "; would point this host's resolver at it for " + domain +
+                       ", with resolvectl domain, dnssec and dns");
     }
     return ExitCode::done;
   }
-  if (options.remove) return remove_names_of_host(context, api);
-  const ExitCode code = set_up_names(context, api, domain);
-  if (options.part.empty()) tell_of_runtimes(context, api);
+  if (options.remove) return remove_dns(context, api);
+  const ExitCode code = set_up_dns(context, api, domain);
+  if (options.part.empty()) suggest_runtimes(context, api);
   if (code == ExitCode::done) verify_host(context);
   return code;
 }
 
 Action declare_setup(CLI::App& app) {
   auto options = std::make_shared<SetupOptions>();
-  app.add_option("part", options->part,
-                 "host: names for containers and for this host, as without a word; docker, podman, "
-                 "nerdctl: its containers on the network")
+  app.add_option("TARGET", options->part,
+                 "host (default): enable DNS for containers and this host; docker, podman or "
+                 "nerdctl: put that runtime's containers on the network")
       ->check(CLI::IsMember({"host", "docker", "podman", "nerdctl"}));
-  app.add_flag("--default", options->docker.as_default,
-               "docker: all containers, and not only those with --network weave");
+  app.add_flag("--default", options->docker.as_default, "docker: make Weft the default network");
   app.add_option("--size", options->docker.size,
-                 "docker: prefix length of its block of addresses, 22 to 28 (24)")
+                 "docker: prefix length of its address block, 22 to 28 (default 24)")
+      ->option_text("LENGTH")
       ->check(CLI::Range(22, 28));
-  CLI::Option* keep =
-      app.add_flag("--keep-dns", options->docker.keep_dns,
-                   "docker: leave its DNS settings alone; containers then need $(weave dns-args)");
+  CLI::Option* keep = app.add_flag(
+      "--keep-dns", options->docker.keep_dns,
+      "docker: leave its DNS settings unchanged; containers then need $(weave dns-args)");
   app.add_option(
          "--fallback-dns", options->docker.fallback_dns,
-         "docker: DNS server for while weaver is stopped, if this host's are all on loopback")
+         "docker: DNS server to use while weaver is stopped, if the host's are all on loopback")
+      ->option_text("ADDRESS")
       ->check(CLI::ValidIPV4)
       ->excludes(keep);
-  app.add_flag("--print", options->docker.print, "say what it would do, and do nothing");
-  app.add_flag("--remove", options->remove, "undo it");
+  app.add_flag("--print", options->docker.print,
+               "Show what would change, without changing anything");
+  app.add_flag("--remove", options->remove, "Undo the setup");
   return [options](const Context& context) {
     return set_up(context, *options);
   };
@@ -178,8 +176,13 @@ Action declare_setup(CLI::App& app) {
 
 std::vector<Command> setup_commands() {
   return {
-      {"setup", kSetupGroup, "Have containers and this host find names; have Docker or podman join",
-       declare_setup},
+      {"setup",
+       kContainerGroup,
+       "Enable DNS on this host, or connect Docker, Podman or nerdctl",
+       declare_setup,
+       {"[OPTIONS] [TARGET]",
+        "Run it once per host. It prints each change, and is safe to repeat.",
+        {"setup", "setup docker --default", "setup podman --remove"}}},
   };
 }
 

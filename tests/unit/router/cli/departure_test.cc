@@ -9,7 +9,7 @@ using namespace weft::cli;
 namespace {
 
 struct Left {
-  std::optional<std::string> why_not;
+  Result<void, Failure> result;
   std::string err;
 };
 
@@ -21,8 +21,8 @@ Left leave(const FakeApi& api, const Departure& host) {
                         .variable = [](std::string_view) { return std::nullopt; },
                         .http_addr = api.socket(),
                         .status_addr = ""};
-  auto why_not = give_addresses_away(context, host);
-  return {std::move(why_not), err.str()};
+  auto result = give_addresses_away(context, host);
+  return {std::move(result), err.str()};
 }
 
 }  // namespace
@@ -30,9 +30,9 @@ Left leave(const FakeApi& api, const Departure& host) {
 TEST_CASE("cli reset: a copy leaves the addresses to the host that it was cloned from") {
   FakeApi api;
   api.on("DELETE /peer", 204);
-  CHECK_FALSE(leave(api, {.name = "7a:1", .copy = true}).why_not);
+  CHECK(leave(api, {.name = "7a:1", .copy = true}).result.has_value());
   CHECK(api.requests().empty());
-  CHECK_FALSE(leave(api, {.name = "7a:1"}).why_not);
+  CHECK(leave(api, {.name = "7a:1"}).result.has_value());
   CHECK(api.requests() == std::vector<std::string>{"DELETE /peer"});
 }
 
@@ -40,11 +40,12 @@ TEST_CASE("cli reset: addresses that nobody takes are named, and how to reclaim 
   FakeApi api;
   api.on("DELETE /peer", 400, "no other host can be reached\n");
   const Left refused = leave(api, {.name = "7a:1"});
-  REQUIRE(refused.why_not);
-  CHECK(has(*refused.why_not, "no other host can be reached"));
-  CHECK(has(*refused.why_not, "weave reset --force; then, on a peer: weave rmpeer 7a:1"));
+  REQUIRE(refused.result.has_error());
+  CHECK(has(refused.result.error().text, "no other host can be reached"));
+  CHECK(
+      has(refused.result.error().text, "weave reset --force; then, on a peer: weave rmpeer 7a:1"));
   const Left forced = leave(api, {.name = "7a:1", .force = true});
-  CHECK_FALSE(forced.why_not);
+  CHECK(forced.result.has_value());
   CHECK(has(forced.err, "run weave rmpeer 7a:1"));
 }
 
@@ -52,8 +53,8 @@ TEST_CASE("cli reset: where another host has the name nobody is told to reclaim 
   FakeApi api;
   api.on("DELETE /peer", 409, "run weave reset --copy\n");
   const Left refused = leave(api, {.name = "7a:1"});
-  REQUIRE(refused.why_not);
-  CHECK(has(*refused.why_not, "--copy"));
-  CHECK_FALSE(has(*refused.why_not, "rmpeer"));
+  REQUIRE(refused.result.has_error());
+  CHECK(has(refused.result.error().text, "--copy"));
+  CHECK_FALSE(has(refused.result.error().text, "rmpeer"));
   CHECK_FALSE(has(leave(api, {.name = "7a:1", .force = true}).err, "rmpeer"));
 }

@@ -18,10 +18,10 @@ const DefaultBridge kBridge{.name = "weave", .block = *Cidr::parse("10.40.1.0/24
 const DnsRequest kRequest{
     .servers = {"10.40.0.1", "192.0.2.1"}, .domain = "weave.local", .host = {}};
 
-nlohmann::json with_dns(std::string_view before, const DnsRequest& wanted_dns = kRequest,
+nlohmann::json with_dns(std::string_view before, const DnsRequest& request = kRequest,
                         DockerDns added = {}) {
   auto config = text_of(before);
-  CHECK(add_dns(config, wanted_dns, added, {}).empty());
+  CHECK(add_dns(config, request, added, {}).has_value());
   return config.values();
 }
 
@@ -41,26 +41,25 @@ TEST_CASE("docker config: dns: another setup replaces the fallback servers of th
 }
 
 TEST_CASE("docker config: dns: with ndots, the mesh's domain follows the search domains") {
-  DnsRequest wanted_dns = kRequest;
-  wanted_dns.host = {.domains = {"corp.test"}, .options = {"ndots:2"}};
-  CHECK(with_dns("{}", wanted_dns)["dns-search"].get<Texts>() == Texts{"corp.test", "weave.local"});
-  CHECK(with_dns(R"({"dns-search": ["a.test"]})", wanted_dns)["dns-search"].get<Texts>() ==
+  DnsRequest request = kRequest;
+  request.host = {.domains = {"corp.test"}, .options = {"ndots:2"}};
+  CHECK(with_dns("{}", request)["dns-search"].get<Texts>() == Texts{"corp.test", "weave.local"});
+  CHECK(with_dns(R"({"dns-search": ["a.test"]})", request)["dns-search"].get<Texts>() ==
         Texts{"a.test", "weave.local"});
-  CHECK_FALSE(with_dns(R"({"dns-opts": ["rotate"]})", wanted_dns).contains("dns-search"));
+  CHECK_FALSE(with_dns(R"({"dns-opts": ["rotate"]})", request).contains("dns-search"));
 }
 
 TEST_CASE("docker config: dns: without ndots, the host's resolver options are pinned") {
   CHECK(with_dns("{}") ==
         nlohmann::json{{"dns", kRequest.servers}, {"dns-opts", Texts{"attempts:2"}}});
-  DnsRequest wanted_dns = kRequest;
-  wanted_dns.host.options = {"edns0"};
+  DnsRequest request = kRequest;
+  request.host.options = {"edns0"};
   const DockerDns earlier{.servers = {}, .search = {}, .options = {"attempts:2"}};
   const std::string pinned = R"({"dns-opts": ["attempts:2"]})";
-  CHECK(with_dns(pinned, wanted_dns, earlier)["dns-opts"].get<Texts>() == Texts{"edns0"});
-  CHECK(with_dns(pinned, wanted_dns)["dns-opts"].get<Texts>() ==
-        Texts{"attempts:2"});  // the user's
-  wanted_dns.host.options = {"ndots:2"};
-  const auto again = with_dns(pinned, wanted_dns, earlier);
+  CHECK(with_dns(pinned, request, earlier)["dns-opts"].get<Texts>() == Texts{"edns0"});
+  CHECK(with_dns(pinned, request)["dns-opts"].get<Texts>() == Texts{"attempts:2"});  // the user's
+  request.host.options = {"ndots:2"};
+  const auto again = with_dns(pinned, request, earlier);
   CHECK_FALSE(again.contains("dns-opts"));
   CHECK(again.contains("dns-search"));
 }
@@ -70,13 +69,13 @@ TEST_CASE("docker config: all that is added can be taken out again") {
        {"{\n  \"a\": 1\n}\n", R"({"dns": ["8.8.8.8"]})", R"({"mtu": 1300})"}) {
     auto config = text_of(before);
     DockerDns added;
-    DnsRequest wanted_dns = kRequest;
-    if (before.starts_with("{\n")) wanted_dns.host.options = {"ndots:2"};
-    CHECK(add_dns(config, wanted_dns, added, {}).empty());
-    CHECK(add_bridge(config, kBridge, {"/usr/sbin/dockerd", "-H", "fd://"}).empty());
+    DnsRequest request = kRequest;
+    if (before.starts_with("{\n")) request.host.options = {"ndots:2"};
+    CHECK(add_dns(config, request, added, {}).has_value());
+    CHECK(add_bridge(config, kBridge, {"/usr/sbin/dockerd", "-H", "fd://"}).has_value());
     CHECK(config.values()["fixed-cidr"] == "10.40.1.0/24");
     const std::string once = config.bytes();
-    CHECK(add_bridge(config, kBridge, {}).empty());
+    CHECK(add_bridge(config, kBridge, {}).has_value());
     CHECK(config.bytes() == once);
     CHECK(fixed_block(config.values(), "weave") == "10.40.1.0/24");
     take_out(config, added, "weave", kBridge.mtu);
@@ -87,19 +86,19 @@ TEST_CASE("docker config: all that is added can be taken out again") {
 TEST_CASE("docker config: what Docker would refuse at its next start is refused now") {
   auto config = text_of("{}");
   DockerDns added;
-  CHECK(has(add_dns(config, kRequest, added, {"dockerd", "--dns=8.8.8.8"}), "--dns"));
-  CHECK(has(add_bridge(config, kBridge, {"dockerd", "-b", "br0"}), "-b"));
-  CHECK(has(add_bridge(config, kBridge, {"dockerd", "--mtu", "1400"}), "--mtu"));
+  CHECK(has(failure_of(add_dns(config, kRequest, added, {"dockerd", "--dns=8.8.8.8"})), "--dns"));
+  CHECK(has(failure_of(add_bridge(config, kBridge, {"dockerd", "-b", "br0"})), "-b"));
+  CHECK(has(failure_of(add_bridge(config, kBridge, {"dockerd", "--mtu", "1400"})), "--mtu"));
   CHECK(config.bytes() == "{}");
   auto wrong = text_of(R"({"dns": "8.8.8.8", "bip": "10.9.0.1/24"})");
-  CHECK(has(add_dns(wrong, kRequest, added, {}), "list"));
-  CHECK(has(add_bridge(wrong, kBridge, {}), "\"bip\""));
+  CHECK(has(failure_of(add_dns(wrong, kRequest, added, {})), "list"));
+  CHECK(has(failure_of(add_bridge(wrong, kBridge, {})), "\"bip\""));
   auto routed = text_of(R"({"default-gateway": "172.17.0.9"})");
-  CHECK(has(add_bridge(routed, kBridge, {}), "default-gateway"));
+  CHECK(has(failure_of(add_bridge(routed, kBridge, {})), "default-gateway"));
   auto large = text_of(R"({"mtu": 9000})");
-  CHECK(has(add_bridge(large, kBridge, {}), "\"mtu\""));
+  CHECK(has(failure_of(add_bridge(large, kBridge, {})), "\"mtu\""));
   auto small = text_of(R"({"mtu": 1300})");
-  CHECK(add_bridge(small, kBridge, {}).empty());
+  CHECK(add_bridge(small, kBridge, {}).has_value());
   CHECK(small.values()["mtu"] == 1300);
 }
 

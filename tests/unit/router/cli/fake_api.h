@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// A daemon's API by table, on a unix socket in a temporary folder, and commands run against it.
+// A daemon's API by table, on a unix socket in a temporary directory, and commands run against it.
 #pragma once
 
 #include <cstdlib>
@@ -116,6 +116,12 @@ class FakeApi {
   std::map<std::string, HttpResponse> next_;
   std::vector<std::string> requests_;
 };
+
+// Empty on success.
+template <class T>
+std::string failure_of(const Result<T, Failure>& result) {
+  return result ? "" : result.error().text;
+}
 
 inline bool has(const std::string& text, const std::string& part) {
   return text.find(part) != std::string::npos;

@@ -133,17 +133,17 @@ TEST_CASE("cli launch: plan: the usual file of options counts where no other is 
   CHECK(plan.arguments ==
         std::vector<std::string>{"--config", file, "--ipalloc-range", "10.32.0.0/12", "host2"});
   CHECK(plan.db_prefix == "/srv/w");
-  CHECK(plan.options_file == file);
+  CHECK(plan.config_file == file);
   CHECK(bench.err.str().empty());
   const LaunchPlan other = plan_launch(bench.context, {"--config=/nonexistent"});
   CHECK(other.db_prefix == "/var/lib/weave/weave");
   CHECK(std::ranges::count(other.arguments, "--config") == 0);
   // The variable was the password before the file was read, and stays it.
   bench.variables["WEAVE_PASSWORD"] = "hush";
-  CHECK(plan_launch(bench.context, {}).options_file.empty());
+  CHECK(plan_launch(bench.context, {}).config_file.empty());
   CHECK(has(bench.err.str(), file + " is not read"));
   std::filesystem::remove(file);
-  CHECK(plan_launch(bench.context, {}).options_file.empty());
+  CHECK(plan_launch(bench.context, {}).config_file.empty());
 }
 
 TEST_CASE("cli launch: flags: the last of several counts, in either form") {
@@ -179,7 +179,7 @@ TEST_CASE("cli stop: reset: a daemon that is not on this host is left alone, and
   api.on("DELETE /peer", 204);
   Ran ran = api.run({"stop"});
   CHECK(ran.code == 1);
-  CHECK(has(ran.err, "no weaver is seen on this host"));
+  CHECK(has(ran.err, "no weaver process was found on this host"));
   ran = api.run({"reset", "--force", "--db-prefix", api.folder() + "/w"});
   CHECK(ran.code == 1);
   for (const std::string& request : api.requests())

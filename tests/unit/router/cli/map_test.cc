@@ -24,11 +24,11 @@ constexpr const char* kMap = R"({"version":1,"self":"7a:01",
   "why":"isolated by shop/db"}],
 "degraded":["7a:04 is unreachable"]})";
 
-constexpr const char* kText = R"(to mend: 7a:04 is unreachable
+constexpr const char* kText = R"(problem: 7a:04 is unreachable
 h1 10.99.0.1   2 containers, 37.5 % of addresses
   7a:04               unreachable
   h2      10.99.0.2   swift, encrypted   0.2 ms   0 % lost   12.4 Mbit/s
-  h3      10.99.0.3   relayed by h2, sealed: connection timed out
+  h3      10.99.0.3   relayed by h2, encrypted: connection timed out
 
   web 10.32.0.5 -> db 10.40.0.3:5432 on h2   12.1 Mbit/s
   10.40.0.3 on h2 -> 10.32.0.9:80            refused: isolated by shop/db
@@ -48,7 +48,7 @@ TEST_CASE("cli map: who is not root gets the rest, and is told so; json is weave
   const Ran ran = api.run({"map"});
   CHECK(ran.code == 0);
   CHECK(has(ran.out, "h2      10.99.0.2"));
-  CHECK(has(ran.err, "told to root"));
+  CHECK(has(ran.err, "only root"));
   CHECK(api.run({"map", "-o", "json"}).out == std::string(kMap) + "\n");
   api.on("GET /map.json", 200, "{}");
   CHECK(api.run({"map"}).code == 1);

@@ -32,7 +32,7 @@ struct Told {
 };
 
 struct MemberBench {
-  MemberBench() : admin(*make_admin_key(key_file).key) {
+  MemberBench() : admin(*make_admin_key(key_file)) {
     trust::MembershipDocument document{.number = 2, .admin = admin.public_key()};
     document.secrets.emplace_back("present");
     document.member_list.emplace(*PeerName::parse("7a:00:00:00:00:03"),
@@ -78,7 +78,7 @@ TEST_CASE("cli invite: prints the new host's command, then who has come") {
   CHECK(has(bench.run({"invite", "--address", "vpn.example:7000"}).out, "@vpn.example:7000\n"));
 }
 
-TEST_CASE("cli invite: signs if nobody has yet, and for a door that is open to the roll alone") {
+TEST_CASE("cli invite: signs if nobody has yet, and under the join policy invited") {
   MemberBench bench;
   bench.now({.document = "0"});
   CHECK(bench.run({"invite"}).code == 0);
@@ -91,26 +91,26 @@ TEST_CASE("cli invite: signs if nobody has yet, and for a door that is open to t
 TEST_CASE("cli invite: says why there can be none, and when nobody came") {
   MemberBench bench;
   bench.api.on("GET /trust/invitation", 408, "nobody has come\n");
-  CHECK(has(bench.run({"invite"}).err, "nobody has come in time"));
+  CHECK(has(bench.run({"invite"}).err, "expired before a host joined"));
   bench.api.on("POST /trust/invitation", 409, "another invitation is open\n");
   CHECK(has(bench.run({"invite"}).err, "another invitation is open"));
   bench.now({.secrets = "0"});
   const std::string plain = bench.run({"invite"}).err;
-  CHECK(has(plain, "hosts join it by `weave connect`"));
+  CHECK(has(plain, "hosts join it with `weave connect`"));
   CHECK(has(plain, "weave secret new"));
   CHECK(bench.run({"invite", "--for", "0s"}).code == 2);
 }
 
-TEST_CASE("cli revoke: strikes the key, changes the secret, and takes the addresses") {
+TEST_CASE("cli revoke: revokes the key, changes the secret, and takes the addresses") {
   MemberBench bench;
   bench.now({.newcomers = R"({"name":"7a:00:00:00:00:04","nickname":"h4"})", .behind = kHostThree});
   const Ran ran = bench.run({"revoke", "h3"});
   CHECK(ran.code == 0);
   CHECK(ran.out.size() == 60);
   CHECK(ran.err ==
-        "h3 (7a:00:00:00:00:03) is out on 2 of 2 hosts.\n"
-        "New since the last change: h4. If h3 brought one of them in, revoke that one, too.\n"
-        "Its addresses are this host's now.\n");
+        "Revoked h3 (7a:00:00:00:00:03) on 2 of 2 hosts.\n"
+        "Joined since the last change: h4. If h3 brought one of them in, revoke that one, too.\n"
+        "This host has reclaimed its addresses.\n");
   CHECK(bench.asked("POST /trust/strikes") == 1);
   CHECK(bench.asked("PUT /trust/charter") == 1);
 }
@@ -136,7 +136,7 @@ TEST_CASE("cli revoke: a change that somebody else signs meanwhile does not save
   const Ran ran = bench.run({"revoke", "h3"});
   CHECK(ran.code == 1);
   CHECK(ran.out.empty());
-  CHECK(has(ran.err, "is out, but the rest of this is not done: another change was signed"));
+  CHECK(has(ran.err, "is revoked, but the remaining steps failed: another change was signed"));
   CHECK(bench.asked("PUT /trust/charter") == 4);
   CHECK(bench.asked("POST /trust/strikes") == 1);
 }
@@ -144,17 +144,18 @@ TEST_CASE("cli revoke: a change that somebody else signs meanwhile does not save
 TEST_CASE("cli revoke: cuts nobody else off unless told to, and names who can be revoked") {
   MemberBench bench;
   bench.now({.keyless = kWeavePeer});
-  CHECK(has(bench.run({"revoke", "h3"}).err, "cuts off wv7 (Weave, or an older Weft)"));
+  CHECK(has(bench.run({"revoke", "h3"}).err, "disconnects wv7 (Weave or an older Weft)"));
   CHECK(has(bench.run({"revoke", "wv7"}).err, "has no host key"));
-  CHECK(has(bench.run({"revoke", "h9"}).err, "no host h9 belongs to this mesh; these do: h3"));
+  CHECK(
+      has(bench.run({"revoke", "h9"}).err, "no host h9 belongs to this mesh; its members are: h3"));
   bench.now({.document = "0"});
-  CHECK(has(bench.run({"revoke", "h3"}).err, "first weave secret change"));
+  CHECK(has(bench.run({"revoke", "h3"}).err, "run weave secret change first"));
   CHECK(bench.asked("POST /trust/strikes") == 0);
   bench.now({.keyless = kWeavePeer});
   const Ran kept = bench.run({"revoke", "--keep-secret", "h3"});
   CHECK(kept.code == 0);
   CHECK(kept.out.empty());
-  CHECK_FALSE(has(kept.err, "Cut off"));
+  CHECK_FALSE(has(kept.err, "Disconnected"));
   CHECK(bench.asked("POST /trust/strikes") == 1);
   CHECK(has(bench.run({"revoke", "--force", "h3"}).err, "have the new secret: wv7.\n"));
 }

@@ -71,7 +71,7 @@ TEST_CASE("cli dns-lookup: one address a line; nothing is no failure") {
 
 TEST_CASE("cli dns-args: in Weave's form, or why not") {
   NamesApi api;
-  api.on("GET /dns-address", 404, "this host answers no questions for names; run: weave setup\n");
+  api.on("GET /dns-address", 404, "this host does not serve DNS; run: weave setup\n");
   const Ran closed = api.run({"dns-args"});
   CHECK(closed.code == 1);
   CHECK(closed.out.empty());
@@ -97,7 +97,7 @@ TEST_CASE("cli setup: says where names are found, and what is left to do") {
   const Ran done = api.run({"setup", "host"});
   CHECK(done.code == 0);
   CHECK(has(done.out, "10.32.0.1"));
-  CHECK_FALSE(has(done.err, "find names"));
+  CHECK_FALSE(has(done.err, "resolver"));
   api.on("PUT /dns", 409, "this host itself does not find names: there is no resolvectl\n");
   const Ran half = api.run({"setup"});
   CHECK(half.code == 0);
@@ -136,5 +136,5 @@ TEST_CASE("cli expose: -h gives the address a name; without names it is exposed 
   api.on("GET /domain", 404, "404 page not found\n");
   const Ran nameless = api.run({"expose", "-h", "gate"});
   CHECK(nameless.code == 0);
-  CHECK(has(nameless.err, "no name is given"));
+  CHECK(has(nameless.err, "no DNS name was registered"));
 }

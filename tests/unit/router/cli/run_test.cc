@@ -161,7 +161,7 @@ TEST_CASE("cli forget: a peer that was no target is no failure, but said") {
   const Ran ran = api.run({"forget", "host3"});
   CHECK(ran.code == 0);
   CHECK(ran.out.empty());
-  CHECK(ran.err == "weave: host3 was no target; targets now: 10.0.0.1, host2\n");
+  CHECK(ran.err == "weave: host3 was not a target; targets now: 10.0.0.1, host2\n");
 }
 
 TEST_CASE("cli: empty values: the next word is not taken for one") {
@@ -255,7 +255,7 @@ TEST_CASE("cli rmpeer: a peer that nobody knows is said so, with those who own a
   CHECK(has(api.run({"rmpeer", "nosuch"}).err, "owners: none"));
 }
 
-TEST_CASE("cli ipam check: what is wrong, a line each; exit code 3 unless all is mended") {
+TEST_CASE("cli ipam check: what is wrong, a line each; exit code 3 unless all is fixed") {
   FakeApi api;
   api.on("GET /ipam/check", 200, R"({"clean": true, "complete": true, "held": 2, "living": 2,
     "findings": []})");
@@ -265,10 +265,10 @@ TEST_CASE("cli ipam check: what is wrong, a line each; exit code 3 unless all is
   const char* finding = R"({"clean": %, "complete": true, "held": 2, "living": 1, "findings": [
     {"fault": "leaked", "ident": "c", "address": "10.32.0.1/12", "text": "c is gone",
      "fixed": %}]})";
-  auto with = [&](const std::string& mended) {
+  auto with = [&](const std::string& fixed) {
     std::string body = finding;
     for (auto at = body.find('%'); at != std::string::npos; at = body.find('%'))
-      body.replace(at, 1, mended);
+      body.replace(at, 1, fixed);
     return body;
   };
   api.on("GET /ipam/check", 200, with("false"));
@@ -276,9 +276,9 @@ TEST_CASE("cli ipam check: what is wrong, a line each; exit code 3 unless all is
   CHECK(bad.code == 3);
   CHECK(bad.out == "leaked: c is gone\n2 addresses held, 1 alive on the bridge\n");
   api.on("POST /ipam/check", 200, with("true"));
-  const Ran mended = api.run({"ipam", "check", "--fix"});
-  CHECK(mended.code == 0);
-  CHECK(has(mended.out, "leaked: c is gone (mended)\n"));
+  const Ran fixed = api.run({"ipam", "check", "--fix"});
+  CHECK(fixed.code == 0);
+  CHECK(has(fixed.out, "leaked: c is gone (fixed)\n"));
   CHECK(std::ranges::count(api.requests(), "POST /ipam/check fix=true") == 1);
   api.on("GET /ip", 200, R"({"owned": [{"containerid": "weave:expose", "addrs": ["10.32.0.1/12"]},
     {"containerid": "weave:reserved", "addrs": ["10.32.0.8/32", "10.32.0.9/32"]}]})");
@@ -388,7 +388,7 @@ TEST_CASE("cli ps: an allocation without interface has a dash") {
   CHECK(api.run({"ps", "01234", "--bridge", "wf-c-none"}).out == "0123456789ab - 10.32.0.9/12\n");
   const Ran nobody = api.run({"ps", "zz", "--bridge", "wf-c-none"});
   CHECK(nobody.out.empty());
-  CHECK(nobody.err == "weave: no id begins with zz; see weave ps\n");
+  CHECK(nobody.err == "weave: no ID starts with zz; see weave ps\n");
   const auto json = Json::parse(api.run({"ps", "0", "--bridge", "wf-c-none", "-o", "json"}).out);
   CHECK(json[0]["ContainerID"] == "0123456789abcdef");
   CHECK(json[0]["MAC"].is_null());

@@ -22,12 +22,12 @@ TEST_CASE("cli setup: the CNI network is the one that packages ship, and says wh
   CHECK(json["plugins"][1]["type"] == "portmap");
 }
 
-TEST_CASE("nerdctl config: name servers are read from 2.1.3 on") {
+TEST_CASE("nerdctl config: DNS servers are read from 2.1.3 on") {
   for (const char* version :
        {"nerdctl version 2.1.3", "nerdctl version 2.2.0-beta.1", "nerdctl version v3.0.0+x"})
-    CHECK(reads_name_servers(version));
+    CHECK(reads_dns_servers(version));
   for (const char* version : {"nerdctl version 2.1.2", "nerdctl version 1.7.7", "", "nonsense"})
-    CHECK_FALSE(reads_name_servers(version));
+    CHECK_FALSE(reads_dns_servers(version));
 }
 
 TEST_CASE("nerdctl config: our block stands first, once, and goes without a trace") {

@@ -60,8 +60,8 @@ TEST_CASE("cli secret: the progress is told in a few lines, or as the daemon's J
   CHECK(ran.out ==
         "accepted   newest   held by 3 of 3 hosts; 2 of 2 connections of this host\n"
         "           older    needed by wv7 here\n"
-        "door       weave\n"
-        "admin key  none yet: `weave secret change` makes it\n");
+        "policy     weave\n"
+        "admin key  none yet: `weave secret change` creates it\n");
   CHECK(bench.run({"-o", "json"}).out == progress("1", kWeave, kWeave));
 }
 
@@ -72,36 +72,41 @@ TEST_CASE("cli secret change: the first makes the key, and only the secret is pr
   bench.api.on("GET /trust", 200, progress("2", kWeave));
   const Ran ran = bench.run({"change"});
   CHECK(ran.code == 0);
-  const auto key = read_admin_key(bench.key_file);
-  REQUIRE(key.key);
+  const auto found = read_admin_key(bench.key_file);
+  REQUIRE(found.has_value());
+  const auto& key = *found;
+  REQUIRE(key.has_value());
   CHECK(trust::named_admin(as_bytes(ran.out.substr(0, 59))) ==
-        trust::fingerprint(key.key->public_key()));
+        trust::fingerprint(key->public_key()));
   CHECK(ran.out.size() == 60);
-  CHECK(has(ran.err, "Held by 3 of 3 hosts. Away: h6 (will be given it). Not given by us: wv7"));
+  CHECK(has(ran.err,
+            "The new secret is on 3 of 3 hosts. Offline hosts will receive it when they reconnect: "
+            "h6. Restart the hosts that run Weave or an older Weft with the new secret: wv7"));
   CHECK(bench.handed_over());
-  CHECK(has(ran.err, "This host now has the admin key, " + bench.key_file + ", which rules"));
-  bench.draft(key.key->public_key(), {"old"});
+  CHECK(has(ran.err, "Created the admin key " + bench.key_file + ". Whoever has it"));
+  bench.draft(key->public_key(), {"old"});
   CHECK_FALSE(has(bench.run({"change"}).err, "admin key"));
 }
 
 TEST_CASE("cli secret: whoever was overtaken by another admin is told, and given no secret") {
   Bench bench;
   const auto admin = make_admin_key(bench.key_file);
-  bench.draft(admin.key->public_key(), {"new", "old"});
+  bench.draft(admin->public_key(), {"new", "old"});
   bench.api.on("PUT /trust/charter", 204);
   bench.api.on("DELETE /trust/undone", 204);
   bench.api.on("GET /trust", 200, kUndone + progress("2").substr(1));
-  for (const auto& words : {std::vector<std::string>{"change"}, {"finish"}, {"door", "secret"}}) {
+  for (const auto& words :
+       {std::vector<std::string>{"change"}, {"finish"}, {"join-policy", "secret"}}) {
     const Ran ran = bench.run(words);
     CHECK(ran.code == 1);
     CHECK(ran.out.empty());
-    CHECK(has(ran.err, "another change was signed at the same moment, and counts in place of"));
-    CHECK(has(ran.err, "is accepted nowhere") == (words.front() == "change"));
+    CHECK(has(ran.err, "another change was signed at the same moment and replaced this one"));
+    CHECK(has(ran.err, "was discarded") == (words.front() == "change"));
   }
   CHECK(std::ranges::count(bench.api.requests(), "DELETE /trust/undone") == 3);
   // An older weaver does not say so, but its next draft shows it.
   bench.api.on("GET /trust", 200, progress("3"));
-  trust::MembershipDocument next{.number = 4, .admin = admin.key->public_key()};
+  trust::MembershipDocument next{.number = 4, .admin = admin->public_key()};
   next.secrets.emplace_back("somebody else's");
   const std::string before(as_text(trust::write(bench.drafted)));
   bench.api.on("GET /trust/draft", 200, std::string(as_text(trust::write(next))));
@@ -109,13 +114,13 @@ TEST_CASE("cli secret: whoever was overtaken by another admin is told, and given
   const Ran older = bench.run({"change"});
   CHECK(older.code == 1);
   CHECK(older.out.empty());
-  CHECK(has(older.err, "is accepted nowhere"));
+  CHECK(has(older.err, "was discarded"));
   bench.api.on("PUT /trust/charter", 409, "another change was signed a moment ago\n");
   bench.api.on("GET /trust", 200, progress("2"));
   const Ran late = bench.run({"change"});
   CHECK(late.code == 1);
   CHECK(late.out.empty());
-  CHECK(has(late.err, "a moment ago. The secret made here is accepted nowhere"));
+  CHECK(has(late.err, "a moment ago. The new secret was discarded"));
 }
 
 TEST_CASE("cli secret change: without the right key, or on Kubernetes, nothing is handed over") {
@@ -124,20 +129,20 @@ TEST_CASE("cli secret change: without the right key, or on Kubernetes, nothing i
   bench.draft(admin.public_key(), {"old"});
   CHECK(has(bench.run({"change"}).err, "is not on this host"));
   CHECK_FALSE(std::filesystem::exists(bench.key_file));
-  REQUIRE(make_admin_key(bench.key_file).key);
-  CHECK(has(bench.run({"change"}).err, "has another"));
-  CHECK(has(make_admin_key(bench.key_file).problem, "File exists"));
+  REQUIRE(make_admin_key(bench.key_file).has_value());
+  CHECK(has(bench.run({"change"}).err, "holds a different key"));
+  CHECK(has(failure_of(make_admin_key(bench.key_file)), "File exists"));
   std::ofstream(bench.key_file) << "no key\n";
-  CHECK(has(bench.run({"change"}).err, "this is no admin key"));
+  CHECK(has(bench.run({"change"}).err, "not an admin key"));
   CHECK(has(bench.run({"change"}, {{"KUBERNETES_SERVICE_HOST", "10.96.0.1"}}).err, "weave-passwd"));
   bench.draft({}, {"c", "b", "a"});
   bench.api.on("GET /trust", 200, progress("0"));
   std::filesystem::remove(bench.key_file);
-  CHECK(has(bench.run({"change"}).err, "first `weave secret finish`"));
+  CHECK(has(bench.run({"change"}).err, "`weave secret finish` first"));
   CHECK_FALSE(bench.handed_over());
 }
 
-TEST_CASE("cli secret finish, door: they cut nobody off without --force") {
+TEST_CASE("cli secret finish, join-policy: they cut nobody off without --force") {
   Bench bench;
   bench.draft({}, {"new", "old"});
   bench.api.on("PUT /trust/charter", 204);
@@ -146,19 +151,40 @@ TEST_CASE("cli secret finish, door: they cut nobody off without --force") {
   bench.api.on("GET /trust", 200, progress("1", kWeave, kWeave));
   const Ran refused = bench.run({"finish"});
   CHECK(refused.code == 1);
-  CHECK(refused.err.ends_with(
-      "weave: 1 peer still uses the older secret: wv7 here. Give them the newest, or --force\n"));
-  CHECK(has(bench.run({"door", "secret"}).err, "this would cut off wv7"));
+  CHECK(
+      refused.err.ends_with("weave: 1 peer still uses the older secret: wv7 here. Give them the "
+                            "newest secret, or use --force\n"));
+  CHECK(has(bench.run({"join-policy", "secret"}).err, "this would disconnect wv7"));
   CHECK_FALSE(bench.handed_over());
   const Ran finished = bench.run({"finish", "--force"});
   CHECK(finished.code == 0);
-  CHECK(has(finished.err, "Cut off until they have it: wv7 here.\n"));
-  const Ran closed = bench.run({"door", "secret", "--force"});
+  CHECK(has(finished.err, "Disconnected until they have it: wv7 here.\n"));
+  const Ran closed = bench.run({"join-policy", "secret", "--force"});
   CHECK(closed.code == 0);
-  CHECK(has(closed.err, "Cut off: wv7.\n"));
-  CHECK_FALSE(has(bench.run({"door", "weave"}).err, "Cut off"));
+  CHECK(has(closed.err, "Disconnected: wv7.\n"));
+  CHECK_FALSE(has(bench.run({"join-policy", "weave"}).err, "Disconnected"));
   CHECK(bench.handed_over());
-  CHECK(bench.run({"door", "ajar"}).code == 2);
+  CHECK(bench.run({"join-policy", "ajar"}).code == 2);
+}
+
+TEST_CASE("cli secret join-policy: the former name works the same, but is not listed") {
+  for (const std::string name : {"join-policy", "door"}) {
+    CAPTURE(name);
+    Bench bench;
+    bench.draft({}, {"old"});
+    bench.api.on("PUT /trust/charter", 204);
+    bench.api.on("GET /trust", 200, progress("1", kWeave));
+    CHECK(has(bench.run({name, "invited"}).err, "this would disconnect wv7"));
+    CHECK_FALSE(bench.handed_over());
+    CHECK(bench.run({name, "invited", "--force"}).code == 0);
+    CHECK(bench.handed_over());
+    CHECK(has(bench.api.run({"help", "secret", name}).out, "Usage: weave secret join-policy "));
+  }
+  const FakeApi api;
+  for (const Ran& ran : {api.run({"help", "secret"}), api.run({"completion", "bash"})}) {
+    CHECK(has(ran.out, "join-policy"));
+    CHECK_FALSE(has(ran.out, "door"));
+  }
 }
 
 TEST_CASE("cli secret: no daemon, or one that refuses: a sentence says so") {

@@ -1,0 +1,29 @@
+// SPDX-License-Identifier: Apache-2.0
+// Formats `weave help` and the help of each command: summary, usage line, arguments, options and
+// examples.
+#pragma once
+
+#include <string>
+#include <string_view>
+#include <vector>
+
+namespace CLI {  // NOLINT(readability-identifier-naming): CLI11's
+class App;
+}
+
+namespace weft::cli {
+
+struct Help {
+  std::string_view usage;                  // what follows the command's name
+  std::string about;                       // printed below the usage line; may be empty
+  std::vector<std::string_view> examples;  // each without the leading "weave "
+};
+
+// Options that take a value name it with option_text(). Aliases and commands without a group are
+// not listed.
+void set_help(CLI::App& app, Help help);
+
+CLI::App* add_subcommand(CLI::App& parent, std::string_view name, std::string_view summary,
+                         Help help);
+
+}  // namespace weft::cli
