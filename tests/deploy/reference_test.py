@@ -236,7 +236,7 @@ class Words(unittest.TestCase):
             "plugin/kube/core/troubles.h"))
         page = read("docs/troubleshooting.md")
         for words in ("another program changed the ",
-                      "set the accepts for ", "overlaps the host's route",
+                      "restored the ACCEPT rules for ", "overlaps the host's route",
                       "adopted ", "weave-kube: "):
             self.assertIn(words, page)
             self.assertIn(words, sources)
