@@ -8,6 +8,7 @@
 #include "plugin/cni/core/config.h"
 #include "plugin/cni/core/naming.h"
 #include "plugin/cni/core/plan.h"
+#include "tests/unit/plugin/cni/fault_text.h"
 
 using namespace weft;
 using namespace weft::cni;

@@ -3,6 +3,7 @@
 #include "plugin/cni/core/netavark.h"
 
 #include "netavark_calls.h"
+#include "tests/unit/plugin/cni/fault_text.h"
 
 using namespace weft;
 using namespace weft::cni;
