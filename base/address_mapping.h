@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // Dual stack by embedding, as in RFC 6052: the ring gives out numbers of 32 bits. A number is
 // written as IPv4, and as IPv6 in the last 32 bits behind a prefix. With fd10:32::/64 the number
-// 10.32.0.5/12 is also fd10:32::a20:5/108. See docs/decisions/0013-one-number-two-spellings.md.
+// 10.32.0.5/12 is also fd10:32::a20:5/108. See docs/decisions/0013-ipv6-address-mapping.md.
 #pragma once
 
 #include <optional>

@@ -6,6 +6,8 @@
 
 #include <string>
 #include <string_view>
+#include <type_traits>
+#include <utility>
 
 #include <boost/system/result.hpp>
 
@@ -56,6 +58,15 @@ template <class T = void, class E = Error>
 class [[nodiscard]] Result : public boost::system::result<T, E> {
  public:
   using boost::system::result<T, E>::result;
+  Result() = default;
+  // Boost 1.81 refuses a value from which E could be constructed, as a Failure can from a string.
+  // By value: for clang 14, A&& would hide the inherited constructors.
+  template <class A, std::enable_if_t<std::is_convertible_v<A, T> &&
+                                          !std::is_convertible_v<A, boost::system::result<T, E>> &&
+                                          !std::is_convertible_v<A, E>,
+                                      bool> = true>
+  // NOLINTNEXTLINE(google-explicit-constructor)
+  Result(A value) : boost::system::result<T, E>(boost::system::in_place_value, std::move(value)) {}
 };
 
 }  // namespace weft

@@ -28,8 +28,7 @@ Result<nlohmann::json> parse_json_object(std::string_view text, const JsonLimits
   nlohmann::json value = nlohmann::json::parse(text, nullptr, false);
   if (value.is_discarded()) return Error{Errc::bad_value, 0, "is not valid JSON"};
   if (!value.is_object()) return Error{Errc::bad_value, 0, "is not a JSON object"};
-  // In place: a JSON value converts to anything, so the conversion would be ambiguous.
-  return Result<nlohmann::json>(boost::system::in_place_value, std::move(value));
+  return value;
 }
 
 }  // namespace weft

@@ -58,8 +58,7 @@ Result<std::string, Failure> body_of(Result<HttpResponse, Failure> answer,
                                      const Api::Request& request) {
   if (!answer) return answer.error();
   auto& reply = *answer;
-  if (reply.status >= kOk && reply.status < kSuccessEnd)
-    return {boost::system::in_place_value, std::move(reply.body)};
+  if (reply.status >= kOk && reply.status < kSuccessEnd) return std::move(reply.body);
   std::string why(trim(reply.body));
   if (reply.status == kNotFound && request.target.starts_with("/ip")) {
     why = "the daemon runs without address allocation (weaver --ipalloc-range)";
@@ -102,7 +101,7 @@ Result<std::string, Failure> Api::read(const Request& request, bool* ready) cons
   }
   if (answer && answer->status == kUnavailable && ready != nullptr) {
     *ready = false;
-    return {boost::system::in_place_value, std::move(answer->body)};
+    return std::move(answer->body);
   }
   return body_of(std::move(answer), request);
 }

@@ -126,7 +126,7 @@ Action declare_forget(CLI::App& app) {
 Result<nlohmann::json, Failure> read_report(const Api& api) {
   auto answer = api.read({.target = "/report", .wants_json = true});
   if (!answer) return answer.error();
-  return {boost::system::in_place_value, parse_json(*answer)};
+  return parse_json(*answer);
 }
 
 // The owners of addresses, "name(nickname)", from the daemon's report.

@@ -19,8 +19,7 @@ Result<Names, Failure> Names::open(const Api& api) {
 Result<std::string, Failure> Names::whole(const std::string& name) const {
   const std::string with_dot = dns::with_dot(name);
   const std::string full = dns::has_one_label(with_dot) ? with_dot + domain_ : with_dot;
-  if (dns::is_domain_name(full) && dns::is_below(dns::lower_case(full), domain_))
-    return {boost::system::in_place_value, full};
+  if (dns::is_domain_name(full) && dns::is_below(dns::lower_case(full), domain_)) return full;
   return Failure{"\"" + name + "\" is not a valid name in the domain " + domain_};
 }
 
@@ -52,9 +51,8 @@ void name_container(const Context& context, const Api& api, const std::string& c
     return;
   }
   const auto& names = *opened;
-  const auto name = wanted.empty() ? Result<std::string, Failure>(boost::system::in_place_value,
-                                                                  names.of_container(own))
-                                   : names.whole(wanted);
+  const auto name =
+      wanted.empty() ? Result<std::string, Failure>(names.of_container(own)) : names.whole(wanted);
   if (!name) return warn(name.error());
   if (const auto added = names.add(container, addresses, *name); !added) warn(added.error());
 }

@@ -85,8 +85,7 @@ Result<std::string, Failure> SecretClient::ask(const HttpCall& call) const {
     return Failure{"weaver does not answer at " + socket_ + ": " + to_string(reply.error()) +
                    ".\nIs it running on this host? See weave status."};
   }
-  if (reply->status == kSecretsOk || reply->status == kSecretsTaken)
-    return {boost::system::in_place_value, std::move(reply->body)};
+  if (reply->status == kSecretsOk || reply->status == kSecretsTaken) return std::move(reply->body);
   return Failure{std::string(trim(reply->body)), reply->status};
 }
 

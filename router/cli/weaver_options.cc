@@ -37,7 +37,7 @@ Result<std::string, Failure> configuration_text(const std::string& path) {
   }
   auto text = config::decode_text(bytes ? *bytes : std::string());
   if (!text) return Failure::of(text.error(), path);
-  return {boost::system::in_place_value, std::move(*text)};
+  return std::move(*text);
 }
 
 Result<void, Failure> write_file(const std::string& path, const std::string& text) {

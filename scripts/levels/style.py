@@ -7,7 +7,7 @@ import re
 import subprocess
 import time
 
-from . import builds, lint
+from . import builds, lint, prose
 from .jobs import Job
 from .tally import ROOT, Outcome
 
@@ -32,7 +32,7 @@ FOREIGN = re.compile(r"\bTODO\b|\bFIXME\b|\bXXX\b")
 def jobs():
     checks = {"format": _format, "layers": _layers, "length": _length, "shellcheck": _shellcheck,
               "python": _python, "licence": _licence, "links": _links, "words": _words,
-              "bytecode": _bytecode, "page": _page, "json": _json,
+              "bytecode": _bytecode, "page": _page, "json": _json, "prose": _prose,
               "flake8": lambda: lint.flake8(_new_python()),
               "mypy": lambda: lint.mypy([path for path in _new_python()
                                          if not path.startswith("tests/")])}
@@ -175,15 +175,25 @@ def _json():
 
 
 def _links():
-    """Relative links in the texts lead somewhere."""
+    """Relative links in the texts lead to a file, and to a heading in it."""
     faults = []
     for path in tracked(".md"):
-        for target in re.findall(r"\]\(([^)#\s]+)[^)]*\)", _read(path)):
+        for target, anchor in re.findall(r"\]\(([^)#\s]*)#?([^)\s]*)[^)]*\)", _read(path)):
             if re.match(r"[a-z]+:", target):
                 continue
-            if not os.path.exists(os.path.join(ROOT, os.path.dirname(path), target)):
+            page = os.path.normpath(os.path.join(os.path.dirname(path), target)) if target else path
+            if not os.path.exists(f"{ROOT}/{page}"):
                 faults.append(f"{path}: no {target}")
+            elif anchor and anchor not in prose.anchors(_read(page)):
+                faults.append(f"{path}: no heading {target}#{anchor}")
     return faults
+
+
+def _prose():
+    paths = tracked(".md", ".html", ".conf", "/values.yaml") + [
+        path for path in tracked(".h", ".cc") if not path.startswith("tests/")]
+    return [fault for path in paths if not path.startswith(("tests/golden/", "tests/fuzz/"))
+            for fault in prose.retired_words(path, _read(path))]
 
 
 def _words():

@@ -29,7 +29,7 @@ def left_on(node):
 def test_too_early():
     kubectl("apply", "-f", weft.uninstaller(cluster()))
     wait_for("applied while Weft runs, the uninstaller waits and says so", 30, lambda: said().count(
-        "Weft runs on this node: waiting") == len(cluster().nodes()))
+        "Weft is still running on this node: waiting") == len(cluster().nodes()))
     kubectl("delete", "-f", weft.uninstaller(cluster()))
     wait_for("and goes when it is deleted", PODS_END_SECONDS,
              lambda: not api().pods(SYSTEM, "name=weave-uninstall"))

@@ -157,7 +157,8 @@ class Package(unittest.TestCase):
             self.host.sh(f"{APT} install --reinstall ./{deb}.deb; systemctl restart weaver")
             self.serving()
             self.assertEqual(self.host.sh("weave ps"), addresses)
-            self.assertNotIn("no names are answered", self.host.sh("weave status"))
+            self.assertNotRegex(self.host.sh("weave status"),
+                                "no names are answered|cannot serve DNS")
 
     def test_4_removing_stops_it_and_says_what_stays(self):
         pid = self.serving()

@@ -130,7 +130,7 @@ def kept_up():
     check("a bridge that is down has no routes", kept("h1") == [])
     wait_for("they are put back with it", 5, lambda: kept("h1") == before)
     wait_for("the log says so", 1, lambda: any(
-        "changed the routes in table 132; put back" in line and before[0] in line
+        "changed the routes in table 132; restored" in line and before[0] in line
         for line in state().host("h1").log_tail(20).splitlines()))
 
 

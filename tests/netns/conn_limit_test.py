@@ -27,7 +27,8 @@ def limit():
                      lambda t=target: ping("p1", pod_address(f"p{t}"), 1) > 0)
         wait_for("limit of 2: hosts without a connection talk directly", 30, lambda: all(
             ping("p1", pod_address(f"p{target}"), 1) > 0 for target in range(2, 6))
-            and status("h1", "paths").count(" direct ") >= 2)
+            and sum(row.split()[1:2] == ["direct"]
+                    for row in status("h1", "paths").splitlines()) >= 2)
 
 
 main(limit)

@@ -49,7 +49,7 @@ def set_up(one, two):
     refused(one)
     planned = one.weave("setup", "docker", "--print")
     check("--print says what would be done, and does nothing", planned[0] == 0
-          and "would make Docker's network weave" in planned[1] and one.read(CONFIG) == BEFORE,
+          and "would create Docker's network weave" in planned[1] and one.read(CONFIG) == BEFORE,
           planned[1] + planned[2])
     start = time.monotonic()
     code, out, said = one.weave("setup", "docker")
@@ -63,7 +63,7 @@ def set_up(one, two):
           repr(config))
     code, out, said = one.weave("setup", "docker")
     check("a second time nothing is written",
-          code == 0 and "wrote" not in out and "made" not in out and one.read(CONFIG) == config,
+          code == 0 and "wrote" not in out and "created" not in out and one.read(CONFIG) == config,
           out + said)
     check("the other host, too", two.weave("setup", "docker")[0] == 0)
     for host in (one, two):

@@ -99,7 +99,7 @@ def sealed():
         last = relayed("h1")["h4"]["Epoch"]
         check("they changed three times", last >= first + 3, f"{first} to {last}")
         line = next((one for one in status("h1").splitlines() if "Relayed" in one), "")
-        check("the status says so", line.strip() == "Relayed: 2 peers, sealed from end to end",
+        check("the status says so", line.strip() == "Relayed: 2 peers, encrypted end to end",
               line)
         lab("kill", "h4")
         lab("start", "h4")
@@ -112,7 +112,7 @@ def by_sleeve():
         wait_for("sleeve: the ends know each other's keys", 10,
                  lambda: "h3" in relayed("h1") and not relayed("h1")["h3"]["Readable"])
         check("sleeve: a megabyte arrives", send_canaries("p1", "p3"))
-        check("sleeve: it is sealed from end to end", canaries_in_memory("h2") == 0)
+        check("sleeve: it is encrypted end to end", canaries_in_memory("h2") == 0)
 
 
 def no_cipher():
@@ -127,7 +127,7 @@ def no_cipher():
         check("no cipher: nothing passes readable", readable == 0, f"{readable} of {count}")
         text = status("h1")
         check("no cipher: the status says why and what to do",
-              "(h3) is dropped, since hosts in between would read it: " in text
+              "(h3) is dropped, because relays could read it: " in text
               and "--ciphers" in text, text)
 
 
@@ -145,8 +145,8 @@ def older_relay():
                 # A relay without host keys passes on none by which the ends could seal.
                 keyless = "trust=keyless" in status("h1", "connections")
                 check("older relay: the status says whether it can read",
-                      "1 peer, 1 readable to the hosts in between: " in line and "(h3)" in line
-                      if keyless else "1 peer, sealed from end to end" in line, line)
+                      "1 peer, 1 readable by relays: " in line and "(h3)" in line
+                      if keyless else "1 peer, encrypted end to end" in line, line)
         finally:
             del os.environ["WEFT_LAB_WEAVER_h2"]
 

@@ -38,15 +38,15 @@ def restored():
     with running("--hosts", "2", *PLAIN):
         wait_for("the link is the kernel's", 10, lambda: all_by("fastdp"))
         ping("p1", pod_address("p2"))
-        taken("clsact", "put back: the program from_mesh, the program to_mesh",
+        taken("clsact", "restored: the program from_mesh, the program to_mesh",
               "tc", "qdisc", "del", "dev", PORT, "clsact")
-        taken("one filter", "put back: the program to_mesh\"",
+        taken("one filter", "restored: the program to_mesh\"",
               "tc", "filter", "del", "dev", PORT, "egress")
-        taken("a queue", f"put back: {PORT} without the qdisc pfifo",
+        taken("a queue", f"restored: {PORT} without the qdisc pfifo",
               "tc", "qdisc", "add", "dev", PORT, "root", "pfifo")
-        taken("the port's place", f"put back: {PORT} as a port",
+        taken("the port's place", f"restored: {PORT} as a port",
               "ip", "link", "set", PORT, "nomaster")
-        taken("the device", f"put back: {PORT}", "ip", "link", "del", PORT)
+        taken("the device", f"restored: {PORT}", "ip", "link", "del", PORT)
         user_space()
 
 

@@ -193,7 +193,7 @@ def by_init():
         weave("h1", "stop")
         before = on("h1", "cat", CONFIG, "/var/lib/password")[1]
         code, _, err = weave("h1", "init", ADMIN_KEY)
-        check("a second init changes nothing", code == 1 and "sets a password already" in err
+        check("a second init changes nothing", code == 1 and "already sets a password" in err
               and on("h1", "cat", CONFIG, "/var/lib/password")[1] == before, err)
         weave("h2", "launch")
         check("without api-access the status advises it", "api-access" in weave("h2", "status")[1])

@@ -91,7 +91,7 @@ def rules():
     wait_for("rules: an emptied table is filled again", WITHIN,
              lambda: "masquerade" in nft("list", "table", "ip", "weft"))
     check("rules: the log says what was put back",
-          "somebody changed the table ip weft" in lab("log", "h1"))
+          "another program changed the table ip weft" in lab("log", "h1"))
 
 
 def guards():

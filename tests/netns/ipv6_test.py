@@ -113,7 +113,8 @@ def api():
     http("DELETE", "/ip/y")
     said = weave("h1", "expose fd11::1/108")
     check("by the command, too", "fd11::1/108 is not in fd10:32::/96" in said, said)
-    check("and nothing is reserved for it", "no address" in weave("h1", "ipam reserve fd11::a20:9"))
+    check("and nothing is reserved for it", "is not an IP address"
+          in weave("h1", "ipam reserve fd11::a20:9"))
 
 
 def plugin():
@@ -133,7 +134,7 @@ def plugin():
         check("CHECK names an address that is gone", own6 in cni("CHECK", prevResult=result))
         cni("DEL")
         said = cni("ADD", runtimeConfig={"ips": ["10.32.0.9", "fd10:32::a20:a"]})
-        check("two fixed addresses must be one number", "fd10:32::a20:9 would fit" in said, said)
+        check("two fixed addresses must be one number", "fd10:32::a20:9 would match" in said, said)
 
         folder = state().host("h1").folder
         result = cni("ADD", ipam={"type": "host-local", "dataDir": f"{folder}/host-local",
@@ -320,7 +321,7 @@ def host_by_host():
         check("a living pod keeps what it has", len(addresses(ns_of("p1"))) == 1)
         restart("h2", "--ipalloc-range6=fd11::/64")
         wait_for("another prefix at a neighbour is told", PATIENCE,
-                 lambda: "fd11::/96, we of fd10:32::/96" in status("h1"))
+                 lambda: "fd11::/96, but this host uses fd10:32::/96" in status("h1"))
         restart("h2", RANGE6)
         check("the bridge has its address of the newest prefix alone",
               [a[:8] for a in addresses(f"{PREFIX}h2", "weave")[1:]] == ["fd10:32:"])

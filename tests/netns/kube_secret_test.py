@@ -69,7 +69,7 @@ def changes(hosts):
     check("pods did not notice", " 0% packet loss" in text, text[-200:])
     netns.ip(hosts[0].host.ns, "link del vethwe-tap")
     wait_for("weaver starts anew if somebody takes its device", 20,
-             lambda: hosts[0].logged("starting anew") and secrets(hosts[0]).get("hosts") == 2)
+             lambda: hosts[0].logged("restarting, because") and secrets(hosts[0]).get("hosts") == 2)
     held = secrets(hosts[0])
     check("and still has the Secret's password, not that of its own start",
           (held.get("secrets"), held.get("holders")) == (2, 2), held)
@@ -96,7 +96,7 @@ def belongs(cluster, hosts):
     wait_for("a deleted node is shut out", 2, lambda: not line_of(hosts[0], names[1])
              or "established" not in line_of(hosts[0], names[1]))
     wait_for("though it has the password, and tries again", 10,
-             lambda: "is not on the roll" in hosts[0].weave("connections"))
+             lambda: "is not on the member list" in hosts[0].weave("connections"))
     cluster.api.add_node(names[1], "10.99.0.2")
 
 

@@ -49,7 +49,8 @@ def without_api(hosts):
     time.sleep(1)
     check("no API: weave status says what is waited for, though there is no weaver", all(
         "Status: weaver is not started" in (said := h.operator("status"))[1]
-        and "Degraded: weave-kube: weaver is not started: the API server has not said" in said[1]
+        and "Degraded: weave-kube: weaver is not started: waiting for the API server to report"
+        in said[1]
         for h in hosts), told(hosts[0].operator("status")))
     code, out, _ = hosts[0].operator("-o", "json", "status")
     check("no API: for programs, too", code == 0 and json.loads(out)["Ready"] is False
@@ -127,7 +128,7 @@ def configuration(api, host):
     wait_for("CNI: a file that sorts before ours is told of, in status and Events", 8,
              lambda: "05-other.conf" in host.status()
              and {"CniConfigShadowed", "CniConfigMended"} <= api.reasons(host.name))
-    shadowed = "weave-kube: CNI configuration: 05-other.conf sorts before ours"
+    shadowed = "weave-kube: CNI configuration: 05-other.conf sorts before Weft's configuration"
     wait_for("CNI: and in weaver's status", 8, lambda: shadowed in told(host.operator("status")))
     os.remove(other)
     wait_for("CNI: which no longer says so once it is gone", 8,
@@ -383,10 +384,10 @@ def tells():
                  and "IpForwardOff" in cluster.api.reasons(host.name))
         cluster.api.faults.clear()
         wait_for("telling: a plugin that cannot run, in what is waited for", 45,
-                 lambda: "the folder is mounted noexec" in host.get("/readyz")[1])
+                 lambda: "the directory is mounted noexec" in host.get("/readyz")[1])
         check("telling: and by an Event", "PluginDoesNotRun" in cluster.api.reasons(host.name))
         check("telling: Services that pods cannot reach, in status and Event",
-              "Services: they have IPv6 addresses first" in host.status()
+              "Services: their primary family is IPv6" in host.status()
               and "ServicesUnreachable" in cluster.api.reasons(host.name))
         wait_for("telling: and by the node's condition", 10,
                  lambda: "noexec" in cluster.api.condition(host.name).get("message", ""))
@@ -397,7 +398,7 @@ def tells():
         check("policies off: the rules of a weave-npc that runs stay",
               "weft-policy" in nft(host, "list tables"))
         npc.close()
-        refused = "this node's status: the API server refuses it: "
+        refused = "this node's status: the API server rejected the update: "
         wait_for("telling: that nobody learns of the node's state, in status", 10,
                  lambda: refused in told(host.operator("status")))
         check("telling: and once in the log", host.times_logged(refused) == 1)

@@ -210,8 +210,8 @@ def new_password(cluster, hosts, standby, password_file):
 
 def long_away(standby, host):
     wait_for("long away: weave status says that weave-net's pod is missing", 80,
-             lambda: "Degraded: weave-kube: weave-net's pod is away from this node, which its "
-             "standby serves" in host.operator("status")[1])
+             lambda: "Degraded: weave-kube: the weave-net pod is not running on this node, "
+             "so the standby serves it" in host.operator("status")[1])
     host.start(WEAVE_PASSWORD="a new one")
     wait_for("long away: it is no longer when it is back", 20,
              lambda: host.ready() and stands_by(standby))

@@ -143,7 +143,7 @@ def real_hosts(page):
             "document.querySelector('.host.relay small').textContent.startsWith('through ')")
     check("page: the token has left the address bar", page.run("location.hash") == "")
     wait_in(page, "page: root is told who talks to whom", 10,
-            "document.getElementById('more').textContent == 'Nobody, just now.'")
+            "document.getElementById('more').textContent == 'No connections right now.'")
     page.save(f"{SHOTS}/map-3.png")
     page.driver.execute_script("sessionStorage.clear()")
     page.look(page_address("h1").split("#")[0])
@@ -166,7 +166,7 @@ def many_hosts(page):
         page.save(f"{SHOTS}/map-300-{'dark' if dark else 'light'}.png")
     check("page: it is dark for who wants that", len(grounds) == 2, str(grounds))
     check("page: what is wrong is on top, without scrolling", page.run(
-        "[...document.querySelectorAll('#right .bad, .fault')].every((one) => "
+        "[...document.querySelectorAll('#right .bad, .problem')].every((one) => "
         "one.getBoundingClientRect().bottom < innerHeight) && "
         "document.querySelectorAll('#right .bad').length == 1"))
     keyboard(page)

@@ -94,7 +94,7 @@ def serves_once(key, used):
 def late(key):
     invitation = Invitation(key, "--for", "2s")
     code, _, err = invitation.end()
-    check("an invitation ends by itself", code == 1 and "nobody has come" in err, err)
+    check("an invitation ends by itself", code == 1 and "invitation expired" in err, err)
     return invitation.line.split()[2]
 
 
@@ -112,7 +112,8 @@ def revoked(key):
           and done.stdout.startswith("weft1-") and len(done.stdout) == 60,
           f"{done.stdout!r} {done.stderr!r}")
     check("it says what has become of the host and its addresses",
-          "is out on 3 of 3 hosts" in done.stderr and "this host's now" in done.stderr, done.stderr)
+          "Revoked " in done.stderr and ") on 3 of 3 hosts" in done.stderr
+          and "has reclaimed its addresses" in done.stderr, done.stderr)
     wait_for("the host has no connections, and reads why", 1,
              lambda: "established" not in status("h3", "connections")
              and "this host was revoked" in status("h3", "connections"))
@@ -165,15 +166,15 @@ def late_with_old_password(folder):
     host.start(made.settings.weaver_of("h5"), [], ["10.99.0.1"], f"{folder}/password")
     made._update(lambda saved: saved["hosts"]["h5"].update(host.record))
     wait_for("the member that it dials says that the password is an earlier one", 10,
-             lambda: "a password that this mesh had before" in weave("h1", "status").stdout)
+             lambda: "that host has an earlier password" in weave("h1", "status").stdout)
     wait_for("and so does its log", 5, lambda: "called the refused host back; it has an earlier "
              "password" in made.host("h1").log_tail(50))
-    check("the host itself is not told", "had before" not in weave("h5", "status").stdout)
+    check("the host itself is not told", "an earlier password" not in weave("h5", "status").stdout)
 
 
 def door_invited(key):
-    done = weave("h1", "secret", f"--admin-key={key}", "door", "invited")
-    check("the door closes", done.returncode == 0, done.stderr)
+    done = weave("h1", "secret", f"--admin-key={key}", "join-policy", "invited")
+    check("the join policy is set", done.returncode == 0, done.stderr)
     lab("stop", "h5")
     remove_state("h5")
     start_alone("h5")
@@ -203,7 +204,7 @@ def join_tells_the_truth():
         done = join("tcp")
         check("TCP closed: join fails, and names the port, not the invitation",
               done.returncode == 1 and "TCP port" in done.stderr
-              and "another one" not in done.stderr, done.stderr)
+              and "create a new one" not in done.stderr, done.stderr)
         check("the daemon that it started is not left without a password", daemon_on_h2() == "")
         done = join("udp")
         check("UDP closed: the same invitation admits the host, but join does not claim success",

@@ -232,7 +232,7 @@ def limits():
     on("h1", "curl", "-s", "-Z", "-X", "PUT", "127.0.0.1:6784/name/c[1-4096]/10.100.0.1?fqdn=full")
     said = weave("h1", "attach", THIRD)[2] + weave("h1", "status", "--check")[2]
     check("at the limit of names, attach and the status say so",
-          "no name is given: there are too many" in said and "were refused" in said, said)
+          "no DNS name was registered: there are too many" in said and "were refused" in said, said)
     weave("h1", "detach", THIRD)
     state().host("h1").http("DELETE", "/name?fqdn=full")
 

@@ -28,6 +28,10 @@ def way_to(host, other):
     return next((line for line in status(host, "paths").splitlines() if f"({other})" in line), "")
 
 
+def is_direct(host, other):
+    return way_to(host, other).split()[1:2] == ["direct"]
+
+
 def may_open(kinds):
     """A router that gives each target another port lets nobody in, whom it has not met."""
     return "random" not in kinds or "open" in kinds
@@ -43,7 +47,7 @@ def routers():
                   ping("p1", pod_address("p2"), 20, 0.1) == 100)
             if may_open(kinds):
                 wait_for(f"{what}: both ends send directly", OPENS_WITHIN, lambda: all(
-                    way_to(*ends) == "" if "open" in kinds else " direct " in way_to(*ends)
+                    way_to(*ends) == "" if "open" in kinds else is_direct(*ends)
                     for ends in (("h1", "h2"), ("h2", "h1"))))
                 count += 1
             else:
@@ -59,7 +63,7 @@ def one_segment():
         netns.sh(*netns.command(f"{PREFIX}sw", "nft", "delete", "table", "bridge", "hops"))
         ping("p1", pod_address("p2"), 20, 0.1)
         wait_for("two routers on one segment that answer strangers: direct", OPENS_WITHIN,
-                 lambda: " direct " in way_to("h1", "h2"))
+                 lambda: is_direct("h1", "h2"))
 
 
 class Pings:
@@ -85,7 +89,7 @@ def deaths():
     """What a path does for pods, and without them."""
     with running("--hosts", "3", "--nat", NAT):
         ping("p1", pod_address("p2"), 10, 0.1)
-        wait_for("there is a path", OPENS_WITHIN, lambda: " direct " in way_to("h1", "h2"))
+        wait_for("there is a path", OPENS_WITHIN, lambda: is_direct("h1", "h2"))
         check("it is no connection", status("h1", "connections").count("established") == 1)
         drawn = lab("weave", "h1", "map")
         check("the map shows it", re.search(r"h2 .*direct path, encrypted", drawn), drawn)
@@ -109,7 +113,7 @@ def strangers():
     """Whoever finds the direct port, and has no keys, hears nothing from it."""
     with running("--hosts", "3", "--nat", "fw,drop"):
         ping("p1", pod_address("p2"), 10, 0.1)
-        wait_for("there is a path", OPENS_WITHIN, lambda: " direct " in way_to("h2", "h1"))
+        wait_for("there is a path", OPENS_WITHIN, lambda: is_direct("h2", "h1"))
         address, port = re.search(r"direct +(\S+):(\d+)", way_to("h2", "h1")).groups()
         dropped = r'weft_worker_dropped_total\{.*reason="foreign_index"'
         before = metric("h1", dropped)
@@ -145,7 +149,7 @@ def load():
                                 "200mbit burst 256k latency 50ms".split()))
         lost = iperf("-u", "-b", "20M")["sum"]["lost_packets"]
         check("no datagram of a stream is lost while its way changes",
-              lost == 0 and " direct " in way_to("h1", "h2"), f"{lost} lost")
+              lost == 0 and is_direct("h1", "h2"), f"{lost} lost")
         before = relayed_frames()
         rate = iperf()["sum_received"]["bits_per_second"] / 1e6
         check("a TCP stream passes the relay by", relayed_frames() - before < 200,
@@ -163,7 +167,8 @@ def weave_host():
         for name, host in (("p1", "h1"), ("p2", "h2")):
             lab("pod", "add", name, host)
         wait_for("a host of Weave's is reached", 30, lambda: ping("p1", pod_address("p2")) == 100)
-        check("through the relay", "relayed  by h3: it finds no direct paths" in way_to("h1", "h2"),
+        check("through the relay",
+              "relayed  by h3: NAT traversal is off or unsupported" in way_to("h1", "h2"),
               status("h1", "paths"))
 
 
@@ -171,12 +176,12 @@ def relay_gone():
     """Keys and addresses stay known while there is a path."""
     with running("--hosts", "3", "--nat", NAT):
         ping("p1", pod_address("p2"), 10, 0.1)
-        wait_for("there is a path", OPENS_WITHIN, lambda: " direct " in way_to("h1", "h2"))
+        wait_for("there is a path", OPENS_WITHIN, lambda: is_direct("h1", "h2"))
         pings = Pings(8)
         time.sleep(1)
         lab("kill", "h3")
         time.sleep(4)
-        check("the relay is gone, and the path is not", " direct " in way_to("h1", "h2"),
+        check("the relay is gone, and the path is not", is_direct("h1", "h2"),
               status("h1", "paths"))
         lab("start", "h3")
         silence = pings.silence()
@@ -189,13 +194,13 @@ def office():
         for pod in ("p1", "p2"):
             ping(pod, pod_address("p3"), 10, 0.1)
         wait_for("office: both hosts have a path to the third", OPENS_WITHIN, lambda: all(
-            " direct " in way_to(host, "h3") for host in ("h1", "h2")))
+            is_direct(host, "h3") for host in ("h1", "h2")))
         with tempfile.TemporaryDirectory() as folder:
             key = f"--admin-key={folder}/key"
             lab("weave", "h4", "secret", "change", key)
             lab("weave", "h4", "revoke", "h3", key)
             wait_for("a host that is revoked: its path ends, and no other leads there", 2,
-                     lambda: " direct " not in way_to("h1", "h3"))
+                     lambda: not is_direct("h1", "h3"))
             check("a host that is revoked: pods are cut off from it",
                   ping("p1", pod_address("p3"), 3) == 0)
 
@@ -211,8 +216,9 @@ def versions():
         os.environ["WEFT_LAB_WEAVER_h2"] = old
         with running("--hosts", "3", "--nat", NAT):
             check("an older host: no ping is lost", ping("p1", pod_address("p2"), 20, 0.1) == 100)
-            expected = " direct " if direct else "relayed  by h3: it finds no direct paths"
-            check("an older host: its path", expected in way_to("h1", "h2"), way_to("h1", "h2"))
+            why = "relayed  by h3: NAT traversal is off or unsupported"
+            check("an older host: its path", is_direct("h1", "h2") if direct
+                  else why in way_to("h1", "h2"), way_to("h1", "h2"))
             check("an older host has nothing to warn of", "level=warn" not in lab("log", "h2"))
         del os.environ["WEFT_LAB_WEAVER_h2"]
 

@@ -18,7 +18,7 @@ def set_up(one, two):
     check("podman knows the driver", "weave" in drivers, drivers)
     code, out, said = one.weave("setup", "podman", "--print")
     check("--print says what would be done, and does nothing", code == 0 and one.read(CONFIG) == ""
-          and "would make podman's network weave" in out and f"would write {CONFIG}" in out,
+          and "would create podman's network weave" in out and f"would write {CONFIG}" in out,
           out + said)
     for host in (one, two):
         start = time.monotonic()
@@ -28,7 +28,7 @@ def set_up(one, two):
               f"{time.monotonic() - start:.1f} s: {out}{said}")
     code, out, said = one.weave("setup", "podman")
     check("a second time nothing is changed", code == 0 and "wrote" not in out
-          and "made" not in out, out + said)
+          and "created" not in out, out + said)
     one.run("rm", "/etc/containers/networks/weave.json")
     code, out, said = one.weave("setup", "podman")
     check("a network that somebody has removed comes back", code == 0 and one.podman(

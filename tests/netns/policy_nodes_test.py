@@ -373,7 +373,7 @@ def ends_while_it_waits(host, npc):
                           "--server", cluster.url, *cluster.flags),
         env=dict(os.environ, HOSTNAME=host.name, WEFT_NPC_DIR=npc.folder),
         stderr=subprocess.PIPE, text=True)
-    check("a second weave-npc waits", "waiting until it ends" in idle.stderr.readline())
+    check("a second weave-npc waits", "waiting until it exits" in idle.stderr.readline())
     os.kill(last_descendant(idle.pid), signal.SIGTERM)
     try:
         idle.wait(5)

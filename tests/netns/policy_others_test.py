@@ -113,7 +113,7 @@ def _check_owned(lab, npc):
         owner.stdin.write(f"delete table {INET}; add table {INET} {{ flags owner; }}\n")
         owner.stdin.flush()
         wait_for("while another process owns the table, /status is 503 and says so", 10,
-                 lambda: "a process owns our nftables tables" in npc.ask("GET", "/status")[1]
+                 lambda: "another process owns the policy tables" in npc.ask("GET", "/status")[1]
                  and npc.ask("GET", "/status")[0] == 503)
         before = open_time(npc)
         wait_for("the time is counted meanwhile", 5, lambda: open_time(npc) > before)

@@ -43,7 +43,7 @@ def config_file():
     """The file that packages install explains every option, commented out."""
     with open(f"{ROOT}/scripts/deploy/systemd/weaver.conf") as file:
         there = set(re.findall(r"^#?([a-z][a-z0-9-]*) *=", file.read(), re.MULTILINE))
-    rows = [line for line in page("weaver.md").split("## Flags of Weave's")[0].splitlines()
+    rows = [line for line in page("weaver.md").split("## Ignored Weave flags")[0].splitlines()
             if line.startswith("| `--")]
     flags_of_file = {FLAG.search(row)[1].lstrip("-") for row in rows}
     flags_of_file -= {"config", "help", "version", "print-peer-name"}

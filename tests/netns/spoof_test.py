@@ -291,7 +291,7 @@ def lifetime():
     try:
         net.check(container, ns, result)
         # weaver puts them back by itself, and may be quicker than the plugin starts.
-        check("CHECK sees that they are gone", "put back" in host.log_tail())
+        check("CHECK sees that they are gone", "; restored: " in host.log_tail())
     except PluginError as error:
         check("CHECK sees that they are gone", error.code == 103, str(error))
     other, other_ns = new_pod(61)

@@ -120,7 +120,7 @@ def opening():
         check("an address of :PORT has both families", "*:6782" in listeners6("h2"))
         done = weave("h1", "connect", "--replace", "fd99::2:6783")
         check("a port without brackets is pointed out",
-              done.returncode == 0 and "for another write [ADDRESS]:PORT" in done.stderr)
+              done.returncode == 0 and "a port, write [ADDRESS]:PORT" in done.stderr)
         weave("h1", "connect", "--replace", "fe80::2%eth0")
         lab("stop", "h1")
         netns.ip(f"{PREFIX}h1", "addr del fd99::1/64 dev eth0")  # h2 remembers it

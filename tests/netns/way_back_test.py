@@ -95,7 +95,8 @@ def move_in():
     weaves = digest(database())
     lab("start", "h1")
     check("moved in: the name is Weave's, and what it had given is held",
-          f"moved in: the name {NAME}" in last_run("h1", "options:") and holds("h1", before))
+          f"migrated from Weave: the name {NAME}" in last_run("h1", "options:")
+          and holds("h1", before))
     state().host("h1").http("DELETE", "/ip/before")
     give("h1", "ended")  # whose container is gone by the time Weft serves again
     lab("pod", "add", "p1", "h1")
@@ -138,7 +139,7 @@ def forward_again():
     lab("start", "h1")
     log = last_run("h1", "options:")
     check("forward again: the name is the same, and nothing was taken from Weave's newer file",
-          f"Name: {NAME}(h1)" in status("h1") and "moved in" not in log)
+          f"Name: {NAME}(h1)" in status("h1") and "migrated from" not in log)
     wait_for("forward again: the host is in the mesh", 10,
              lambda: " established " in status("h1", "connections"))
     new = [give(host, f"newer{n}") for host in ("h1", "h2") for n in range(3)]

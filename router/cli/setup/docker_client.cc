@@ -40,7 +40,7 @@ Result<nlohmann::json, Failure> DockerClient::ask(const std::string& method,
   if (reply->status >= kDockerRefuses) {
     return Failure{"Docker returned an error: " + message_in(*reply, answer), reply->status};
   }
-  return {boost::system::in_place_value, std::move(answer)};
+  return answer;
 }
 
 }  // namespace weft::cli

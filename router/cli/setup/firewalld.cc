@@ -132,7 +132,7 @@ Result<std::string, Failure> put_firewalld_zone(const std::string& bridge, const
     if (!print) match_by_source(bus, kMeshZone, bridge, subnets);
   }
   if (!bus.failure().empty()) return Failure{"cannot configure firewalld: " + bus.failure()};
-  return {boost::system::in_place_value, change};
+  return change;
 }
 
 std::string firewalld_warning(const std::string& bridge, const BusWords& subnets) {

@@ -96,9 +96,8 @@ ExitCode set_up_nerdctl(const Context& context, bool print) {
   if (!found) return context.fail(found.error());
   const auto& state = *found;
   const Api api(context);
-  const auto server =
-      print ? Result<std::string, Failure>(boost::system::in_place_value, dns_server_address(api))
-            : start_dns_server(context, api);
+  const auto server = print ? Result<std::string, Failure>(dns_server_address(api))
+                            : start_dns_server(context, api);
   if (!server) return context.fail(server.error());
   const std::string networks = toml_text(state.toml, "cni_netconfpath");
   if (!networks.empty() &&

@@ -94,7 +94,7 @@ Result<std::string, Failure> keep_own_network(SetupSteps& steps) {
     return known.error();
   }
   if (auto done = steps.put_file(kOwnNetworkFile, *known + "\n"); !done) return done.error();
-  return {boost::system::in_place_value, kOwnNetworkMade};
+  return kOwnNetworkMade;
 }
 
 Result<void, Failure> remove_podman_network(SetupSteps& steps) {
@@ -135,8 +135,7 @@ ExitCode set_up_podman(const Context& context, bool print) {
   std::string more;
   if (done && !by_cni) {
     const auto own =
-        made_own ? Result<std::string, Failure>(boost::system::in_place_value, kOwnNetworkMade)
-                 : keep_own_network(steps);
+        made_own ? Result<std::string, Failure>(kOwnNetworkMade) : keep_own_network(steps);
     if (!own) return context.fail(own.error());
     more = *own;
   }

@@ -93,7 +93,7 @@ Result<std::string, Failure> run_program(const std::string& name,
                                        .input = "",
                                        .timeout = kProgramPatience});
   if (!end) return Failure::of(end.error(), name);
-  if (end->exit_code == 0) return {boost::system::in_place_value, std::string(trim(end->out))};
+  if (end->exit_code == 0) return std::string(trim(end->out));
   const std::string said(trim(end->err));
   return Failure{name + " " + join(arguments, " ") + ": " +
                  (said.empty() ? "exit code " + std::to_string(end->exit_code) : said)};
@@ -109,7 +109,7 @@ Result<std::string, Failure> start_dns_server(const Context& context, const Api&
                         : opened.error().text)
                 << "\n";
   }
-  return {boost::system::in_place_value, dns_server_address(api)};
+  return dns_server_address(api);
 }
 
 std::string dns_server_address(const Api& api) {

@@ -21,7 +21,7 @@ Result<std::string, Failure> resolvectl(const std::vector<std::string>& argument
                                  .input = {},
                                  .timeout = kTimeout});
   if (!end) return Failure::of(end.error(), "resolvectl");
-  if (end->exit_code == 0) return {boost::system::in_place_value, std::move(end->out)};
+  if (end->exit_code == 0) return std::move(end->out);
   return Failure{"resolvectl: " + std::string(trim(end->err))};
 }
 

@@ -8,6 +8,8 @@
 #include <doctest/doctest.h>
 #include <sys/stat.h>
 
+#include "tests/unit/result_text.h"
+
 using namespace weft;
 
 namespace {
