@@ -119,8 +119,7 @@ Result<Allocation, Fault> DaemonClient::default_subnet() const {
 }
 
 Result<void, Fault> DaemonClient::expose(Cidr address) const {
-  auto body = ask(daemon_client::expose(address), timeouts_.call);
-  if (!body) return body.error();
+  if (auto body = ask(daemon_client::expose(address), timeouts_.call); !body) return body.error();
   return {};
 }
 

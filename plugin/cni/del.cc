@@ -75,8 +75,7 @@ Result<void, Fault> unplug(const Call& call, const std::optional<AttachmentRecor
   const std::string guest = record ? record->guest_link : interface_name(call.conf, call.env);
   const bool present = is_container(netns);
   if (present && is_ours(call, record, netns, guest)) {
-    auto gone = net::detach_pod(netns, guest);
-    if (!gone) return unplug_fault(guest, gone.error());
+    if (auto gone = net::detach_pod(netns, guest); !gone) return unplug_fault(guest, gone.error());
   }
   // The other end disappears with it, unless a process that we cannot see keeps the namespace
   // alive.

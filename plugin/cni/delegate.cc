@@ -68,9 +68,7 @@ Result<std::string, Fault> Delegate::run(Verb verb, Duration timeout) const {
                                  .timeout = timeout,
                                  .output_max = kJsonLimits.size_max,
                                  .capture_stderr = false});
-  if (!end) {
-    return Fault{FaultCode::try_again, title() + ": " + to_string(end.error()), *program};
-  }
+  if (!end) return Fault{FaultCode::try_again, title() + ": " + to_string(end.error()), *program};
   if (end->exit_code != 0) return failure_of(title(), *end);
   return std::move(end->out);
 }
@@ -85,8 +83,7 @@ Result<CniResult, Fault> Delegate::add(Duration timeout) const {
 }
 
 Result<void, Fault> Delegate::call(Verb verb, Duration timeout) const {
-  auto out = run(verb, timeout);
-  if (!out) return out.error();
+  if (auto out = run(verb, timeout); !out) return out.error();
   return {};
 }
 

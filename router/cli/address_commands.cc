@@ -37,20 +37,19 @@ ExitCode expose(const Context& context, const ExposeOptions& options) {
     if (!request) return no_address(context, word);
     requests.push_back(*request);
   }
-  auto acquired = Acquired::acquire(api, std::string(kExposeIdent), requests);
-  if (!acquired) return context.fail(acquired.error());
-  const auto& held = *acquired;
-  for (const Cidr& address : held.numbers()) {
+  auto held = Acquired::acquire(api, std::string(kExposeIdent), requests);
+  if (!held) return context.fail(held.error());
+  for (const Cidr& address : held->numbers()) {
     auto answer = api.send(daemon_client::expose(address, options.without_masquerade));
     if (!answer) {
       // The bridge has an address that could not be stored, so nobody else may get it.
-      if (answer.error().status != kNotStoredYet) held.undo(api);
+      if (answer.error().status != kNotStoredYet) held->undo(api);
       return context.fail(answer.error());
     }
   }
-  name_container(context, api, std::string(kExposeIdent), held.addresses(), options.dns_name, "");
-  print_addresses(context, held.addresses());
-  if (held.addresses().front().family() == Family::ipv4) warn_if_not_forwarding(context);
+  name_container(context, api, std::string(kExposeIdent), held->addresses(), options.dns_name, "");
+  print_addresses(context, held->addresses());
+  if (held->addresses().front().family() == Family::ipv4) warn_if_not_forwarding(context);
   return ExitCode::done;
 }
 
@@ -84,11 +83,10 @@ Result<std::vector<Cidr>, Failure> meant(const Api& api, const AddressMapping& m
     if (!bare) return Failure{mapping.why_no_number(IpNet::single(*written))};
     auto there = exposed(api);
     if (!there) return there.error();
-    auto& addresses = *there;
-    std::erase_if(addresses, [&bare](const Cidr& cidr) { return cidr.addr() != *bare; });
+    std::erase_if(*there, [&bare](const Cidr& cidr) { return cidr.addr() != *bare; });
     // Weaver, which also knows what was exposed without being allocated, says what there is.
-    if (addresses.empty()) return std::vector{*Cidr::make(*bare, 32)};
-    return addresses;
+    if (there->empty()) return std::vector{*Cidr::make(*bare, 32)};
+    return there;
   }
   const auto request = parse_request(word);
   const auto* fixed = std::get_if<FixedAddress>(&*request);
@@ -106,8 +104,7 @@ Result<std::vector<Cidr>, Failure> to_hide(const Api& api, const AddressMapping&
   for (const std::string& word : words) {
     auto more = meant(api, mapping, word);
     if (!more) return more.error();
-    const auto& addresses = *more;
-    out.insert(out.end(), addresses.begin(), addresses.end());
+    out.insert(out.end(), more->begin(), more->end());
   }
   return out;
 }
@@ -116,20 +113,18 @@ ExitCode hide(const Context& context, const std::vector<std::string>& words) {
   for (const std::string& word : words)
     if (!parse_request(word) && !parse_bare_address(word)) return no_address(context, word);
   const Api api(context);
-  const auto asked = api.mapping();
-  if (!asked) return context.fail(asked.error());
-  const auto& mapping = *asked;
-  auto addresses = to_hide(api, mapping, words);
+  const auto mapping = api.mapping();
+  if (!mapping) return context.fail(mapping.error());
+  auto addresses = to_hide(api, *mapping, words);
   if (!addresses) return context.fail(addresses.error());
-  const auto& list = *addresses;
-  for (const Cidr& address : list) {
+  for (const Cidr& address : *addresses) {
     auto hidden = api.send(daemon_client::hide(address));
     if (!hidden) return context.fail(hidden.error());
     // An address that was exposed without being allocated cannot be released, which is fine.
     auto released = api.release(std::string(kExposeIdent), address.addr());
     if (!released && released.error().status != kBadRequest) return context.fail(released.error());
   }
-  print_addresses(context, mapping.of(list));
+  print_addresses(context, mapping->of(*addresses));
   return ExitCode::done;
 }
 

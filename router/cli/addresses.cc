@@ -77,16 +77,14 @@ Result<void, Failure> Acquired::take(const Api& api, const AddressRequest& reque
   Cidr address;
   if (fixed != nullptr) {
     address = *number_in(fixed->cidr);
-    auto answer = api.claim(ident_, address);
-    if (!answer) return refused(answer.error());
+    if (auto answer = api.claim(ident_, address); !answer) return refused(answer.error());
   } else {
     auto answer = api.allocate(ident_, subnet);
     if (!answer) return refused(answer.error());
     address = *answer;
   }
   numbers_.push_back(address);
-  const auto& before = *held;
-  if (std::find(before.begin(), before.end(), address) == before.end()) fresh_.push_back(address);
+  if (std::find(held->begin(), held->end(), address) == held->end()) fresh_.push_back(address);
   return {};
 }
 

@@ -57,14 +57,13 @@ Result<HttpResponse, Failure> fetch(const std::string& where, const Api::Request
 Result<std::string, Failure> body_of(Result<HttpResponse, Failure> answer,
                                      const Api::Request& request) {
   if (!answer) return answer.error();
-  auto& reply = *answer;
-  if (reply.status >= kOk && reply.status < kSuccessEnd) return std::move(reply.body);
-  std::string why(trim(reply.body));
-  if (reply.status == kNotFound && request.target.starts_with("/ip")) {
+  if (answer->status >= kOk && answer->status < kSuccessEnd) return std::move(answer->body);
+  std::string why(trim(answer->body));
+  if (answer->status == kNotFound && request.target.starts_with("/ip")) {
     why = "the daemon runs without address allocation (weaver --ipalloc-range)";
   }
-  if (why.empty()) why = "the daemon answered " + std::to_string(reply.status);
-  return Failure{why, reply.status};
+  if (why.empty()) why = "the daemon answered " + std::to_string(answer->status);
+  return Failure{why, answer->status};
 }
 
 // True if the daemon allocates no addresses (--ipalloc-range=): none is held, and fixed ones need

@@ -100,4 +100,16 @@ CLI::App* add_subcommand(CLI::App& parent, std::string_view name, std::string_vi
   return sub;
 }
 
+void add_container_argument(CLI::App& app, std::vector<std::string>& words) {
+  app.add_option("CONTAINER", words,
+                 "Container name or ID, process ID, or network namespace (name or path)")
+      ->required();
+}
+
+void add_bridge_option(CLI::App& app, std::string& bridge) {
+  app.add_option("--bridge", bridge,
+                 "Name of the bridge, if weaver uses another --weave-bridge (default weave)")
+      ->option_text("NAME");
+}
+
 }  // namespace weft::cli

@@ -26,4 +26,8 @@ void set_help(CLI::App& app, Help help);
 CLI::App* add_subcommand(CLI::App& parent, std::string_view name, std::string_view summary,
                          Help help);
 
+// Shared by the commands that act on a container.
+void add_container_argument(CLI::App& app, std::vector<std::string>& words);
+void add_bridge_option(CLI::App& app, std::string& bridge);
+
 }  // namespace weft::cli

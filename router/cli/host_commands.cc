@@ -107,9 +107,7 @@ Result<void, Failure> remove_plumbing(const std::string& bridge) {
   }
   auto nft = net::Nft::open();
   if (!nft) return Failure::of(nft.error(), "nftables");
-  if (auto gone = net::remove_host_rules(*nft); !gone) {
-    return Failure::of(gone.error(), "nftables");
-  }
+  if (auto gone = net::remove_host_rules(*nft); !gone) return Failure::of(gone.error(), "nftables");
   // A kernel without the bridge family holds no such table.
   if (auto gone = net::remove_guards(*nft); !gone && gone.error().sys_errno != EOPNOTSUPP) {
     return Failure::of(gone.error(), "nftables");

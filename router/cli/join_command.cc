@@ -46,8 +46,7 @@ bool is_member(const SecretProgress& now) {
 Result<void, Failure> enter_mesh(const Context& context, const std::string& secret,
                                  const std::string& peer) {
   const SecretClient client(context);
-  auto answer = client.join(secret, peer);
-  if (!answer) return answer.error();
+  if (auto answer = client.join(secret, peer); !answer) return answer.error();
   int refusals = 0;  // the first may be that of a connection begun too early
   SecretProgress progress = client.watch(kJoinTime, [&](const SecretProgress& now) {
     if (now.trouble.starts_with("no secret in common")) ++refusals;

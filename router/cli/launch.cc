@@ -8,7 +8,6 @@
 #include <fstream>
 #include <iterator>
 
-#include <sys/stat.h>
 #include <sys/wait.h>
 #include <unistd.h>
 

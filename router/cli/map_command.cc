@@ -45,14 +45,13 @@ ExitCode show_map(const Context& context) {
   const Api api(context);
   Api::Request request{.method = "GET", .target = "/map.json", .timeout = kMapTimeout};
   if (here) request.token = map_token(context);
-  auto answer = request.token.empty() ? api.read(request) : api.ask(request);
-  if (!answer) return context.fail(answer.error());
-  const std::string& body = *answer;
+  auto body = request.token.empty() ? api.read(request) : api.ask(request);
+  if (!body) return context.fail(body.error());
   if (context.json) {
-    context.out << body << "\n";
+    context.out << *body << "\n";
     return ExitCode::done;
   }
-  const auto text = map_text(body);
+  const auto text = map_text(*body);
   if (!text)
     return context.fail(
         "cannot parse weaver's map; check that weave and weaver are the same version");

@@ -7,7 +7,6 @@
 #include <vector>
 
 #include "base/json/parse.h"
-#include "base/text.h"
 
 namespace weft::cli {
 namespace {

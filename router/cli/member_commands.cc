@@ -62,28 +62,27 @@ Result<void, Failure> sign_present(const Context& context, const std::string& ke
 
 ExitCode invite(const Context& context, const InviteOptions& options) {
   const SecretClient client(context);
-  auto answer = client.progress();
-  if (!answer) return context.fail(answer.error());
-  const auto& progress = *answer;
-  if (progress.secrets == 0) {
+  auto progress = client.progress();
+  if (!progress) return context.fail(progress.error());
+  if (progress->secrets == 0) {
     return context.fail(
         "this mesh has no password, so hosts join it with `weave connect`. To use invitations, run "
         "`weave secret new > /etc/weave/password`, set password-file = \"/etc/weave/password\" in "
         "/etc/weave/weaver.conf, and run `weave stop; weave launch`");
   }
-  const std::string address = options.address.empty() ? progress.address : options.address;
+  const std::string address = options.address.empty() ? progress->address : options.address;
   if (address.empty()) {
     return context.fail(
         "cannot determine the address at which the new host reaches this one; pass --address HOST. "
         "If this host has IPv6 "
         "only, start weaver with --host=::");
   }
-  const bool by_invitation = progress.join_policy == "invited";
-  if (progress.document == 0 || by_invitation) {
+  const bool by_invitation = progress->join_policy == "invited";
+  if (progress->document == 0 || by_invitation) {
     if (auto done = sign_present(context, options.key_file); !done) {
       return context.fail(done.error());
     }
-    print_newcomers(context, progress);
+    print_newcomers(context, *progress);
   }
   auto draft = client.draft();
   if (!draft) return context.fail(draft.error());
@@ -201,35 +200,33 @@ void print_revoked(const Context& context, const NamedHost& host, const SecretPr
 
 ExitCode revoke(const Context& context, const RevokeOptions& options) {
   const SecretClient client(context);
-  auto answer = client.progress();
-  if (!answer) return context.fail(answer.error());
-  const auto& before = *answer;
-  if (before.document == 0) {
+  auto before = client.progress();
+  if (!before) return context.fail(before.error());
+  if (before->document == 0) {
     return context.fail(
         "cannot revoke a host, because the mesh has no member list yet: run weave secret change "
         "first");
   }
-  auto chosen = choose(before, options.host);
-  if (!chosen) return context.fail(chosen.error());
-  const auto& host = *chosen;
-  const bool cuts_off = !before.keyless.empty() && !options.keep_secret;
+  auto host = choose(*before, options.host);
+  if (!host) return context.fail(host.error());
+  const bool cuts_off = !before->keyless.empty() && !options.keep_secret;
   if (cuts_off && !options.force) {
     return context.fail(
-        "revoking changes the secret, which disconnects " + labels_of(before.keyless) +
+        "revoking changes the secret, which disconnects " + labels_of(before->keyless) +
         " (Weave or an older Weft). Use --force to accept that, or --keep-secret, in which case " +
-        host.label + " can come back under another name");
+        host->label + " can come back under another name");
   }
   Signer signer(context, options.key_file);
   if (auto done = signer.prepare(); !done) return context.fail(done.error());
   const auto& member_list = signer.document().member_list;
-  const auto entry = member_list.find(PeerName::parse(host.name).value_or(PeerName{}));
-  if (entry == member_list.end()) return context.fail(full_name(host) + " is no longer a member");
+  const auto entry = member_list.find(PeerName::parse(host->name).value_or(PeerName{}));
+  if (entry == member_list.end()) return context.fail(full_name(*host) + " is no longer a member");
   const auto [name, key] = *entry;
   auto revoked = client.revocation(trust::revocation(key, signer.admin()));
   if (!revoked) {
     const bool unchanged = revoked.error().status == kNotStoredYet && !options.keep_secret;
     return context.fail(revoked.error().text +
-                        (unchanged ? ". " + host.label +
+                        (unchanged ? ". " + host->label +
                                          " still knows the secret: afterward, run weave secret "
                                          "change, then weave secret finish"
                                    : ""));
@@ -242,20 +239,20 @@ ExitCode revoke(const Context& context, const RevokeOptions& options) {
   });
   if (!changed) {
     return context.fail(
-        full_name(host) + " is revoked, but the remaining steps failed: " + changed.error().text +
+        full_name(*host) + " is revoked, but the remaining steps failed: " + changed.error().text +
         (options.keep_secret ? "" : ". It still knows the secret: run weave secret change"));
   }
   if (!options.keep_secret) context.out << secret << std::endl;
   const auto spread = client.watch(kSpreadTime, [&host](const SecretProgress& now) {
     return std::ranges::all_of(now.behind,
-                               [&](const NamedHost& other) { return other.name == host.name; });
+                               [&](const NamedHost& other) { return other.name == host->name; });
   });
-  print_revoked(context, host, before, spread);
+  print_revoked(context, *host, *before, spread);
   if (cuts_off) {
-    context.err << "Disconnected until they have the new secret: " << labels_of(before.keyless)
+    context.err << "Disconnected until they have the new secret: " << labels_of(before->keyless)
                 << ".\n";
   }
-  context.err << take_addresses(context, host) << "\n";
+  context.err << take_addresses(context, *host) << "\n";
   return ExitCode::done;
 }
 

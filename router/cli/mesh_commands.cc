@@ -136,13 +136,12 @@ struct Owners {
 };
 
 Result<Owners, Failure> owners(const Api& api) {
-  const auto answer = read_report(api);
-  if (!answer) return answer.error();
-  const auto& report = *answer;
+  const auto report = read_report(api);
+  if (!report) return report.error();
   Owners out;
-  if (!report.is_object()) return out;
+  if (!report->is_object()) return out;
   const auto entries =
-      report.value(nlohmann::json::json_pointer("/IPAM/Entries"), nlohmann::json::array());
+      report->value(nlohmann::json::json_pointer("/IPAM/Entries"), nlohmann::json::array());
   for (const auto& entry : entries) {
     const std::string name = entry.value("Peer", "");
     const std::string nickname = entry.value("Nickname", "");
@@ -154,11 +153,10 @@ Result<Owners, Failure> owners(const Api& api) {
 
 // If nothing was taken over, the name may be mistyped: lists the known peers.
 Result<void, Failure> check_owner(const Api& api, const std::string& peer) {
-  auto answer = owners(api);
-  if (!answer) return answer.error();
-  const Owners& known = *answer;
-  if (known.names.contains(peer)) return {};
-  const std::vector<std::string> labels(known.labels.begin(), known.labels.end());
+  auto known = owners(api);
+  if (!known) return known.error();
+  if (known->names.contains(peer)) return {};
+  const std::vector<std::string> labels(known->labels.begin(), known->labels.end());
   return Failure{"no peer " + peer + " owns addresses, so there is nothing to take over; owners: " +
                  (labels.empty() ? "none" : join(labels, ", "))};
 }
@@ -187,17 +185,16 @@ ExitCode remove_peers(const Context& context, const RmpeerOptions& options) {
                                      : answer.error().text);
       continue;
     }
-    const std::string& text = *answer;
-    if (daemon_client::parse_taken_over(text) == 0) {
+    if (daemon_client::parse_taken_over(*answer) == 0) {
       if (auto known = check_owner(api, peer); !known) {
         code = context.fail(known.error());
         continue;
       }
     }
     if (context.json) {
-      results.push_back({{"peer", peer}, {"result", trim(text)}});
+      results.push_back({{"peer", peer}, {"result", trim(*answer)}});
     } else {
-      context.out << text;
+      context.out << *answer;
     }
   }
   if (context.json) context.out << dump_json(results, 4) << "\n";

@@ -77,32 +77,31 @@ Result<std::vector<IpNet>, Failure> addresses_of(const PodTarget& target,
 }
 
 ExitCode add_names(const Context& context, const NameOptions& options) {
-  auto parsed = parse_names(context, options);
-  if (!parsed) return parsed.error();
-  auto& command = *parsed;
+  auto command = parse_names(context, options);
+  if (!command) return command.error();
   const Api api(context);
-  const auto opened = Names::open(api);
-  if (!opened) return context.fail(opened.error());
-  const auto& names = *opened;
-  if (options.name.empty() && command.container->name.empty()) {
+  const auto names = Names::open(api);
+  if (!names) return context.fail(names.error());
+  if (options.name.empty() && command->container->name.empty()) {
     return context.fail("the container has no known name; specify one with -h NAME");
   }
-  const auto name = options.name.empty() ? names.whole(names.of_container(command.container->name))
-                                         : names.whole(options.name);
+  const auto name = options.name.empty()
+                        ? names->whole(names->of_container(command->container->name))
+                        : names->whole(options.name);
   if (!name) return context.fail(name.error());
-  if (command.addresses.empty()) {
-    auto found = addresses_of(*command.container, options.bridge);
+  if (command->addresses.empty()) {
+    auto found = addresses_of(*command->container, options.bridge);
     if (!found) return context.fail(found.error());
-    command.addresses = std::move(*found);
+    command->addresses = std::move(*found);
   }
-  const std::string container = command.container ? command.container->ident : std::string(kNobody);
-  return context.finish(names.add(container, command.addresses, *name));
+  const std::string container =
+      command->container ? command->container->ident : std::string(kNobody);
+  return context.finish(names->add(container, command->addresses, *name));
 }
 
 ExitCode remove_names(const Context& context, const NameOptions& options) {
-  auto parsed = parse_names(context, options);
-  if (!parsed) return parsed.error();
-  const auto& command = *parsed;
+  auto command = parse_names(context, options);
+  if (!command) return command.error();
   const Api api(context);
   const auto opened = Names::open(api);
   if (!opened) return context.fail(opened.error());
@@ -113,9 +112,9 @@ ExitCode remove_names(const Context& context, const NameOptions& options) {
     name = std::move(*whole);
   }
   std::vector<std::string> containers{std::string(kWhoever)};
-  if (command.container) containers = owners_of(*command.container);
+  if (command->container) containers = owners_of(*command->container);
   std::vector<std::optional<IpAddr>> addresses;
-  for (const IpNet& address : command.addresses)
+  for (const IpNet& address : command->addresses)
     addresses.emplace_back(address.addr());
   if (addresses.empty()) addresses.emplace_back();  // all
   for (const std::string& container : containers) {
@@ -129,17 +128,11 @@ ExitCode remove_names(const Context& context, const NameOptions& options) {
 
 Action declare_names(CLI::App& app, ExitCode (*act)(const Context&, const NameOptions&)) {
   auto options = std::make_shared<NameOptions>();
-  app.add_option("CONTAINER", options->words,
-                 "Container name or ID, process ID, or network namespace (name or path)")
-      ->required();
+  add_container_argument(app, options->words);
   app.set_help_flag("--help", "Print this help");
   app.add_option("-h", options->name, "The DNS name, such as web or web.weave.local")
       ->option_text("NAME");
-  if (act == add_names) {
-    app.add_option("--bridge", options->bridge,
-                   "Name of the bridge, if weaver uses another --weave-bridge (default weave)")
-        ->option_text("NAME");
-  }
+  if (act == add_names) add_bridge_option(app, options->bridge);
   return [options, act](const Context& context) {
     return act(context, *options);
   };

@@ -44,17 +44,16 @@ void name_container(const Context& context, const Api& api, const std::string& c
   const auto warn = [&](const Failure& failure) {
     context.err << "weave: no DNS name was registered: " << failure.text << "\n";
   };
-  const auto opened = Names::open(api);
-  if (!opened) {
+  const auto names = Names::open(api);
+  if (!names) {
     // With --no-dns nobody expects a name that was not asked for.
-    if (!wanted.empty() || opened.error().status != kNotFound) warn(opened.error());
+    if (!wanted.empty() || names.error().status != kNotFound) warn(names.error());
     return;
   }
-  const auto& names = *opened;
-  const auto name =
-      wanted.empty() ? Result<std::string, Failure>(names.of_container(own)) : names.whole(wanted);
+  const auto name = wanted.empty() ? Result<std::string, Failure>(names->of_container(own))
+                                   : names->whole(wanted);
   if (!name) return warn(name.error());
-  if (const auto added = names.add(container, addresses, *name); !added) warn(added.error());
+  if (const auto added = names->add(container, addresses, *name); !added) warn(added.error());
 }
 
 }  // namespace weft::cli

@@ -106,30 +106,28 @@ std::string conflicting_interface(const std::vector<net::PodInterface>& others,
 }
 
 ExitCode attach(const Context& context, const PodOptions& options) {
-  auto parsed = parse(context, options);
-  if (!parsed) return parsed.error();
-  const auto& command = *parsed;
+  auto command = parse(context, options);
+  if (!command) return command.error();
   if (options.rewrite_hosts || !options.added_hosts.empty()) {
     context.err << "weave: the container's /etc/hosts is not changed: --rewrite-hosts and "
                    "--add-host have no effect\n";
   }
   const Api api(context);
-  if (!command.bare.empty()) {
-    context.err << "weave: " << lacks_length(api, command.bare.front()) << "\n";
+  if (!command->bare.empty()) {
+    context.err << "weave: " << lacks_length(api, command->bare.front()) << "\n";
     return ExitCode::usage;
   }
-  const auto others = others_of(command.target, options.bridge);
+  const auto others = others_of(command->target, options.bridge);
   // A CNI plugin's address is held under the container's ID, so ours needs another owner.
-  const auto owners = owners_of(command.target);
+  const auto owners = owners_of(command->target);
   const std::string& owner = others.empty() ? owners.front() : owners.back();
-  auto acquired = Acquired::acquire(api, owner, command.requests);
-  if (!acquired) return context.fail(acquired.error());
-  const auto& held = *acquired;
-  net::PodLinkSpec spec{.netns = command.target.netns,
+  auto held = Acquired::acquire(api, owner, command->requests);
+  if (!held) return context.fail(held.error());
+  net::PodLinkSpec spec{.netns = command->target.netns,
                         .ifname = std::string(kInterface),
                         .host_name = net::attached_link_name(owner),
                         .bridge = options.bridge,
-                        .addresses = held.addresses(),
+                        .addresses = held->addresses(),
                         .routes = {}};
   // IPv6 has such a route on every interface.
   if (!options.no_multicast_route && spec.addresses.front().family() == Family::ipv4) {
@@ -137,10 +135,10 @@ ExitCode attach(const Context& context, const PodOptions& options) {
   }
   auto link = net::attach_pod(spec);
   if (!link) {
-    held.undo(api);
-    return context.fail(plumbing_failed(command.target, link.error(), options.bridge));
+    held->undo(api);
+    return context.fail(plumbing_failed(command->target, link.error(), options.bridge));
   }
-  if (const std::string by = conflicting_interface(others, held.addresses()); !by.empty()) {
+  if (const std::string by = conflicting_interface(others, held->addresses()); !by.empty()) {
     context.err
         << "weave: the new address will be unreachable, because the container replies through "
         << by
@@ -150,20 +148,16 @@ ExitCode attach(const Context& context, const PodOptions& options) {
   // An older weaver does not know the request, nor does it notice when containers end.
   (void)api.send(daemon_client::attached(owner));
   if (!options.without_dns) {
-    name_container(context, api, owner, held.addresses(), options.dns_name, command.target.name);
+    name_container(context, api, owner, held->addresses(), options.dns_name, command->target.name);
   }
-  print_addresses(context, held.addresses());
+  print_addresses(context, held->addresses());
   return ExitCode::done;
 }
 
 Action declare_attach(CLI::App& app) {
   auto options = std::make_shared<PodOptions>();
-  app.add_option("CONTAINER", options->words,
-                 "Container name or ID, process ID, or network namespace (name or path)")
-      ->required();
-  app.add_option("--bridge", options->bridge,
-                 "Name of the bridge, if weaver uses another --weave-bridge (default weave)")
-      ->option_text("NAME");
+  add_container_argument(app, options->words);
+  add_bridge_option(app, options->bridge);
   app.add_flag("--no-multicast-route", options->no_multicast_route,
                "Do not route multicast through ethwe");
   app.set_help_flag("--help", "Print this help");
@@ -228,19 +222,16 @@ void end_names(const Api& api, const PodTarget& target, const std::vector<Cidr>&
 }
 
 ExitCode detach(const Context& context, const PodOptions& options) {
-  auto parsed = parse(context, options);
-  if (!parsed) return parsed.error();
-  const auto& command = *parsed;
-  const PodTarget& target = command.target;
+  auto command = parse(context, options);
+  if (!command) return command.error();
+  const PodTarget& target = command->target;
   auto interfaces = net::pod_interfaces(target.netns, options.bridge);
-  if (!interfaces) {
-    return context.fail(plumbing_failed(target, interfaces.error(), options.bridge));
-  }
+  if (!interfaces) return context.fail(plumbing_failed(target, interfaces.error(), options.bridge));
   auto at = std::find_if(interfaces->begin(), interfaces->end(),
                          [](const auto& i) { return i.name == kInterface; });
   if (at == interfaces->end()) return context.fail(target.netns + " is not attached");
-  const std::vector<IpNet> addresses = chosen(at->addresses, command);
-  const bool all = command.requests.empty() && command.bare.empty();
+  const std::vector<IpNet> addresses = chosen(at->addresses, *command);
+  const bool all = command->requests.empty() && command->bare.empty();
   if (addresses.empty() && !all) {
     return context.fail(target.netns + " does not have that address");
   }
@@ -266,12 +257,8 @@ ExitCode detach(const Context& context, const PodOptions& options) {
 
 Action declare_detach(CLI::App& app) {
   auto options = std::make_shared<PodOptions>();
-  app.add_option("CONTAINER", options->words,
-                 "Container name or ID, process ID, or network namespace (name or path)")
-      ->required();
-  app.add_option("--bridge", options->bridge,
-                 "Name of the bridge, if weaver uses another --weave-bridge (default weave)")
-      ->option_text("NAME");
+  add_container_argument(app, options->words);
+  add_bridge_option(app, options->bridge);
   return [options](const Context& context) {
     return detach(context, *options);
   };
@@ -297,9 +284,7 @@ Action declare_ps(CLI::App& app) {
   auto options = std::make_shared<PodOptions>();
   app.add_option("ID", options->words, "Show only containers whose ID starts with this");
   app.add_flag("--names", options->names, "Add each container's DNS names after its ID");
-  app.add_option("--bridge", options->bridge,
-                 "Name of the bridge, if weaver uses another --weave-bridge (default weave)")
-      ->option_text("NAME");
+  add_bridge_option(app, options->bridge);
   return [options](const Context& context) {
     return list(context, *options);
   };

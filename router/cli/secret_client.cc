@@ -197,8 +197,7 @@ Result<void, Failure> Signer::prepare() {
 
 Result<void, Failure> Signer::hand_over() {
   trust::sign(document_, *admin_);
-  auto answer = client_.hand_over(document_);
-  if (!answer) return answer.error();
+  if (auto answer = client_.hand_over(document_); !answer) return answer.error();
   return settle();
 }
 

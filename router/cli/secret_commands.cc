@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // `weave secret`: changes the mesh's password while it runs. Membership documents are signed here,
 // with a key that the daemon never sees.
-#include <algorithm>
 #include <chrono>
 #include <memory>
 #include <optional>
@@ -87,15 +86,14 @@ void print_progress(const Context& context, const SecretProgress& progress,
 }
 
 ExitCode show_progress(const Context& context, const SecretOptions& options) {
-  auto answer = SecretClient(context).progress();
-  if (!answer) return context.fail(answer.error());
-  const auto& progress = *answer;
+  auto progress = SecretClient(context).progress();
+  if (!progress) return context.fail(progress.error());
   if (context.json) {
-    context.out << progress.json;
-  } else if (progress.secrets == 0) {
+    context.out << progress->json;
+  } else if (progress->secrets == 0) {
     context.out << "none: this host has no password, so the mesh is not encrypted\n";
   } else {
-    print_progress(context, progress, options);
+    print_progress(context, *progress, options);
   }
   return ExitCode::done;
 }
@@ -103,8 +101,7 @@ ExitCode show_progress(const Context& context, const SecretOptions& options) {
 ExitCode show_newest(const Context& context) {
   auto answer = SecretClient(context).draft();
   if (!answer) return context.fail(answer.error());
-  const auto& secrets = answer->secrets;
-  context.out << as_text(secrets.front().reveal()) << "\n";
+  context.out << as_text(answer->secrets.front().reveal()) << "\n";
   return ExitCode::done;
 }
 
@@ -149,11 +146,10 @@ ExitCode change_secret(const Context& context, const SecretOptions& options) {
   crypto::SodiumRng rng;
   Signer signer(context, options.key_file);
   if (auto done = signer.prepare(); !done) return context.fail(done.error());
-  auto answer = signer.client().progress();
-  if (!answer) return context.fail(answer.error());
-  const auto& before = *answer;
+  auto before = signer.client().progress();
+  if (!before) return context.fail(before.error());
   auto& secrets = signer.document().secrets;
-  const bool known_to_revoked = !before.revoked_members.empty();
+  const bool known_to_revoked = !before->revoked_members.empty();
   if (known_to_revoked) secrets.clear();
   if (secrets.size() >= trust::kSecretsMax) {
     return context.fail(
@@ -172,38 +168,37 @@ ExitCode change_secret(const Context& context, const SecretOptions& options) {
   context.out << secret << std::endl;
   if (after) print_spread(context, *after);
   context.err << (known_to_revoked ? "Earlier secrets are no longer accepted: " +
-                                         labels_of(before.revoked_members) +
+                                         labels_of(before->revoked_members) +
                                          ", which was revoked, may have them.\n"
                                    : "Both secrets are accepted until `weave secret finish`.\n");
-  print_newcomers(context, before);
+  print_newcomers(context, *before);
   return ExitCode::done;
 }
 
 ExitCode finish_change(const Context& context, const SecretOptions& options) {
   Signer signer(context, options.key_file);
-  auto answer = signer.client().progress();
-  if (!answer) return context.fail(answer.error());
-  const auto& progress = *answer;
-  if (progress.document == 0) {
+  auto progress = signer.client().progress();
+  if (!progress) return context.fail(progress.error());
+  if (progress->document == 0) {
     return context.fail("there is nothing to finish: begin with `weave secret change`");
   }
   if (auto done = signer.prepare(); !done) return context.fail(done.error());
-  if (const std::size_t users = count_users_of_older(progress); users != 0 && !options.force) {
+  if (const std::size_t users = count_users_of_older(*progress); users != 0 && !options.force) {
     return context.fail(std::to_string(users) +
                         (users == 1 ? " peer still uses" : " peers still use") +
-                        " the older secret: " + users_of_older(progress) +
+                        " the older secret: " + users_of_older(*progress) +
                         ". Give them the newest secret, or use --force");
   }
   auto& secrets = signer.document().secrets;
   secrets.erase(secrets.begin() + 1, secrets.end());
   if (auto done = signer.hand_over(); !done) return context.fail(done.error());
   context.err << "Only the newest secret is accepted now.\n";
-  if (count_users_of_older(progress) != 0) {
-    context.err << "Disconnected until they have it: " << users_of_older(progress) << ".\n";
+  if (count_users_of_older(*progress) != 0) {
+    context.err << "Disconnected until they have it: " << users_of_older(*progress) << ".\n";
   }
-  print_newcomers(context, progress);
+  print_newcomers(context, *progress);
   // They joined by the older one while the change went on, so they were not given the newest.
-  std::vector<NamedHost> lost = progress.behind;
+  std::vector<NamedHost> lost = progress->behind;
   std::erase_if(lost, [&](const NamedHost& host) {
     const auto name = PeerName::parse(host.name);
     return name && signer.document().member_list.contains(*name);
@@ -220,10 +215,9 @@ ExitCode finish_change(const Context& context, const SecretOptions& options) {
 ExitCode set_join_policy(const Context& context, const SecretOptions& options) {
   Signer signer(context, options.key_file);
   if (auto done = signer.prepare(); !done) return context.fail(done.error());
-  auto answer = signer.client().progress();
-  if (!answer) return context.fail(answer.error());
-  const auto& before = *answer;
-  const auto& keyless = before.keyless;
+  auto before = signer.client().progress();
+  if (!before) return context.fail(before.error());
+  const auto& keyless = before->keyless;
   const bool cuts_off = options.join_policy != "weave" && !keyless.empty();
   if (cuts_off && !options.force) {
     return context.fail("this would disconnect " + labels_of(keyless) +
@@ -233,7 +227,7 @@ ExitCode set_join_policy(const Context& context, const SecretOptions& options) {
       trust::parse_join_policy(options.join_policy).value_or(signer.document().join_policy);
   if (auto done = signer.hand_over(); !done) return context.fail(done.error());
   if (cuts_off) context.err << "Disconnected: " << labels_of(keyless) << ".\n";
-  print_newcomers(context, before);
+  print_newcomers(context, *before);
   return ExitCode::done;
 }
 

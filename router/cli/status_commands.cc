@@ -71,14 +71,13 @@ ExitCode show_status(const Context& context, const StatusOptions& options) {
   }
   target += context.json ? "?format=json" : options.names ? "?names=true" : "";
   bool ready = true;
-  auto answer = api.read({.target = target, .wants_json = context.json}, &ready);
-  if (!answer) return context.fail(answer.error());
-  const std::string& body = *answer;
+  auto body = api.read({.target = target, .wants_json = context.json}, &ready);
+  if (!body) return context.fail(body.error());
   // Blank lines surround the overview, as in Weave's script.
   const bool framed = options.view.empty() && !context.json;
-  context.out << (framed ? "\n" : "") << body << (framed ? "\n" : "");
-  if (context.json && !body.ends_with("\n")) context.out << "\n";
-  if (!context.json && trim(body).empty()) explain_nothing(context, options.view);
+  context.out << (framed ? "\n" : "") << *body << (framed ? "\n" : "");
+  if (context.json && !body->ends_with("\n")) context.out << "\n";
+  if (!context.json && trim(*body).empty()) explain_nothing(context, options.view);
   if (options.check) return check_health(context, api);
   if (!ready) context.err << "weave: " << kNotReady << "\n";
   return ExitCode::done;
@@ -127,12 +126,9 @@ std::string explain_failure(const Api& api, const std::string& format, const std
 ExitCode show_report(const Context& context, const std::string& format) {
   const std::string query = format.empty() ? "" : "?format=" + percent_encode(format);
   const Api api(context);
-  auto answer = api.read({.target = "/report" + query, .wants_json = format.empty()});
-  if (!answer) {
-    return context.fail(explain_failure(api, format, answer.error().text));
-  }
-  const std::string& body = *answer;
-  context.out << body << (body.ends_with("\n") ? "" : "\n");
+  auto body = api.read({.target = "/report" + query, .wants_json = format.empty()});
+  if (!body) return context.fail(explain_failure(api, format, body.error().text));
+  context.out << *body << (body->ends_with("\n") ? "" : "\n");
   return ExitCode::done;
 }
 

@@ -32,9 +32,7 @@ std::string configuration_path(const Context& context) {
 
 Result<std::string, Failure> configuration_text(const std::string& path) {
   const auto bytes = os::read_file(path, config::kSettingsFileMax);
-  if (!bytes && bytes.error().code != Errc::not_found) {
-    return Failure::of(bytes.error(), path);
-  }
+  if (!bytes && bytes.error().code != Errc::not_found) return Failure::of(bytes.error(), path);
   auto text = config::decode_text(bytes ? *bytes : std::string());
   if (!text) return Failure::of(text.error(), path);
   return std::move(*text);

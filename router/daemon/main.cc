@@ -82,13 +82,12 @@ Result<OpenState, Failure> open_state(const Options& options, const std::string&
   auto moved =
       migrate_weave_state({.db_prefix = options.db_prefix, .given = options.name}, *out.store);
   if (!moved) return moved.error();
-  MigratedState& in = *moved;
-  out.notices = std::move(in.notices);
+  out.notices = std::move(moved->notices);
   auto before = out.store->load();
   if (!before) return faulty_disk(before.error());
   NameCandidates candidates{.given = options.name,
                             .stored = before->name,
-                            .weave = in.name,
+                            .weave = moved->name,
                             .weave_bridge = std::nullopt};
   bool known = candidates.stored || candidates.weave;
   if (!known) candidates.weave_bridge = weave_bridge(options, *out.store, out.notices);

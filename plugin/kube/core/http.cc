@@ -2,7 +2,6 @@
 #include "plugin/kube/core/http.h"
 
 #include <algorithm>
-#include <utility>
 
 #include "base/text.h"
 

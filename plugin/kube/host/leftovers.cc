@@ -2,10 +2,7 @@
 #include "plugin/kube/host/leftovers.h"
 
 #include <algorithm>
-#include <cerrno>
 #include <filesystem>
-
-#include <unistd.h>
 
 #include "base/os/file.h"
 #include "base/state_names.h"

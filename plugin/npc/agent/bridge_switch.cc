@@ -24,8 +24,7 @@ Result<bool> switch_on(const std::string& bridge, bool ipv6) {
   if (**now == wanted) return false;
   const auto link = net::find_link(*nl, bridge);
   if (!link) return link.error();
-  const auto done = net::set_bridge_netfilter(*nl, link->index, wanted);
-  if (!done) return done.error();
+  if (auto done = net::set_bridge_netfilter(*nl, link->index, wanted); !done) return done.error();
   return true;
 }
 

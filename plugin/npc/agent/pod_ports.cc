@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "plugin/npc/agent/pod_ports.h"
 
-#include <algorithm>
 #include <map>
 
 #include <ifaddrs.h>

@@ -2,7 +2,6 @@
 // Parser of ClusterNetworkPolicy, policy.networking.k8s.io/v1alpha2 and v1beta1. Exactly one field
 // of a peer or protocol is set. If we know none that is, the server's CRD has another version, and
 // the rule fails closed, as the API demands.
-#include <algorithm>
 
 #include "plugin/kube/core/objects.h"
 #include "plugin/npc/core/internal/policy_fields.h"

@@ -82,9 +82,7 @@ std::shared_ptr<const PodClass> Compiler::compile(const std::array<Applicable, 2
   // Rules of ClusterNetworkPolicies apply to the pod's own node, too, even if that is open
   // otherwise.
   const bool concerned = to.cluster_wide() || !own_node_open_;
-  if (concerned) {
-    out.own_node = class_chain(prefix::kOwnNode, to, own_node_open_, out.definitions);
-  }
+  if (concerned) out.own_node = class_chain(prefix::kOwnNode, to, own_node_open_, out.definitions);
   out.judges_itself = in.cluster_wide() || to.cluster_wide();
   out.ingress = class_chain(prefix::kIngress, in, false, out.definitions, branches(in, out));
   out.egress = class_chain(prefix::kEgress, to, false, out.definitions, branches(to, out));

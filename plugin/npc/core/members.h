@@ -6,7 +6,6 @@
 #include <compare>
 #include <map>
 #include <string>
-#include <string_view>
 #include <vector>
 
 #include "plugin/npc/core/definition.h"

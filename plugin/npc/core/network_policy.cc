@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // Parser of NetworkPolicy, networking.k8s.io/v1. It reads JSON and so sees unknown fields. A field
 // that only a newer server knows may narrow a rule, so a rule that has one allows nothing.
-#include <algorithm>
 
 #include "plugin/kube/core/objects.h"
 #include "plugin/npc/core/internal/policy_fields.h"

@@ -100,10 +100,9 @@ void verify_dns(const Context& context, const std::string& bridge) {
   const auto untested = [&](const std::string& why) {
     context.err << "weave: DNS through the bridge " << bridge << " was not tested: " << why << "\n";
   };
-  const auto acquired = Acquired::acquire(api, "weave:dns-probe", {});
-  if (!acquired) return untested(acquired.error().text);
-  const auto& borrowed = *acquired;
-  const Cidr address = borrowed.numbers().front();
+  const auto borrowed = Acquired::acquire(api, "weave:dns-probe", {});
+  if (!borrowed) return untested(borrowed.error().text);
+  const Cidr address = borrowed->numbers().front();
   const auto answered =
       probe_dns({.bridge = bridge, .address = address, .gateway = *at, .server = *at});
   (void)api.release("weave:dns-probe", address.addr());

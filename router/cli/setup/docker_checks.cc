@@ -6,7 +6,6 @@
 
 #include "base/json/dump.h"
 #include "base/printable.h"
-#include "base/text.h"
 #include "router/cli/setup/dns_probe.h"
 #include "router/cli/setup/runtime_setup.h"
 #include "router/host/linux/addr.h"

@@ -1,8 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "router/cli/setup/docker_client.h"
 
-#include <utility>
-
 #include "base/json/parse.h"
 #include "router/io/http_client.h"
 

@@ -6,7 +6,6 @@
 #include "base/text.h"
 #include "router/cli/weaver_options.h"
 #include "router/config/settings.h"
-#include "router/config/text_file.h"
 
 namespace weft::cli {
 
@@ -71,9 +70,7 @@ Result<DockerFile, Failure> read_docker_file() {
       .text = {}};
   if (auto other = flag_value(out.arguments, "--config-file")) out.path = std::move(*other);
   const auto bytes = os::read_file(out.path, config::kSettingsFileMax);
-  if (!bytes && bytes.error().code != Errc::not_found) {
-    return Failure::of(bytes.error(), out.path);
-  }
+  if (!bytes && bytes.error().code != Errc::not_found) return Failure::of(bytes.error(), out.path);
   auto parsed = config::JsonText::parse(bytes ? *bytes : "");
   if (!parsed) {
     return Failure{out.path + ", " + parsed.error().text +

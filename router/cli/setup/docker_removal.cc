@@ -86,14 +86,13 @@ Result<void, Failure> DockerRemoval::remove_network() {
   // setting.
   if (has_bridge(file_.text.values(), info_.bridge)) return {};
   const std::string target = "/networks/" + std::string(kDockerNetwork);
-  const auto answer = docker_.ask("GET", target);
-  if (!answer) {
-    if (answer.error().status == kGone || !docker_is_installed()) return {};
-    return Failure{answer.error().text + "; start Docker, so that its network can be removed"};
+  const auto network = docker_.ask("GET", target);
+  if (!network) {
+    if (network.error().status == kGone || !docker_is_installed()) return {};
+    return Failure{network.error().text + "; start Docker, so that its network can be removed"};
   }
-  const json& network = *answer;
-  if (bridge_of(network) != info_.bridge) return {};  // another's
-  if (const std::string who = containers_of(network); !who.empty()) {
+  if (bridge_of(*network) != info_.bridge) return {};  // another's
+  if (const std::string who = containers_of(*network); !who.empty()) {
     return Failure{"containers are on Docker's network weave: " + who +
                    "; stop them, or disconnect each one: docker network disconnect -f weave NAME"};
   }

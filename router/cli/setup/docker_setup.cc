@@ -94,12 +94,11 @@ class DockerPreparation {
 Result<void, Failure> DockerPreparation::inspect_docker() {
   const auto version = docker_.ask("GET", "/version");
   if (!version) return version.error();
-  const json& known = *version;
-  if (dump_json(known).find("Podman") != std::string::npos) {
+  if (dump_json(*version).find("Podman") != std::string::npos) {
     return Failure{"Podman, not Docker, answers at " + docker_.socket() +
                    ": run weave setup podman"};
   }
-  if (known.is_object()) api_version_ = known.value("ApiVersion", "");
+  if (version->is_object()) api_version_ = version->value("ApiVersion", "");
   const auto about = docker_.ask("GET", "/info");
   if (!about || !about->is_object()) return {};
   live_restore_ = about->value("LiveRestoreEnabled", false);

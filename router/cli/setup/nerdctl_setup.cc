@@ -9,7 +9,6 @@
 #include "router/cli/setup/nerdctl_config.h"
 #include "router/cli/setup/runtime_setup.h"
 #include "router/config/settings.h"
-#include "router/config/text_file.h"
 #include "router/host/process/child.h"
 
 namespace weft::cli {
@@ -92,14 +91,13 @@ Result<void, Failure> choose_servers(const Context& context, const NerdctlState&
 }  // namespace
 
 ExitCode set_up_nerdctl(const Context& context, bool print) {
-  const auto found = find_nerdctl();
-  if (!found) return context.fail(found.error());
-  const auto& state = *found;
+  const auto state = find_nerdctl();
+  if (!state) return context.fail(state.error());
   const Api api(context);
   const auto server = print ? Result<std::string, Failure>(dns_server_address(api))
                             : start_dns_server(context, api);
   if (!server) return context.fail(server.error());
-  const std::string networks = toml_text(state.toml, "cni_netconfpath");
+  const std::string networks = toml_text(state->toml, "cni_netconfpath");
   if (!networks.empty() &&
       fs::path(networks + "/x").parent_path() != fs::path(kCniNetworkFile).parent_path()) {
     return context.fail(std::string(kNerdctlFile) + " makes nerdctl look for networks in " +
@@ -108,13 +106,13 @@ ExitCode set_up_nerdctl(const Context& context, bool print) {
   }
   SetupSteps steps(context, print);
   NerdctlBlock block;
-  auto done = choose_servers(context, state, *server, block);
+  auto done = choose_servers(context, *state, *server, block);
   if (done) done = put_cni_network(steps);
-  if (done) done = put_plugin(steps, state.toml, block.link);
-  if (done) done = steps.put_file(kNerdctlFile, with_block(state.toml, block));
-  if (done && !fs::exists(plugin_directory(state.toml) + "/portmap")) {
+  if (done) done = put_plugin(steps, state->toml, block.link);
+  if (done) done = steps.put_file(kNerdctlFile, with_block(state->toml, block));
+  if (done && !fs::exists(plugin_directory(state->toml) + "/portmap")) {
     context.err << "weave: containers will not start until the CNI plugin portmap is installed in "
-                << plugin_directory(state.toml) << "\n";
+                << plugin_directory(state->toml) << "\n";
   }
   if (done && !print) {
     steps.say("To start a container on the network: nerdctl run --net weave --hostname NAME IMAGE");

@@ -67,18 +67,16 @@ Result<void, Failure> make_podman_network(const Context& context, SetupSteps& st
                    "\"weave\", remove that line; then run this again"};
   }
   if (steps.only_plans("create podman's network weave")) return {};
-  const auto answer = docker_info(Api(context));  // where bridge and subnet are told
-  if (!answer) return answer.error();
-  const auto& info = *answer;
+  const auto info = docker_info(Api(context));  // where bridge and subnet are told
+  if (!info) return info.error();
   std::vector<std::string> arguments{
-      "network",  "create",           "--driver",         kDriver,
-      "--subnet", info.subnet.text(), "--interface-name", info.bridge};
+      "network",           "create",           "--driver",  kDriver, "--subnet",
+      info->subnet.text(), "--interface-name", info->bridge};
   if (context.http_addr != kDefaultDaemon) {
     arguments.insert(arguments.end(), {"--opt", "weaveHttpAddr=" + context.http_addr});
   }
   arguments.emplace_back(kNetwork);
-  const auto made = run_program("podman", arguments);
-  if (!made) return made.error();
+  if (auto made = run_program("podman", arguments); !made) return made.error();
   steps.did("created podman's network weave");
   return {};
 }
@@ -125,9 +123,7 @@ ExitCode set_up_podman(const Context& context, bool print) {
   const bool made_own = text_of_file(kPodmanFile).find(kOwnNetworkMade) != std::string::npos;
   if (!print) {
     const auto server = start_dns_server(context, Api(context));
-    if (!server) {
-      return context.fail(server.error());
-    }
+    if (!server) return context.fail(server.error());
   }
   // The network comes first: podman would make up one of the default's name, of its own driver.
   auto done = by_cni ? put_cni_network(steps) : make_podman_network(context, steps);

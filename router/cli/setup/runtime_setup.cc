@@ -13,7 +13,6 @@
 #include "router/cli/weaver_options.h"
 #include "router/client/host_servers.h"
 #include "router/config/settings.h"
-#include "router/config/text_file.h"
 #include "router/host/linux/sysctl.h"
 #include "router/host/process/child.h"
 

@@ -3,7 +3,6 @@
 // are.
 #pragma once
 
-#include <functional>
 #include <optional>
 #include <string>
 #include <vector>

@@ -7,7 +7,6 @@
 #include "base/os/file.h"
 #include "router/client/docker_files.h"
 #include "router/config/settings.h"
-#include "router/config/text_file.h"
 
 namespace weft::daemon {
 namespace {

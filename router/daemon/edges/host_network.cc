@@ -108,9 +108,7 @@ int HostNetwork::underlay_mtu(SocketFamilies families) const {
 Result<void, Failure> HostNetwork::prepare(PeerName name, const StoredState& stored,
                                            net::CapturePort capture, SocketFamilies families) {
   auto nl = net::Netlink::open();
-  if (!nl) {
-    return Failure::of(nl.error(), "rtnetlink", "weaver must run as root");
-  }
+  if (!nl) return Failure::of(nl.error(), "rtnetlink", "weaver must run as root");
   name_ = name;
   capture_ = capture;
   const int floor = mapping_.has(Family::ipv6) ? kMtuFloor6 : kMtuFloor;

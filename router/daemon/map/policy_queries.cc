@@ -1,12 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "router/daemon/map/policy_queries.h"
 
-#include <algorithm>
 #include <set>
 
 #include "base/http/http_text.h"
 #include "base/json/parse.h"
-#include "base/text.h"
 #include "router/io/http_client.h"
 
 namespace weft::daemon {

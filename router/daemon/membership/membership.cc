@@ -130,8 +130,7 @@ std::string Membership::identity() const {
 }
 
 Result<> Membership::invite(const crypto::Password& secret, Duration valid) {
-  auto open = parts_.engine.on_mesh(&gossip::Node::invite, secret, valid);
-  if (!open) return open;
+  if (auto open = parts_.engine.on_mesh(&gossip::Node::invite, secret, valid); !open) return open;
   invited_ = true;
   guest_.reset();
   invitation_over_.arm(parts_.loop.now() + valid);

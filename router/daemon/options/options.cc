@@ -14,7 +14,6 @@
 #include "router/config/file_access.h"
 #include "router/config/settings.h"
 #include "router/config/suggestion.h"
-#include "router/config/text_file.h"
 #include "router/daemon/options/flags.h"
 #include "router/daemon/options/legacy_flags.h"
 #include "router/daemon/options/passwords.h"

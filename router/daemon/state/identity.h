@@ -6,7 +6,6 @@
 
 #include <optional>
 #include <string_view>
-#include <variant>
 
 #include "base/mac.h"
 #include "base/peer_name.h"

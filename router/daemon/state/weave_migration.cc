@@ -3,8 +3,6 @@
 
 #include <algorithm>
 #include <filesystem>
-#include <fstream>
-#include <iterator>
 #include <utility>
 
 #include <fcntl.h>
@@ -102,9 +100,7 @@ Result<MigratedState, Failure> migrate_weave_state(const MigrationSource& where,
   MigratedState out;
   std::error_code ignored;
   auto stored = store.load();
-  if (!stored) {
-    return Failure::of(stored.error(), store.path(), "check the disk");
-  }
+  if (!stored) return Failure::of(stored.error(), store.path(), "check the disk");
   if (stored->name || fs::exists(note_path(where.db_prefix), ignored)) return out;
   auto path = find_database(where.db_prefix);
   if (!path) return out;
