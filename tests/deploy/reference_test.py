@@ -23,7 +23,7 @@ BIN = os.environ.get("WEFT_BIN", f"{ROOT}/build/bin")
 NAME = r"[A-Z][A-Z0-9_]+[A-Z0-9]"
 # Words of others, in docs/troubleshooting.md.
 OTHERS = {"--field-selector", "--network", "ContainerCreating", "NotReady",
-          "--add-service", "--permanent", "--reload", "--zone"}
+          "--as", "--subresource", "FailedCreatePodSandBox"}
 
 
 def read(path):
