@@ -47,7 +47,7 @@ void read_roll(Reader& reader, MembershipDocument& document) {
 }
 
 Bytes write_unsigned(const MembershipDocument& document) {
-  ensure(document.secrets.size() <= kSecretsMax, "a charter has few secrets");
+  ensure(document.secrets.size() <= kSecretsMax, "a membership document has few secrets");
   Bytes out;
   Writer writer(out);
   writer.u8(kDocumentVersion)
@@ -56,7 +56,7 @@ Bytes write_unsigned(const MembershipDocument& document) {
       .bytes(document.admin.bytes)
       .u8(static_cast<std::uint8_t>(document.secrets.size()));
   for (const auto& secret : document.secrets) {
-    ensure(secret.reveal().size() <= kSecretSizeMax, "a charter's secrets are short");
+    ensure(secret.reveal().size() <= kSecretSizeMax, "a document's secrets are short");
     writer.u8(static_cast<std::uint8_t>(secret.reveal().size())).bytes(secret.reveal());
   }
   writer.u32(static_cast<std::uint32_t>(document.member_list.size()));

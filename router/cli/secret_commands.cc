@@ -65,7 +65,7 @@ void print_progress(const Context& context, const SecretProgress& progress,
                                    : "nobody: `weave secret finish` removes it";
     out << "           older    needed by " << (users.empty() ? unused : users) << "\n";
   }
-  out << "policy     " << progress.join_policy;
+  out << "door       " << progress.join_policy;
   if (progress.join_policy == "weave" && progress.keyless.empty()) {
     out << "    (no Weave peer left? `weave secret join-policy secret`)";
   }

@@ -21,13 +21,14 @@ RETIRED = {
 }
 # Released names, such as `trust.door`, stay: in pages they are code, and in programs one word.
 CODE_SPAN = re.compile(r"`[^`\n]*`|\]\([^)]*\)")
+FORMAT = re.compile(r'\b(FROM|INTO|TABLE)\b|^"weft \w+ \d+"$')  # SQL, and labels of signatures
 CPP_TOKEN = re.compile(r"""//[^\n]*|'(?:\\.|[^'\\\n])'|("(?:\\.|[^"\\\n])*")""")
 
 
 def _sentences(path: str, text: str) -> Iterator[tuple[int, str]]:
     if path.endswith((".cc", ".h")):
         for token in CPP_TOKEN.finditer(text):
-            if token[1] and " " in token[1] and not re.search(r"\b(FROM|INTO|TABLE)\b", token[1]):
+            if token[1] and len(token[1].strip('"').split()) > 1 and not FORMAT.search(token[1]):
                 yield text.count("\n", 0, token.start()) + 1, token[1]
     else:
         yield from enumerate(text.splitlines(), 1)

@@ -188,8 +188,7 @@ void TrustApi::follow_cluster(const Exchange& exchange) const {
     if (nodes.size() < trust::kHostsMax) nodes.emplace(*peer, host);
   }
   if (!join_policy)
-    return exchange->reply(
-        error_reply(400, "the join policy (door) must be weave, secret or invited"));
+    return exchange->reply(error_reply(400, "the join policy must be weave, secret or invited"));
   answer_when_stored(exchange, [&](const Membership::Done& stored) {
     return membership_.follow_cluster(passwords, *join_policy, std::move(nodes), stored);
   });

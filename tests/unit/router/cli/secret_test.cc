@@ -60,7 +60,7 @@ TEST_CASE("cli secret: the progress is told in a few lines, or as the daemon's J
   CHECK(ran.out ==
         "accepted   newest   held by 3 of 3 hosts; 2 of 2 connections of this host\n"
         "           older    needed by wv7 here\n"
-        "policy     weave\n"
+        "door       weave\n"
         "admin key  none yet: `weave secret change` creates it\n");
   CHECK(bench.run({"-o", "json"}).out == progress("1", kWeave, kWeave));
 }

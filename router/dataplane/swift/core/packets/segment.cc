@@ -71,7 +71,7 @@ Result<> SegmentCutter::describe_train(const VnetHeader& header) {
   const ByteSpan frame = room_.subspan(kPrefixMax);
   const auto layers = packet::parse_layers(frame);
   if (!layers || !describes(header, *layers)) {
-    return Error{Errc::bad_value, 0, "swift: not the super-frame it is said to be"};
+    return Error{Errc::bad_value, 0, "swift: the GSO packet does not match its header"};
   }
   const bool tcp = layers->protocol == packet::ip_protocol::kTcp;
   const auto tcp_header = packet::tcp_header_size(frame, *layers);

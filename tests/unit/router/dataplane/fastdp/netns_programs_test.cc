@@ -19,7 +19,6 @@
 #include <sys/socket.h>
 
 #include "base/bytes.h"
-#include "base/os/unique_fd.h"
 #include "router/dataplane/fastdp/kernel_path.h"
 #include "router/host/linux/bridge_plumbing.h"
 #include "router/host/linux/vxlan.h"
