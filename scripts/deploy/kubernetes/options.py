@@ -43,7 +43,7 @@ OPTIONS = [
     Option("image.pullPolicy", "IfNotPresent", {"enum": ["Always", "IfNotPresent", "Never"]},
            "Image pull policy."),
     Option("image.pullSecrets", [], {"type": "array", "items": TEXTS},
-           "Image pull secrets, as a list of `name: …`."),
+           'imagePullSecrets of the pods, such as `[{"name":"regcred"}]`.'),
     Option("ipam.range", "10.32.0.0/12", CIDR,
            "Pod address range (IPALLOC_RANGE). Cannot be changed after installation."),
     Option("ipam.range6", "", PREFIX6,

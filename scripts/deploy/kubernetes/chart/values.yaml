@@ -8,7 +8,7 @@ image:
   tag: ""
   # Image pull policy.
   pullPolicy: IfNotPresent
-  # Image pull secrets, as a list of `name: …`.
+  # imagePullSecrets of the pods, such as `[{"name":"regcred"}]`.
   pullSecrets: []
 ipam:
   # Pod address range (IPALLOC_RANGE). Cannot be changed after installation.
