@@ -120,11 +120,12 @@ std::string zsh(const std::vector<CompletionNode>& nodes) {
     out += "    '" + node.path + "') offered=(\n";
     for (const CompletionWord& word : node.words)
       out += "      '" + word.word + ":" + word.help + "'\n";
-    if (node.takes_hosts)
+    if (node.takes_hosts) {
       out.append("      $(")
           .append(kListHosts)
           .append(R"( | sed 's/:/\\:/g'))"
                   "\n");
+    }
     out += "    ) ;;\n";
   }
   return out +

@@ -52,9 +52,10 @@ ExitCode show_map(const Context& context) {
     return ExitCode::done;
   }
   const auto text = map_text(*body);
-  if (!text)
+  if (!text) {
     return context.fail(
         "cannot parse weaver's map; check that weave and weaver are the same version");
+  }
   context.out << *text;
   const std::string token = request.token.empty() ? "" : "#" + request.token;
   if (port) {

@@ -253,7 +253,7 @@ def taken_port():
     wait_for("its names come back with it", 15,
              lambda: found(H1, "h1", f"theirs.{DOMAIN}") == ["10.32.9.7"])
     code, _, said = weave("h2", "status", "--check")
-    held = r"10\.\d+\.\d+\.\d+:53: python3\S* \(pid \d+\) has that port"
+    held = r"10\.\d+\.\d+\.\d+:53: python3\S* \(pid \d+\) is using that port"
     check("a port that another program has: which one, and weaver serves all the same",
           code == 3 and re.search(held, said), said)
     holder.communicate("\n", timeout=10)

@@ -93,7 +93,7 @@ def deaths():
         check("it is no connection", status("h1", "connections").count("established") == 1)
         drawn = lab("weave", "h1", "map")
         check("the map shows it", re.search(r"h2 .*direct path, encrypted", drawn), drawn)
-        check("the overview counts it", re.search(r"Direct: 1 peer beyond", status("h1")))
+        check("the overview counts it", re.search(r"Direct: 1 peer via NAT", status("h1")))
         before = relayed_frames()
         answered = ping("p1", pod_address("p2"), 40, 0.05)
         passed = relayed_frames() - before
@@ -177,12 +177,14 @@ def relay_gone():
     with running("--hosts", "3", "--nat", NAT):
         ping("p1", pod_address("p2"), 10, 0.1)
         wait_for("there is a path", OPENS_WITHIN, lambda: is_direct("h1", "h2"))
+        name = way_to("h1", "h2").split("(")[0]  # its nickname goes with the topology
         pings = Pings(8)
         time.sleep(1)
         lab("kill", "h3")
         time.sleep(4)
-        check("the relay is gone, and the path is not", is_direct("h1", "h2"),
-              status("h1", "paths"))
+        paths = status("h1", "paths")
+        check("the relay is gone, and the path is not",
+              re.search(rf"^{name}\S* +direct ", paths, re.MULTILINE), paths)
         lab("start", "h3")
         silence = pings.silence()
         check("no ping is lost when the relay dies and comes back", silence == 0, f"{silence}")

@@ -50,7 +50,7 @@ def same_name():
             wait_for(f"same name: {host}'s status names both hosts and the cure", 30,
                      lambda h=host: collision_told(status(h), name))
         check("same name: the second host is not told that the name is its own",
-              "our peer name" not in status("h2"), status("h2").strip())
+              "as well as this host" not in status("h2"), status("h2").strip())
         check("same name: the others go on", ping("p1", pod_address("p2")) > 0)
         check("same name: the first keeps its connection to the second",
               "established" in status("h1", "connections"), status("h1", "connections").strip())

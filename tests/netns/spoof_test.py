@@ -266,7 +266,7 @@ def several_interfaces():
                               env=dict(os.environ, WEAVE_HTTP_ADDR=host.record["http"]),
                               capture_output=True, check=False)
     check("weave attach says that such a container will not answer from another address",
-          attached.returncode == 0 and "by eth0" in attached.stderr, attached.stderr.strip())
+          attached.returncode == 0 and "through eth0" in attached.stderr, attached.stderr.strip())
     lab("weave", "h1", "detach", ns)
     net.delete(container, ns, first)
     netns.delete(ns)

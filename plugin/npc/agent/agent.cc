@@ -143,9 +143,10 @@ void Agent::admit(const Attachment& attachment, const OnAdmitted& done) {
   }
   objects_.fetch_pod(
       attachment.pod, [this, attachment, done](const Result<void, Failure>& fetched) {
-        if (!fetched)
+        if (!fetched) {
           return done(
               Failure{"pod " + attachment.pod.key() + " is not known: " + fetched.error().text});
+        }
         if (attach(attachment) == Readiness::ready) return settle(done);
         done(Failure{"pod " + attachment.pod.key() +
                      " does not match the pod of that name at the API server"});

@@ -86,9 +86,10 @@ void LocalApi::announce_pod(io::HttpExchange& exchange) const {
 void LocalApi::serve_pods(const std::shared_ptr<io::HttpExchange>& exchange) {
   const auto text = exchange->request().parameter("since");
   const auto since = text ? parse_u64(*text) : std::optional<std::uint64_t>(0);
-  if (!since)
+  if (!since) {
     return exchange->reply(
         error_reply(400, "'since' must be the 'next' value of an earlier response"));
+  }
   const auto news = pods_.news(*since);
   if (!text || !news.pods.empty()) return reply_with_pods(*exchange, news, pods_.mapping);
   const std::uint64_t id = ++last_id_;

@@ -123,8 +123,8 @@ std::string relayed_line(const Snapshot& snapshot) {
 std::string direct_line(const Snapshot& snapshot) {
   const std::size_t count = direct_count(snapshot);
   if (count == 0) return "";
-  return labelled("Direct", std::to_string(count) + (count == 1 ? " peer" : " peers") +
-                                " without a connection");
+  return labelled("Direct",
+                  std::to_string(count) + (count == 1 ? " peer" : " peers") + " via NAT traversal");
 }
 
 std::string route_table_line(const Snapshot& snapshot) {

@@ -54,7 +54,7 @@ TEST_CASE("paths: overview, report and metrics: relayed are those without a dire
   const Snapshot seen = snapshot();
   const std::string text = status_overview(seen);
   CHECK(text.find("        Relayed: 1 peer, encrypted end to end\n") != text.npos);
-  CHECK(text.find("         Direct: 2 peers without a connection\n") != text.npos);
+  CHECK(text.find("         Direct: 2 peers via NAT traversal\n") != text.npos);
   CHECK(status_overview({}).find("Direct") == text.npos);
 
   const auto paths = report(seen).at("Router").at("Paths");
