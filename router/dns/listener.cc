@@ -9,8 +9,6 @@
 namespace weft::dns {
 namespace {
 
-using dns::Zone;
-
 // A client that does not read its answers gets no more of them.
 constexpr std::size_t kUnreadMax = 256UL * 1024;
 // Queries that may come at once on one connection; more would keep the loop from other work.
