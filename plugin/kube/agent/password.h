@@ -46,8 +46,4 @@ class Password {
   std::function<void(std::string)> on_known_;
 };
 
-// Standard base64, as the data of a Secret. nullopt: invalid.
-std::string base64(std::string_view text);
-std::optional<std::string> from_base64(std::string_view text);
-
 }  // namespace weft::kube

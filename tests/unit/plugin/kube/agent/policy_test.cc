@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include <doctest/doctest.h>
 
+#include "base/http/base64.h"
 #include "plugin/kube/agent/password.h"
 #include "plugin/kube/agent/restart_policy.h"
 
