@@ -101,7 +101,12 @@ bool Connector::add(TimePoint now, const std::vector<Target>& targets, bool repl
     if (same == directs_.end()) {
       directs_.push_back(Direct{.target = target});
       same = std::prev(directs_.end());
-      if (target.address) same->addresses = {{*target.address, port_of(target)}};
+      if (target.address) {
+        same->addresses = {{*target.address, port_of(target)}};
+      } else if (is_proxied(target)) {
+        // The proxy resolves the name, so it stands for 0.0.0.0. The scope tells names apart.
+        same->addresses = {{.port = port_of(target), .scope = ++proxied_names_}};
+      }
     }
     same->retry = BackOff{.due = now};
     for (auto address : same->addresses) {
@@ -167,6 +172,14 @@ bool Connector::is_direct(Endpoint to) const {
   return candidate != candidates_.end() && candidate->second.direct;
 }
 
+std::string Connector::proxy_target(Endpoint to) const {
+  for (const auto& direct : directs_) {
+    if (!is_proxied(direct.target) || direct.addresses.front() != to) continue;
+    return direct.target.address ? to.text() : direct.target.host + ":" + std::to_string(to.port);
+  }
+  return {};
+}
+
 bool Connector::failed(Endpoint to) const {
   auto candidate = candidates_.find(to);
   return candidate != candidates_.end() && !candidate->second.error.empty();
@@ -203,7 +216,8 @@ bool Connector::on_dial_failed(TimePoint now, Endpoint to, std::string_view erro
   if (found == candidates_.end()) return true;
   auto& candidate = found->second;
   candidate.state = State::waiting;
-  candidate.error = "dial " + to.text() + ": " + std::string(error);
+  const std::string proxied = proxy_target(to);
+  candidate.error = "dial " + (proxied.empty() ? to.text() : proxied) + ": " + std::string(error);
   candidate.answered = false;
   candidate.greeted = false;
   candidate.refused_secret = RefusedSecret::none;
@@ -330,7 +344,7 @@ void Connector::refresh_candidates(TimePoint now, const Surroundings& around) {
 
 void Connector::plan_lookups(TimePoint now, Plan& plan) {
   for (auto& direct : directs_) {
-    if (direct.target.address || direct.resolving) continue;
+    if (direct.target.address || direct.resolving || is_proxied(direct.target)) continue;
     bool wanted = direct.addresses.empty() && direct.retry.due <= now;
     for (auto address : direct.addresses) {
       auto candidate = candidates_.find(address);
@@ -376,6 +390,7 @@ void Connector::report(std::vector<LinkStatus>& out) const {
     LinkStatus status{.outbound = true, .address = to, .peer = candidate.peer};
     status.error = candidate.error;
     status.target = target_text(to);
+    status.proxied = !proxy_target(to).empty();
     status.attempts = candidate.attempts;
     status.retry_never = candidate.never_retry;
     status.answered = candidate.answered;

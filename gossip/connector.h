@@ -45,6 +45,7 @@ class Connector {
   struct Config {
     std::uint16_t port = 6783;
     std::size_t conn_limit = 0;  // 0: none
+    bool http_proxy = false;     // the operator's targets are dialed through a proxy
   };
   // `rng` outlives the connector.
   Connector(Config config, Rng& rng) : config_(config), rng_(rng) {}
@@ -79,6 +80,8 @@ class Connector {
   std::size_t active_count() const;
   std::size_t candidate_count() const { return candidates_.size(); }
   bool is_direct(Endpoint to) const;
+  // The "host:port" to ask the proxy for; empty if the address is dialed directly.
+  std::string proxy_target(Endpoint to) const;
   // The operator has removed this target, and no peer has come from there since.
   bool was_given_up(Endpoint at) const { return given_up_.contains(at); }
   // The peer at this address has connected by itself.
@@ -140,6 +143,10 @@ class Connector {
   };
 
   std::uint16_t port_of(const Target& target) const { return target.port.value_or(config_.port); }
+  // A link-local address means nothing to the proxy.
+  bool is_proxied(const Target& target) const {
+    return config_.http_proxy && target.zone().empty();
+  }
   bool give_up(const Direct& direct);  // always true
   bool is_meant(const Direct& direct, const std::string& text) const;
   void mark_direct();
@@ -163,6 +170,7 @@ class Connector {
   std::vector<Direct> directs_;     // in the order given
   std::vector<std::string> texts_;  // of directs_
   std::set<Endpoint> given_up_;
+  std::uint32_t proxied_names_ = 0;
   std::map<Endpoint, Candidate> candidates_;
 };
 

@@ -25,6 +25,7 @@ enum class Channel : std::uint8_t { topology, ipam, nameserver, pods, pairs };
 struct Dial {  // open TCP to `to`; answer with on_dialled or on_dial_failed
   LinkId link;
   Endpoint to;
+  std::string proxy_target{};  // "host:port" to ask the HTTP proxy for; empty: dial directly
 };
 struct Resolve {  // look the host name up; answer with on_resolved
   std::string host;
@@ -44,11 +45,13 @@ struct LinkReady {
   std::uint64_t conn_uid = 0;  // the same number on both sides
   bool outbound = false;       // we dialled
   Endpoint local;
-  Endpoint remote;  // of the TCP connection
+  Endpoint remote;  // of the TCP connection; if we dialled an extra port, with the real one
   // The key for overlay traffic: absent without a password and on links both ends trust.
   std::optional<crypto::SessionKey> overlay_key;
   std::vector<std::string> overlays;  // the peer's, most preferred first; empty: compatibility mode
   bool is_weave = false;              // the peer is Weave's daemon, or supports no more than that
+  bool stream_encrypted = false;      // the TCP connection, even if both ends trust the network
+  bool has_udp_address = true;        // false: we reach the peer only through a proxy
 };
 struct LinkGone {
   LinkId link;

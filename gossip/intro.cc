@@ -17,6 +17,9 @@ constexpr std::string_view kSignatures = "sign1";
 constexpr std::string_view kSums = "sums1";
 constexpr std::string_view kRings = "ring1";
 constexpr std::string_view kUdp6 = "udp6";
+constexpr std::string_view kPing = "ping1";
+constexpr std::string_view kFollowsPort = "port1";
+constexpr std::string_view kPort = "port=";
 constexpr std::string_view kPods6 = "pods6=";
 constexpr std::string_view kRingId = "ringid=";
 constexpr std::string_view kOption = "option:";
@@ -94,6 +97,12 @@ void read_extensions(std::string_view text, Introduction& intro) {
     intro.sums = intro.sums || extension == kSums;
     intro.rings = intro.rings || extension == kRings;
     intro.udp6 = intro.udp6 || extension == kUdp6;
+    intro.ping = intro.ping || extension == kPing;
+    intro.follows_port = intro.follows_port || extension == kFollowsPort;
+    if (extension.starts_with(kPort)) {
+      const std::uint64_t port = parse_u64(extension.substr(kPort.size())).value_or(0);
+      if (port != 0 && port <= UINT16_MAX) intro.port = static_cast<std::uint16_t>(port);
+    }
     if (extension.starts_with(kRingId)) intro.ring_id = parse_u64(extension.substr(kRingId.size()));
     if (extension.starts_with(kOption)) {
       read_mesh_option(extension.substr(kOption.size()), intro.options);
@@ -111,6 +120,9 @@ std::vector<std::string> extensions_of(const Introduction& ours) {
   if (ours.delta && ours.sums) words.emplace_back(kSums);
   if (ours.delta && ours.rings) words.emplace_back(kRings);
   if (ours.udp6) words.emplace_back(kUdp6);
+  if (ours.ping) words.emplace_back(kPing);
+  if (ours.follows_port) words.emplace_back(kFollowsPort);
+  if (ours.port) words.push_back(std::string(kPort) + std::to_string(*ours.port));
   if (ours.pods6) words.push_back(std::string(kPods6) + ours.pods6->text());
   if (ours.delta && ours.ring_id)
     words.push_back(std::string(kRingId) + std::to_string(*ours.ring_id));
@@ -197,6 +209,12 @@ std::optional<Refusal> check_encounter(const Encounter& encounter) {
     return Refusal{.reason = who(theirs, remote) +
                              " carries frames over IPv4 only, as Weave does: connect the two by "
                              "IPv4, or through a Weft host that has both families"};
+  }
+  if (ours.port && !theirs.follows_port) {
+    return Refusal{.reason = who(theirs, remote) +
+                             " runs Weave or an older Weft, which cannot use the extra port: "
+                             "upgrade it, or connect it to TCP " +
+                             std::to_string(*ours.port)};
   }
   if (!share_overlay(ours, theirs)) {
     return Refusal{.reason = "no overlays in common with peer: ours are '" +

@@ -41,6 +41,9 @@ struct Introduction {
   bool sums = false;                       // compares statements by their sums (trust/messages.h)
   bool rings = false;                      // knows differences of address rings
   bool udp6 = false;                       // carries frames over IPv6
+  bool ping = false;                       // answers ping frames
+  bool follows_port = false;               // as a dialer, it uses `port`
+  std::optional<std::uint16_t> port{};     // the sender's real port, if it was dialed at another
   std::optional<IpNet> pods6{};            // the prefix of its pods' IPv6 addresses
   std::optional<std::uint64_t> ring_id{};  // see ChannelStates; older peers do not tell
   MeshOptions options{};                   // only while the sender has an invitation open

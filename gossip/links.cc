@@ -7,7 +7,8 @@ namespace weft::gossip {
 
 LogLine log_line(LogLevel level, const PeerLink& link, std::string text) {
   auto peer = link.theirs ? display_name(link.theirs->name, link.theirs->nickname) : std::string();
-  return {level, "mesh", std::move(peer), link.remote.text(), std::move(text)};
+  auto address = link.proxy_target.empty() ? link.remote.text() : link.proxy_target;
+  return {level, "mesh", std::move(peer), std::move(address), std::move(text)};
 }
 
 PeerLink& Links::add(PeerLink link) {

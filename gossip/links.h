@@ -10,6 +10,7 @@
 
 #include "base/endpoint.h"
 #include "base/log.h"
+#include "gossip/frame_queue.h"
 #include "gossip/intro.h"
 #include "gossip/link.h"
 #include "gossip/link_id.h"
@@ -22,7 +23,8 @@ struct PeerLink {
   LinkId id;
   bool outbound = false;
   Endpoint local;
-  Endpoint remote;
+  Endpoint remote;             // 0.0.0.0 if only the proxy resolves the peer's name
+  std::string proxy_target{};  // "host:port" if dialed through the HTTP proxy, else empty
   // A discovered address must lead to a peer we have heard of; others may bring a stranger.
   bool accept_new = true;
   // We dialled only to learn which secret this host has, which we have refused: see RefusedHosts.
@@ -46,6 +48,7 @@ struct PeerLink {
   TimePoint ready_since{};
 
   Sender sender{};
+  FrameQueue frames{};
   bool draining = false;   // gossip waits for on_drained
   std::size_t unsent = 0;  // bytes handed to the driver since it was last drained
 };

@@ -16,10 +16,11 @@ PeerRecord own_record(const NodeConfig& config, Rng& rng) {
       .uid = config.uid,
       .short_id = config.short_id ? config.short_id : ShortId::make(rng.below(ShortId::kMax + 1))};
   if (config.host_key) {
-    record.signer = {.key = config.host_key->public_key(),
-                     .abilities = static_cast<std::uint8_t>(
-                         (config.pairs ? Signer::kPairs : 0) |
-                         (config.pairs && config.direct_paths ? Signer::kDirectPaths : 0))};
+    record.signer = {
+        .key = config.host_key->public_key(),
+        .abilities = static_cast<std::uint8_t>(
+            (config.pairs ? Signer::kPairs : 0) | (config.answers_ping ? Signer::kPing : 0) |
+            (config.pairs && config.direct_paths ? Signer::kDirectPaths : 0))};
   }
   return record;
 }
@@ -39,7 +40,10 @@ Node::Node(NodeConfig config, Rng& rng, const ChannelStates& channels)
       signing_({.host = own_keys(), .pairs = config_.pairs}, trust_, topology_),
       exchange_(topology_, signing_, routes_, rng),
       outbox_(config_.name, channels, exchange_),
-      connector_({.port = config_.port, .conn_limit = config_.conn_limit}, rng),
+      connector_({.port = config_.port,
+                  .conn_limit = config_.conn_limit,
+                  .http_proxy = config_.http_proxy},
+                 rng),
       rng_(rng),
       channels_(channels),
       surrogates_(rng),

@@ -63,6 +63,9 @@ struct NodeConfig {
   std::optional<IpNet>
       pods6{};            // the prefix of our pods' IPv6 addresses, for neighbours to compare
   MeshOptions options{};  // for hosts that we invite
+  std::uint16_t extra_port = 0;  // another port that accepts TCP; 0: none
+  bool http_proxy = false;       // the operator's targets are dialed through a proxy
+  bool answers_ping = false;
 };
 
 // Why a link ends.
@@ -105,6 +108,8 @@ class Node {
   // Whether the other end answers over UDP, on a link that was established.
   void on_overlay_answering(TimePoint now, LinkId id, bool answering, Effects& out);
   void send_overlay_control(TimePoint now, LinkId id, ByteView payload, Effects& out);
+  // The same for a message of frames, which yields to gossip. Returns false if it is dropped.
+  bool send_overlay_frames(TimePoint now, LinkId id, Bytes payload, Effects& out);
 
   // Channels owned by the composition.
   void broadcast(TimePoint now, Channel channel, Effects& out);  // our state, to all
@@ -229,8 +234,12 @@ class Node {
   void refuse_double(PeerLink& link, PeerLink& other);
   void add_to_table(PeerLink& link);
   void remove_from_table(const PeerLink& link, const LinkEnding& ending);
-  Introduction introduction(const PeerLink& link) const;
   void log(LogLevel level, const PeerLink& link, std::string text) const;
+
+  // node_introduction.cc
+  Introduction introduction(const PeerLink& link) const;
+  static RemoteAddress reported_address(const PeerLink& link);
+  static LinkReady link_ready(const PeerLink& link);
 
   // node_addresses.cc
   // Where the peer of a link listens.

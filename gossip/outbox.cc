@@ -59,10 +59,22 @@ void Outbox::gossip_everything(PeerLink& link) {
   drain(link);
 }
 
+bool Outbox::frames(PeerLink& link, Bytes payload) {
+  if (!link.frames.push(now_, std::move(payload))) return false;
+  if (link.unsent == 0) send_frames(link);
+  return true;
+}
+
 void Outbox::on_drained(PeerLink& link) {
   link.unsent = 0;
   link.draining = false;
   drain(link);
+  send_frames(link);
+}
+
+void Outbox::send_frames(PeerLink& link) {
+  for (const Bytes& payload : link.frames.take(now_))
+    send(link, Tag::overlay_control, payload);
 }
 
 std::optional<LinkId> Outbox::take_overfull() {

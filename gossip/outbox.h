@@ -40,6 +40,8 @@ class Outbox {
   void gossip(PeerLink& link, std::string_view channel, const Datum& datum);
   void broadcast(PeerLink& link, std::string_view channel, PeerName origin, const Datum& datum);
   void gossip_everything(PeerLink& link);
+  // Behind gossip. Returns false if the message is dropped, because too many wait.
+  bool frames(PeerLink& link, Bytes payload);
   // The driver has handed all to the kernel.
   void on_drained(PeerLink& link);
 
@@ -48,6 +50,7 @@ class Outbox {
 
  private:
   void drain(PeerLink& link);
+  void send_frames(PeerLink& link);
   void send_pending(PeerLink& link, const Sender::Pending& pending);
   std::vector<Bytes> encode(const Sender::Pending& pending);
 

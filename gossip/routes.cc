@@ -113,7 +113,7 @@ std::vector<PeerName> Routes::random_neighbours(const std::set<PeerName>& except
   return chosen;
 }
 
-bool Routes::redundant(PeerName neighbour) const {
+bool Routes::has_detour(PeerName neighbour, Links links) const {
   Index self = index_of(self_);
   Index goal = index_of(neighbour);
   if (self == kNone || goal == kNone) return false;
@@ -123,7 +123,8 @@ bool Routes::redundant(PeerName neighbour) const {
   reached[goal] = true;
   for (std::size_t i = 0; i < open.size(); ++i) {
     for (const auto& edge : edges_[open[i]]) {
-      if (!edge.back || reached[edge.to] || (open[i] == goal && edge.to == self)) continue;
+      if (!edge.usable(links) || reached[edge.to]) continue;
+      if (open[i] == goal && edge.to == self) continue;
       if (edge.to == self) return true;
       reached[edge.to] = true;
       open.push_back(edge.to);

@@ -47,7 +47,11 @@ class Routes {
   }
   std::vector<PeerName> random_neighbours(const std::set<PeerName>& except, Rng& rng) const;
   // Whether a neighbour stays reachable without our connection to it, by those that both ends list.
-  bool redundant(PeerName neighbour) const;
+  bool redundant(PeerName neighbour) const { return has_detour(neighbour, Links::mutual); }
+  // The same for frames, by strict connections.
+  bool redundant_for_frames(PeerName neighbour) const {
+    return has_detour(neighbour, Links::strict);
+  }
   // Number of searches over the whole topology so far.
   std::uint64_t search_count() const { return search_count_; }
 
@@ -87,6 +91,7 @@ class Routes {
     std::array<bool, kLinksCount> after{};
   };
 
+  bool has_detour(PeerName neighbour, Links links) const;
   static Stamp stamp(const PeerRecord& record);
   bool same_names(const std::map<PeerName, PeerRecord>& peers) const;
   void rename(const std::map<PeerName, PeerRecord>& peers);

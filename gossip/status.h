@@ -33,6 +33,7 @@ struct PeerStatus {
   std::uint64_t version = 0;
   std::optional<ShortId> short_id;
   std::vector<ConnectionSummary> connections;
+  std::optional<bool> answers_ping{};  // known of neighbors, and of hosts that sign their records
 };
 
 // Weave's words for the state of a link or of a target that is not connected.
@@ -83,6 +84,7 @@ struct LinkStatus {
   bool greeted = false;  // likewise: something there speaks the protocol, even if it told no name
   RefusedSecret refused_secret = RefusedSecret::none;
   std::optional<IpNet> pods6{};  // of a live connection: the prefix of the peer's pods, if any
+  bool proxied = false;          // dialed through the HTTP proxy
 };
 
 // Sizes of everything in the node that can grow with peers or time.

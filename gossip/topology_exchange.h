@@ -34,7 +34,7 @@ class TopologyExchange {
   struct Neighbour {
     LinkId link;
     PeerRecord introduced;  // its name, nickname, UID and short ID
-    Endpoint remote;
+    RemoteAddress remote;
     bool outbound = false;
     bool delta = false;       // both ends speak delta gossip
     bool signatures = false;  // with signed records

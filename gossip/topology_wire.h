@@ -27,6 +27,8 @@ struct Signer {
   static constexpr std::uint8_t kPairs = 1;
   // With such a host it can find a direct path beside the relays (hole_punch.h there).
   static constexpr std::uint8_t kDirectPaths = 2;
+  // It answers ping frames (router/dataplane/forwarding/ping_frame.h).
+  static constexpr std::uint8_t kPing = 4;
 
   crypto::HostKey key{};
   std::uint8_t abilities = 0;

@@ -1,6 +1,7 @@
 subdir('dataplane/packet')
 subdir('dataplane/forwarding')
 subdir('dataplane/sleeve')
+subdir('dataplane/tcp')
 subdir('dataplane/swift/core')
 subdir('dataplane/fastdp/core')
 subdir('dataplane')

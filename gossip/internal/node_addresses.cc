@@ -22,7 +22,7 @@ Endpoint Node::address_of(const PeerLink& link) const {
 void Node::remember_address(const PeerLink& link) {
   const Endpoint at = address_of(link);
   // A link-local address means nothing without its interface, whose index a reboot may change.
-  if (!config_.discovery || connector_.was_given_up(at) ||
+  if (!config_.discovery || connector_.was_given_up(at) || !link.proxy_target.empty() ||
       (!at.ip.is_ipv4() && at.ip.link_local())) {
     return;
   }

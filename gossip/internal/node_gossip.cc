@@ -44,6 +44,12 @@ void Node::send_overlay_control(TimePoint now, LinkId id, ByteView payload, Effe
   }
 }
 
+bool Node::send_overlay_frames(TimePoint now, LinkId id, Bytes payload, Effects& out) {
+  const EventScope event(*this, now, out);
+  auto* link = links_.find(id);
+  return link != nullptr && link->ready && outbox_.frames(*link, std::move(payload));
+}
+
 void Node::relay_broadcast(TimePoint now, Channel channel, PeerName origin, Effects& out) {
   const EventScope event(*this, now, out);
   broadcast_from(to_string(channel), origin, Datum{.everything = true});

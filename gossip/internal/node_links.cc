@@ -186,9 +186,11 @@ void Node::end_call_back(const PeerLink& link) {
 
 void Node::open_stream(PeerLink& link) {
   link.conn_id = rng_.next();
-  link.we_trust = std::ranges::any_of(config_.trusted_subnets, [&](const IpNet& subnet) {
-    return subnet.contains(link.remote.ip);
-  });
+  // The peer sees the proxy's address, which it may trust although the path is not trustworthy.
+  link.we_trust = link.proxy_target.empty() &&
+                  std::ranges::any_of(config_.trusted_subnets, [&](const IpNet& subnet) {
+                    return subnet.contains(link.remote.ip);
+                  });
   LinkOptions options{.outbound = link.outbound,
                       .security = link.called_back ? trust_.call_back_security(now_)
                                                    : trust_.security(now_, link.outbound),
@@ -378,25 +380,13 @@ void Node::add_to_table(PeerLink& link) {
                                                .nickname = theirs.nickname,
                                                .uid = theirs.uid,
                                                .short_id = theirs.short_id},
-                                .remote = link.remote,
+                                .remote = reported_address(link),
                                 .outbound = link.outbound,
                                 .delta = link.delta,
                                 .signatures = link.signatures});
 
-  LinkReady ready{.link = link.id,
-                  .peer = theirs.name,
-                  .nickname = theirs.nickname,
-                  .conn_uid = link.conn_uid,
-                  .outbound = link.outbound,
-                  .local = link.local,
-                  .remote = link.remote,
-                  .overlays = theirs.overlays,
-                  .is_weave = !theirs.delta};
-  // Overlay traffic goes in the clear only where both ends trust the network between them.
-  if (link.stream->key() && !(link.we_trust && theirs.trusted)) {
-    ready.overlay_key = link.stream->key();
-    link.overlay_encrypted = true;
-  }
+  LinkReady ready = link_ready(link);
+  link.overlay_encrypted = ready.overlay_key.has_value();
   log(LogLevel::info, link, "connection added");
   out_->emplace_back(std::move(ready));
   if (link.outbound) {
@@ -422,7 +412,9 @@ void Node::remove_from_table(const PeerLink& link, const LinkEnding& ending) {
   out_->emplace_back(LinkGone{.link = link.id, .peer = peer});
   // Such a peer may have dialed us by mistake, at an address that was another host's.
   const bool hung_up = !link.outbound && !link.established && ending.by_peer;
-  if (!ending.duplicate && !hung_up) discovery_.remember(now_, peer, address_of(link));
+  if (!ending.duplicate && !hung_up && link.proxy_target.empty()) {
+    discovery_.remember(now_, peer, address_of(link));
+  }
   request_routes();
   if (ending.duplicate) {
     // The surviving link is about to take its place: do not drop our knowledge of the peer.
@@ -430,24 +422,6 @@ void Node::remove_from_table(const PeerLink& link, const LinkEnding& ending) {
   } else {
     collect_peers();
   }
-}
-
-Introduction Node::introduction(const PeerLink& link) const {
-  return {.name = config_.name,
-          .nickname = config_.nickname,
-          .uid = config_.uid,
-          .conn_id = link.conn_id,
-          .short_id = topology_.self().short_id,
-          .trusted = link.we_trust,
-          .overlays = config_.overlays,
-          .delta = config_.delta_gossip,
-          .signatures = signing_.active(),
-          .sums = signing_.active(),
-          .rings = channels_.owns(Channel::ipam),
-          .udp6 = config_.families.ipv6,
-          .pods6 = config_.pods6,
-          .ring_id = channels_.ring_id(),
-          .options = !link.outbound && trust_.invites(now_) ? config_.options : MeshOptions()};
 }
 
 void Node::log(LogLevel level, const PeerLink& link, std::string text) const {

@@ -27,7 +27,17 @@ LinkStatus status_of(const PeerLink& link, const TrustExchange& trust) {
           .encrypted = link.overlay_encrypted,
           .trust = link_trust(link, trust.members()),
           .older_secret = link.stream->key() && !trust.has_newest(link.theirs->name),
-          .pods6 = link.theirs->pods6};
+          .target = link.remote.ip.any() ? link.proxy_target : "",
+          .pods6 = link.theirs->pods6,
+          .proxied = !link.proxy_target.empty()};
+}
+
+std::optional<bool> answers_ping(const PeerRecord& record, const Links& links) {
+  if (const auto link = links.table().find(record.name); link != links.table().end()) {
+    return links.all().at(link->second).theirs->ping;
+  }
+  if (!record.signer) return std::nullopt;
+  return (record.signer->abilities & Signer::kPing) != 0;
 }
 
 }  // namespace
@@ -84,7 +94,8 @@ MeshStatus Node::status(TimePoint now) const {
                     .nickname = record.nickname,
                     .uid = record.uid,
                     .version = record.version,
-                    .short_id = record.short_id};
+                    .short_id = record.short_id,
+                    .answers_ping = answers_ping(record, links_)};
     for (const auto& connection : record.connections) {
       const auto* other = topology_.find(connection.peer);
       peer.connections.push_back({.peer = connection.peer,
@@ -132,7 +143,7 @@ NodeLoad Node::load() const {
                 .digests = surrogates_.size()};
   for (const auto& [id, link] : links_.all()) {
     load.pending_news = std::max(load.pending_news, link.sender.pending_kinds());
-    load.unsent_bytes = std::max(load.unsent_bytes, link.unsent);
+    load.unsent_bytes = std::max(load.unsent_bytes, link.unsent + link.frames.bytes());
   }
   return load;
 }

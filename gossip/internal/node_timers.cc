@@ -181,9 +181,11 @@ void Node::run_connector() {
   for (auto& host : plan.resolve)
     out_->emplace_back(Resolve{std::move(host)});
   for (auto to : plan.dial) {
-    const auto& link =
-        links_.add({.outbound = true, .remote = to, .accept_new = connector_.is_direct(to)});
-    out_->emplace_back(Dial{link.id, to});
+    const auto& link = links_.add({.outbound = true,
+                                   .remote = to,
+                                   .proxy_target = connector_.proxy_target(to),
+                                   .accept_new = connector_.is_direct(to)});
+    out_->emplace_back(Dial{link.id, to, link.proxy_target});
   }
 }
 

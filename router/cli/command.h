@@ -32,6 +32,7 @@ struct Command {
 };
 
 std::vector<Command> status_commands();
+std::vector<Command> ping_commands();
 std::vector<Command> map_commands();
 std::vector<Command> support_commands();
 std::vector<Command> init_commands();

@@ -8,6 +8,7 @@
 
 #include <CLI/CLI.hpp>
 
+#include "base/http/proxy.h"
 #include "base/text.h"
 #include "router/cli/adopt_options.h"
 #include "router/cli/launch.h"
@@ -21,12 +22,16 @@ namespace {
 constexpr std::chrono::seconds kJoinTime{15};
 constexpr std::chrono::seconds kConnectTime{3};
 // How long it then waits for the first frames.
-constexpr std::chrono::seconds kFramesTime{6};
+constexpr std::chrono::seconds kFramesTime{8};
 // So often in a row the same was found: there is no more to come.
 constexpr int kStablePolls = 5;
 
 // Only a host that has answered can have refused the invitation.
 std::string why_not_joined(const std::string& peer, const std::string& trouble) {
+  if (trouble.starts_with("dial ") && trouble.find(": proxy ") != std::string::npos) {
+    return "cannot join: " + trouble +
+           ". Run this command again while `weave invite` is still waiting";
+  }
   if (trouble.empty() || trouble.starts_with("dial ")) {
     const bool ipv6 = std::ranges::count(peer, ':') > 1 && trouble.ends_with("Connection refused");
     return "cannot join through " + peer + ": " + (trouble.empty() ? "no answer" : trouble) +
@@ -44,9 +49,9 @@ bool is_member(const SecretProgress& now) {
 }
 
 Result<void, Failure> enter_mesh(const Context& context, const std::string& secret,
-                                 const std::string& peer) {
+                                 const std::string& peer, const std::string& http_proxy) {
   const SecretClient client(context);
-  if (auto answer = client.join(secret, peer); !answer) return answer.error();
+  if (auto answer = client.join(secret, peer, http_proxy); !answer) return answer.error();
   int refusals = 0;  // the first may be that of a connection begun too early
   SecretProgress progress = client.watch(kJoinTime, [&](const SecretProgress& now) {
     if (now.trouble.starts_with("no secret in common")) ++refusals;
@@ -66,7 +71,13 @@ Result<void, Failure> enter_mesh(const Context& context, const std::string& secr
   return Failure{why_not_joined(peer, progress.trouble)};
 }
 
-ExitCode join_mesh(const Context& context, const std::string& invitation) {
+struct JoinOptions {
+  std::string invitation;
+  std::string http_proxy;
+};
+
+ExitCode join_mesh(const Context& context, const JoinOptions& options) {
+  const std::string& invitation = options.invitation;
   if (context.variable("KUBERNETES_SERVICE_HOST")) {
     return context.fail("on Kubernetes a node joins with the cluster: see docs/kubernetes.md");
   }
@@ -79,13 +90,18 @@ ExitCode join_mesh(const Context& context, const std::string& invitation) {
                    "copy the whole line: weft1-…-…@HOST\n";
     return ExitCode::usage;
   }
+  if (const auto proxy = HttpProxy::parse(options.http_proxy);
+      !proxy && !options.http_proxy.empty()) {
+    context.err << "weave join: --http-proxy is invalid: " << proxy.error().what << "\n";
+    return ExitCode::usage;
+  }
   const auto running = find_weaver(context);
   if (!running) {
     const ExitCode launched = launch(context, {.arguments = {}, .joins = true});
     if (launched != ExitCode::done) return launched;
   }
   const SecretClient client(context);
-  if (auto entered = enter_mesh(context, secret, peer); !entered) {
+  if (auto entered = enter_mesh(context, secret, peer, options.http_proxy); !entered) {
     // Without a password it would let every host in.
     if (!running) (void)stop(context);
     return context.fail(entered.error());
@@ -110,17 +126,20 @@ ExitCode join_mesh(const Context& context, const std::string& invitation) {
       "this host is a member of the mesh now, but no container traffic passes: "
       "UDP between it and " +
       peer +
-      " is blocked. Open that port (6783 by "
+      " is blocked, and the TCP fallback is unavailable. Open that port (6783 by "
       "default) both ways. No new invitation is needed; weave status shows when "
       "it works");
 }
 
 Action declare_join(CLI::App& app) {
-  auto invitation = std::make_shared<std::string>();
-  app.add_option("INVITATION", *invitation, "SECRET@HOST, as printed by `weave invite`")
+  auto options = std::make_shared<JoinOptions>();
+  app.add_option("INVITATION", options->invitation, "SECRET@HOST, as printed by `weave invite`")
       ->required();
-  return [invitation](const Context& context) {
-    return join_mesh(context, *invitation);
+  app.add_option("--http-proxy", options->http_proxy,
+                 "Connect through http://[USER:PASSWORD@]HOST:PORT, now and after restarts")
+      ->option_text("URL");
+  return [options](const Context& context) {
+    return join_mesh(context, *options);
   };
 }
 
@@ -131,10 +150,11 @@ Command join_command() {
           kMeshGroup,
           "Join a mesh using an invitation",
           declare_join,
-          {"INVITATION",
+          {"[OPTIONS] INVITATION",
            "Starts weaver if needed, and exits with status 0 once traffic passes. The host stays "
            "in the mesh across restarts and needs no password file.",
-           {"join weft1-...@192.0.2.1"}}};
+           {"join weft1-...@192.0.2.1",
+            "join --http-proxy http://proxy:3128 weft1-...@vpn.example.com:443"}}};
 }
 
 }  // namespace weft::cli

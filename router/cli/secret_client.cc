@@ -160,11 +160,11 @@ Result<std::optional<NamedHost>, Failure> SecretClient::await_guest() const {
   return host_in(guest);
 }
 
-Result<std::string, Failure> SecretClient::join(const std::string& secret,
-                                                const std::string& peer) const {
+Result<std::string, Failure> SecretClient::join(const std::string& secret, const std::string& peer,
+                                                const std::string& http_proxy) const {
   return ask({.method = "PUT",
               .target = "/trust/membership",
-              .form = {{"secret", secret}, {"peer", peer}}});
+              .form = {{"secret", secret}, {"peer", peer}, {"proxy", http_proxy}}});
 }
 
 Result<std::string, Failure> SecretClient::take_back_join() const {

@@ -63,7 +63,8 @@ class SecretClient {
   // Waits for the host that comes by the invitation; nothing: none has come in time. The invitation
   // ends with this program.
   Result<std::optional<NamedHost>, Failure> await_guest() const;
-  Result<std::string, Failure> join(const std::string& secret, const std::string& peer) const;
+  Result<std::string, Failure> join(const std::string& secret, const std::string& peer,
+                                    const std::string& http_proxy) const;
   Result<std::string, Failure> take_back_join() const;
 
  private:

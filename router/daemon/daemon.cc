@@ -62,6 +62,9 @@ Result<void, Failure> Daemon::start() {
     if (auto done = network_.check_range(options_.ipam->range); !done) return done;
     look_at_routes();
   }
+  if (const auto joined = HttpProxy::parse(stored_.http_proxy);
+      joined && !options_.http_proxy_given)
+    options_.http_proxy = *joined;
   // The arguments are those of the first start; later changes by `connect` and `forget` are stored.
   const bool resume =
       options_.resume || options_.peers.empty() || stored_.given == join(options_.peers, " ");
@@ -77,6 +80,7 @@ Result<void, Failure> Daemon::start() {
   if (auto done = start_packets(); !done) return done;
   if (auto done = open_mesh(); !done) return done;
   engine_->attach(*mesh_, *packets_);
+  pinger_ = std::make_unique<Pinger>(loop_, *engine_, *dataplane_, rng_);
   engine_->on_ring_change([this] { on_ring_change(); });
   engine_->on_pod_news([this] { local_api_.on_pod_news(); });
   engine_->with_peer([&](TimePoint now, auto& out) {
@@ -201,6 +205,9 @@ peer::PeerConfig Daemon::peer_config() {
   config.address_book = stored_.address_book;
   config.node.pods6 = mapping_of(options_).prefix();
   config.node.families = families();
+  config.node.extra_port = options_.extra_port;
+  config.node.http_proxy = options_.http_proxy.has_value();
+  config.node.answers_ping = true;
   config.node.options = mesh_options(options_);
   // Names of before --no-dns are removed at the start: nobody would keep them up.
   if (options_.dns.names || !stored_.names.empty())
@@ -339,12 +346,19 @@ Result<void, Failure> Daemon::start_packets() {
 
 Result<void, Failure> Daemon::open_mesh() {
   const Endpoint at = listening_;
-  mesh_ = std::make_unique<MeshDriver>(loop_, *engine_, at);
-  if (auto opened = mesh_->listen(); !opened) {
+  mesh_ = std::make_unique<MeshDriver>(loop_, *engine_, at, options_.http_proxy);
+  if (auto opened = mesh_->listen(at.port); !opened) {
     return Failure::of(opened.error(), "TCP " + at.text(),
                        why_not_bound(opened.error(), "ss -tlpn"));
   }
   log(LogLevel::info, "main", "listening on TCP and UDP " + at.text());
+  if (const Endpoint extra = at.with_port(options_.extra_port); extra.port != 0) {
+    if (auto opened = mesh_->listen(extra.port); !opened) {
+      return Failure::of(opened.error(), "--extra-port " + extra.text(),
+                         "'ss -tlpn' shows who has the port");
+    }
+    log(LogLevel::info, "main", "listening on TCP " + extra.text());
+  }
   if (is_missing(at))
     log(LogLevel::warning, "main", "the address of --host is not on this host (yet)");
   return {};
@@ -390,6 +404,7 @@ void Daemon::open_local_api() {
   membership_ = std::make_unique<Membership>(
       Membership::Parts{.loop = loop_,
                         .engine = *engine_,
+                        .state = state_,
                         .peer = *peer_,
                         .nickname = [this](PeerName peer) { return nickname(peer); },
                         .restart = [this] { restart(); },

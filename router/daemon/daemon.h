@@ -20,6 +20,7 @@
 #include "router/daemon/edges/kernel_edge.h"
 #include "router/daemon/edges/old_prefixes.h"
 #include "router/daemon/edges/packet_edges.h"
+#include "router/daemon/edges/pinger.h"
 #include "router/daemon/edges/route_table.h"
 #include "router/daemon/map/traffic_watch.h"
 #include "router/daemon/membership/local_api.h"
@@ -124,6 +125,7 @@ class Daemon final : public Control {
   std::unique_ptr<Engine> engine_;
   std::unique_ptr<MeshDriver> mesh_;
   std::unique_ptr<PacketDriver> packets_;
+  std::unique_ptr<Pinger> pinger_;
   TrafficWatch traffic_{loop_, traffic_sources()};
   StatusRenderer renderer_{loop_, *this};
   std::string map_token_ = make_map_token();

@@ -95,7 +95,11 @@ ApiOptions Daemon::api_options() {
                 return is_unsaved(state_, what) ? state_.writable() : Result<void, Failure>();
               },
           .may_change = options_.api_access == ApiAccess::root ? is_from_root : nullptr,
-          .renderer = &renderer_};
+          .renderer = &renderer_,
+          .ping =
+              [this](const PingRequest& request, PingDone done) {
+                return pinger_->start(request, std::move(done));
+              }};
 }
 
 void Daemon::forget(const std::vector<std::string>& targets) {

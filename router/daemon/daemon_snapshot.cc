@@ -66,6 +66,7 @@ Snapshot Daemon::snapshot() const {
   }
   if (s.dns) s.advice.insert(s.advice.end(), s.dns->advice.begin(), s.dns->advice.end());
   if (s.docker) s.advice.insert(s.advice.end(), s.docker->advice.begin(), s.docker->advice.end());
+  add_tcp_advice(s, s.advice);
   s.degraded = degraded(s);
   s.no_kernel_path = kernel_.why_not;
   if (options_.overlays_given && !kernel_.why_not.empty()) {

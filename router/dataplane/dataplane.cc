@@ -20,6 +20,8 @@ void Output::clear() {
   established.clear();
   failed.clear();
   answering.clear();
+  tcp_frames.clear();
+  ping_replies.clear();
   log.clear();
   stores.clear();
   spec.reset();
@@ -46,6 +48,7 @@ void Dataplane::on_routes(Routes routes) {
   }
   std::erase_if(outliving_, [&](PeerName peer) { return routes.unicast.contains(peer); });
   routes_ = std::move(routes);
+  tcp_stale_ = true;
   spec_changed_ |= swift_.has_value();
 }
 
@@ -64,6 +67,7 @@ void Dataplane::on_deadline(TimePoint now, Output& out) {
   for (const auto& link : links_) {
     if (is_due(link->sleeve)) with_sleeve(*link, out, on_deadline);
     if (is_due(link->swift)) with_swift(*link, out, on_deadline);
+    if (is_due(link->tcp)) with_tcp(*link, out, on_deadline);
     if (!is_due(link->fastdp)) continue;
     with_kernel(*link, out, [&](auto& tunnel, auto& effects) {
       kernel_->on_deadline(now, link->peer, tunnel, effects);

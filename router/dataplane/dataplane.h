@@ -3,10 +3,11 @@
 // and flooding along the broadcast trees, the overlay switch of each link and its tunnels. The
 // driver reads the bridge and the UDP socket, calls in batches, and carries out the output. If
 // there are packet workers, they carry swift's frames as this tells them; it then sees only frames
-// that come or leave by sleeve. No allocation per packet: frames go through buffers owned by the
-// output.
+// that come or leave by sleeve or tcp. No allocation per packet: frames go through buffers owned by
+// the output.
 #pragma once
 
+#include <functional>
 #include <map>
 #include <memory>
 #include <optional>
@@ -30,6 +31,7 @@
 #include "router/dataplane/forwarding/forwarding.h"
 #include "router/dataplane/forwarding/log_limiter.h"
 #include "router/dataplane/forwarding/overlay_switch.h"
+#include "router/dataplane/forwarding/ping_frame.h"
 #include "router/dataplane/kernel_links.h"
 #include "router/dataplane/output.h"
 #include "router/dataplane/sleeve/tunnel.h"
@@ -37,6 +39,7 @@
 #include "router/dataplane/swift/core/nat/pairs.h"
 #include "router/dataplane/swift/core/spec.h"
 #include "router/dataplane/swift/core/tunnel/tunnel.h"
+#include "router/dataplane/tcp/tunnel.h"
 
 namespace weft::dataplane {
 
@@ -52,6 +55,12 @@ class Dataplane {
   // The same for the kernel path, which also needs the packet workers. `kernel` outlives this.
   void enable_kernel(TimePoint now, KernelConfig config, const fastdp::Kernel& kernel);
   bool wants_short_ids() const { return kernel_.has_value(); }
+
+  // Tells whether frames would reach a neighbor without our link to it. It is asked, not told,
+  // because a second route need not change our routes.
+  void find_detours_by(std::function<bool(PeerName)> has_detour) {
+    has_detour_ = std::move(has_detour);
+  }
 
   // Mesh events.
   void on_link_ready(TimePoint now, const gossip::LinkReady& ready, Output& out);
@@ -73,6 +82,14 @@ class Dataplane {
   void on_datagram(TimePoint now, Endpoint from, ByteSpan datagram, Output& out);
   void on_path_mtu(TimePoint now, gossip::LinkId id, int path_mtu, Output& out);
   void flush(TimePoint now, Output& out);
+
+  // The mesh node has dropped an entry of Output::tcp_frames.
+  void on_tcp_frames_dropped(std::size_t count) { counters_.dropped_tcp_queue += count; }
+
+  // Sends an echo request; the reply appears in Output::ping_replies. `full_size`: as large as the
+  // path's MTU. Returns nothing if there is no path.
+  std::optional<PingPath> ping(TimePoint now, PeerName peer, std::uint64_t id, bool full_size,
+                               Output& out);
 
   // Reports of swift's workers. The hops of `frame` are those that swift does not carry.
   void on_swift_event(TimePoint now, const swift::Event& event, Output& out);
@@ -113,18 +130,22 @@ class Dataplane {
     std::optional<sleeve::Tunnel> sleeve;
     std::optional<swift::Tunnel> swift;
     std::optional<fastdp::Tunnel> fastdp;
+    std::optional<tcp::Tunnel> tcp;
     std::string no_kernel;  // why the kernel path was refused
     std::string failure;    // why the link has no working overlay
     bool queued = false;    // in open_
     overlay::LogLimiter bad_control;
-    std::optional<overlay::FallbackCheck> check;  // while sleeve stands in for swift
+    std::optional<overlay::FallbackCheck> check;  // while sleeve or tcp stands in for swift
     std::optional<TimePoint> silent_since;        // as the mesh node was told
+    TimePoint probed_at;  // when the peer's last heartbeat or probe came by sleeve
 
     bool sleeve_alive() const { return sleeve && sleeve->alive(); }
     bool on_swift() const { return swift && swift->up(); }
     bool on_kernel() const {
       return fastdp && fastdp->condition() == overlay::Condition::established;
     }
+    bool tcp_granted() const { return tcp && tcp->granted(); }
+    bool on_tcp() const { return tcp_granted() && !on_swift() && !on_kernel(); }
   };
 
   // links.cc
@@ -165,8 +186,26 @@ class Dataplane {
   void run_check(TimePoint now, Link& link, Output& out);
   void on_answer(TimePoint now, Link& link, Output& out);
   void report_silence(Link& link, Output& out) const;
+  bool has_alternative(const Link& link) const;
   bool others_answer(const Link& link) const;
   std::string silence_text(const Link& link) const;
+
+  // tcp.cc
+  void start_tcp(TimePoint now, Link& link, const gossip::LinkReady& ready);
+  template <class Input>
+  void with_tcp(Link& link, Output& out, Input input);
+  tcp::Situation tcp_situation(const Link& link) const;
+  void take_tcp(Link& link, const tcp::Tunnel::Effects& effects, Output& out);
+  void review_tcp(Output& out);
+  void on_tcp_control(TimePoint now, Link& link, const overlay::ControlMessage& message,
+                      Output& out);
+  static void send_by_tcp(const Link& link, const sleeve::Frame& frame, Output& out);
+
+  // ping.cc
+  std::optional<PingPath> path_to(PeerName peer) const;
+  void send_ping(TimePoint now, const overlay::PingFrame& ping, Output& out);
+  bool send_as_kernel(const Link& link, ByteView frame, Output& out);
+  void on_ping(TimePoint now, const overlay::PingFrame& ping, Output& out);
 
   // kernel.cc
   void on_kernel_link_gone(TimePoint now, const Link& link);
@@ -196,7 +235,9 @@ class Dataplane {
   std::vector<PeerName> sealed_destinations() const;
   // To the packet workers: a frame of our own, which they seal and route.
   void send_by_workers(PeerName destination, ByteView frame, Output& out);
-  void hand_over(PeerName source, ByteView frame, Output& out);
+  // Whether a frame is for this daemon and not for the bridge; hand_over() takes those.
+  bool is_for_daemon(PeerName source, ByteView frame) const;
+  void hand_over(TimePoint now, PeerName source, ByteView frame, Output& out);
   void release_held(Output& out);
   std::size_t copy_to_arena(ByteView frame, Output& out);
 
@@ -257,6 +298,14 @@ class Dataplane {
 
   std::optional<KernelLinks> kernel_;
 
+  tcp::Turns tcp_turns_;
+  bool tcp_stale_ = false;                // routes or overlays have changed since review_tcp()
+  std::optional<TimePoint> udp_lost_at_;  // when the last silent link ended
+  std::function<bool(PeerName)> has_detour_;
+
+  TimePoint ping_replies_since_;
+  int ping_replies_ = 0;
+
   overlay::LogLimiter conflict_log_;
   overlay::LogLimiter flood_log_;
 };
@@ -279,6 +328,14 @@ void Dataplane::with_kernel(Link& link, Output& out, Input input) {
   fastdp::Tunnel::Effects effects;
   input(*link.fastdp, effects);
   take_kernel(link, effects, out);
+}
+
+template <class Input>
+void Dataplane::with_tcp(Link& link, Output& out, Input input) {
+  tcp::Tunnel::Effects effects;
+  link.tcp->on_situation(tcp_situation(link), effects);
+  input(*link.tcp, effects);
+  take_tcp(link, effects, out);
 }
 
 }  // namespace weft::dataplane

@@ -6,10 +6,11 @@
 
 namespace weft::dataplane {
 
-// Links without swift keep Weave's timing.
+// Sleeve on links without swift keeps Weave's timing.
 void Dataplane::settle_check(Link& link, bool lost, Output& out) {
-  const bool wanted = link.swift && !link.on_swift() && !link.on_kernel() && link.sleeve_alive() &&
-                      link.overlays.established() && link.failure.empty();
+  const bool on_sleeve = link.swift && !link.on_swift() && !link.on_kernel() &&
+                         link.sleeve_alive() && link.overlays.established();
+  const bool wanted = (on_sleeve || link.on_tcp()) && link.failure.empty();
   if (!wanted) {
     link.check.reset();
   } else if (!link.check) {
@@ -20,13 +21,24 @@ void Dataplane::settle_check(Link& link, bool lost, Output& out) {
 }
 
 void Dataplane::run_check(TimePoint now, Link& link, Output& out) {
-  link.check->on_probe(now, others_answer(link));
+  link.check->on_probe(now, has_alternative(link));
   if (link.check->given_up()) {
     link.check.reset();
     return fail(link, silence_text(link), out);
   }
   report_silence(link, out);
-  with_sleeve(link, out, [](auto& tunnel, auto& effects) { tunnel.probe(effects); });
+  const auto ping_tcp = [&](Link& which) {
+    if (which.tcp) with_tcp(which, out, [](auto& tunnel, auto& effects) { tunnel.ping(effects); });
+  };
+  if (link.on_tcp() || link.silent_since) ping_tcp(link);
+  if (!link.on_tcp()) {
+    return with_sleeve(link, out, [](auto& tunnel, auto& effects) { tunnel.probe(effects); });
+  }
+  if (!link.silent_since) return;
+  // Spare links have no other sign of life.
+  for (const auto& other : links_) {
+    if (!other->on_swift() && !other->on_kernel()) ping_tcp(*other);
+  }
 }
 
 void Dataplane::on_answer(TimePoint now, Link& link, Output& out) {
@@ -42,12 +54,23 @@ void Dataplane::report_silence(Link& link, Output& out) const {
   out.answering.push_back({.link = link.id, .answering = !silent});
 }
 
+bool Dataplane::has_alternative(const Link& link) const {
+  if (link.tcp && !link.on_tcp()) {
+    if (link.tcp->answers(now_)) return true;
+    // UDP arrives and TCP does not: after an outage TCP backs off for seconds, and holds back the
+    // answers to our probes.
+    if (now_ - link.probed_at < overlay::FallbackCheck::kInterval) return false;
+  }
+  return others_answer(link);
+}
+
 bool Dataplane::others_answer(const Link& link) const {
   if (!link.silent_since) return false;
   return std::ranges::any_of(links_, [&](const auto& other) {
     if (other->peer == link.peer) return false;
     if (other->on_swift() || other->on_kernel()) return true;
-    if (other->swift) return other->check && !other->check->silent();
+    if (link.on_tcp() && other->tcp && other->tcp->answers(now_)) return true;
+    if (other->swift || other->on_tcp()) return other->check && !other->check->silent();
     // Sleeve's heartbeats are rare, so only one that came during the silence counts.
     return other->sleeve_alive() && other->sleeve->established() &&
            other->sleeve->heard_at() > *link.silent_since;
@@ -55,6 +78,7 @@ bool Dataplane::others_answer(const Link& link) const {
 }
 
 std::string Dataplane::silence_text(const Link& link) const {
+  if (link.on_tcp()) return "no answer over the TCP fallback: is that host up, and the network?";
   return "no answer over UDP from " + link.remote.ip.text() + ": is that host up, and is UDP " +
          std::to_string(config_.port) + (link.remote.ip.is_ipv4() ? "" : " over IPv6") +
          " open both ways?";

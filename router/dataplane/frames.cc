@@ -6,7 +6,6 @@
 #include "router/dataplane/dataplane.h"
 #include "router/dataplane/packet/headers.h"
 #include "router/dataplane/pass_on.h"
-#include "router/dataplane/swift/core/packets/sealed_frame.h"
 
 namespace weft::dataplane {
 namespace {
@@ -62,7 +61,11 @@ void Dataplane::on_datagram(TimePoint now, Endpoint from, ByteSpan datagram, Out
       continue;
     }
     with_sleeve(*link, out, [&](auto& tunnel, auto& effects) {
-      if (!tunnel.on_special(now, from, *frame, effects)) ++counters_.dropped_forged;
+      if (tunnel.on_special(now, from, *frame, effects)) {
+        link->probed_at = now;
+      } else {
+        ++counters_.dropped_forged;
+      }
     });
     refresh_deadline();
   }
@@ -70,9 +73,8 @@ void Dataplane::on_datagram(TimePoint now, Endpoint from, ByteSpan datagram, Out
 }
 
 void Dataplane::on_frame(TimePoint now, Link& link, const sleeve::Frame& frame, Output& out) {
-  if (pairs_ && frame.destination == config_.name &&
-      swift::is_sealed_frame(frame.bytes, frame.source, config_.name)) {
-    return hand_over(frame.source, frame.bytes, out);
+  if (frame.destination == config_.name && is_for_daemon(frame.source, frame.bytes)) {
+    return hand_over(now, frame.source, frame.bytes, out);
   }
   const auto verdict = forwarding_.on_received(
       now, {.sender = link.peer, .source = frame.source, .destination = frame.destination},
@@ -138,8 +140,16 @@ ByteSpan Dataplane::add_injected(std::size_t size, Output& out) {
 }
 
 sleeve::Sent Dataplane::send(Link& link, const sleeve::Frame& frame, bool flood, Output& out) {
-  if (!link.on_swift()) return send_by_sleeve(link, frame, flood, out);
-  send_by_swift(link, frame, flood, out);
+  if (link.on_swift()) {
+    send_by_swift(link, frame, flood, out);
+  } else if (!link.tcp_granted()) {
+    return send_by_sleeve(link, frame, flood, out);
+  } else if (frame.bytes.size() <= kFrameMax) {
+    send_by_tcp(link, frame, out);
+  } else {
+    count(sleeve::Sent::too_big);
+    return sleeve::Sent::too_big;
+  }
   return sleeve::Sent::queued;
 }
 
@@ -198,6 +208,7 @@ void Dataplane::on_sent(TimePoint now, const Link& link, const sleeve::Frame& fr
 
 void Dataplane::flush(TimePoint now, Output& out) {
   if (pairs_) look_outside(now, out);
+  if (tcp_stale_) review_tcp(out);
   if (!outliving_.empty()) forget_outlived(out);
   for (Link* link : open_) {
     link->queued = false;

@@ -62,8 +62,7 @@ void Dataplane::on_kernel_frame(TimePoint now, swift::VnetHeader header, ByteSpa
   }
   const ByteSpan frame = room.subspan(swift::kPrefixMax + fastdp::kNameTagsSize);
   if (ends->destination == config_.name && swift::has_sealed_type(frame)) {
-    const bool sealed = pairs_ && swift::is_sealed_frame(frame, ends->source, config_.name);
-    if (sealed) return hand_over(ends->source, frame, out);
+    if (is_for_daemon(ends->source, frame)) return hand_over(now, ends->source, frame, out);
     std::ranges::copy(frame, add_injected(frame.size(), out).begin());
     return;
   }

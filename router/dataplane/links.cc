@@ -46,6 +46,7 @@ void Dataplane::refresh_deadline() {
     if (link->sleeve) links_deadline_ = earliest(links_deadline_, link->sleeve->next_deadline());
     if (link->swift) links_deadline_ = earliest(links_deadline_, link->swift->next_deadline());
     if (link->fastdp) links_deadline_ = earliest(links_deadline_, link->fastdp->next_deadline());
+    if (link->tcp) links_deadline_ = earliest(links_deadline_, link->tcp->next_deadline());
     if (link->check) links_deadline_ = earliest(links_deadline_, link->check->next_deadline());
   }
   if (kernel_) links_deadline_ = earliest(links_deadline_, kernel_->next_deadline());
@@ -70,10 +71,18 @@ void Dataplane::on_link_ready(TimePoint now, const gossip::LinkReady& ready, Out
     const std::string offered = join(ready.overlays, " ").substr(0, kOfferTextMax);
     fail(link, "no overlays in common with peer, which offers " + offered, out);
   } else {
-    start_sleeve(now, link, ready, out);
-    start_swift(now, link, ready, out);
-    start_kernel(now, link, ready);
-    if (!link.sleeve && !link.swift) {
+    if (ready.has_udp_address) {
+      start_sleeve(now, link, ready, out);
+      start_swift(now, link, ready, out);
+      start_kernel(now, link, ready);
+    }
+    start_tcp(now, link, ready);
+    if (!ready.has_udp_address && !link.tcp) {
+      fail(link,
+           "a connection through the proxy needs the overlay tcp on both hosts: upgrade the peer, "
+           "or add tcp to --overlays",
+           out);
+    } else if (!link.sleeve && !link.swift && !link.tcp) {
       fail(link, "no overlay in common with peer is available here", out);
     }
     refresh_deadline();
@@ -130,6 +139,8 @@ void Dataplane::on_link_gone(TimePoint now, gossip::LinkId id) {
   if (link == nullptr) return;
   on_kernel_link_gone(now, *link);
   spec_changed_ |= link->swift.has_value();
+  if (link->silent_since) udp_lost_at_ = now;
+  tcp_stale_ = true;
   std::erase(open_, link);
   std::erase_if(links_, [link](const auto& l) { return l.get() == link; });
   index_peers();
@@ -249,6 +260,7 @@ void Dataplane::on_condition(Link& link, std::size_t overlay, overlay::Condition
   const auto before = link.overlays.best();
   if (link.overlays.set(overlay, condition)) out.established.push_back(link.id);
   index_peers();
+  tcp_stale_ = true;
   const auto best = link.overlays.best();
   if (!best) return fail(link, trouble, out);
   const bool lost = condition != overlay::Condition::established && before == overlay;
@@ -273,7 +285,8 @@ void Dataplane::on_control(TimePoint now, gossip::LinkId id, ByteView payload, O
   Link* link = find(id);
   if (link == nullptr) return;
   now_ = now;
-  const auto message = overlay::parse_control(payload, link->overlays.size());
+  const auto message = overlay::parse_control(payload, link->overlays.size(),
+                                              link->overlays.find(tcp::Tunnel::kName));
   if (!message) return on_bad_control(now, *link, message.error(), out);
   const std::string& name = link->overlays.name(message->index);
   if (link->swift && name == swift::Tunnel::kName) {
@@ -290,6 +303,8 @@ void Dataplane::on_control(TimePoint now, gossip::LinkId id, ByteView payload, O
     with_kernel(*link, out, [&](auto& tunnel, auto& effects) {
       tunnel.on_control(now, message->tag, message->body, effects);
     });
+  } else if (link->tcp && name == tcp::Tunnel::kName) {
+    on_tcp_control(now, *link, *message, out);
   }
   refresh_deadline();
 }
@@ -324,7 +339,9 @@ LinkOverlayStatus Dataplane::link_status(gossip::LinkId id) const {
   status.waiting_for = link->failure;
   if (link->swift) status.swift = link->swift->status();
   status.no_kernel = link->fastdp ? link->fastdp->waiting_for() : link->no_kernel;
+  status.spare = link->tcp && link->tcp->spare();
   const auto best = link->overlays.best();
+  if (!best && link->tcp && link->failure.empty()) status.waiting_for = link->tcp->waiting_for();
   if (!best) return status;
   status.overlay = link->overlays.name(*best);
   const auto describe = [&status](const auto& tunnel) {
@@ -336,6 +353,7 @@ LinkOverlayStatus Dataplane::link_status(gossip::LinkId id) const {
   describe(link->fastdp);
   describe(link->swift);
   describe(link->sleeve);
+  describe(link->tcp);
   if (link->silent_since) status.waiting_for = silence_text(*link);
   return status;
 }

@@ -59,10 +59,22 @@ struct Output {
     gossip::LinkId link;
     bool answering = false;
   };
+  struct TcpFrames {  // a control message of the overlay tcp
+    gossip::LinkId link;
+    Bytes payload;
+    std::size_t count = 0;  // of frames
+  };
+  struct PingReply {
+    PeerName peer;
+    std::uint64_t id = 0;
+    int mtu = 0;  // of the peer's first hop towards us
+  };
   std::vector<Control> control;             // send_overlay_control
   std::vector<gossip::LinkId> established;  // on_overlay_established
   std::vector<Failed> failed;               // on_overlay_failed
   std::vector<Answering> answering;         // on_overlay_answering
+  std::vector<TcpFrames> tcp_frames;        // send_overlay_frames, after `control`
+  std::vector<PingReply> ping_replies;
   std::vector<LogLine> log;
 
   // For the kernel's programs, in this order and before `spec`.

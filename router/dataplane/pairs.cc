@@ -135,7 +135,15 @@ void Dataplane::send_by_workers(PeerName destination, ByteView frame, Output& ou
        .size = frame.size()});
 }
 
-void Dataplane::hand_over(PeerName source, ByteView frame, Output& out) {
+bool Dataplane::is_for_daemon(PeerName source, ByteView frame) const {
+  if (!swift::is_sealed_frame(frame, source, config_.name)) return false;
+  return pairs_ || overlay::is_ping_frame(frame, source, config_.name);
+}
+
+void Dataplane::hand_over(TimePoint now, PeerName source, ByteView frame, Output& out) {
+  if (const auto echo = overlay::PingFrame::parse(frame, source, config_.name)) {
+    return on_ping(now, *echo, out);
+  }
   out.handed_over.push_back(
       {.source = source, .offset = copy_to_arena(frame, out), .size = frame.size()});
 }

@@ -25,8 +25,8 @@ void Dataplane::pass_on(TimePoint now, const Departure& departure, ByteView fram
     }
     if (departure.relayed) ++counters_.relayed_frames;
     const sleeve::Frame whole{departure.source, destination, frame};
-    const bool by_sleeve =
-        departure.unsent_by_swift && link->sleeve_alive() && link->sleeve->established();
+    const bool by_sleeve = departure.unsent_by_swift && !link->tcp_granted() &&
+                           link->sleeve_alive() && link->sleeve->established();
     const auto sent = by_sleeve ? send_by_sleeve(*link, whole, departure.flood, out)
                                 : send(*link, whole, departure.flood, out);
     on_sent(now, *link, whole, sent, out);

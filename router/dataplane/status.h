@@ -25,16 +25,17 @@ struct Counters {
   // Dropped datagrams, and frames for a neighbour whose address is not known yet.
   std::uint64_t dropped_unknown_sender = 0, dropped_forged = 0, dropped_replayed = 0,
                 dropped_malformed = 0, dropped_no_address = 0;
-  std::uint64_t dropped_foreign = 0;  // by the kernel path: from an address that no link has
-  std::uint64_t dropped_no_pair = 0;  // no keys in time with a host behind a relay
-  overlay::DropCounts dropped;        // frames
+  std::uint64_t dropped_foreign = 0;    // by the kernel path: from an address that no link has
+  std::uint64_t dropped_no_pair = 0;    // no keys in time with a host behind a relay
+  std::uint64_t dropped_tcp_queue = 0;  // the TCP fallback did not keep up
+  overlay::DropCounts dropped;          // frames
   // How often frames had to leave swift: its datagrams were no longer answered, or keys were not
   // agreed on or renewed.
   std::uint64_t swift_lost_unanswered = 0, swift_lost_keys = 0;
 };
 
 struct LinkOverlayStatus {  // for `status connections` and the report
-  std::string overlay;      // "fastdp", "swift", "sleeve", or "none"
+  std::string overlay;      // "fastdp", "swift", "sleeve", "tcp", or "none"
   bool established = false;
   bool encrypted = false;
   std::optional<int> mtu;
@@ -42,6 +43,15 @@ struct LinkOverlayStatus {  // for `status connections` and the report
   std::string no_kernel;    // why the kernel does not carry it, though there is a kernel path
   // Set if both ends know swift, whether it is in use or not.
   std::optional<swift::TunnelStatus> swift;
+  bool spare = false;  // see tcp::Tunnel
+};
+
+struct PingPath {           // how frames leave for a host
+  PeerName relay;           // the first; unknown: there is none
+  std::string overlay;      // of the first hop
+  bool encrypted = false;   // the first hop
+  bool end_to_end = false;  // relays cannot decrypt
+  int mtu = 0;
 };
 
 struct DirectPath {  // beside the relays

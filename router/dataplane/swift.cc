@@ -134,7 +134,7 @@ void Dataplane::on_frame_for_control(TimePoint now, const swift::FrameForControl
   if (frame.hand == swift::Hand::for_keys) {
     return hold_for_keys(now, frame.destination, frame.bytes, out);
   }
-  if (frame.hand == swift::Hand::over) return hand_over(frame.source, frame.bytes, out);
+  if (frame.hand == swift::Hand::over) return hand_over(now, frame.source, frame.bytes, out);
   if (frame.unresolved) send_unresolved(now, frame, out);
   const auto for_each_hop = [&](auto carry) {
     for (const PeerName hop : hops)

@@ -36,6 +36,8 @@ constexpr int kUnansweredMax = 20'000;  // ms; also for what was sent and not ac
 
 // Fits IPv6's minimum MTU of 1,280. The SYN announces it, so it also limits what the peer sends.
 constexpr int kLinkSegmentMax = 1200;
+// Bytes that the kernel holds unsent. More would delay gossip behind the TCP fallback's frames.
+constexpr int kLinkUnsentMax = 16 * 1024;
 // IPV6_PREFER_SRC_PUBLIC, whose header cannot be included beside libc's.
 constexpr int kPreferStableSource = 0x0002;
 
@@ -43,6 +45,7 @@ constexpr int kPreferStableSource = 0x0002;
 void apply(TcpProfile profile, int fd) {
   if (profile == TcpProfile::ordinary) return;
   set_option(fd, IPPROTO_TCP, TCP_MAXSEG, kLinkSegmentMax);
+  set_option(fd, IPPROTO_TCP, TCP_NOTSENT_LOWAT, kLinkUnsentMax);
   set_option(fd, IPPROTO_IPV6, IPV6_ADDR_PREFERENCES, kPreferStableSource);  // IPv4 refuses it
 }
 

@@ -207,8 +207,8 @@ def join_tells_the_truth():
               and "create a new one" not in done.stderr, done.stderr)
         check("the daemon that it started is not left without a password", daemon_on_h2() == "")
         done = join("udp")
-        check("UDP closed: the same invitation admits the host, but join does not claim success",
-              done.returncode == 1 and "UDP" in done.stderr and "joined" not in done.stdout
+        check("UDP closed: the same invitation admits the host, and frames go over TCP",
+              done.returncode == 0 and "joined" in done.stdout and "go over TCP" in daemon_on_h2()
               and "Encryption: enabled" in daemon_on_h2(), done.stdout + done.stderr)
         invitation.end()
 

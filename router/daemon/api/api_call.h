@@ -14,6 +14,7 @@
 #include "base/result.h"
 #include "router/daemon/api/status_renderer.h"
 #include "router/daemon/control/control.h"
+#include "router/daemon/control/ping.h"
 #include "router/daemon/status/process_stats.h"
 #include "router/io/http.h"
 
@@ -48,6 +49,8 @@ struct ApiOptions {
   // Whether a local client may make changes; empty: all may.
   std::function<bool(const io::HttpExchange&)> may_change{};
   StatusRenderer* renderer = nullptr;  // null: snapshots are formatted at once
+  // Starts a round of pings; false: too many are running.
+  std::function<bool(const PingRequest&, PingDone)> ping{};
 };
 
 struct ApiCall {

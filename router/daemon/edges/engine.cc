@@ -56,6 +56,9 @@ Engine::Engine(Parts parts)
       timer_(parts_.loop, [this] { on_timer(); }),
       stall_(parts_.loop, [this] { on_stall(); }) {
   parts_.state.on_recovery([this] { on_recovery(); });
+  parts_.dataplane.find_detours_by([this](PeerName neighbor) {
+    return parts_.peer.node().routes().redundant_for_frames(neighbor);
+  });
 }
 Engine::~Engine() = default;
 
@@ -271,6 +274,13 @@ void Engine::pass_on_events() {
     log(line);
   for (const dataplane::Output::Control& control : output_.control)
     on_mesh(&gossip::Node::send_overlay_control, control.link, control.payload);
+  for (dataplane::Output::TcpFrames& frames : output_.tcp_frames) {
+    if (!on_mesh(&gossip::Node::send_overlay_frames, frames.link, std::move(frames.payload)))
+      parts_.dataplane.on_tcp_frames_dropped(frames.count);
+  }
+  for (const dataplane::Output::PingReply& reply : output_.ping_replies) {
+    if (ping_reply_) ping_reply_(reply);
+  }
   // Without a route the message is lost; it is repeated.
   for (const swift::Pairs::Message& message : output_.pair_messages)
     (void)on_mesh(&gossip::Node::unicast, gossip::Channel::pairs, message.to, message.payload);

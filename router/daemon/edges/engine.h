@@ -69,6 +69,9 @@ class Engine {
   }
   // Called when other hosts' pods have been announced.
   void on_pod_news(std::function<void()> handler) { pod_news_ = std::move(handler); }
+  using PingReplyHandler = std::function<void(const dataplane::Output::PingReply&)>;
+  // Called inside with_packets(), which the handler therefore must not call.
+  void on_ping_reply(PingReplyHandler handler) { ping_reply_ = std::move(handler); }
 
  private:
   // The effects of some iterations of the loop that wait for one commit.
@@ -110,6 +113,7 @@ class Engine {
   bool disk_stalls_ = false;
   std::function<void()> ring_changed_, pod_news_;
   std::function<void(const gossip::Joined&)> joined_;
+  PingReplyHandler ping_reply_;
   bool scheduled_ = false;
   std::optional<TimePoint> armed_;
   io::Timer timer_;

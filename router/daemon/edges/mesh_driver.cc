@@ -26,22 +26,42 @@ std::string reason_of(const Error& error) {
 
 }  // namespace
 
-MeshDriver::MeshDriver(io::EventLoop& loop, Engine& engine, Endpoint host)
+MeshDriver::MeshDriver(io::EventLoop& loop, Engine& engine, Endpoint host,
+                       const std::optional<HttpProxy>& proxy)
     : loop_(loop),
       engine_(engine),
       host_(host),
       connector_(loop),
       resolver_(loop),
-      route_poll_(loop, [this] { look_for_routes(); }) {}
+      route_poll_(loop, [this] { look_for_routes(); }) {
+  if (proxy) proxy_.emplace(loop, *proxy, host_.with_port(0), proxy_handlers());
+}
 MeshDriver::~MeshDriver() = default;
 
-Result<> MeshDriver::listen() {
+ProxyDialer::Handlers MeshDriver::proxy_handlers() {
+  return {.on_stream =
+              [this](gossip::LinkId link, std::unique_ptr<io::TcpStream> stream) {
+                adopt(link, std::move(stream));
+              },
+          .on_open =
+              [this](gossip::LinkId link, ByteView early) {
+                engine_.on_mesh(&Node::on_dialled, link, streams_.at(link)->local());
+                engine_.on_mesh(&Node::on_bytes, link, early);
+              },
+          .on_failed =
+              [this](gossip::LinkId link, const std::string& reason) {
+                if (const auto stream = streams_.extract(link)) stream.mapped()->abort();
+                engine_.on_mesh(&Node::on_dial_failed, link, reason);
+              }};
+}
+
+Result<> MeshDriver::listen(std::uint16_t port) {
   auto listener = io::TcpListener::open(
-      loop_, host_,
+      loop_, host_.with_port(port),
       [this](std::unique_ptr<io::TcpStream> stream) { on_accepted(std::move(stream)); },
       io::TcpProfile::mesh_link);
   if (!listener) return listener.error();
-  listener_ = std::move(*listener);
+  listeners_.push_back(std::move(*listener));
   return {};
 }
 
@@ -52,17 +72,20 @@ void MeshDriver::carry_out(const gossip::Effect& effect) {
   if (const auto* to_close = std::get_if<gossip::Close>(&effect)) {
     streams_.erase(to_close->link);  // flushes briefly, then resets
     dialling_.erase(to_close->link);
+    if (proxy_) proxy_->cancel(to_close->link);
   }
 }
 
 void MeshDriver::close_all() {
-  listener_.reset();
+  listeners_.clear();
+  if (proxy_) proxy_->cancel_all();
   streams_.clear();
   dialling_.clear();
 }
 
 void MeshDriver::dial(const gossip::Dial& dial) {
   gossip::LinkId link = dial.link;
+  if (proxy_ && !dial.proxy_target.empty()) return proxy_->dial(link, dial.proxy_target);
   if (const Family family = dial.to.ip.family(); !SocketFamilies::bound_to(host_.ip).has(family)) {
     return engine_.on_mesh(&Node::on_dial_failed, link,
                            "this weaver has no socket for " + std::string(to_string(family)) +
@@ -162,9 +185,14 @@ void MeshDriver::adopt(gossip::LinkId link, std::unique_ptr<io::TcpStream> strea
   io::TcpStream& started = *stream;
   streams_[link] = std::move(stream);
   started.start({
-      .on_data = [this, link](ByteView bytes) { engine_.on_mesh(&Node::on_bytes, link, bytes); },
+      .on_data =
+          [this, link](ByteView bytes) {
+            if (awaits_proxy(link)) return proxy_->on_data(link, bytes);
+            engine_.on_mesh(&Node::on_bytes, link, bytes);
+          },
       .on_closed =
           [this, link](const Error& error) {
+            if (awaits_proxy(link)) return proxy_->on_closed(link);
             streams_.erase(link);
             engine_.on_mesh(&Node::on_closed, link, reason_of(error));
           },

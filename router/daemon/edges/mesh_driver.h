@@ -5,10 +5,13 @@
 
 #include <map>
 #include <memory>
+#include <optional>
 #include <string_view>
+#include <vector>
 
 #include "base/endpoint.h"
 #include "gossip/effects.h"
+#include "router/daemon/edges/proxy_dialer.h"
 #include "router/daemon/edges/uplink_watch.h"
 #include "router/io/resolver.h"
 #include "router/io/tcp.h"
@@ -19,13 +22,18 @@ class Engine;
 
 class MeshDriver {
  public:
-  // Listens at `host`, and dials from its address.
-  MeshDriver(io::EventLoop& loop, Engine& engine, Endpoint host);
+  // Listens at the address of `host`, and dials from it.
+  MeshDriver(io::EventLoop& loop, Engine& engine, Endpoint host,
+             const std::optional<HttpProxy>& proxy);
   MeshDriver(const MeshDriver&) = delete;
   MeshDriver& operator=(const MeshDriver&) = delete;
   ~MeshDriver();
 
-  Result<> listen();
+  Result<> listen(std::uint16_t port);
+  // Empty without a proxy, and before its name is resolved.
+  std::vector<IpAddr> proxy_addresses() const {
+    return proxy_ ? proxy_->addresses() : std::vector<IpAddr>();
+  }
   // Handles Dial, Resolve, Send and Close, and ignores other effects.
   void carry_out(const gossip::Effect& effect);
   void close_all();
@@ -35,6 +43,8 @@ class MeshDriver {
  private:
   void dial(const gossip::Dial& dial);
   void on_dial_failed(const gossip::Dial& dial, const Error& error);
+  ProxyDialer::Handlers proxy_handlers();
+  bool awaits_proxy(gossip::LinkId link) const { return proxy_ && proxy_->awaits(link); }
   void look_for_routes();
   void resolve(const std::string& host);
   void ask_for_ipv6(const std::string& host, const std::string& error);
@@ -47,7 +57,8 @@ class MeshDriver {
   Endpoint host_;
   std::map<gossip::LinkId, std::unique_ptr<io::TcpStream>> streams_;
   std::map<gossip::LinkId, Endpoint> dialling_;
-  std::unique_ptr<io::TcpListener> listener_;
+  std::vector<std::unique_ptr<io::TcpListener>> listeners_;
+  std::optional<ProxyDialer> proxy_;
   io::TcpConnector connector_;
   io::Resolver resolver_;
   UplinkWatch uplinks_;

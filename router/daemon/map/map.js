@@ -80,8 +80,9 @@ function way(host) {
     const tries = link && link.state !== "failed" ? link.state : "not connected";
     return { kind: "bad", why, words: host.reachable ? tries : "unreachable" };
   }
-  const slow = link.overlay === "sleeve", lost = link.lostPercent || 0;
-  const words = [lost && `${lost} % lost`, slow && "slow", !link.encrypted && "not encrypted"];
+  const slow = ["sleeve", "tcp"].includes(link.overlay), lost = link.lostPercent || 0;
+  const words = [lost && `${lost} % lost`, slow && (link.overlay === "tcp" ? "over TCP" : "slow"),
+    !link.encrypted && "not encrypted"];
   const kind = slow || lost >= LOSSY ? "slow" : link.encrypted ? "sealed" : "plain";
   return { kind, link, why, words: words.filter(Boolean).join(", ") || "encrypted" };
 }

@@ -178,13 +178,20 @@ Result<> Membership::may_join() const {
   return {};
 }
 
-Result<> Membership::join(const crypto::Password& invitation, const std::string& peer,
+Result<> Membership::join(const crypto::Password& invitation, const Entrance& entrance,
                           const Done& stored) {
   if (auto may = may_join(); !may) return may;
-  if (!check_peer(peer)) return refused("the peer is not a valid host name or address");
+  if (!check_peer(entrance.peer)) return refused("the peer is not a valid host name or address");
+  if (!entrance.http_proxy.empty()) {
+    if (const auto proxy = HttpProxy::parse(entrance.http_proxy); !proxy) return proxy.error();
+    if (parts_.options.http_proxy_given) {
+      return refused(
+          "weaver's configuration sets http-proxy: change it there, or omit --http-proxy");
+    }
+  }
   log(LogLevel::info, "main",
-      "joining the mesh of " + peer + " by invitation: restarting with encryption");
-  store(trust::joining(invitation), {peer}, stored);
+      "joining the mesh of " + entrance.peer + " by invitation: restarting with encryption");
+  store(trust::joining(invitation), entrance, stored);
   return {};
 }
 
@@ -204,7 +211,11 @@ void Membership::after_commit(Done stored) {
   });
 }
 
-void Membership::write(trust::StoreDocument document, std::vector<std::string> targets) {
+void Membership::write(trust::StoreDocument document, const Entrance& entrance) {
+  std::vector<std::string> targets;
+  if (!entrance.peer.empty()) targets.push_back(entrance.peer);
+  parts_.state.set(StateWriter::Setting::http_proxy,
+                   [url = entrance.http_proxy](Store& file) { return file.set_http_proxy(url); });
   parts_.engine.with_peer([&](TimePoint, peer::PeerEffects& out) {
     out.store.emplace_back(std::move(document));
     out.store.emplace_back(peer::StoreTargets{std::move(targets)});
@@ -213,9 +224,9 @@ void Membership::write(trust::StoreDocument document, std::vector<std::string> t
 }
 
 // The next Daemon goes by the file, so without a commit there is nothing to restart for.
-void Membership::store(trust::StoreDocument document, std::vector<std::string> targets,
+void Membership::store(trust::StoreDocument document, const Entrance& entrance,
                        const Done& stored) {
-  write(std::move(document), std::move(targets));
+  write(std::move(document), entrance);
   parts_.engine.after_commit([this, stored] {
     const auto result = parts_.engine.stored();
     if (result) {

@@ -21,6 +21,7 @@ class Membership {
   struct Parts {  // all of them outlive this
     io::EventLoop& loop;
     Engine& engine;
+    StateWriter& state;
     const peer::Peer& peer;
     std::function<std::string(PeerName)> nickname;  // empty: unknown
     std::function<void()> restart;                  // what is stored then counts
@@ -59,8 +60,12 @@ class Membership {
   void await_guest(std::function<void(const std::optional<gossip::Joined>&)> done);
   void withdraw_invitation();
 
-  // Joins the mesh of `peer` by its invitation. Refused if this host belongs to a mesh.
-  Result<> join(const crypto::Password& invitation, const std::string& peer, const Done& stored);
+  // Joins the mesh of a peer by its invitation. Refused if this host belongs to a mesh.
+  struct Entrance {
+    std::string peer;        // empty: none
+    std::string http_proxy;  // a URL; empty: none
+  };
+  Result<> join(const crypto::Password& invitation, const Entrance& entrance, const Done& stored);
   // What this host must change to fit the mesh that it is joining.
   gossip::MeshOptions missing_options() const {
     return options_to_adopt(parts_.options, node().inviter_options());
@@ -72,8 +77,8 @@ class Membership {
   const gossip::Node& node() const { return parts_.peer.node(); }
   Result<> may_join() const;
   void after_commit(Done stored);
-  void write(trust::StoreDocument document, std::vector<std::string> targets);
-  void store(trust::StoreDocument document, std::vector<std::string> targets, const Done& stored);
+  void write(trust::StoreDocument document, const Entrance& entrance);
+  void store(trust::StoreDocument document, const Entrance& entrance, const Done& stored);
   void on_guest(const std::optional<gossip::Joined>& guest);
 
   Parts parts_;

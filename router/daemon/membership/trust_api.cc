@@ -163,7 +163,8 @@ void TrustApi::join(const Exchange& exchange) const {
     return exchange->reply(error_reply(400, "joining needs the parameters secret and peer"));
   }
   answer_when_stored(exchange, [&](const Membership::Done& stored) {
-    return membership_.join(crypto::Password(secret), peer, stored);
+    const auto proxy = exchange->request().parameter("proxy").value_or("");
+    return membership_.join(crypto::Password(secret), {.peer = peer, .http_proxy = proxy}, stored);
   });
 }
 

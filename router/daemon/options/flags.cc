@@ -142,8 +142,8 @@ Result<void, Failure> take_trusted(const std::string& word, std::vector<IpNet>& 
 }
 
 Result<void, Failure> take_overlay(const std::string& word, std::vector<std::string>& into) {
-  if (word != "swift" && word != "sleeve" && word != "fastdp") {
-    return Failure{in_quotes(word) + " is not one of swift, sleeve, fastdp"};
+  if (word != "swift" && word != "sleeve" && word != "fastdp" && word != "tcp") {
+    return Failure{in_quotes(word) + " is not one of swift, sleeve, fastdp, tcp"};
   }
   if (std::find(into.begin(), into.end(), word) != into.end())
     return Failure{"lists " + word + " twice"};
@@ -159,6 +159,16 @@ Result<void, Failure> take_cipher(const std::string& word, std::vector<crypto::C
   } else {
     return Failure{in_quotes(word) + " is neither aes-256-gcm nor chacha20-poly1305"};
   }
+  return {};
+}
+
+// The error does not repeat the text, which may contain a password.
+Result<void, Failure> take_proxy(const std::string& text, Options& options) {
+  options.http_proxy_given = true;
+  if (text.empty()) return {};
+  const auto proxy = HttpProxy::parse(text);
+  if (!proxy) return Failure{"is invalid: " + std::string(proxy.error().what)};
+  options.http_proxy = *proxy;
   return {};
 }
 
@@ -185,6 +195,12 @@ void declare_mesh(CLI::App& app, Options& options, GivenTexts& given) {
       [&options](const std::string& text) { return take_host(text, options.host); })
       ->type_name("ADDRESS");
   add_number(app, "--port", "TCP and UDP port of the mesh", options.port, {1, 65534});
+  add_number(app, "--extra-port", "Also accept peers on this TCP port, such as 443",
+             options.extra_port, {1, 65535, "none"})
+      ->default_str("");
+  add(app, "--http-proxy", "Connect to the given peers through http://[USER:PASSWORD@]HOST:PORT",
+      [&options](const std::string& text) { return take_proxy(text, options); })
+      ->type_name("URL");
   add(app, "--name", "Peer name (default: the stored one, else the bridge's MAC, else random)",
       [&options](const std::string& text) { return take_name(text, options.name); })
       ->type_name("MAC");
@@ -322,7 +338,7 @@ void declare_packets(CLI::App& app, Options& options, GivenTexts& given) {
              options.workers, {0, swift::kWorkersMax});
   add_list(
       app, "--overlays",
-      "Allowed overlays; a link prefers fastdp (if unencrypted), then swift, then sleeve",
+      "Allowed overlays: fastdp (if unencrypted), swift, sleeve, and tcp as a last resort",
       [&options] {
         options.overlays.clear();
         options.overlays_given = true;

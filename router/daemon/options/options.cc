@@ -63,7 +63,8 @@ config::Kind kind_of(const CLI::Option& option) {
   const std::string type = option.get_type_name();
   if (option.get_items_expected_max() == 0) return config::Kind::flag;
   if (option.get_lnames().empty() || type == kListType) return config::Kind::words;
-  if (option.get_lnames().front() == "password") return config::Kind::secret;
+  const std::string& name = option.get_lnames().front();
+  if (name == "password" || name == "http-proxy") return config::Kind::secret;
   if (option.get_items_expected_max() > 1) return config::Kind::texts;
   return type == "INT" ? config::Kind::number : config::Kind::text;
 }
@@ -162,6 +163,7 @@ Result<void, Failure> check_mesh(const GivenTexts& given, const Environment& env
   if (options.resume && !options.peers.empty()) {
     return Failure{"--resume uses the stored peers; omit the peer arguments"};
   }
+  if (options.extra_port == options.port) return Failure{"--extra-port must differ from --port"};
   options.nickname = given.nickname.empty() ? environment.host_name : given.nickname;
   options.discovery = !given.no_discovery;
   options.rekey_interval = std::chrono::seconds(given.rekey_interval);
@@ -318,8 +320,9 @@ std::string summarise(const CLI::App& app, const Options& options) {
     if (option->count() == 0 || option->get_lnames().empty()) continue;
     const std::string& name = option->get_lnames().front();
     const bool several = option->get_items_expected_max() > 1;
-    const std::string value =
+    std::string value =
         several ? join(option->results(), ",") : std::string(option->results().back());
+    if (name == "http-proxy" && options.http_proxy) value = options.http_proxy->text();
     parts.push_back(name + "=" + (name == "password" ? "***" : value));
   }
   if (options.ipam) {
@@ -327,6 +330,16 @@ std::string summarise(const CLI::App& app, const Options& options) {
   }
   if (!options.peers.empty()) parts.push_back("peers=" + join(options.peers, ","));
   return join(parts, " ");
+}
+
+// `file`: that sets the proxy; empty: a flag does.
+void protect_proxy_password(const std::string& file, Options& options) {
+  if (file.empty()) {
+    options.warnings.emplace_back(
+        "--http-proxy shows its password in ps: prefer the configuration file");
+  } else if (std::ranges::find(options.secret_files, file) == options.secret_files.end()) {
+    options.secret_files.push_back(file);
+  }
 }
 
 // Old unit files have Weave's value, which may be anything: it never fails a start.
@@ -390,12 +403,16 @@ Result<Options, EarlyExit> parse_options(const std::vector<std::string>& argumen
   declare_flags(app, options, given);
   if (auto taken = take_arguments(app, arguments, given, options); !taken) return taken.error();
   const bool password_in_file = given.password.empty();
+  const bool proxy_in_file = !options.http_proxy_given;
   Result<void, Failure> done;
   if (!given.config.empty()) done = take_file(app, given, options.warnings);
   if (done) done = check_mesh(given, environment, options);
   if (done) done = check_passwords(given, password_in_file, environment, options);
   if (done) done = check_ipam(given, options);
   if (!done) return usage_error(done.error().text);
+  if (options.http_proxy && !options.http_proxy->credentials.empty()) {
+    protect_proxy_password(proxy_in_file ? given.config : "", options);
+  }
   options.dns = dns_options(given.dns);
   take_docker_api(given.docker_api, options);
   if (given.dns.serve && given.dns.no_dns) {

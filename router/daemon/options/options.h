@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "base/address_mapping.h"
+#include "base/http/proxy.h"
 #include "base/ip_addr.h"
 #include "base/log.h"
 #include "base/peer_name.h"
@@ -36,6 +37,9 @@ enum class ApiAccess { local, root };
 struct Options {
   std::string host;  // local address for TCP and UDP; empty: all
   std::uint16_t port = 6783;
+  std::uint16_t extra_port = 0;  // also accepts TCP; 0: none
+  std::optional<HttpProxy> http_proxy;
+  bool http_proxy_given = false;  // if not, the one that `weave join` stored is used
   std::optional<PeerName> name;
   std::string nickname;
   std::vector<crypto::Password> passwords;  // newest first; empty: no encryption
@@ -63,7 +67,7 @@ struct Options {
   CaptureKind capture = CaptureKind::automatic;
   int workers = 0;  // 0: by the number of cores
   // The set; its order has no meaning.
-  std::vector<std::string> overlays{"fastdp", "swift", "sleeve"};
+  std::vector<std::string> overlays{"fastdp", "swift", "sleeve", "tcp"};
   bool overlays_given = false;  // if not, hosts do without a kernel path that they cannot have
   bool no_fastdp = false;
   std::chrono::seconds rekey_interval{120};

@@ -40,6 +40,7 @@ class StateWriter {
     exposed,
     given,
     host_key,
+    http_proxy,
     living_claims,
     name_server,
     revoked,

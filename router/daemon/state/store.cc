@@ -137,6 +137,9 @@ class Store::Core {
     auto given = meta("given");
     if (!given) return given.error();
     if (*given) state.given = std::string(as_text(**given));
+    auto proxy = meta("http-proxy");
+    if (!proxy) return proxy.error();
+    if (*proxy) state.http_proxy = as_text(**proxy);
     auto seen = meta("weave-seen");
     if (!seen) return seen.error();
     if (*seen && (*seen)->size() == 8) {
@@ -402,6 +405,10 @@ Result<> Store::set_host_key(const crypto::HostKeyPair& key) {
 
 Result<> Store::set_given(std::string_view peers) {
   return core_->transaction([&] { return core_->put_meta("given", as_bytes(peers)); });
+}
+
+Result<> Store::set_http_proxy(std::string_view url) {
+  return core_->transaction([&] { return core_->put_meta("http-proxy", as_bytes(url)); });
 }
 
 Result<> Store::set_revoked(bool revoked) {

@@ -46,6 +46,7 @@ struct StoredState {
   ipam::StoredAllocator allocator;
   std::vector<std::string> targets;
   std::optional<std::string> given;  // the peer arguments that `targets` first came from
+  std::string http_proxy;            // the URL that `weave join` was given; empty: none
   std::vector<Exposed> exposed;
   // Modification time of Weave's database beside ours, as last noticed, in nanoseconds since 1970.
   // Another time means that Weave has served this host since.
@@ -82,6 +83,7 @@ class Store {
   // All or nothing, durable on return.
   Result<> commit(const std::vector<peer::StoreOp>& ops);
   Result<> set_given(std::string_view peers);
+  Result<> set_http_proxy(std::string_view url);
   Result<> set_exposed(const std::vector<Exposed>& exposed);
   Result<> set_revoked(bool revoked);
   Result<> set_weave_seen(std::int64_t wrote);

@@ -107,7 +107,7 @@ void add_mesh(const Snapshot& snapshot, std::vector<std::string>& out) {
   Kind refused(out, "hosts tried to connect and were refused");
   for (const gossip::LinkStatus& link : mesh.links) {
     const LinkText words = describe(snapshot, link);
-    if (words.reason.empty() || is_told(mesh, link)) continue;
+    if (words.reason.empty() || words.spare || is_told(mesh, link)) continue;
     const std::string address = address_text(link);
     if (link.state == LinkState::pending) {
       pending.add("the connection with " + peer_label(link.peer, link.nickname) + " at " + address +
@@ -266,6 +266,16 @@ void add_dns(const Snapshot& snapshot, std::vector<std::string>& out) {
 }
 
 }  // namespace
+
+void add_tcp_advice(const Snapshot& snapshot, std::vector<std::string>& out) {
+  Kind kind(out, "connections carry frames over TCP");
+  for (const gossip::LinkStatus& link : snapshot.mesh.links) {
+    if (link.state != LinkState::established || describe(snapshot, link).overlay != "tcp") continue;
+    kind.add("frames to " + peer_label(link.peer, link.nickname) +
+             " go over TCP, which is slower; open UDP " + std::to_string(snapshot.mesh.port) +
+             " between the two hosts" + (link.proxied ? ", and connect without the proxy" : ""));
+  }
+}
 
 std::vector<std::string> degraded(const Snapshot& snapshot) {
   std::vector<std::string> out;

@@ -13,7 +13,7 @@ using gossip::LinkState;
 // Returns advice for common failures to connect; nothing if the error itself names the port.
 std::string cure(const std::string& error, const gossip::LinkStatus& link) {
   const Endpoint to = link.address;
-  if (!link.outbound || to.ip.any()) return "";
+  if (!link.outbound || to.ip.any() || link.proxied) return "";
   if (error.find("TCP ") != error.npos || error.find("UDP ") != error.npos) return "";
   const std::string port = std::to_string(to.port) + (to.ip.is_ipv4() ? "" : " over IPv6");
   if (mentions(error, "refused") && !to.ip.is_ipv4()) {
@@ -66,6 +66,7 @@ void describe_swift(const Snapshot& snapshot, const gossip::LinkStatus& link,
 
 std::string why_not_by_kernel(const Snapshot& snapshot,
                               const dataplane::LinkOverlayStatus& overlay) {
+  if (overlay.overlay == "tcp") return "";
   if (!overlay.no_kernel.empty()) return "kernel path waits: " + printable(overlay.no_kernel);
   if (overlay.encrypted || snapshot.no_kernel_path.empty()) return "";
   return "no kernel path: " + printable(snapshot.no_kernel_path);
@@ -83,6 +84,8 @@ void describe_live(const Snapshot& snapshot, const gossip::LinkStatus& link, Lin
       out.encrypted = overlay.encrypted;
       out.mtu = overlay.mtu;
       if (link.state == LinkState::pending) out.reason = printable(overlay.waiting_for);
+      out.spare = overlay.spare && link.state == LinkState::pending;
+      if (out.spare) out.reason = "spare for the TCP fallback: " + out.reason;
       describe_swift(snapshot, link, overlay, out);
       if (link.state == LinkState::established && out.fallback.empty()) {
         out.fallback = why_not_by_kernel(snapshot, overlay);
@@ -90,10 +93,11 @@ void describe_live(const Snapshot& snapshot, const gossip::LinkStatus& link, Lin
     }
   }
   if (snapshot.mesh.encrypted) {
-    out.info = pad_right(link.encrypted ? "encrypted" : "unencrypted", 11) + " ";
+    out.info = pad_right(link.encrypted || out.encrypted ? "encrypted" : "unencrypted", 11) + " ";
   }
   out.info += pad_right(out.overlay, 6) + " " + peer_label(link.peer, link.nickname);
   if (link.state == LinkState::pending && out.reason.empty()) out.reason = reason_of(link);
+  if (link.proxied) out.info += ", through the HTTP proxy";
   if (!out.reason.empty()) out.info += ", " + out.reason;
   if (!out.fallback.empty()) out.info += ", " + out.fallback;
 }

@@ -33,6 +33,8 @@ struct LinkText {
   // Why an established connection does not use swift, though both ends know it, and when it is
   // tried again. Also part of `info`.
   std::string fallback;
+  // Pending, but no problem: the peer is reached over another connection's TCP fallback.
+  bool spare = false;
 };
 
 // "10.0.0.2:6783", or the name of a target that does not resolve.

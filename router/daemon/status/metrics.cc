@@ -122,6 +122,7 @@ void add_data_plane(const Snapshot& snapshot, MetricsText& out) {
               {"looped", c.dropped[Drop::looped]},
               {"foreign", c.dropped_foreign},
               {"no_keys", c.dropped_no_pair},
+              {"tcp_queue", c.dropped_tcp_queue},
               {"capture_buffer", snapshot.capture.packets_dropped},
               {"capture_interface", snapshot.capture.packets_if_dropped},
               {"send_buffer", snapshot.lost.send_buffer},

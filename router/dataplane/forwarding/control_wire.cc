@@ -6,11 +6,12 @@
 namespace weft::overlay {
 namespace {
 
-Result<> check(const ControlMessage& message, std::size_t overlay_count) {
+Result<> check(const ControlMessage& message, std::size_t overlay_count,
+               std::size_t body_max = kControlBodyMax) {
   if (message.index >= overlay_count || message.index > std::numeric_limits<std::uint8_t>::max()) {
     return Error{Errc::bad_value, 0, "overlay control: index of no common overlay"};
   }
-  if (message.body.size() > kControlBodyMax) {
+  if (message.body.size() > body_max) {
     return Error{Errc::too_large, 0, "overlay control: body too large"};
   }
   return {};
@@ -18,14 +19,16 @@ Result<> check(const ControlMessage& message, std::size_t overlay_count) {
 
 }  // namespace
 
-Result<ControlMessage> parse_control(ByteView payload, std::size_t overlay_count) {
+Result<ControlMessage> parse_control(ByteView payload, std::size_t overlay_count,
+                                     std::optional<std::size_t> tcp_index) {
   Reader r(payload);
   ControlMessage message;
   message.index = r.u8();
   message.tag = r.u8();
   message.body = r.rest();
   if (r.failed()) return Error{Errc::truncated, 0, "overlay control: shorter than two bytes"};
-  if (auto ok = check(message, overlay_count); !ok) return ok.error();
+  const std::size_t body_max = message.index == tcp_index ? kFramesBodyMax : kControlBodyMax;
+  if (auto ok = check(message, overlay_count, body_max); !ok) return ok.error();
   return message;
 }
 

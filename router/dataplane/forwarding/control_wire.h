@@ -10,13 +10,16 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <optional>
 
 #include "base/bytes.h"
 
 namespace weft::overlay {
 
-// The largest body any overlay defines (fastdp's security association) is 64 bytes.
+// The largest body that an overlay over UDP defines (fastdp's security association) is 64 bytes.
 inline constexpr std::size_t kControlBodyMax = 256;
+// The overlay tcp sends frames in these messages.
+inline constexpr std::size_t kFramesBodyMax = std::size_t{128} << 10;
 
 struct ControlMessage {
   std::size_t index = 0;
@@ -25,7 +28,9 @@ struct ControlMessage {
 };
 
 // Error: shorter than two bytes, an index that is not below `overlay_count`, or a body too large.
-Result<ControlMessage> parse_control(ByteView payload, std::size_t overlay_count);
+// `tcp_index`: the index of the overlay tcp, if the link has it.
+Result<ControlMessage> parse_control(ByteView payload, std::size_t overlay_count,
+                                     std::optional<std::size_t> tcp_index = std::nullopt);
 // The same errors: it refuses to write what parse_control would refuse.
 Result<Bytes> write_control(const ControlMessage& message, std::size_t overlay_count);
 

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
-// Checks a link that has fallen back to sleeve. Sleeve's own heartbeats take a minute to notice
-// that UDP is dead, so this probes, and decides when the link is given up for a relay.
+// Checks a link that has fallen back to sleeve or tcp. Sleeve's heartbeats and TCP's keepalives are
+// slow to notice a dead path, so this probes, and decides when the link is given up.
 //
-//     answered ──3 s of probes──▶ silent ──3 s more, while another neighbor answers──▶ given up
+//     answered ──3 s of probes──▶ silent ──3 s more, while another path answers──▶ given up
 //         ▲─────────an answer───────┘
 //
 // It counts probes, not time, so that a stall of this host is not blamed on the other.
@@ -27,8 +27,8 @@ class FallbackCheck {
 
   // When the next probe is to be sent.
   TimePoint next_deadline() const { return next_; }
-  // Without another neighbor that answers there is no relay, and the outage may be our own: the
-  // link is then kept, so that it works again as soon as the network does.
+  // If no other path answers there is no alternative, and the outage may be our own: the link is
+  // then kept, so that it works again as soon as the network does.
   void on_probe(TimePoint now, bool others_answer) {
     next_ = now + kIntervalUnanswered;
     blamed_ = silent() && others_answer ? blamed_ + 1 : 0;

@@ -9,11 +9,12 @@
 namespace weft::overlay {
 namespace {
 
-using Order = std::array<std::string_view, 3>;
+using Order = std::array<std::string_view, 4>;
 // Numbers of the overlays on the wire. Never changed, since peers of other versions use the same.
-constexpr Order kNumbering{"swift", "fastdp", "sleeve"};
-// Order of preference: the kernel's path costs the least.
-constexpr Order kPreference{"fastdp", "swift", "sleeve"};
+constexpr Order kNumbering{"swift", "fastdp", "sleeve", "tcp"};
+// Order of preference: the kernel's path costs the least. tcp is established only after sleeve has
+// not worked, and sleeve may count as established although it works in only one direction.
+constexpr Order kPreference{"fastdp", "swift", "tcp", "sleeve"};
 
 // Names not listed share the last rank.
 std::size_t rank(std::string_view name, const Order& order) {

@@ -21,7 +21,7 @@ class OverlaySwitch {
 
   // The overlays that both ends have, each once, in the order that numbers them on the wire. Go
   // peers number them by their own preference, which is always fastdp before sleeve; so the order
-  // is fixed: swift, fastdp, sleeve, then others by name, whatever the two sides prefer.
+  // is fixed: swift, fastdp, sleeve, tcp, then others by name, whatever the two sides prefer.
   static std::vector<std::string> common(const std::vector<std::string>& ours,
                                          const std::vector<std::string>& theirs);
 

@@ -106,6 +106,8 @@ class Tunnel {
 
   bool alive() const { return alive_; }
   bool established() const { return acknowledged_; }
+  // Heartbeats have passed in both directions; established() proves only ours.
+  bool two_way() const { return alive_ && acknowledged_ && heard_; }
   overlay::Condition condition() const;
   // When its last heartbeat came.
   TimePoint heard_at() const { return heard_at_; }

@@ -44,8 +44,10 @@ class Host {
   const Topology& topology() const { return topology_; }
 
   void meet(unsigned host, bool delta = true) {
-    exchange_.on_neighbour(
-        now, {.link = LinkId{host}, .introduced = record_of(host), .remote = {}, .delta = delta});
+    exchange_.on_neighbour(now, {.link = LinkId{host},
+                                 .introduced = record_of(host),
+                                 .remote = Endpoint{},
+                                 .delta = delta});
   }
   // Records that came from elsewhere, and the routes that follow.
   void learn(std::vector<PeerRecord> records) {

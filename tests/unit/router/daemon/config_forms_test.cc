@@ -30,6 +30,8 @@ const std::vector<Row> kRows{
     {"password", "correct horse", "***"},
     {"password-file", "PASSWORD"},
     {"conn-limit", "30"},
+    {"extra-port", "443"},
+    {"http-proxy", "proxy:3128"},
     {"no-discovery", "yes", "true"},
     {"trusted-subnets", "10.0.0.0/8,192.168.0.0/16"},
     {"resume", "on", "true"},

@@ -167,12 +167,12 @@ TEST_CASE("options: docker-api: a socket's path; Weave's other values never fail
 
 TEST_CASE("options: overlays: all unless named, and --no-fastdp leaves the kernel path out") {
   using Names = std::vector<std::string>;
-  CHECK(accepted({}).overlays == Names{"fastdp", "swift", "sleeve"});
+  CHECK(accepted({}).overlays == Names{"fastdp", "swift", "sleeve", "tcp"});
   CHECK_FALSE(accepted({}).overlays_given);
   const Options named = accepted({"--overlays=sleeve,fastdp"});
   CHECK(named.overlays == Names{"sleeve", "fastdp"});
   CHECK(named.overlays_given);
-  CHECK(accepted({"--no-fastdp"}).overlays == Names{"swift", "sleeve"});
+  CHECK(accepted({"--no-fastdp"}).overlays == Names{"swift", "sleeve", "tcp"});
   CHECK(accepted({"--no-fastdp"}).warnings.empty());
   CHECK(accepted({"--overlays=fastdp,sleeve", "--no-fastdp"}).overlays == Names{"sleeve"});
   CHECK(contains(refused({"--overlays=fastdp"}), "sleeve"));

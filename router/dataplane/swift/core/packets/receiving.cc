@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <cstring>
 
+#include "router/dataplane/forwarding/ping_frame.h"
 #include "router/dataplane/swift/core/packets/forwarder.h"
 #include "router/dataplane/swift/core/packets/internal/fields.h"
 #include "router/dataplane/swift/core/packets/sealed_frame.h"
@@ -154,6 +155,9 @@ void Forwarder::on_frame_of(const Arrival& arrival, const Names& names, const Se
   if (!arrival.pair) return on_frame(arrival.now, *arrival.channel, names, segment, out);
   if (arrival.from.port == 0) ++counters_.unsealed_frames;
   arrival.channel->note_frame(arrival.outer.epoch, out);
+  if (overlay::is_ping_frame(segment.frame(), names.source, config_.us)) {
+    return hand_over(segment, names.source, out);
+  }
   deliver(arrival.now, *arrival.channel, names, segment, out);
 }
 
@@ -192,17 +196,15 @@ void Forwarder::on_frame(TimePoint now, const Channel& channel, const Names& nam
 
 // Its stream may belong to another worker than the relay's stream, by which it came here.
 void Forwarder::on_sealed(TimePoint now, PeerName source, const Segment& sealed, Output& out) {
+  if (overlay::is_ping_frame(sealed.frame(), source, config_.us))
+    return hand_over(sealed, source, out);
   const ByteSpan datagram = sealed.frame().subspan(kSealedFrameHeader);
   const auto outer = Outer::parse(datagram);
   if (!outer) {
     ++counters_.dropped_malformed;
     return;
   }
-  if (outer->stream % config_.workers != config_.stream) {
-    control_count_ = 0;
-    unresolved_ = false;
-    return pass_up(sealed, {.source = source, .destination = config_.us}, Hand::over, out);
-  }
+  if (outer->stream % config_.workers != config_.stream) return hand_over(sealed, source, out);
   Channel* pair = pairs_.find(outer->index);
   const Opened opened = pair == nullptr || pair->peer() != source
                             ? Opened::stale_epoch
@@ -221,6 +223,12 @@ void Forwarder::on_sealed(TimePoint now, PeerName source, const Segment& sealed,
           out);
 }
 // NOLINTEND(misc-no-recursion)
+
+void Forwarder::hand_over(const Segment& segment, PeerName source, Output& out) {
+  control_count_ = 0;
+  unresolved_ = false;
+  pass_up(segment, {.source = source, .destination = config_.us}, Hand::over, out);
+}
 
 void Forwarder::note_unknown_keys(TimePoint now, PeerName peer, Output& out) {
   constexpr std::chrono::milliseconds kToldEvery{100};

@@ -1,0 +1,71 @@
+// SPDX-License-Identifier: Apache-2.0
+// What the node tells a new peer about itself, and what it tells the mesh and the data plane about
+// that peer.
+#include "gossip/node.h"
+
+namespace weft::gossip {
+namespace {
+
+// An extra port accepts only TCP, so UDP and other hosts must use the real one.
+Endpoint with_real_port(const PeerLink& link) {
+  return link.outbound ? link.remote.with_port(link.theirs->port.value_or(link.remote.port))
+                       : link.remote;
+}
+
+bool is_unresolved(const PeerLink& link) {
+  return !link.proxy_target.empty() && link.remote.ip.any();
+}
+
+}  // namespace
+
+Introduction Node::introduction(const PeerLink& link) const {
+  // Only then: behind port forwarding, the port that the peer dialed is the one to use.
+  const bool at_extra_port =
+      !link.outbound && config_.extra_port != 0 && link.local.port == config_.extra_port;
+  return {.name = config_.name,
+          .nickname = config_.nickname,
+          .uid = config_.uid,
+          .conn_id = link.conn_id,
+          .short_id = topology_.self().short_id,
+          .trusted = link.we_trust,
+          .overlays = config_.overlays,
+          .delta = config_.delta_gossip,
+          .signatures = signing_.active(),
+          .sums = signing_.active(),
+          .rings = channels_.owns(Channel::ipam),
+          .udp6 = config_.families.ipv6,
+          .ping = config_.answers_ping,
+          .follows_port = link.outbound,
+          .port = at_extra_port ? std::optional(config_.port) : std::nullopt,
+          .pods6 = config_.pods6,
+          .ring_id = channels_.ring_id(),
+          .options = !link.outbound && trust_.invites(now_) ? config_.options : MeshOptions()};
+}
+
+RemoteAddress Node::reported_address(const PeerLink& link) {
+  const Endpoint at = with_real_port(link);
+  if (!is_unresolved(link)) return at;
+  return link.proxy_target.substr(0, link.proxy_target.rfind(':') + 1) + std::to_string(at.port);
+}
+
+LinkReady Node::link_ready(const PeerLink& link) {
+  const Introduction& theirs = *link.theirs;
+  const bool other_family =
+      !link.proxy_target.empty() && link.local.ip.family() != link.remote.ip.family();
+  LinkReady ready{.link = link.id,
+                  .peer = theirs.name,
+                  .nickname = theirs.nickname,
+                  .conn_uid = link.conn_uid,
+                  .outbound = link.outbound,
+                  .local = link.local,
+                  .remote = with_real_port(link),
+                  .overlays = theirs.overlays,
+                  .is_weave = !theirs.delta,
+                  .stream_encrypted = link.stream->key().has_value(),
+                  .has_udp_address = !is_unresolved(link) && !other_family};
+  // Overlay traffic goes in the clear only where both ends trust the network between them.
+  if (!(link.we_trust && theirs.trusted)) ready.overlay_key = link.stream->key();
+  return ready;
+}
+
+}  // namespace weft::gossip

@@ -1,0 +1,156 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "router/daemon/api/api_ping.h"
+
+#include <algorithm>
+#include <array>
+#include <chrono>
+
+#include "base/http/http_text.h"
+#include "base/json/dump.h"
+#include "base/json/json.h"
+#include "base/namesakes.h"
+#include "router/daemon/map/reach.h"
+#include "router/daemon/status/format.h"
+#include "router/daemon/status/link_format.h"
+
+namespace weft::daemon {
+namespace {
+
+using PingJson = nlohmann::ordered_json;
+
+struct FailedStep {
+  std::string step;
+  std::string problem;
+};
+
+std::string label_for_ping(const Snapshot& snapshot, PeerName peer) {
+  const std::string nickname = nickname_of(snapshot, peer);
+  return nickname.empty() ? peer.text() : printable(nickname);
+}
+
+std::optional<bool> can_reply(const Snapshot& snapshot, PeerName peer) {
+  const auto& peers = snapshot.mesh.peers;
+  const auto found = std::ranges::find(peers, peer, &gossip::PeerStatus::name);
+  return found == peers.end() ? std::nullopt : found->answers_ping;
+}
+
+FailedStep why_no_path(const Snapshot& snapshot, const HostReach& host) {
+  const std::string port = std::to_string(snapshot.mesh.port);
+  const std::string reason = host.link == nullptr ? "" : describe(snapshot, *host.link).reason;
+  const std::string cause = reason.empty() ? "" : ": " + reason;
+  // The topology keeps a host for some seconds after its last connection.
+  if (!host.reachable || (host.link != nullptr && !host.link->link)) {
+    return {"connect", "no connection leads to it" + cause +
+                           "; check that weaver runs there, and that TCP " + port + " is open"};
+  }
+  return {"route", "it is connected to the mesh, but no path carries frames" + cause +
+                       "; open UDP " + port + " in both directions"};
+}
+
+FailedStep why_no_reply(const Snapshot& snapshot, const HostReach& host,
+                        const dataplane::PingPath& path) {
+  const auto able = can_reply(snapshot, host.peer);
+  if (able && !*able) {
+    return {"version",
+            "it runs Weave or an older Weft, which is too old to answer; upgrade it, or ping one "
+            "of its containers"};
+  }
+  const auto relayed =
+      std::ranges::find(snapshot.relayed, host.peer, &dataplane::RelayedPeer::peer);
+  if (relayed != snapshot.relayed.end() && !relayed->trouble.empty()) {
+    return {"keys", "there are no end-to-end keys with it: " + printable(relayed->trouble)};
+  }
+  std::string problem = "no reply within " + std::to_string(kPingTimeout.count()) + " s; ";
+  if (!able) problem += "it may run Weave or an older Weft, which is too old to answer; otherwise ";
+  const int port = snapshot.mesh.port + (path.overlay == "fastdp" ? 1 : 0);
+  problem += "check that weaver runs there, and that " +
+             std::string(path.overlay == "tcp" ? "TCP " : "UDP ") + std::to_string(port) +
+             " is open in both directions";
+  if (path.relay.known())
+    problem += "; run weave ping on the relay, " + label_for_ping(snapshot, path.relay);
+  return {"reply", problem};
+}
+
+PingJson ping_json(const Snapshot& snapshot, const HostReach& host, const PingResult& result) {
+  PingJson out{{"name", host.name}, {"nickname", printable(host.nickname)}};
+  if (const auto& path = result.path) {
+    out["path"] = path->relay.known() ? "relayed" : path->overlay == "tcp" ? "tcp" : "direct";
+    if (path->relay.known()) out["relay"] = label_for_ping(snapshot, path->relay);
+    out["overlay"] = path->overlay;
+    out["encrypted"] = path->encrypted || path->end_to_end;
+    out["endToEnd"] = path->end_to_end;
+    out["mtu"] = path->mtu;
+  }
+  if (result.round_trip) {
+    out["roundTripMs"] = std::chrono::duration<double, std::milli>(*result.round_trip).count();
+    return out;
+  }
+  const FailedStep failed =
+      result.path ? why_no_reply(snapshot, host, *result.path) : why_no_path(snapshot, host);
+  out["step"] = failed.step;
+  out["problem"] = failed.problem;
+  return out;
+}
+
+// A peer name wins over a nickname, and that over an address.
+Result<std::vector<HostReach>, Failure> find_host(const std::vector<HostReach>& hosts,
+                                                  const std::string& wanted) {
+  for (const auto field : {&HostReach::name, &HostReach::nickname, &HostReach::address}) {
+    std::vector<HostReach> found;
+    std::vector<Namesake> namesakes;
+    for (const HostReach& host : hosts) {
+      if (lower_case(host.*field) != lower_case(wanted)) continue;
+      found.push_back(host);
+      namesakes.push_back(
+          {host.peer, host.reachable, host.reachable ? "reachable" : "unreachable"});
+    }
+    if (found.size() > 1)
+      return Failure{which_namesake(printable(wanted), "weave ping", namesakes), 409};
+    if (found.empty()) continue;
+    if (found.front().peer == hosts.front().peer)
+      return Failure{printable(wanted) + " is this host", 400};
+    return found;
+  }
+  return Failure{
+      "no host in the mesh is called " + printable(wanted) + "; weave status peers lists them",
+      404};
+}
+
+Result<std::vector<HostReach>, Failure> hosts_to_ping(const Snapshot& snapshot,
+                                                      const std::string& wanted) {
+  std::vector<HostReach> hosts = reach(snapshot);
+  if (hosts.empty()) return hosts;
+  if (!wanted.empty()) return find_host(hosts, wanted);
+  hosts.erase(hosts.begin());
+  return hosts;
+}
+
+void serve_ping(const ApiCall& call) {
+  // The hosts point into the snapshot.
+  const auto snapshot = std::make_shared<const Snapshot>(call.control.snapshot());
+  const auto hosts = hosts_to_ping(*snapshot, call.request().parameter("host").value_or(""));
+  if (!hosts) return call.reply(error_reply(hosts.error().status, hosts.error().text));
+  PingRequest request{.full_size = call.request().parameter("size") == "full"};
+  for (const HostReach& host : *hosts)
+    request.peers.push_back(host.peer);
+  const auto reply = [exchange = call.exchange, snapshot,
+                      pinged = *hosts](const std::vector<PingResult>& results) {
+    PingJson out = PingJson::array();
+    for (std::size_t i = 0; i < results.size(); ++i)
+      out.push_back(ping_json(*snapshot, pinged[i], results[i]));
+    exchange->reply(json_reply(dump_json(out, 4) + "\n"));
+  };
+  if (!call.options.ping || !call.options.ping(request, reply)) {
+    call.reply(error_reply(429, "too many pings are running; try again"));
+  }
+}
+
+constexpr std::array kPingRoutes{Route{.method = "GET", .pattern = "/ping", .handle = serve_ping}};
+
+}  // namespace
+
+std::span<const Route> ping_routes() {
+  return kPingRoutes;
+}
+
+}  // namespace weft::daemon

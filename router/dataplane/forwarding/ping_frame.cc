@@ -1,0 +1,39 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "router/dataplane/forwarding/ping_frame.h"
+
+#include <algorithm>
+
+namespace weft::overlay {
+namespace {
+
+constexpr std::uint16_t kPingEtherType = 0x88b6;
+constexpr std::uint8_t kPingRequest = 1;
+constexpr std::uint8_t kPingReply = 2;
+
+}  // namespace
+
+Bytes PingFrame::write() const {
+  Bytes out;
+  Writer writer(out);
+  writer.u48(destination.value()).u48(source.value()).u16(kPingEtherType).u8(0);
+  writer.u8(reply ? kPingReply : kPingRequest).u64(id).u16(mtu);
+  out.resize(std::max(size, kSizeMin));
+  return out;
+}
+
+std::optional<PingFrame> PingFrame::parse(ByteView frame, PeerName source, PeerName destination) {
+  if (!has_ping_type(frame)) return std::nullopt;
+  Reader reader(frame);
+  if (reader.u48() != destination.value() || reader.u48() != source.value()) return std::nullopt;
+  reader.skip(3);
+  const std::uint8_t kind = reader.u8();
+  if (kind != kPingRequest && kind != kPingReply) return std::nullopt;
+  return PingFrame{.source = source,
+                   .destination = destination,
+                   .reply = kind == kPingReply,
+                   .id = reader.u64(),
+                   .mtu = reader.u16(),
+                   .size = frame.size()};
+}
+
+}  // namespace weft::overlay

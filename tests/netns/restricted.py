@@ -1,0 +1,38 @@
+# SPDX-License-Identifier: Apache-2.0
+"""What the tests of restricted networks share: a firewall on the lab's switch, and hosts that are
+started with other peers than the lab's."""
+import time
+
+import harness
+from harness import netns, state, status
+
+
+def block(*matches):
+    """Replaces what the switch drops."""
+    rules = "".join(f"{match} drop\n" for match in matches)
+    netns.sh(*netns.command(f"{harness.PREFIX}sw", "nft", "-f", "-"), stdin=(
+        "table bridge restricted\ndelete table bridge restricted\ntable bridge restricted {\n"
+        f"chain crossing {{\ntype filter hook forward priority 0\n{rules}}}\n}}\n"))
+
+
+def lines(host):
+    return status(host, "connections").splitlines()
+
+
+def overlays(host):
+    """Of the established connections."""
+    return [name for line in lines(host) if " established " in line
+            for name in ("fastdp", "swift", "sleeve", "tcp") if f" {name} " in line.split(",")[0]]
+
+
+def talk(source, target):
+    return harness.ping(source, harness.pod_address(target), 1, options=("-W", "0.3")) == 100
+
+
+def start_host(name, peers, *flags, program=None):
+    lab = state()
+    host = lab.host(name)
+    host.start(program or f"{lab.settings.bin}/weaver", list(flags), peers,
+               lab.state["password_file"], 3)
+    lab.save()
+    host.wait_http("/status", (200,), time.monotonic() + 15)
