@@ -123,8 +123,10 @@ def arguments():
                         help="measure again over a wire that single packets cross")
     parser.add_argument("--loss", type=float, action="append", default=[], metavar="PERCENT",
                         help="one TCP stream over a wire that loses packets, too (repeatable)")
+    parser.add_argument("--slow", action="store_true",
+                        help="one TCP stream over 20 Mbit/s with a round trip of 40 ms, too")
     parser.add_argument("--extra-rounds", type=int, metavar="N",
-                        help="rounds with --cut and --loss (as many as others)")
+                        help="rounds with --cut, --loss and --slow (as many as others)")
     parser.add_argument("--micro", choices=("flood", "gossip", "policy", "swift"),
                         help="only run these micro-benchmarks (tests/bench)")
     parser.add_argument("-o", "--output", choices=("text", "json"), default="text")
@@ -151,6 +153,8 @@ def measure_paths(options):
         plan.append((variants.Wire(cut=True), extra, figures))
     for percent in options.loss:
         plan.append((variants.Wire(cut=True, loss=percent), extra, traffic.LOSS_FIGURES))
+    if options.slow:
+        plan.append((variants.Wire(cut=True, slow=True), extra, ["tcp1"]))
     return {wire.text: run_traffic(names, rounds, wire, wanted, options.seconds)
             for wire, rounds, wanted in plan}
 

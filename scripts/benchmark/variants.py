@@ -7,7 +7,7 @@ import os
 import time
 
 from netlab import lab as lab_of
-from netlab import netns, underlay
+from netlab import netns, slow_link, underlay
 
 from . import npc, others
 
@@ -18,6 +18,7 @@ OVERLAY_SECONDS_MAX = 15
 NO_KERNEL_PATH = "--no-fastdp"
 IPV6_ALONE = ("--ipalloc-range6=fd10:32::/64", "--ipalloc-families=ipv6")
 MTU_OVER_IPV6 = 1390
+SLOW_MBITS, SLOW_ROUND_TRIP_MS = 20, 40
 
 
 @dataclasses.dataclass(frozen=True)
@@ -26,15 +27,18 @@ class Wire:
     super-frames; loss in percent, each packet by itself, which needs single packets."""
     cut: bool = False
     loss: float = 0.0
+    slow: bool = False
 
     @property
     def text(self):
+        if self.slow:
+            return f"{SLOW_MBITS} Mbit/s, {SLOW_ROUND_TRIP_MS} ms round trip"
         if self.loss:
             return f"single packets on the wire, {self.loss:g} % of them lost"
         return "single packets on the wire" if self.cut else "super-frames cross whole"
 
     def build(self, switch, hosts):
-        if self.loss:
+        if self.loss or self.slow:
             underlay.build(switch, hosts)
         else:
             underlay.pair(hosts)
@@ -55,7 +59,10 @@ def over(name, wire):
     """A variant over such a wire."""
     _WIRE.append(wire)
     try:
-        with ALL[name]() as pods:
+        with ALL[name]() as pods, contextlib.ExitStack() as stack:
+            if wire.slow:
+                stack.enter_context(
+                    slow_link.behind(f"{PREFIX}sw", 2, SLOW_MBITS, SLOW_ROUND_TRIP_MS))
             yield pods
     finally:
         _WIRE.pop()
@@ -79,7 +86,7 @@ def running_lab(hosts, password, pods=True, flags=(), family="ipv4", name=""):
     """A lab of weavers; gives it before anything waits for readiness if `pods` is False."""
     lab_of.Lab(settings(name)).down()
     lab = lab_of.Lab(settings(name))
-    wire = "switch" if hosts != 2 or _WIRE[-1].loss else "pair"
+    wire = "switch" if hosts != 2 or _WIRE[-1].loss or _WIRE[-1].slow else "pair"
     try:
         lab.prepare(hosts, password, "full", list(flags), wire)
         lab.set_underlay([family] * hosts)
@@ -140,6 +147,14 @@ def vxlan():
         yield Pods(pods[1], pods[2], "10.40.0.2")
 
 
+NO_UDP = """
+table inet no_udp {
+  chain arrival {
+    type filter hook input priority 0
+    udp dport 6783 drop
+  }
+}
+"""
 # What lets pods speak to the world: every network for containers has it, and it makes the kernel
 # follow connections.
 MASQUERADE = """
@@ -308,6 +323,17 @@ def sleeve():
     return _weft("bench", "--overlays=sleeve", overlay="sleeve")
 
 
+def _block_udp(lab):
+    for host in lab.hosts():
+        netns.sh(*netns.command(host.ns, "nft", "-f", "-"), stdin=NO_UDP)
+    return contextlib.nullcontext()
+
+
+def tcp():
+    """Weft's TCP fallback, encrypted, between hosts whose UDP is blocked."""
+    return _weft("bench", overlay="tcp", prepare=_block_udp)
+
+
 def sleeve_plain():
     """Weft's sleeve overlay without a password."""
     return _weft(None, "--overlays=sleeve", overlay="sleeve")
@@ -332,10 +358,10 @@ ALL = {"direct": direct, "vxlan": vxlan, "vxlan-nat": vxlan_nat,
        "swift-plain": swift_plain, "swift-behind": swift_behind, "fastdp": fastdp,
        "fastdp-bare": fastdp_bare,
        "swift-filtered": swift_filtered, "swift-policies": swift_policies,
-       "sleeve": sleeve, "sleeve-plain": sleeve_plain, "sleeve-pcap": sleeve_pcap,
+       "sleeve": sleeve, "sleeve-plain": sleeve_plain, "sleeve-pcap": sleeve_pcap, "tcp": tcp,
        **{name: _other(build) for name, build in others.ALL.items()}}
 # The first of these that is measured is that of all ratios.
 MEASURES = ("vxlan", "vxlan-nat", "swift-filtered")
 BY_DEFAULT = [name for name in ALL if name not in (
     "vxlan-nat", "fastdp-bare", "swift-behind", "sleeve-plain", "sleeve-pcap", "swift-filtered",
-    "swift-policies", "swift-ipv6")]
+    "swift-policies", "swift-ipv6", "tcp")]

@@ -20,7 +20,7 @@ TOGETHER = ("kill", "power-off", "reboot")
 # No container is left, or nothing passes its daemon or its uplink.
 NO_CONTAINER = ("power-off", "wiped-disk")
 NO_DAEMON = ("kill", *NO_CONTAINER)
-CUT_OFF = (*NO_DAEMON, "lost-uplink", "dead-uplink", "no-udp")
+CUT_OFF = (*NO_DAEMON, "lost-uplink", "dead-uplink")
 
 
 @dataclasses.dataclass(frozen=True)
@@ -96,10 +96,5 @@ def having(active: Collection[Fault], kinds: Collection[str]) -> set[int]:
 
 
 def has_path(active: Collection[Fault], source: int, target: int) -> bool:
-    """Running daemons, with TCP and two-way UDP on every hop."""
-    usable = {*HOSTS} - having(active, CUT_OFF)
-    broken = [{*fault.hosts} for fault in active if fault.kind in OF_A_PAIR]
-    reached = {source} & usable
-    for _ in HOSTS:
-        reached |= {far for near in reached for far in usable if {near, far} not in broken}
-    return target in reached
+    """Running daemons with TCP between them: without UDP, a relay or the TCP fallback serves."""
+    return not {source, target} & having(active, CUT_OFF)

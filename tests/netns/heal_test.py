@@ -1,7 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
 """Failures of the network between hosts: the mesh heals within seconds, and says so meanwhile."""
-import os
 import re
 import subprocess
 import sys
@@ -12,9 +11,9 @@ import released
 from harness import (PREFIX, check, empty_lab, lab, main, netns, ping, pod_address, running, state,
                      status, wait_for, weave)
 from netlab import underlay
+from netlab.slow_link import DELAY_LINE
 
 SWITCH = f"{PREFIX}sw"
-DELAY_LINE = os.path.join(os.path.dirname(__file__), "delay_line.py")
 
 
 def launch(name, peers, *flags, program=None):

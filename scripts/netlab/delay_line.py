@@ -14,7 +14,7 @@ ALL_PROTOCOLS = 3
 SOL_PACKET, PACKET_VNET_HDR, PACKET_IGNORE_OUTGOING = 263, 15, 23
 
 
-def opened(interface):
+def opened(interface: str) -> socket.socket:
     end = socket.socket(socket.AF_PACKET, socket.SOCK_RAW)
     # With the virtio header a frame keeps its offloads: veth leaves checksums uncomputed.
     end.setsockopt(SOL_PACKET, PACKET_VNET_HDR, 1)
@@ -23,14 +23,14 @@ def opened(interface):
     return end
 
 
-def carry(left, right, delay, loss):
+def carry(left: socket.socket, right: socket.socket, delay: float, loss: float) -> None:
     other = {left: right, right: left}
-    wire = collections.deque()
+    wire: collections.deque[tuple[float, socket.socket, bytes]] = collections.deque()
     dice = random.Random(1)
     while True:
         wait = max(wire[0][0] - time.monotonic(), 0) if wire else None
         for end in select.select([left, right, sys.stdin], [], [], wait)[0]:
-            if end is sys.stdin:
+            if not isinstance(end, socket.socket):
                 return
             with contextlib.suppress(OSError):  # an offload that the header cannot express
                 frame = end.recv(1 << 17)
