@@ -13,7 +13,7 @@ import sqlite3
 import subprocess
 
 from harness import (ROOT, check, lab, main, netns, pod_address, running, state, status,
-                     wait_for)
+                     wait_for, weave)
 
 RANGE = "10.32.0.0/12"
 
@@ -190,4 +190,17 @@ def damaged():
     lost_state(damage=True)
 
 
-main(leaks, in_the_way, away, lost, damaged, moved_in)
+def full_range():
+    with running("--hosts", "2", "--no-pods", "--", "--ipalloc-range=10.32.0.0/29"):
+        def allocate(number):
+            return state().host(f"h{1 + number % 2}").http("POST", f"/ip/c{number}")[0] == 200
+
+        check("with one address left, the status is good",
+              all(allocate(number) for number in range(5))
+              and weave("h2", "status", "--check").returncode == 0)
+        check("the range has six addresses", allocate(5) and not allocate(6))
+        wait_for("a full range: status --check says so", 10, lambda: all(
+            "no free address" in weave(host, "status", "--check").stderr for host in ("h1", "h2")))
+
+
+main(leaks, in_the_way, away, lost, damaged, moved_in, full_range)

@@ -201,10 +201,12 @@ void add_ipam(const Snapshot& snapshot, std::vector<std::string>& out) {
     out.push_back("no address can be allocated until the peers agree on the ring: " +
                   ipam_state(ipam) + "; start the other peers, or correct --ipalloc-init");
   }
-  const auto has_free = [](const ipam::RingEntryStatus& entry) {
-    return entry.free != 0;
-  };
-  if (!ipam.entries.empty() && std::ranges::none_of(ipam.entries, has_free)) {
+  // The ring counts the range's first and last address as free, although no container gets them.
+  constexpr std::uint64_t kNeverAllocated = 2;
+  std::uint64_t free = 0;
+  for (const ipam::RingEntryStatus& entry : ipam.entries)
+    free += entry.free;
+  if (!ipam.entries.empty() && free <= kNeverAllocated) {
     out.push_back("no free address is left in " + ipam.universe_text +
                   ", so no new container can start; remove containers, or look for leaked "
                   "addresses with: weave ipam check");

@@ -311,10 +311,11 @@ TEST_CASE("degraded: a range without a free address") {
   Snapshot snapshot = recorded::snapshot_of(*report);
   for (ipam::RingEntryStatus& entry : snapshot.ipam->entries)
     entry.free = 0;
+  snapshot.ipam->entries.back().free = 2;  // the range's first and last address
   const auto sentences = degraded(snapshot);
   REQUIRE(sentences.size() == 1);
   CHECK(sentences[0].starts_with("no free address is left in 10.32.0.0/12"));
-  snapshot.ipam->entries.back().free = 1;
+  snapshot.ipam->entries.back().free = 3;
   CHECK(degraded(snapshot).empty());
 }
 
