@@ -145,7 +145,9 @@ void serve_ping(const ApiCall& call) {
   }
 }
 
-constexpr std::array kPingRoutes{Route{.method = "GET", .pattern = "/ping", .handle = serve_ping}};
+constexpr std::array kPingRoutes{
+    Route{.method = "GET", .pattern = "/ping", .handle = serve_ping},
+};
 
 }  // namespace
 

@@ -81,7 +81,7 @@ TEST_CASE("packet edges: workers: as many as asked for, else one per core up to 
 TEST_CASE("packet edges: overlays: swift is offered only with a TAP device and a cipher") {
   Options options;
   PacketEdges edges;
-  CHECK(offered_overlays(options, edges, false) == std::vector<std::string>{"sleeve"});
+  CHECK(offered_overlays(options, edges, false) == std::vector<std::string>{"sleeve", "tcp"});
   options.ciphers = {crypto::Cipher::chacha20_poly1305};
   REQUIRE(allowed_aeads(options).size() == 1);
   CHECK(allowed_aeads(options)[0].cipher == crypto::Cipher::chacha20_poly1305);

@@ -38,6 +38,7 @@ class BlockedMesh {
   void block(std::size_t from, std::size_t to) { blocked_.emplace(from, to); }
   void block_at_random(std::uint64_t percent) {
     blocked_.clear();
+    without_udp_ = tcp_links();
     for (std::size_t i = 0; i < planes_.size() * planes_.size(); ++i) {
       if (rng_.below(100) < percent) block(i / planes_.size(), i % planes_.size());
     }
@@ -81,6 +82,7 @@ class BlockedMesh {
   std::size_t tcp_links_needed() const {
     Edges edges;
     for (const auto& [id, link] : links_) {
+      if (without_udp_.contains(id)) continue;
       const auto [a, b] = link.ends;
       if (!blocked_.contains({a, b}) && !blocked_.contains({b, a})) edges.push_back(link.ends);
     }
@@ -205,6 +207,8 @@ class BlockedMesh {
   dataplane::Output out_;
   std::map<gossip::LinkId, Connection> links_;
   std::set<Pair> blocked_;
+  // These hosts have no swift, and sleeve does not recover on a link where it has timed out.
+  std::set<gossip::LinkId> without_udp_;
   std::uint64_t last_link_ = 0;
   std::size_t replies_ = 0;
 };
