@@ -152,6 +152,19 @@ def with_a_relay():
                   done.stderr)
 
 
+def a_relay_appears():
+    with running("--hosts", "3", "--password", "x"):
+        lab("stop", "h3")
+        block('iifname "h3" meta l4proto udp', 'oifname "h3" meta l4proto udp')
+        lab("start", "h3")
+        wait_for("a host without UDP has a TCP link", 6 + SLACK, lambda: "tcp" in overlays("h3"))
+        near = "h1" if "tcp" in overlays("h1") else "h2"
+        block(f'iifname "h3" oifname "{near}" meta l4proto udp',
+              f'iifname "{near}" oifname "h3" meta l4proto udp')
+        wait_for("UDP to another host works: the TCP link is closed, and that host relays", 90,
+                 lambda: overlays("h3") == ["swift"] and talk("p3", f"p{near[1]}"))
+
+
 def outage():
     with running("--hosts", "3", "--password", "x"):
         wait_for("all links use swift", 10,
@@ -184,4 +197,4 @@ def old_version():
                   done.returncode == 1 and "too old" in done.stdout, done.stdout)
 
 
-harness.main(without_udp, udp_stops, with_a_relay, outage, old_version)
+harness.main(without_udp, udp_stops, with_a_relay, a_relay_appears, outage, old_version)
