@@ -10,6 +10,7 @@ import tempfile
 import threading
 
 import harness
+import released
 from harness import check, lab, netns, running, state, status, wait_for, weave
 from restricted import block, lines, overlays, talk
 from restricted import start_host as start
@@ -38,6 +39,18 @@ def extra_port():
         block(*NO_6783)
         start("h3", ["10.99.0.1:443"], "--no-discovery")
         wait_for("port 443: UDP goes to the real port", 10, lambda: overlays("h3") == ["swift"])
+        old_dialer()
+
+
+def old_dialer():
+    with tempfile.TemporaryDirectory() as directory:
+        old = released.program("weaver", directory)
+        if not old:
+            return print("SKIP: old dialer: WEFT_RELEASED names no released version")
+        lab("stop", "h3")
+        start("h3", ["10.99.0.1:443"], "--no-discovery", program=old)
+        wait_for("port 443: a released version is refused, with the reason", 10,
+                 lambda: "cannot use the extra port" in weave("h1", "status", "--check").stderr)
 
 
 @contextlib.contextmanager
