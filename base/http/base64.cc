@@ -6,7 +6,7 @@
 namespace weft {
 namespace {
 
-constexpr std::string_view kDigits =
+constexpr std::string_view kBase64Digits =
     "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
 
 }  // namespace
@@ -18,9 +18,9 @@ std::string base64(std::string_view text) {
   for (const char c : text) {
     bits = bits << 8 | static_cast<unsigned char>(c);
     for (count += 8; count >= 6; count -= 6)
-      out += kDigits[bits >> (count - 6) & 63];
+      out += kBase64Digits[bits >> (count - 6) & 63];
   }
-  if (count > 0) out += kDigits[bits << (6 - count) & 63];
+  if (count > 0) out += kBase64Digits[bits << (6 - count) & 63];
   while (out.size() % 4 != 0)
     out += '=';
   return out;
@@ -34,7 +34,7 @@ std::optional<std::string> from_base64(std::string_view text) {
   std::uint32_t bits = 0;
   unsigned count = 0;
   for (const char c : text) {
-    const std::size_t digit = kDigits.find(c);
+    const std::size_t digit = kBase64Digits.find(c);
     if (digit == std::string_view::npos) return std::nullopt;
     bits = bits << 6 | static_cast<std::uint32_t>(digit);
     count += 6;
