@@ -146,11 +146,13 @@ void wrap_establish(gossip::Topology* self, PeerName peer) {
   if (!mutant("established_untold")) real_establish(self, peer);
 }
 
-#define WEFT_REDUNDANT "_ZNK4weft6gossip6Routes9redundantENS_8PeerNameE"
-bool real_redundant(const void* routes, PeerName neighbour) asm("__real_" WEFT_REDUNDANT);
-bool wrap_redundant(const void* routes, PeerName neighbour) asm("__wrap_" WEFT_REDUNDANT);
-bool wrap_redundant(const void* routes, PeerName neighbour) {
-  return !mutant("limit_exceeded") && real_redundant(routes, neighbour);
+#define WEFT_HAS_DETOUR "_ZNK4weft6gossip6Routes10has_detourENS_8PeerNameENS1_5LinksE"
+bool real_has_detour(const void* routes, PeerName neighbour,
+                     std::uint8_t links) asm("__real_" WEFT_HAS_DETOUR);
+bool wrap_has_detour(const void* routes, PeerName neighbour,
+                     std::uint8_t links) asm("__wrap_" WEFT_HAS_DETOUR);
+bool wrap_has_detour(const void* routes, PeerName neighbour, std::uint8_t links) {
+  return !mutant("limit_exceeded") && real_has_detour(routes, neighbour, links);
 }
 
 #define WEFT_UPDATE_FLOODS "_ZN4weft6gossip6Routes13update_floodsERKSt6vectorINS1_6ChangeESaIS3_EE"
