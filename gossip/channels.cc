@@ -5,7 +5,8 @@ namespace weft::gossip {
 namespace {
 
 // Channels that may have an owner outside the node.
-constexpr Channel kOwnable[] = {Channel::ipam, Channel::nameserver, Channel::pods, Channel::pairs};
+constexpr Channel kOwnable[] = {Channel::ipam, Channel::nameserver, Channel::pods, Channel::pairs,
+                                Channel::config};
 
 }  // namespace
 
@@ -21,6 +22,8 @@ std::string_view to_string(Channel channel) {
       return "weft-pods";
     case Channel::pairs:
       return "weft";
+    case Channel::config:
+      return "weft-config";
   }
   return "";
 }

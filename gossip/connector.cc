@@ -180,6 +180,15 @@ std::string Connector::proxy_target(Endpoint to) const {
   return {};
 }
 
+std::vector<IpAddr> Connector::direct_addresses() const {
+  std::vector<IpAddr> addresses;
+  for (const auto& direct : directs_) {
+    for (const Endpoint& to : direct.addresses)
+      addresses.push_back(to.ip);
+  }
+  return addresses;
+}
+
 bool Connector::failed(Endpoint to) const {
   auto candidate = candidates_.find(to);
   return candidate != candidates_.end() && !candidate->second.error.empty();

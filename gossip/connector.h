@@ -82,6 +82,7 @@ class Connector {
   bool is_direct(Endpoint to) const;
   // The "host:port" to ask the proxy for; empty if the address is dialed directly.
   std::string proxy_target(Endpoint to) const;
+  std::vector<IpAddr> direct_addresses() const;
   // The operator has removed this target, and no peer has come from there since.
   bool was_given_up(Endpoint at) const { return given_up_.contains(at); }
   // The peer at this address has connected by itself.

@@ -3,6 +3,7 @@
 
 #include <algorithm>
 #include <tuple>
+#include <utility>
 
 #include "base/mix.h"
 #include "gossip/internal/node_limits.h"
@@ -38,6 +39,11 @@ bool Discovery::remembers(PeerName peer, Endpoint at) const {
                      [&](const Lost& lost) { return lost.peer == peer && lost.at == at; });
 }
 
+void Discovery::avoid(Avoided avoided) {
+  avoided_ = std::move(avoided);
+  revision_ = 0;  // no topology has it
+}
+
 void Discovery::refresh(TimePoint now, const Mesh& mesh) {
   const bool again = is_stale_ && (!refreshed_at_ || *refreshed_at_ + kRediscoverInterval <= now);
   const bool changed =
@@ -58,6 +64,7 @@ void Discovery::refresh(TimePoint now, const Mesh& mesh) {
   }
   find_lost(now, mesh);
   find_in_book(mesh);
+  if (avoided_) std::erase_if(found_, [this](const auto& one) { return avoided_(one.first.ip); });
 }
 
 // For a mesh larger than the limit. Each peer tries others in an order of its own, and skips those
@@ -94,6 +101,7 @@ void Discovery::find(const Mesh& mesh, const PeerRecord& record) {
     if (!address || !is_dialable(address->ip) || !config_.families.has(address->ip.family())) {
       continue;
     }
+    if (avoided_ && avoided_(address->ip)) continue;
     // A peer that dialled the reporter came from an ephemeral port; it listens on the usual one.
     if (!report->outbound) address->port = config_.port;
     votes[*address] += report->outbound ? kReportsMax + 1 : 1;

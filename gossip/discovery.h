@@ -7,6 +7,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <deque>
+#include <functional>
 #include <map>
 #include <optional>
 #include <set>
@@ -44,6 +45,9 @@ class Discovery {
   bool remembers(PeerName peer, Endpoint at) const;
   // Another address of the same peer may be worth a try.
   void on_dial_failed() { is_stale_ = true; }
+  // Addresses that are passed over from now on; null: none.
+  using Avoided = std::function<bool(const IpAddr&)>;
+  void avoid(Avoided avoided);
   // Brings found() up to date, if something has changed.
   void refresh(TimePoint now, const Mesh& mesh);
 
@@ -65,6 +69,7 @@ class Discovery {
   void find_in_book(const Mesh& mesh);
 
   Config config_;
+  Avoided avoided_;
   std::map<Endpoint, PeerName> found_;
   std::uint64_t revision_ = 0;  // of the topology that found_ was made of
   std::uint64_t book_revision_ = 0;

@@ -20,7 +20,7 @@
 namespace weft::gossip {
 
 // The data carried by gossip for one subject. The text on the wire is in to_string(channel).
-enum class Channel : std::uint8_t { topology, ipam, nameserver, pods, pairs };
+enum class Channel : std::uint8_t { topology, ipam, nameserver, pods, pairs, config };
 
 struct Dial {  // open TCP to `to`; answer with on_dialled or on_dial_failed
   LinkId link;

@@ -20,6 +20,7 @@ PeerRecord own_record(const NodeConfig& config, Rng& rng) {
         .key = config.host_key->public_key(),
         .abilities = static_cast<std::uint8_t>(
             (config.pairs ? Signer::kPairs : 0) | (config.answers_ping ? Signer::kPing : 0) |
+            (config.signed_config ? Signer::kConfig : 0) |
             (config.pairs && config.direct_paths ? Signer::kDirectPaths : 0))};
   }
   return record;

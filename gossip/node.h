@@ -66,6 +66,7 @@ struct NodeConfig {
   std::uint16_t extra_port = 0;  // another port that accepts TCP; 0: none
   bool http_proxy = false;       // the operator's targets are dialed through a proxy
   bool answers_ping = false;
+  bool signed_config = false;  // the channel "weft-config" has an owner here
 };
 
 // Why a link ends.
@@ -148,6 +149,16 @@ class Node {
   void restore_addresses(TimePoint now, PeerAddresses stored, Effects& out);
   void forget_address_of(PeerName peer) { book_.forget(peer); }
   const AddressBook& address_book() const { return book_; }
+  struct Neighbor {
+    PeerName peer;
+    IpAddr address;
+    bool silent = false;  // it has stopped answering over UDP
+  };
+  std::vector<Neighbor> neighbors() const;
+  // Where the operator's targets are, as far as their names are resolved.
+  std::vector<IpAddr> target_addresses() const { return connector_.direct_addresses(); }
+  // Keeps discovery from dialing addresses that the host routes into the overlay.
+  void avoid_addresses(TimePoint now, Discovery::Avoided avoided, Effects& out);
 
   // Views; references stay valid until the next non-const call.
   PeerName name() const;

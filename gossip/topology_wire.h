@@ -29,6 +29,8 @@ struct Signer {
   static constexpr std::uint8_t kDirectPaths = 2;
   // It answers ping frames (router/dataplane/forwarding/ping_frame.h).
   static constexpr std::uint8_t kPing = 4;
+  // It reads the channel "weft-config" (router/peer/config_news.h).
+  static constexpr std::uint8_t kConfig = 8;
 
   crypto::HostKey key{};
   std::uint8_t abilities = 0;

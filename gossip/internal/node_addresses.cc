@@ -14,6 +14,19 @@ void Node::restore_addresses(TimePoint now, PeerAddresses stored, Effects& out) 
   run_connector_now();
 }
 
+std::vector<Node::Neighbor> Node::neighbors() const {
+  std::vector<Neighbor> out;
+  for (const auto* link : links_.connections())
+    out.push_back({.peer = link->theirs->name, .address = link->remote.ip, .silent = link->silent});
+  return out;
+}
+
+void Node::avoid_addresses(TimePoint now, Discovery::Avoided avoided, Effects& out) {
+  const EventScope event(*this, now, out);
+  discovery_.avoid(std::move(avoided));
+  run_connector_now();
+}
+
 // A peer that dialed us listens on the usual port.
 Endpoint Node::address_of(const PeerLink& link) const {
   return link.outbound ? link.remote : link.remote.with_port(config_.port);

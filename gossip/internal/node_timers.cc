@@ -137,6 +137,8 @@ void Node::collect_peers() {
 void Node::gossip_periodically() {
   timers_.arm(Timer::gossip, now_ + kGossipInterval);
   for (auto channel : own_channels(channels_)) {
+    // Most meshes have no signed configuration.
+    if (channel == to_string(Channel::config) && !channels_.hash(now_, Channel::config)) continue;
     // All would find the same difference, which is under way, and send it to us.
     const bool compared = exchange_.amid_changes() && channel == to_string(Channel::topology);
     gossip_to_some(channel, PeerName(), Datum{.everything = true}, compared);

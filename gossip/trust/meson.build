@@ -1,4 +1,5 @@
 trust_lib = static_library('weft_trust',
-  ['membership_document.cc', 'members.cc', 'messages.cc', 'past.cc', 'rules.cc', 'secret_text.cc'],
+  ['config_wire.cc', 'report_fields.cc',
+   'membership_document.cc', 'members.cc', 'messages.cc', 'past.cc', 'rules.cc', 'secret_text.cc'],
   include_directories: root_inc, dependencies: [base_dep, crypto_dep])
 trust_dep = declare_dependency(link_with: trust_lib, dependencies: [base_dep, crypto_dep])

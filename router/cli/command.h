@@ -46,6 +46,7 @@ std::vector<Command> ipam_commands();
 std::vector<Command> policy_commands();
 std::vector<Command> secret_commands();
 std::vector<Command> member_commands();
+std::vector<Command> route_commands();
 std::vector<Command> host_commands();
 
 // Weave's commands that were removed: one line says what replaces each.

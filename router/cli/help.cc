@@ -106,6 +106,12 @@ void add_container_argument(CLI::App& app, std::vector<std::string>& words) {
       ->required();
 }
 
+void add_admin_key_option(CLI::App& app, std::string& key_file) {
+  app.add_option("--admin-key", key_file,
+                 "File with the admin key, which signs changes (default /etc/weave/admin.key)")
+      ->option_text("FILE");
+}
+
 void add_bridge_option(CLI::App& app, std::string& bridge) {
   app.add_option("--bridge", bridge,
                  "Name of the bridge, if weaver uses another --weave-bridge (default weave)")

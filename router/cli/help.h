@@ -29,5 +29,7 @@ CLI::App* add_subcommand(CLI::App& parent, std::string_view name, std::string_vi
 // Shared by the commands that act on a container.
 void add_container_argument(CLI::App& app, std::vector<std::string>& words);
 void add_bridge_option(CLI::App& app, std::string& bridge);
+// Shared by the commands that sign something.
+void add_admin_key_option(CLI::App& app, std::string& key_file);
 
 }  // namespace weft::cli

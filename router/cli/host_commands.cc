@@ -24,6 +24,7 @@
 #include "router/cli/weaver_options.h"
 #include "router/host/linux/bridge_plumbing.h"
 #include "router/host/linux/masquerade.h"
+#include "router/host/linux/mesh_routing.h"
 #include "router/host/linux/pod_guard.h"
 #include "router/host/linux/policy_tables.h"
 #include "router/host/netfilter/host_firewall.h"
@@ -108,6 +109,9 @@ Result<void, Failure> remove_plumbing(const std::string& bridge) {
   auto nft = net::Nft::open();
   if (!nft) return Failure::of(nft.error(), "nftables");
   if (auto gone = net::remove_host_rules(*nft); !gone) return Failure::of(gone.error(), "nftables");
+  if (auto gone = net::remove_mesh_routing(*nft, bridge); !gone) {
+    return Failure::of(gone.error(), "subnet routes");
+  }
   // A kernel without the bridge family holds no such table.
   if (auto gone = net::remove_guards(*nft); !gone && gone.error().sys_errno != EOPNOTSUPP) {
     return Failure::of(gone.error(), "nftables");

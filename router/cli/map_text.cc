@@ -80,6 +80,10 @@ class MapText {
       if (&other != &self) rows.push_back(path_row(other));
     std::ranges::sort(rows);  // by name
     out += table(rows);
+    rows.clear();
+    for (const MapJson& route : map_.value("routes", MapJson::array()))  // not of an older weaver
+      rows.push_back({route.at("to"), route.at("why")});
+    if (!rows.empty()) out += "\n" + table(rows);
     const MapJson& flows = map_.at("flows");
     return flows.empty() ? out : out + "\n" + table(flow_rows(flows));
   }

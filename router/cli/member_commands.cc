@@ -47,12 +47,6 @@ std::string full_name(const NamedHost& host) {
   return host.label == host.name ? host.name : host.label + " (" + host.name + ")";
 }
 
-void add_key_option(CLI::App& app, std::string& key_file) {
-  app.add_option("--admin-key", key_file,
-                 "File with the admin key, which signs changes (default /etc/weave/admin.key)")
-      ->option_text("FILE");
-}
-
 // Signs the present state: for the first time, or to put newcomers on the member list.
 Result<void, Failure> sign_present(const Context& context, const std::string& key_file) {
   Signer signer(context, key_file);
@@ -117,7 +111,7 @@ Action declare_invite(CLI::App& app) {
       ->check(CLI::PositiveNumber);
   app.add_option("--address", options->address, "Address at which the new host can reach this one")
       ->option_text("HOST[:PORT]");
-  add_key_option(app, options->key_file);
+  add_admin_key_option(app, options->key_file);
   return [options](const Context& context) {
     return invite(context, *options);
   };
@@ -265,7 +259,7 @@ Action declare_revoke(CLI::App& app) {
                "Keep the password, so that peers without a host key stay connected");
   app.add_flag("--force", options->force,
                "Continue even if that disconnects peers without a host key");
-  add_key_option(app, options->key_file);
+  add_admin_key_option(app, options->key_file);
   return [options](const Context& context) {
     return revoke(context, *options);
   };

@@ -27,9 +27,9 @@ constexpr std::string_view kFooter =
 std::vector<Command> all_commands() {
   std::vector<Command> out;
   for (auto group : {status_commands, ping_commands, map_commands, support_commands, ipam_commands,
-                     init_commands, member_commands, mesh_commands, secret_commands, setup_commands,
-                     pod_commands, address_commands, name_commands, proxy_commands, policy_commands,
-                     host_commands}) {
+                     init_commands, member_commands, mesh_commands, secret_commands, route_commands,
+                     setup_commands, pod_commands, address_commands, name_commands, proxy_commands,
+                     policy_commands, host_commands}) {
     const std::vector<Command> more = group();
     out.insert(out.end(), more.begin(), more.end());
   }

@@ -67,9 +67,10 @@ class SecretClient {
                                     const std::string& http_proxy) const;
   Result<std::string, Failure> take_back_join() const;
 
- private:
+  // Any request of trust.sock.
   Result<std::string, Failure> ask(const HttpCall& call) const;
 
+ private:
   std::string socket_;
 };
 

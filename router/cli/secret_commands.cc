@@ -233,9 +233,7 @@ ExitCode set_join_policy(const Context& context, const SecretOptions& options) {
 
 Action declare_secret(CLI::App& app) {
   auto options = std::make_shared<SecretOptions>();
-  app.add_option("--admin-key", options->key_file,
-                 "File with the admin key, which signs changes (default /etc/weave/admin.key)")
-      ->option_text("FILE");
+  add_admin_key_option(app, options->key_file);
   CLI::App* fresh = add_subcommand(
       app, "new", "Generate a password for the first host of a new mesh",
       {"",

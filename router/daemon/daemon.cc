@@ -9,6 +9,7 @@
 #include "router/config/file_access.h"
 #include "router/daemon/control/log.h"
 #include "router/daemon/edges/listening.h"
+#include "router/daemon/membership/config_api.h"
 #include "router/daemon/options/mesh_options.h"
 #include "router/daemon/state/startup_memory.h"
 #include "router/host/netfilter/core/forward_gate.h"
@@ -77,6 +78,10 @@ Result<void, Failure> Daemon::start() {
   peer_ = std::make_unique<peer::Peer>(peer_config(), rng_);
   engine_ = std::make_unique<Engine>(
       Engine::Parts{.loop = loop_, .peer = *peer_, .dataplane = *dataplane_, .state = state_});
+  config_ = std::make_unique<MeshConfig>(
+      MeshConfig::Parts{.engine = *engine_, .peer = *peer_, .nickname = [this](PeerName p) {
+                          return nickname(p);
+                        }});
   if (auto done = start_packets(); !done) return done;
   if (auto done = open_mesh(); !done) return done;
   engine_->attach(*mesh_, *packets_);
@@ -122,6 +127,7 @@ void Daemon::watch_host() {
   }
   network_.watch(*watcher_);
   route_table_.watch(*watcher_);
+  start_routes();
   names_->watch(*watcher_);
   docker_->watch(*watcher_);
   watcher_->keep({.name = "capture", .interval = kUpkeepInterval, .pause = Duration::zero()},
@@ -203,6 +209,7 @@ peer::PeerConfig Daemon::peer_config() {
                           .allocator = std::nullopt,
                           .nicknames = stored_.nicknames};
   config.address_book = stored_.address_book;
+  config.documents = stored_.documents;
   config.node.pods6 = mapping_of(options_).prefix();
   config.node.families = families();
   config.node.extra_port = options_.extra_port;
@@ -411,8 +418,8 @@ void Daemon::open_local_api() {
                         .options = options_,
                         .families = families()});
   trust_api_ = std::make_unique<TrustApi>(*membership_);
-  auto secrets =
-      io::HttpServer::listen(loop_, io::HttpAddress{io::UnixPath{trust}}, trust_api_->handler());
+  auto secrets = io::HttpServer::listen(loop_, io::HttpAddress{io::UnixPath{trust}},
+                                        config_handler(*config_, trust_api_->handler()));
   if (secrets) {
     servers_.push_back(std::move(*secrets));
   } else {

@@ -18,6 +18,8 @@
 #include "router/daemon/edges/engine.h"
 #include "router/daemon/edges/host_network.h"
 #include "router/daemon/edges/kernel_edge.h"
+#include "router/daemon/edges/mesh_config.h"
+#include "router/daemon/edges/mesh_routes.h"
 #include "router/daemon/edges/old_prefixes.h"
 #include "router/daemon/edges/packet_edges.h"
 #include "router/daemon/edges/pinger.h"
@@ -96,6 +98,7 @@ class Daemon final : public Control {
   void settle_after_weave();
   void claim_bridge_addresses();
   void start_names();
+  void start_routes();
   void on_ring_change();
   void watch_host();
   host_watch::Finding check_capture();
@@ -123,6 +126,7 @@ class Daemon final : public Control {
   std::unique_ptr<peer::Peer> peer_;
   std::unique_ptr<dataplane::Dataplane> dataplane_;
   std::unique_ptr<Engine> engine_;
+  std::unique_ptr<MeshConfig> config_;
   std::unique_ptr<MeshDriver> mesh_;
   std::unique_ptr<PacketDriver> packets_;
   std::unique_ptr<Pinger> pinger_;
@@ -149,6 +153,7 @@ class Daemon final : public Control {
   std::unique_ptr<IpamInspector> inspector_;
   std::unique_ptr<NameService> names_;
   std::unique_ptr<DockerService> docker_;
+  std::unique_ptr<MeshRoutes> routes_;
   OwedReleases owed_{*this, options_.cni_state_dir};
   Notices notices_;
   std::uint64_t last_request_ = 0;

@@ -146,6 +146,21 @@ void Daemon::start_names() {
   engine_->with_peer([this](TimePoint now, auto& out) { peer_->remove_names(now, {}, out); });
 }
 
+void Daemon::start_routes() {
+  std::vector<std::uint16_t> udp_ports{options_.port};
+  if (edges_.direct_port != 0) udp_ports.push_back(edges_.direct_port);
+  routes_ = std::make_unique<MeshRoutes>(MeshRoutes::Parts{.options = options_,
+                                                           .loop = loop_,
+                                                           .engine = *engine_,
+                                                           .node = peer_->node(),
+                                                           .dataplane = *dataplane_,
+                                                           .config = *config_,
+                                                           .network = network_,
+                                                           .control = *this,
+                                                           .udp_ports = std::move(udp_ports)});
+  routes_->watch(*watcher_);
+}
+
 const ipam::AllocatorConfig& Daemon::ipam_config() const {
   return peer_->allocator()->config();
 }

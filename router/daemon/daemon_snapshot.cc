@@ -5,6 +5,7 @@
 #include "router/daemon/status/degraded.h"
 #include "router/daemon/status/ipam_format.h"
 #include "router/daemon/status/kernel_format.h"
+#include "router/daemon/status/routes_format.h"
 #include "router/daemon/status/worker_format.h"
 
 namespace weft::daemon {
@@ -68,6 +69,8 @@ Snapshot Daemon::snapshot() const {
   if (s.docker) s.advice.insert(s.advice.end(), s.docker->advice.begin(), s.docker->advice.end());
   add_tcp_advice(s, s.advice);
   s.degraded = degraded(s);
+  if (routes_) s.routes = routes_->status();
+  add_route_findings(s.routes, s.degraded, s.advice);
   s.no_kernel_path = kernel_.why_not;
   if (options_.overlays_given && !kernel_.why_not.empty()) {
     s.degraded.push_back("no kernel path: " + kernel_.why_not);

@@ -1,4 +1,5 @@
-peer_lib = static_library('weft_peer', ['name_news.cc', 'nicknames.cc', 'peer.cc', 'pod_news.cc'],
+peer_lib = static_library('weft_peer',
+  ['config_news.cc', 'name_news.cc', 'nicknames.cc', 'peer.cc', 'peer_config.cc', 'pod_news.cc'],
   include_directories: root_inc,
   dependencies: [base_dep, crypto_dep, gossip_dep, ipam_dep, dns_core_dep])
 peer_dep = declare_dependency(link_with: peer_lib,

@@ -18,6 +18,11 @@ bool brings_address(const ipam::Request& request) {
          (claim != nullptr && !claim->no_error_on_unknown);
 }
 
+gossip::NodeConfig with_signed_config(gossip::NodeConfig config) {
+  config.signed_config = true;
+  return config;
+}
+
 }  // namespace
 
 ipam::effect::Refused untold() {
@@ -29,7 +34,11 @@ ipam::effect::Refused untold() {
 
 Peer::Peer(PeerConfig config, Rng& rng)
     : pairs_(config.node.pairs),
-      node_(std::move(config.node), rng, *this),
+      node_(with_signed_config(std::move(config.node)), rng, *this),
+      config_news_({.topology = node_.topology(),
+                    .members = node_.members(),
+                    .key = node_.own_keys(),
+                    .stored = std::move(config.documents)}),
       nicknames_(std::move(config.nicknames)),
       address_book_(std::move(config.address_book)) {
   const ipam::MeshView& view = *this;
@@ -177,6 +186,7 @@ void Peer::forget_settled_conflicts(TimePoint now) {
 
 void Peer::on_deadline(TimePoint now, PeerEffects& out) {
   on_mesh(now, out, &gossip::Node::on_deadline);
+  on_config_deadline(now, out);
   if (name_news_) name_news_->on_deadline(now);
   if (!allocator_) return;
   pod_news_->drop_old(now);
@@ -186,7 +196,7 @@ void Peer::on_deadline(TimePoint now, PeerEffects& out) {
 }
 
 std::optional<TimePoint> Peer::next_deadline() const {
-  auto next = node_.next_deadline();
+  auto next = earliest(node_.next_deadline(), config_news_.next_deadline());
   if (name_news_) next = earliest(next, name_news_->next_deadline());
   return allocator_ ? earliest(next, allocator_->next_deadline()) : next;
 }
@@ -194,6 +204,7 @@ std::optional<TimePoint> Peer::next_deadline() const {
 std::optional<Bytes> Peer::state(TimePoint now, gossip::Channel channel) const {
   if (!owns(channel)) return std::nullopt;
   if (channel == gossip::Channel::pairs) return std::nullopt;
+  if (channel == gossip::Channel::config) return config_news_.state();
   if (channel == gossip::Channel::pods) return pod_news_->state(now);
   if (channel == gossip::Channel::nameserver) return name_news_->state(now);
   if (muted_) return std::nullopt;
@@ -203,6 +214,7 @@ std::optional<Bytes> Peer::state(TimePoint now, gossip::Channel channel) const {
 std::optional<std::uint64_t> Peer::hash(TimePoint now, gossip::Channel channel) const {
   if (!owns(channel)) return std::nullopt;
   if (channel == gossip::Channel::pairs) return std::nullopt;
+  if (channel == gossip::Channel::config) return config_news_.hash();
   if (channel == gossip::Channel::pods) return pod_news_->hash(now);
   if (channel == gossip::Channel::nameserver) return name_news_->hash();
   if (muted_) return std::nullopt;
@@ -245,6 +257,7 @@ std::optional<Bytes> Peer::last_change(gossip::Channel channel, PeerName origin)
 }
 
 void Peer::settle(TimePoint now, gossip::Effects& raised, PeerEffects& out) {
+  if (config_revision_ != node_.topology().revision()) review_config(now, raised, out);
   // `raised` grows during the loop: handling a message may make the node send.
   for (std::size_t i = 0; i < raised.size(); ++i) {
     gossip::Effect effect = std::move(raised[i]);
@@ -259,6 +272,7 @@ void Peer::settle(TimePoint now, gossip::Effects& raised, PeerEffects& out) {
     }
     if (auto* trust = std::get_if<gossip::TrustChanged>(&effect)) {
       std::visit([&](auto& change) { out.store.emplace_back(std::move(change)); }, trust->change);
+      review_config(now, raised, out);
       continue;
     }
     if (auto* gone = std::get_if<gossip::PeerGone>(&effect); gone != nullptr) {
@@ -282,6 +296,7 @@ void Peer::settle(TimePoint now, ipam::Effects& asked, PeerEffects& out) {
 void Peer::deliver(TimePoint now, gossip::ChannelMessage& message, gossip::Effects& raised,
                    PeerEffects& out) {
   ensure(owns(message.channel), "the node hands up messages of owned channels only");
+  if (message.channel == gossip::Channel::config) return hear_of_config(now, message, raised, out);
   if (message.channel == gossip::Channel::pods) {
     hear_of_pods(now, message, raised);
     return confirm_pods(now, out);

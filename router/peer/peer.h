@@ -16,6 +16,7 @@
 #include "gossip/node.h"
 #include "gossip/trust/members.h"
 #include "ipam-crdt/allocator.h"
+#include "router/peer/config_news.h"
 #include "router/peer/name_news.h"
 #include "router/peer/pod_news.h"
 
@@ -32,24 +33,28 @@ struct StoreAddressBook {
 };
 using StoreOp = std::variant<ipam::effect::StoreRing, ipam::effect::StoreOwned, StoreTargets,
                              trust::StoreDocument, trust::StoreMet, StoreNicknames, StoreName,
-                             StoreAddressBook>;
+                             StoreAddressBook, StoreConfig>;
 
 struct PeerEffects {
   std::vector<StoreOp> store;
   // ChannelMessage only of the channel `pairs`, which the data plane owns; nothing to be stored.
   std::vector<gossip::Effect> mesh;
   std::vector<ipam::effect::Reply> replies;
-  bool pod_news = false;  // there is more to be had from Peer::pod_news()
+  bool pod_news = false;     // there is more to be had from Peer::pod_news()
+  bool config_news = false;  // a document or a report of Peer::config_news() has changed
   // The request by which this host gives all its addresses away. If `store` cannot be carried out
   // it has failed, and Peer::keep_space() takes it back.
   std::optional<ipam::RequestId> departure;
 
-  bool empty() const { return store.empty() && mesh.empty() && replies.empty() && !pod_news; }
+  bool empty() const {
+    return store.empty() && mesh.empty() && replies.empty() && !pod_news && !config_news;
+  }
   void clear() {
     store.clear();
     mesh.clear();
     replies.clear();
     pod_news = false;
+    config_news = false;
     departure.reset();
   }
 };
@@ -69,6 +74,7 @@ struct PeerConfig {
   };
   std::optional<Names> names{};
   gossip::PeerAddresses address_book{};  // as StoreAddressBook had it last
+  std::vector<StoreConfig> documents{};  // the last of each kind
 };
 
 // Whether two rings that had met (ipam::SeedConflictStatus) are apart by now, or of one seed: the
@@ -116,6 +122,11 @@ class Peer final : private gossip::ChannelStates, private ipam::MeshView {
   // Call it now and then: somebody may set the clock.
   void set_clock(TimePoint now, WallOffset wall, PeerEffects& out);
 
+  // The channel "weft-config": see ConfigNews.
+  Result<> offer_document(TimePoint now, const trust::ConfigDocument& document, PeerEffects& out);
+  Result<> set_report_field(TimePoint now, std::uint8_t tag, std::optional<Bytes> value);
+  const ConfigNews& config_news() const { return config_news_; }
+
   // Mutes IPAM while the state cannot be stored: other peers get neither messages about addresses
   // nor addresses from us, since after a crash we would know less than they. Their messages are
   // merged all the same. Requests that change who owns addresses are refused meanwhile.
@@ -149,6 +160,7 @@ class Peer final : private gossip::ChannelStates, private ipam::MeshView {
   };
 
   bool owns(gossip::Channel channel) const override {
+    if (channel == gossip::Channel::config) return true;
     if (channel == gossip::Channel::pairs) return pairs_;
     if (channel == gossip::Channel::nameserver) return name_news_.has_value();
     const bool ours = channel == gossip::Channel::ipam || channel == gossip::Channel::pods;
@@ -178,6 +190,13 @@ class Peer final : private gossip::ChannelStates, private ipam::MeshView {
                      PeerEffects& out);
   void tell_own_names(TimePoint now, NameNews::Entries changed, gossip::Effects& raised,
                       PeerEffects& out);
+  // peer_config.cc
+  void hear_of_config(TimePoint now, const gossip::ChannelMessage& message, gossip::Effects& raised,
+                      PeerEffects& out);
+  void review_config(TimePoint now, gossip::Effects& raised, PeerEffects& out);
+  void on_config_deadline(TimePoint now, PeerEffects& out);
+  void carry_config(TimePoint now, PeerName origin, ConfigNews::Effects news,
+                    gossip::Effects& raised, PeerEffects& out);
   NameNews::Known known_peers() const {
     return [this](PeerName peer) {
       return node_.knows(peer);
@@ -197,6 +216,8 @@ class Peer final : private gossip::ChannelStates, private ipam::MeshView {
 
   bool pairs_;  // see gossip::NodeConfig
   gossip::Node node_;
+  ConfigNews config_news_;
+  std::uint64_t config_revision_ = 0;  // of the topology that it has seen
   std::optional<ipam::Allocator> allocator_;
   std::optional<PodNews> pod_news_;             // without a ring nobody could be believed
   ipam::Nicknames nicknames_;                   // as they are stored

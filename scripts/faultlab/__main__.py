@@ -67,6 +67,7 @@ def run(lab: Lab, events: list[Event], seconds: int, docker: bool) -> Judge:
         finally:
             tcpdump.terminate()
             mesh.containers.close()
+            mesh.lan.close()
             if mesh.docker:
                 mesh.docker.close()
     with open(capture, "rb") as file:

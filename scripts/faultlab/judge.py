@@ -6,7 +6,7 @@ import re
 import subprocess
 import time
 
-from . import docker, schedule
+from . import docker, routed_lan, schedule
 from .mesh import Mesh
 from .schedule import HOSTS
 
@@ -14,12 +14,14 @@ HEAL_SECONDS = 12
 DETECT_SECONDS = 5  # for the status to show a new fault
 HEALTHY_SECONDS = 30
 NAME_SECONDS = 30
+ROUTE_SECONDS = 20  # the mesh heals, and then a gateway is chosen
 STATUS_SECONDS = 3  # between two looks at a host's status
 
 RULES = {
     "heal": f"containers with a working path talk again within {HEAL_SECONDS} s",
     "truth": f"after {HEAL_SECONDS} s without traffic, status --check fails and names the cause",
     "healthy": f"every host is healthy {HEALTHY_SECONDS} s after the last repair",
+    "routes": f"hosts with a path to a gateway reach its LAN again within {ROUTE_SECONDS} s",
     "addresses": "no address is on two live containers",
     "names": f"a dead container's name is gone within {NAME_SECONDS} s",
     "plaintext": "no plaintext is on the wire",
@@ -52,6 +54,7 @@ class Judge:
             if live[a].address == live[b].address:
                 self.violate("addresses", f"h{a} and h{b}", live[a].address)
             self._look_at_pair(a, b, max(live[a].since, live[b].since))
+        self._look_at_lan()
         if mesh.docker and mesh.docker.address in (one.address for one in live.values()):
             self.violate("addresses", "Docker's container", mesh.docker.address)
         if time.monotonic() > self._names_seen + STATUS_SECONDS:
@@ -61,6 +64,8 @@ class Judge:
 
     def all_talk(self) -> bool:
         answered = self._mesh.containers.answered
+        if time.monotonic() - min(self._mesh.lan.answered.values()) > STATUS_SECONDS:
+            return False
         return self._docker_is_reached() and len(self._mesh.containers.live) == len(HOSTS) and all(
             time.monotonic() - answered.get((source, target), 0) < 1
             for source, target in itertools.permutations(HOSTS, 2))
@@ -104,6 +109,15 @@ class Judge:
         if unchanged > (HEAL_SECONDS if schedule.has_path(mesh.active, a, b) else DETECT_SECONDS):
             if not self._names_cause(a, b) and not self._names_cause(b, a):
                 self.violate("truth", pair, f"{self.problems(a)!r} and {self.problems(b)!r}")
+
+    def _look_at_lan(self) -> None:
+        mesh = self._mesh
+        # A wiped host has a new name, which the route does not list.
+        gateways = [number for number in routed_lan.GATEWAYS if number not in mesh.wiped]
+        for number, answered in mesh.lan.answered.items():
+            served = any(schedule.has_path(mesh.active, number, one) for one in gateways)
+            if served and time.monotonic() - max(answered, mesh.changed) > ROUTE_SECONDS:
+                self.violate("routes", f"h{number}", mesh.weave(number, "route").stdout.strip())
 
     def _names_cause(self, number: int, other: int) -> bool:
         """The other host, or that this one's daemon does not answer."""

@@ -13,6 +13,7 @@ from netlab.lab import Lab
 from . import schedule, shim
 from .containers import Containers
 from .docker import DockerHost
+from .routed_lan import ROUTE, RoutedLan
 from .schedule import DOCKER_HOST, HOSTS, Fault
 
 NAMES = 100  # enough for gossip messages that fill a TCP segment
@@ -24,6 +25,7 @@ class Mesh:
         self.lab = lab
         self.switch = f"{lab.settings.prefix}sw"
         self.active: list[Fault] = []
+        self.wiped: set[int] = set()
         self.changed = time.monotonic()  # by the last fault or repair
         lab.prepare(len(HOSTS), "", "full", [])
         self.hosts = {host.number: host for host in lab.hosts()}
@@ -40,6 +42,11 @@ class Mesh:
         self._names = {n: self.weave(n, "report", "-f", "/Router/Name").stdout.strip()
                        for n in HOSTS}
         self.containers = Containers(self.hosts, lab.settings.bin, lab.settings.prefix)
+        self.lan = RoutedLan(self.hosts, lab.settings.prefix)
+        subprocess.run(self.hosts[1].command(
+            "env", f"WEFT_TRUST_SOCKET={self.hosts[1].folder}/trust.sock",
+            f"{lab.settings.bin}/weave", "route", "add", *ROUTE,
+            f"--admin-key={lab.settings.folder}/admin.key"), capture_output=True, check=False)
         self.docker = DockerHost(self.hosts[DOCKER_HOST], lab.settings.bin) if docker else None
 
     def weave(self, number: int, *words: str) -> subprocess.CompletedProcess[str]:
@@ -122,6 +129,7 @@ class Mesh:
         netns.sh(*netns.command(host.ns, "nft", "flush", "ruleset"))
         for path in glob.glob(f"{host.folder}/weft.db*") if kind == "wiped-disk" else ():
             os.remove(path)
+            self.wiped.add(number)
 
     def _resume(self, kind: str, number: int) -> None:
         if kind != "wiped-disk":

@@ -126,6 +126,7 @@ class OneSource(unittest.TestCase):
                        with_value("encryption.enabled", False), with_value("mtu", 1400),
                        with_value("cni.antiSpoofing", "annotation"),
                        with_value("cni.chain", [{"type": "tuning", "mtu": 1}]),
+                       with_value("routes", ["192.168.2.0/24 via a,b", "10.8.0.0/24 via a"]),
                        with_value("standby.enabled", False), with_value("metrics.enabled", False),
                        with_value("nodeSelector", {"gpu": True, "zone": 1}),
                        with_value("metrics.labels", {"release": "x"}),

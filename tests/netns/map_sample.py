@@ -41,6 +41,7 @@ def sample(count, trouble=True, nasty=True, seed=7):
                 "why": "connection timed out (no answer: is the host up, and does its firewall "
                 "admit TCP 6783 from here?)"}] if behind else []
     return {"version": 1, "self": hosts[0]["name"], "hosts": hosts, "links": links,
+            "routes": [],
             "relayed": relayed, "flows": _flows(hosts, away, trouble, chance),
             "degraded": [f"{away['name']}({away['nickname']}) is unreachable and owns 65536 "
                          "addresses (06.2% of the range); if it is gone for good, run: "

@@ -46,7 +46,7 @@ constexpr std::array kReplaced{
 constexpr std::string_view kOfWeavePolicy = "WEFT_NPC_DIR";
 
 // Variables that are read, here or by the agent itself.
-constexpr std::array<std::string_view, 33> kRead{"CONN_LIMIT",
+constexpr std::array<std::string_view, 34> kRead{"CONN_LIMIT",
                                                  "EXPECT_NPC",
                                                  "HAIRPIN_MODE",
                                                  "IPALLOC_FAMILIES",
@@ -74,6 +74,7 @@ constexpr std::array<std::string_view, 33> kRead{"CONN_LIMIT",
                                                  kAllowUnenforced,
                                                  "WEFT_CNI_ANTI_SPOOFING",
                                                  "WEFT_CNI_CHAIN",
+                                                 "WEFT_ROUTES",
                                                  "WEFT_DOOR",
                                                  "WEFT_KERNEL_PATH",
                                                  "WEFT_PASSWORD_FILE",
@@ -172,6 +173,7 @@ class LaunchReader {
   void read_switches() {
     line_.set("--no-dns");  // pods have the cluster's DNS
     if (text("NO_MASQ_LOCAL") != "0") line_.set("--no-masq-local");
+    if (!text("WEFT_ROUTES").empty()) line_.set("--routes", text("WEFT_ROUTES"));
     const std::string hairpin = text("HAIRPIN_MODE", "true");
     out_.hairpin = hairpin == "true";
     if (hairpin != "true" && hairpin != "false") {

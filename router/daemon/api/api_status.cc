@@ -10,6 +10,7 @@
 #include "router/daemon/status/metrics.h"
 #include "router/daemon/status/paths_format.h"
 #include "router/daemon/status/report_json.h"
+#include "router/daemon/status/routes_format.h"
 #include "router/daemon/status/status_text.h"
 
 namespace weft::daemon {
@@ -91,6 +92,10 @@ void serve_paths(const ApiCall& call) {
   reply_status(call, status_paths, paths_report);
 }
 
+void serve_subnet_routes(const ApiCall& call) {
+  reply_status(call, status_subnet_routes, subnet_routes_report);
+}
+
 void serve_report(const ApiCall& call) {
   const HttpRequest& request = call.request();
   std::vector<std::string> formats;
@@ -155,6 +160,7 @@ constexpr std::array kStatusRoutes{
     read("/status/ipam", serve_ipam),
     read("/status/dns", serve_dns),
     read("/status/paths", serve_paths),
+    read("/status/routes", serve_subnet_routes),
     read("/report", serve_report),
 };
 

@@ -129,6 +129,7 @@ void Engine::flush() {
     return !std::holds_alternative<ipam::effect::StoreRing>(change);
   });
   if (effects.pod_news && pod_news_) pod_news_();
+  if (effects.config_news && config_news_) config_news_();
   for (gossip::Effect& effect : std::exchange(effects.mesh, {})) {
     if (waits && awaits_commit(effect)) {
       effects.mesh.push_back(std::move(effect));

@@ -315,6 +315,19 @@ void HostNetwork::set_published(std::optional<Cidr> block) {
   if (const auto done = apply_rules(); !done) log(LogLevel::error, "nft", done.error().text);
 }
 
+void HostNetwork::set_unmasqueraded(std::vector<IpNet> networks) {
+  if (networks == unmasqueraded_) return;
+  unmasqueraded_ = std::move(networks);
+  if (const auto done = apply_rules(); !done) log(LogLevel::error, "nft", done.error().text);
+}
+
+std::vector<IpNet> HostNetwork::unmasqueraded(Family family) const {
+  std::vector<IpNet> out = options_.no_masquerade;
+  out.insert(out.end(), unmasqueraded_.begin(), unmasqueraded_.end());
+  std::erase_if(out, [family](const IpNet& net) { return net.family() != family; });
+  return out;
+}
+
 Result<void, Failure> HostNetwork::apply_rules() {
   if (mapping_.has(Family::ipv6)) static_cast<void>(apply_rules(Family::ipv6));
   return apply_rules(Family::ipv4);
@@ -330,6 +343,10 @@ Result<void, Failure> HostNetwork::apply_rules(Family family) {
                        .published = published_,
                        .family = family,
                        .mapping = mapping_};
+  rules.unmasqueraded_to = unmasqueraded(family);
+  for (const IpNet& network : unmasqueraded_) {
+    if (network.family() == family) rules.unmasqueraded_from.push_back(network);
+  }
   for (const Exposed& e : exposed_) {
     rules.exposed.push_back({.address = e.address, .nat = !e.skip_nat});
   }

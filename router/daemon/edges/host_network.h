@@ -51,6 +51,10 @@ class HostNetwork {
   void set_local_ranges(std::vector<IpRange> ranges);
   // Docker's block: clients of the published ports of its containers keep their addresses.
   void set_published(std::optional<Cidr> block);
+  // Routed networks whose traffic keeps its addresses in both directions.
+  void set_unmasqueraded(std::vector<IpNet> networks);
+  // Those, and the destinations of --no-masquerade.
+  std::vector<IpNet> unmasqueraded(Family family) const;
   // For a port that the bridge's plumbing cannot make by itself: called before the bridge is
   // repaired.
   void make_port_by(std::function<Result<>()> ensure_port) {
@@ -109,6 +113,7 @@ class HostNetwork {
   std::vector<Cidr> ipv4_at_start_;
   std::vector<IpRange> local_ranges_;
   std::optional<Cidr> published_;
+  std::vector<IpNet> unmasqueraded_;
   netfilter::Forwarding forwarding_;
   PeerName name_;
   linux_net::CapturePort capture_ = linux_net::CapturePort::pair;

@@ -30,10 +30,6 @@ class MeshDriver {
   ~MeshDriver();
 
   Result<> listen(std::uint16_t port);
-  // Empty without a proxy, and before its name is resolved.
-  std::vector<IpAddr> proxy_addresses() const {
-    return proxy_ ? proxy_->addresses() : std::vector<IpAddr>();
-  }
   // Handles Dial, Resolve, Send and Close, and ignores other effects.
   void carry_out(const gossip::Effect& effect);
   void close_all();

@@ -24,9 +24,6 @@ void ProxyDialer::dial(gossip::LinkId link, const std::string& target) {
 void ProxyDialer::on_resolved(gossip::LinkId link, const Result<std::vector<Endpoint>>& found) {
   if (!awaits(link)) return;
   if (!found || found->empty()) return fail(link, "cannot resolve its name");
-  addresses_.clear();
-  for (const Endpoint& address : *found)
-    addresses_.push_back(address.ip);
   attempts_.at(link).untried.assign(found->rbegin(), found->rend());
   connect_next(link);
 }

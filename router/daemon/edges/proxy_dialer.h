@@ -39,9 +39,6 @@ class ProxyDialer {
   void on_data(gossip::LinkId link, ByteView bytes);
   void on_closed(gossip::LinkId link) { fail(link, "it closed the connection without a reply"); }
 
-  // The proxy's addresses at the last lookup.
-  const std::vector<IpAddr>& addresses() const { return addresses_; }
-
  private:
   struct Attempt {
     std::string target;
@@ -61,7 +58,6 @@ class ProxyDialer {
   Endpoint from_;
   Handlers handlers_;
   std::map<gossip::LinkId, Attempt> attempts_;
-  std::vector<IpAddr> addresses_;
   io::Resolver resolver_;
   io::TcpConnector connector_;
   io::Timer timer_;

@@ -267,6 +267,13 @@ function card(host, ways) {
     const names = apart.slice(0, NAMED).map(named).join(", "), rest = apart.length - NAMED;
     rows.push(["No link with", rest > 0 ? `${names} and ${rest} more` : names]);
   }
+  for (const route of data.routes) {
+    if (host.name === data.self) {
+      rows.push(["Route", `${route.to}: ${route.why}`]);
+    } else if (route.gateways.includes(host.name)) {
+      rows.push(["Gateway for", route.to + (route.by === host.name ? ", in use" : "")]);
+    }
+  }
   rows.push(["Owns", `${host.share} % of the addresses`], ["Name", host.name]);
   const box = $("card"), held = host.containers || [];
   const said = JSON.stringify([title(host), rows, held]);

@@ -11,6 +11,7 @@
 #include "router/daemon/status/format.h"
 #include "router/daemon/status/link_format.h"
 #include "router/daemon/status/report_json.h"
+#include "router/daemon/status/routes_format.h"
 #include "router/dns/core/domain_name.h"
 
 namespace weft::daemon {
@@ -59,13 +60,10 @@ class Map {
   }
 
   MapObject json() const {
-    return {{"version", 1},
-            {"self", snapshot_.mesh.name.text()},
-            {"hosts", hosts()},
-            {"links", links()},
-            {"relayed", relayed()},
-            {"flows", flows()},
-            {"degraded", snapshot_.degraded}};
+    return {{"version", 1},         {"self", snapshot_.mesh.name.text()},
+            {"hosts", hosts()},     {"links", links()},
+            {"relayed", relayed()}, {"routes", subnet_routes()},
+            {"flows", flows()},     {"degraded", snapshot_.degraded}};
   }
 
  private:
@@ -200,6 +198,22 @@ class Map {
                      {"readable", host.readable},
                      {"why", printable(host.why)},
                      {"direct", direct_path(host)}});
+    }
+    return out;
+  }
+
+  MapObject subnet_routes() const {
+    MapObject out = MapObject::array();
+    for (const routes::Decision& route : snapshot_.routes.decisions) {
+      std::vector<std::string> gateways;
+      for (const routes::Gateway& gateway : route.wanted.via) {
+        if (gateway.name.known()) gateways.push_back(gateway.name.text());
+      }
+      out.push_back({{"to", route_label(route)},
+                     {"state", std::string(to_string(route.state))},
+                     {"gateways", gateways},
+                     {"by", route.chosen ? host_text(route.wanted.via[*route.chosen].name) : ""},
+                     {"why", route_text(route)}});
     }
     return out;
   }

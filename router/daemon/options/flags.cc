@@ -273,6 +273,25 @@ void declare_host(CLI::App& app, Options& options) {
                "Leave the removal of Weave's NetworkPolicy rules to weave-npc");
 }
 
+void declare_routes(CLI::App& app, Options& options) {
+  constexpr std::array kAnswers{Choice<bool>{"yes", true}, Choice<bool>{"no", false},
+                                Choice<bool>{"true", true}, Choice<bool>{"false", false}};
+  add_choice(app, "--accept-routes", "Whether to use the mesh's subnet routes: yes or no",
+             options.accept_routes, kAnswers);
+  add_list(
+      app, "--no-masquerade", "Comma-separated CIDRs of destinations that are not masqueraded",
+      [&options] { options.no_masquerade.clear(); },
+      [&options](const std::string& word) { return take_trusted(word, options.no_masquerade); });
+  add(app, "--routes", "Subnet routes without an admin key: 'PREFIX via HOST,HOST; ...'",
+      [&options](const std::string& text) -> Result<void, Failure> {
+        routes::RouteList list = routes::parse_route_list(text);
+        if (!list.errors.empty()) return Failure{"is invalid: " + list.errors.front()};
+        options.routes = std::move(list.lines);
+        return {};
+      })
+      ->type_name("ROUTES");
+}
+
 void declare_api(CLI::App& app, Options& options) {
   add(app, "--http-addr",
       "Serve the control API on address:port or a Unix socket; empty disables it",
@@ -362,6 +381,7 @@ void declare_flags(CLI::App& app, Options& options, GivenTexts& given) {
   declare_mesh(app, options, given);
   declare_packets(app, options, given);
   declare_host(app, options);
+  declare_routes(app, options);
   declare_api(app, options);
   declare_ipam(app, given);
   declare_dns(app, given.dns);

@@ -289,6 +289,7 @@ Result<void, Failure> check_ipam(const GivenTexts& given, Options& options) {
     if (!given.ipalloc_range6.empty()) return Failure{"--ipalloc-range6 needs --ipalloc-range"};
     if (!given.ipalloc_families.empty()) return Failure{"--ipalloc-families needs --ipalloc-range"};
     if (options.route_table != 0) return Failure{"--route-table needs --ipalloc-range"};
+    if (!options.routes.empty()) return Failure{"--routes needs --ipalloc-range"};
     if (given.ipalloc_default_subnet.empty() && given.ipalloc_init.empty()) return {};
     return Failure{"--ipalloc-default-subnet and --ipalloc-init need --ipalloc-range"};
   }

@@ -19,6 +19,7 @@
 #include "ipam-crdt/allocator.h"
 #include "router/client/release_queue.h"
 #include "router/daemon/options/dns_options.h"
+#include "router/routes/route_list.h"
 
 namespace weft::daemon {
 
@@ -74,8 +75,11 @@ struct Options {
   std::vector<crypto::Cipher> ciphers;  // of swift; empty: all that this machine has
   bool print_peer_name = false;
   bool no_masq_local = false;
-  std::uint32_t route_table = 0;  // for a BGP daemon; 0: none
-  bool expect_npc = false;        // weave-npc enforces NetworkPolicy beside us
+  std::vector<IpNet> no_masquerade;       // destinations
+  bool accept_routes = true;              // false: this host installs no subnet route
+  std::vector<routes::RouteLine> routes;  // beside the signed ones
+  std::uint32_t route_table = 0;          // for a BGP daemon; 0: none
+  bool expect_npc = false;                // weave-npc enforces NetworkPolicy beside us
   std::vector<std::string> peers;
 
   // Options as given, without secrets, for the first log line: "port=6783 ipalloc-range=…".

@@ -59,6 +59,9 @@ StateWriter::Thing StateWriter::thing_of(const peer::StoreOp& change) {
   if (name != nullptr) {
     whose = name->entry.name + " " + name->entry.address.text() + " " + name->entry.container;
   }
+  if (const auto* config = std::get_if<peer::StoreConfig>(&change)) {
+    whose = std::to_string(static_cast<int>(config->document.kind));
+  }
   return {change.index(), whose};
 }
 

@@ -14,6 +14,7 @@
 #include "base/text.h"
 #include "router/config/file_access.h"
 #include "router/daemon/state/address_table.h"
+#include "router/daemon/state/config_table.h"
 #include "router/daemon/state/file_lock.h"
 #include "router/daemon/state/name_tables.h"
 #include "router/daemon/state/nickname_table.h"
@@ -161,6 +162,9 @@ class Store::Core {
     auto book = read_address_book(handle());
     if (!book) return book.error();
     state.address_book = std::move(*book);
+    auto documents = read_config_documents(handle());
+    if (!documents) return documents.error();
+    state.documents = std::move(*documents);
     if (auto done = read_names(handle(), state); !done) return done.error();
     return state;
   }
@@ -214,6 +218,7 @@ class Store::Core {
   bool apply(const peer::StoreNicknames& stored) { return put_nicknames(handle(), stored); }
   bool apply(const peer::StoreAddressBook& stored) { return put_address_book(handle(), stored); }
   bool apply(const peer::StoreName& stored) { return put_name(handle(), stored); }
+  bool apply(const peer::StoreConfig& stored) { return put_config_document(handle(), stored); }
 
   // Reads the whole file once at the start, so that damage shows before anything relies on it.
   Result<> check_content() {

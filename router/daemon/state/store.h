@@ -56,6 +56,7 @@ struct StoredState {
   ipam::Nicknames nicknames;  // of other hosts that own addresses
   gossip::PeerAddresses address_book;
   std::vector<peer::StoreName> names;
+  std::vector<peer::StoreConfig> documents;
   NameServerSwitch name_server;
   DockerSetup docker;
   std::set<std::string> attached;  // holders of addresses that `weave attach` has joined

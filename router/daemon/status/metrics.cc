@@ -11,6 +11,7 @@
 #include "router/daemon/status/kernel_format.h"
 #include "router/daemon/status/link_format.h"
 #include "router/daemon/status/paths_format.h"
+#include "router/daemon/status/routes_format.h"
 #include "router/daemon/status/worker_format.h"
 
 namespace weft::daemon {
@@ -225,6 +226,7 @@ std::string metrics_text(const Snapshot& snapshot, const ProcessStats& process) 
   add_data_plane(snapshot, out);
   add_packet_workers(snapshot, out);
   add_kernel_path(snapshot, out);
+  add_route_metrics(snapshot.routes, out);
   add_daemon(snapshot, out);
   add_process(process, out);
   return out.take();

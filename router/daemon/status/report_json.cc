@@ -7,6 +7,7 @@
 #include "router/daemon/status/ipam_format.h"
 #include "router/daemon/status/link_format.h"
 #include "router/daemon/status/paths_format.h"
+#include "router/daemon/status/routes_format.h"
 
 namespace weft::daemon {
 namespace {
@@ -270,6 +271,7 @@ Json report(const Snapshot& snapshot) {
                      {"Block", snapshot.docker->block ? snapshot.docker->block->text() : ""},
                      {"Follows", snapshot.docker->follows}};
   }
+  if (!snapshot.routes.decisions.empty()) out["Routes"] = subnet_routes_report(snapshot);
   out["Degraded"] = strings(snapshot.degraded);
   return out;
 }
@@ -301,6 +303,7 @@ Json overview(const Snapshot& snapshot) {
                   {"Address", snapshot.dns->server},
                   {"Entries", living_names(*snapshot.dns)}};
   }
+  if (!snapshot.routes.decisions.empty()) out["Routes"] = subnet_routes_report(snapshot);
   out["Degraded"] = strings(snapshot.degraded);
   return out;
 }

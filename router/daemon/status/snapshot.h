@@ -18,6 +18,7 @@
 #include "router/dataplane/swift/worker_link.h"
 #include "router/dns/core/table.h"
 #include "router/dns/server.h"
+#include "router/routes/decision.h"
 
 namespace weft::daemon {
 
@@ -47,6 +48,13 @@ struct KernelStatus {  // of the kernel path
 struct RouteTableStatus {  // of --route-table
   std::uint32_t table = 0;
   std::vector<IpNet> prefixes;  // that lead to this host; none before there is a ring
+};
+
+struct RoutesStatus {  // of subnet routes and exit hosts
+  std::vector<routes::Decision> decisions;
+  std::vector<std::string> errors;  // lines of the signed list that are not understood
+  bool key_replaced = false;        // a previous admin key has signed it
+  std::uint64_t rejected = 0;       // documents and reports
 };
 
 struct DnsStatus {
@@ -99,6 +107,7 @@ struct Snapshot {
   std::optional<RouteTableStatus> route_table;  // none: there is no such option
   std::optional<DnsStatus> dns;                 // none: names are off, or nobody uses them
   std::optional<DockerStatus> docker;           // none: `weave setup docker` was not run
+  RoutesStatus routes;
   int bridge_mtu = 0;
   // Other owners' filters that drop forwarded packets, and that hold a pair of our accepts.
   std::vector<std::string> forwarding_accepted_in;

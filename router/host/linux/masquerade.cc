@@ -63,6 +63,10 @@ std::string render_host_rules(const HostRules& rules) {
   if (rules.no_masq_local) out += rule + to + "@local_ranges return\n";
   if (rules.published)
     out += rule + to + spelt(*rules.published).text() + " ct status dnat return\n";
+  for (const IpNet& net : rules.unmasqueraded_to)
+    out.append(rule).append(to).append(net.text()).append(" return\n");
+  for (const IpNet& net : rules.unmasqueraded_from)
+    out.append(rule).append(from).append(net.text()).append(" return\n");
   const auto rules_of = [&](const std::string& subnet) {
     return rule + from + subnet + " " + to + (ipv4 ? "224.0.0.0/4" : "ff00::/8") + " return\n" +
            rule + to + subnet + " " + from + "!= " + subnet + " masquerade\n" +  //

@@ -32,6 +32,8 @@ struct HostRules {
   // (RFC 4193) are masqueraded: global ones are meant to be routed.
   Family family = Family::ipv4;
   AddressMapping mapping{};
+  // Of this family: packets to the first, and packets from the second, keep their source address.
+  std::vector<IpNet> unmasqueraded_to{}, unmasqueraded_from{};
 };
 
 NftFamily nft_family(Family family);

@@ -12,6 +12,17 @@ namespace {
 
 static_assert(kMainTable == RT_TABLE_MAIN && kByHand == RTPROT_BOOT && kAdvertised == RTPROT_RA);
 
+RouteKind route_kind(unsigned char type) {
+  if (type == RTN_THROW) return RouteKind::next_table;
+  const bool rejects = type == RTN_UNREACHABLE || type == RTN_BLACKHOLE || type == RTN_PROHIBIT;
+  return rejects ? RouteKind::unreachable : RouteKind::unicast;
+}
+
+unsigned char route_type(RouteKind kind) {
+  if (kind == RouteKind::unicast) return RTN_UNICAST;
+  return kind == RouteKind::unreachable ? RTN_UNREACHABLE : RTN_THROW;
+}
+
 std::optional<Route> parse_route(nlmsghdr* answer, Family family) {
   if (answer->nlmsg_type != RTM_NEWROUTE) return std::nullopt;
   const auto* fixed = static_cast<const rtmsg*>(nlmsg_data(answer));
@@ -26,17 +37,19 @@ std::optional<Route> parse_route(nlmsghdr* answer, Family family) {
                .link = {attributes.i32(RTA_OIF)},
                .metric = attributes.u32(RTA_PRIORITY).value_or(0),
                .table = attributes.u32(RTA_TABLE).value_or(fixed->rtm_table),
-               .protocol = fixed->rtm_protocol};
+               .protocol = fixed->rtm_protocol,
+               .kind = route_kind(fixed->rtm_type)};
 }
 
 void describe(Request& request, const Route& route) {
-  request.fixed(rtmsg{
-      .rtm_family = address_family(route.to.family()),
-      .rtm_dst_len = route.to.prefix_len(),
-      .rtm_table = RT_TABLE_UNSPEC,  // told by RTA_TABLE, which has room for all numbers
-      .rtm_protocol = route.protocol,
-      .rtm_scope = static_cast<unsigned char>(route.gateway ? RT_SCOPE_UNIVERSE : RT_SCOPE_LINK),
-      .rtm_type = RTN_UNICAST});
+  const bool on_link = !route.gateway && route.kind == RouteKind::unicast;
+  request.fixed(
+      rtmsg{.rtm_family = address_family(route.to.family()),
+            .rtm_dst_len = route.to.prefix_len(),
+            .rtm_table = RT_TABLE_UNSPEC,  // told by RTA_TABLE, which has room for all numbers
+            .rtm_protocol = route.protocol,
+            .rtm_scope = static_cast<unsigned char>(on_link ? RT_SCOPE_LINK : RT_SCOPE_UNIVERSE),
+            .rtm_type = route_type(route.kind)});
   request.u32(RTA_TABLE, route.table);
   if (!route.is_default()) request.ip(RTA_DST, route.to.first());
   if (route.gateway) request.ip(RTA_GATEWAY, *route.gateway);
@@ -55,10 +68,11 @@ Result<std::vector<Route>> routes_where(Netlink& nl, Family family, Meant meant)
   });
 }
 
-Result<std::vector<Route>> routes_of_link(Netlink& nl, IfIndex link) {
+template <class Meant>
+Result<std::vector<Route>> routes_where(Netlink& nl, Meant meant) {
   std::vector<Route> out;
   for (const Family family : kFamilies) {
-    const auto found = routes_where(nl, family, [&](const Route& r) { return r.link == link; });
+    const auto found = routes_where(nl, family, meant);
     if (!found) return found.error();
     out.insert(out.end(), found->begin(), found->end());
   }
@@ -71,6 +85,10 @@ Result<std::vector<Route>> list_routes(Netlink& nl, Family family) {
   return routes_where(nl, family, [](const Route& route) { return route.table == kMainTable; });
 }
 
+Result<std::vector<Route>> routes_of_protocol(Netlink& nl, std::uint8_t protocol) {
+  return routes_where(nl, [&](const Route& route) { return route.protocol == protocol; });
+}
+
 Result<bool> add_route(Netlink& nl, const Route& route) {
   Request request(RTM_NEWROUTE, NLM_F_REQUEST | NLM_F_CREATE | NLM_F_EXCL);
   describe(request, route);
@@ -78,6 +96,12 @@ Result<bool> add_route(Netlink& nl, const Route& route) {
   if (!done && done.error().sys_errno == EEXIST) return false;
   if (!done) return done.error();
   return true;
+}
+
+Result<> replace_route(Netlink& nl, const Route& route) {
+  Request request(RTM_NEWROUTE, NLM_F_REQUEST | NLM_F_CREATE | NLM_F_REPLACE);
+  describe(request, route);
+  return nl.call(request, "cannot set the route");
 }
 
 Result<bool> delete_route(Netlink& nl, const Route& route) {
@@ -100,7 +124,7 @@ Result<std::vector<Route>> overlapping_routes(Netlink& nl, const IpNet& range, I
 
 Result<RouteChanges> keep_routes(Netlink& nl, IfIndex link, std::uint32_t table,
                                  const std::vector<IpNet>& wanted) {
-  auto present = routes_of_link(nl, link);
+  auto present = routes_where(nl, [&](const Route& route) { return route.link == link; });
   if (!present) return present.error();
   RouteChanges out;
   for (const IpNet& to : wanted) {

@@ -19,6 +19,9 @@ inline constexpr std::uint8_t kByHand = 3;
 inline constexpr std::uint8_t kAdvertised = 9;  // RTPROT_RA: learnt from an IPv6 router
 inline constexpr std::uint8_t kKeptByUs = 132;
 
+// `unreachable` stands for all kinds that reject; `next_table` is what ip(8) calls throw.
+enum class RouteKind : std::uint8_t { unicast, unreachable, next_table };
+
 struct Route {
   IpNet to;                       // a subnet; 0.0.0.0/0 and ::/0 are default routes
   std::optional<IpAddr> gateway;  // none: on the link itself
@@ -26,13 +29,18 @@ struct Route {
   std::uint32_t metric = 0;  // the lowest wins among routes to one destination
   std::uint32_t table = kMainTable;
   std::uint8_t protocol = kByHand;
+  RouteKind kind = RouteKind::unicast;
   bool is_default() const { return to.prefix_len() == 0; }
   friend bool operator==(const Route&, const Route&) = default;
 };
 
 Result<std::vector<Route>> list_routes(Netlink& nl, Family family);  // of the main table
+// Of both families and all tables.
+Result<std::vector<Route>> routes_of_protocol(Netlink& nl, std::uint8_t protocol);
 // False: a route to the destination with this metric exists already (with any gateway).
 Result<bool> add_route(Netlink& nl, const Route& route);
+// Adds the route, or replaces the one to its destination with its metric.
+Result<> replace_route(Netlink& nl, const Route& route);
 // False: it was not there.
 Result<bool> delete_route(Netlink& nl, const Route& route);
 

@@ -24,6 +24,8 @@ CIDR = {"type": "string", "pattern": rf"^{OCTET}(\.{OCTET}){{3}}/(30|[12]?[0-9])
 PREFIX6 = {"type": "string", "pattern": r"^([0-9a-fA-F:]+/(9[0-6]|[1-8]?[0-9]))?$"}
 LOOPBACK = {"type": "string", "pattern": r"^127\.[0-9]{1,3}\.[0-9]{1,3}\.[0-9]{1,3}$"}
 PORT = {"type": "integer", "minimum": 1, "maximum": 65535}
+ROUTE = {"type": "string",
+         "pattern": r"^[0-9a-fA-F:.]+/[1-9][0-9]{0,2} via [0-9a-zA-Z:._,-]+( no-masquerade)?$"}
 DIRECTORY = {"type": "string", "pattern": "^/"}
 
 
@@ -93,6 +95,9 @@ OPTIONS = [
            "(WEFT_ALLOW_UNENFORCED_POLICIES)."),
     Option("peers", [], {"type": "array", "items": TEXT},
            "Peer addresses in addition to the cluster's nodes (KUBE_PEERS)."),
+    Option("routes", [], {"type": "array", "items": ROUTE},
+           "Subnet routes through nodes (WEFT_ROUTES), each like `192.168.2.0/24 via node1,node2`. "
+           "Append `no-masquerade` if the network has a route back."),
     Option("env", {}, {"type": "object", "additionalProperties": TEXT},
            "Extra environment variables for weave-kube, such as `EXTRA_ARGS: --log-level=debug`."),
     Option("apiServer.host", "", TEXT,

@@ -151,6 +151,10 @@ void NftExpressions::masquerade() {
   expression("masq", [] {});
 }
 
+void NftExpressions::notrack() {
+  expression("notrack", [] {});
+}
+
 void NftExpressions::dnat_to_ipv4() {
   expression("nat", [&] {
     out_.u32(NFTA_NAT_TYPE, NFT_NAT_DNAT)

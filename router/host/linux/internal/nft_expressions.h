@@ -41,6 +41,7 @@ class NftExpressions {
   void verdict(int code, std::string_view chain);
   void counter();
   void masquerade();
+  void notrack();
   void dnat_to_ipv4();  // the address in the register
   void limit(std::uint64_t packets, std::uint64_t seconds, std::uint32_t burst);
   struct Log {

@@ -47,6 +47,7 @@ class RuleReader {
   void statement();
   void counter() { out_.counter(); }
   void masquerade() { out_.masquerade(); }
+  void notrack() { out_.notrack(); }
   void dnat();
   void comment_text();
   void limit();
@@ -83,8 +84,9 @@ void RuleReader::statement() {
     string_view word;
     void (RuleReader::*read)();
   };
-  static constexpr std::array<Statement, 7> kStatements{{{"counter", &RuleReader::counter},
+  static constexpr std::array<Statement, 8> kStatements{{{"counter", &RuleReader::counter},
                                                          {"masquerade", &RuleReader::masquerade},
+                                                         {"notrack", &RuleReader::notrack},
                                                          {"dnat to", &RuleReader::dnat},
                                                          {"comment", &RuleReader::comment_text},
                                                          {"limit rate", &RuleReader::limit},

@@ -70,6 +70,9 @@ policy:
 allowUnenforcedPolicies: false
 # Peer addresses in addition to the cluster's nodes (KUBE_PEERS).
 peers: []
+# Subnet routes through nodes (WEFT_ROUTES), each like `192.168.2.0/24 via node1,node2`. Append
+# `no-masquerade` if the network has a route back.
+routes: []
 # Extra environment variables for weave-kube, such as `EXTRA_ARGS: --log-level=debug`.
 env: {}
 apiServer:

@@ -53,6 +53,9 @@ const std::vector<Row> kRows{
     {"ipalloc-families", "ipv4"},
     {"no-masq-local", "true"},
     {"route-table", "132"},
+    {"accept-routes", "no"},
+    {"no-masquerade", "192.168.2.0/24,fd00:2::/64"},
+    {"routes", "192.168.2.0/24 via h1"},
     {"expect-npc", "true"},
     {"no-fastdp", "true"},
     {"log-level", "warning"},
@@ -157,7 +160,7 @@ class Directory {
 // What weaver makes of a file: "port=7000", or its refusal.
 std::string reading(const std::string& file, const Row& row) {
   std::vector<std::string> line{"--config", file};
-  if (row.name == "route-table" ||
+  if (row.name == "route-table" || row.name == "routes" ||
       (row.name.starts_with("ipalloc-") && row.name != "ipalloc-range")) {
     line.emplace_back("--ipalloc-range=10.32.0.0/12");
   }

@@ -122,6 +122,10 @@ spec:
             - name: WEFT_CNI_ANTI_SPOOFING
               value: {{ $.Values.cni.antiSpoofing | quote }}
 {{- end }}
+{{- with $.Values.routes }}
+            - name: WEFT_ROUTES
+              value: {{ join ";" . | quote }}
+{{- end }}
 {{- with $.Values.cni.chain }}
             - name: WEFT_CNI_CHAIN
               value: {{ toJson . | quote }}

@@ -106,6 +106,7 @@ TEST_CASE("launch: variables: each that becomes a setting of the agent's") {
   CHECK(good({{"WEFT_ALLOW_UNENFORCED_POLICIES", "1"}}).allow_unenforced);
   CHECK(!has_flag(good({{"NO_MASQ_LOCAL", "0"}}), "--no-masq-local"));
   CHECK(has(good({{"NO_MASQ_LOCAL", "1"}}), "--no-masq-local"));
+  CHECK(has(good({{"WEFT_ROUTES", "10.8.0.0/24 via a;"}}), "--routes=10.8.0.0/24 via a;"));
   CHECK(!has_flag(good({}), "--no-fastdp"));
   CHECK(!has_flag(good({{"WEFT_KERNEL_PATH", "1"}}), "--no-fastdp"));
   CHECK(has(good({{"WEFT_KERNEL_PATH", "0"}}), "--no-fastdp"));

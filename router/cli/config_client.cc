@@ -1,0 +1,128 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "router/cli/config_client.h"
+
+#include <algorithm>
+#include <thread>
+#include <utility>
+
+#include "base/json/parse.h"
+
+namespace weft::cli {
+namespace {
+
+HostProgress host_progress_in(const nlohmann::json& one) {
+  const std::string name = one.at("name");
+  const std::string nickname = one.at("nickname");
+  return {.name = PeerName::parse(name).value_or(PeerName{}),
+          .label = nickname.empty() ? name : nickname,
+          .self = one.at("self"),
+          .online = one.at("online"),
+          .supported = one.at("supported"),
+          .applied = {.number = one.at("number"),
+                      .problem = one.at("problem"),
+                      .detail = from_hex(one.at("detail").get<std::string>()).value_or(Bytes())}};
+}
+
+ConfigState config_state_in(const nlohmann::json& in) {
+  ConfigState state{.key_replaced = in.at("keyReplaced")};
+  const Bytes bytes = from_hex(in.at("document").get<std::string>()).value_or(Bytes());
+  if (auto document = trust::parse_config_document(bytes)) state.document = std::move(*document);
+  for (const nlohmann::json& one : in.at("hosts"))
+    state.hosts.push_back(host_progress_in(one));
+  return state;
+}
+
+}  // namespace
+
+Result<HostProgress, Failure> ConfigState::find_host(const std::string& wanted) const {
+  const auto name = PeerName::parse(wanted);
+  std::vector<HostProgress> found;
+  std::vector<std::string> names;
+  for (const HostProgress& host : hosts) {
+    if (host.name == name) return host;
+    if (host.label != wanted) continue;
+    found.push_back(host);
+    names.push_back(host.name.text() + (host.online ? "" : " (offline)"));
+  }
+  if (found.size() == 1) return found.front();
+  if (found.empty()) {
+    return Failure{"no host " + wanted + " belongs to this mesh; its hosts are: " +
+                   labels([](const HostProgress&) { return true; })};
+  }
+  return Failure{"several hosts are called " + wanted +
+                 "; use one of their peer names: " + listed(std::move(names))};
+}
+
+std::string ConfigState::labels(const std::function<bool(const HostProgress&)>& which) const {
+  std::vector<std::string> out;
+  for (const HostProgress& host : hosts) {
+    if (which(host)) out.push_back(host.label);
+  }
+  std::ranges::sort(out);
+  return listed(std::move(out));
+}
+
+Result<ConfigState, Failure> ConfigClient::state() const {
+  const auto answer =
+      client_.ask({.target = "/trust/config?kind=" + std::to_string(static_cast<int>(kind_))});
+  if (!answer && answer.error().status == kNotFound) {
+    return Failure{"the running weaver is older than this command: restart it"};
+  }
+  if (!answer) return answer.error();
+  try {
+    return config_state_in(parse_json(*answer));
+  } catch (const nlohmann::json::exception&) {
+    return Failure{"cannot parse weaver's reply; check that weave and weaver are the same version"};
+  }
+}
+
+Result<trust::ConfigDocument, Failure> ConfigClient::publish(const ConfigState& before,
+                                                             std::string text,
+                                                             const std::string& key_file) const {
+  if (text.size() > trust::kConfigTextMax) return Failure{"the document is larger than 256 KiB"};
+  const auto members = client_.progress();
+  if (!members) return members.error();
+  Signer signer(context_, key_file);
+  if (auto done = signer.prepare(); !done) return done.error();
+  // The member list binds the peer names in a document to host keys.
+  if (members->document == 0 || !members->newcomers.empty()) {
+    if (auto done = signer.insist([](trust::MembershipDocument&) {}); !done) return done.error();
+    print_newcomers(context_, *members);
+  }
+  const auto now = state();
+  if (!now) return now.error();
+  if (now->document != before.document) {
+    return Failure{"another change was made at the same moment, so this one was not: try again"};
+  }
+  trust::ConfigDocument document{
+      .kind = kind_, .number = before.document.number + 1, .text = std::move(text)};
+  trust::sign(document, signer.admin());
+  const auto taken = client_.ask({.method = "PUT",
+                                  .target = "/trust/config",
+                                  .body = std::string(as_text(trust::write(document)))});
+  if (!taken) return taken.error();
+  return document;
+}
+
+Result<ConfigState, Failure> ConfigClient::await(const trust::ConfigDocument& document,
+                                                 std::chrono::seconds limit,
+                                                 const HostDone& done) const {
+  const auto end = std::chrono::steady_clock::now() + limit;
+  while (true) {
+    auto now = state();
+    if (now && now->document != document) {
+      return Failure{
+          "another change was signed at the same moment and replaced this one: check "
+          "the result, and retry if needed"};
+    }
+    const auto is_settled = [&](const HostProgress& host) {
+      if (!host.online || !host.supported) return true;
+      return now->has_answered(host) && (done ? done(host) : host.applied.problem.empty());
+    };
+    if (now && std::ranges::all_of(now->hosts, is_settled)) return now;
+    if (std::chrono::steady_clock::now() > end) return now;
+    std::this_thread::sleep_for(kPollInterval);
+  }
+}
+
+}  // namespace weft::cli

@@ -1,0 +1,66 @@
+// SPDX-License-Identifier: Apache-2.0
+// Signed configuration documents of any kind, for the commands that change them: read the present
+// one, sign the next, and wait until the hosts have applied it.
+#pragma once
+
+#include <chrono>
+#include <functional>
+#include <string>
+#include <vector>
+
+#include "gossip/trust/report_fields.h"
+#include "router/cli/secret_client.h"
+
+namespace weft::cli {
+
+struct HostProgress {
+  PeerName name;
+  std::string label;  // its nickname, or its name if that is unknown
+  bool self = false;
+  bool online = false;
+  bool supported = false;  // false for Weave and older versions of Weft, and while it is offline
+  trust::Applied applied;  // number 0: it has reported nothing
+};
+
+struct ConfigState {
+  trust::ConfigDocument document;  // number 0: there is none
+  bool key_replaced = false;       // a previous admin key signed it, so new hosts do not accept it
+  std::vector<HostProgress> hosts;
+
+  // Whether the host has reported on this document, with or without a problem.
+  bool has_answered(const HostProgress& host) const {
+    return host.online && host.applied.number == document.number;
+  }
+  // The host of that peer name or nickname; fails if there is not exactly one.
+  Result<HostProgress, Failure> find_host(const std::string& wanted) const;
+  // The labels of the hosts that `which` selects, as "a, b, c".
+  std::string labels(const std::function<bool(const HostProgress&)>& which) const;
+};
+
+class ConfigClient {
+ public:
+  // `context` outlives it.
+  ConfigClient(const Context& context, trust::ConfigKind kind)
+      : context_(context), kind_(kind), client_(context) {}
+
+  Result<ConfigState, Failure> state() const;
+
+  // Signs `text` as the successor of `before`, and gives it to the daemon. Hosts that are not on
+  // the member list yet are added to it first. Returns the signed document.
+  Result<trust::ConfigDocument, Failure> publish(const ConfigState& before, std::string text,
+                                                 const std::string& key_file) const;
+
+  // Waits until `done` holds for each online host that supports documents, or `limit` is over, and
+  // returns the last state. By default a host is done when it has applied the document without a
+  // problem. Fails if another document has replaced this one.
+  using HostDone = std::function<bool(const HostProgress&)>;
+  Result<ConfigState, Failure> await(const trust::ConfigDocument& document,
+                                     std::chrono::seconds limit, const HostDone& done = {}) const;
+
+ private:
+  const Context& context_;
+  trust::ConfigKind kind_;
+  SecretClient client_;
+};
+
+}  // namespace weft::cli

@@ -1,0 +1,62 @@
+// SPDX-License-Identifier: Apache-2.0
+// The channel "weft-config" as the daemon's features use it: signed documents to read, this host's
+// report to write, and what each host has done with a document.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "gossip/trust/report_fields.h"
+#include "router/daemon/edges/engine.h"
+
+namespace weft::daemon {
+
+// A host of the topology or of the member list.
+struct ConfigHost {
+  PeerName name;
+  std::string nickname;  // printable; empty: unknown
+  bool online = false;
+  // It reads the channel. Weave and older versions of Weft do not; of an offline host it is
+  // unknown.
+  bool supported = false;
+  std::optional<trust::Applied> applied;  // by its present run, with a printable problem
+};
+
+class MeshConfig {
+ public:
+  struct Parts {  // all of them outlive this
+    Engine& engine;
+    peer::Peer& peer;
+    std::function<std::string(PeerName)> nickname;  // empty: unknown
+  };
+  explicit MeshConfig(Parts parts);
+  MeshConfig(const MeshConfig&) = delete;
+  MeshConfig& operator=(const MeshConfig&) = delete;
+
+  // Documents and reports.
+  const peer::ConfigNews& news() const { return parts_.peer.config_news(); }
+  // Ordered by name; this host is among them.
+  std::vector<ConfigHost> hosts(trust::ConfigKind kind) const;
+  PeerName self() const { return parts_.peer.node().name(); }
+  std::string nickname(PeerName peer) const;
+  // Calls `handler`, at most once per turn of the loop, when a document or a report has changed.
+  void on_change(std::function<void()> handler) { handlers_.push_back(std::move(handler)); }
+
+  // Calls `stored` after the commit, unless the document was refused.
+  Result<> offer(const trust::ConfigDocument& document,
+                 std::function<void(const Result<void, Failure>&)> stored);
+  // Sets or removes a field of this host's report; the same value again costs no message.
+  Result<> set_field(std::uint8_t tag, std::optional<Bytes> value);
+  Result<> set_applied(trust::ConfigKind kind, const trust::Applied& applied) {
+    return set_field(trust::applied_tag(kind), trust::write(applied));
+  }
+
+ private:
+  Parts parts_;
+  std::vector<std::function<void()>> handlers_;
+};
+
+}  // namespace weft::daemon

@@ -1,0 +1,83 @@
+// SPDX-License-Identifier: Apache-2.0
+// Subnet routes and exit hosts on this host: gathers what router/routes decides on, has the result
+// installed, and reports it to the other hosts. Does nothing while the mesh has no routes.
+#pragma once
+
+#include <map>
+#include <optional>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "router/daemon/edges/mesh_config.h"
+#include "router/daemon/edges/route_installer.h"
+#include "router/routes/route_list.h"
+
+namespace weft::daemon {
+
+class MeshRoutes {
+ public:
+  struct Parts {  // all of them outlive this
+    const Options& options;
+    io::EventLoop& loop;
+    Engine& engine;
+    const gossip::Node& node;
+    const dataplane::Dataplane& dataplane;
+    MeshConfig& config;
+    HostNetwork& network;
+    Control& control;
+    std::vector<std::uint16_t> udp_ports;  // weaver's
+  };
+  explicit MeshRoutes(Parts parts);
+
+  // Call it after the bridge's part, which must be repaired first. Outlives `watcher`.
+  void watch(host_watch::HostWatcher& watcher);
+  RoutesStatus status() const;
+
+ private:
+  struct Line {
+    routes::RouteLine route;
+    TimePoint since;
+  };
+  using Reaches = std::map<PeerName, routes::Reach>;
+
+  bool read_list();
+  void on_timer();
+  host_watch::Finding restore();
+  // Decides again; returns whether anything that it depends on has changed.
+  bool decide();
+  host_watch::Finding install();
+  routes::Host this_host(Reaches& reaches) const;
+  std::vector<routes::Wanted> wanted(const routes::Host& host, const Reaches& reaches);
+  void recall_gateway(routes::Wanted& wanted, TimePoint since) const;
+  PeerName find_host(const std::string& text) const;
+  routes::Gateway gateway(const std::string& text, const Reaches& reaches);
+  void report_as_gateway(std::vector<routes::Wanted>& wanted);
+  void report_applied();
+  void take_bridge_address();
+  void log_changes(const std::vector<routes::Decision>& next) const;
+
+  Parts parts_;
+  RouteInstaller installer_;
+  ProxyAddresses proxies_;
+  TimePoint started_;
+  std::optional<crypto::Signature> signature_;  // of the document in `lines_`; none: not read yet
+  std::vector<Line> lines_;                     // the document's, then those of --routes
+  std::vector<std::string> errors_;             // in the document
+  RouteSurroundings around_;
+  std::set<IpNet> had_route_;  // prefixes that we serve, and once had a specific route to
+  std::vector<routes::Wanted> wanted_;
+  std::vector<std::size_t> first_of_line_;  // in `wanted_` and `decisions_`
+  routes::Host host_;
+  std::vector<routes::Decision> decisions_;
+  std::vector<IpNet> avoided_;  // by discovery, unless one of the next is more specific
+  std::vector<routes::OwnRoute> avoided_beside_;
+  std::map<std::string, std::string> labels_;  // of gateways, also while they are offline
+  std::vector<std::string> failures_;          // of the last installation
+  bool idle_ = false;  // there are no routes, and the kernel has none of ours
+  bool awaits_address_ = false;
+  TimePoint address_at_;  // not before
+  io::Timer timer_;
+};
+
+}  // namespace weft::daemon

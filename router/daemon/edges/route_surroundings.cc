@@ -1,0 +1,137 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "router/daemon/edges/route_surroundings.h"
+
+#include <algorithm>
+#include <cstdlib>
+#include <utility>
+
+#include "base/os/file.h"
+#include "base/resolv_conf.h"
+#include "router/host/linux/addr.h"
+#include "router/host/linux/bridge_netfilter.h"
+#include "router/host/linux/link.h"
+#include "router/host/linux/mesh_routing.h"
+#include "router/host/linux/sysctl.h"
+
+namespace weft::daemon {
+namespace {
+
+constexpr std::size_t kResolverFileMax = 64UL * 1024;
+constexpr std::chrono::seconds kProxyLookupInterval{60};
+
+// The proxies that no subnet route may capture, as URLs or "host:port".
+std::vector<std::string> proxy_urls(const Options& options) {
+  std::vector<std::string> urls;
+  if (options.http_proxy) urls.push_back(options.http_proxy->text());
+  for (const char* name :
+       {"http_proxy", "https_proxy", "all_proxy", "HTTP_PROXY", "HTTPS_PROXY", "ALL_PROXY"}) {
+    if (const char* value = std::getenv(name)) urls.emplace_back(value);
+  }
+  return urls;
+}
+
+// Behind a local stub, the real servers are in the files of systemd-resolved or NetworkManager.
+std::vector<routes::Protected> read_dns_servers(const Options& options) {
+  std::vector<routes::Protected> out;
+  for (const char* path :
+       {options.dns.resolv_conf.c_str(), "/etc/resolv.conf", "/run/systemd/resolve/resolv.conf",
+        "/run/NetworkManager/no-stub-resolv.conf"}) {
+    const auto text = os::read_file(path, kResolverFileMax);
+    if (!text) continue;
+    for (const std::string_view server : name_servers_in(*text)) {
+      const auto address = IpAddr::parse(server);
+      if (address && !address->loopback()) out.push_back({*address, routes::Role::dns_server});
+    }
+  }
+  return out;
+}
+
+bool is_switched_on(std::string_view sysctl) {
+  const auto value = linux_net::read_sysctl(sysctl);
+  return value && *value != "0";
+}
+
+void read_switches(linux_net::Netlink& nl, const std::string& bridge, RouteSurroundings& out) {
+  out.forwards = {{Family::ipv4, is_switched_on("net/ipv4/ip_forward")},
+                  {Family::ipv6, is_switched_on("net/ipv6/conf/all/forwarding")}};
+  if (!linux_net::bridge_netfilter_loaded()) return;
+  const auto found = linux_net::bridge_netfilter(nl, bridge);
+  const auto own =
+      found ? found->value_or(linux_net::BridgeNetfilter{}) : linux_net::BridgeNetfilter{};
+  out.tracks_bridged = {
+      {Family::ipv4, own.ipv4 || is_switched_on("net/bridge/bridge-nf-call-iptables")},
+      {Family::ipv6, own.ipv6 || is_switched_on("net/bridge/bridge-nf-call-ip6tables")}};
+}
+
+}  // namespace
+
+Result<RouteSurroundings> read_route_surroundings(const Options& options) {
+  auto nl = linux_net::Netlink::open();
+  if (!nl) return nl.error();
+  const auto links = linux_net::list_links(*nl);
+  if (!links) return links.error();
+  RouteSurroundings out{.dns_servers = read_dns_servers(options)};
+  const auto bridge = std::ranges::find(*links, options.bridge, &linux_net::Link::name);
+  if (bridge != links->end() && bridge->up) {
+    auto addresses = linux_net::link_addrs(*nl, bridge->index);
+    if (!addresses) return addresses.error();
+    out.bridge = bridge->index;
+    out.bridge_addresses = std::move(*addresses);
+  }
+  for (const Family family : kFamilies) {
+    const auto found = linux_net::list_routes(*nl, family);
+    if (!found) return found.error();
+    for (const linux_net::Route& route : *found) {
+      if (route.protocol == linux_net::kMeshProtocol) continue;
+      const auto link = std::ranges::find(*links, route.link, &linux_net::Link::index);
+      const bool named = link != links->end();
+      out.own_routes.push_back(
+          {.to = route.to,
+           .device = named ? link->name : "",
+           .usable = route.kind == linux_net::RouteKind::unicast && (!named || link->running)});
+    }
+  }
+  auto installed = linux_net::routes_of_protocol(*nl, linux_net::kMeshProtocol);
+  if (!installed) return installed.error();
+  out.mesh_routes = std::move(*installed);
+  read_switches(*nl, options.bridge, out);
+  return out;
+}
+
+ProxyAddresses::ProxyAddresses(io::EventLoop& loop, const Options& options,
+                               std::function<void()> on_change)
+    : on_change_(std::move(on_change)), resolver_(loop) {
+  for (const std::string& url : proxy_urls(options)) {
+    const std::string host = routes::proxy_host(url);
+    if (host.empty()) continue;
+    const auto literal = IpAddr::parse(host);
+    addresses_[host] = literal ? std::vector{*literal} : std::vector<IpAddr>();
+  }
+}
+
+void ProxyAddresses::refresh(TimePoint now) {
+  if (now < refresh_at_) return;
+  refresh_at_ = now + kProxyLookupInterval;
+  for (const auto& entry : addresses_) {
+    const std::string& host = entry.first;
+    if (IpAddr::parse(host)) continue;
+    const auto take = [this, host](const Result<std::vector<Endpoint>>& found) {
+      // Old addresses are better than none while the DNS server is down.
+      if (!found) return;
+      std::vector<IpAddr> addresses;
+      for (const Endpoint& at : *found)
+        addresses.push_back(at.ip);
+      if (std::exchange(addresses_[host], addresses) != addresses) on_change_();
+    };
+    resolver_.resolve(host, SocketFamilies{.ipv4 = true, .ipv6 = true}, take);
+  }
+}
+
+void ProxyAddresses::add_to(std::vector<routes::Protected>& out) const {
+  for (const auto& [host, addresses] : addresses_) {
+    for (const IpAddr& address : addresses)
+      out.push_back({address, routes::Role::proxy});
+  }
+}
+
+}  // namespace weft::daemon

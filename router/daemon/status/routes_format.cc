@@ -1,0 +1,189 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "router/daemon/status/routes_format.h"
+
+#include <algorithm>
+#include <array>
+
+#include "base/text.h"
+#include "router/daemon/status/format.h"
+
+namespace weft::daemon {
+namespace {
+
+using RouteState = routes::State;
+
+constexpr std::array kRouteStates{RouteState::active, RouteState::gateway, RouteState::local,
+                                  RouteState::unused, RouteState::unreachable};
+constexpr std::size_t kRouteLabelWidth = 18;
+// Routes that get a sentence each; the rest are counted.
+constexpr std::size_t kRouteFindingsMax = 8;
+
+std::size_t count_routes(const RoutesStatus& status, RouteState state) {
+  return static_cast<std::size_t>(
+      std::ranges::count(status.decisions, state, &routes::Decision::state));
+}
+
+std::string gateway_problems(const routes::Decision& decision) {
+  std::vector<std::string> problems = decision.problems;
+  std::erase(problems, "");
+  return join(problems, "; ");
+}
+
+std::string firewall_problem(const routes::Gateway& gateway) {
+  return "a firewall on " + gateway.label + " may drop forwarded packets; check weave status there";
+}
+
+// Why this host fails as a gateway; empty if it does not.
+std::string own_gateway_problem(const routes::Decision& decision) {
+  for (std::size_t i = 0; i < decision.problems.size(); ++i) {
+    if (decision.wanted.via[i].self) return decision.problems[i];
+  }
+  return "";
+}
+
+// An exit host need not have IPv6: containers are refused at once, and use IPv4.
+bool is_spare_family(const RoutesStatus& status, const routes::Decision& decision) {
+  const auto is_ipv4_default = [](const routes::Decision& other) {
+    return other.wanted.prefix == IpNet::all(Family::ipv4);
+  };
+  return decision.wanted.prefix == IpNet::all(Family::ipv6) &&
+         std::ranges::any_of(status.decisions, is_ipv4_default);
+}
+
+void add_some_findings(std::vector<std::string> sentences, std::vector<std::string>& out) {
+  if (sentences.size() > kRouteFindingsMax) {
+    const std::size_t rest = sentences.size() - kRouteFindingsMax;
+    sentences.resize(kRouteFindingsMax);
+    sentences.push_back("and " + std::to_string(rest) + " more routes; see weave route");
+  }
+  out.insert(out.end(), sentences.begin(), sentences.end());
+}
+
+}  // namespace
+
+std::string route_label(const routes::Decision& decision) {
+  if (!decision.is_default()) return decision.wanted.prefix.text();
+  return decision.wanted.prefix.family() == Family::ipv4 ? "default" : "default (IPv6)";
+}
+
+std::string route_text(const routes::Decision& decision) {
+  const std::vector<routes::Gateway>& via = decision.wanted.via;
+  std::vector<std::string> parts;
+  if (decision.state == RouteState::unreachable) {
+    parts.push_back("unreachable: " + gateway_problems(decision));
+  } else if (decision.state == RouteState::gateway) {
+    const std::string problem = own_gateway_problem(decision);
+    parts.push_back("this host is a gateway" + (problem.empty() ? "" : ", but " + problem));
+  } else if (decision.state != RouteState::active) {
+    return "not used here: " + decision.reason;
+  } else if (!decision.chosen) {
+    parts.push_back("via " + decision.next_hop.value_or(IpAddr()).text() +
+                    ", as before the restart");
+  } else {
+    parts.push_back("via " + via[*decision.chosen].label);
+    for (std::size_t i = 0; i < via.size(); ++i) {
+      const bool silent = via[i].reach == routes::Reach::silent;
+      if (!decision.problems[i].empty()) {
+        parts.push_back(decision.problems[i]);
+      } else if (via[i].firewalled()) {
+        parts.push_back(firewall_problem(via[i]));
+      } else if (silent || i != decision.chosen) {
+        parts.push_back(via[i].label + (silent ? " does not answer" : " stands by"));
+      }
+    }
+  }
+  if (!decision.wanted.masquerade) parts.emplace_back("not masqueraded");
+  std::vector<std::string> spared;
+  for (const routes::Protected& one : decision.spared)
+    spared.push_back(one.address.text() + " (" + std::string(to_string(one.role)) + ")");
+  if (!spared.empty()) parts.push_back("except " + join(spared, ", "));
+  return join(parts, "; ");
+}
+
+std::string routes_summary(const RoutesStatus& status) {
+  std::vector<std::string> parts;
+  for (const RouteState state : kRouteStates) {
+    const std::size_t count = count_routes(status, state);
+    if (count != 0) parts.push_back(std::to_string(count) + " " + std::string(to_string(state)));
+  }
+  return std::to_string(status.decisions.size()) + " (" + join(parts, ", ") + ")";
+}
+
+std::string status_subnet_routes(const Snapshot& snapshot) {
+  std::string out;
+  for (const routes::Decision& decision : snapshot.routes.decisions)
+    out += pad_right(route_label(decision), kRouteLabelWidth) + " " + route_text(decision) + "\n";
+  return out;
+}
+
+nlohmann::ordered_json subnet_routes_report(const Snapshot& snapshot) {
+  using Object = nlohmann::ordered_json;
+  Object out = Object::array();
+  for (const routes::Decision& decision : snapshot.routes.decisions) {
+    Object gateways = Object::array();
+    for (std::size_t i = 0; i < decision.problems.size(); ++i) {
+      const routes::Gateway& gateway = decision.wanted.via[i];
+      gateways.push_back({{"Name", gateway.name.known() ? gateway.name.text() : ""},
+                          {"NickName", gateway.label},
+                          {"InUse", decision.chosen == i},
+                          {"Problem", decision.problems[i]}});
+    }
+    Object excepted = Object::array();
+    for (const routes::Protected& one : decision.spared)
+      excepted.push_back(one.address.text());
+    out.push_back({{"Prefix", decision.wanted.prefix.text()},
+                   {"State", std::string(to_string(decision.state))},
+                   {"Reason", decision.reason},
+                   {"NextHop", decision.next_hop ? decision.next_hop->text() : ""},
+                   {"Masquerade", decision.wanted.masquerade},
+                   {"Gateways", std::move(gateways)},
+                   {"Except", std::move(excepted)}});
+  }
+  return out;
+}
+
+void add_route_findings(const RoutesStatus& status, std::vector<std::string>& degraded,
+                        std::vector<std::string>& advice) {
+  std::vector<std::string> broken;
+  std::vector<std::string> weak;
+  for (const routes::Decision& decision : status.decisions) {
+    const std::string route = "the route to " + route_label(decision);
+    const std::string problems = gateway_problems(decision);
+    const std::string own = own_gateway_problem(decision);
+    auto& failed = is_spare_family(status, decision) ? weak : broken;
+    if (decision.state == RouteState::unreachable) {
+      failed.push_back(join({route, "has no working gateway:", problems}, " "));
+    } else if (!own.empty()) {
+      failed.push_back(join({route, "does not work through this host:", own}, " "));
+    } else if (decision.chosen &&
+               decision.wanted.via[*decision.chosen].reach == routes::Reach::silent) {
+      failed.push_back(route + " has no gateway that answers");
+    } else if (decision.chosen && decision.wanted.via[*decision.chosen].firewalled()) {
+      failed.push_back(route +
+                       " may not work: " + firewall_problem(decision.wanted.via[*decision.chosen]));
+    } else if (decision.chosen && !problems.empty()) {
+      weak.push_back(join({route, "works, but", problems}, " "));
+    }
+  }
+  add_some_findings(std::move(broken), degraded);
+  add_some_findings(std::move(weak), advice);
+  for (const std::string& error : status.errors)
+    degraded.push_back("a route of the mesh is ignored: " + error + "; upgrade Weft on this host");
+  if (status.key_replaced) {
+    advice.emplace_back(
+        "the routes were signed by a previous admin key, so new hosts do not get them; repeat one "
+        "weave route add to sign them again");
+  }
+}
+
+void add_route_metrics(const RoutesStatus& status, MetricsText& out) {
+  out.counter("weft_config_rejected_total",
+              "Signed documents and host reports dropped for a wrong signature or lack of room.",
+              status.rejected);
+  if (status.decisions.empty()) return;
+  out.family("weft_routes", "gauge", "Subnet routes and exit routes, by their state on this host.");
+  for (const RouteState state : kRouteStates)
+    out.value(count_routes(status, state), {{"state", std::string(to_string(state))}});
+}
+
+}  // namespace weft::daemon

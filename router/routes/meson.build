@@ -1,0 +1,3 @@
+routes_lib = static_library('weft_routes', ['decision.cc', 'route_list.cc'],
+  include_directories: root_inc, dependencies: [base_dep, trust_dep])
+routes_dep = declare_dependency(link_with: routes_lib, dependencies: [base_dep, trust_dep])

@@ -1,0 +1,35 @@
+// SPDX-License-Identifier: Apache-2.0
+// Documents, reports, their fields and lists of routes are read again after being written.
+#include "base/ensure.h"
+#include "gossip/trust/report_fields.h"
+#include "router/routes/route_list.h"
+#include "tests/fuzz/input.h"
+
+using namespace weft;
+using namespace weft::trust;
+
+extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
+  const ByteView in = fuzz::view(data, size);
+  const auto lines = routes::parse_route_list(as_text(in)).lines;
+  ensure(routes::parse_route_list(routes::write_route_list(lines)).lines.size() <= lines.size(),
+         "routes multiply when written");
+  const ReportFields fields{{kGatewayTag, to_bytes(in)},
+                            {applied_tag(ConfigKind::routes), to_bytes(in)}};
+  if (const auto facts = gateway_in(fields)) {
+    ensure(gateway_in({{kGatewayTag, write(*facts)}}) == facts, "facts change when written");
+  }
+  if (const auto applied = applied_in(fields, ConfigKind::routes)) {
+    ensure(write(*applied).size() <= size, "a field grows when written");
+  }
+  const auto message = parse_config_message(in);
+  if (!message) return 0;
+  Bytes written;
+  for (const ConfigDocument& document : message->documents)
+    append_entry(written, document);
+  for (const HostReport& report : message->reports)
+    append_entry(written, report);
+  const auto again = parse_config_message(written);
+  ensure(again && again->documents == message->documents && again->reports == message->reports,
+         "a message changes when written");
+  return 0;
+}

@@ -1,0 +1,130 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: Apache-2.0
+"""Subnet routes beside other software: older versions, Weave, Docker, ufw, firewalld, WireGuard."""
+import os
+import re
+import socket
+import subprocess
+import time
+
+import real_weave
+import released
+from docker_engine import IMAGE, Docker
+from firewalld import H1, PACKAGES, Firewalld
+from harness import ROOT, check, lab, main, netns, pod_address, running, state, status, wait_for
+from route_lab import LAN, MACHINE, add, listed, make_lan, ns, reaches, route, sh
+import roots  # found by the path that harness has set
+
+
+def start_released(host):
+    os.environ[f"WEFT_LAB_WEAVER_{host}"] = released.program("weaver", state().settings.folder)
+    lab("start", host)
+    del os.environ[f"WEFT_LAB_WEAVER_{host}"]
+
+
+def across(what, start):
+    with running("--hosts", "3", "--topology", "line"):
+        office = make_lan(2, 3)
+        sh("h1", "ip route add default dev eth0")
+        add("192.168.9.1/32", "via", "h1")
+        lab("stop", "h2")
+        start("h2")
+        wait_for(f"{what}: the mesh is whole", 40, lambda: len(re.findall(
+            r"^\w", status("h1", "peers"), re.MULTILINE)) == 3 and "h1" in status("h3", "peers"))
+        wait_for(f"{what}: it is connected", 30, lambda: all(
+            " established " in status(host, "connections") for host in ("h1", "h3")))
+        done = route("add", LAN, "via", "h3")
+        check(f"{what}: the command names it", "older Weft: h2" in done.stderr, done.stderr)
+        reaches(f"{what}: the route crosses it", "p1", office, seconds=45)
+        check(f"{what}: it is refused as a gateway", route("add", LAN, "via", "h2").returncode == 1
+              and len(listed("h3")) == 2)
+
+
+def released_weft():
+    if not released.FOLDER:
+        return print("SKIP: routes across a released version need WEFT_RELEASED")
+    return across("a released Weft, on a state file with routes", start_released)
+
+
+def weave_net():
+    if not real_weave.PROGRAM:
+        return print("SKIP: routes across Weave need WEFT_REAL_WEAVE")
+    return across("Weave", real_weave.start)
+
+
+def both_roles(what):
+    """h1, which has the firewall, is the gateway of one LAN and a client of another."""
+    near, far = make_lan(1, 1), make_lan(2, 2)
+    add("192.168.1.0/24", "via", "h1")
+    add(LAN, "via", "h2")
+    reaches(f"{what}: as a gateway", "p2", near, "192.168.1.50", seconds=30)
+    reaches(f"{what}: as a client", "p1", far, seconds=30)
+
+
+def ufw_and_docker():
+    with roots.layer(roots.debian("trixie", ("ufw",))) as top, running("--hosts", "2"):
+        netns.sh(*netns.command(H1, "chroot", top, "sh", "-c", "ufw allow 6783 && "
+                                "ufw allow 53 && ufw --force enable"))
+        host = Docker(state().host("h1"), state().settings.bin)
+        host.write("/etc/resolv.conf", "nameserver 192.0.2.53\n")
+        host.start("Docker starts")
+        host.make_image()
+        code, out, said = host.weave("setup", "docker")
+        check("weave setup docker", code == 0, out + said)
+        both_roles("ufw and Docker")
+        host.restart("Docker restarts")
+        done = host.run("docker", "run", "--rm", "--network", "weave", IMAGE, "ping", "-c1", "-W5",
+                        MACHINE, check=False)
+        check("Docker's container reaches the LAN", done[0] == 0, str(done[1:]))
+
+
+def firewalld():
+    with roots.layer(roots.debian("trixie", PACKAGES)) as top, running("--hosts", "2"):
+        firewall = Firewalld(H1, top)
+        try:
+            with open(f"{ROOT}/docs/install.md", encoding="utf-8") as page:
+                commands = re.findall(r"^firewall-cmd .*$", page.read(), re.MULTILINE)
+            firewall.run(" && ".join(["firewall-cmd --permanent --add-port=6783/tcp "
+                                      "--add-port=6783/udp", *commands]))
+            both_roles("firewalld")
+        finally:
+            firewall.stop()
+
+
+def wireguard():
+    """The steps of docs/wireguard.md, with wireguard-go at both ends."""
+    program = f"{roots.debian('trixie', ('nebula', 'wireguard-go'))}/usr/bin/wireguard-go"
+    with running("--hosts", "2", "--", "--dns"):
+        laptop, folder = make_lan(5, 1), state().settings.folder
+        server = lab("weave", "h1", "expose").split("/")[0].strip()
+        keys = [netns.sh("wg", "genkey") for _ in range(2)]
+        public = [netns.sh("wg", "pubkey", stdin=key).strip() for key in keys]
+        ends = ((H1, "10.200.0.1/24", f"listen-port 51820 peer {public[1]} allowed-ips 10.200.0.2"),
+                (laptop, "10.200.0.2/32", f"peer {public[0]} endpoint 192.168.5.1:51820 "
+                                          "allowed-ips 10.32.0.0/12,10.200.0.0/24"))
+        for (where, address, peer), key in zip(ends, keys):
+            subprocess.run(netns.command(where, "unshare", "-m", "sh", "-ec", f"""
+                mount -t tmpfs tmpfs /run; {program} wg0 >>{folder}/wg.log 2>&1 </dev/null
+                wg set wg0 private-key /dev/stdin {peer}
+                ip addr add {address} dev wg0; ip link set wg0 up"""),
+                           input=key, text=True, check=True)
+        netns.ip(laptop, "route add 10.32.0.0/12 dev wg0", "route add 10.200.0.0/24 dev wg0")
+        add("10.200.0.0/24", "via", "h1", "--no-masquerade")
+        reaches("the laptop reaches a container, under its own address", laptop,
+                ns("p2"), pod_address("p2"), "10.200.0.2")
+        reaches("a container reaches the laptop", "p2", laptop, "10.200.0.2")
+        state().host("h2").http("PUT", f"/name/web/{pod_address('p2')}?fqdn=web.weave.local")
+        time.sleep(1)
+        answer = netns.inside(laptop, lambda: ask_dns(server))
+        check("and resolves its name", answer.endswith(
+            bytes(map(int, pod_address("p2").split(".")))), answer.hex())
+
+
+def ask_dns(server):
+    with socket.socket(type=socket.SOCK_DGRAM) as client:
+        client.settimeout(5)
+        client.sendto(b"\0\1\1\0\0\1\0\0\0\0\0\0\3web\5weave\5local\0\0\1\0\1", (server, 53))
+        return client.recv(512)
+
+
+main(released_weft, weave_net, ufw_and_docker, firewalld, wireguard)

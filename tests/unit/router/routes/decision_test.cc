@@ -1,0 +1,141 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "router/routes/decision.h"
+
+#include <doctest/doctest.h>
+
+#include "base/rng.h"
+#include "router/routes/route_list.h"
+
+using namespace weft;
+using namespace weft::routes;
+
+namespace {
+
+IpNet net(std::string_view text) {
+  return IpNet::parse(text).value_or(IpNet());
+}
+
+Gateway gateway(std::uint32_t number, Reach reach = Reach::reachable) {
+  return {.name = PeerName::from_u48(number),
+          .label = "h" + std::to_string(number),
+          .reach = reach,
+          .facts = trust::GatewayFacts{.forwards_ipv4 = true,
+                                       .addresses = {Ipv4Addr{0x0a200000 + number}}}};
+}
+
+Host plain_host() {
+  return {.ranges = {net("10.32.0.0/12")},
+          .bridge_addresses = {net("10.32.0.1/12")},
+          .routes = {{net("0.0.0.0/0"), "eth0"}}};
+}
+
+// Few addresses, so that they often meet.
+IpAddr some_address(Rng& rng) {
+  return Ipv4Addr{0xc0a80000 + static_cast<std::uint32_t>(rng.below(256))};
+}
+
+IpNet some_prefix(Rng& rng) {
+  const IpAddr address = some_address(rng);
+  return IpNet::make(address, 23 + static_cast<unsigned>(rng.below(10))).value_or(IpNet()).subnet();
+}
+
+// The kernel's longest match, in which a mesh route wins a tie.
+const Decision* winner(const std::vector<Decision>& decisions, const OwnRoute& own,
+                       const IpAddr& address) {
+  const Decision* best = nullptr;
+  unsigned length = own.to.prefix_len();
+  for (const Decision& decision : decisions) {
+    for (const IpNet& piece : decision.pieces) {
+      if (!piece.contains(address) || piece.prefix_len() < length) continue;
+      best = &decision;
+      length = piece.prefix_len();
+    }
+  }
+  return best;
+}
+
+void check_address(const std::vector<Decision>& decisions, const Host& host,
+                   const IpAddr& address) {
+  const OwnRoute& own = *covering_route(host.routes, IpNet::single(address));
+  const Decision* longest = nullptr;
+  for (const Decision& one : decisions) {
+    const IpNet& prefix = one.wanted.prefix;
+    if (!prefix.contains(address)) continue;
+    if (longest == nullptr || prefix.prefix_len() > longest->wanted.prefix.prefix_len()) {
+      longest = &one;
+    }
+  }
+  const bool kept =
+      !is_catch_all(own.to) || std::ranges::count(host.protect, address, &Protected::address) != 0;
+  const bool routed = !kept && longest != nullptr && longest->state == State::active;
+  REQUIRE(winner(decisions, own, address) == (routed ? longest : nullptr));
+}
+
+}  // namespace
+
+TEST_CASE(
+    "routes: generated tables: own networks and protected addresses stay, the rest is routed") {
+  for (std::uint64_t seed = 1; seed <= 500; ++seed) {
+    CAPTURE(seed);
+    SeededRng rng(seed);
+    Host host = plain_host();
+    for (auto left = rng.below(4); left > 0; --left)
+      host.routes.push_back({some_prefix(rng), "eth1"});
+    for (auto left = rng.below(6); left > 0; --left)
+      host.protect.push_back({some_address(rng), static_cast<Role>(rng.below(4))});
+    std::vector<Wanted> wanted;
+    for (auto left = 1 + rng.below(4); left > 0; --left) {
+      const IpNet prefix = some_prefix(rng);
+      if (std::ranges::count(wanted, prefix, &Wanted::prefix) != 0) continue;
+      wanted.push_back({.prefix = prefix, .via = {gateway(2)}});
+    }
+    const auto decisions = decide(wanted, host);
+    for (std::uint32_t last = 0; last < 256; ++last)
+      check_address(decisions, host, Ipv4Addr{0xc0a80000 + last});
+  }
+}
+
+TEST_CASE("routes: gateways: the one in use stays until it falls silent and another answers") {
+  Wanted wanted{.prefix = net("192.168.2.0/24"), .via = {gateway(2), gateway(3)}};
+  const auto decided = [&] {
+    return decide({wanted}, plain_host()).front();
+  };
+  CHECK(decided().chosen == 0U);
+  wanted.next_hop = net("10.32.0.3/32").addr();
+  CHECK(decided().chosen == 1U);
+  wanted.via[1].reach = Reach::silent;
+  CHECK(decided().chosen == 0U);
+  wanted.via[0].reach = Reach::unreachable;
+  CHECK(decided().chosen == 1U);
+  wanted.via[1].facts.reset();
+  CHECK(decided().state == State::unreachable);
+}
+
+TEST_CASE("routes: gateways: one behind a dropping firewall is the last resort") {
+  Wanted wanted{.prefix = net("192.168.2.0/24"), .via = {gateway(2), gateway(3)}};
+  if (auto& facts = wanted.via[0].facts) facts->firewalled = true;
+  CHECK(decide({wanted}, plain_host()).front().chosen == 1U);
+  wanted.via[1].reach = Reach::unreachable;
+  CHECK(decide({wanted}, plain_host()).front().chosen == 0U);
+}
+
+TEST_CASE("routes: a prefix around the containers' range leaves that range alone") {
+  const auto decided = decide({{.prefix = net("10.0.0.0/8"), .via = {gateway(2)}}}, plain_host());
+  CHECK(captures(decided.front().pieces, {}, net("10.1.0.1/32").addr()));
+  CHECK_FALSE(captures(decided.front().pieces, {}, net("10.40.0.1/32").addr()));
+}
+
+TEST_CASE("routes: list: a bad line is named, and the others count") {
+  const RouteList list = parse_route_list(
+      "192.168.2.0/24 via a,b no-masquerade\r\n127.0.0.0/8 via a; default via a for c\n"
+      "192.168.2.0/24 via c\ndefault via a\n");
+  CHECK(write_route_list(list.lines) ==
+        "192.168.2.0/24 via a,b no-masquerade\ndefault via a for c\n");
+  CHECK(list.errors.size() == 3);
+}
+
+TEST_CASE("routes: proxy: the host is found in each form of the variables") {
+  CHECK(proxy_host("http://user:p@ss@proxy.example:3128/") == "proxy.example");
+  CHECK(proxy_host("socks5://[fd00::1]:1080") == "fd00::1");
+  CHECK(proxy_host("192.168.2.1:8080") == "192.168.2.1");
+}
