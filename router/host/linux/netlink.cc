@@ -29,6 +29,11 @@ int on_refusal(sockaddr_nl*, nlmsgerr* refusal, void* kernel_errno) {
   return NL_STOP;
 }
 
+int on_ack(nl_msg* /*message*/, void* complete) {
+  *static_cast<bool*>(complete) = true;
+  return NL_STOP;
+}
+
 int on_answer(nl_msg* answer, void* visit) {
   (*static_cast<const Netlink::Visit*>(visit))(nlmsg_hdr(answer));
   return NL_OK;
@@ -98,10 +103,15 @@ Result<> Netlink::query(Request& request, std::string_view what, const Visit& vi
   nl_socket_modify_cb(state_->socket, NL_CB_VALID, NL_CB_CUSTOM, &on_answer,
                       const_cast<Visit*>(&visit));
   int rc = nl_send_auto(state_->socket, request.message());
-  // A single object is followed by an acknowledgement, a list by its own end.
+  // A single object is followed by an acknowledgement, a list by its own end. Conntrack marks a
+  // single object as part of a list, whose end would never come.
   const bool list = (nlmsg_hdr(request.message())->nlmsg_flags & NLM_F_DUMP) == NLM_F_DUMP;
+  bool complete = list;
+  if (!list) nl_socket_modify_cb(state_->socket, NL_CB_ACK, NL_CB_CUSTOM, &on_ack, &complete);
   if (rc >= 0) rc = nl_recvmsgs_default(state_->socket);
-  if (rc >= 0 && !list) rc = nl_wait_for_ack(state_->socket);
+  while (rc >= 0 && !complete)
+    rc = nl_recvmsgs_default(state_->socket);
+  nl_socket_modify_cb(state_->socket, NL_CB_ACK, NL_CB_DEFAULT, nullptr, nullptr);
   nl_socket_modify_cb(state_->socket, NL_CB_VALID, NL_CB_DEFAULT, nullptr, nullptr);
   if (rc == -NLE_DUMP_INTR) return sys_error(EAGAIN, what);
   if (rc < 0) return failure(rc, what);
