@@ -15,6 +15,7 @@
 namespace weft::trust {
 
 inline constexpr std::uint8_t kGatewayTag = 1;
+inline constexpr std::uint8_t kInventoryTag = 2;  // router/rules/inventory.h
 constexpr std::uint8_t applied_tag(ConfigKind kind) {
   return static_cast<std::uint8_t>(128 + static_cast<std::uint8_t>(kind));
 }

@@ -2,9 +2,11 @@
 #include "router/cli/api.h"
 
 #include <cerrno>
+#include <filesystem>
 
 #include "base/json/parse.h"
 #include "base/text.h"
+#include "router/cli/state_directory.h"
 #include "router/cli/wait_notice.h"
 #include "router/client/daemon_client.h"
 
@@ -204,7 +206,14 @@ Result<std::vector<Api::Owned>, Failure> Api::owned() const {
 }
 
 io::HttpAddress policy_socket(const Context& context) {
-  return {io::UnixPath{context.variable_or("WEFT_NPC_DIR", "/var/lib/weave") + "/npc.sock"}};
+  if (const auto given = context.variable("WEFT_NPC_DIR"); given && !given->empty()) {
+    return {io::UnixPath{*given + "/npc.sock"}};
+  }
+  // For access rules, weaver runs it in its own directory.
+  const std::string beside_weaver = state_directory(context) + "npc.sock";
+  std::error_code error;
+  return {io::UnixPath{std::filesystem::exists(beside_weaver, error) ? beside_weaver
+                                                                     : "/var/lib/weave/npc.sock"}};
 }
 
 std::string weaver_log_file(const Context& context) {

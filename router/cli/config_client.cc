@@ -62,6 +62,41 @@ std::string ConfigState::labels(const std::function<bool(const HostProgress&)>& 
   return listed(std::move(out));
 }
 
+void print_stragglers(const Context& context, const ConfigState& state,
+                      const std::string& feature) {
+  const auto name = [&](const std::string& what,
+                        const std::function<bool(const HostProgress&)>& which) {
+    const std::string labels = state.labels(which);
+    if (!labels.empty()) context.err << what << labels << ".\n";
+  };
+  name("Not confirmed yet by: ", [&](const HostProgress& host) {
+    return host.online && host.supported && !state.has_answered(host);
+  });
+  name("Offline, and updated when they reconnect: ",
+       [](const HostProgress& host) { return !host.online; });
+  name("Without " + feature + ", because they run Weave or an older Weft: ",
+       [](const HostProgress& host) { return host.online && !host.supported; });
+  for (const HostProgress& host : state.hosts) {
+    if (!state.has_answered(host) || host.applied.problem.empty()) continue;
+    context.err << "On " << host.label << ": " << host.applied.problem << "\n";
+  }
+}
+
+nlohmann::ordered_json hosts_json(const ConfigState& state,
+                                  const std::function<std::string(const HostProgress&)>& word) {
+  nlohmann::ordered_json hosts = nlohmann::ordered_json::array();
+  for (const HostProgress& host : state.hosts) {
+    std::string said = host.supported ? "pending" : "unsupported";
+    if (!host.online) said = "offline";
+    if (state.has_answered(host)) said = word(host);
+    hosts.push_back({{"Name", host.name.text()},
+                     {"NickName", host.label},
+                     {"State", said},
+                     {"Problem", state.has_answered(host) ? host.applied.problem : ""}});
+  }
+  return hosts;
+}
+
 Result<ConfigState, Failure> ConfigClient::state() const {
   const auto answer =
       client_.ask({.target = "/trust/config?kind=" + std::to_string(static_cast<int>(kind_))});

@@ -8,6 +8,7 @@
 #include <string>
 #include <vector>
 
+#include "base/json/json.h"
 #include "gossip/trust/report_fields.h"
 #include "router/cli/secret_client.h"
 
@@ -36,6 +37,12 @@ struct ConfigState {
   // The labels of the hosts that `which` selects, as "a, b, c".
   std::string labels(const std::function<bool(const HostProgress&)>& which) const;
 };
+
+// Names the hosts that lack the document, or have a problem with it. `feature`: "routes".
+void print_stragglers(const Context& context, const ConfigState& state, const std::string& feature);
+// `word` gives the State of a host that has answered.
+nlohmann::ordered_json hosts_json(const ConfigState& state,
+                                  const std::function<std::string(const HostProgress&)>& word);
 
 class ConfigClient {
  public:

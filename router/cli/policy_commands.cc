@@ -1,12 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
-// Commands about the cluster's network policies: policy show, test, off. weave-npc answers, on its
-// unix socket.
+// `weave policy`, for access rules and for a cluster's network policies. weave-npc answers
+// questions about both, on its unix socket.
 #include <memory>
 
 #include <CLI/CLI.hpp>
 
 #include "base/http/http_text.h"
 #include "base/text.h"
+#include "router/cli/access_rules.h"
 #include "router/cli/api.h"
 #include "router/cli/command.h"
 #include "router/host/linux/policy_tables.h"
@@ -33,8 +34,8 @@ ExitCode ask_npc(const Context& context, const std::string& path, Parameters que
   if (!reply && nobody_answers(reply.error())) {
     return context.fail(
         "weave-npc does not run here (nothing listens at " + socket.text() +
-        "). It enforces policies on the nodes of a Kubernetes cluster: run this command in a "
-        "node's weave-net pod. Without Kubernetes there are no policies.");
+        "). On Kubernetes, run this command in a node's weave-net pod. Elsewhere it runs while the "
+        "mesh has access rules; see weave policy show.");
   }
   if (!reply)
     return context.fail("weave-npc at " + socket.text() + ": " + to_string(reply.error()));
@@ -72,28 +73,61 @@ ExitCode switch_policies_off(const Context& context) {
 
 struct PolicyWords {
   std::string pod, from, to, port;
+  RulesChange change;
 };
+
+ExitCode show_policy(const Context& context, const std::string& pod) {
+  if (!pod.empty()) return ask_npc(context, "/pod", {{"pod", pod}});
+  if (!context.variable("KUBERNETES_SERVICE_HOST")) return show_access_rules(context);
+  context.err << "weave policy show: missing POD: NAMESPACE/POD\n";
+  return ExitCode::usage;
+}
+
+CLI::App* declare_apply(CLI::App& app, RulesChange& change) {
+  CLI::App* apply = add_subcommand(
+      app, "apply", "Sign a file of access rules, and enforce it on all hosts",
+      {"[OPTIONS] FILE",
+       "Each line allows something, as in: web -> db tcp/5432. Everything else within the mesh is "
+       "denied. Replaces the previous rules. Needs the admin key.",
+       {"policy apply rules", "policy apply --audit /dev/null"}});
+  apply->add_option("FILE", change.file, "The rules, or - for standard input")->required();
+  apply->add_flag("--audit", change.audit, "Log what the rules would deny, and let it pass");
+  apply->add_flag("--force", change.force,
+                  "Continue even if there are no rules, or some hosts cannot enforce them");
+  return apply;
+}
 
 Action declare_policy(CLI::App& app) {
   auto words = std::make_shared<PolicyWords>();
-  CLI::App* show = add_subcommand(app, "show", "Show the allowed sources and destinations of a pod",
-                                  {"POD", "", {"policy show shop/db"}});
-  show->add_option("POD", words->pod, "NAMESPACE/POD")->required();
-  CLI::App* test = add_subcommand(
-      app, "test", "Show whether a connection is allowed, and which rule decides",
-      {"FROM TO PORT",
-       "Exits with status 0 for both answers.",
-       {"policy test shop/web shop/db tcp/5432", "policy test 192.0.2.7 shop/web icmp"}});
-  test->add_option("FROM", words->from, "NAMESPACE/POD or an IP address")->required();
-  test->add_option("TO", words->to, "NAMESPACE/POD or an IP address")->required();
+  add_admin_key_option(app, words->change.key_file);
+  CLI::App* apply = declare_apply(app, words->change);
+  CLI::App* remove = add_subcommand(app, "remove", "Remove the access rules from all hosts",
+                                    {"", "Needs the admin key.", {"policy remove"}});
+  CLI::App* suggest = add_subcommand(
+      app, "suggest", "Print rules for the connections that this host has denied or audited",
+      {"", "The output of several hosts, joined, is a valid file.", {"policy suggest >> rules"}});
+  CLI::App* show =
+      add_subcommand(app, "show", "Show the access rules, or what one container or pod is allowed",
+                     {"[NAME]", "", {"policy show", "policy show db", "policy show shop/db"}});
+  show->add_option("NAME", words->pod, "NAME, NAME@HOST or @HOST; on Kubernetes NAMESPACE/POD");
+  CLI::App* test =
+      add_subcommand(app, "test", "Show whether a connection is allowed, and which rule decides",
+                     {"FROM TO PORT",
+                      "Exits with status 0 for both answers.",
+                      {"policy test web db tcp/5432", "policy test 192.0.2.7 shop/web icmp"}});
+  for (const auto& [name, word] : {std::pair("FROM", &words->from), std::pair("TO", &words->to)})
+    test->add_option(name, *word, "A name as for show, or an IP address")->required();
   test->add_option("PORT", words->port, "tcp/80, udp/53, sctp/9003 or icmp")->required();
   CLI::App* off = add_subcommand(
       app, "off", "Stop enforcing policies on this host until weave-npc restarts",
       {"", "Also removes the rules that a stopped weave-npc left behind.", {"policy off"}});
   app.require_subcommand(1);
-  return [words, show, off](const Context& context) {
+  return [words, apply, remove, suggest, show, off](const Context& context) {
+    if (apply->parsed()) return apply_access_rules(context, words->change);
+    if (remove->parsed()) return remove_access_rules(context, words->change);
+    if (suggest->parsed()) return ask_npc(context, "/suggestions", {});
     if (off->parsed()) return switch_policies_off(context);
-    if (show->parsed()) return ask_npc(context, "/pod", {{"pod", words->pod}});
+    if (show->parsed()) return show_policy(context, words->pod);
     return ask_npc(context, "/verdict",
                    {{"from", words->from}, {"to", words->to}, {"port", words->port}});
   };
@@ -105,11 +139,11 @@ std::vector<Command> policy_commands() {
   return {
       {"policy",
        kPolicyGroup,
-       "Inspect, test or disable network policies",
+       "Manage access rules, and inspect network policies",
        declare_policy,
-       {"COMMAND",
-        "Run this on a cluster node, or in the weave-npc container of a weave-net pod.",
-        {"policy show shop/db", "policy test shop/web shop/db tcp/5432"}}},
+       {"[OPTIONS] COMMAND",
+        "On Kubernetes, run this on a node, or in the weave-npc container of a weave-net pod.",
+        {"policy apply rules", "policy test web db tcp/5432", "policy show shop/db"}}},
   };
 }
 

@@ -122,8 +122,9 @@ Result<RouteLine, Failure> new_route(const Context& context, const RouteOptions&
     return Failure{
         "a default route needs --for HOST, the hosts whose containers use the exit host"};
   }
-  if (line.prefix && !options.clients.empty())
+  if (line.prefix && !options.clients.empty()) {
     return Failure{"--for is for the default route only"};
+  }
   if (!line.prefix && !line.masquerade) return Failure{"a default route is always masqueraded"};
   const auto fits =
       line.prefix ? check_against_range(context, *line.prefix) : Result<void, Failure>();
@@ -143,49 +144,23 @@ Result<void, Failure> check_routes(const RouteLines& lines) {
   if (!errors.empty()) return Failure{errors.front()};
   for (const RouteLine& exit : lines) {
     for (const RouteLine& other : lines) {
-      if (exit.prefix || std::ranges::find_first_of(exit.via, other.clients) == exit.via.end())
+      if (exit.prefix || std::ranges::find_first_of(exit.via, other.clients) == exit.via.end()) {
         continue;
+      }
       return Failure{"an exit host cannot use an exit host itself, because packets could loop"};
     }
   }
   return {};
 }
 
-// Names the hosts that lack the change.
-void print_stragglers(const Context& context, const ConfigState& state) {
-  const auto name = [&](const char* what, const std::function<bool(const HostProgress&)>& which) {
-    const std::string labels = state.labels(which);
-    if (!labels.empty()) context.err << what << labels << ".\n";
-  };
-  name("Not confirmed yet by: ", [&](const HostProgress& host) {
-    return host.online && host.supported && !state.has_answered(host);
-  });
-  name("Offline, and updated when they reconnect: ",
-       [](const HostProgress& host) { return !host.online; });
-  name("Without routes, because they run Weave or an older Weft: ",
-       [](const HostProgress& host) { return host.online && !host.supported; });
-  for (const HostProgress& host : state.hosts) {
-    if (!state.has_answered(host) || host.applied.problem.empty()) continue;
-    context.err << "On " << host.label << ": " << host.applied.problem << "\n";
-  }
-}
-
 void print_hosts_json(const Context& context, const ConfigState& state,
                       std::optional<std::size_t> line) {
-  nlohmann::ordered_json hosts = nlohmann::ordered_json::array();
-  for (const HostProgress& host : state.hosts) {
-    std::string word = !host.online ? "offline" : !host.supported ? "unsupported" : "pending";
-    if (state.has_answered(host)) {
-      const routes::State use = line ? use_of(host, *line).state : routes::State::unused;
-      word =
-          !line ? "removed" : to_string(use > routes::State::local ? routes::State::unused : use);
-    }
-    hosts.push_back({{"Name", host.name.text()},
-                     {"NickName", host.label},
-                     {"State", word},
-                     {"Problem", state.has_answered(host) ? host.applied.problem : ""}});
-  }
-  context.out << dump_json(nlohmann::ordered_json{{"Hosts", std::move(hosts)}}, 4) << "\n";
+  const auto word = [line](const HostProgress& host) -> std::string {
+    if (!line) return "removed";
+    const routes::State use = use_of(host, *line).state;
+    return std::string(to_string(use > routes::State::local ? routes::State::unused : use));
+  };
+  context.out << dump_json(nlohmann::ordered_json{{"Hosts", hosts_json(state, word)}}, 4) << "\n";
 }
 
 void print_added(const Context& context, const ConfigState& state, const RouteLine& route,
@@ -240,7 +215,7 @@ ExitCode add_route(const Context& context, const RouteOptions& options) {
   if (!after) return context.fail(after.error());
   context.json ? print_hosts_json(context, *after, line)
                : print_added(context, *after, *route, line);
-  print_stragglers(context, *after);
+  print_stragglers(context, *after, "routes");
   const std::string failing = after->labels([&](const HostProgress& host) {
     return after->has_answered(host) && use_of(host, line).state == routes::State::unreachable;
   });
@@ -280,7 +255,7 @@ ExitCode remove_route(const Context& context, const RouteOptions& options) {
     context.out << "Removed " << options.destination << " on " << count << " of "
                 << after->hosts.size() << " hosts.\n";
   }
-  print_stragglers(context, *after);
+  print_stragglers(context, *after, "routes");
   return ExitCode::done;
 }
 

@@ -128,6 +128,7 @@ void Daemon::watch_host() {
   network_.watch(*watcher_);
   route_table_.watch(*watcher_);
   start_routes();
+  start_access_rules();
   names_->watch(*watcher_);
   docker_->watch(*watcher_);
   watcher_->keep({.name = "capture", .interval = kUpkeepInterval, .pause = Duration::zero()},

@@ -4,11 +4,13 @@
 
 #include <functional>
 #include <memory>
+#include <set>
 #include <string>
 #include <vector>
 
 #include "base/result.h"
 #include "crypto/sodium_rng.h"
+#include "router/daemon/access/access_rules.h"
 #include "router/daemon/api/api.h"
 #include "router/daemon/api/ipam_inspector.h"
 #include "router/daemon/api/status_renderer.h"
@@ -99,6 +101,8 @@ class Daemon final : public Control {
   void claim_bridge_addresses();
   void start_names();
   void start_routes();
+  void start_access_rules();
+  void submit(ipam::RequestId id, ipam::Request request, IpamCallback done);
   void on_ring_change();
   void watch_host();
   host_watch::Finding check_capture();
@@ -138,7 +142,10 @@ class Daemon final : public Control {
       {.announce = [this](const peer::AnnouncedPod& pod) { return announce_pod(pod); },
        .news = [this](std::uint64_t since) { return peer_->pod_news(loop_.now(), since); },
        .mapping = mapping_of(options_)},
-      map_token_};
+      map_token_,
+      [this](const std::shared_ptr<io::HttpExchange>& exchange) {
+        access_->serve_view(exchange);
+      }};
   std::unique_ptr<Membership> membership_;
   std::unique_ptr<TrustApi> trust_api_;
   std::vector<std::unique_ptr<io::HttpServer>> servers_;
@@ -154,6 +161,8 @@ class Daemon final : public Control {
   std::unique_ptr<NameService> names_;
   std::unique_ptr<DockerService> docker_;
   std::unique_ptr<MeshRoutes> routes_;
+  std::unique_ptr<AccessRules> access_;
+  std::set<ipam::RequestId> held_;  // until the access rules are in force
   OwedReleases owed_{*this, options_.cni_state_dir};
   Notices notices_;
   std::uint64_t last_request_ = 0;

@@ -161,16 +161,46 @@ void Daemon::start_routes() {
   routes_->watch(*watcher_);
 }
 
+void Daemon::start_access_rules() {
+  access_ =
+      std::make_unique<AccessRules>(AccessParts{.options = options_,
+                                                .loop = loop_,
+                                                .engine = *engine_,
+                                                .peer = *peer_,
+                                                .dataplane = *dataplane_,
+                                                .config = *config_,
+                                                .network = network_,
+                                                .routes = *routes_,
+                                                .docker = *docker_,
+                                                .kernel_path = packets_->kernel() != nullptr});
+  access_->watch(*watcher_);
+}
+
 const ipam::AllocatorConfig& Daemon::ipam_config() const {
   return peer_->allocator()->config();
 }
 
 ipam::RequestId Daemon::ask(ipam::Request request, IpamCallback done) {
   const ipam::RequestId id{++last_request_};
+  const auto* allocate = std::get_if<ipam::Allocate>(&request);
+  if (allocate == nullptr || allocate->owner == kExposeIdent || !access_ || !access_->closed()) {
+    submit(id, std::move(request), std::move(done));
+    return id;
+  }
+  held_.insert(id);
+  access_->when_open(
+      [this, id, request, done = std::move(done)](const Result<void, Failure>& open) {
+        if (held_.erase(id) == 0) return;
+        if (open) return submit(id, request, done);
+        done(ipam::effect::Refused{.reason = open.error().text});
+      });
+  return id;
+}
+
+void Daemon::submit(ipam::RequestId id, ipam::Request request, IpamCallback done) {
   engine_->expect_reply(id, std::move(done), address_request(request));
   engine_->with_peer(
       [&](TimePoint now, auto& out) { peer_->on_request(now, id, std::move(request), out); });
-  return id;
 }
 
 void Daemon::claim_bridge_addresses() {
@@ -199,6 +229,7 @@ void Daemon::claim_bridge_addresses() {
 }
 
 void Daemon::cancel(ipam::RequestId request) {
+  if (held_.erase(request) != 0) return;
   engine_->drop_reply(request);
   engine_->with_peer([&](TimePoint now, auto& out) { peer_->cancel(now, request, out); });
 }

@@ -6,6 +6,7 @@
 #include "router/daemon/status/ipam_format.h"
 #include "router/daemon/status/kernel_format.h"
 #include "router/daemon/status/routes_format.h"
+#include "router/daemon/status/rules_format.h"
 #include "router/daemon/status/worker_format.h"
 
 namespace weft::daemon {
@@ -71,6 +72,8 @@ Snapshot Daemon::snapshot() const {
   s.degraded = degraded(s);
   if (routes_) s.routes = routes_->status();
   add_route_findings(s.routes, s.degraded, s.advice);
+  if (access_) s.access_rules = access_->status();
+  add_access_rules_findings(s);
   s.no_kernel_path = kernel_.why_not;
   if (options_.overlays_given && !kernel_.why_not.empty()) {
     s.degraded.push_back("no kernel path: " + kernel_.why_not);

@@ -67,6 +67,11 @@ class Dataplane {
   void on_link_gone(TimePoint now, gossip::LinkId id);
   void on_control(TimePoint now, gossip::LinkId id, ByteView payload, Output& out);
   void on_routes(Routes routes);
+  // Null: no access rules are enforced.
+  void on_sources(std::shared_ptr<const overlay::SourceCheck> check) {
+    forwarding_.check_sources(std::move(check));
+    spec_changed_ |= swift_.has_value();
+  }
   // The address from which this host sends to the IPv6 internet, if any. Direct paths try it, even
   // if all links are of IPv4.
   void on_global_address(const std::optional<IpAddr>& address) { global_address_ = address; }

@@ -76,9 +76,10 @@ void Dataplane::on_frame(TimePoint now, Link& link, const sleeve::Frame& frame, 
   if (frame.destination == config_.name && is_for_daemon(frame.source, frame.bytes)) {
     return hand_over(now, frame.source, frame.bytes, out);
   }
-  const auto verdict = forwarding_.on_received(
-      now, {.sender = link.peer, .source = frame.source, .destination = frame.destination},
-      frame.bytes);
+  const overlay::Forwarding::Names names{
+      .sender = link.peer, .source = frame.source, .destination = frame.destination};
+  if (!forwarding_.admits(names, frame.bytes)) return;
+  const auto verdict = forwarding_.on_received(now, names, frame.bytes);
   if (verdict.learnt && swift_) {
     const MacAddr source = packet::source_mac(frame.bytes);
     out.learnt.push_back({source, frame.source});

@@ -113,6 +113,7 @@ void Dataplane::publish_spec(Output& out) {
   spec->unicast = routes_.unicast;
   spec->broadcast_hops = routes_.broadcast_hops;
   if (kernel_) spec->kernel_hops = kernel_->flooded();
+  spec->sources = forwarding_.sources();
   spec->sealed = sealed_destinations();
   if (pairs_) {
     spec->pairs = pairs_->spec();

@@ -35,7 +35,8 @@ void ConnectionCutter::look() {
     const Connection connection{.from = flow.from.ip,
                                 .to = flow.server.ip,
                                 .protocol = flow.protocol,
-                                .port = flow.server.port};
+                                .port = flow.server.port,
+                                .translated = flow.to != flow.server};
     const bool forbidden = on_ && policy_.forbids(connection);
     const std::uint32_t marked = flow.mark & bits_;
     any_cut_ = any_cut_ || forbidden || marked != 0;

@@ -11,6 +11,7 @@
 #include <unistd.h>
 
 #include "base/os/unique_fd.h"
+#include "plugin/npc/agent/mesh_agent.h"
 #include "plugin/npc/agent/pages.h"
 #include "router/io/hang_up.h"
 
@@ -86,10 +87,15 @@ int serve(const npc::Options& options, const kube::Log& log) {
   }
   const io::HangUp hang_up(
       loop, [&](const std::string& what) { log(kube::line(LogLevel::info, "main", what)); });
-  npc::Agent agent(loop, options, std::move(*parts), log);
-  const npc::Pages pages(loop, agent, log);
-  loop.run();
-  agent.save();
+  if (options.policy.mesh) {
+    npc::MeshAgent agent(loop, options, log);
+    loop.run();
+  } else {
+    npc::Agent agent(loop, options, std::move(*parts), log);
+    const npc::Pages pages(loop, agent, log);
+    loop.run();
+    agent.save();
+  }
   log(kube::line(LogLevel::info, "main",
                  "exiting; the kernel continues to enforce the last policies"));
   return 0;

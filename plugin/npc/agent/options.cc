@@ -34,7 +34,7 @@ Example:
 
 struct Given {
   std::string metrics = ":6781", log_level = "info", node_name, max_list_size, bridge_port;
-  bool multicast = true, version = false;
+  bool multicast = true, version = false, mesh = false;
   kube::ClusterOptions cluster;
 };
 
@@ -63,6 +63,7 @@ void declare(CLI::App& app, Given& given) {
   app.add_option("--bridge-port-name", given.bridge_port,
                  "Ignored; accepted for compatibility with Weave")
       ->type_name("NAME");
+  app.add_flag("--mesh", given.mesh, "Enforce access rules instead; weaver starts it this way");
   app.add_flag("--version", given.version, "Print the version");
   app.footer(kVariables);
 }
@@ -130,7 +131,7 @@ Result<void, EarlyExit> read_flags(const Given& given, const kube::Environ& envi
   out.metrics = *metrics;
   out.policy.multicast = given.multicast;
   out.policy.node_name = given.node_name.empty() ? environ("HOSTNAME") : given.node_name;
-  if (out.policy.node_name.empty()) {
+  if (out.policy.node_name.empty() && !given.mesh) {
     return usage_error(
         "the node's name is unknown: set HOSTNAME or --node-name to its name in the cluster");
   }
@@ -160,8 +161,12 @@ Result<Options, EarlyExit> parse_options(const std::vector<std::string>& argumen
   if (given.version) return EarlyExit{.code = 0, .text = "weave-npc " + version() + "\n"};
   Options out;
   if (const auto read = read_variables(environ, out); !read) return read.error();
+  out.policy.mesh = given.mesh;
+  // These metrics name containers, and a standalone host's port may be open to the internet.
+  if (given.mesh && app.count("--metrics-addr") == 0) given.metrics = "127.0.0.1:6781";
   if (!out.expected) return out;  // whatever else is said or missing
   if (const auto read = read_flags(given, environ, out); !read) return read.error();
+  if (given.mesh) return out;
   auto cluster = kube::find_cluster(given.cluster, environ);
   if (!cluster) return usage_error(cluster.error().text);
   out.cluster = *cluster;

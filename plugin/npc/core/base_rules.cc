@@ -4,8 +4,10 @@
 #include <algorithm>
 #include <cstdio>
 #include <initializer_list>
+#include <span>
 
 #include "plugin/npc/core/definition.h"
+#include "plugin/npc/core/mesh_base.h"
 
 namespace weft::npc {
 
@@ -17,11 +19,6 @@ void add_line(std::string& out, std::initializer_list<std::string_view> parts) {
   out += '\n';
 }
 
-struct BaseChain {
-  std::string_view name;
-  Table table = Table::inet;
-  std::string_view hook;  // empty: no base chain, others jump to it
-};
 // ipvs takes packets at `input` 98 and 99, so ours comes after it. A chain of the bridge family at
 // priority 0 sees no IPv4 while br_netfilter is on.
 constexpr std::array<BaseChain, 11> kChains{{
@@ -38,14 +35,10 @@ constexpr std::array<BaseChain, 11> kChains{{
     {"from_closed", Table::bridge, ""},
 }};
 
-// Neighbour discovery (RFC 4861) is IPv6's ARP. What a router has passed on has a lower hop limit,
-// so this is no way out of the cluster.
-constexpr std::string_view kNeighbours =
-    "ip6 hoplimit 255 icmpv6 type { nd-neighbor-solicit, nd-neighbor-advert } ";
-// Without MLD (RFC 3810) a bridge that snoops stops passing solicitations.
-constexpr std::string_view kListeners =
-    "ip6 daddr ff02::/16 icmpv6 type { mld-listener-query, mld-listener-report, "
-    "mld-listener-done, mld2-listener-report } ";
+std::span<const BaseChain> chains_of(const NodePolicyOptions& options) {
+  if (options.mesh) return kMeshChains;
+  return kChains;
+}
 
 std::string hex(std::uint32_t value) {
   char text[16];
@@ -67,6 +60,11 @@ class BaseWriter {
         end_(options.mode == Mode::enforce ? "counter drop" : "counter accept") {}
 
   std::string text() {
+    if (options_.mesh) {
+      for (const auto& [chain, text] : mesh_base_rules(options_))
+        rule(chain, text);
+      return std::move(out_);
+    }
     for (const char* side : {"iifname ", "oifname "})
       rule("seen", side + bridge_ + "meta mark set meta mark or " + hex(options_.packet_mark));
     inet_egress();
@@ -86,8 +84,8 @@ class BaseWriter {
  private:
   void rule(std::string_view chain, const std::string& text) {
     ++counts_[std::string(chain)];
-    const auto* known = std::find_if(kChains.begin(), kChains.end(),
-                                     [&](const BaseChain& c) { return c.name == chain; });
+    const std::span<const BaseChain> chains = chains_of(options_);
+    const auto known = std::ranges::find(chains, chain, &BaseChain::name);
     out_ += "add rule" + of_table(known->table) + std::string(chain) + " " + text + "\n";
   }
 
@@ -247,20 +245,21 @@ std::string render_clearing(const KernelTables& there) {
   return flush + remove;
 }
 
-std::string render_frame(const std::string& marker) {
+std::string render_frame(const NodePolicyOptions& options, const std::string& marker) {
   std::string out;
   for (Table table : {Table::inet, Table::bridge}) {
     out += "add table" + of_table(table) + "\n";
     out += "add set" + of_table(table) + marker + " { type ipv4_addr; }\n";
   }
   for (const BaseSet& set : kBaseSets) {
+    if (set.mesh && !options.mesh) continue;
     out += (set.map ? "add map" : "add set") + of_table(set.table) + std::string(set.name) +
            " { type " + std::string(set.type) + (set.map ? " : verdict; }\n" : "; }\n");
   }
   out += "add set" + of_table(Table::inet) +
          "blocked { type inet_proto . inet_service; size 4096; flags dynamic,timeout; "
          "timeout 1d; }\n";
-  for (const BaseChain& chain : kChains) {
+  for (const BaseChain& chain : chains_of(options)) {
     out += "add chain" + of_table(chain.table) + std::string(chain.name);
     if (!chain.hook.empty()) {
       out += " { type filter hook " + std::string(chain.hook) + "; policy accept; }";
@@ -289,7 +288,7 @@ const BaseSet* base_set(std::string_view name) {
 }
 
 std::string base_name(const NodePolicyOptions& options) {
-  return content_name(prefix::kBase, render_frame("") + BaseWriter(options).text());
+  return content_name(prefix::kBase, render_frame(options, "") + BaseWriter(options).text());
 }
 
 bool filled_with_base(const BaseSet& set) {
@@ -303,16 +302,16 @@ std::map<std::string, std::size_t> base_rule_counts(const NodePolicyOptions& opt
 }
 
 std::string render_base_rules(const NodePolicyOptions& options) {
-  std::string out = render_frame(base_name(options));
-  for (const BaseChain& chain : kChains)
+  std::string out = render_frame(options, base_name(options));
+  for (const BaseChain& chain : chains_of(options))
     add_line(out, {"flush chain", of_table(chain.table), chain.name});
   return out + BaseWriter(options).text();
 }
 
 std::string render_base(const NodePolicyOptions& options, const KernelTables& there,
                         const LocalElements& closed, bool whole) {
-  std::string out =
-      (whole ? render_removal() : render_clearing(there)) + render_frame(base_name(options));
+  std::string out = (whole ? render_removal() : render_clearing(there)) +
+                    render_frame(options, base_name(options));
   for (const auto& [name, elements] : closed) {
     const BaseSet* set = base_set(name);
     if (set == nullptr || !filled_with_base(*set) || elements.empty()) continue;

@@ -13,6 +13,24 @@
 
 namespace weft::npc {
 
+struct BaseChain {
+  std::string_view name;
+  Table table = Table::inet;
+  std::string_view hook;  // empty: no base chain, others jump to it
+};
+
+// Neighbour discovery (RFC 4861) is IPv6's ARP. What a router has passed on has a lower hop limit,
+// so this is no way out of the cluster.
+inline constexpr std::string_view kNeighbours =
+    "ip6 hoplimit 255 icmpv6 type { nd-neighbor-solicit, nd-neighbor-advert } ";
+// Without MLD (RFC 3810) a bridge that snoops stops passing solicitations.
+inline constexpr std::string_view kListeners =
+    "ip6 daddr ff02::/16 icmpv6 type { mld-listener-query, mld-listener-report, "
+    "mld-listener-done, mld2-listener-report } ";
+
+// Holds the stamp of the access rules in force, which weaver reads.
+inline constexpr std::string_view kStampSet = "access_rules";
+
 // Sets and maps of the base, by what they hold of this node's pods. The name of one for IPv6 is
 // that of IPv4's with a 6. No map may be added: an older version that takes over empties the maps
 // that it knows, and cannot delete a chain to which another one leads.
@@ -22,8 +40,9 @@ struct BaseSet {
   std::string_view type;  // in nft's language
   std::size_t key_size = 4;
   bool map = false;
+  bool mesh = false;  // only for access rules, whose tables no older version takes over
 };
-inline constexpr std::array<BaseSet, 21> kBaseSets{{
+inline constexpr std::array<BaseSet, 24> kBaseSets{{
     {"egress_of", Table::inet, "ipv4_addr", 4, true},
     {"ingress_of", Table::inet, "ipv4_addr", 4, true},
     {"node_of", Table::inet, "ipv4_addr", 4, true},
@@ -45,6 +64,9 @@ inline constexpr std::array<BaseSet, 21> kBaseSets{{
     {"with6", Table::bridge, "ifname", 16, false},
     {"own6", Table::bridge, "ifname . ipv6_addr", 32, false},
     {"routers6", Table::bridge, "ifname", 16, false},
+    {"rest_of", Table::inet, "nf_proto", 1, true, true},
+    {"entry_of", Table::inet, "nf_proto", 1, true, true},
+    {kStampSet, Table::bridge, "ifname", 16, false, true},
 }};
 const BaseSet* base_set(std::string_view name);
 

@@ -63,6 +63,7 @@ struct Connection {
   IpAddr from, to;
   std::uint8_t protocol = 6;  // IP protocol number
   std::uint16_t port = 0;     // of the destination; 0 if the protocol has none
+  bool translated = false;    // by destination NAT, as for a published port
 };
 
 // For the Events of a policy.

@@ -37,12 +37,14 @@ struct NodePolicyOptions {
   // What older versions know a cut connection by. It is honoured and set, too, so that either
   // version may take over a node from the other.
   std::uint32_t older_connection_mark = 0x00200000;
+  bool mesh = false;  // access rules from weaver, in place of a cluster's policies
 };
 inline std::uint32_t cut_bits(const NodePolicyOptions& options) {
   return options.connection_mark | options.older_connection_mark;
 }
 
 class Cluster;
+struct MeshRules;
 
 class NodePolicy {
  public:
@@ -68,6 +70,10 @@ class NodePolicy {
 
   // From the mesh.
   void on_announced(TimePoint now, const Announcement& announcement);
+
+  // With NodePolicyOptions::mesh, these and on_host_addresses() are the only inputs.
+  void on_mesh(TimePoint now, std::shared_ptr<const MeshRules> next);
+  void on_bridge_ports(TimePoint now, std::vector<PodPort> ports);
 
   // Saves everything known for the next run, which decides by it while the API server is away.
   // Objects that the API server does not tell again before on_synced are dropped.

@@ -53,6 +53,7 @@ void NodePolicy::State::hurry(TimePoint now) {
 }
 
 void NodePolicy::State::recompile(TimePoint now) {
+  if (mesh) return recompile_mesh();
   Wanted next;
   std::vector<std::shared_ptr<const PodClass>> classes;
   std::set<std::string> without_dns;

@@ -99,8 +99,9 @@ std::vector<AddressRange> RuleWriter::outside(const Peers& peers) const {
 // Never an anonymous set: one of ports costs the kernel 32 KiB, where two rules cost less than 1.
 std::vector<std::string> RuleWriter::number_matches(const std::vector<PortMatch>& ports) {
   std::vector<std::string> out;
-  for (Protocol protocol : {Protocol::tcp, Protocol::udp, Protocol::sctp}) {
-    const std::string name(to_string(protocol));
+  for (Protocol protocol : {Protocol::tcp, Protocol::udp, Protocol::sctp, Protocol::icmp}) {
+    const bool icmpv6 = protocol == Protocol::icmp && family_ == Family::ipv6;
+    const std::string name(icmpv6 ? "ipv6-icmp" : to_string(protocol));
     std::vector<std::string> numbers;
     for (const PortMatch& port : ports) {
       if (port.protocol != protocol || !port.name.empty()) continue;

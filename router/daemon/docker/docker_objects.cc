@@ -96,6 +96,17 @@ void add_named(const std::vector<std::string>& given, const IpAddr& address, con
   }
 }
 
+// weaver may lack Docker's mounts, or its processes.
+std::vector<std::string> namespace_paths(const DockerJson& container) {
+  std::vector<std::string> out{
+      docker_text(docker_part(docker_part(container, "NetworkSettings"), "SandboxKey"))};
+  const DockerJson& pid = docker_part(docker_part(container, "State"), "Pid");
+  if (pid.is_number_unsigned()) {
+    out.push_back("/proc/" + std::to_string(pid.get<std::uint64_t>()) + "/ns/net");
+  }
+  return out;
+}
+
 DockerNet network_of(const DockerJson& network) {
   constexpr std::string_view kOption = "com.docker.network.bridge.";
   const auto option = [&](const char* name) {
@@ -196,6 +207,9 @@ std::optional<DockerContainer> parse_container(std::string_view json_text, const
     const auto address = running_address(network, scope.range);
     if (!address) continue;
     out.addresses.insert(*address);
+    out.running_addresses.emplace_back(*address);
+    out.mac = MacAddr::parse(docker_text(docker_part(network, "MacAddress")));
+    out.namespaces = namespace_paths(container);
     std::vector<std::string> names = common_aliases(container);
     names.insert(names.begin(), out.name);
     add_docker_names(docker_part(network, "Aliases"), names);
@@ -203,6 +217,7 @@ std::optional<DockerContainer> parse_container(std::string_view json_text, const
     add_named(names, *address, id, scope.domain, out.names);
     const auto ipv6 = IpAddr::parse(docker_text(docker_part(network, "GlobalIPv6Address")));
     if (ipv6 && scope.range.contains(ipv6->last_32_bits())) {
+      out.running_addresses.push_back(*ipv6);
       add_named(names, *ipv6, id, scope.domain, out.names);
     }
   }

@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "base/ip_addr.h"
+#include "base/mac.h"
 
 namespace weft::daemon {
 
@@ -32,6 +33,10 @@ struct DockerContainer {
   // Of the mesh: those that it has, and those that it was given by --ip, also while it is stopped.
   std::set<Ipv4Addr> addresses;
   std::set<NamedAddress> names;
+  // While it runs: its interface on the mesh, and paths that may lead to its network namespace.
+  std::optional<MacAddr> mac{};
+  std::vector<IpAddr> running_addresses{};
+  std::vector<std::string> namespaces{};
 };
 
 struct DockerNet {

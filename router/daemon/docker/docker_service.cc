@@ -141,6 +141,7 @@ void DockerService::on_container(const std::string& id, const DockerContainer& c
     std::erase_if(fixed, [this](Ipv4Addr one) { return setup_.block->contains(one); });
   leases_.set_fixed(id, fixed, [this, id](const auto&) { give_names(id); });
   if (container_names_) container_names_->set(id, container.names);
+  if (changed_) changed_();
 }
 
 // A name ends when its address gets another holder, as it does when it is claimed for Docker.

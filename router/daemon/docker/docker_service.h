@@ -45,6 +45,11 @@ class DockerService final : public DockerControl {
   bool has_gateway(Ipv4Addr address) const;
   // Nothing while nothing is set up.
   std::optional<DockerStatus> status() const;
+  // As Docker has last told them, by id; null while nothing is set up.
+  const std::map<std::string, DockerContainer>* containers() const {
+    return watch_ ? &watch_->state().containers : nullptr;
+  }
+  void on_containers_change(std::function<void()> handler) { changed_ = std::move(handler); }
 
   DockerInfo info() const override;
   void set_up(const DockerRequest& request, Done done) override;
@@ -78,6 +83,7 @@ class DockerService final : public DockerControl {
   DockerProcess process_;
   std::optional<DockerNames> container_names_;  // none with --no-dns
   std::unique_ptr<DockerWatch> watch_;
+  std::function<void()> changed_;
   bool changing_ = false;  // a request is under way
   bool looking_ = false;
   TimePoint claim_at_{};

@@ -29,6 +29,11 @@ bool is_cache(const peer::StoreOp& change) {
          std::holds_alternative<peer::StoreAddressBook>(change);
 }
 
+bool is_of_containers(const peer::StoreOp& change) {
+  return std::holds_alternative<ipam::effect::StoreOwned>(change) ||
+         std::holds_alternative<peer::StoreName>(change);
+}
+
 template <class T>
 void move_to_end(std::vector<T>& from, std::vector<T>& to) {
   to.insert(to.end(), std::make_move_iterator(from.begin()), std::make_move_iterator(from.end()));
@@ -125,6 +130,9 @@ void Engine::flush() {
   parts_.state.write(effects.store);
   const bool waits = !waiting_.empty() || !std::ranges::all_of(effects.store, is_cache) ||
                      (!turn.done.empty() && parts_.state.busy());
+  if (containers_changed_ && std::ranges::any_of(effects.store, is_of_containers)) {
+    containers_changed_();
+  }
   std::erase_if(effects.store, [](const peer::StoreOp& change) {
     return !std::holds_alternative<ipam::effect::StoreRing>(change);
   });

@@ -74,6 +74,10 @@ class Engine {
   void on_ping_reply(PingReplyHandler handler) { ping_reply_ = std::move(handler); }
   // Called when a signed document or a host's report has changed.
   void on_config_news(std::function<void()> handler) { config_news_ = std::move(handler); }
+  // Called when this host's leases or container names have changed.
+  void on_containers_change(std::function<void()> handler) {
+    containers_changed_ = std::move(handler);
+  }
 
  private:
   // The effects of some iterations of the loop that wait for one commit.
@@ -113,7 +117,7 @@ class Engine {
   std::map<std::uint64_t, Turn> waiting_;  // by the state writer's batch
   bool disk_refuses_ = false;
   bool disk_stalls_ = false;
-  std::function<void()> ring_changed_, pod_news_, config_news_;
+  std::function<void()> ring_changed_, pod_news_, config_news_, containers_changed_;
   std::function<void(const gossip::Joined&)> joined_;
   PingReplyHandler ping_reply_;
   bool scheduled_ = false;

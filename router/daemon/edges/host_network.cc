@@ -7,6 +7,7 @@
 #include "router/daemon/control/log.h"
 #include "router/dataplane/packet/icmp.h"
 #include "router/host/linux/addr.h"
+#include "router/host/linux/mesh_routing.h"
 #include "router/host/linux/route.h"
 #include "router/host/linux/sysctl.h"
 #include "router/host/linux/tap.h"
@@ -68,6 +69,15 @@ std::vector<net::Route> default_routes6() {
   if (!routes) return {};
   std::erase_if(*routes, [](const net::Route& route) { return !route.is_default(); });
   return std::move(*routes);
+}
+
+bool has_subnet_route6() {
+  auto nl = net::Netlink::open();
+  const auto routes =
+      nl ? net::routes_of_protocol(*nl, net::kMeshProtocol) : std::vector<net::Route>();
+  return routes && std::ranges::any_of(*routes, [](const net::Route& route) {
+           return route.to.family() == Family::ipv6 && route.kind == net::RouteKind::unicast;
+         });
 }
 
 // Forwarding makes the kernel deaf to routers on links with accept_ra=1, and takes at once the
@@ -240,7 +250,7 @@ void HostNetwork::add_ipv6_findings(std::vector<std::string>& problems,
   if (!forwards || *forwards != "0" || exposed_.empty()) return;
   const auto routes = default_routes6();
   // Without a route out, forwarding would bring pods nowhere.
-  const bool needed = !routes.empty() || options_.route_table != 0;
+  const bool needed = !routes.empty() || options_.route_table != 0 || has_subnet_route6();
   (needed ? problems : advice)
       .push_back(
           "IPv6 is not forwarded, so pods cannot reach IPv6 addresses outside the mesh; run: " +
@@ -328,6 +338,18 @@ std::vector<IpNet> HostNetwork::unmasqueraded(Family family) const {
   return out;
 }
 
+bool HostNetwork::keep_sources(KeptSources which) {
+  if (std::exchange(kept_, which) == which) return false;
+  if (const auto done = apply_rules(); !done) log(LogLevel::error, "nft", done.error().text);
+  return true;
+}
+
+std::optional<IpNet> HostNetwork::kept_into_mesh(Family family) const {
+  if (kept_ == KeptSources::all) return IpNet::all(family);
+  if (kept_ == KeptSources::none || !options_.ipam || !mapping_.has(family)) return std::nullopt;
+  return mapping_.in(family, options_.ipam->range);
+}
+
 Result<void, Failure> HostNetwork::apply_rules() {
   if (mapping_.has(Family::ipv6)) static_cast<void>(apply_rules(Family::ipv6));
   return apply_rules(Family::ipv4);
@@ -343,6 +365,8 @@ Result<void, Failure> HostNetwork::apply_rules(Family family) {
                        .published = published_,
                        .family = family,
                        .mapping = mapping_};
+  rules.bridge = options_.bridge;
+  rules.kept_into_mesh = kept_into_mesh(family);
   rules.unmasqueraded_to = unmasqueraded(family);
   for (const IpNet& network : unmasqueraded_) {
     if (network.family() == family) rules.unmasqueraded_from.push_back(network);

@@ -55,6 +55,11 @@ class HostNetwork {
   void set_unmasqueraded(std::vector<IpNet> networks);
   // Those, and the destinations of --no-masquerade.
   std::vector<IpNet> unmasqueraded(Family family) const;
+  // Whose packets are not masqueraded into the mesh.
+  enum class KeptSources : std::uint8_t { none, containers, all };
+  // Returns whether that is a change.
+  bool keep_sources(KeptSources which);
+  std::optional<IpNet> kept_into_mesh(Family family) const;
   // For a port that the bridge's plumbing cannot make by itself: called before the bridge is
   // repaired.
   void make_port_by(std::function<Result<>()> ensure_port) {
@@ -114,6 +119,7 @@ class HostNetwork {
   std::vector<IpRange> local_ranges_;
   std::optional<Cidr> published_;
   std::vector<IpNet> unmasqueraded_;
+  KeptSources kept_ = KeptSources::none;
   netfilter::Forwarding forwarding_;
   PeerName name_;
   linux_net::CapturePort capture_ = linux_net::CapturePort::pair;

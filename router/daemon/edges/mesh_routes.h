@@ -33,6 +33,9 @@ class MeshRoutes {
   // Call it after the bridge's part, which must be repaired first. Outlives `watcher`.
   void watch(host_watch::HostWatcher& watcher);
   RoutesStatus status() const;
+  const std::vector<routes::Decision>& decisions() const { return decisions_; }
+  // After a change of what the host masquerades.
+  void reinstall() { static_cast<void>(restore()); }
 
  private:
   struct Line {

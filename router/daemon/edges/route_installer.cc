@@ -78,6 +78,7 @@ host_watch::Finding RouteInstaller::install(const std::vector<routes::Decision>&
     linux_net::RouteRules rules{.bridge = options_.bridge, .udp_ports = udp_ports_};
     if (range != ranges.end()) {
       rules.range = *range;
+      rules.kept_into_mesh = network_.kept_into_mesh(family);
       rules.unmasqueraded = network_.unmasqueraded(family);
       const auto tracks = around.tracks_bridged.find(family);
       add_decisions(decisions, tracks != around.tracks_bridged.end() && tracks->second, rules);

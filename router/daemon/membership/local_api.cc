@@ -50,6 +50,9 @@ void LocalApi::answer(const std::shared_ptr<io::HttpExchange>& exchange) {
   if (request.path == "/map-token" && request.method == "GET") {
     return exchange->reply(text_reply(200, map_token_));
   }
+  if (request.path == "/access-rules/view" && request.method == "GET" && rules_view_) {
+    return rules_view_(exchange);
+  }
   if (request.path != "/pods") return exchange->reply(not_found_reply());
   if (request.method == "POST") return announce_pod(*exchange);
   if (request.method == "GET") return serve_pods(exchange);

@@ -24,8 +24,11 @@ class LocalApi {
     AddressMapping mapping{};
   };
   // This outlives its handler. `map_token` lets a browser see container connections.
-  explicit LocalApi(Pods pods, std::string map_token = {})
-      : pods_(std::move(pods)), map_token_(std::move(map_token)) {}
+  // `rules_view` serves `weave-npc --mesh`.
+  explicit LocalApi(Pods pods, std::string map_token = {}, io::HttpHandler rules_view = {})
+      : pods_(std::move(pods)),
+        map_token_(std::move(map_token)),
+        rules_view_(std::move(rules_view)) {}
   LocalApi(const LocalApi&) = delete;
   LocalApi& operator=(const LocalApi&) = delete;
 
@@ -45,6 +48,7 @@ class LocalApi {
 
   Pods pods_;
   std::string map_token_;
+  io::HttpHandler rules_view_;
   std::vector<Waiting> waiting_;
   std::uint64_t last_id_ = 0;
 };

@@ -12,6 +12,7 @@
 #include "router/daemon/status/link_format.h"
 #include "router/daemon/status/paths_format.h"
 #include "router/daemon/status/routes_format.h"
+#include "router/daemon/status/rules_format.h"
 #include "router/daemon/status/worker_format.h"
 
 namespace weft::daemon {
@@ -121,6 +122,7 @@ void add_data_plane(const Snapshot& snapshot, MetricsText& out) {
               {"no_address", c.dropped_no_address},
               {"mac_conflict", c.dropped[Drop::mac_conflict]},
               {"looped", c.dropped[Drop::looped]},
+              {"source_check", c.dropped[Drop::source_check]},
               {"foreign", c.dropped_foreign},
               {"no_keys", c.dropped_no_pair},
               {"tcp_queue", c.dropped_tcp_queue},
@@ -227,6 +229,7 @@ std::string metrics_text(const Snapshot& snapshot, const ProcessStats& process) 
   add_packet_workers(snapshot, out);
   add_kernel_path(snapshot, out);
   add_route_metrics(snapshot.routes, out);
+  add_access_rules_metrics(snapshot.access_rules, out);
   add_daemon(snapshot, out);
   add_process(process, out);
   return out.take();

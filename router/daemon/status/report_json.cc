@@ -8,6 +8,7 @@
 #include "router/daemon/status/link_format.h"
 #include "router/daemon/status/paths_format.h"
 #include "router/daemon/status/routes_format.h"
+#include "router/daemon/status/rules_format.h"
 
 namespace weft::daemon {
 namespace {
@@ -272,6 +273,7 @@ Json report(const Snapshot& snapshot) {
                      {"Follows", snapshot.docker->follows}};
   }
   if (!snapshot.routes.decisions.empty()) out["Routes"] = subnet_routes_report(snapshot);
+  if (snapshot.access_rules.count) out["AccessRules"] = access_rules_report(snapshot.access_rules);
   out["Degraded"] = strings(snapshot.degraded);
   return out;
 }
@@ -304,6 +306,7 @@ Json overview(const Snapshot& snapshot) {
                   {"Entries", living_names(*snapshot.dns)}};
   }
   if (!snapshot.routes.decisions.empty()) out["Routes"] = subnet_routes_report(snapshot);
+  if (snapshot.access_rules.count) out["AccessRules"] = access_rules_report(snapshot.access_rules);
   out["Degraded"] = strings(snapshot.degraded);
   return out;
 }

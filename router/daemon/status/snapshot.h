@@ -57,6 +57,23 @@ struct RoutesStatus {  // of subnet routes and exit hosts
   std::uint64_t rejected = 0;       // documents and reports
 };
 
+struct AccessRulesStatus {
+  struct Host {
+    PeerName name;
+    std::string nickname;
+    bool reports = false;  // its containers
+    std::string problem;   // why the rules are not in force there; empty: they are
+  };
+  std::optional<std::size_t> count;  // none: this host knows of no rules
+  bool missing = false;              // other hosts have some all the same
+  bool audit = false;
+  bool closed = false;        // to other hosts' packets, until the kernel has the rules
+  bool key_replaced = false;  // a previous admin key has signed them
+  std::vector<Host> hosts;    // those that are online
+  std::vector<std::pair<IpAddr, std::vector<PeerName>>> conflicts;  // and who reports the address
+  std::vector<std::string> unmatched_names;                         // that no container has now
+};
+
 struct DnsStatus {
   std::string domain;
   std::string server;   // "10.32.0.1:53"; empty: names travel, and nobody is answered here
@@ -108,6 +125,7 @@ struct Snapshot {
   std::optional<DnsStatus> dns;                 // none: names are off, or nobody uses them
   std::optional<DockerStatus> docker;           // none: `weave setup docker` was not run
   RoutesStatus routes;
+  AccessRulesStatus access_rules;
   int bridge_mtu = 0;
   // Other owners' filters that drop forwarded packets, and that hold a pair of our accepts.
   std::vector<std::string> forwarding_accepted_in;

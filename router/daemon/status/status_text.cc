@@ -11,6 +11,7 @@
 #include "router/daemon/status/link_format.h"
 #include "router/daemon/status/paths_format.h"
 #include "router/daemon/status/routes_format.h"
+#include "router/daemon/status/rules_format.h"
 #include "router/dns/core/domain_name.h"
 
 namespace weft::daemon {
@@ -176,8 +177,12 @@ std::string status_overview(const Snapshot& snapshot) {
   std::string out = labelled("Version", snapshot.version + " (version check update disabled)");
   out += "\n" + router_section(snapshot) + relayed_line(snapshot) + direct_line(snapshot) +
          capture_line(snapshot.capture) + lost_line(snapshot.lost);
-  if (!snapshot.routes.decisions.empty())
+  if (!snapshot.routes.decisions.empty()) {
     out += labelled("Routes", routes_summary(snapshot.routes));
+  }
+  if (snapshot.access_rules.count) {
+    out += labelled("AccessRules", access_rules_summary(snapshot.access_rules));
+  }
   if (snapshot.ipam) {
     out += "\n" + labelled("Service", "ipam") + labelled("Status", ipam_state(*snapshot.ipam)) +
            labelled("Range", range_text(*snapshot.ipam)) +

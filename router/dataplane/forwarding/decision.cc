@@ -27,6 +27,8 @@ std::string drop_text(const Verdict& verdict) {
       return "drop, our own frame came back";
     case Drop::no_route:
       return "drop, no neighbour leads to its destination";
+    case Drop::source_check:
+      return "drop, its host may not use this source address";
     case Drop::too_big:
       return "drop, too big for its path";
   }

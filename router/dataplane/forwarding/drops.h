@@ -18,6 +18,7 @@ enum class Drop : std::uint8_t {
   unknown_source,  // in the name of a peer that is not in the mesh
   looped,          // came back to us, or would go back where it came from, while routes differ
   no_route,        // no neighbour leads to its destination
+  source_check,    // see SourceCheck
   too_big,         // for its path or for the bridge, and could not be fragmented
 };
 

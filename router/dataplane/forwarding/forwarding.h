@@ -7,6 +7,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <memory>
 #include <optional>
 
 #include "base/bytes.h"
@@ -15,6 +16,7 @@
 #include "router/dataplane/forwarding/drops.h"
 #include "router/dataplane/forwarding/forward_table.h"
 #include "router/dataplane/forwarding/mac_table.h"
+#include "router/dataplane/forwarding/source_check.h"
 #include "router/dataplane/packet/fragment.h"
 #include "router/dataplane/packet/icmp.h"
 
@@ -61,6 +63,17 @@ class Forwarding {
   };
   Verdict on_received(TimePoint now, const Names& names, ByteView frame);
 
+  // For access rules; null: every source passes.
+  void check_sources(std::shared_ptr<const SourceCheck> check) { sources_ = std::move(check); }
+  const std::shared_ptr<const SourceCheck>& sources() const { return sources_; }
+  // Ask before on_received(), for each frame. A relay could write any name as a frame's source.
+  bool admits(const Names& names, ByteView frame) {
+    if (!sources_ || names.destination != config_.us) return true;
+    if (sources_->admits(frame, names.source, names.source == names.sender)) return true;
+    ++dropped_[Drop::source_check];
+    return false;
+  }
+
   // Calls carry(hop, destination) for each neighbour that must get the frame next.
   template <class Carry>
   void for_each_hop(const Passage& passage, Carry carry);
@@ -99,6 +112,7 @@ class Forwarding {
   DropCounts& dropped_;
   MacTable macs_;
   ForwardTable routes_;
+  std::shared_ptr<const SourceCheck> sources_;
   struct {
     bool ready = false;
     PeerName source;

@@ -101,6 +101,14 @@ std::vector<Entry> Table::remove(UnixTime now, const Selection& which) {
   return out;
 }
 
+std::vector<Entry> Table::own_entries() const {
+  std::vector<Entry> out;
+  for (const auto& [key, state] : entries_) {
+    if (key.origin == self_ && state.tombstone == 0) out.push_back(entry_of(key, state));
+  }
+  return out;
+}
+
 std::set<std::string> Table::containers_here() const {
   std::set<std::string> out;
   for (const auto& [key, state] : entries_)

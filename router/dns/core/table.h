@@ -83,6 +83,8 @@ class Table {
 
   // In Weave's order: by name without case, origin, container and address.
   std::vector<Entry> entries() const;
+  // The living ones of this host.
+  std::vector<Entry> own_entries() const;
   // Those for which this host has registered a living name.
   std::set<std::string> containers_here() const;
   // Whether this host has registered a living name for the number, in either family.

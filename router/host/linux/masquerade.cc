@@ -35,6 +35,12 @@ NftFamily nft_family(Family family) {
   return family == Family::ipv4 ? NftFamily::ip : NftFamily::ip6;
 }
 
+std::string keep_sources_rule(const std::string& bridge, const IpNet& sources) {
+  const std::string ip(to_string(nft_family(sources.family())));
+  const std::string from = sources.prefix_len() == 0 ? "" : ip + " saddr " + sources.text() + " ";
+  return "oifname \"" + bridge + "\" " + from + "ct status & dnat == 0 return";
+}
+
 // A chain for NAT makes the kernel follow every connection of the host, the overlay's own packets
 // included, so there is none as long as no subnet needs it.
 std::string render_host_rules(const HostRules& rules) {
@@ -60,6 +66,8 @@ std::string render_host_rules(const HostRules& rules) {
   }
   out += "add chain" + table +
          " postrouting { type nat hook postrouting priority 100; policy accept; }\n";
+  if (rules.kept_into_mesh)
+    out += rule + keep_sources_rule(rules.bridge, *rules.kept_into_mesh) + "\n";
   if (rules.no_masq_local) out += rule + to + "@local_ranges return\n";
   if (rules.published)
     out += rule + to + spelt(*rules.published).text() + " ct status dnat return\n";

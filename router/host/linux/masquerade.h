@@ -34,7 +34,13 @@ struct HostRules {
   AddressMapping mapping{};
   // Of this family: packets to the first, and packets from the second, keep their source address.
   std::vector<IpNet> unmasqueraded_to{}, unmasqueraded_from{};
+  std::string bridge{};
+  std::optional<IpNet> kept_into_mesh{};  // see keep_sources_rule()
 };
+
+// Access rules match source addresses, so packets from `sources` keep theirs when they enter the
+// mesh. Those to a published port may need masquerading for their way back.
+std::string keep_sources_rule(const std::string& bridge, const IpNet& sources);
 
 NftFamily nft_family(Family family);
 

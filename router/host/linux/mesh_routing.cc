@@ -84,12 +84,23 @@ class RouteRulesText {
     rule(ip_ + " daddr " + (ip_ == "ip" ? "224.0.0.0/3" : "fe00::/7") + " return");
     for (const IpNet& net : rules_.unmasqueraded)
       rule(to(net) + "return");
+    if (rules_.kept_into_mesh) keep_sources(*rules_.kept_into_mesh);
     // Whatever the source: the far side knows no route back to this host's other networks.
     for (const IpNet& net : rules_.routed)
       rule("oifname " + bridge_ + to(net) + "masquerade");
     if (rules_.exit) rule("oifname " + bridge_ + from_range() + "masquerade");
     for (const IpNet& net : rules_.served)
       rule("oifname != " + bridge_ + from_range() + to(net) + "masquerade");
+  }
+
+  // Other sites' packets then arrive with their own addresses, to which the LAN has no route back.
+  void keep_sources(const IpNet& sources) {
+    rule(keep_sources_rule(rules_.bridge, sources));
+    if (rules_.served.empty()) return;
+    for (const IpNet& net : rules_.routed) {
+      if (std::ranges::count(rules_.unmasqueraded, net) != 0) continue;
+      rule("oifname != " + bridge_ + ip_ + " saddr " + net.text() + " masquerade");
+    }
   }
 
   void guard_output() {

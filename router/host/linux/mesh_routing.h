@@ -4,6 +4,7 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -35,6 +36,7 @@ struct RouteRules {  // all of one family
   std::vector<IpNet> unmasqueraded;      // destinations
   std::vector<IpNet> untracked;          // whose replies reach containers past connection tracking
   std::vector<std::uint16_t> udp_ports;  // weaver's
+  std::optional<IpNet> kept_into_mesh;   // see keep_sources_rule()
   bool exit = false;                     // containers use an exit host
 };
 // The commands that replace the table, as one transaction. Pure.

@@ -364,7 +364,10 @@ Result<std::vector<PodInterface>> pod_interfaces(const std::string& netns, std::
     }
     auto addresses = link_addrs(**pod, link.index);
     if (!addresses) return addresses.error();
-    found.push_back({.name = link.name, .mac = link.mac, .addresses = std::move(*addresses)});
+    found.push_back({.name = link.name,
+                     .mac = link.mac,
+                     .addresses = std::move(*addresses),
+                     .host_end = link.peer});
   }
   return found;
 }

@@ -12,6 +12,7 @@
 #include "base/ip_addr.h"
 #include "base/mac.h"
 #include "base/result.h"
+#include "router/host/linux/netlink.h"
 
 namespace weft::linux_net {
 
@@ -78,6 +79,7 @@ struct PodInterface {
   std::string name;
   MacAddr mac;
   std::vector<IpNet> addresses;
+  IfIndex host_end{};
 };
 // The interfaces of a namespace whose other end is a port of this host's `bridge`.
 // Who visits many namespaces lists the bridge's ports once, and hands them over.

@@ -4,7 +4,15 @@
 #include <algorithm>
 #include <cerrno>
 
+#include "router/host/linux/bridge_plumbing.h"
+#include "router/host/linux/nft_elements.h"
+
 namespace weft::linux_net {
+namespace {
+
+constexpr std::string_view kClosedTable = "weft_closed";
+
+}  // namespace
 
 Result<bool> has_policy_tables(Nft& nft) {
   const auto chains = nft.chains();
@@ -19,7 +27,30 @@ Result<> remove_policy_tables(Nft& nft) {
     // A kernel without the family holds no such table.
     if (!gone && gone.error().sys_errno != EOPNOTSUPP) return gone;
   }
-  return {};
+  return open_overlay_port(nft);
+}
+
+Result<std::string> read_rules_stamp(Nft& nft) {
+  const auto found = nft.elements().elements({.family = NftFamily::bridge,
+                                              .table = std::string(kPolicyTable),
+                                              .set = std::string(kRulesStampSet)});
+  if (!found && found.error().code != Errc::not_found) return found.error();
+  if (!found || found->size() != 1) return std::string();
+  const std::string_view padded = as_text(found->front().key);
+  return std::string(padded.substr(0, padded.find('\0')));
+}
+
+Result<> close_overlay_port(Nft& nft) {
+  const std::string table = " bridge " + std::string(kClosedTable);
+  return nft.apply("add table" + table + "\nadd chain" + table +
+                   " arrival { type filter hook prerouting priority -300; policy accept; }\n" +
+                   "flush chain" + table + " arrival\nadd rule" + table + " arrival iifname \"" +
+                   std::string(kBridgeEnd) + "\" ether type != arp drop\n");
+}
+
+Result<> open_overlay_port(Nft& nft) {
+  const auto gone = nft.delete_table(NftFamily::bridge, kClosedTable);
+  return !gone && gone.error().sys_errno == EOPNOTSUPP ? Result<>() : gone;
 }
 
 }  // namespace weft::linux_net

@@ -2,6 +2,7 @@
 // The nftables tables by which weave-npc enforces network policies. They outlive it on purpose.
 #pragma once
 
+#include <string>
 #include <string_view>
 
 #include "base/result.h"
@@ -13,7 +14,16 @@ namespace weft::linux_net {
 inline constexpr std::string_view kPolicyTable = "weft-policy";
 
 Result<bool> has_policy_tables(Nft& nft);
-// Absent is a success.
+// Absent is a success. Also undoes close_overlay_port().
 Result<> remove_policy_tables(Nft& nft);
+
+// The name of an element of this set of the bridge family says which access rules the tables hold.
+inline constexpr std::string_view kRulesStampSet = "access_rules";
+// Empty: they hold none, or there are no tables.
+Result<std::string> read_rules_stamp(Nft& nft);
+
+// Drops all but ARP that the kernel path brings to the bridge, since those frames bypass weaver.
+Result<> close_overlay_port(Nft& nft);
+Result<> open_overlay_port(Nft& nft);
 
 }  // namespace weft::linux_net

@@ -12,6 +12,7 @@
 #include "plugin/npc/core/compiler.h"
 #include "plugin/npc/core/evaluator.h"
 #include "plugin/npc/core/kernel_view.h"
+#include "plugin/npc/core/mesh_compiler.h"
 #include "plugin/npc/core/node_policy.h"
 
 namespace weft::npc {
@@ -69,6 +70,10 @@ struct NodePolicy::State {
   // Completes what an older version has saved: it knew no IPv6 addresses, and the API server does.
   void give_ipv6(KnownPod& next);
 
+  // node_mesh.cc: access rules.
+  void recompile_mesh();
+  bool mesh_forbids(const Connection& connection) const;
+
   // node_update.cc: outputs.
   void recompile(TimePoint now);
   // IPv6 addresses that the guard allows an interface, and that no pod here claims; by interface.
@@ -104,6 +109,10 @@ struct NodePolicy::State {
   Members members;
   KernelView kernel;
   Wanted wanted;
+
+  std::shared_ptr<const MeshRules> mesh;
+  std::vector<PodPort> bridge_ports;
+  std::map<IpAddr, TimePoint> departed;  // since when no host reports them
 
   std::array<bool, kKinds> kind_synced{};
   std::array<std::set<std::string>, kKinds> unconfirmed;  // known from an earlier run only

@@ -37,7 +37,7 @@ TEST_CASE("cli usage: a mistyped line is answered with what was probably meant")
        "weave secret join-policy: missing POLICY: weave, secret or invited"},
       {{"secret", "join-policy", "invitd"},
        "weave secret join-policy: unknown argument invitd; did you mean invited?"},
-      {{"policy", "show"}, "weave policy show: missing POD: NAMESPACE/POD"},
+      {{"policy", "apply"}, "weave policy apply: missing FILE: The rules, or - for standard input"},
       {{"invite", "--for"}, "weave invite: --for needs a value"},
       {{"invite", "--for", "0s"},
        "weave invite: --for cannot be 0s. How long it is valid, such as 30s or 2h (default 10m)"},

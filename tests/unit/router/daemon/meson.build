@@ -1,4 +1,5 @@
 test('daemon', executable('test_daemon', [
+  'access_rules_test.cc',
   'api_ipam_test.cc',
   'api_names_test.cc',
   'api_recorded_test.cc',

@@ -34,6 +34,7 @@ void Forwarder::apply(const Spec& spec) {
       reassembly_.forget(index);
   }
   forwarding_.routes().assign(spec.unicast, spec.broadcast_hops);
+  forwarding_.check_sources(spec.sources);
   kernel_hops_ = spec.kernel_hops;
   last_ = {};
 }

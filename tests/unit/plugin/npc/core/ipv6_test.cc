@@ -181,7 +181,7 @@ TEST_CASE(
 TEST_CASE("IPv6: names: the base has no maps but those that older versions empty") {
   std::set<std::string_view> maps;
   for (const BaseSet& set : kBaseSets)
-    if (set.map) maps.insert(set.name);
+    if (set.map && !set.mesh) maps.insert(set.name);
   CHECK(maps == std::set<std::string_view>{"egress_of", "ingress_of", "node_of", "egress_of6",
                                            "ingress_of6"});
 }

@@ -1,0 +1,46 @@
+// SPDX-License-Identifier: Apache-2.0
+// The fixed chains of both tables for access rules, which deny by default: unlike NetworkPolicy
+// they also judge addresses that nobody has reported, and the host itself. See README.md.
+#pragma once
+
+#include <array>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "plugin/npc/core/base_rules.h"
+
+namespace weft::npc {
+
+// `unsure` and `from_closed` have the names by which a flushed table is recognized.
+inline constexpr std::array<BaseChain, 18> kMeshChains{{
+    {"forwarded", Table::inet, "forward priority 10"},
+    {"own_node", Table::inet, "input priority 101"},
+    {"from_bridge", Table::inet, ""},
+    {"to_bridge", Table::inet, ""},
+    {"link_control", Table::inet, ""},
+    {"judge", Table::inet, ""},
+    {"by_target", Table::inet, ""},
+    {"by_source", Table::inet, ""},
+    {"by_rest", Table::inet, ""},
+    {"by_entry", Table::inet, ""},
+    {"unsure", Table::inet, ""},
+    {"denied", Table::inet, ""},
+    {"dropped", Table::inet, ""},
+    {"arrival", Table::bridge, "prerouting priority -200"},
+    {"from_overlay", Table::bridge, ""},
+    {"frames", Table::bridge, "forward priority 100"},
+    {"to_closed", Table::bridge, ""},
+    {"from_closed", Table::bridge, ""},
+}};
+
+// The bridge's port to other hosts has one of these names.
+inline constexpr std::array<std::string_view, 2> kOverlayPorts{"vethwe-tap", "vethwe-bridge"};
+// The packet mark of frames that came by it.
+inline constexpr std::string_view kOverlayMark = "0x08000000";
+
+// Each rule with its chain, in order.
+std::vector<std::pair<std::string_view, std::string>> mesh_base_rules(
+    const NodePolicyOptions& options);
+
+}  // namespace weft::npc

@@ -1,0 +1,87 @@
+// SPDX-License-Identifier: Apache-2.0
+// NodePolicy in a mesh without Kubernetes: weaver's view takes the place of the API server.
+#include <algorithm>
+
+#include "plugin/npc/core/internal/node_state.h"
+#include "router/rules/verdict.h"
+
+namespace weft::npc {
+
+namespace {
+
+// A host whose weaver restarts reports its containers again within this time.
+constexpr std::chrono::minutes kDepartedKept{1};
+
+}  // namespace
+
+void NodePolicy::on_mesh(TimePoint now, std::shared_ptr<const MeshRules> next) {
+  State& s = *state_;
+  const std::shared_ptr<const MeshRules> before = std::exchange(s.mesh, std::move(next));
+  const rules::Directory nobody;
+  const rules::Directory& old = before ? before->directory : nobody;
+  const rules::Directory& directory = s.mesh->directory;
+  std::erase_if(s.departed, [&](const auto& entry) {
+    return entry.second + kDepartedKept < now || directory.ends().contains(entry.first);
+  });
+  for (const auto& [address, end] : old.ends()) {
+    if (directory.ends().contains(address)) continue;
+    s.departed[address] = now;
+    s.change_pod(now, mesh_pod_key(address), nullptr);
+  }
+  for (const auto& [address, end] : directory.ends()) {
+    const auto known = old.ends().find(address);
+    if (known != old.ends().end() && known->second == end) continue;
+    const KnownPod pod{.pod = mesh_pod(end)};
+    s.change_pod(now, mesh_pod_key(address), &pod);
+  }
+  s.kind_synced.fill(true);
+  if (!before || before->stamp != s.mesh->stamp || old.range() != directory.range()) s.stale = true;
+  s.hurry(now);
+}
+
+void NodePolicy::on_bridge_ports(TimePoint now, std::vector<PodPort> ports) {
+  State& s = *state_;
+  if (ports == s.bridge_ports) return;
+  s.bridge_ports = std::move(ports);
+  s.stale = true;
+  s.hurry(now);
+}
+
+void NodePolicy::State::recompile_mesh() {
+  Wanted next = compile_mesh(cluster, *mesh, options.mode, bridge_ports);
+  members.keep(next.definitions, cluster);
+  next.edition = wanted.edition + 1;
+  wanted = std::move(next);
+  stale = false;
+}
+
+// Conntrack does not tell the interfaces of a connection, so addresses have to show whether the
+// rules here judge it.
+bool NodePolicy::State::mesh_forbids(const Connection& connection) const {
+  const rules::Directory& directory = mesh->directory;
+  if (mesh->settling || departed.contains(connection.from) || departed.contains(connection.to)) {
+    return false;
+  }
+  const rules::End from = directory.at(connection.from);
+  const rules::End to = directory.at(connection.to);
+  const auto gateway_is_here = [&](const IpAddr& address) -> std::optional<bool> {
+    const rules::RoutedPrefix* route = directory.route_to(address);
+    if (route == nullptr) return std::nullopt;
+    return std::ranges::count(route->gateways, directory.self()) != 0;
+  };
+  if (cluster.is_address_of(options.node_name, from.address)) return false;
+  const bool from_mesh = from.host.known() || directory.in_range(from.address);
+  const bool from_afar =
+      from.host.known() ? from.host != directory.self() : gateway_is_here(from.address) == false;
+  bool judged = from_afar && !to.host.known() && !directory.in_range(to.address);
+  if (to.host == directory.self()) {
+    judged = to.is_host ? from_afar || from_mesh : from_mesh || !connection.translated;
+  } else if (from.host == directory.self()) {
+    judged = to.host.known();
+  }
+  const rules::Attempt attempt{
+      from, to, rules::protocol_of(connection.protocol, to.address.family()), connection.port};
+  return judged && !rules::Judge(mesh->set, directory).decide(attempt).allowed;
+}
+
+}  // namespace weft::npc

@@ -1,0 +1,202 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "router/cli/access_rules.h"
+
+#include <algorithm>
+#include <thread>
+
+#include "base/json/dump.h"
+#include "base/json/parse.h"
+#include "base/os/file.h"
+#include "base/text.h"
+#include "router/cli/config_client.h"
+#include "router/config/text_file.h"
+#include "router/rules/rule_set.h"
+
+namespace weft::cli {
+namespace {
+
+// How long hosts may take to load the rules, before those that have not are named.
+constexpr std::chrono::seconds kRulesSpreadTime{10};
+constexpr std::size_t kRulesFileMax = 4 * rules::kTextMax;  // in any encoding
+constexpr std::size_t kWrongLinesShown = 10;
+
+Result<std::string, Failure> read_rules_file(const std::string& path) {
+  const auto bytes = os::read_file(path == "-" ? "/dev/stdin" : path, kRulesFileMax);
+  if (!bytes && bytes.error().code == Errc::too_large) {
+    return Failure{path + " is larger than 256 KiB; join sources or targets with commas"};
+  }
+  if (!bytes) return Failure{path + " " + to_string(bytes.error())};
+  const auto text = config::decode_text(*bytes);
+  if (!text) return Failure{path + ": " + to_string(text.error())};
+  if (text->find('\0') != std::string::npos) {
+    return Failure{path + " is not text, or is UTF-16 without a byte-order mark; save it as UTF-8"};
+  }
+  return rules::normalized(*text);
+}
+
+// Nicknames prove nothing, so the signed rules have the peer names that they mean now.
+void bind_hosts(const ConfigState& state, rules::RuleSet& set) {
+  for (const rules::Rule& rule : set.file.rules) {
+    for (const auto* parties : {&rule.sources, &rule.targets}) {
+      for (const rules::Party& party : *parties) {
+        if (party.host.empty() || set.hosts.contains(party.host)) continue;
+        const auto host = state.find_host(party.host);
+        set.hosts[party.host] = host ? host->name : PeerName();
+        if (!host) set.file.wrong.push_back({rule.line, host.error().text});
+      }
+    }
+  }
+}
+
+Failure wrong_lines(const std::string& path, std::vector<rules::WrongLine> wrong) {
+  std::ranges::stable_sort(wrong, {}, &rules::WrongLine::line);
+  std::string text;
+  for (std::size_t i = 0; i < std::min(wrong.size(), kWrongLinesShown); ++i)
+    text += path + ", " + wrong[i].text() + "\n";
+  if (wrong.size() > kWrongLinesShown) text += "Further lines are wrong. ";
+  return Failure{text + "Nothing was changed."};
+}
+
+Result<void, Failure> check_intent(const RulesChange& change, const ConfigState& state,
+                                   const rules::RuleSet& set) {
+  if (change.force || change.audit) return {};
+  if (set.file.count() == 0) {
+    return Failure{change.file +
+                   " has no rules, which would deny all traffic within the mesh. To do that, add "
+                   "--force; to allow all traffic, run weave policy remove"};
+  }
+  const std::string older =
+      state.labels([](const HostProgress& host) { return host.online && !host.supported; });
+  if (older.empty()) return {};
+  return Failure{"these hosts run Weave or an older Weft, which cannot enforce access rules: " +
+                 older + ". Upgrade them, or add --force to leave their containers unprotected"};
+}
+
+bool is_in_force(const ConfigState& state, const HostProgress& host) {
+  return state.has_answered(host) && host.applied.problem.empty();
+}
+
+std::string host_count(const ConfigState& state) {
+  const auto count = std::ranges::count_if(
+      state.hosts, [&](const HostProgress& host) { return is_in_force(state, host); });
+  return std::to_string(count) + " of " + std::to_string(state.hosts.size()) +
+         (state.hosts.size() == 1 ? " host" : " hosts");
+}
+
+std::string rules_summary(const ConfigState& state, const rules::RuleSet& set) {
+  const std::size_t count = set.file.count();
+  const std::string subject = std::to_string(count) + (count == 1 ? " rule " : " rules ");
+  if (set.mode == rules::Mode::audit) {
+    return subject + "in audit mode on " + host_count(state) +
+           ". Nothing is denied; weave policy suggest lists what would be.\n";
+  }
+  return subject + "enforced on " + host_count(state) +
+         ". Everything else within the mesh is denied.\n";
+}
+
+void print_rules_json(const Context& context, const ConfigState& state) {
+  const bool none = state.document.text.empty();
+  const rules::RuleSet set = none ? rules::RuleSet() : rules::parse_rule_set(state.document.text);
+  const char* mode = set.mode == rules::Mode::audit ? "audit" : "enforce";
+  const auto word = [](const HostProgress& host) -> std::string {
+    return host.applied.problem.empty() ? "applied" : "failing";
+  };
+  const nlohmann::ordered_json out{{"Mode", none ? "none" : mode},
+                                   {"Rules", set.file.count()},
+                                   {"Text", set.text},
+                                   {"Hosts", hosts_json(state, word)}};
+  context.out << dump_json(out, 4) << "\n";
+}
+
+// A mistyped name is valid, and allows nothing.
+void print_unmatched_names(const Context& context) {
+  std::this_thread::sleep_for(kPollInterval);  // for the reports that came with the last answer
+  const auto answer = Api(context).read({.target = "/report?format=/AccessRules/UnmatchedNames"});
+  const nlohmann::json list = answer ? parse_json(*answer) : nlohmann::json();
+  if (!list.is_array() || list.empty()) return;
+  std::vector<std::string> names;
+  for (const nlohmann::json& name : list) {
+    if (name.is_string()) names.push_back(name.get<std::string>());
+  }
+  context.err << "No container has these names now: " << listed(std::move(names)) << ".\n";
+}
+
+Result<ConfigState, Failure> rules_state(const Context& context, const ConfigClient& client) {
+  if (!context.variable("KUBERNETES_SERVICE_HOST")) return client.state();
+  return Failure{"access rules are for hosts without Kubernetes; in a cluster, use NetworkPolicy"};
+}
+
+Result<ConfigState, Failure> replace_rules(const ConfigClient& client, const ConfigState& before,
+                                           std::string text, const RulesChange& change) {
+  const auto document = client.publish(before, std::move(text), change.key_file);
+  if (!document) return document.error();
+  return client.await(*document, kRulesSpreadTime);
+}
+
+}  // namespace
+
+ExitCode apply_access_rules(const Context& context, const RulesChange& change) {
+  auto text = read_rules_file(change.file);
+  if (!text) return context.fail(text.error());
+  rules::RuleSet set{.mode = change.audit ? rules::Mode::audit : rules::Mode::enforce,
+                     .text = std::move(*text)};
+  set.file = rules::parse_rules(set.text);
+  if (!set.file.wrong.empty()) return context.fail(wrong_lines(change.file, set.file.wrong));
+  const ConfigClient client(context, trust::ConfigKind::rules);
+  const auto before = rules_state(context, client);
+  if (!before) return context.fail(before.error());
+  bind_hosts(*before, set);
+  if (!set.file.wrong.empty()) return context.fail(wrong_lines(change.file, set.file.wrong));
+  if (const auto meant = check_intent(change, *before, set); !meant) {
+    return context.fail(meant.error());
+  }
+  const auto after = replace_rules(client, *before, rules::write_rule_set(set), change);
+  if (!after) return context.fail(after.error());
+  if (context.json) {
+    print_rules_json(context, *after);
+  } else {
+    context.out << rules_summary(*after, set);
+  }
+  print_stragglers(context, *after, "access rules");
+  print_unmatched_names(context);
+  const bool everywhere = std::ranges::all_of(after->hosts, [&](const HostProgress& host) {
+    return !host.online || is_in_force(*after, host);
+  });
+  return everywhere ? ExitCode::done : ExitCode::degraded;
+}
+
+ExitCode remove_access_rules(const Context& context, const RulesChange& change) {
+  const ConfigClient client(context, trust::ConfigKind::rules);
+  const auto before = rules_state(context, client);
+  if (!before) return context.fail(before.error());
+  if (before->document.text.empty()) return context.fail("the mesh has no access rules");
+  const auto after = replace_rules(client, *before, "", change);
+  if (!after) return context.fail(after.error());
+  if (context.json) {
+    print_rules_json(context, *after);
+  } else {
+    context.out << "Removed the access rules on " << host_count(*after)
+                << ". All traffic within the mesh is allowed.\n";
+  }
+  print_stragglers(context, *after, "access rules");
+  return ExitCode::done;
+}
+
+ExitCode show_access_rules(const Context& context) {
+  const auto state = ConfigClient(context, trust::ConfigKind::rules).state();
+  if (!state) return context.fail(state.error());
+  if (context.json) {
+    print_rules_json(context, *state);
+  } else if (state->document.text.empty()) {
+    context.err << "No access rules. Add some with: weave policy apply FILE\n";
+  } else {
+    const rules::RuleSet set = rules::parse_rule_set(state->document.text);
+    context.out << set.text << std::flush;
+    context.err << rules_summary(*state, set);
+    print_stragglers(context, *state, "access rules");
+    print_unmatched_names(context);
+  }
+  return ExitCode::done;
+}
+
+}  // namespace weft::cli

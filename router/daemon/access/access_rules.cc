@@ -1,0 +1,187 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "router/daemon/access/access_rules.h"
+
+#include <algorithm>
+#include <set>
+#include <utility>
+
+#include "router/daemon/control/log.h"
+#include "router/host/linux/bridge_netfilter.h"
+#include "router/host/linux/policy_tables.h"
+
+namespace weft::daemon {
+namespace {
+
+constexpr std::chrono::seconds kRulesCheckInterval{5};
+constexpr std::chrono::milliseconds kRulesCheckPause{100};
+constexpr std::chrono::seconds kOpenWithin{10};
+constexpr unsigned kNoRules = 404;
+
+// Its weave-npc has the same tables.
+bool is_cluster_node(const AccessParts& parts) {
+  return parts.options.expect_npc || parts.peer.node().members().follows_cluster();
+}
+
+Result<> remove_rules_from_kernel(linux_net::Nft& nft, const std::string& bridge) {
+  if (auto gone = remove_docker_guards(nft); !gone) return gone;
+  if (auto gone = linux_net::remove_policy_tables(nft); !gone) return gone;
+  auto nl = linux_net::Netlink::open();
+  if (!nl) return nl.error();
+  const auto link = linux_net::find_link(*nl, bridge);
+  if (!link) return link.error();
+  return linux_net::set_bridge_netfilter(*nl, link->index, {});
+}
+
+}  // namespace
+
+AccessRules::AccessRules(const AccessParts& parts)
+    : parts_(parts), give_up_(parts.loop, [this] { answer_waiting(); }) {
+  const auto on_containers = [this] {
+    if (enforcement_) enforcement_->on_containers_change();
+  };
+  parts_.engine.on_containers_change(on_containers);
+  parts_.docker.on_containers_change(on_containers);
+  parts_.config.on_change([this] {
+    follow_document();
+    if (enforcement_) enforcement_->on_reports_change();
+  });
+  follow_document();
+}
+
+void AccessRules::watch(host_watch::HostWatcher& watcher) {
+  watcher.keep({.name = "access rules", .interval = kRulesCheckInterval, .pause = kRulesCheckPause},
+               {.links = true, .addresses = true, .own_rules = true}, [this] {
+                 if (!enforcement_) return look_for_leftovers();
+                 enforcement_->on_containers_change();
+                 return host_watch::Finding{};
+               });
+}
+
+void AccessRules::follow_document() {
+  using Kept = HostNetwork::KeptSources;
+  const auto* document = parts_.config.news().document(trust::ConfigKind::rules);
+  if (document == nullptr ||
+      std::exchange(signature_, document->signature) == document->signature) {
+    return;
+  }
+  rules_.reset();
+  if (!document->text.empty()) rules_ = rules::parse_rule_set(document->text);
+  Kept kept = Kept::none;
+  if (rules_ && !is_cluster_node(parts_)) {
+    // In audit mode a LAN without a route to the mesh must go on getting its replies.
+    kept = rules_->mode == rules::Mode::enforce ? Kept::all : Kept::containers;
+    if (!enforcement_) {
+      enforcement_ = std::make_unique<Enforcement>(parts_, [this] { answer_waiting(); });
+    }
+    enforcement_->set_rules(*document, *rules_);
+  } else {
+    end_enforcement();
+    const char* problem = rules_ ? "it belongs to a Kubernetes cluster; use NetworkPolicy" : "";
+    static_cast<void>(parts_.config.set_applied(trust::ConfigKind::rules,
+                                                {.number = document->number, .problem = problem}));
+  }
+  if (parts_.network.keep_sources(kept)) parts_.routes.reinstall();
+}
+
+void AccessRules::end_enforcement() {
+  const bool enforced = std::exchange(enforcement_, nullptr) != nullptr;
+  may_have_leftovers_ = true;
+  if (enforced) {
+    log(LogLevel::info, "rules", "the mesh has no access rules any more");
+    parts_.engine.with_packets([this](TimePoint, auto&) { parts_.dataplane.on_sources(nullptr); });
+    static_cast<void>(parts_.config.set_field(trust::kInventoryTag, std::nullopt));
+    auto nft = linux_net::Nft::open();
+    // The watcher tries again, and reports a failure.
+    if (nft) static_cast<void>(remove_rules_from_kernel(*nft, parts_.options.bridge));
+  }
+  answer_waiting();
+}
+
+// A host that has lost its state keeps the tables until the mesh has told it the rules again.
+host_watch::Finding AccessRules::look_for_leftovers() {
+  if (!may_have_leftovers_) return {};
+  auto nft = linux_net::Nft::open();
+  if (!nft) return {};
+  const auto stamp = linux_net::read_rules_stamp(*nft);
+  may_have_leftovers_ = stamp && !stamp->empty();
+  if (!may_have_leftovers_) {
+    if (parts_.kernel_path) static_cast<void>(linux_net::open_overlay_port(*nft));
+    return {};
+  }
+  if (!signature_) {
+    return {.wrong = {"the kernel enforces rules that this host has no record of; if the mesh has "
+                      "none, run weave policy off"}};
+  }
+  const auto gone = remove_rules_from_kernel(*nft, parts_.options.bridge);
+  if (gone) return {};
+  return {.wrong = {"cannot remove them from the kernel: " + to_string(gone.error())}};
+}
+
+void AccessRules::serve_view(const std::shared_ptr<io::HttpExchange>& exchange) {
+  if (enforcement_) return enforcement_->agent().serve(exchange);
+  exchange->reply({.status = kNoRules, .body = "this host enforces no access rules\n"});
+}
+
+void AccessRules::when_open(Opened then) {
+  if (waiting_.empty()) give_up_.arm(parts_.loop.now() + kOpenWithin);
+  waiting_.push_back(std::move(then));
+}
+
+void AccessRules::answer_waiting() {
+  give_up_.arm(std::nullopt);
+  Result<void, Failure> result;
+  if (closed()) result = Failure{"the access rules are not in force: " + enforcement_->problem()};
+  for (const Opened& then : std::exchange(waiting_, {}))
+    then(result);
+}
+
+std::vector<std::string> AccessRules::unmatched_names() const {
+  if (!rules_ || !enforcement_) return {};
+  std::set<std::string> names;
+  for (const rules::Rule& rule : rules_->file.rules) {
+    for (const auto* parties : {&rule.sources, &rule.targets}) {
+      for (const rules::Party& party : *parties)
+        names.insert(party.name);
+    }
+  }
+  names.erase("");
+  for (const rules::Host& host : enforcement_->view().hosts) {
+    for (const rules::Container& container : host.inventory.containers) {
+      for (const std::string& name : container.names)
+        names.erase(name);
+    }
+  }
+  return {names.begin(), names.end()};
+}
+
+AccessRulesStatus AccessRules::status() const {
+  const peer::ConfigNews& news = parts_.config.news();
+  const auto* document = news.document(trust::ConfigKind::rules);
+  AccessRulesStatus out;
+  out.missing = document == nullptr && std::ranges::any_of(news.reports(), [](const auto& entry) {
+                  return entry.second.report.fields.contains(trust::kInventoryTag);
+                });
+  if (!rules_ || document == nullptr) return out;
+  out.count = rules_->file.count();
+  out.audit = rules_->mode == rules::Mode::audit;
+  out.closed = closed();
+  out.key_replaced = !news.is_admin(document->admin);
+  out.unmatched_names = unmatched_names();
+  for (const ConfigHost& host : parts_.config.hosts(trust::ConfigKind::rules)) {
+    if (!host.online) continue;
+    std::string problem = "the newest rules have not arrived there";
+    if (!host.supported) problem = "Weave and older versions of Weft cannot enforce them; upgrade";
+    if (host.applied && host.applied->number >= document->number) problem = host.applied->problem;
+    if (host.name == parts_.config.self() && enforcement_) problem = enforcement_->problem();
+    out.hosts.push_back({.name = host.name,
+                         .nickname = host.nickname,
+                         .reports = host.applied.has_value(),
+                         .problem = std::move(problem)});
+  }
+  if (!enforcement_) return out;
+  for (const rules::Conflict& conflict : enforcement_->conflicts())
+    out.conflicts.emplace_back(conflict.address, conflict.hosts);
+  return out;
+}
+
+}  // namespace weft::daemon

@@ -1,0 +1,265 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "router/daemon/access/enforcement.h"
+
+#include <algorithm>
+#include <map>
+#include <set>
+#include <utility>
+
+#include "router/daemon/control/log.h"
+#include "router/dns/core/marks.h"
+#include "router/host/linux/addr.h"
+#include "router/host/linux/bridge.h"
+#include "router/host/linux/policy_tables.h"
+
+namespace weft::daemon {
+namespace {
+
+constexpr std::chrono::milliseconds kUpdatePause{20};
+constexpr std::chrono::milliseconds kUpdateInterval{500};
+// After a start, other hosts' reports have this long to arrive before connections are cut.
+constexpr std::chrono::seconds kReportsSettle{10};
+// The previous rules stay in force this long while the next are compiled.
+constexpr std::chrono::seconds kCompileTime{5};
+// Leaves room for the report's other fields.
+constexpr std::size_t kInventoryBytesMax = 200UL * 1024;
+constexpr std::string_view kNotAContainer = "weave:";  // begins such an owner of addresses
+
+// Hosts without a report are left out. One that has gone yields its addresses to those that remain.
+std::vector<rules::Host> reporting_hosts(const MeshConfig& config) {
+  std::vector<rules::Host> out;
+  std::set<IpAddr> present;
+  for (const bool gone : {false, true}) {
+    const auto is_taken = [&](const IpAddr& address) {
+      if (!gone) present.insert(address);
+      return gone && present.contains(address);
+    };
+    for (const auto& [name, held] : config.news().reports()) {
+      const auto field = held.report.fields.find(trust::kInventoryTag);
+      if (held.stale_since.has_value() != gone || field == held.report.fields.end()) continue;
+      rules::Host host{.name = name, .nickname = config.nickname(name), .inventory = {}};
+      if (auto inventory = rules::parse_inventory(field->second)) {
+        host.inventory = std::move(*inventory);
+      }
+      std::erase_if(host.inventory.bridge, is_taken);
+      for (rules::Container& container : host.inventory.containers)
+        std::erase_if(container.addresses, is_taken);
+      out.push_back(std::move(host));
+    }
+  }
+  return out;
+}
+
+overlay::SourceCheck::Config source_owners(const rules::MeshView& view,
+                                           const std::vector<rules::Conflict>& conflicts) {
+  overlay::SourceCheck::Config out{.range = view.range};
+  for (const rules::Host& host : view.hosts) {
+    out.reporting.push_back(host.name);
+    for (const IpAddr& address : host.inventory.bridge)
+      out.owners.emplace_back(address, host.name);
+    for (const rules::Container& container : host.inventory.containers) {
+      for (const IpAddr& address : container.addresses)
+        out.owners.emplace_back(address, host.name);
+    }
+  }
+  for (const rules::Conflict& conflict : conflicts)
+    out.owners.emplace_back(conflict.address, PeerName());
+  for (const rules::RoutedPrefix& route : view.routes)
+    out.routes.push_back({route.prefix, route.gateways});
+  return out;
+}
+
+}  // namespace
+
+Enforcement::Enforcement(const AccessParts& parts, std::function<void()> on_open)
+    : parts_(parts),
+      on_open_(std::move(on_open)),
+      started_(parts.loop.now()),
+      view_{.self = parts.config.self(), .bridge = parts.options.bridge},
+      docker_guards_(parts.options.bridge, parts.options.cni_state_dir),
+      agent_(parts.loop, parts.options, [this] { update_soon(); }),
+      timer_(parts.loop, [this] { update(); }) {
+  if (const auto& ipam = parts.options.ipam) view_.range = ipam->mapping.of(ipam->range);
+  // Without notifications, the periodic update finds the changes.
+  auto watch = linux_net::NftWatch::open(linux_net::kPolicyTable, {});
+  if (!watch) return;
+  linux_net::NftWatch& tables = tables_.emplace(std::move(*watch));
+  on_tables_ = std::make_unique<io::ReadableFd>(parts.loop, tables.fd(), [this, &tables] {
+    const linux_net::NftWatch::News news = tables.take();
+    if (news.foreign || news.lost) update_soon();
+  });
+}
+
+void Enforcement::set_rules(const trust::ConfigDocument& document, const rules::RuleSet& set) {
+  number_ = document.number;
+  enforces_ = set.mode == rules::Mode::enforce;
+  wanted_stamp_ = rules::stamp_of(document.text, set.mode);
+  wrong_line_ = set.file.wrong.empty() ? "" : set.file.wrong.front().text();
+  view_.document = document.text;
+  changed_at_ = parts_.loop.now();
+  containers_stale_ = view_stale_ = true;
+  if (!enforces_) docker_guards_ = {parts_.options.bridge, parts_.options.cni_state_dir};
+  if (auto nft = linux_net::Nft::open(); nft && !enforces_) {
+    if (const auto gone = remove_docker_guards(*nft); !gone) {
+      log(LogLevel::warning, "rules", "anti-spoofing rules: " + to_string(gone.error()));
+    }
+  }
+  update();
+}
+
+void Enforcement::on_containers_change() {
+  containers_stale_ = true;
+  update_soon();
+}
+
+void Enforcement::on_reports_change() {
+  view_stale_ = true;
+  update_soon();
+}
+
+void Enforcement::update_soon() {
+  if (std::exchange(due_, true)) return;
+  timer_.arm(std::max<TimePoint>(parts_.loop.now(), updated_at_ + kUpdatePause));
+}
+
+void Enforcement::update() {
+  due_ = false;
+  updated_at_ = parts_.loop.now();
+  timer_.arm(updated_at_ + kUpdateInterval);
+  auto nft = linux_net::Nft::open();
+  const auto stamp = nft ? linux_net::read_rules_stamp(*nft) : Result<std::string>(nft.error());
+  kernel_stamp_ = stamp ? *stamp : "";
+  kernel_problem_ = stamp ? "" : "nftables: " + to_string(stamp.error());
+  const bool was_closed = std::exchange(closed_, must_close());
+  if (nft && parts_.kernel_path && (closed_ || was_closed || view_.hosts.empty())) {
+    const auto done =
+        closed_ ? linux_net::close_overlay_port(*nft) : linux_net::open_overlay_port(*nft);
+    if (!done) kernel_problem_ = "cannot switch the kernel path: " + to_string(done.error());
+  }
+  if (nft && containers_stale_) {
+    const Result<> done = report_containers(*nft);
+    containers_stale_ = !done;
+    report_problem_ = done ? "" : "cannot report all containers: " + to_string(done.error());
+  }
+  std::vector<rules::RoutedPrefix> routed = routed_prefixes();
+  const bool settling = updated_at_ < started_ + kReportsSettle;
+  if (std::exchange(view_stale_, false) || routed != view_.routes || settling != view_.settling) {
+    rebuild_view(std::move(routed), settling);
+    set_source_check();
+  } else if (closed_ != was_closed) {
+    set_source_check();
+  }
+  // Its size is bounded, and the inventory leaves room for it.
+  static_cast<void>(parts_.config.set_applied(trust::ConfigKind::rules,
+                                              {.number = number_, .problem = problem()}));
+  if (was_closed && !closed_) on_open_();
+}
+
+// Tables of an earlier run may still list addresses whose owners the source check does not know.
+bool Enforcement::must_close() const {
+  if (!enforces_) return false;
+  if (!agent_.has_followed()) return true;
+  if (kernel_stamp_ == wanted_stamp_) return false;
+  return closed_ || !rules::is_enforcing_stamp(kernel_stamp_) ||
+         updated_at_ >= changed_at_ + kCompileTime;
+}
+
+std::string Enforcement::problem() const {
+  std::string cause = kernel_problem_.empty() ? agent_.problem() : kernel_problem_;
+  if (cause.empty() && (closed_ || kernel_stamp_ != wanted_stamp_)) {
+    cause = "weave-npc has not loaded them yet";
+  }
+  if (closed_) return "traffic from other hosts is dropped until the rules are loaded: " + cause;
+  if (!cause.empty()) return cause;
+  if (!wrong_line_.empty()) return wrong_line_ + ". It allows nothing; upgrade Weft there";
+  return report_problem_.empty() ? docker_guards_.problem() : report_problem_;
+}
+
+Result<> Enforcement::report_containers(linux_net::Nft& nft) {
+  auto nl = linux_net::Netlink::open();
+  if (!nl) return nl.error();
+  const auto bridge = linux_net::find_link(*nl, parts_.options.bridge);
+  if (!bridge) return bridge.error();
+  const auto ports = linux_net::bridge_ports(*nl, bridge->index);
+  if (!ports) return ports.error();
+  const auto addresses = linux_net::link_addrs(*nl, bridge->index);
+  if (!addresses) return addresses.error();
+  const auto guards = linux_net::list_guards(nft);
+  if (!guards) return guards.error();
+  if (const auto* docker = parts_.docker.containers(); docker != nullptr && enforces_) {
+    docker_guards_.keep(nft, *guards, *ports, *docker);
+  }
+  OwnContainers own{.domain = parts_.options.dns.domain};
+  for (const IpNet& address : *addresses)
+    own.bridge.push_back(address.addr());
+  // These also have the addresses that weaver has not allocated.
+  for (const linux_net::Link& port : *ports) {
+    const linux_net::PodGuard* guard = guards->find(port.name);
+    if (guard != nullptr) own.addresses.insert(guard->addresses.begin(), guard->addresses.end());
+  }
+  add_registered(own);
+  rules::Inventory inventory = own_inventory(own);
+  const std::size_t left_out = rules::fit_inventory(inventory, kInventoryBytesMax);
+  Bytes field;
+  rules::write_inventory(inventory, field);
+  if (auto done = parts_.config.set_field(trust::kInventoryTag, std::move(field)); !done)
+    return done;
+  if (left_out == 0) return {};
+  return Error{.code = Errc::too_large, .what = "this host has too many containers or names"};
+}
+
+void Enforcement::add_registered(OwnContainers& own) const {
+  const AddressMapping mapping = mapping_of(parts_.options);
+  if (const ipam::Allocator* allocator = parts_.peer.allocator()) {
+    for (const auto& [owner, held] : allocator->owned()) {
+      if (owner.starts_with(kNotAContainer)) continue;
+      for (const IpNet& address : mapping.of(held))
+        own.addresses.insert(address.addr());
+    }
+  }
+  if (const peer::NameNews* names = parts_.peer.names()) {
+    for (const dns::Entry& entry : names->table().own_entries()) {
+      own.names.insert({entry.address, entry.name, dns::marks_of(entry.container).alias});
+      // With live-restore they run while Docker does not answer.
+      if (entry.container.ends_with(dns::kOfDocker)) own.addresses.insert(entry.address);
+    }
+  }
+  if (parts_.docker.containers() == nullptr) return;
+  for (const auto& [id, container] : *parts_.docker.containers()) {
+    own.addresses.insert(container.running_addresses.begin(), container.running_addresses.end());
+    own.names.insert(container.names.begin(), container.names.end());
+  }
+}
+
+std::vector<rules::RoutedPrefix> Enforcement::routed_prefixes() const {
+  std::map<IpNet, std::vector<PeerName>> gateways;
+  for (const routes::Decision& decision : parts_.routes.decisions()) {
+    for (const routes::Gateway& gateway : decision.wanted.via)
+      gateways[decision.wanted.prefix].push_back(gateway.name);
+  }
+  std::vector<rules::RoutedPrefix> out;
+  out.reserve(gateways.size());
+  for (auto& [prefix, names] : gateways)
+    out.push_back({prefix, std::move(names)});
+  return out;
+}
+
+void Enforcement::rebuild_view(std::vector<rules::RoutedPrefix> routed, bool settling) {
+  view_.routes = std::move(routed);
+  view_.settling = settling;
+  view_.hosts = reporting_hosts(parts_.config);
+  conflicts_ = rules::settle_claims(view_);
+  agent_.set_view(rules::write_view(view_));
+}
+
+void Enforcement::set_source_check() {
+  std::shared_ptr<const overlay::SourceCheck> check;
+  if (enforces_) {
+    overlay::SourceCheck::Config config = source_owners(view_, conflicts_);
+    config.closed = closed_;
+    check = std::make_shared<const overlay::SourceCheck>(std::move(config));
+  }
+  parts_.engine.with_packets([&](TimePoint, auto&) { parts_.dataplane.on_sources(check); });
+}
+
+}  // namespace weft::daemon

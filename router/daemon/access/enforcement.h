@@ -1,0 +1,82 @@
+// SPDX-License-Identifier: Apache-2.0
+// Applies access rules on this host, for as long as the mesh has any: reports its containers, keeps
+// weave-npc and the source check up to date, and closes the overlay while the kernel lacks the
+// rules. Destroying it leaves the kernel's tables in force.
+#pragma once
+
+#include <functional>
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "router/daemon/access/docker_guards.h"
+#include "router/daemon/access/own_inventory.h"
+#include "router/daemon/access/rules_agent.h"
+#include "router/daemon/docker/docker_service.h"
+#include "router/daemon/edges/mesh_routes.h"
+#include "router/host/linux/nft_watch.h"
+#include "router/io/readable_fd.h"
+#include "router/rules/mesh_view.h"
+#include "router/rules/rule_set.h"
+
+namespace weft::daemon {
+
+struct AccessParts {  // all of them outlive their user
+  const Options& options;
+  io::EventLoop& loop;
+  Engine& engine;
+  const peer::Peer& peer;
+  dataplane::Dataplane& dataplane;
+  MeshConfig& config;
+  HostNetwork& network;
+  MeshRoutes& routes;
+  DockerService& docker;
+  bool kernel_path = false;
+};
+
+class Enforcement {
+ public:
+  // `parts` outlives this. `on_open` is called when closed() has become false.
+  Enforcement(const AccessParts& parts, std::function<void()> on_open);
+
+  void set_rules(const trust::ConfigDocument& document, const rules::RuleSet& set);
+  void on_containers_change();
+  void on_reports_change();
+  RulesAgent& agent() { return agent_; }
+
+  // No IP packet of another host is accepted.
+  bool closed() const { return closed_; }
+  // Why the rules are not in force as written; empty: they are.
+  std::string problem() const;
+  const rules::MeshView& view() const { return view_; }
+  const std::vector<rules::Conflict>& conflicts() const { return conflicts_; }
+
+ private:
+  void update_soon();
+  void update();
+  Result<> report_containers(linux_net::Nft& nft);
+  void add_registered(OwnContainers& own) const;
+  std::vector<rules::RoutedPrefix> routed_prefixes() const;
+  void rebuild_view(std::vector<rules::RoutedPrefix> routed, bool settling);
+  bool must_close() const;
+  void set_source_check();
+
+  const AccessParts& parts_;
+  std::function<void()> on_open_;
+  std::uint64_t number_ = 0;
+  bool enforces_ = false;
+  std::string wanted_stamp_, kernel_stamp_;
+  std::string wrong_line_, kernel_problem_, report_problem_;
+  TimePoint started_, changed_at_, updated_at_{};
+  rules::MeshView view_;
+  std::vector<rules::Conflict> conflicts_;
+  bool closed_ = false;
+  bool containers_stale_ = true, view_stale_ = true, due_ = false;
+  DockerGuards docker_guards_;
+  RulesAgent agent_;
+  std::optional<linux_net::NftWatch> tables_;
+  std::unique_ptr<io::ReadableFd> on_tables_;
+  io::Timer timer_;
+};
+
+}  // namespace weft::daemon

@@ -1,0 +1,124 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "router/daemon/status/rules_format.h"
+
+#include <algorithm>
+#include <map>
+
+#include "base/text.h"
+
+namespace weft::daemon {
+namespace {
+
+using RulesHost = AccessRulesStatus::Host;
+
+// Hosts in a sentence, and sentences of a kind; the rest are counted.
+constexpr std::size_t kRulesNamedMax = 8;
+
+std::size_t hosts_in_force(const AccessRulesStatus& status) {
+  return static_cast<std::size_t>(std::ranges::count(status.hosts, "", &RulesHost::problem));
+}
+
+std::string rules_host_label(const AccessRulesStatus& status, PeerName name) {
+  const auto host = std::ranges::find(status.hosts, name, &RulesHost::name);
+  return host == status.hosts.end() || host->nickname.empty() ? name.text() : host->nickname;
+}
+
+std::string some_hosts(const AccessRulesStatus& status, const std::vector<PeerName>& names) {
+  std::vector<std::string> labels;
+  for (std::size_t i = 0; i < std::min(names.size(), kRulesNamedMax); ++i)
+    labels.push_back(rules_host_label(status, names[i]));
+  std::ranges::sort(labels);
+  const std::size_t rest = names.size() - labels.size();
+  return join(labels, ", ") + (rest == 0 ? "" : " and " + std::to_string(rest) + " more");
+}
+
+void add_host_problems(const AccessRulesStatus& status, std::vector<std::string>& out) {
+  std::map<std::string, std::vector<PeerName>> by_problem;
+  for (const RulesHost& host : status.hosts) {
+    if (!host.problem.empty()) by_problem[host.problem].push_back(host.name);
+  }
+  std::size_t told = 0;
+  for (const auto& [problem, names] : by_problem) {
+    if (++told > kRulesNamedMax) {
+      out.emplace_back("more hosts have problems with the access rules; see weave policy show");
+      return;
+    }
+    out.push_back("the access rules are not fully in force on " + some_hosts(status, names) + ": " +
+                  problem);
+  }
+}
+
+// Only end-to-end encryption proves who has sent a relayed packet.
+void add_unproven_hosts(Snapshot& snapshot) {
+  const AccessRulesStatus& status = snapshot.access_rules;
+  std::vector<PeerName> names;
+  for (const dataplane::RelayedPeer& relayed : snapshot.relayed) {
+    const auto host = std::ranges::find(status.hosts, relayed.peer, &RulesHost::name);
+    if (relayed.readable && host != status.hosts.end() && host->reports)
+      names.push_back(host->name);
+  }
+  if (names.empty()) return;
+  (status.audit ? snapshot.advice : snapshot.degraded)
+      .push_back("enforced access rules drop all traffic from " + some_hosts(status, names) +
+                 ", because it is relayed without end-to-end encryption; connect the hosts "
+                 "directly, or give both a TAP device");
+}
+
+}  // namespace
+
+std::string access_rules_summary(const AccessRulesStatus& status) {
+  return std::to_string(status.count.value_or(0)) + (status.audit ? " (audited" : " (enforced") +
+         " on " + std::to_string(hosts_in_force(status)) + " of " +
+         std::to_string(status.hosts.size()) + " hosts)";
+}
+
+nlohmann::ordered_json access_rules_report(const AccessRulesStatus& status) {
+  using Object = nlohmann::ordered_json;
+  Object hosts = Object::array();
+  for (const RulesHost& host : status.hosts) {
+    hosts.push_back(
+        {{"Name", host.name.text()}, {"NickName", host.nickname}, {"Problem", host.problem}});
+  }
+  return {{"Rules", status.count.value_or(0)},
+          {"Mode", status.audit ? "audit" : "enforce"},
+          {"Closed", status.closed},
+          {"Hosts", std::move(hosts)},
+          {"UnmatchedNames", status.unmatched_names}};
+}
+
+void add_access_rules_findings(Snapshot& snapshot) {
+  const AccessRulesStatus& status = snapshot.access_rules;
+  if (status.missing) {
+    snapshot.degraded.emplace_back(
+        "other hosts have access rules that this host lacks, so its containers are unprotected; "
+        "if that lasts, repeat weave policy apply on the host with the admin key");
+  }
+  if (!status.count) return;
+  add_host_problems(status, snapshot.degraded);
+  add_unproven_hosts(snapshot);
+  if (!status.conflicts.empty()) {
+    const auto& [address, names] = status.conflicts.front();
+    const std::size_t more = status.conflicts.size() - 1;
+    snapshot.degraded.push_back(
+        some_hosts(status, names) + " each report the address " + address.text() +
+        ", so the access rules grant it nothing; find it there with weave ps" +
+        (more == 0 ? "" : ". Further such addresses: " + std::to_string(more)));
+  }
+  if (status.key_replaced) {
+    snapshot.advice.emplace_back(
+        "the access rules were signed by a previous admin key, so new hosts do not get them; "
+        "repeat "
+        "weave policy apply to sign them again");
+  }
+}
+
+void add_access_rules_metrics(const AccessRulesStatus& status, MetricsText& out) {
+  if (!status.count) return;
+  out.family("weft_access_rules", "gauge", "Access rules of the mesh, by their mode.");
+  out.value(*status.count, {{"mode", status.audit ? "audit" : "enforce"}});
+  out.gauge("weft_access_rules_failing_hosts",
+            "Online hosts on which the access rules are not fully in force.",
+            status.hosts.size() - hosts_in_force(status));
+}
+
+}  // namespace weft::daemon

@@ -1,0 +1,21 @@
+// SPDX-License-Identifier: Apache-2.0
+// Access rules in the status, the report and the metrics.
+#pragma once
+
+#include <string>
+#include <vector>
+
+#include "base/json/json.h"
+#include "base/metrics_text.h"
+#include "router/daemon/status/snapshot.h"
+
+namespace weft::daemon {
+
+// "4 (enforced on 5 of 5 hosts)"
+std::string access_rules_summary(const AccessRulesStatus& status);
+nlohmann::ordered_json access_rules_report(const AccessRulesStatus& status);
+// Appends to the snapshot's `degraded` and `advice`.
+void add_access_rules_findings(Snapshot& snapshot);
+void add_access_rules_metrics(const AccessRulesStatus& status, MetricsText& out);
+
+}  // namespace weft::daemon

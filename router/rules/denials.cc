@@ -1,0 +1,88 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "router/rules/denials.h"
+
+#include <algorithm>
+
+namespace weft::rules {
+
+namespace {
+
+// No rule can allow what is sent to a broadcast or link-local address.
+bool can_be_allowed(const Directory& directory, const Attempt& attempt) {
+  const IpAddr& to = attempt.to.address;
+  const bool broadcast = std::ranges::any_of(
+      directory.range(), [&](const IpNet& net) { return to.is_ipv4() && net.last() == to; });
+  return is_reportable(attempt.from.address) && is_reportable(to) && !broadcast &&
+         (attempt.protocol == Protocol::icmp || !attempt.protocol || attempt.port != 0);
+}
+
+// Why a line alone will not let it pass once the rules are enforced, as a comment; or nothing.
+std::string obstacle(const Directory& directory, const Attempt& attempt) {
+  for (const auto& [end, other] :
+       {std::pair(&attempt.from, &attempt.to), std::pair(&attempt.to, &attempt.from)}) {
+    if (end->host.known()) continue;
+    if (directory.in_range(end->address)) return "  # no host reports " + end->address.text();
+    const bool crosses = end == &attempt.to || other->host != directory.self();
+    if (crosses && directory.route_to(end->address) == nullptr) {
+      return "  # also needs a subnet route to " + end->address.text();
+    }
+  }
+  return "";
+}
+
+// They come in order.
+void add_port(std::vector<Ports>& ports, Protocol protocol, std::uint16_t port) {
+  if (protocol == Protocol::icmp) {
+    ports.push_back({.protocol = protocol});
+  } else if (!ports.empty() && ports.back().protocol == protocol && ports.back().last + 1 == port) {
+    ports.back().last = port;
+  } else {
+    ports.push_back({protocol, port, port});
+  }
+}
+
+}  // namespace
+
+void Denials::add(const Directory& directory, const Attempt& attempt) {
+  Kind kind{directory.word_for(attempt.from), directory.word_for(attempt.to), attempt.protocol,
+            attempt.port};
+  if (seen_.size() >= kDeniedKindsMax && !seen_.contains(kind)) {
+    ++unrecorded_;
+    return;
+  }
+  Seen& seen = seen_[std::move(kind)];
+  seen.last = attempt;
+  ++seen.count;
+}
+
+std::vector<std::string> Denials::suggest(const RuleSet& rules, const Directory& directory) const {
+  const Judge judge(rules, directory);
+  std::vector<std::string> out;
+  std::map<std::string, std::vector<Ports>> wanted;  // by "web -> db"
+  std::map<std::string, std::string> remarks;
+  bool multicast = false;
+  for (const auto& [kind, seen] : seen_) {
+    if (judge.decide(seen.last).allowed) continue;
+    multicast = multicast || seen.last.to.address.multicast();
+    if (!can_be_allowed(directory, seen.last)) continue;
+    const std::string ends = kind.from + " -> " + kind.to;
+    if (kind.protocol) {
+      add_port(wanted[ends], *kind.protocol, kind.port);
+      remarks[ends] = obstacle(directory, seen.last);
+    } else {
+      out.push_back("# " + ends +
+                    "  # another IP protocol, which only a line without ports allows");
+    }
+  }
+  for (const auto& [ends, ports] : wanted) {
+    for (auto at = ports.begin(); at != ports.end();) {
+      const auto end = at + std::min<std::ptrdiff_t>(kListMax, ports.end() - at);
+      out.push_back(ends + " " + ports_text({at, end}) + remarks[ends]);
+      at = end;
+    }
+  }
+  if (multicast) out.emplace_back("multicast");
+  return out;
+}
+
+}  // namespace weft::rules

@@ -1,0 +1,70 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "router/rules/directory.h"
+
+#include <algorithm>
+
+namespace weft::rules {
+
+Directory::Directory(const MeshView& view)
+    : self_(view.self), range_(view.range), routes_(view.routes) {
+  std::map<std::string, std::size_t> uses;
+  for (const Host& host : view.hosts)
+    ++uses[host.nickname];
+  for (const Host& host : view.hosts) {
+    const bool plain =
+        uses[host.nickname] == 1 && is_host_word(host.nickname) && !PeerName::parse(host.nickname);
+    words_[host.name] = plain ? host.nickname : host.name.text();
+    for (const IpAddr& address : host.inventory.bridge)
+      ends_.emplace(address, End{.address = address, .host = host.name, .is_host = true});
+    for (const Container& container : host.inventory.containers) {
+      for (const IpAddr& address : container.addresses) {
+        ends_.emplace(address,
+                      End{.address = address, .host = host.name, .names = container.names});
+      }
+    }
+  }
+}
+
+End Directory::at(const IpAddr& address) const {
+  const auto found = ends_.find(address);
+  return found == ends_.end() ? End{.address = address} : found->second;
+}
+
+bool Directory::in_range(const IpAddr& address) const {
+  return std::ranges::any_of(range_, [&](const IpNet& net) { return net.contains(address); });
+}
+
+const RoutedPrefix* Directory::route_to(const IpAddr& address) const {
+  if (in_range(address)) return nullptr;
+  const RoutedPrefix* best = nullptr;
+  for (const RoutedPrefix& route : routes_) {
+    if (!route.prefix.contains(address)) continue;
+    if (best == nullptr || route.prefix.prefix_len() > best->prefix.prefix_len()) best = &route;
+  }
+  return best;
+}
+
+std::string Directory::host_word(PeerName host) const {
+  const auto found = words_.find(host);
+  return found == words_.end() ? host.text() : found->second;
+}
+
+PeerName Directory::host_named(const std::string& word) const {
+  if (const auto name = PeerName::parse(word)) return *name;
+  const auto found =
+      std::ranges::find_if(words_, [&](const auto& entry) { return entry.second == word; });
+  return found == words_.end() ? PeerName() : found->first;
+}
+
+std::string Directory::word_for(const End& end) const {
+  if (end.is_host) return "@" + host_word(end.host);
+  return end.names.empty() ? end.address.text() : end.names.front();
+}
+
+std::string Directory::label_of(const End& end) const {
+  if (!end.host.known()) return "";
+  const std::string name = end.names.empty() ? "*" : end.names.front();
+  return (end.is_host ? "" : name) + "@" + host_word(end.host);
+}
+
+}  // namespace weft::rules

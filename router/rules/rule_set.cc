@@ -1,0 +1,77 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "router/rules/rule_set.h"
+
+#include <algorithm>
+
+#include "base/text.h"
+
+namespace weft::rules {
+
+namespace {
+
+constexpr std::string_view kAuditLine = "mode audit";
+constexpr std::string_view kEnforceLine = "mode enforce";
+constexpr std::string_view kEnforcingStamp = "on-";
+constexpr std::size_t kStampDigits = 12;  // with its prefix it fits an interface's name
+
+void read_header(std::string_view header, RuleSet& out) {
+  for (const std::string_view line : split(header, '\n')) {
+    if (line == kAuditLine) out.mode = Mode::audit;
+    const std::vector<std::string_view> words = split(line, ' ');
+    if (words.size() != 3 || words[0] != "host") continue;
+    const auto name = PeerName::parse(words[2]);
+    if (name && name->known()) out.hosts.emplace(words[1], *name);
+  }
+}
+
+// Empty: all are bound.
+std::string unbound_host(const Rule& rule, const RuleSet& set) {
+  for (const auto* parties : {&rule.sources, &rule.targets}) {
+    for (const Party& party : *parties)
+      if (!party.host.empty() && !set.hosts.contains(party.host)) return party.host;
+  }
+  return "";
+}
+
+}  // namespace
+
+PeerName RuleSet::host(const std::string& word) const {
+  const auto found = hosts.find(word);
+  return found == hosts.end() ? PeerName() : found->second;
+}
+
+std::string write_rule_set(const RuleSet& set) {
+  std::string out = std::string(set.mode == Mode::audit ? kAuditLine : kEnforceLine) + "\n";
+  for (const auto& [word, name] : set.hosts)
+    out += "host " + word + " " + name.text() + "\n";
+  return out + "\n" + set.text;
+}
+
+RuleSet parse_rule_set(std::string_view document) {
+  RuleSet out;
+  const std::size_t end = document.find("\n\n");
+  if (end == std::string_view::npos) {
+    out.file.wrong.push_back({1, "the rules are in a format that this version does not know"});
+    return out;
+  }
+  read_header(document.substr(0, end), out);
+  out.text = normalized(document.substr(end + 2));
+  out.file = parse_rules(out.text);
+  std::erase_if(out.file.rules, [&](const Rule& rule) {
+    const std::string host = unbound_host(rule, out);
+    if (!host.empty()) out.file.wrong.push_back({rule.line, "the host " + host + " is unknown"});
+    return !host.empty();
+  });
+  return out;
+}
+
+std::string stamp_of(std::string_view document, Mode mode) {
+  return std::string(mode == Mode::enforce ? kEnforcingStamp : "au-") +
+         short_digest(document, kStampDigits);
+}
+
+bool is_enforcing_stamp(std::string_view stamp) {
+  return stamp.starts_with(kEnforcingStamp);
+}
+
+}  // namespace weft::rules

@@ -1,0 +1,37 @@
+// SPDX-License-Identifier: Apache-2.0
+// Access rules as the admin key signs them: the operator's text behind a header that says whether
+// they are enforced, and binds each host that they mention to a peer name. Nicknames prove nothing,
+// so they are resolved once, when the rules are applied. Format: docs/wire/access-rules.md.
+#pragma once
+
+#include <map>
+#include <string>
+#include <string_view>
+
+#include "base/peer_name.h"
+#include "router/rules/language.h"
+
+namespace weft::rules {
+
+enum class Mode : std::uint8_t { enforce, audit };
+
+struct RuleSet {
+  Mode mode = Mode::enforce;
+  std::map<std::string, PeerName> hosts;  // by the word behind '@'
+  std::string text;                       // normalized
+  RuleFile file;                          // parsed from it
+
+  // The unknown peer, which matches nothing, for a word that is not bound.
+  PeerName host(const std::string& word) const;
+};
+
+std::string write_rule_set(const RuleSet& set);
+// Never fails: what is not understood allows nothing and is among `file.wrong`, and an unknown mode
+// enforces. An empty document means that there are no rules, and is not for this function.
+RuleSet parse_rule_set(std::string_view document);
+
+// A short name for the rules of a document, which weave-npc leaves in the kernel with them.
+std::string stamp_of(std::string_view document, Mode mode);
+bool is_enforcing_stamp(std::string_view stamp);
+
+}  // namespace weft::rules

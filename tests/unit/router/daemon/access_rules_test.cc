@@ -1,0 +1,65 @@
+// SPDX-License-Identifier: Apache-2.0
+#include <doctest/doctest.h>
+
+#include "router/daemon/access/own_inventory.h"
+#include "router/daemon/status/rules_format.h"
+
+namespace weft::daemon {
+namespace {
+
+constexpr PeerName kFirst = PeerName::from_u48(2), kSecond = PeerName::from_u48(4);
+
+IpAddr ip(const char* text) {
+  return *IpAddr::parse(text);
+}
+
+Snapshot with_rules() {
+  Snapshot out;
+  out.access_rules.count = 3;
+  out.access_rules.hosts = {{kFirst, "h1", true, ""}, {kSecond, "h2", true, ""}};
+  return out;
+}
+
+TEST_CASE("own inventory: names count only for addresses of this host's containers") {
+  const rules::Inventory made = own_inventory({.bridge = {ip("10.32.0.1"), ip("fe80::1")},
+                                               .addresses = {ip("10.32.0.1"), ip("10.32.0.2")},
+                                               .names = {{ip("10.32.0.1"), "host.weave.local."},
+                                                         {ip("10.32.0.2"), "a.weave.local.", true},
+                                                         {ip("10.32.0.2"), "Web.weave.local."},
+                                                         {ip("10.40.0.2"), "db.weave.local."}},
+                                               .domain = "weave.local."});
+  CHECK(made == rules::Inventory{{ip("10.32.0.1")}, {{{ip("10.32.0.2")}, {"web", "a"}}}});
+}
+
+TEST_CASE("access rules: the status is degraded unless every online host enforces them") {
+  Snapshot snapshot = with_rules();
+  add_access_rules_findings(snapshot);
+  CHECK(snapshot.degraded.empty());
+  snapshot.access_rules.hosts[1].problem = "weave-npc is missing";
+  add_access_rules_findings(snapshot);
+  CHECK(access_rules_summary(snapshot.access_rules) == "3 (enforced on 1 of 2 hosts)");
+  REQUIRE(snapshot.degraded.size() == 1);
+  CHECK(snapshot.degraded[0].ends_with("on h2: weave-npc is missing"));
+}
+
+TEST_CASE("access rules: a host that lacks the rules of the others is degraded") {
+  Snapshot snapshot;
+  snapshot.access_rules.missing = true;
+  add_access_rules_findings(snapshot);
+  CHECK(snapshot.degraded.size() == 1);
+}
+
+TEST_CASE("access rules: traffic that relays can read is reported as dropped") {
+  for (const bool audit : {false, true}) {
+    Snapshot snapshot = with_rules();
+    snapshot.access_rules.audit = audit;
+    snapshot.relayed.emplace_back().peer = kSecond;
+    snapshot.relayed.back().readable = true;
+    add_access_rules_findings(snapshot);
+    CHECK(snapshot.degraded.size() == (audit ? 0 : 1));
+    CHECK(snapshot.advice.size() == (audit ? 1 : 0));
+  }
+}
+
+}  // namespace
+}  // namespace weft::daemon

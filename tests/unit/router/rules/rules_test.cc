@@ -1,0 +1,187 @@
+// SPDX-License-Identifier: Apache-2.0
+#include <algorithm>
+#include <array>
+#include <set>
+
+#include <doctest/doctest.h>
+
+#include "base/rng.h"
+#include "router/rules/answers.h"
+#include "router/rules/denials.h"
+
+namespace weft::rules {
+namespace {
+
+constexpr PeerName kH1 = PeerName::from_u48(2), kH2 = PeerName::from_u48(4);
+
+IpAddr ip(const char* text) {
+  return *IpAddr::parse(text);
+}
+
+MeshView two_hosts() {
+  return {.self = kH1,
+          .bridge = "weave",
+          .range = {*IpNet::parse("10.32.0.0/12")},
+          .hosts = {
+              {kH1, "h1", {{ip("10.32.0.1")}, {{{ip("10.32.0.2")}, {"web"}}}}},
+              {kH2,
+               "h2",
+               {{ip("10.40.0.1")}, {{{ip("10.40.0.2")}, {"db"}}, {{ip("10.40.0.3")}, {"web"}}}}}}};
+}
+
+RuleSet set_of(const std::string& text) {
+  return parse_rule_set(write_rule_set({.hosts = {{"h1", kH1}, {"h2", kH2}}, .text = text}));
+}
+
+TEST_CASE("rules: language: line ends, marks, case and spacing change nothing") {
+  const RuleFile plain = parse_rules("web,@h1 -> db tcp/80,443 udp/53\n");
+  REQUIRE(plain.rules.size() == 1);
+  CHECK(plain.rules[0].text() == "web,@h1 -> db tcp/80,443 udp/53");
+  for (const char* text :
+       {"\xEF\xBB\xBFweb,@h1 -> db tcp/80,443 udp/53\r\n",
+        "Web , @h1->DB\tTCP/80, 443,udp/53 # why", "web,@h1\xC2\xA0-> db tcp/80 tcp/443 udp/53\r"})
+    CHECK(parse_rules(normalized(text)).rules == plain.rules);
+}
+
+TEST_CASE("rules: language: a wrong line is named, and allows nothing") {
+  for (const char* line :
+       {"web db",           "web ->",         "-> db",           "a b -> c",        "a -> b c",
+        "a -> b, tcp",      "a -> b, 80",     "a -> b tcp 80",   "a -> b 80/tcp",   "a -> b tcp/0",
+        "a -> b tcp/65536", "a -> b tcp/9-8", "a -> b icmp/8",   "a -> b -> c",     "a <-> b",
+        "a --> b",          "a, -> b",        "10.0.0.1/8 -> b", "10.0.0.256 -> b", "a@ -> b",
+        "a* -> b",          "a -> 224.0.0.1", "a -> b tcp/80,"}) {
+    CAPTURE(line);
+    const RuleFile file = parse_rules("x -> y\n" + std::string(line) + "\n");
+    CHECK(file.rules.size() == 1);
+    REQUIRE(file.wrong.size() == 1);
+    CHECK(file.wrong[0].line == 2);
+  }
+  CHECK(set_of("@h9 -> *\n").file.rules.empty());
+}
+
+TEST_CASE("rules: test: names, hosts and the default route") {
+  const Directory directory(two_hosts());
+  const RuleSet set = set_of("web@h1 -> db tcp/5432\n*@h1 -> 0.0.0.0/0\n");
+  const auto allowed = [&](const char* from, const char* to, const char* port) {
+    return test_connection(set, directory, {from, to, port})->allowed;
+  };
+  CHECK(allowed("web@h1", "db", "tcp/5432"));
+  CHECK_FALSE(allowed("web@h1", "db", "tcp/5433"));
+  CHECK_FALSE(allowed("web@h2", "db", "tcp/5432"));
+  CHECK_FALSE(allowed("web", "db", "tcp/5432"));
+  CHECK(allowed("@h2", "db", "icmp"));
+  CHECK(allowed("web@h1", "203.0.113.7", "udp/53"));
+  CHECK_FALSE(allowed("cache", "db", "tcp/5432"));
+}
+
+TEST_CASE("rules: claims: an address of two hosts, or of a routed network, is nobody's") {
+  MeshView view = two_hosts();
+  view.routes = {{*IpNet::parse("192.168.2.0/24"), {kH1}}};
+  view.hosts[1].inventory.containers.push_back({{ip("10.32.0.2"), ip("192.168.2.5")}, {"x"}});
+  CHECK(*parse_view(write_view(view)) == view);
+  CHECK(settle_claims(view).size() == 1);
+  CHECK_FALSE(Directory(view).at(ip("10.32.0.2")).host.known());
+  CHECK_FALSE(Directory(view).at(ip("192.168.2.5")).host.known());
+}
+
+TEST_CASE("rules: suggest: its lines allow what was denied") {
+  const Directory directory(two_hosts());
+  Denials denials;
+  for (const int port : {80, 81, 443}) {
+    denials.add(directory, {directory.at(ip("10.32.0.1")), directory.at(ip("10.40.0.2")),
+                            Protocol::tcp, static_cast<std::uint16_t>(port)});
+  }
+  const std::vector<std::string> lines = denials.suggest(set_of(""), directory);
+  REQUIRE(lines == std::vector<std::string>{"@h1 -> db tcp/80-81,443"});
+  CHECK(denials.suggest(set_of(lines[0]), directory).empty());
+}
+
+TEST_CASE("rules: suggest: says where a line is not enough") {
+  const Directory directory(two_hosts());
+  const auto suggested = [&](const char* from, const char* to) {
+    Denials denials;
+    denials.add(directory, {directory.at(ip(from)), directory.at(ip(to)), Protocol::tcp, 80});
+    return denials.suggest(set_of(""), directory).at(0);
+  };
+  CHECK(suggested("10.40.0.2", "192.168.1.5") ==
+        "db -> 192.168.1.5 tcp/80  # also needs a subnet route to 192.168.1.5");
+  CHECK(suggested("192.168.1.5", "10.40.0.2").ends_with("subnet route to 192.168.1.5"));
+  CHECK(suggested("192.168.1.5", "10.32.0.2") == "192.168.1.5 -> web tcp/80");
+  CHECK(suggested("10.32.0.2", "10.32.9.9").ends_with("# no host reports 10.32.9.9"));
+}
+
+// An end of a generated mesh, with every word of a rule that means it.
+struct Modeled {
+  std::string address;
+  std::uint64_t host = 0;
+  bool is_host = false;
+  std::set<std::string> words;
+};
+
+std::vector<Modeled> generate_mesh(Rng& rng, MeshView& view) {
+  std::vector<Modeled> out;
+  for (std::uint64_t number = 1; number <= 2; ++number) {
+    const std::string name = "h" + std::to_string(number);
+    const std::string net = "10.32." + std::to_string(number) + ".";
+    Host& host = view.hosts.emplace_back(Host{number == 1 ? kH1 : kH2, name, {}});
+    for (int last = 1; last <= 4; ++last) {
+      Modeled end{net + std::to_string(last), number, last == 1, {"*", net + "0/24"}};
+      end.words.insert({end.address, (end.is_host ? "@" : "*@") + name});
+      Container container{{ip(end.address.c_str())}, {}};
+      for (const std::string word : {"web", "db", "cache"}) {
+        if (end.is_host || rng.below(3) != 0) continue;
+        container.names.push_back(word);
+        end.words.insert({word, std::string(word).append("@").append(name)});
+      }
+      if (end.is_host) host.inventory.bridge = container.addresses;
+      if (!end.is_host) host.inventory.containers.push_back(container);
+      out.push_back(std::move(end));
+    }
+  }
+  return out;
+}
+
+TEST_CASE("rules: test: agrees with a model on generated rules and containers") {
+  const std::vector<std::string> words{"web",   "db",    "cache", "*",         "@h1",
+                                       "@h2",   "*@h1",  "*@h2",  "web@h1",    "db@h2",
+                                       "db@h1", "other", "web",   "10.32.1.3", "10.32.2.0/24"};
+  const std::vector<std::pair<std::string, std::set<std::string>>> traffic{
+      {"", {"tcp/80", "tcp/90", "udp/80", "icmp"}},
+      {"tcp", {"tcp/80", "tcp/90"}},
+      {"tcp/79-81 icmp", {"tcp/80", "icmp"}},
+      {"tcp/81,90", {"tcp/90"}},
+      {"udp/80", {"udp/80"}}};
+  for (std::uint64_t seed = 0; seed < 200; ++seed) {
+    SeededRng rng(seed);
+    MeshView view = two_hosts();
+    view.hosts.clear();
+    const std::vector<Modeled> ends = generate_mesh(rng, view);
+    std::vector<std::array<std::size_t, 4>> lines(1 + rng.below(6));  // 2 sources, target, traffic
+    std::string text;
+    for (auto& line : lines) {
+      line = {rng.below(words.size()), rng.below(words.size()), rng.below(words.size()),
+              rng.below(traffic.size())};
+      text += words[line[0]] + "," + words[line[1]] + " -> " + words[line[2]] + " " +
+              traffic[line[3]].first + "\n";
+    }
+    const Directory directory(view);
+    const RuleSet set = set_of(text);
+    for (int turn = 0; turn < 100; ++turn) {
+      const Modeled& from = ends[rng.below(ends.size())];
+      const Modeled& to = ends[rng.below(ends.size())];
+      const std::string port =
+          *std::next(traffic[0].second.begin(), static_cast<std::ptrdiff_t>(rng.below(4)));
+      const bool own = &from == &to || (from.host == to.host && (from.is_host || to.is_host));
+      const bool listed = std::ranges::any_of(lines, [&](const auto& line) {
+        return (from.words.contains(words[line[0]]) || from.words.contains(words[line[1]])) &&
+               to.words.contains(words[line[2]]) && traffic[line[3]].second.contains(port);
+      });
+      INFO(text, from.address, " to ", to.address, " ", port);
+      REQUIRE(test_connection(set, directory, {from.address, to.address, port})->allowed ==
+              (own || listed));
+    }
+  }
+}
+
+}  // namespace
+}  // namespace weft::rules
