@@ -44,7 +44,7 @@ class Package(unittest.TestCase):
     def test_it_holds_what_a_host_needs(self):
         names = {line.split()[5][1:] for line in run("dpkg-deb", "-c", self.deb).splitlines()}
         self.assertLessEqual({
-            "/usr/sbin/weaver", "/usr/bin/weave", "/usr/lib/cni/weave-net",
+            "/usr/sbin/weaver", "/usr/sbin/weave-npc", "/usr/bin/weave", "/usr/lib/cni/weave-net",
             "/usr/lib/cni/weave-ipam", "/usr/lib/netavark/weave",
             "/lib/systemd/system/weaver.service",
             "/usr/lib/tmpfiles.d/weft.conf",
