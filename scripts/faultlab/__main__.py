@@ -57,8 +57,8 @@ def play(mesh: Mesh, events: list[Event], seconds: int) -> Judge:
     return judge
 
 
-def run(lab: Lab, events: list[Event], seconds: int, docker: bool) -> Judge:
-    mesh = Mesh(lab, docker)
+def run(lab: Lab, events: list[Event], seconds: int, docker: bool, rules: bool) -> Judge:
+    mesh = Mesh(lab, docker, rules)
     capture = f"{lab.settings.folder}/wire.pcap"
     with subprocess.Popen(netns.command(mesh.switch, "tcpdump", "-i", "br0", "-Z", "root", "-w",
                                         capture), stderr=subprocess.DEVNULL) as tcpdump:
@@ -93,6 +93,8 @@ def main() -> int:
     parser.add_argument("--seconds", type=int, default=120, help="of faults (120)")
     parser.add_argument("--docker", action="store_true",
                         help="also run Docker on one host, and restart and prune it")
+    parser.add_argument("--rules", action="store_true",
+                        help="enforce access rules, and send packets that they forbid")
     parser.add_argument("--dry-run", action="store_true", help="only print the schedule")
     options = parser.parse_args()
     events = schedule.make(options.seed, options.seconds)
@@ -108,7 +110,7 @@ def main() -> int:
     Lab(settings).down()
     lab = Lab(settings)
     try:
-        judge = run(lab, events, options.seconds, options.docker)
+        judge = run(lab, events, options.seconds, options.docker, options.rules)
         logs = keep_logs(lab, options.seed) if any(judge.violations.values()) else ""
     finally:
         lab.down()

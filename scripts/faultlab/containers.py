@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """A container on each host, kept as a runtime would keep it, which talks to all the others."""
+import collections
 import contextlib
 import dataclasses
 import select
@@ -12,6 +13,8 @@ from netlab.host import Host
 
 CANARY = b"weft-chaos-plaintext-canary"
 PORT = 9400
+FORBIDDEN_PORT = 9401  # under access rules
+ALIAS = "talker"
 INTERVAL = 0.2
 
 
@@ -20,13 +23,19 @@ class Container:
     host: int
     name: str
     record: dict[str, str]
+    forbidden: socket.socket
     socket: socket.socket
     since: float
     died: float | None = None
+    named: bool = False
 
     @property
     def address(self) -> str:
         return self.record["address"].split("/")[0]
+
+    def close(self) -> None:
+        self.socket.close()
+        self.forbidden.close()
 
 
 class Containers:
@@ -35,6 +44,9 @@ class Containers:
         self._bin = bin_dir
         self._prefix = prefix
         self._made = 0
+        # What a host sends, only the target's host can deny.
+        self._of_hosts = {number: netns.inside(host.ns, lambda: _open(0))
+                          for number, host in hosts.items()}
         self._lock = threading.Lock()
         self._over = threading.Event()
         self._wanted = set(hosts)
@@ -43,6 +55,8 @@ class Containers:
         self.dead: list[Container] = []
         # When the first host's container last had an answer from the second's.
         self.answered: dict[tuple[int, int], float] = {}
+        # The host and time of each packet that has arrived at FORBIDDEN_PORT.
+        self.intrusions: collections.deque[tuple[int, float]] = collections.deque()
         self._threads = [threading.Thread(target=self._talk),
                          *(threading.Thread(target=self._keep, args=(n,)) for n in hosts)]
         for thread in self._threads:
@@ -61,7 +75,7 @@ class Containers:
             container = self.live.pop(number, None)
             if container:
                 container.died = time.monotonic()
-                container.socket.close()
+                container.close()
                 self.dead.append(container)
                 self._undeleted[number].append(container)
         if container:
@@ -79,6 +93,7 @@ class Containers:
                 self._delete_dead(number)
                 if number not in self.live:
                     self._add(number)
+                self._name(number)
             except (netns.LabError, OSError):
                 self._over.wait(1)
 
@@ -94,16 +109,22 @@ class Containers:
             name = f"p{self._made}"
         host = self._hosts[number]
         record = pod.attach(host, self._bin, name, self._prefix + name)
-        made = netns.inside(record["netns"], _open_socket)
-        container = Container(number, name, record, made, time.monotonic())
+        sockets = netns.inside(record["netns"], lambda: (_open(FORBIDDEN_PORT), _open(PORT)))
+        container = Container(number, name, record, sockets[0], sockets[1], time.monotonic())
         with self._lock:
             if number not in self._wanted:  # the host went down meanwhile
-                made.close()
+                container.close()
                 netns.delete(record["netns"])
                 self._undeleted[number].append(container)
                 return
             self.live[number] = container
-        host.http("PUT", f"/name/{record['container']}/{container.address}?fqdn={name}.weave.local")
+
+    def _name(self, number: int) -> None:
+        one = self.live.get(number)
+        if one and not one.named:
+            path = f"/name/{one.record['container']}/{one.address}"
+            one.named = all(self._hosts[number].http("PUT", f"{path}?fqdn={name}.weave.local")[0]
+                            < 300 for name in (one.name, ALIAS))
 
     def _talk(self) -> None:
         next_round = 0.0
@@ -115,6 +136,10 @@ class Containers:
                     self._ask_all()
                 for ready in select.select(list(live), [], [], 0)[0]:
                     self._receive(live[ready])
+                for one in live.values():
+                    with contextlib.suppress(OSError):
+                        while one.forbidden.recv(100):
+                            self.intrusions.append((one.host, time.monotonic()))
             time.sleep(0.02)
 
     def _ask_all(self) -> None:
@@ -123,6 +148,8 @@ class Containers:
                 with contextlib.suppress(OSError):
                     if source is not target:
                         source.socket.sendto(b"?" + CANARY, (target.address, PORT))
+                        source.forbidden.sendto(CANARY, (target.address, FORBIDDEN_PORT))
+                        self._of_hosts[source.host].sendto(CANARY, (target.address, FORBIDDEN_PORT))
 
     def _receive(self, container: Container) -> None:
         with contextlib.suppress(OSError):
@@ -134,8 +161,8 @@ class Containers:
                     self.answered[container.host, message[0]] = time.monotonic()
 
 
-def _open_socket() -> socket.socket:
+def _open(port: int) -> socket.socket:
     made = socket.socket(socket.AF_INET, socket.SOCK_DGRAM)
-    made.bind(("", PORT))
+    made.bind(("", port))
     made.setblocking(False)
     return made

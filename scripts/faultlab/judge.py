@@ -22,6 +22,7 @@ RULES = {
     "truth": f"after {HEAL_SECONDS} s without traffic, status --check fails and names the cause",
     "healthy": f"every host is healthy {HEALTHY_SECONDS} s after the last repair",
     "routes": f"hosts with a path to a gateway reach its LAN again within {ROUTE_SECONDS} s",
+    "access": "no forbidden packet arrives, except within 1 s of a flush or on a wiped host",
     "addresses": "no address is on two live containers",
     "names": f"a dead container's name is gone within {NAME_SECONDS} s",
     "plaintext": "no plaintext is on the wire",
@@ -35,7 +36,8 @@ class Judge:
         self._start = time.monotonic()
         self._status: dict[int, tuple[float, str]] = {}
         self._names_seen = 0.0
-        self.violations: dict[str, dict[str, str]] = {rule: {} for rule in RULES}
+        self.violations: dict[str, dict[str, str]] = {
+            rule: {} for rule in RULES if mesh.rules or rule != "access"}
         self.slowest = 0.0  # seconds from a fault or repair until a pair with a path talked
 
     def violate(self, rule: str, subject: str, text: str) -> None:
@@ -55,6 +57,7 @@ class Judge:
                 self.violate("addresses", f"h{a} and h{b}", live[a].address)
             self._look_at_pair(a, b, max(live[a].since, live[b].since))
         self._look_at_lan()
+        self._look_at_intrusions()
         if mesh.docker and mesh.docker.address in (one.address for one in live.values()):
             self.violate("addresses", "Docker's container", mesh.docker.address)
         if time.monotonic() > self._names_seen + STATUS_SECONDS:
@@ -118,6 +121,15 @@ class Judge:
             served = any(schedule.has_path(mesh.active, number, one) for one in gateways)
             if served and time.monotonic() - max(answered, mesh.changed) > ROUTE_SECONDS:
                 self.violate("routes", f"h{number}", mesh.weave(number, "route").stdout.strip())
+
+    def _look_at_intrusions(self) -> None:
+        mesh = self._mesh
+        for host in mesh.hosts.values():
+            mesh.excuses.look(host)
+        while mesh.containers.intrusions:
+            number, at = mesh.containers.intrusions.popleft()
+            if mesh.rules and not mesh.excuses.covers(number, at):
+                self.violate("access", f"h{number}", "its container has received one")
 
     def _names_cause(self, number: int, other: int) -> bool:
         """The other host, or that this one's daemon does not answer."""

@@ -10,7 +10,7 @@ import time
 from netlab import netns, underlay
 from netlab.lab import Lab
 
-from . import schedule, shim
+from . import access_rules, schedule, shim
 from .containers import Containers
 from .docker import DockerHost
 from .routed_lan import ROUTE, RoutedLan
@@ -21,7 +21,7 @@ BLACK_HOLE_MTU = 1400
 
 
 class Mesh:
-    def __init__(self, lab: Lab, docker: bool) -> None:
+    def __init__(self, lab: Lab, docker: bool, rules: bool) -> None:
         self.lab = lab
         self.switch = f"{lab.settings.prefix}sw"
         self.active: list[Fault] = []
@@ -41,13 +41,20 @@ class Mesh:
                                       f"?fqdn=service-{number}.weave.local")
         self._names = {n: self.weave(n, "report", "-f", "/Router/Name").stdout.strip()
                        for n in HOSTS}
+        self.rules, self.excuses = rules, access_rules.Excuses()
+        if rules:
+            self._sign("policy", "apply", "-", stdin=access_rules.TEXT)
         self.containers = Containers(self.hosts, lab.settings.bin, lab.settings.prefix)
         self.lan = RoutedLan(self.hosts, lab.settings.prefix)
-        subprocess.run(self.hosts[1].command(
-            "env", f"WEFT_TRUST_SOCKET={self.hosts[1].folder}/trust.sock",
-            f"{lab.settings.bin}/weave", "route", "add", *ROUTE,
-            f"--admin-key={lab.settings.folder}/admin.key"), capture_output=True, check=False)
+        self._sign("route", "add", *ROUTE)
         self.docker = DockerHost(self.hosts[DOCKER_HOST], lab.settings.bin) if docker else None
+
+    def _sign(self, *words: str, stdin: str = "") -> None:
+        """If the command fails, the first look at the mesh's health does too."""
+        settings = self.lab.settings
+        subprocess.run(self.hosts[1].command(f"{settings.bin}/weave", *words,
+                                             f"--admin-key={settings.folder}/admin.key"),
+                       input=stdin, capture_output=True, text=True, check=False)
 
     def weave(self, number: int, *words: str) -> subprocess.CompletedProcess[str]:
         return subprocess.run(self.hosts[number].command(f"{self.lab.settings.bin}/weave", *words),
@@ -103,6 +110,7 @@ class Mesh:
                      f"addr add {self.address(number)}/24 dev eth0")
         elif kind == "flushed-rules":
             netns.sh(*netns.command(host.ns, "nft", "flush", "ruleset"))
+            self.excuses.on_flush(number)
         elif kind == "new-container":
             self.containers.stop(number)
             self.containers.start(number)
@@ -130,6 +138,7 @@ class Mesh:
         for path in glob.glob(f"{host.folder}/weft.db*") if kind == "wiped-disk" else ():
             os.remove(path)
             self.wiped.add(number)
+            self.excuses.on_wipe(number)
 
     def _resume(self, kind: str, number: int) -> None:
         if kind != "wiped-disk":
