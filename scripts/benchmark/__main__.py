@@ -26,11 +26,12 @@ DAEMON_RUNS = {**dict.fromkeys(daemon.IDLE, "three hosts; worst host"),
                            f"{policies.CHANGES_PER_SECOND} changes of pods a second",
                "policies-tcp": "one TCP stream of swift-policies with and without its policies, in "
                                "turn in one mesh; medians",
+               "rules-tcp": "TCP through swift with access rules, relative to none; medians",
                "ipv6-tcp": "TCP through swift with equal MTUs: with IPv6 in pods, on links, or in "
                            "both, relative to IPv4; medians"}
 DAEMON_BY_DEFAULT = ["idle", "connect", "policies"]
 SWITCHES = 3
-TURNS_A_SECOND = 4  # of ipv6-tcp
+TURNS_A_SECOND = 4  # of ipv6-tcp and rules-tcp
 
 
 def machine():
@@ -72,11 +73,11 @@ def cost_for_tcp(seconds):
     return {"with Gbit/s": with_them, "without": without, "ratio": statistics.median(ratios)}
 
 
-def cost_of_ipv6(seconds):
-    with variants.families() as meshes:
+def relative_to_none(make_meshes, label, seconds):
+    with make_meshes() as meshes:
         speeds = traffic.in_turn(meshes, TURNS_A_SECOND * seconds)
-    ipv4 = speeds.pop("none")
-    return {"IPv4 Gbit/s": ipv4, **{kind: speed / ipv4 for kind, speed in speeds.items()}}
+    base = speeds.pop("none")
+    return {f"{label} Gbit/s": base, **{kind: speed / base for kind, speed in speeds.items()}}
 
 
 def run_daemon(names, rounds, idle_seconds, seconds):
@@ -87,8 +88,10 @@ def run_daemon(names, rounds, idle_seconds, seconds):
         results["policies"] = [policies.measure(idle_seconds)]
     if "policies-tcp" in names:
         results["policies-tcp"] = [cost_for_tcp(seconds) for _ in range(rounds)]
-    if "ipv6-tcp" in names:
-        results["ipv6-tcp"] = [cost_of_ipv6(seconds) for _ in range(rounds)]
+    for name, meshes, label in (("ipv6-tcp", variants.families, "IPv4"),
+                                ("rules-tcp", variants.rule_modes, "none")):
+        if name in names:
+            results[name] = [relative_to_none(meshes, label, seconds) for _ in range(rounds)]
     return results
 
 

@@ -4,6 +4,7 @@ namespaces of the two pods and the address of the second; all run over the same 
 import contextlib
 import dataclasses
 import os
+import subprocess
 import time
 
 from netlab import lab as lab_of
@@ -306,6 +307,24 @@ def switched_policies():
                     netns.sh(*netns.command(ns, "nft", "delete table inet weft-policy; "
                                             "delete table bridge weft-policy"))
         yield _pods_of(lab), switch
+
+
+@contextlib.contextmanager
+def _access_rules(lab, *options):
+    subprocess.run(lab.host("h1").command(f"{lab.settings.bin}/weave", "policy", "apply", "-",
+                                          f"--admin-key={lab.settings.folder}/admin.key", *options),
+                   input=b"*@h1,*@h2 -> *@h1,*@h2", check=True, stdout=subprocess.DEVNULL)
+    yield
+
+
+@contextlib.contextmanager
+def rule_modes():
+    """Three meshes at once. Audit mode has the kernel's rules, but not weaver's source check."""
+    modes = {"none": lambda lab: contextlib.nullcontext(),
+             "audit": lambda lab: _access_rules(lab, "--audit"), "enforce": _access_rules}
+    with contextlib.ExitStack() as stack:
+        yield {mode: stack.enter_context(_weft("bench", prepare=prepare, name=f"{mode}-"))
+               for mode, prepare in modes.items()}
 
 
 def swift_filtered():
