@@ -18,15 +18,15 @@ ALONE = ("cni_parallel", "cni_status", "overload", "pods", "reference", "swift",
          "swift_peers", "thousand")
 AT_ONCE = int(os.environ.get("WEFT_TESTS_AT_ONCE", "6"))
 # Minutes of a core, or a Debian 13 of its own: only with --all, or by name.
-LARGE = ("docker_firewalls", "fastdp_product", "firewalld", "netavark", "overload",
-         "routes_others", "thousand")
+LARGE = ("access_runtimes", "docker_firewalls", "fastdp_product", "firewalld", "netavark",
+         "overload", "routes_others", "thousand")
 # What makes others take as long, with --all.
 LARGE_VARIABLES = {"WEFT_NAT": "all", "WEFT_NODES": "all", "WEFT_POLICY_CASES": "all"}
 LARGE_TIMEOUT_SECONDS = 3600
 # Begun first, so that none is left to run alone.
 LONG = ("kube_turns", "kube", "cni_cycles", "chaos", "fastdp", "swift_paths", "members", "nat",
         "heal", "policy", "underlay6", "docker", "docker_dns", "relay", "secret", "paths", "tcp",
-        "routes")
+        "routes", "chaos_rules", "access", "access_faults")
 # The product's programs, and what makes each in a build folder.
 PROGRAMS = {"weaver": "router/daemon/weaver", "weave": "router/cli/weave",
             "weave-net": "plugin/cni/weave-net", "weave-ipam": "plugin/cni/weave-net",

@@ -1,8 +1,11 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
 """The Helm commands of docs/kubernetes.md, with the real Helm 3 and 4."""
+import json
+
 from harness import (READY_SECONDS, ROOT, SYSTEM, all_ready, check, cluster, ensure_installed, helm,
-                     kubectl, main, wait_for, weft)
+                     kubectl, main, netns, start_web, status, wait_for, weft)
+from netlab import lan
 
 CHART = f"{ROOT}/scripts/deploy/kubernetes/chart"
 TAKE_OVER = {3: ["--take-ownership"], 4: ["--take-ownership", "--server-side=false"]}
@@ -17,6 +20,24 @@ def daemon_set():
                    "jsonpath={.spec.template.spec.containers[0]['image','env']}")
 
 
+def subnet_route(major, tag):
+    client, *gateways = cluster().nodes()[:3]
+    office = lan.build(cluster().settings.prefix, 2, dict(enumerate((g.ns for g in gateways), 2)))
+    try:
+        route = f"{lan.prefix(2)} via {','.join(one.name for one in gateways)}"
+        helm(major, "upgrade", "weft", CHART, tag, f"--set-json=routes={json.dumps([route])}")
+        kubectl("-n", SYSTEM, "rollout", "status", "ds/weave-net", "--timeout=300s")
+        pod = start_web()[client.name].netns()
+        ping = netns.command(pod, "ping", "-c1", "-W1", lan.machine(2))
+        wait_for("with the value routes, a pod reaches a LAN", 30, lambda: netns.sh(*ping))
+        netns.ip(gateways[0].ns, "link set lan2 down")
+        wait_for("and the second node takes over", 30, lambda: netns.sh(*ping))
+        check("the client is healthy", "Degraded" not in status(client), status(client, "routes"))
+    finally:
+        netns.delete(office)
+        kubectl("delete", "ds/web", "svc/web", "svc/web-node", "--cascade=foreground", check=False)
+
+
 def with_helm(major):
     ensure_installed()
     before = password()
@@ -26,6 +47,8 @@ def with_helm(major):
     check(f"Helm {major} takes over and upgrades, and the password stays",
           password() == before and '"150"' in daemon_set())
     kubectl("-n", SYSTEM, "rollout", "status", "ds/weave-net", "--timeout=300s")
+    if major == 3:
+        subnet_route(major, tag)
     helm(major, "uninstall", "weft", "--cascade=foreground", "--wait")
     weft.uninstall(cluster())
     helm(major, "install", "weft", CHART, tag)

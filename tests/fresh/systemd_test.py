@@ -192,6 +192,8 @@ class Mesh(unittest.TestCase):
     """Three hosts by the lines of the README, and their next boot."""
 
     SWITCH = f"{NAME}-sw"
+    LAN = ("ip link add lan0 type veth peer name lan1; ip addr add 192.168.2.1/24 dev lan0;"
+           "ip link set lan0 up; ip link set lan1 up")
 
     @contextlib.contextmanager
     def booted(self, layers):
@@ -206,6 +208,23 @@ class Mesh(unittest.TestCase):
         for host in hosts:
             host.until(lambda: host.sh("weave status connections", check=False).count(
                 "established encrypted") == 2, "encrypted mesh")
+
+    def add_route_and_rules(self, hosts):
+        names = [host.sh("weave report -f /Router/Name").strip() for host in hosts]
+        hosts[2].sh(self.LAN)
+        address = hosts[2].sh("weave expose").split()[0]
+        hosts[0].sh(f"weave route add 192.168.2.0/24 via {names[2]};"
+                    f"echo '@{names[1]} -> @{names[2]},192.168.2.0/24 icmp' | weave policy apply -")
+        self.route_and_rules_hold(hosts, address)
+
+    def route_and_rules_hold(self, hosts, address):
+        for host in hosts:
+            host.until(lambda host=host: "degraded" not in host.sh(
+                "weave status --check", check=False).lower(), "healthy status")
+        for target in (address, "192.168.2.1"):
+            hosts[1].until(lambda target=target: " 0% packet loss" in hosts[1].sh(
+                f"weave expose; ping -c 1 -w 2 {target}", check=False), f"answer of {target}")
+            hosts[0].sh(f"weave expose; ! ping -c 1 -w 2 {target}")
 
     def test_hosts_join_by_invitation_and_are_one_again_after_a_reboot(self):
         deb = package()
@@ -227,9 +246,11 @@ class Mesh(unittest.TestCase):
             print(f"one mesh after {time.monotonic() - start:.1f} s")
             address = hosts[2].sh("weave expose").split()[0]
             self.assertRegex(address, r"^10\.50\.", "the invitation brings the range")
+            self.add_route_and_rules(hosts)
         with self.booted(layers) as hosts:
             self.one_mesh(hosts)
-            hosts[1].sh(f"weave expose; ping -c 1 -w 10 {address}")
+            hosts[2].sh(self.LAN)
+            self.route_and_rules_hold(hosts, address)
 
 
 if __name__ == "__main__":

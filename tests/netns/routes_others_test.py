@@ -7,11 +7,12 @@ import socket
 import subprocess
 import time
 
+import firewalls
 import real_weave
 import released
 from docker_engine import IMAGE, Docker
-from firewalld import H1, PACKAGES, Firewalld
-from harness import ROOT, check, lab, main, netns, pod_address, running, state, status, wait_for
+from firewalld import H1
+from harness import check, lab, main, netns, pod_address, running, state, status, wait_for
 from route_lab import LAN, MACHINE, add, listed, make_lan, ns, reaches, route, sh
 import roots  # found by the path that harness has set
 
@@ -52,43 +53,24 @@ def weave_net():
     return across("Weave", real_weave.start)
 
 
-def both_roles(what):
-    """h1, which has the firewall, is the gateway of one LAN and a client of another."""
-    near, far = make_lan(1, 1), make_lan(2, 2)
-    add("192.168.1.0/24", "via", "h1")
-    add(LAN, "via", "h2")
-    reaches(f"{what}: as a gateway", "p2", near, "192.168.1.50", seconds=30)
-    reaches(f"{what}: as a client", "p1", far, seconds=30)
+def beside_firewalls():
+    firewalls.repeat("routes")
 
 
-def ufw_and_docker():
-    with roots.layer(roots.debian("trixie", ("ufw",))) as top, running("--hosts", "2"):
-        netns.sh(*netns.command(H1, "chroot", top, "sh", "-c", "ufw allow 6783 && "
-                                "ufw allow 53 && ufw --force enable"))
+def docker():
+    with running("--hosts", "2"):
         host = Docker(state().host("h1"), state().settings.bin)
         host.write("/etc/resolv.conf", "nameserver 192.0.2.53\n")
         host.start("Docker starts")
         host.make_image()
         code, out, said = host.weave("setup", "docker")
         check("weave setup docker", code == 0, out + said)
-        both_roles("ufw and Docker")
+        make_lan(2, 2)
+        add(LAN, "via", "h2")
         host.restart("Docker restarts")
         done = host.run("docker", "run", "--rm", "--network", "weave", IMAGE, "ping", "-c1", "-W5",
                         MACHINE, check=False)
         check("Docker's container reaches the LAN", done[0] == 0, str(done[1:]))
-
-
-def firewalld():
-    with roots.layer(roots.debian("trixie", PACKAGES)) as top, running("--hosts", "2"):
-        firewall = Firewalld(H1, top)
-        try:
-            with open(f"{ROOT}/docs/install.md", encoding="utf-8") as page:
-                commands = re.findall(r"^firewall-cmd .*$", page.read(), re.MULTILINE)
-            firewall.run(" && ".join(["firewall-cmd --permanent --add-port=6783/tcp "
-                                      "--add-port=6783/udp", *commands]))
-            both_roles("firewalld")
-        finally:
-            firewall.stop()
 
 
 def wireguard():
@@ -127,4 +109,4 @@ def ask_dns(server):
         return client.recv(512)
 
 
-main(released_weft, weave_net, ufw_and_docker, firewalld, wireguard)
+main(released_weft, weave_net, beside_firewalls, docker, wireguard)

@@ -9,8 +9,9 @@ import subprocess
 import threading
 import time
 
-from harness import check, lab, main, metric, netns, pod_address, running, state, status, wait_for
-from harness import capture, weave
+from firewalls import running
+from harness import capture, check, lab, main, metric, netns, pod_address, state, status, wait_for
+from harness import ping_from, weave
 from route_lab import LAN, MACHINE, add, installed, listed, make_lan, ns, reaches, route, seen_as
 from route_lab import sh
 
@@ -179,7 +180,8 @@ def never_captured():
         lab("start", "h3", "--", f"--resolv-conf={resolver}")
         del os.environ["https_proxy"]
         route("add", "192.168.1.0/24", "via", "h1", host="h4")
-        reaches("h3 reaches h2 through the route", "h3", ns("h2"), "192.168.1.3", seconds=30)
+        ping = (ns("h3"), "192.168.1.3", "-c1", "-W1")  # which h2's firewall lets in
+        wait_for("h3 reaches h2 through the route", 30, lambda: ping_from(*ping))
         for address in ("192.168.1.53", "192.168.1.80"):
             check(f"{address} stays outside", "weave" not in sh("h3", f"ip route get {address}"),
                   status("h3", "routes").strip())
@@ -188,7 +190,7 @@ def never_captured():
         check("weaver opens no link and no direct path into the prefix",
               "192.168.1." not in status("h3", "connections") + status("h3", "paths"),
               status("h3", "connections"))
-        reaches("and the route still works", "h3", ns("h2"), "192.168.1.3")
+        wait_for("and the route still works", 15, lambda: ping_from(*ping))
 
 
 def exit_host():
@@ -224,10 +226,14 @@ def ipv6():
         add("fd00:2::/64", "via", "h2")
         for source in ("h1", "p1"):
             reaches(f"{source} reaches the LAN by IPv6", source, office, "fd00:2::50", "fd00:2::2")
+        sh("h1", "ip -6 route flush default; sysctl -qw net.ipv6.conf.all.forwarding=0")
+        wait_for("a host whose containers cannot use the route is Degraded", 15,
+                 lambda: "IPv6 is not forwarded" in weave("h1", "status", "--check").stderr)
+        sh("h1", "sysctl -qw net.ipv6.conf.all.forwarding=1")
         sh("h2", "ip route add default via 192.168.2.50")
         add("default", "via", "h2", "--for", "h1")
-        check("an exit host without IPv6 is no fault",
-              weave("h1", "status", "--check").returncode == 0, status("h1", "routes"))
+        wait_for("an exit host without IPv6 is no fault", 15,
+                 lambda: weave("h1", "status", "--check").returncode == 0)
         route("remove", "default")
         lab("stop", "h2")
         wait_for("IPv6 is rejected without a gateway", 15, lambda: "unreachable" in installed("h1"))

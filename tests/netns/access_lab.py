@@ -1,0 +1,171 @@
+# SPDX-License-Identifier: Apache-2.0
+"""What the tests of access rules share: a dual-stack mesh whose ends all listen."""
+import concurrent.futures
+import contextlib
+import ipaddress
+import re
+import socket
+
+from harness import check, lab, netns, pod_address, state, wait_for, weave
+
+FLAGS = ("--", "--dns", "--ipalloc-range6=fd10:32::/64")
+PORTS = (80, 81)
+FAMILIES = (0, 1)
+# An allowed connection may wait for a busy machine. A denied one is never answered.
+ALLOWED_SECONDS, DENIED_SECONDS = 6, 0.8
+
+
+def both(address):
+    """A container's IPv6 address follows from its IPv4 address."""
+    return [address, str(ipaddress.ip_address("fd10:32::") + int(ipaddress.ip_address(address)))]
+
+
+def policy(*words, host="h1"):
+    return weave(host, "policy", *words, f"--admin-key={state().settings.folder}/admin.key")
+
+
+def rules_file(content):
+    path = f"{state().settings.folder}/rules"
+    with open(path, "wb") as file:
+        file.write(content if isinstance(content, bytes) else content.encode())
+    return path
+
+
+def apply(text, *options):
+    done = policy("apply", rules_file(text), *options)
+    if done.returncode != 0:
+        raise AssertionError(f"policy apply: {done.returncode}: {done.stdout}{done.stderr}")
+    return done
+
+
+def problems(host):
+    """What a failing `weave status --check` prints."""
+    done = weave(host, "status", "--check")
+    return done.stderr or "failed" if done.returncode else ""
+
+
+def healthy(what, seconds=20):
+    hosts = [host.name for host in state().hosts()]
+    if not wait_for(what, seconds, lambda: not any(map(problems, hosts))):
+        print(*map(problems, hosts))
+
+
+def has_tables(host):
+    return "weft-policy" in netns.sh(*netns.command(state().host(host).ns, "nft", "list", "tables"))
+
+
+def agent_pid(host):
+    """Of weave-npc, or None."""
+    weaver = state().host(host).record["weaver"]
+    with open(f"/proc/{weaver}/task/{weaver}/children", encoding="ascii") as file:
+        for pid in file.read().split():
+            with contextlib.suppress(OSError), open(f"/proc/{pid}/comm", encoding="ascii") as comm:
+                if comm.read() == "weave-npc\n":
+                    return int(pid)
+    return None
+
+
+def peak_mb(pid):
+    with open(f"/proc/{pid}/status", encoding="ascii") as file:
+        return int(re.search(r"VmHWM:\s+(\d+)", file.read())[1]) / 1024
+
+
+class Ends:
+    """Containers, hosts and other machines, by the name of their namespace."""
+
+    def __init__(self):
+        self.at, self.ns, self.listeners = {}, {}, {}
+
+    def add(self, name, ns, addresses):
+        self.at[name], self.ns[name] = addresses, ns
+        for port in PORTS:
+            self.listeners[name, port] = netns.inside(ns, lambda port=port: socket.create_server(
+                ("::", port), family=socket.AF_INET6, dualstack_ipv6=True, backlog=4096))
+
+    def add_host(self, host):
+        self.add(host, state().host(host).ns, both(lab("weave", host, "expose").split()[0]))
+
+    def add_pod(self, name, host, *names):
+        state().add_pod(name, host)
+        self.add(name, state().pod(name)["netns"], both(pod_address(name)))
+        self.rename(name, *names)
+
+    def rename(self, name, *names):
+        record = state().pod(name)
+        host, path = state().host(record["host"]), f"/name/{record['container']}"
+        host.http("DELETE", path)
+        for word in names:
+            for address in self.at[name]:
+                host.http("PUT", f"{path}/{address}?fqdn={word}.weave.local")
+
+    def connect(self, source, target, port=80, family=0, seconds=DENIED_SECONDS):
+        """The socket, or None."""
+        with contextlib.suppress(OSError):
+            return netns.inside(self.ns[source], lambda: socket.create_connection(
+                (self.at[target][family], port), seconds))
+        return None
+
+    def reaches(self, *how, **more):
+        made = self.connect(*how, **more)
+        if made:
+            made.close()
+        return made is not None
+
+    def wrong(self, cases):
+        """Those of (allowed, source, target, port, family) in which the kernel does otherwise."""
+        def is_right(case):
+            return case[0] == self.reaches(
+                *case[1:], seconds=ALLOWED_SECONDS if case[0] else DENIED_SECONDS)
+        with concurrent.futures.ThreadPoolExecutor(60) as pool:
+            return [case for case, right in zip(cases, pool.map(is_right, cases)) if not right]
+
+    def expect(self, statement, *cases):
+        """Each of (allowed, source, target, port), in both families."""
+        wrong = self.wrong([(*case, family) for case in cases for family in FAMILIES])
+        return check(statement, not wrong, str(wrong) if wrong else "")
+
+    def command_allows(self, source, target, port, family):
+        done = weave("h1", "policy", "test", self.at[source][family], self.at[target][family],
+                     f"tcp/{port}")
+        if done.returncode != 0:
+            raise AssertionError(done.stderr)
+        return done.stdout.startswith("allowed")
+
+    def open_pair(self, source, target):
+        """Both sockets of a connection to port 80."""
+        client = self.connect(source, target, seconds=ALLOWED_SECONDS)
+        while True:
+            server, (_, port, *_) = self.listeners[target, 80].accept()
+            if port == client.getsockname()[1]:
+                return client, server
+            server.close()
+
+
+def carries(client, server, seconds=1):
+    with contextlib.suppress(OSError):
+        client.send(b"x")
+        server.settimeout(seconds)
+        return bool(server.recv(100))
+    return False
+
+
+def udp_address(ends, name, family):
+    """For a socket of udp_listener()."""
+    return ends.at[name][1] if family else f"::ffff:{ends.at[name][0]}"
+
+
+def udp_listener(ends, name):
+    def make():
+        made = socket.socket(socket.AF_INET6, socket.SOCK_DGRAM)
+        made.bind(("::", 80))
+        made.settimeout(0.5)
+        return made
+    return netns.inside(ends.ns[name], make)
+
+
+def received(listener):
+    out = set()
+    with contextlib.suppress(TimeoutError):
+        while True:
+            out.add(listener.recv(100))
+    return out
