@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "router/routes/decision.h"
 
+#include <algorithm>
+
 #include <doctest/doctest.h>
 
 #include "base/rng.h"
