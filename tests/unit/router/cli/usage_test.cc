@@ -68,10 +68,13 @@ TEST_CASE("cli help: addresses are explained where there are any, and launch's w
 namespace {
 
 // The commands that a help text lists.
-std::vector<std::string> listed_commands(const std::string& help) {
+std::vector<std::string> listed_commands(std::string help) {
+  if (const std::size_t at = help.find("\nArguments:"); at != std::string::npos) {
+    help.erase(at, help.find("\n\n", at) - at);
+  }
   static const std::regex kRow(R"(\n  ([a-z][a-z-]*)  +\S)");
   std::vector<std::string> out;
-  for (std::sregex_iterator at(help.begin(), help.end(), kRow), end; at != end; ++at)
+  for (std::sregex_iterator at(help.cbegin(), help.cend(), kRow), end; at != end; ++at)
     out.push_back((*at)[1]);
   return out;
 }
