@@ -5,7 +5,9 @@ import os
 import re
 import subprocess
 
+from access_lab import apply
 from harness import ROOT, check, main, running, state
+from route_lab import route
 
 FLAG = re.compile(r"(?<![\w-])(--[a-z][a-z0-9-]*|-H)\b")
 
@@ -57,6 +59,8 @@ def metrics():
     # With a kernel path for some links, which has its own.
     with running("--hosts", "2", "--password", "x", "--", "--trusted-subnets=10.99.0.0/24"):
         state().host("h1").http("PUT", "/dns", 30)  # those of names are there from then on
+        route("add", "192.168.2.0/24", "via", "h2")  # and those of routes and rules
+        apply("* -> *")
         text = state().host("h1").http("GET", "/metrics")[1]
         ours = set(re.findall(rf"^# TYPE ({name})", text, re.MULTILINE))
         check("reference: there are metrics", len(ours) > 5, str(len(ours)))
