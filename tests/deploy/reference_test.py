@@ -179,7 +179,8 @@ class Programs(unittest.TestCase):
         commands = set(re.findall(r"^  ([a-z][a-z-]*) {2,}\S", helped("help"), re.MULTILINE))
         self.assertGreater(len(commands), 15)
         text = helped("help") + "".join(
-            helped("ipam", verb, "--help") for verb in ("check", "reserve")) + "".join(
+            helped(*words.split(), "--help")
+            for words in ("ipam check", "ipam reserve", "policy apply", "route add")) + "".join(
             helped("help", command) for command in commands - {"help"})
         program = set(re.findall(r"^  (?:-\w,)?(--[a-z][a-z-]*)", text, re.MULTILINE))
         page = set(re.findall(r"(?<![\w-])(--[a-z][a-z-]*)", read("docs/cli.md")))
