@@ -49,6 +49,9 @@ Result<> close_overlay_port(Nft& nft) {
 }
 
 Result<> open_overlay_port(Nft& nft) {
+  // Even deleting an absent table notifies everyone who watches the firewall, weaver included.
+  const auto table = nft.snapshot(NftFamily::bridge, kClosedTable);
+  if (!table && table.error().code == Errc::not_found) return {};
   const auto gone = nft.delete_table(NftFamily::bridge, kClosedTable);
   return !gone && gone.error().sys_errno == EOPNOTSUPP ? Result<>() : gone;
 }
