@@ -6,6 +6,7 @@ Prints medians over the rounds and their ratios to kernel VXLAN, or without it t
 what policies cost. Everything runs in network namespaces of this machine; compare figures of one
 run only."""
 import argparse
+import dataclasses
 import json
 import os
 import platform
@@ -17,7 +18,7 @@ from levels import builds
 from netlab import netns
 from netlab.lab import ROOT
 
-from . import daemon, peers, policies, traffic, variants
+from . import compare, daemon, peers, policies, traffic, variants
 
 # What is measured of programs alone, and of what each figure is.
 DAEMON_RUNS = {**dict.fromkeys(daemon.IDLE, "three hosts; worst host"),
@@ -31,7 +32,7 @@ DAEMON_RUNS = {**dict.fromkeys(daemon.IDLE, "three hosts; worst host"),
                            "both, relative to IPv4; medians"}
 DAEMON_BY_DEFAULT = ["idle", "connect", "policies"]
 SWITCHES = 3
-TURNS_A_SECOND = 4  # of ipv6-tcp and rules-tcp
+TURNS_A_SECOND = 4  # of ipv6-tcp, rules-tcp and --compare
 
 
 def machine():
@@ -75,7 +76,8 @@ def cost_for_tcp(seconds):
 
 def relative_to_none(make_meshes, label, seconds):
     with make_meshes() as meshes:
-        speeds = traffic.in_turn(meshes, TURNS_A_SECOND * seconds)
+        speeds = {name: found["tcp1"]
+                  for name, found in traffic.in_turn(meshes, TURNS_A_SECOND * seconds).items()}
     base = speeds.pop("none")
     return {f"{label} Gbit/s": base, **{kind: speed / base for kind, speed in speeds.items()}}
 
@@ -130,6 +132,10 @@ def arguments():
                         help="one TCP stream over 20 Mbit/s with a round trip of 40 ms, too")
     parser.add_argument("--extra-rounds", type=int, metavar="N",
                         help="rounds with --cut, --loss and --slow (as many as others)")
+    parser.add_argument("--compare", action="append", default=[], metavar="BIN",
+                        help="instead, print ratios of the programs in this directory to this "
+                             "tree's, with confidence intervals (repeatable); for variants of "
+                             "Weft, by default swift")
     parser.add_argument("--micro", choices=("flood", "gossip", "policy", "swift"),
                         help="only run these micro-benchmarks (tests/bench)")
     parser.add_argument("-o", "--output", choices=("text", "json"), default="text")
@@ -140,7 +146,10 @@ def arguments():
     unknown = [name for name in options.what if name not in known]
     if unknown or options.rounds < 1 or options.seconds < 1:
         parser.error(f"unknown: {' '.join(unknown)}" if unknown else "at least 1, please")
-    options.what = options.what or by_default
+    options.what = options.what or (["swift"] if options.compare else by_default)
+    if options.compare and (options.rounds < 2 or not {*options.what} <= variants.OF_WEFT):
+        parser.error("--compare needs at least 2 rounds, and variants of Weft: "
+                     + " ".join(sorted(variants.OF_WEFT)))
     return options
 
 
@@ -180,6 +189,21 @@ def show(options, versions, paths, alone):
               + f"  ({DAEMON_RUNS[name]})")
 
 
+def compare_builds(options):
+    figures = options.figure or compare.FIGURES
+    results = {name: compare.run(name, options.compare, figures, options.rounds,
+                                 TURNS_A_SECOND * options.seconds) for name in options.what}
+    if options.output == "json":
+        print(json.dumps({"machine": machine(), "ratios": results}, indent=2,
+                         default=dataclasses.asdict))
+        return
+    for name, of_builds in results.items():
+        for build, ratios in of_builds.items():
+            print(f"{name} of {build}:", *(f"{key} {ratio}" for key, ratio in ratios.items()),
+                  sep="  ")
+    print("ratios to this tree's build; in brackets: the 95 % confidence interval")
+
+
 def become_micro(name):
     builds.build(builds.BENCH, [f"tests/bench/bench_{name}"])
     program = f"{builds.BENCH.folder}/tests/bench/bench_{name}"
@@ -200,6 +224,9 @@ def main():
         print("taking wireguard-go and Nebula from Debian 13 (a minute, the first time)",
               file=sys.stderr)
     try:
+        if options.compare:
+            compare_builds(options)
+            return 0
         versions = peers.versions(options.what, variants.settings().bin)
         paths = measure_paths(options)
         alone = run_daemon(options.what, options.rounds, options.idle_seconds,

@@ -25,6 +25,7 @@ CONNECT_SECONDS_MAX = 60  # fastd and tinc repeat a lost handshake after some 20
 PINGS = 500
 IPERF_TRIES = 10
 SHORT_STREAM = "100M"  # bytes
+SHORT_SECONDS = 0.1
 # Bytes of UDP payload, so that packets are of 1,400 bytes.
 LARGE_DATAGRAM = 1372
 IPV6_MORE = 40  # what IPv6's headers take more, in the pod and on the link
@@ -73,26 +74,30 @@ with socket.create_server(("", 5202), family=socket.AF_INET6, dualstack_ipv6=Tru
 
 def measure(pods, figures, seconds):
     """The figures that are wanted, of one variant in one round."""
-    found = {}
     with _servers(pods):
-        for key in figures:
-            if key not in found:
-                found.update(_MEASURES[key](pods, seconds))
-    return {key: found[key] for key in figures}
+        return _measure_each(pods, figures, _MEASURES, seconds)
 
 
-def in_turn(meshes, turns):
-    """The mean Gbit/s of each mesh, by name, from many short TCP streams. The machine's speed
+def in_turn(meshes, turns, figures=("tcp1",)):
+    """The mean figures of each mesh, by name, from many short measurements. The machine's speed
     drifts within seconds, so only this tells meshes apart that differ by a few percent."""
-    speeds = {name: [] for name in meshes}
+    results = {name: [] for name in meshes}
     with contextlib.ExitStack() as stack:
         for pods in meshes.values():
             stack.enter_context(_servers(pods))
         for _ in range(turns):
             for name in random.sample([*meshes], len(meshes)):
-                received = _iperf_with(meshes[name], "-n", SHORT_STREAM)["sum_received"]
-                speeds[name].append(received["bits_per_second"] / 1e9)
-    return {name: statistics.mean(found) for name, found in speeds.items()}
+                results[name].append(_measure_each(meshes[name], figures, _SHORT_MEASURES, None))
+    return {name: {key: statistics.mean(turn[key] for turn in found) for key in figures}
+            for name, found in results.items()}
+
+
+def _measure_each(pods, figures, measures, seconds):
+    found = {}
+    for key in figures:
+        if key not in found:
+            found.update(measures[key](pods, seconds))
+    return {key: found[key] for key in figures}
 
 
 @contextlib.contextmanager
@@ -113,7 +118,8 @@ def _servers(pods):
 def _one_stream(pods, seconds):
     """Gbit/s of one TCP stream, and seconds of the whole machine per GB of it."""
     busy = _machine_busy_seconds()
-    received = _iperf(pods, seconds)["sum_received"]
+    length = ("-t", str(seconds)) if seconds else ("-n", SHORT_STREAM)
+    received = _iperf_with(pods, *length)["sum_received"]
     busy = _machine_busy_seconds() - busy
     return {"tcp1": received["bits_per_second"] / 1e9, "cpu": busy / (received["bytes"] / 1e9)}
 
@@ -243,4 +249,10 @@ _MEASURES = {
     "loaded": _loaded_round_trip, "conns": _connections, "rr": _request_response,
     "send64": lambda pods, _: {"send64": _send_cost(pods, 64, 0)},
     "send61600": lambda pods, _: {"send61600": _send_cost(pods, 61600, LARGE_DATAGRAM)},
+}
+# For in_turn(). iperf3 takes no time below a second.
+_SHORT_MEASURES = {
+    **{key: lambda pods, _, key=key: _MEASURES[key](pods, 1) for key in _MEASURES},
+    "tcp1": _one_stream, "cpu": _one_stream,
+    "rr": lambda pods, _: _request_response(pods, SHORT_SECONDS),
 }

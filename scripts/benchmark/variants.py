@@ -76,10 +76,24 @@ class Pods:
     address: str  # of the second
 
 
+_BUILD = [("", {})]  # the last one holds
+
+
+@contextlib.contextmanager
+def of_build(name, bin_dir):
+    """Weft's variants that start within the block have these programs, in a lab of this name."""
+    _BUILD.append((name, {"WEFT_BIN": bin_dir}))
+    try:
+        yield
+    finally:
+        _BUILD.pop()
+
+
 def settings(name=""):
     """`name` tells a lab from others that are up at the same time."""
-    return lab_of.Settings(dict(os.environ, WEFT_LAB_DIR=FOLDER + name,
-                                WEFT_LAB_PREFIX=PREFIX + name))
+    build, variables = _BUILD[-1]
+    return lab_of.Settings(dict(os.environ, WEFT_LAB_DIR=FOLDER + build + name,
+                                WEFT_LAB_PREFIX=PREFIX + build + name, **variables))
 
 
 @contextlib.contextmanager
@@ -91,7 +105,7 @@ def running_lab(hosts, password, pods=True, flags=(), family="ipv4", name=""):
     try:
         lab.prepare(hosts, password, "full", list(flags), wire)
         lab.set_underlay([family] * hosts)
-        _WIRE[-1].shape(f"{PREFIX}{name}sw", {host.number: host.ns for host in lab.hosts()})
+        _WIRE[-1].shape(f"{lab.settings.prefix}sw", {host.number: host.ns for host in lab.hosts()})
         if pods:
             lab.launch_all()
             lab.wait_ready()
@@ -313,7 +327,7 @@ def switched_policies():
 def _access_rules(lab, *options):
     subprocess.run(lab.host("h1").command(f"{lab.settings.bin}/weave", "policy", "apply", "-",
                                           f"--admin-key={lab.settings.folder}/admin.key", *options),
-                   input=b"*@h1,*@h2 -> *@h1,*@h2", check=True, stdout=subprocess.DEVNULL)
+                   input=b"*@h1,*@h2 -> *@h1,*@h2", check=True, capture_output=True)
     yield
 
 
@@ -379,6 +393,8 @@ ALL = {"direct": direct, "vxlan": vxlan, "vxlan-nat": vxlan_nat,
        "swift-filtered": swift_filtered, "swift-policies": swift_policies,
        "sleeve": sleeve, "sleeve-plain": sleeve_plain, "sleeve-pcap": sleeve_pcap, "tcp": tcp,
        **{name: _other(build) for name, build in others.ALL.items()}}
+# Those of which several can be up at once.
+OF_WEFT = {*ALL} - {"direct", "vxlan", "vxlan-nat", "swift-policies", *others.ALL}
 # The first of these that is measured is that of all ratios.
 MEASURES = ("vxlan", "vxlan-nat", "swift-filtered")
 BY_DEFAULT = [name for name in ALL if name not in (
