@@ -43,6 +43,10 @@ bool same_tag(const std::uint8_t* a, const std::uint8_t* b) {
   return ((x[0] ^ y[0]) | (x[1] ^ y[1])) == 0;
 }
 
+const std::uint8_t* bytes(ByteView view) {
+  return reinterpret_cast<const std::uint8_t*>(view.data());
+}
+
 class Gcm final : public PacketAead {
  public:
   explicit Gcm(const Secret<32>& key) { IMB_AES256_GCM_PRE(manager(), key.reveal().data(), &key_); }
@@ -52,7 +56,7 @@ class Gcm final : public PacketAead {
   void seal(const AeadNonce& nonce, ByteView aad, ByteView text, ByteSpan box) const override {
     gcm_context_data context{};
     auto* out = reinterpret_cast<std::uint8_t*>(box.data());
-    IMB_AES256_GCM_ENC(manager(), &key_, &context, out, bytes(text), text.size(), iv(nonce),
+    IMB_AES256_GCM_ENC(manager(), &key_, &context, out, bytes(text), text.size(), bytes(nonce),
                        bytes(aad), aad.size(), out + text.size(), kAeadTagSize);
   }
 
@@ -62,20 +66,52 @@ class Gcm final : public PacketAead {
     std::array<std::uint8_t, kAeadTagSize> tag{};
     auto* text = reinterpret_cast<std::uint8_t*>(box.data());
     std::size_t size = box.size() - kAeadTagSize;
-    IMB_AES256_GCM_DEC(manager(), &key_, &context, text, text, size, iv(nonce), bytes(aad),
+    IMB_AES256_GCM_DEC(manager(), &key_, &context, text, text, size, bytes(nonce), bytes(aad),
                        aad.size(), tag.data(), tag.size());
     return same_tag(tag.data(), text + size);
   }
 
  private:
-  static const std::uint8_t* iv(const AeadNonce& nonce) {
-    return reinterpret_cast<const std::uint8_t*>(nonce.data());
-  }
-  static const std::uint8_t* bytes(ByteView view) {
-    return reinterpret_cast<const std::uint8_t*>(view.data());
+  alignas(64) gcm_key_data key_{};
+};
+
+class ChaChaPoly final : public PacketAead {
+ public:
+  explicit ChaChaPoly(const Secret<32>& key) { std::memcpy(key_.data(), key.reveal().data(), 32); }
+  ~ChaChaPoly() override {
+    sodium_memzero(key_.data(), key_.size());
+    sodium_memzero(&context_, sizeof context_);
   }
 
-  alignas(64) gcm_key_data key_{};
+  using PacketAead::seal;
+  void seal(const AeadNonce& nonce, ByteView aad, ByteView text, ByteSpan box) const override {
+    auto* out = reinterpret_cast<std::uint8_t*>(box.data());
+    begin(nonce, aad);
+    IMB_CHACHA20_POLY1305_ENC_UPDATE(manager(), key_.data(), &context_, out, bytes(text),
+                                     text.size());
+    IMB_CHACHA20_POLY1305_ENC_FINALIZE(manager(), &context_, out + text.size(), kAeadTagSize);
+  }
+
+  bool open(const AeadNonce& nonce, ByteView aad, ByteSpan box) const override {
+    if (box.size() < kAeadTagSize) return false;
+    std::array<std::uint8_t, kAeadTagSize> tag{};
+    auto* text = reinterpret_cast<std::uint8_t*>(box.data());
+    const std::size_t size = box.size() - kAeadTagSize;
+    begin(nonce, aad);
+    IMB_CHACHA20_POLY1305_DEC_UPDATE(manager(), key_.data(), &context_, text, text, size);
+    IMB_CHACHA20_POLY1305_DEC_FINALIZE(manager(), &context_, tag.data(), tag.size());
+    return same_tag(tag.data(), text + size);
+  }
+
+ private:
+  void begin(const AeadNonce& nonce, ByteView aad) const {
+    IMB_CHACHA20_POLY1305_INIT(manager(), key_.data(), &context_, bytes(nonce), bytes(aad),
+                               aad.size());
+  }
+
+  std::array<std::uint8_t, 32> key_{};
+  // It holds a packet's key stream and Poly1305 key, so it is not left on the stack.
+  mutable chacha20_poly1305_context_data context_{};
 };
 
 }  // namespace
@@ -85,9 +121,8 @@ std::unique_ptr<PacketAead> make_ipsec_mb_aead(Cipher cipher, const Secret<32>& 
   switch (cipher) {
     case Cipher::aes_256_gcm:
       return std::make_unique<Gcm>(key);
-    // libsodium has a vectorised ChaCha20-Poly1305; a second one would only be more code to trust.
     case Cipher::chacha20_poly1305:
-      return nullptr;
+      return std::make_unique<ChaChaPoly>(key);
   }
   return nullptr;
 }

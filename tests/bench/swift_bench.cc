@@ -215,6 +215,7 @@ int main(int argc, char** argv) {
   using weft::crypto::Cipher;
   weft::test::add_for({Cipher::aes_256_gcm, AeadProvider::ipsec_mb});
   weft::test::add_for({Cipher::aes_256_gcm, AeadProvider::sodium});
+  weft::test::add_for({Cipher::chacha20_poly1305, AeadProvider::ipsec_mb});
   weft::test::add_for({Cipher::chacha20_poly1305, AeadProvider::sodium});
   benchmark::RegisterBenchmark("send_super_frame/plain", weft::test::send_super_frame, false,
                                weft::crypto::AeadChoice{});
