@@ -28,11 +28,10 @@ std::vector<net::PodGuard> effective(const std::vector<AttachmentRecord>& record
   return out;
 }
 
-Fault refused(const std::string& doing, const Error& error, const std::string& said) {
-  return {FaultCode::plumbing, doing + ": " + to_string(error),
-          (said.empty() ? "" : said + "; ") +
-              "the kernel needs nf_tables with the bridge family, or \"antiSpoofing\": false in "
-              "the network configuration"};
+Fault refused(const std::string& doing, const Failure& why) {
+  return {FaultCode::plumbing, doing + ": " + why.text,
+          "the kernel needs nf_tables with the bridge family, or \"antiSpoofing\": false in "
+          "the network configuration"};
 }
 
 bool impossible_here(const Error& error) {
@@ -51,28 +50,27 @@ Result<void, Fault> guard_container(const Call& call, const AttachmentRecord* ow
   const auto guards = effective(records);
   if (guards.empty()) return {};
   auto nft = net::Nft::open();
-  if (!nft) return refused(doing, nft.error(), "");
+  if (!nft) return refused(doing, Failure::of(nft.error(), ""));
   for (const net::PodGuard& guard : guards) {
     auto set = net::guard_pod(*nft, guard, [&] { return effective(call.state.attachments()); });
-    if (!set) return refused(doing, set.error(), nft->last_message());
+    if (!set) return refused(doing, set.error());
   }
   return {};
 }
 
 Result<void, Fault> leave_unguarded(const std::string& host_link) {
   auto nft = net::Nft::open();
-  auto gone = nft ? net::unguard_pod(*nft, host_link) : Result<bool>(nft.error());
-  if (gone || impossible_here(gone.error())) return {};
-  return refused("removing the anti-spoofing rules", gone.error(), nft ? nft->last_message() : "");
+  auto gone = nft ? net::unguard_pod(*nft, host_link) : Failure::of(nft.error(), "");
+  if (gone || impossible_here(gone.error().cause)) return {};
+  return refused("removing the anti-spoofing rules", gone.error());
 }
 
 Result<void, Fault> drop_guard(const std::string& host_link) {
   auto nft = net::Nft::open();
-  auto gone = nft ? net::unguard_if_gone(*nft, host_link) : Result<>(nft.error());
-  if (!gone && !impossible_here(gone.error())) {
-    return Fault{FaultCode::try_again,
-                 "removing the anti-spoofing rules: " + to_string(gone.error()),
-                 nft ? nft->last_message() : ""};
+  auto gone = nft ? net::unguard_if_gone(*nft, host_link) : Failure::of(nft.error(), "");
+  if (!gone && !impossible_here(gone.error().cause)) {
+    return Fault{FaultCode::try_again, "removing the anti-spoofing rules: " + gone.error().text,
+                 ""};
   }
   return {};
 }

@@ -37,12 +37,11 @@ void check_messages(const NftScript& script) {
 
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
   const std::string_view text = as_text(fuzz::view(data, size));
-  std::string refusal;
-  const auto script = compile_nft(text, 7, refusal);
-  ensure(script.has_value() == refusal.empty(), "refused without a reason");
+  const auto script = compile_nft(text, 7);
   if (script) {
     check_messages(*script);
   } else {
+    const std::string& refusal = script.error().text;
     const auto lines = static_cast<std::size_t>(std::count(text.begin(), text.end(), '\n')) + 1;
     ensure(refusal.starts_with("line ") && std::stoul(refusal.substr(5)) <= lines, "no such line");
   }

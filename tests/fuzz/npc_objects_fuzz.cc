@@ -48,9 +48,8 @@ void check_policy(Kind kind, const Json& object) {
       const auto* text = std::get_if<RunNft>(&step);
       if (text == nullptr) continue;
       ensure(ours(text->commands), "a user's text in a command");
-      std::string fault;
-      static_cast<void>(linux_net::compile_nft(text->commands, 1, fault));
-      ensure(fault.empty(), "a policy makes commands that cannot be sent");
+      ensure(linux_net::compile_nft(text->commands, 1).has_value(),
+             "a policy makes commands that cannot be sent");
     }
   }
   NodePolicy next({.node_name = "n1"});

@@ -34,7 +34,9 @@ KernelOption nft_option(const std::string& name, const std::string& family, cons
                                rule + "\n";
   return {name, [commands]() -> Result<> {
             auto nft = linux_net::Nft::open();
-            return nft ? nft->apply(commands) : nft.error();
+            if (!nft) return nft.error();
+            const auto done = nft->apply(commands);
+            return done ? Result<>() : done.error().cause;
           }};
 }
 

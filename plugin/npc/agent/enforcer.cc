@@ -13,11 +13,7 @@ constexpr int kUpdatesMax = 8;
 constexpr Duration kPause = std::chrono::milliseconds(100);
 // Refusals pass by themselves where somebody else changes the tables at the same time.
 constexpr Duration kBriefTrouble = std::chrono::seconds(3);
-
-std::string refused_text(const Step& step, const std::string& nft_says) {
-  if (std::holds_alternative<RunNft>(step)) return ": " + nft_says.substr(0, 300);
-  return "";
-}
+constexpr std::size_t kTroubleMax = 360;  // a refused command can be very long
 
 }  // namespace
 
@@ -65,7 +61,7 @@ bool Enforcer::update_kernel() {
     handlers_.on_announcement(announcement);
   for (const Step& step : update.steps) {
     if (auto done = carry_out(step); !done) {
-      on_refused(done.error(), step);
+      on_refused(done.error());
       return false;
     }
   }
@@ -86,19 +82,23 @@ bool Enforcer::update_kernel() {
   return true;
 }
 
-Result<> Enforcer::carry_out(const Step& step) {
+Result<void, Failure> Enforcer::carry_out(const Step& step) {
   if (const auto* run = std::get_if<RunNft>(&step)) return kernel_.run(*run);
-  if (const auto* change = std::get_if<ChangeElements>(&step)) return kernel_.run(*change);
+  if (const auto* change = std::get_if<ChangeElements>(&step)) {
+    const auto done = kernel_.run(*change);
+    if (!done) return Failure::of(done.error(), "");
+    return {};
+  }
   auto tables = kernel_.list(std::get<ListTables>(step));
-  if (!tables) return tables.error();
+  if (!tables) return Failure::of(tables.error(), "");
   policy_.on_listed(loop_.now(), std::move(*tables));
   return {};
 }
 
-void Enforcer::on_refused(const Error& why, const Step& step) {
+void Enforcer::on_refused(const Failure& why) {
   ++counters_.errors;
-  trouble_ = to_string(why) + refused_text(step, kernel_.last_message());
-  if (why.sys_errno == EPERM && kernel_.owned_by_others()) {
+  trouble_ = why.text.substr(0, kTroubleMax);
+  if (why.cause.sys_errno == EPERM && kernel_.owned_by_others()) {
     trouble_ =
         "another process owns the policy tables in nftables, so they cannot be changed until it "
         "exits";

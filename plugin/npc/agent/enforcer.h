@@ -70,8 +70,8 @@ class Enforcer {
  private:
   void arm();
   bool update_kernel();
-  Result<> carry_out(const Step& step);
-  void on_refused(const Error& why, const Step& step);
+  Result<void, Failure> carry_out(const Step& step);
+  void on_refused(const Failure& why);
   void on_tables();
   void note_repaired();
 

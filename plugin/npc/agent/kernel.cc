@@ -61,7 +61,7 @@ Result<Kernel> Kernel::open() {
   return Kernel(std::move(*nft), std::move(*listing));
 }
 
-Result<> Kernel::run(const RunNft& step) {
+Result<void, Failure> Kernel::run(const RunNft& step) {
   return nft_.apply(step.commands);
 }
 

@@ -15,7 +15,7 @@ class Kernel {
   // Works in the calling thread's network namespace.
   static Result<Kernel> open();
 
-  Result<> run(const RunNft& step);
+  Result<void, Failure> run(const RunNft& step);
   Result<> run(const ChangeElements& step);
   Result<KernelTables> list(const ListTables& step);
   // Succeeds if there are none.
@@ -31,8 +31,6 @@ class Kernel {
   // Packet counter of one of our chains; 0 if there is no such chain.
   std::uint64_t packets(Table table, std::string_view chain);
 
-  // The output of nftables for the last RunNft.
-  const std::string& last_message() const { return nft_.last_message(); }
   linux_net::Nft& nft() { return nft_; }
 
  private:

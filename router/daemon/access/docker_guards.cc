@@ -34,18 +34,18 @@ void DockerGuards::keep(linux_net::Nft& nft, const linux_net::GuardTable& table,
   for (const auto& [id, container] : containers) {
     if (container.running_addresses.empty()) continue;
     Found& found = next[id] = std::move(found_[id]);
-    const Result<> done = guard(nft, table, ports, container, found);
+    const auto done = guard(nft, table, ports, container, found);
     // A container that is ending loses its interface before Docker tells.
     if (!std::exchange(found.failed, !done) || done) continue;
     problem_ = "Docker's container " + printable(container.name) +
-               " is cut off, because it has no anti-spoofing rules: " + to_string(done.error());
+               " is cut off, because it has no anti-spoofing rules: " + done.error().text;
   }
   found_ = std::move(next);
 }
 
-Result<> DockerGuards::guard(linux_net::Nft& nft, const linux_net::GuardTable& table,
-                             const std::vector<linux_net::Link>& ports,
-                             const DockerContainer& container, Found& found) const {
+Result<void, Failure> DockerGuards::guard(linux_net::Nft& nft, const linux_net::GuardTable& table,
+                                          const std::vector<linux_net::Link>& ports,
+                                          const DockerContainer& container, Found& found) const {
   auto port = std::ranges::find(ports, found.port, &linux_net::Link::index);
   if (port == ports.end() || found.namespaces != container.namespaces) {
     found.namespaces = container.namespaces;
@@ -53,7 +53,7 @@ Result<> DockerGuards::guard(linux_net::Nft& nft, const linux_net::GuardTable& t
     port = std::ranges::find(ports, found.port, &linux_net::Link::index);
   }
   if (port == ports.end() || !container.mac) {
-    return Error{.code = Errc::not_found, .what = "weaver cannot see its network namespace"};
+    return Failure{"weaver cannot see its network namespace"};
   }
   linux_net::PodGuard wanted{
       .host_name = port->name, .mac = *container.mac, .addresses = container.running_addresses};
@@ -82,7 +82,9 @@ Result<> remove_docker_guards(linux_net::Nft& nft) {
   if (!table) return table.error();
   for (const linux_net::PodGuard& guard : table->guards) {
     if (guard.host_name.starts_with(kOwnVethPrefix)) continue;
-    if (const auto gone = linux_net::unguard_pod(nft, guard.host_name); !gone) return gone.error();
+    if (const auto gone = linux_net::unguard_pod(nft, guard.host_name); !gone) {
+      return gone.error().cause;
+    }
   }
   return {};
 }

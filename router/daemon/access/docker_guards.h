@@ -31,9 +31,9 @@ class DockerGuards {
     linux_net::IfIndex port;
     bool failed = false;
   };
-  Result<> guard(linux_net::Nft& nft, const linux_net::GuardTable& table,
-                 const std::vector<linux_net::Link>& ports, const DockerContainer& container,
-                 Found& found) const;
+  Result<void, Failure> guard(linux_net::Nft& nft, const linux_net::GuardTable& table,
+                              const std::vector<linux_net::Link>& ports,
+                              const DockerContainer& container, Found& found) const;
   linux_net::IfIndex find_port(const std::vector<linux_net::Link>& ports,
                                const DockerContainer& container) const;
 

@@ -132,9 +132,12 @@ void Enforcement::update() {
   kernel_problem_ = stamp ? "" : "nftables: " + to_string(stamp.error());
   const bool was_closed = std::exchange(closed_, must_close());
   if (nft && parts_.kernel_path && (closed_ || was_closed || view_.hosts.empty())) {
-    const auto done =
-        closed_ ? linux_net::close_overlay_port(*nft) : linux_net::open_overlay_port(*nft);
-    if (!done) kernel_problem_ = "cannot switch the kernel path: " + to_string(done.error());
+    if (closed_) {
+      const auto done = linux_net::close_overlay_port(*nft);
+      if (!done) kernel_problem_ = "cannot close the kernel path: " + done.error().text;
+    } else if (const auto done = linux_net::open_overlay_port(*nft); !done) {
+      kernel_problem_ = "cannot open the kernel path: " + to_string(done.error());
+    }
   }
   if (nft && containers_stale_) {
     const Result<> done = report_containers(*nft);

@@ -47,11 +47,11 @@ void DockerQueries::keep(TimePoint now, const std::optional<linux_net::DnsRules>
   if (!renews) arrived_ = passed_ = 0;
   const std::string commands =
       renews ? linux_net::render_dns_renewal(*wanted) : linux_net::render_dns_rules(*wanted);
-  const Result<> done = commands.empty() ? Result<>() : nft->apply(commands);
+  const auto done = nft->apply(commands);
   applied_ = done ? wanted : std::nullopt;
   if (!std::exchange(failed_, !done) && !done) {
     log(LogLevel::warning, "docker",
-        "cannot set the nftables rules for DNS queries: " + nft->last_message());
+        "cannot set the nftables rules for DNS queries: " + done.error().text);
   }
 }
 

@@ -383,9 +383,7 @@ Result<void, Failure> HostNetwork::apply_rules(Family family) {
   std::erase_if(rules.exposed, [&](const net::ExposedCidr& e) {
     return family == Family::ipv4 && !has_as_ipv4(e.address);
   });
-  if (auto applied = net::apply_host_rules(*nft, rules); !applied) {
-    return Failure{to_string(applied.error()) + ": " + nft->last_message()};
-  }
+  if (auto applied = net::apply_host_rules(*nft, rules); !applied) return applied;
   if (auto listed = nft->snapshot(net::nft_family(family), net::kNftTable)) {
     rules_[family] = std::move(*listed);
   }

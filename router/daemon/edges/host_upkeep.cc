@@ -171,11 +171,10 @@ Finding HostNetwork::restore_guards() {
                                net::render_guard_entries(repair.remove, repair.add));
   if (done) {
     if (!repair.text().empty()) out.put_back.push_back(repair.text());
-  } else if (done.error().code == Errc::not_found) {
+  } else if (done.error().cause.code == Errc::not_found) {
     out.unsure = true;  // the plugin has removed something meanwhile
   } else {
-    out.wrong.push_back(repair.text() + " differ from what was set up: " + to_string(done.error()) +
-                        ": " + nft->last_message());
+    out.wrong.push_back(repair.text() + " differ from what was set up: " + done.error().text);
   }
   return out;
 }

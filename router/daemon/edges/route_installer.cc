@@ -112,13 +112,11 @@ void RouteInstaller::keep_table(Family family, const std::string& text, host_wat
   const Bytes before = list();
   if (same && before == known->second.listed) return;
   tables_.erase(family);
-  Result<> done;
-  if (!text.empty()) {
-    done = nft->apply(text);
-  } else if (!before.empty()) {
-    done = linux_net::remove_route_rules(*nft, family);
+  if (const auto done = nft->apply(text); !done) return out.wrong.push_back(done.error().text);
+  if (text.empty() && !before.empty()) {
+    const auto gone = linux_net::remove_route_rules(*nft, family);
+    if (!gone) return out.wrong.push_back(to_string(gone.error()));
   }
-  if (!done) return out.wrong.push_back(to_string(done.error()) + ": " + nft->last_message());
   tables_[family] = {.text = text, .listed = list()};
   if (same) out.put_back.emplace_back("the nftables rules");
 }

@@ -85,7 +85,7 @@ std::string render_host_rules(const HostRules& rules) {
   return out;
 }
 
-Result<> apply_host_rules(Nft& nft, const HostRules& rules) {
+Result<void, Failure> apply_host_rules(Nft& nft, const HostRules& rules) {
   return nft.apply(render_host_rules(rules));
 }
 

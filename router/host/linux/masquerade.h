@@ -46,7 +46,7 @@ NftFamily nft_family(Family family);
 
 // The commands that delete the table and recreate it, as one transaction. Pure.
 std::string render_host_rules(const HostRules& rules);
-Result<> apply_host_rules(Nft& nft, const HostRules& rules);
+Result<void, Failure> apply_host_rules(Nft& nft, const HostRules& rules);
 // Of both families, and the table of dns_rules.h. Absent is a success.
 Result<> remove_host_rules(Nft& nft);
 

@@ -18,7 +18,6 @@ struct Nft::State {
   NftTransactions transactions;
   NftElements elements;
   Netlink listing;
-  std::string message;
 };
 
 namespace {
@@ -83,25 +82,21 @@ Result<Nft> Nft::open() {
   auto listing = Netlink::open_netfilter();
   if (!listing) return listing.error();
   return Nft(std::unique_ptr<State>(
-      new State{std::move(*transactions), std::move(*elements), std::move(*listing), ""}));
+      new State{std::move(*transactions), std::move(*elements), std::move(*listing)}));
 }
 
-Result<> Nft::apply(std::string_view commands) {
-  state_->message.clear();
+Result<void, Failure> Nft::apply(std::string_view commands) {
+  const auto failure = [](const Error& cause, const std::string& command) {
+    return Failure{.text = to_string(cause) + ": " + command, .cause = cause};
+  };
   auto& transactions = state_->transactions;
-  const auto script = compile_nft(commands, transactions.next_sequence(), state_->message);
-  if (!script) return script.error();
+  const auto script = compile_nft(commands, transactions.next_sequence());
+  if (!script) return failure(script.error().cause, script.error().text);
   if (script->batch.last == script->batch.first) return {};
-  auto done = transactions.run(script->batch);
-  if (!done) {
-    state_->message =
-        refusal_of(commands, *script, transactions.refused_message(), done.error().sys_errno);
-  }
-  return done;
-}
-
-const std::string& Nft::last_message() const {
-  return state_->message;
+  const auto done = transactions.run(script->batch);
+  if (done) return {};
+  return failure(done.error(), refusal_of(commands, *script, transactions.refused_message(),
+                                          done.error().sys_errno));
 }
 
 NftElements& Nft::elements() {
@@ -168,7 +163,8 @@ Result<Bytes> Nft::snapshot(NftFamily family, std::string_view table) {
 Result<> Nft::delete_table(NftFamily family, std::string_view table) {
   // Adding the table first makes deleting an absent one no error.
   const std::string name = std::string(to_string(family)) + " " + std::string(table);
-  return apply("add table " + name + "\ndelete table " + name + "\n");
+  const auto done = apply("add table " + name + "\ndelete table " + name + "\n");
+  return done ? Result<>() : done.error().cause;
 }
 
 }  // namespace weft::linux_net

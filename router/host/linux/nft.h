@@ -55,9 +55,8 @@ class Nft {
   ~Nft();
 
   // One command a line, of the part of nft's language that nft_language.h names.
-  Result<> apply(std::string_view commands);
-  // Which command failed last, and why; for people.
-  const std::string& last_message() const;
+  // A failure names the command.
+  Result<void, Failure> apply(std::string_view commands);
   // The netlink ports that changes are sent from: notifications of them name one.
   std::vector<std::uint32_t> ports() const;
 

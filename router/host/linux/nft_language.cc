@@ -133,7 +133,7 @@ void compile_line(NftLine& line, NftMessages& out) {
 
 }  // namespace
 
-Result<NftScript> compile_nft(string_view text, std::uint32_t first, std::string& refusal) {
+Result<NftScript, Failure> compile_nft(string_view text, std::uint32_t first) {
   NftMessages out(first);
   std::vector<std::uint32_t> line_of{0};
   for (std::uint32_t number = 1; !text.empty(); ++number) {
@@ -144,8 +144,8 @@ Result<NftScript> compile_nft(string_view text, std::uint32_t first, std::string
     if (line.refusal().empty()) compile_line(line, out);
     if (out.too_long()) line.refuse("too long for nftables");
     if (!line.refusal().empty()) {
-      refusal = "line " + std::to_string(number) + ": " + line.refusal();
-      return Error{Errc::bad_value, EINVAL, "not a command for nftables that we know"};
+      return Failure{.text = "line " + std::to_string(number) + ": " + line.refusal(),
+                     .cause = {Errc::bad_value, EINVAL, "not a command for nftables that we know"}};
     }
     line_of.resize(out.next() - first, number);
   }

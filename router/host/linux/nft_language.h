@@ -28,8 +28,8 @@ struct NftScript {
   std::vector<std::uint32_t> line_of;
 };
 
-// One command a line; empty lines are left out. Messages are numbered from `first`. A refusal is
-// told for people: "line 3: no ipv4_addr: 10.0.0".
-Result<NftScript> compile_nft(std::string_view text, std::uint32_t first, std::string& refusal);
+// One command a line; empty lines are left out. Messages are numbered from `first`. A failure reads
+// like "line 3: no ipv4_addr: 10.0.0".
+Result<NftScript, Failure> compile_nft(std::string_view text, std::uint32_t first);
 
 }  // namespace weft::linux_net

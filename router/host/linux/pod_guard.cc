@@ -116,18 +116,18 @@ GuardEntries without(const GuardEntries& a, const GuardEntries& b) {
 }
 
 // Element by element: whoever else works on the table may have left a part of a guard.
-Result<> change(Nft& nft, const GuardListing& listing, std::string_view host_name,
-                const PodGuard* to) {
+Result<void, Failure> change(Nft& nft, const GuardListing& listing, std::string_view host_name,
+                             const PodGuard* to) {
   GuardEntries held = entries_in(listing);
   std::erase_if(held, [&](const GuardEntry& entry) { return entry.host_name != host_name; });
   const GuardEntries wanted = to != nullptr ? entries_of(*to) : GuardEntries();
   const std::string text = render_guard_entries(without(held, wanted), without(wanted, held));
-  return text.empty() ? Result<>() : nft.apply(text);
+  return nft.apply(text);
 }
 
 // Makes the rules that `guard` and others need, and the others' guards as far as they are missing.
-Result<> mend(Nft& nft, const GuardListing& listing, const PodGuard& guard,
-              const std::vector<PodGuard>& others) {
+Result<void, Failure> mend(Nft& nft, const GuardListing& listing, const PodGuard& guard,
+                           const std::vector<PodGuard>& others) {
   const GuardTable table = read_guard_table(listing);
   GuardEntries missing;
   for (const PodGuard& other : others) {
@@ -143,11 +143,11 @@ Result<> mend(Nft& nft, const GuardListing& listing, const PodGuard& guard,
 // Makes a change that follows from what is there, anew if that has changed meanwhile: weaver mends
 // the table while plugins work on it.
 template <class Change>
-Result<> as_of_now(Change change) {
+Result<void, Failure> as_of_now(Change change) {
   constexpr int kTries = 5;
   for (int tries = 1;; ++tries) {
     auto done = change();
-    if (done || done.error().code != Errc::not_found || tries == kTries) return done;
+    if (done || done.error().cause.code != Errc::not_found || tries == kTries) return done;
   }
 }
 
@@ -206,29 +206,29 @@ Result<GuardTable> list_guards(Nft& nft) {
   return read_guard_table(*listing);
 }
 
-Result<> guard_pod(Nft& nft, const PodGuard& guard,
-                   const std::function<std::vector<PodGuard>()>& others) {
+Result<void, Failure> guard_pod(Nft& nft, const PodGuard& guard,
+                                const std::function<std::vector<PodGuard>()>& others) {
   if (!fit_for_nft(guard.host_name)) {
-    return Error{Errc::bad_value, 0, "invalid interface name for anti-spoofing rules"};
+    return Failure::of({Errc::bad_value, 0, "invalid interface name for anti-spoofing rules"}, "");
   }
-  return as_of_now([&]() -> Result<> {
+  return as_of_now([&]() -> Result<void, Failure> {
     auto listing = list_guard_table(nft);
-    if (!listing) return listing.error();
+    if (!listing) return Failure::of(listing.error(), "");
     const GuardTable table = read_guard_table(*listing);
     if (!table.intact || (!table.intact6 && needs_ipv6(entries_of(guard)))) {
       if (auto mended = mend(nft, *listing, guard, others()); !mended) return mended;
       listing = list_guard_table(nft);
-      if (!listing) return listing.error();
+      if (!listing) return Failure::of(listing.error(), "");
     }
     return change(nft, *listing, guard.host_name, &guard);
   });
 }
 
-Result<bool> unguard_pod(Nft& nft, std::string_view host_name) {
+Result<bool, Failure> unguard_pod(Nft& nft, std::string_view host_name) {
   bool was_there = false;
-  auto gone = as_of_now([&]() -> Result<> {
+  auto gone = as_of_now([&]() -> Result<void, Failure> {
     const auto listing = list_guard_table(nft);
-    if (!listing) return listing.error();
+    if (!listing) return Failure::of(listing.error(), "");
     if (read_guard_table(*listing).find(host_name) == nullptr) return {};
     was_there = true;
     return change(nft, *listing, host_name, nullptr);
@@ -237,18 +237,18 @@ Result<bool> unguard_pod(Nft& nft, std::string_view host_name) {
   return was_there;
 }
 
-Result<> unguard_if_gone(Nft& nft, const std::string& host_name) {
+Result<void, Failure> unguard_if_gone(Nft& nft, const std::string& host_name) {
   const auto listing = list_guard_table(nft);
-  if (!listing) return listing.error();
+  if (!listing) return Failure::of(listing.error(), "");
   auto nl = Netlink::open();
-  if (!nl) return nl.error();
+  if (!nl) return Failure::of(nl.error(), "");
   // The link is looked for after the guards, since an interface is made before its guard.
   const auto link = find_link(*nl, host_name);
   if (link) return {};
-  if (link.error().code != Errc::not_found) return link.error();
+  if (link.error().code != Errc::not_found) return Failure::of(link.error(), "");
   // Deletes only the guard that we saw: if it has changed meanwhile, somebody is working on it.
   auto gone = change(nft, *listing, host_name, nullptr);
-  return gone || gone.error().code == Errc::not_found ? Result<>() : gone;
+  return gone || gone.error().cause.code == Errc::not_found ? Result<void, Failure>() : gone;
 }
 
 Result<> remove_guards(Nft& nft) {

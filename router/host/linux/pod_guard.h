@@ -58,13 +58,13 @@ Result<GuardListing> list_guard_table(Nft& nft);
 Result<GuardTable> list_guards(Nft& nft);
 // Sets the guard of a name, whatever it was. If the table was flushed, this also restores the
 // guards that `others` returns.
-Result<> guard_pod(Nft& nft, const PodGuard& guard,
-                   const std::function<std::vector<PodGuard>()>& others);
+Result<void, Failure> guard_pod(Nft& nft, const PodGuard& guard,
+                                const std::function<std::vector<PodGuard>()>& others);
 // False: there was none.
-Result<bool> unguard_pod(Nft& nft, std::string_view host_name);
+Result<bool, Failure> unguard_pod(Nft& nft, std::string_view host_name);
 // The same in one transaction, unless an interface has that name: it would be another container's.
 // Guards of interfaces that vanish without a DEL are removed by weaver.
-Result<> unguard_if_gone(Nft& nft, const std::string& host_name);
+Result<void, Failure> unguard_if_gone(Nft& nft, const std::string& host_name);
 // Absent is a success.
 Result<> remove_guards(Nft& nft);
 

@@ -40,7 +40,7 @@ Result<std::string> read_rules_stamp(Nft& nft) {
   return std::string(padded.substr(0, padded.find('\0')));
 }
 
-Result<> close_overlay_port(Nft& nft) {
+Result<void, Failure> close_overlay_port(Nft& nft) {
   const std::string table = " bridge " + std::string(kClosedTable);
   return nft.apply("add table" + table + "\nadd chain" + table +
                    " arrival { type filter hook prerouting priority -300; policy accept; }\n" +

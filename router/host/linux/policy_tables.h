@@ -23,7 +23,7 @@ inline constexpr std::string_view kRulesStampSet = "access_rules";
 Result<std::string> read_rules_stamp(Nft& nft);
 
 // Drops all but ARP that the kernel path brings to the bridge, since those frames bypass weaver.
-Result<> close_overlay_port(Nft& nft);
+Result<void, Failure> close_overlay_port(Nft& nft);
 Result<> open_overlay_port(Nft& nft);
 
 }  // namespace weft::linux_net

@@ -13,11 +13,11 @@ namespace {
 
 constexpr const char* kRule = "*filter\n-A INPUT -m physdev --physdev-in weave -j ACCEPT\nCOMMIT\n";
 
-Result<> make_rule() {
+Result<void, Failure> make_rule() {
   if (::unshare(CLONE_NEWNET) != 0) {
-    return Error{Errc::system, errno, "cannot make a network namespace"};
+    return Failure::of({Errc::system, errno, "cannot make a network namespace"}, "");
   }
-  Result<> result = Error{Errc::not_found, 0, "iptables is not installed"};
+  Result<void, Failure> result = Failure{"iptables is not installed"};
   for (const Iptables& iptables : Iptables::present(Family::ipv4)) {
     result = iptables.restore(kRule);
     if (result) break;
@@ -27,8 +27,8 @@ Result<> make_rule() {
 
 }  // namespace
 
-Result<> request_bridge_module() {
-  Result<> result;
+Result<void, Failure> request_bridge_module() {
+  Result<void, Failure> result;
   // The namespace belongs to the thread, and ends with it.
   std::thread([&] { result = make_rule(); }).join();
   return result;

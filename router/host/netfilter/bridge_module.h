@@ -11,6 +11,6 @@ namespace weft::netfilter {
 // rule that matches a bridge's port (xt_physdev). The rule is made in a network namespace of its
 // own and disappears with it. Needs CAP_SYS_ADMIN. Success means that the kernel accepted the rule,
 // not that the module exists.
-Result<> request_bridge_module();
+Result<void, Failure> request_bridge_module();
 
 }  // namespace weft::netfilter

@@ -24,6 +24,7 @@ constexpr int kChainsMax = 64;
 void remove_rules(const Iptables& iptables, std::string_view bridge, WeavePart part,
                   WeaveRemoved& out) {
   std::optional<Removal> first;
+  std::string why;
   for (int attempt = 0; attempt <= kAttempts; ++attempt) {
     auto text = iptables.save();
     if (!text) return out.problems.push_back(iptables.name() + ": " + to_string(text.error()));
@@ -36,19 +37,19 @@ void remove_rules(const Iptables& iptables, std::string_view bridge, WeavePart p
       out.chains += first->chains;
       return;
     }
-    if (attempt < kAttempts) static_cast<void>(iptables.restore(plan.input));
+    if (attempt == kAttempts) break;
+    if (const auto done = iptables.restore(plan.input); !done) why = done.error().text;
   }
-  out.problems.push_back(iptables.name() + " still has Weave's rules: " + iptables.last_message());
+  out.problems.push_back(iptables.name() + " still has Weave's rules: " + why);
 }
 
 void remove_sets(WeavePart part, WeaveRemoved& out) {
   const Removal plan = plan_weave_set_removal(list_sets(), part);
   if (plan.input.empty()) return;
-  const std::string wrong = restore_sets(plan.input);
-  if (wrong.empty()) {
+  if (const auto done = restore_sets(plan.input)) {
     out.sets = plan.chains;
   } else {
-    out.problems.push_back("cannot remove Weave's ipsets: " + wrong);
+    out.problems.push_back("cannot remove Weave's ipsets: " + done.error().text);
   }
 }
 
@@ -161,27 +162,26 @@ GateVerdict withdrawal(const Gate& gate) {
   return verdict;
 }
 
-void settle(const std::string& name, const GateVerdict& verdict, const std::string& wrong,
+void settle(const std::string& name, const GateVerdict& verdict, const Result<void, Failure>& done,
             Forwarding& out) {
-  if (!wrong.empty()) return out.problems.push_back(name + ": " + wrong);
+  if (!done) return out.problems.push_back(name + ": " + done.error().text);
   if (verdict.need != GateNeed::nothing) out.changed.push_back(name);
   if (verdict.accepted || verdict.need == GateNeed::insert) out.accepted_in.push_back(name);
 }
 
-std::string carry_out(const IptablesGate& gate, const GateVerdict& verdict,
-                      std::string_view bridge) {
+Result<void, Failure> carry_out(const IptablesGate& gate, const GateVerdict& verdict,
+                                std::string_view bridge) {
   const std::string input = render_iptables(gate.filter, verdict, bridge);
-  if (input.empty() || gate.iptables.restore(input)) return "";
-  return gate.iptables.last_message();
+  if (input.empty()) return {};
+  return gate.iptables.restore(input);
 }
 
 // Some owners let nobody else change their table: then their own rules must let pods out.
 void settle(linux_net::Nft& nft, const NftGate& gate, const GateVerdict& verdict,
             std::string_view bridge, Forwarding& out) {
-  const std::string input = render_nft(gate, verdict, bridge);
-  const auto done = input.empty() ? Result<>() : nft.apply(input);
-  if (done || done.error().sys_errno != EPERM) {
-    return settle(name_of(gate), verdict, done ? "" : nft.last_message(), out);
+  const auto done = nft.apply(render_nft(gate, verdict, bridge));
+  if (done || done.error().cause.sys_errno != EPERM) {
+    return settle(name_of(gate), verdict, done, out);
   }
   if (lets_pods_out(gate.gate)) return;
   out.problems.push_back(name_of(gate) + ": " + advice_for_owned(gate.table, bridge));

@@ -80,6 +80,15 @@ process::ChildSpec spec_of(std::string path, std::vector<std::string> arguments)
           .output_max = kSaveTextMax};
 }
 
+Result<void, Failure> feed(process::ChildSpec spec, const std::string& input) {
+  spec.input = input;
+  const auto end = process::run_child(spec);
+  if (!end) return Failure::of(end.error(), spec.program);
+  if (end->exit_code == 0) return {};
+  const std::string said(trim(end->err));
+  return Failure{said.empty() ? spec.program + " failed" : said};
+}
+
 }  // namespace
 
 std::vector<Iptables> Iptables::present(Family family) {
@@ -109,14 +118,8 @@ Result<std::string> Iptables::save(std::string_view table) const {
   return std::move(end->out);
 }
 
-Result<> Iptables::restore(const std::string& input) const {
-  auto spec = spec_of(restore_, {"--noflush", "--wait", "10"});
-  spec.input = input;
-  auto end = process::run_child(spec);
-  if (!end) return end.error();
-  message_ = std::string(trim(end->err));
-  if (end->exit_code != 0) return Error{.code = Errc::system, .what = "iptables-restore failed"};
-  return {};
+Result<void, Failure> Iptables::restore(const std::string& input) const {
+  return feed(spec_of(restore_, {"--noflush", "--wait", "10"}), input);
 }
 
 LegacyFilter legacy_filter(Family family) {
@@ -145,16 +148,10 @@ std::string list_sets() {
   return end && end->exit_code == 0 ? std::move(end->out) : std::string();
 }
 
-std::string restore_sets(const std::string& input) {
+Result<void, Failure> restore_sets(const std::string& input) {
   auto path = program("ipset");
-  if (!path) return "ipset is not installed";
-  auto spec = spec_of(*path, {"restore"});
-  spec.input = input;
-  auto end = process::run_child(spec);
-  if (!end) return to_string(end.error());
-  if (end->exit_code == 0) return "";
-  const std::string said(trim(end->err));
-  return said.empty() ? "ipset failed" : said;
+  if (!path) return Failure{"ipset is not installed"};
+  return feed(spec_of(*path, {"restore"}), input);
 }
 
 }  // namespace weft::netfilter

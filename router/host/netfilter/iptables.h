@@ -25,9 +25,7 @@ class Iptables {
   // an empty text, and the query does not create it.
   Result<std::string> save(std::string_view table = {}) const;
   // Applies `input`, each table in one transaction, and keeps existing rules.
-  Result<> restore(const std::string& input) const;
-  // The program's message when restore failed; for people.
-  const std::string& last_message() const { return message_; }
+  Result<void, Failure> restore(const std::string& input) const;
 
  private:
   Iptables(Family family, std::string name, std::string save, std::string restore)
@@ -40,7 +38,6 @@ class Iptables {
   std::string name_;
   std::string save_;
   std::string restore_;
-  mutable std::string message_;
 };
 
 // What tells in one moment that iptables-legacy's filter table has changed, in the calling thread's
@@ -56,7 +53,7 @@ LegacyFilter legacy_filter(Family family);
 
 // Names of all ipsets, a line each; empty if the program or the kernel's module is missing.
 std::string list_sets();
-// Carries out commands of ipset; returns its message, or "" on success.
-std::string restore_sets(const std::string& input);
+// Carries out commands of ipset.
+Result<void, Failure> restore_sets(const std::string& input);
 
 }  // namespace weft::netfilter

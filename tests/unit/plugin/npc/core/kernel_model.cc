@@ -45,7 +45,8 @@ std::string KernelModel::apply(const Step& step) {
   std::string problem;
   if (const auto* text = std::get_if<RunNft>(&step)) {
     // The text that the kernel would get must be one that we can send to it.
-    static_cast<void>(linux_net::compile_nft(text->commands, 1, problem));
+    const auto script = linux_net::compile_nft(text->commands, 1);
+    if (!script) problem = script.error().text;
     for (std::string_view line : split(text->commands, '\n')) {
       if (problem.empty() && !line.empty()) problem = run(std::string(line));
     }

@@ -36,7 +36,7 @@ TEST_CASE("pod guard: kernel: setting, repeating, changing and removing") {
   Host host;
   CHECK_FALSE(list_guards(host.nft).value().intact);
   CHECK_FALSE(unguard_pod(host.nft, "vethwepl1").value());
-  REQUIRE_MESSAGE(guard_pod(host.nft, guard("vethwepl1", 1), none), host.nft.last_message());
+  REQUIRE(guard_pod(host.nft, guard("vethwepl1", 1), none));
   REQUIRE(guard_pod(host.nft, guard("vethwepl1", 1), none));
   CHECK(list_guards(host.nft).value().intact);
   CHECK(host.guards() == std::vector{guard("vethwepl1", 1)});
@@ -55,7 +55,7 @@ TEST_CASE("pod guard: kernel: what is left of a half guard does not stand in the
   Host host;
   REQUIRE(guard_pod(host.nft, guard("vethwepl1", 1), none));
   REQUIRE(host.nft.apply("delete element bridge weft guarded { \"vethwepl1\" }"));
-  REQUIRE_MESSAGE(guard_pod(host.nft, guard("vethwepl1", 2), none), host.nft.last_message());
+  REQUIRE(guard_pod(host.nft, guard("vethwepl1", 2), none));
   CHECK(host.guards() == std::vector{guard("vethwepl1", 2)});
   REQUIRE(host.nft.apply("delete element bridge weft guarded { \"vethwepl1\" }"));
   CHECK(unguard_pod(host.nft, "vethwepl1").value());

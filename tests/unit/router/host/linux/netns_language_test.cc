@@ -86,8 +86,7 @@ void check_same(const std::string& text) {
   }
   Host host;
   const auto done = host.nft.apply(text);
-  INFO(host.nft.last_message());
-  REQUIRE(done);
+  if (!done) FAIL(done.error().text);
   CHECK(shell("nft list ruleset") == by_nft);
   CHECK_FALSE(contains(by_nft, "\"\""));
 }

@@ -27,11 +27,13 @@ TEST_CASE("nft: transaction: a fault anywhere means that nothing is changed, and
   Host host;
   REQUIRE(host.nft.apply("add table ip t\nadd chain ip t c\nadd rule ip t c accept\n"));
   const auto before = host.nft.snapshot(NftFamily::ip, "t");
-  CHECK_FALSE(host.nft.apply("add table ip u\nadd rule ip nosuch c accept"));
-  CHECK(host.nft.last_message() == "add rule ip nosuch c accept: No such file or directory");
+  const auto refused = host.nft.apply("add table ip u\nadd rule ip nosuch c accept");
+  REQUIRE_FALSE(refused);
+  CHECK(refused.error().text.ends_with(": add rule ip nosuch c accept: No such file or directory"));
   CHECK(host.nft.snapshot(NftFamily::ip, "u").error().code == Errc::not_found);
-  CHECK_FALSE(host.nft.apply("flush chain ip t c\ngibberish"));
-  CHECK(contains(host.nft.last_message(), "line 2"));
+  const auto invalid = host.nft.apply("flush chain ip t c\ngibberish");
+  REQUIRE_FALSE(invalid);
+  CHECK(contains(invalid.error().text, "line 2"));
   CHECK(host.nft.snapshot(NftFamily::ip, "t").value() == before.value());
   REQUIRE(host.nft.apply(""));
   REQUIRE(host.nft.delete_table(NftFamily::ip, "t"));
@@ -266,7 +268,7 @@ TEST_CASE("host rules: kernel: rules are what was asked for, and replacing leave
                   .local_ranges = {{*Ipv4Addr::parse("10.32.0.0"), *Ipv4Addr::parse("10.36.0.0")},
                                    {*Ipv4Addr::parse("10.36.0.0"), *Ipv4Addr::parse("10.40.0.0")}}};
   const auto done = apply_host_rules(host.nft, rules);
-  INFO(host.nft.last_message());
+  INFO((done ? "" : done.error().text));
   REQUIRE(done);
   CHECK(host.nft.snapshot(NftFamily::ip, kNftTable));
   const std::string shown = shell("nft list table ip weft");
@@ -298,6 +300,6 @@ TEST_CASE("host rules: kernel: ten thousand ranges are taken in one transaction"
     rules.local_ranges.push_back({start, start + 7});
   }
   const auto done = apply_host_rules(host.nft, rules);
-  INFO(host.nft.last_message());
+  INFO((done ? "" : done.error().text));
   CHECK(done);
 }

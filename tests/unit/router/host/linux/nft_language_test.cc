@@ -17,16 +17,15 @@ using namespace weft::linux_net;
 namespace {
 
 NftScript compiled(const std::string& text) {
-  std::string refusal;
-  auto script = compile_nft(text, 1, refusal);
-  REQUIRE_MESSAGE(script.has_value(), refusal);
+  auto script = compile_nft(text, 1);
+  if (!script) FAIL(script.error().text);
   return *script;
 }
 
 std::string refused(std::string_view text) {
-  std::string refusal;
-  CHECK_FALSE(compile_nft(text, 1, refusal).has_value());
-  return refusal;
+  const auto script = compile_nft(text, 1);
+  REQUIRE_FALSE(script.has_value());
+  return script.error().text;
 }
 
 }  // namespace

@@ -99,8 +99,7 @@ TEST_CASE("forward gate: a pair for another bridge is replaced") {
 // Commands for the kernel, which must be of the language that we have.
 std::string commands_for(const NftGate& gate) {
   const std::string text = render_nft(gate, judge(gate.gate, "weave"), "weave");
-  std::string refusal;
-  CHECK_MESSAGE(linux_net::compile_nft(text, 1, refusal).has_value(), refusal);
+  if (const auto script = linux_net::compile_nft(text, 1); !script) FAIL(script.error().text);
   return text;
 }
 
