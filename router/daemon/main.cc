@@ -201,7 +201,7 @@ int main(int argc, char** argv) {
   weft::io::hold_hang_up();
   auto parsed = parse_options({argv + 1, argv + argc}, environment());
   if (parsed) return run(*parsed);
-  const EarlyExit early = parsed.error();
+  const weft::EarlyExit early = parsed.error();
   std::fputs(early.text.c_str(), early.code == 0 ? stdout : stderr);
   return early.code;
 }

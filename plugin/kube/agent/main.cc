@@ -35,7 +35,7 @@ int main(int argc, char** argv) {
   auto parsed =
       kube::parse_options({argv + 1, argv + argc}, variables(environment), process::own_folder());
   if (!parsed) {
-    const kube::EarlyExit early = parsed.error();
+    const weft::EarlyExit early = parsed.error();
     std::fputs(early.text.c_str(), early.code == 0 ? stdout : stderr);
     return early.code;
   }

@@ -7,6 +7,7 @@
 #include <variant>
 #include <vector>
 
+#include "base/early_exit.h"
 #include "base/log.h"
 #include "base/result.h"
 #include "plugin/kube/agent/uninstall.h"
@@ -33,12 +34,6 @@ struct AgentOptions {
   std::string cni_conf_dir, cni_bin_dir;
   bool ipv6_services = false;  // Services have IPv6 addresses first
   LogLevel log_level = LogLevel::info;
-};
-
-// An exit that the command line asks for, or an error in it.
-struct EarlyExit {
-  int code = 0;
-  std::string text;
 };
 
 using Command = std::variant<AgentOptions, UninstallOptions>;

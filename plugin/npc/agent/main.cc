@@ -111,7 +111,7 @@ int main(int argc, char** argv) {
     return std::string(value == nullptr ? "" : value);
   });
   if (!parsed) {
-    const npc::EarlyExit early = parsed.error();
+    const weft::EarlyExit early = parsed.error();
     std::fputs(early.text.c_str(), early.code == 0 ? stdout : stderr);
     return early.code;
   }

@@ -5,6 +5,7 @@
 #include <string>
 #include <vector>
 
+#include "base/early_exit.h"
 #include "base/log.h"
 #include "base/result.h"
 #include "plugin/kube/client/cluster.h"
@@ -23,11 +24,6 @@ struct Options {
   LogLevel log_level = LogLevel::info;
   kube::Cluster cluster;
   std::vector<std::string> warnings;
-};
-
-struct EarlyExit {
-  int code = 0;
-  std::string text;  // for stdout if the code is 0, else for stderr
 };
 
 Result<Options, EarlyExit> parse_options(const std::vector<std::string>& arguments,

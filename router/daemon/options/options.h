@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "base/address_mapping.h"
+#include "base/early_exit.h"
 #include "base/http/proxy.h"
 #include "base/ip_addr.h"
 #include "base/log.h"
@@ -85,13 +86,6 @@ struct Options {
   // Options as given, without secrets, for the first log line: "port=6783 ipalloc-range=…".
   std::string summary;
   std::vector<std::string> warnings;  // legacy flags and questionable choices
-};
-
-// Result of a command line that asks for a text instead of running: for stdout or stderr, with an
-// exit code.
-struct EarlyExit {
-  int code = 0;
-  std::string text;
 };
 
 struct Environment {
