@@ -25,7 +25,7 @@ namespace {
 namespace fs = std::filesystem;
 
 constexpr std::string_view kDefaultRange = "10.32.0.0/12";
-constexpr std::string_view kDbPrefixHelp = "--db-prefix TEXT=";
+constexpr std::string_view kDbPrefixHelp = "--db-prefix PREFIX=";
 constexpr int kReadyWaitMs = 30'000;
 // Time for a clean exit, which closes links and state; then weaver is killed.
 constexpr int kStopWaitMs = 15'000;

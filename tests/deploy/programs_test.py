@@ -126,7 +126,7 @@ class Launch(unittest.TestCase):
                 said = output(f"{BIN}/weave", "launch", flag, env=environment)
                 self.assertIn("usage: weave launch", said)
                 self.assertIn("--ipalloc-range", said)
-                self.assertIn("--db-prefix TEXT=/var/lib/weave/weave\n", said)
+                self.assertIn("--db-prefix PREFIX=/var/lib/weave/weave\n", said)
             self.assertEqual(os.listdir(folder), [])
 
 

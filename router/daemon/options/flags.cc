@@ -51,8 +51,8 @@ struct Bounds {
 
 // Decimal, or as 0x1a7f. A leading zero does not mean octal.
 template <class T>
-CLI::Option* add_number(CLI::App& app, const std::string& name, const std::string& help, T& into,
-                        Bounds bounds) {
+CLI::Option* add_number(CLI::App& app, const std::string& name, const std::string& argument,
+                        const std::string& help, T& into, Bounds bounds) {
   const auto take = [&into, bounds](const std::string& text) -> Result<void, Failure> {
     char* end = nullptr;
     errno = 0;
@@ -69,7 +69,7 @@ CLI::Option* add_number(CLI::App& app, const std::string& name, const std::strin
     into = static_cast<T>(value);
     return {};
   };
-  return add(app, name, help, take)->type_name("INT")->default_str(std::to_string(into));
+  return add(app, name, help, take)->type_name(argument)->default_str(std::to_string(into));
 }
 
 template <class T>
@@ -194,8 +194,8 @@ void declare_mesh(CLI::App& app, Options& options, GivenTexts& given) {
   add(app, "--host", "Local address to listen on (default: all IPv4; :: adds IPv6)",
       [&options](const std::string& text) { return take_host(text, options.host); })
       ->type_name("ADDRESS");
-  add_number(app, "--port", "TCP and UDP port of the mesh", options.port, {1, 65534});
-  add_number(app, "--extra-port", "Also accept peers on this TCP port, such as 443",
+  add_number(app, "--port", "PORT", "TCP and UDP port of the mesh", options.port, {1, 65534});
+  add_number(app, "--extra-port", "PORT", "Also accept peers on this TCP port, such as 443",
              options.extra_port, {1, 65535, "none"})
       ->default_str("");
   add(app, "--http-proxy", "Connect to the given peers through http://[USER:PASSWORD@]HOST:PORT",
@@ -212,7 +212,7 @@ void declare_mesh(CLI::App& app, Options& options, GivenTexts& given) {
       })
       ->type_name("NAME");
   declare_secrets(app, given);
-  add_number(app, "--conn-limit", "Maximum number of connections; 0 means no limit",
+  add_number(app, "--conn-limit", "COUNT", "Maximum number of connections; 0 means no limit",
              options.conn_limit, {0, std::numeric_limits<int>::max()});
   app.add_flag("--no-discovery", given.no_discovery,
                "Connect only to the given peers, and disable NAT traversal");
@@ -222,7 +222,7 @@ void declare_mesh(CLI::App& app, Options& options, GivenTexts& given) {
       [&options](const std::string& word) { return take_trusted(word, options.trusted_subnets); });
   app.add_flag("--resume", options.resume,
                "Connect to the stored peers; cannot be combined with PEER arguments");
-  add_number(app, "--min-protocol-version", "Only version 2 is supported",
+  add_number(app, "--min-protocol-version", "VERSION", "Only version 2 is supported",
              given.min_protocol_version, {1, 2});
   app.add_option_function<std::vector<std::string>>(
          "peers",
@@ -238,8 +238,9 @@ void declare_mesh(CLI::App& app, Options& options, GivenTexts& given) {
 }
 
 void declare_host(CLI::App& app, Options& options) {
-  add_number(app, "--mtu", "MTU of the bridge and containers; 0 derives it from the underlay",
-             options.mtu, {kMtuMin, kMtuMax, "from the underlay"});
+  add_number(app, "--mtu", "BYTES",
+             "MTU of the bridge and containers; 0 derives it from the underlay", options.mtu,
+             {kMtuMin, kMtuMax, "from the underlay"});
   add(app, "--weave-bridge", "Name of the bridge",
       [&options](const std::string& text) -> Result<void, Failure> {
         if (text.empty() || text.size() > kBridgeNameMax) {
@@ -250,22 +251,23 @@ void declare_host(CLI::App& app, Options& options) {
       })
       ->type_name("NAME")
       ->default_str(options.bridge);
-  add_number(app, "--bufsz", "Size of the capture buffer in MB", options.capture_buffer_mb,
+  add_number(app, "--bufsz", "MB", "Size of the capture buffer in MB", options.capture_buffer_mb,
              {1, kCaptureBufferMax});
   app.add_option("--cni-state-dir", options.cni_state_dir,
                  "State directory of the CNI plugin (its WEFT_CNI_STATE_DIR)")
       ->type_name("DIR");
-  // `weave launch --help` searches for "--db-prefix TEXT=", so its type name stays.
-  add(app, "--db-prefix", "Store state in <prefix>weft.db",
+  // `weave launch --help` searches for "--db-prefix PREFIX=".
+  add(app, "--db-prefix", "Store state in <PREFIX>weft.db",
       [&options](const std::string& text) -> Result<void, Failure> {
         if (text.empty()) return Failure{"must not be empty"};
         options.db_prefix = text;
         return {};
       })
+      ->type_name("PREFIX")
       ->default_str(options.db_prefix);
   app.add_flag("--no-masq-local", options.no_masq_local,
                "Do not masquerade traffic to addresses allocated on this host");
-  add_number(app, "--route-table",
+  add_number(app, "--route-table", "TABLE",
              "Write this host's prefixes to this routing table, for a BGP daemon",
              options.route_table, {1, kRouteTableMax})
       ->default_str("");
@@ -353,8 +355,9 @@ void declare_packets(CLI::App& app, Options& options, GivenTexts& given) {
   add_choice(app, "--capture",
              "How to capture frames: auto, tap, or pcap (libpcap, which disables swift)",
              options.capture, kKinds);
-  add_number(app, "--workers", "Number of packet worker threads; 0 means one per core, up to 8",
-             options.workers, {0, swift::kWorkersMax});
+  add_number(app, "--workers", "COUNT",
+             "Number of packet worker threads; 0 means one per core, up to 8", options.workers,
+             {0, swift::kWorkersMax});
   add_list(
       app, "--overlays",
       "Allowed overlays: fastdp (if unencrypted), swift, sleeve, and tcp as a last resort",
@@ -369,8 +372,8 @@ void declare_packets(CLI::App& app, Options& options, GivenTexts& given) {
       app, "--ciphers", "Allowed swift ciphers: aes-256-gcm, chacha20-poly1305 (default: both)",
       [&options] { options.ciphers.clear(); },
       [&options](const std::string& word) { return take_cipher(word, options.ciphers); });
-  add_number(app, "--rekey-interval", "Seconds between swift key changes", given.rekey_interval,
-             {1, kRekeyIntervalMax});
+  add_number(app, "--rekey-interval", "SECONDS", "Seconds between swift key changes",
+             given.rekey_interval, {1, kRekeyIntervalMax});
 }
 
 }  // namespace
