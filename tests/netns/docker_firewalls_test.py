@@ -62,6 +62,9 @@ def no_zone():
         firewall.run("firewall-cmd --zone=weave --remove-source=10.32.0.0/12")
         check("without that zone the host is open", answers(CLOSED))
         check("which setup warns of", "opens all ports" in host.weave("setup", "docker")[2])
+        said = host.run("weave", "setup", "docker", check=False,
+                        DBUS_SYSTEM_BUS_ADDRESS="unix:path=/nonexistent")[2]
+        check("also if it cannot reach firewalld", "cannot be reached" in said, said)
 
 
 def zone_of_the_manual():

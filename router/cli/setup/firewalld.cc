@@ -6,6 +6,7 @@
 #include "base/json/parse.h"
 #include "base/text.h"
 #include "router/cli/setup/runtime_setup.h"
+#include "router/host/linux/nft.h"
 
 namespace weft::cli {
 namespace {
@@ -85,6 +86,13 @@ void match_by_source(FirewalldCalls& bus, const std::string& zone, const std::st
     bus.call(kFirewalldPath, ".zone", {"removeInterface", "ss", zone, bridge});
 }
 
+bool has_firewalld_rules() {
+  auto nft = linux_net::Nft::open();
+  if (!nft) return false;
+  const auto chains = nft->chains();
+  return chains && std::ranges::count(*chains, "firewalld", &linux_net::NftChain::table) != 0;
+}
+
 // With the services and ports that containers have reached so far, and DNS.
 void create_mesh_zone(FirewalldCalls& bus, const json& usual) {
   if (!bus.is_stored("getZoneNames", kMeshZone)) {
@@ -137,16 +145,22 @@ Result<std::string, Failure> put_firewalld_zone(const std::string& bridge, const
 
 std::string firewalld_warning(const std::string& bridge, const BusWords& subnets) {
   FirewalldCalls bus;
-  if (bus.zone_of("Interface", bridge) != "docker" ||
-      !bus.zone_of("Source", subnets.front()).empty() ||
+  const bool is_open =
+      bus.zone_of("Interface", bridge) == "docker" &&
+      bus.zone_of("Source", subnets.front()).empty() &&
       FirewalldCalls::setting(
           bus.call(kFirewalldPath, ".zone", {"getZoneSettings2", "s", bus.default_zone()}),
-          "target") == "ACCEPT") {
-    return "";
-  }
+          "target") != "ACCEPT";
+  const bool is_unknown = !bus.failure().empty() && has_firewalld_rules();
+  if (!is_open && !is_unknown) return "";
+  const std::string finding = is_unknown
+                                  ? "firewalld is active, but cannot be reached (" + bus.failure() +
+                                        "). Without a zone for the mesh, Docker puts the bridge"
+                                  : "the bridge is";
   const std::string set = "firewall-cmd --permanent ";
   const std::string policy = set + "--policy=weave-out ";
-  return "the bridge is in firewalld's zone docker, which opens all ports of this host to all "
+  return finding +
+         " in firewalld's zone docker, which opens all ports of this host to all "
          "containers of the mesh. To close them, run: " +
          join({set + "--new-zone=weave",
                set + "--zone=weave --add-source=" + join(subnets, " --add-source="),

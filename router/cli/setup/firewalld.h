@@ -19,7 +19,8 @@ Result<std::string, Failure> put_firewalld_zone(const std::string& bridge,
                                                 const std::vector<std::string>& subnets,
                                                 bool print);
 
-// How to close the host if Docker's zone has opened it already; empty: it has not.
+// How to close the host if Docker's zone has opened it already, or may have because firewalld does
+// not answer; else empty.
 std::string firewalld_warning(const std::string& bridge, const std::vector<std::string>& subnets);
 
 }  // namespace weft::cli
