@@ -76,10 +76,10 @@ std::optional<GuardRecord> parse_guard_record(const std::string& text) {
   return record;
 }
 
-std::vector<GuardRecord> read_guard_records(const std::string& folder) {
+std::vector<GuardRecord> read_guard_records(const std::string& directory) {
   std::vector<std::pair<fs::file_time_type, GuardRecord>> found;
   std::error_code error;
-  for (fs::directory_iterator at(folder + "/attached", error), end; !error && at != end;
+  for (fs::directory_iterator at(directory + "/attached", error), end; !error && at != end;
        at.increment(error)) {
     if (at->path().filename().string().starts_with(".")) continue;  // unfinished
     std::error_code gone;

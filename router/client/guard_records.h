@@ -26,6 +26,6 @@ std::vector<GuardRecord> effective_guards(std::vector<GuardRecord> records);
 // Parses one record; nullopt: damaged, or of addresses without an interface.
 std::optional<GuardRecord> parse_guard_record(const std::string& text);
 // Those in the plugin's state directory, the newest last; a missing directory has none.
-std::vector<GuardRecord> read_guard_records(const std::string& folder);
+std::vector<GuardRecord> read_guard_records(const std::string& directory);
 
 }  // namespace weft::attachments

@@ -61,12 +61,12 @@ std::optional<Obstacle> find_obstacle(const std::string& path, int sys_errno) {
   return out;
 }
 
-std::string cure_of(const Obstacle& obstacle, const std::string& folder) {
+std::string fix_for(const Obstacle& obstacle, const std::string& directory) {
   if (obstacle.read_only) {
     if (obstacle.unit.empty()) return "the disk is mounted read-only";
-    return obstacle.unit + " may not write there: mkdir -p " + folder +
+    return obstacle.unit + " may not write there: mkdir -p " + directory +
            "; then write to /etc/systemd/system/" + obstacle.unit +
-           ".d/paths.conf the two lines [Service] and ReadWritePaths=" + folder +
+           ".d/paths.conf the two lines [Service] and ReadWritePaths=" + directory +
            "; then systemctl daemon-reload";
   }
   return obstacle.path + " belongs to the user " + obstacle.owner +
@@ -78,11 +78,11 @@ std::string cure_of(const Obstacle& obstacle, const std::string& folder) {
               : ", or add the capability to CapabilityBoundingSet= of " + obstacle.unit);
 }
 
-std::string why_refused(const std::string& path, int sys_errno, const std::string& folder) {
+std::string why_refused(const std::string& path, int sys_errno, const std::string& directory) {
   const auto obstacle = find_obstacle(path, sys_errno);
   if (!obstacle) return "";
   const std::string parent = fs::path(path).parent_path();
-  return cure_of(*obstacle, folder.empty() ? parent : folder);
+  return fix_for(*obstacle, directory.empty() ? parent : directory);
 }
 
 bool open_to_all(const std::string& path) {

@@ -19,11 +19,11 @@ struct Obstacle {
 // Looks why the kernel refused `path`; `sys_errno` is its answer. Nothing: for another reason than
 // those above, or we are not root.
 std::optional<Obstacle> find_obstacle(const std::string& path, int sys_errno);
-// A clause that names cause and fix, for behind the kernel's words. `folder` is what the unit
+// A clause that names cause and fix, for behind the kernel's words. `directory` is what the unit
 // would have to be allowed to write.
-std::string cure_of(const Obstacle& obstacle, const std::string& folder);
+std::string fix_for(const Obstacle& obstacle, const std::string& directory);
 // Both, or an empty text.
-std::string why_refused(const std::string& path, int sys_errno, const std::string& folder = "");
+std::string why_refused(const std::string& path, int sys_errno, const std::string& directory = "");
 
 // "system.slice/weaver.service" of /proc/self/cgroup is weaver.service; a login's scope is no unit.
 std::string unit_in(const std::string& cgroups);

@@ -86,16 +86,16 @@ HangUp::~HangUp() {
 void HangUp::on_signal() {
   signalfd_siginfo info{};
   if (::read(fd_, &info, sizeof info) != sizeof info) return;
-  std::string anew;
+  std::string reopened;
   std::string failed;
   for (const OutputFile& file : standard_files()) {
     const auto opened = file.reopen();
     if (!opened) failed = file.path() + ": " + to_string(opened.error());
-    if (opened && *opened) anew = file.path();
+    if (opened && *opened) reopened = file.path();
   }
-  tell_(!failed.empty() ? "received SIGHUP; still logging to the renamed file: " + failed
-        : !anew.empty() ? "received SIGHUP: the log was renamed; reopened " + anew
-                        : "received SIGHUP: still running; options are read only at startup");
+  tell_(!failed.empty()     ? "received SIGHUP; still logging to the renamed file: " + failed
+        : !reopened.empty() ? "received SIGHUP: the log was renamed; reopened " + reopened
+                            : "received SIGHUP: still running; options are read only at startup");
 }
 
 }  // namespace weft::io

@@ -32,7 +32,7 @@ class Browser:
             "width": width, "height": height, "deviceScaleFactor": 1, "mobile": width < 600})
         self.driver.execute_cdp_cmd("Emulation.setEmulatedMedia", {"features": [
             {"name": "prefers-color-scheme", "value": "dark" if dark else "light"}]})
-        self.driver.get("about:blank")  # else another fragment would not load it anew
+        self.driver.get("about:blank")  # else another fragment would not load it again
         self.driver.get(url)
 
     def run(self, script):

@@ -67,7 +67,7 @@ def set_up(one, two):
           out + said)
     check("the other host, too", two.weave("setup", "docker")[0] == 0)
     for host in (one, two):
-        host.restart("Docker starts anew")
+        host.restart("Docker restarts")
     known = one.docker("network", "ls", "--filter", "name=weave", "--format", "{{.Driver}}")
     check("Docker has the network", known == "bridge", known)
 
@@ -235,7 +235,7 @@ def by_default(one, two):
     wait_for("--default: its container is reached as before", 15, lambda: two.run(
         "ping", "-c1", "-W1", one.address("all", "bridge"), check=False)[0] == 0)
     code, _, said = one.weave("setup", "docker", "--remove")
-    check("--remove: the addresses are Docker's until it starts anew",
+    check("--remove: the addresses are Docker's until it restarts",
           code == 1 and "systemctl restart docker" in said and one.read(CONFIG) == BEFORE, said)
     one.restart("Docker starts without the bridge again")
     check("--remove: then all is gone", one.weave("setup", "docker", "--remove")[0] == 0

@@ -103,7 +103,7 @@ def sealed():
               line)
         lab("kill", "h4")
         lab("start", "h4")
-        wait_for("after a restart of one end they agree anew", 10,
+        wait_for("after a restart of one end they agree again", 10,
                  lambda: ping("p1", pod_address("p4"), 1) == 100)
 
 

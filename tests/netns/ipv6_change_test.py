@@ -29,7 +29,7 @@ def settled():
 
 
 def change(host, *flags):
-    """The pods of `host` pause while its weaver starts anew, as they do at any restart."""
+    """The pods of `host` pause while its weaver restarts, as they do at any restart."""
     step = f"{host} {'gets' if flags else 'gives up'} IPv6"
     one, other = (pod_of(name) for name in HOSTS if name != host)
     with concurrent.futures.ThreadPoolExecutor(1) as pool:

@@ -68,7 +68,7 @@ def changes(hosts):
     text = ping.communicate(timeout=10)[0]
     check("pods did not notice", " 0% packet loss" in text, text[-200:])
     netns.ip(hosts[0].host.ns, "link del vethwe-tap")
-    wait_for("weaver starts anew if somebody takes its device", 20,
+    wait_for("weaver restarts if somebody takes its device", 20,
              lambda: hosts[0].logged("restarting, because") and secrets(hosts[0]).get("hosts") == 2)
     held = secrets(hosts[0])
     check("and still has the Secret's password, not that of its own start",

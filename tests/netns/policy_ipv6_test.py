@@ -110,7 +110,7 @@ def _check_closed_ingress(lab):
     refused = [("x/a", B6, 81), ("y/c", B6, 80), *near]
     holds(lab, "a closed one is not, and by its own address as the policy says", passing, refused)
     forget_neighbours(lab)
-    holds(lab, "neighbours are found anew", passing, refused)
+    holds(lab, "neighbours are found again", passing, refused)
     wait_for("it gets answers in fragments", PATIENCE, lambda: pings(lab, "x/b", C6, "-s", "4000"))
     netns.ip(PREFIX + "n1", "link set weave type bridge nf_call_ip6tables 0")
     check("without br_netfilter it is not open", not reached(lab, refused))

@@ -189,7 +189,7 @@ class Stream:
             self._forget(number)
 
     def _send(self):
-        """By a socket of its own: a new connection to the kernel, so that policies decide anew."""
+        """By a socket of its own: a new connection to the kernel, so that policies decide again."""
         fresh = socket.socket(socket.AF_INET, socket.SOCK_DGRAM)
         self._ready.register(fresh, select.EPOLLIN)
         self._waiting[fresh.fileno()] = (time.monotonic(), fresh)
@@ -430,7 +430,7 @@ def _check_kills(lab, npc):
 
 
 def _check_lonely(lab, npc, attempts, closed):
-    """The API server is away, and weave-npc starts anew: it goes on with what it knew."""
+    """The API server is away, and weave-npc restarts: it goes on with what it knew."""
     wait_for("it is ready", 10, lambda: npc.ask("GET", "/status")[0] == 200)
     lab.api.stop()
     npc.stop()
@@ -471,7 +471,7 @@ def _check_flush(lab, npc):
     npc.nft("flush", "table", "inet", "weft-policy")
     check("without rules our tables let nobody in", not reached(lab, [("x/a", "x/b", 80)]))
     npc.start()
-    wait_for("the next start makes them anew", 15, lambda: reached(lab, [("x/a", "x/b", 80)]))
+    wait_for("the next start recreates them", 15, lambda: reached(lab, [("x/a", "x/b", 80)]))
 
 
 def _check_off(lab, npc, attempts, closed):
@@ -484,8 +484,8 @@ def _check_off(lab, npc, attempts, closed):
           error)
     lab.policy("p", web(POD_A))
     npc.start(WEFT_NPC_MODE="audit")
-    wait_for("a rehearsal begins", 15, lambda: npc.ask("GET", "/status")[0] == 200)
-    settles(lab, "a rehearsal lets everybody in", attempts, set(attempts))
+    wait_for("audit mode begins", 15, lambda: npc.ask("GET", "/status")[0] == 200)
+    settles(lab, "audit mode lets everybody in", attempts, set(attempts))
     name = 'weavenpc_would_block_total{dport="80",protocol="tcp"}'
     wait_for("and counts whom it would not", 5, lambda: npc.metrics().get(name, 0) > 0)
     wait_for("and names them", 5,

@@ -195,7 +195,7 @@ def start_with(folder, host, passwords, dials, start=start_weft):
 
 
 def meet(folder, what, ours, theirs, start=start_weft):
-    """Both are started anew, one of them dials; then the other does."""
+    """Both restart, one of them dials; then the other does."""
     shared = set(ours) & set(theirs)
     for dialler in ("h1", "h2"):
         start_with(folder, "h1", ours, dialler == "h1")

@@ -108,7 +108,7 @@ def opening():
         weave("h2", "connect", "--replace")
         weave("h1", "connect", "--replace", "fd99::2")
         wait_for("an IPv6 peer opens sockets for IPv6", PATIENCE, lambda: takes_ipv6("h1"))
-        link("h1", r"\[fd99::2\]:6783 .*refused.*--host=::", "a peer without them: the cure")
+        link("h1", r"\[fd99::2\]:6783 .*refused.*--host=::", "a peer without them: the fix")
         lab("stop", "h2")
         for number in (1, 2):
             netns.ip(f"{PREFIX}h{number}", f"addr del 10.99.0.{number}/24 dev eth0",

@@ -114,7 +114,7 @@ TEST_CASE("spelling: a number is spelt behind the prefix, and read back from eit
   CHECK(!AddressMapping::shown_by({number, net_of("fd10:32::a20:6/108")}));
 }
 
-TEST_CASE("spelling: options: a typing error is told with its cure") {
+TEST_CASE("address mapping: options: a typing error is reported with its fix") {
   const auto said = [](const char* range6, const char* families = "") {
     const auto read = AddressMapping::of_options(range6, families);
     return read ? std::string() : read.error().text;

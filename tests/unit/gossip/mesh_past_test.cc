@@ -190,7 +190,7 @@ TEST_CASE("past: a member calls a refused host back, as often whatever password 
   }
 }
 
-TEST_CASE("past: a refused host that is given another password is judged anew") {
+TEST_CASE("past: a refused host that is given another password is judged again") {
   Mesh mesh;
   mesh.start(1, {.password = "old", .key = 1});
   REQUIRE(hand_over(mesh, 1, drafted(mesh, 1, {"new"})));

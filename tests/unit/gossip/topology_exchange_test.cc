@@ -240,7 +240,7 @@ TEST_CASE("topology exchange: a newcomer learns from one neighbour at a time") {
   CHECK(told<Versions>(host.orders()) != nullptr);
 }
 
-TEST_CASE("topology exchange: differences that do not fit are asked for anew") {
+TEST_CASE("topology exchange: differences that do not fit are asked for again") {
   Host host(1);
   host.meet(2);
   host.learn({record_of(3, 4, {2})});

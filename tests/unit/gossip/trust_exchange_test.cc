@@ -239,7 +239,7 @@ TEST_CASE("trust exchange: statements are passed on together, a newcomer's a lit
   CHECK(host.hear(2, trust::Statements{.all = {statement_of(4)}}).empty());
 }
 
-TEST_CASE("trust exchange: a host that counts its statements anew is reminded of its old one") {
+TEST_CASE("trust exchange: a host that restarts its statement counter is reminded of its old one") {
   Host host(1);
   host.meet(peer_of(2));
   (void)host.hear(2, trust::Statements{.all = {statement_of(2, 5)}});

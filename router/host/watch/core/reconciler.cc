@@ -65,12 +65,12 @@ std::vector<LogLine> Reconciler::on_finding(TimePoint now, Id id, Finding findin
   std::vector<LogLine> out;
   if (!finding.put_back.empty()) {
     state.last_put_back = join(finding.put_back, ", ");
-    state.mended.push_back(now);
+    state.repairs.push_back(now);
     out.push_back(line("another program changed the " + state.part.name +
                        "; restored: " + state.last_put_back));
   }
-  while (!state.mended.empty() && state.mended.front() + kFightWithin < now)
-    state.mended.pop_front();
+  while (!state.repairs.empty() && state.repairs.front() + kFightWithin < now)
+    state.repairs.pop_front();
   if (finding.wrong != state.wrong) {
     for (const std::string& wrong : finding.wrong)
       out.push_back(line(state.part.name + ": " + wrong));
@@ -97,7 +97,7 @@ std::vector<std::string> Reconciler::problems(TimePoint now) const {
     for (const std::string& wrong : state.wrong)
       out.push_back(state.part.name + ": " + wrong);
     const auto recent = static_cast<std::size_t>(
-        std::count_if(state.mended.begin(), state.mended.end(),
+        std::count_if(state.repairs.begin(), state.repairs.end(),
                       [&](TimePoint at) { return now < at + kFightWithin; }));
     if (recent >= kFightFrom) {
       out.push_back("another program changes the " + state.part.name + " repeatedly (" +

@@ -56,7 +56,7 @@ class Reconciler {
     bool seen = false;
     std::vector<std::string> wrong;
     std::string last_put_back;
-    std::deque<TimePoint> mended;  // of the last minute
+    std::deque<TimePoint> repairs;  // of the last minute
   };
 
   std::vector<State> parts_;

@@ -57,7 +57,7 @@ Statement statement(const crypto::HostKeyPair& by, unsigned name, std::uint64_t 
 
 }  // namespace
 
-TEST_CASE("members: restart: any secret that the mesh has had is no beginning anew") {
+TEST_CASE("members: restart: any secret that the mesh has had is no fresh start") {
   Host host(passwords({"s0"}));
   REQUIRE(host->offer(document(1, {"s1", "s0"})));
   REQUIRE(host->offer(document(2, {"s2"})));

@@ -19,23 +19,23 @@ TEST_CASE("file access: unit: the service is the last part of a control group") 
   CHECK(unit_in("").empty());
 }
 
-TEST_CASE("file access: cure: a disk that the unit may not write, and whose file it is") {
+TEST_CASE("file access: fix: a disk that the unit may not write, and whose file it is") {
   const std::string unit =
-      cure_of({.path = "/data", .read_only = true, .unit = "weaver.service"}, "/data/weave");
+      fix_for({.path = "/data", .read_only = true, .unit = "weaver.service"}, "/data/weave");
   CHECK(unit.find("mkdir -p /data/weave") != unit.npos);
   CHECK(unit.find("/etc/systemd/system/weaver.service.d/paths.conf") != unit.npos);
   CHECK(unit.find("[Service] and ReadWritePaths=/data/weave;") != unit.npos);
-  CHECK(cure_of({.path = "/data", .read_only = true}, "/data") == "the disk is mounted read-only");
+  CHECK(fix_for({.path = "/data", .read_only = true}, "/data") == "the disk is mounted read-only");
   const Obstacle owned{
       .path = "/etc/p", .belongs_to_another = true, .owner = "puppet (52)", .unit = "w.service"};
-  const std::string chown = cure_of(owned, "");
+  const std::string chown = fix_for(owned, "");
   CHECK(chown.find("/etc/p belongs to the user puppet (52)") == 0);
   CHECK(chown.find(
             "chown root /etc/p, or add the capability to CapabilityBoundingSet= of w.service") !=
         chown.npos);
 }
 
-TEST_CASE("file access: find: what root may use, and other reasons, have no cure here") {
+TEST_CASE("file access: find: what root may use, and other reasons, have no fix here") {
   CHECK_FALSE(find_obstacle("/nosuch/file", ENOENT));
   CHECK_FALSE(find_obstacle("/", EACCES));
   CHECK(why_refused("/nosuch/file", ENOENT).empty());
@@ -48,12 +48,12 @@ TEST_CASE("file access: find: what root may use, and other reasons, have no cure
   fs::remove(file);
 }
 
-TEST_CASE("file access: open to all: by its mode, and those of the folders above") {
-  const fs::path folder = fs::temp_directory_path() / ("wf-open-" + std::to_string(::getpid()));
-  const fs::path file = folder / "password";
-  fs::create_directory(folder);
+TEST_CASE("file access: open to all: by its mode, and those of the directories above") {
+  const fs::path directory = fs::temp_directory_path() / ("wf-open-" + std::to_string(::getpid()));
+  const fs::path file = directory / "password";
+  fs::create_directory(directory);
   std::ofstream(file) << "x";
-  fs::permissions(folder, fs::perms(0755));
+  fs::permissions(directory, fs::perms(0755));
   fs::permissions(file, fs::perms(0644));
   // Whoever runs this may have a directory for temporary files that others cannot enter.
   const bool reachable = open_to_all(file);
@@ -61,9 +61,9 @@ TEST_CASE("file access: open to all: by its mode, and those of the folders above
   fs::permissions(file, fs::perms(0640));
   CHECK_FALSE(open_to_all(file));
   fs::permissions(file, fs::perms(0644));
-  fs::permissions(folder, fs::perms(0700));
+  fs::permissions(directory, fs::perms(0700));
   CHECK_FALSE(open_to_all(file));
-  CHECK_FALSE(open_to_all(folder));
-  CHECK_FALSE(open_to_all(folder / "nosuch"));
-  fs::remove_all(folder);
+  CHECK_FALSE(open_to_all(directory));
+  CHECK_FALSE(open_to_all(directory / "nosuch"));
+  fs::remove_all(directory);
 }

@@ -191,7 +191,7 @@ TEST_CASE("pairs: keys are renewed while they are used, and forgotten when they 
   CHECK(line.say(0, mac(3)) == Hosts{2});
 }
 
-TEST_CASE("pairs: a host that has lost its keys is met anew, whichever end it is") {
+TEST_CASE("pairs: a host that has lost its keys is met again, whichever end it is") {
   for (const std::size_t who : {std::size_t{0}, std::size_t{2}}) {
     Line line({true, true, true});
     line.world.introduce_all();

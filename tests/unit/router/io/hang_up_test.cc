@@ -73,7 +73,7 @@ TEST_CASE("output file: reopen: a file that logrotate has made already is taken,
   CHECK(text_of(log.path()) == "made\nmore\n");
 }
 
-TEST_CASE("output file: reopen: where the folder is gone, the old file is written on") {
+TEST_CASE("output file: reopen: where the directory is gone, the old file is written on") {
   const TemporaryLog log;
   const OutputFile file(log.fd);
   const std::string folder = fs::path(log.path()).parent_path();

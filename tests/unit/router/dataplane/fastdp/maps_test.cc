@@ -149,7 +149,7 @@ TEST_CASE("fastdp: maps: a link is the kernel's from carry() to release(), and n
   CHECK(s.kernel.want[2] == 0);
 }
 
-TEST_CASE("fastdp: maps: the kernel goes on with a neighbour while its weaver is started anew") {
+TEST_CASE("fastdp: maps: the kernel goes on with a neighbour while its weaver restarts") {
   Scene s(3);
   for (const std::uint64_t n : {2U, 3U})
     s.maps.carry(peer(n), 1410);
