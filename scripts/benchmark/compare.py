@@ -40,7 +40,8 @@ def _round(variant: str, builds: Sequence[str], figures: Sequence[str],
         for number, build in enumerate(builds):
             with variants.of_build(f"b{number}-", build):
                 meshes[number] = stack.enter_context(variants.ALL[variant]())
-        return list(traffic.in_turn(meshes, turns, figures).values())
+        found = traffic.in_turn(meshes, turns, figures)
+    return list(found.values())
 
 
 def run(variant: str, others: Sequence[str], figures: Sequence[str], rounds: int,
