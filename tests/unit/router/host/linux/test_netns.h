@@ -22,6 +22,12 @@ struct doctest::StringMaker<weft::Result<T>> {
     return result ? "ok" : weft::to_string(result.error()).c_str();
   }
 };
+template <class T>
+struct doctest::StringMaker<weft::Result<T, weft::Failure>> {
+  static doctest::String convert(const weft::Result<T, weft::Failure>& result) {
+    return result ? "ok" : result.error().text.c_str();
+  }
+};
 
 namespace weft::linux_net {
 
