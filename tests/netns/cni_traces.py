@@ -8,7 +8,13 @@ from harness import active, check, netns, status
 
 
 def descriptors(pid):
-    return len(os.listdir(f"/proc/{pid}/fd"))
+    """How many stay open: the lowest of several counts, since the daemon's periodic checks and
+    the connection of a request that has just ended hold some for a moment."""
+    counts = []
+    for _ in range(10):
+        counts.append(len(os.listdir(f"/proc/{pid}/fd")))
+        time.sleep(0.02)
+    return min(counts)
 
 
 class Traces:
@@ -28,9 +34,12 @@ class Traces:
                             if name != "pending.lock")  # which stays
         self.descriptors = descriptors(host.record["weaver"])
 
-    def differences(self, other):
-        return {name: (value, getattr(other, name)) for name, value in vars(self).items()
-                if value != getattr(other, name)}
+    def differences(self, later):
+        found = {name: (value, getattr(later, name)) for name, value in vars(self).items()
+                 if value != getattr(later, name)}
+        if later.descriptors < self.descriptors:
+            del found["descriptors"]  # one that the daemon needed only while starting
+        return found
 
 
 def settle(host, before, statement):
