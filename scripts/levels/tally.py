@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """What ran and how it went: one line per test as it ends, one line over all of them at the end."""
 import dataclasses
+import itertools
 import os
 import re
 import threading
@@ -12,7 +13,7 @@ TAIL_LINES = 150
 
 # How the harness, unittest, doctest and a compiler begin a line that says what failed.
 REASON = re.compile(r"\s*(FAIL|ERROR)\b|.*\berror:", re.IGNORECASE)
-REASONS, REASON_LENGTH = 10, 300
+REASONS, REASON_LENGTH, DETAIL_LINES = 10, 300, 3
 
 
 @dataclasses.dataclass
@@ -27,6 +28,16 @@ class Outcome:
     seconds: float = 0.0
     log: str = ""
     note: str = ""
+
+
+def _reasons(log):
+    """Each with the last of the indented lines below it, such as the end of a daemon's log."""
+    lines = log.splitlines()
+    for at in [at for at, line in enumerate(lines) if REASON.match(line)][:REASONS]:
+        yield lines[at].strip()
+        details = itertools.takewhile(lambda line: line[:1] == " " and not REASON.match(line),
+                                      lines[at + 1:])
+        yield from ("    " + line.strip() for line in list(details)[-DETAIL_LINES:])
 
 
 class Tally:
@@ -48,8 +59,7 @@ class Tally:
         lines = []
         for outcome in filter(lambda one: one.failed, self.outcomes):
             lines.append(f"FAILED: {outcome.level} {outcome.config} {outcome.name}")
-            reasons = [line.strip() for line in outcome.log.splitlines() if REASON.match(line)]
-            lines += ["    " + line[:REASON_LENGTH] for line in reasons[:REASONS]]
+            lines += ["    " + line[:REASON_LENGTH] for line in _reasons(outcome.log)]
         return "".join(line + "\n" for line in lines)
 
     def closing_line(self):

@@ -75,6 +75,15 @@ class Jobs(unittest.TestCase):
         line = self.run_all([Job("unit", "asan", "broken", lambda: 1 / 0), self.job("a")])
         self.assertEqual(line, "3 passed, 1 failed")
 
+    def test_the_summary_of_a_failure_has_the_end_of_its_details(self):
+        log = ("PASS: one\nFAIL: weaver has ended; its log ends with\n"
+               + "".join(f"    line {n}\n" for n in range(1, 6)) + ")\n    unrelated\n")
+        tally = Tally()
+        tally.add(Outcome("netns", "release", "a", failed=1, log=log))
+        self.assertEqual([line.strip() for line in tally.failures().splitlines()],
+                         ["FAILED: netns release a", "FAIL: weaver has ended; its log ends with",
+                          "line 3", "line 4", "line 5"])
+
     def test_a_job_runs_once_and_those_that_run_alone_come_first(self):
         runner = Runner(Tally())
         runner.run([self.job("a"), self.job("b", alone=True)])
