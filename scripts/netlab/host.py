@@ -56,7 +56,10 @@ class Host:
                 *argv]
 
     def running(self):
-        pid = self.record.get("weaver")  # perhaps another's by now: pids come round again
+        return self.has_process(self.record.get("weaver"))
+
+    def has_process(self, pid):
+        """Whether it runs on this host. A pid of one that has ended may be another's by now."""
         return netns.alive(pid) and netns.share_pids(pid, self.record["holder"])
 
     def start(self, binary, flags, peers, password_file, count=None):

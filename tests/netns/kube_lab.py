@@ -79,13 +79,14 @@ class KubeHost:
         self.pid = netns.spawn(self.host.record["holder"], argv, env, self.log)
 
     def alive(self):
-        return netns.alive(self.pid)
+        return self.host.has_process(self.pid)
 
     def signal(self, number):
-        netns.signal_pid(self.pid, number)
+        if self.alive():
+            netns.signal_pid(self.pid, number)
 
     def ended(self, seconds):
-        return netns.wait_gone(self.pid, seconds)
+        return not self.alive() or netns.wait_gone(self.pid, seconds)
 
     def weaver(self):
         """weaver's pid as this machine counts, or None."""

@@ -58,8 +58,9 @@ class Npc:
             env, self.log)
 
     def kill(self):
-        netns.signal_pid(self.pid, signal.SIGKILL)
-        netns.wait_gone(self.pid, 5)
+        if self.host.host.has_process(self.pid):
+            netns.signal_pid(self.pid, signal.SIGKILL)
+            netns.wait_gone(self.pid, 5)
 
 
 class Rain:
@@ -425,8 +426,7 @@ def test_nodes():
             tells(hosts[0], npcs[0])
         finally:
             for npc in npcs:
-                if npc.pid:
-                    npc.kill()
+                npc.kill()
             for name in PODS:
                 netns.delete(PREFIX + name)
 
