@@ -151,7 +151,7 @@ class Archive(unittest.TestCase):
         os.chmod(script, 0o755)
         said = self.done(machine, f"{folder}/install")
         self.assertIn("/opt/weft", said)
-        self.assertIn(NAME_PASSWORD, said)
+        self.assertIn("weave init", said)
         self.assertEqual(owners(f"{machine.root}/opt/weft"), {0})
         return folder
 
