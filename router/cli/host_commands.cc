@@ -22,6 +22,7 @@
 #include "router/cli/systemd_unit.h"
 #include "router/cli/target.h"
 #include "router/cli/weaver_options.h"
+#include "router/config/joined_marker.h"
 #include "router/host/linux/bridge_plumbing.h"
 #include "router/host/linux/masquerade.h"
 #include "router/host/linux/mesh_routing.h"
@@ -59,6 +60,7 @@ struct ResetOptions {
   bool copy = false;
   std::string db_prefix;
   std::string bridge;
+  std::string joined_marker;
 };
 
 // Chooses the state's location: the given one, else the running weaver's, else that of the next
@@ -76,10 +78,12 @@ ResetOptions settle(const Context& context, const std::optional<RunningWeaver>& 
   };
   pick(options.db_prefix, "--db-prefix", kDefaultDbPrefix);
   pick(options.bridge, "--weave-bridge", "weave");
+  options.joined_marker = config::joined_marker(file.path());
   return options;
 }
 
-Result<void, Failure> remove_files(const Context& context, const std::string& db_prefix) {
+Result<void, Failure> remove_files(const Context& context, const ResetOptions& options) {
+  const std::string& db_prefix = options.db_prefix;
   std::error_code error;
   for (const char* suffix : {"", "-wal", "-shm", ".lock"}) {
     fs::remove(db_prefix + "weft.db" + suffix, error);
@@ -92,8 +96,11 @@ Result<void, Failure> remove_files(const Context& context, const std::string& db
     fs::remove(file, error);
     if (error) return Failure{file.string() + ": " + error.message()};
   }
-  fs::remove(db_prefix + "weft.joined", error);
-  if (error) return Failure{db_prefix + "weft.joined: " + error.message()};
+  for (const std::string& marker : {db_prefix + "weft.joined", options.joined_marker}) {
+    // A read-only file system refuses to remove even a file that it does not have.
+    if (fs::exists(marker, error)) fs::remove(marker, error);
+    if (error) return Failure{marker + ": " + error.message()};
+  }
   const std::string cni = context.variable_or("WEFT_CNI_STATE_DIR", "/var/lib/weave/cni");
   for (const char* folder : {"/attached", "/pending", "/pending.lock"}) {
     fs::remove_all(cni + folder, error);
@@ -179,8 +186,7 @@ ExitCode reset(const Context& context, const ResetOptions& given) {
                 << join({cut_off.begin(), cut_off.end()}, ", ") << "\n";
   }
   if (auto code = stop(context); code != ExitCode::done) return code;
-  for (const auto& removed :
-       {remove_files(context, options.db_prefix), remove_plumbing(options.bridge)}) {
+  for (const auto& removed : {remove_files(context, options), remove_plumbing(options.bridge)}) {
     if (!removed) return context.fail(removed.error());
   }
   forget_boot(context);

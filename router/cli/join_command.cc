@@ -14,6 +14,8 @@
 #include "router/cli/launch.h"
 #include "router/cli/secret_client.h"
 #include "router/cli/systemd_unit.h"
+#include "router/cli/weaver_options.h"
+#include "router/config/joined_marker.h"
 
 namespace weft::cli {
 namespace {
@@ -71,6 +73,21 @@ Result<void, Failure> enter_mesh(const Context& context, const std::string& secr
   return Failure{why_not_joined(peer, progress.trouble)};
 }
 
+// The host is a member even if this fails; weave status then repeats the advice.
+void mark_joined(const Context& context) {
+  const auto weaver = find_weaver(context);
+  if (!weaver) return;
+  const auto marker = config::joined_marker(flag_value(weaver->arguments, "--config").value_or(""));
+  if (marker.empty()) return;
+  const auto written =
+      write_file(marker,
+                 "This host has joined an encrypted mesh by invitation. While this file exists,\n"
+                 "weaver never starts unencrypted. `weave reset` removes it.\n");
+  if (written) return;
+  context.err << "weave: this host would start unencrypted if its state directory were lost: "
+              << written.error().text << "\n";
+}
+
 struct JoinOptions {
   std::string invitation;
   std::string http_proxy;
@@ -106,6 +123,7 @@ ExitCode join_mesh(const Context& context, const JoinOptions& options) {
     if (!running) (void)stop(context);
     return context.fail(entered.error());
   }
+  mark_joined(context);
   (void)client.watch(kFramesTime, [](const SecretProgress& now) { return now.established != 0; });
   // It hears of the other hosts one after the other.
   std::pair<std::size_t, std::size_t> before;

@@ -1,5 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // The part of Daemon that gathers what status, report, metrics and map are made from.
+#include <unistd.h>
+
 #include "base/version.h"
 #include "router/daemon/daemon.h"
 #include "router/daemon/status/degraded.h"
@@ -59,6 +61,15 @@ Snapshot Daemon::snapshot() const {
   s.state_problem = state_.trouble();
   s.notices = notices_.texts(s.now);
   s.advice = open_secrets(options_);
+  if (options_.passwords.empty() && encrypts()) {
+    s.awaits_membership = peer_->node().members().document().number == 0;
+    const std::string& marker = options_.joined_marker;
+    if (!s.awaits_membership && !marker.empty() && ::access(marker.c_str(), F_OK) != 0) {
+      s.advice.push_back(
+          "this host would start unencrypted if its state directory were lost; run: touch " +
+          marker);
+    }
+  }
   network_.add_ipv6_findings(s.ipv6_problems, s.advice);
   // A unix socket is root's already.
   if (!options_.api_access_given && options_.http_addr.find(':') != std::string::npos) {

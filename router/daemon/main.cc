@@ -99,7 +99,7 @@ Result<OpenState, Failure> open_state(const Options& options, const std::string&
   if (kept) kept = end_migration(options.db_prefix);
   if (!kept) return faulty_disk(kept.error());
   if (options.passwords.empty()) {
-    auto warning = keep_joined_note(options.db_prefix, *out.store, rng);
+    auto warning = keep_joined_note(options.db_prefix, options.joined_marker, *out.store, rng);
     if (!warning) return faulty_disk(warning.error());
     if (*warning) out.notices.push_back(std::move(**warning));
   }

@@ -86,6 +86,44 @@ def by_invitation():
             wait_for(f"{host} is in the encrypted mesh again", 30, connected(host))
 
 
+def lost_state_directory():
+    def join():
+        invitation, line = invite_from("h1")
+        done = weave("h2", *line)
+        invitation.communicate(timeout=30)
+        return done
+
+    def restart_without_state():
+        weave("h2", "stop")
+        on("h2", "rm", "-r", "/var/lib/weave")
+        weave("h2", "launch")
+
+    def is_encrypted():
+        return "Encryption: enabled" in weave("h2", "status")[1]
+
+    with hosts(2):
+        weave("h1", "init", ADMIN_KEY)
+        code, out, err = join()
+        check("a host joins", code == 0 and "unencrypted" not in weave("h2", "status")[1],
+              out + err)
+        on("h2", "rm", f"{CONFIG}.joined")
+        check("if it joined with an older version, the status says what to do",
+              f"run: touch {CONFIG}.joined" in weave("h2", "status")[1])
+        on("h2", "touch", f"{CONFIG}.joined")
+        restart_without_state()
+        code, _, err = weave("h2", "status", "--check")
+        check("without its state directory it stays encrypted, and is Degraded",
+              is_encrypted() and code == 3 and "lost the password" in err, err)
+        code, _, err = weave("h2", "join", "weft1-wrong@10.99.0.1")
+        check("a wrong invitation changes nothing", code != 0 and is_encrypted(), err)
+        code, out, err = join()
+        check("it can be invited again", code == 0
+              and "lost the password" not in weave("h2", "status")[1], out + err)
+        weave("h2", "reset", "--force")
+        weave("h2", "launch")
+        check("after a reset it is a new host", "Encryption: disabled" in weave("h2", "status")[1])
+
+
 def support_bundle():
     with hosts(2):
         make_password("h1")
@@ -254,4 +292,5 @@ def mesh_options():
               and not on("h4", "cat", CONFIG)[1] and weave("h4", "status")[0] == 1, err)
 
 
-main(by_invitation, support_bundle, by_init, mesh_options, said_at_launch, under_systemd)
+main(by_invitation, lost_state_directory, support_bundle, by_init, mesh_options, said_at_launch,
+     under_systemd)

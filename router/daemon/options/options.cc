@@ -12,6 +12,7 @@
 #include "gossip/target.h"
 #include "router/config/command_line.h"
 #include "router/config/file_access.h"
+#include "router/config/joined_marker.h"
 #include "router/config/settings.h"
 #include "router/config/suggestion.h"
 #include "router/daemon/options/flags.h"
@@ -414,6 +415,7 @@ Result<Options, EarlyExit> parse_options(const std::vector<std::string>& argumen
   if (options.http_proxy && !options.http_proxy->credentials.empty()) {
     protect_proxy_password(proxy_in_file ? given.config : "", options);
   }
+  options.joined_marker = config::joined_marker(given.config);
   options.dns = dns_options(given.dns);
   take_docker_api(given.docker_api, options);
   if (given.dns.serve && given.dns.no_dns) {

@@ -47,6 +47,7 @@ struct Options {
   std::vector<crypto::Password> passwords;  // newest first; empty: no encryption
   std::size_t newest_password_forms = 0;    // how many of them are forms of the newest
   std::vector<std::string> secret_files;    // that hold them
+  std::string joined_marker;                // its path; empty: there is no configuration file
   std::size_t conn_limit = 200;
   bool discovery = true;
   int mtu = 0;                               // of the bridge; 0: from the underlay

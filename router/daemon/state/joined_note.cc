@@ -23,8 +23,8 @@ Result<> write_note(const std::string& path) {
 
 }  // namespace
 
-Result<std::optional<LogLine>> keep_joined_note(const std::string& db_prefix, Store& store,
-                                                Rng& rng) {
+Result<std::optional<LogLine>> keep_joined_note(const std::string& db_prefix,
+                                                const std::string& marker, Store& store, Rng& rng) {
   const std::string path = db_prefix + "weft.joined";
   const auto stored = store.load();
   if (!stored) return stored.error();
@@ -34,8 +34,7 @@ Result<std::optional<LogLine>> keep_joined_note(const std::string& db_prefix, St
     if (auto written = noted ? Result<>() : write_note(path); !written) return written.error();
     return std::optional<LogLine>();
   }
-  if (!noted) return std::optional<LogLine>();
-  if (trust::has_left(stored->trust)) {
+  if (!fs::exists(marker, ignored) && (!noted || trust::has_left(stored->trust))) {
     fs::remove(path, ignored);
     return std::optional<LogLine>();
   }

@@ -102,6 +102,14 @@ void add_mesh(const Snapshot& snapshot, std::vector<std::string>& out) {
   // The text is complete: it names the hosts, which may be two others, and says what to do.
   if (mesh.name_collision) out.push_back(printable(*mesh.name_collision));
   add_secrets(mesh, out);
+  // With a target, a join is under way, and the target's sentence says what fails.
+  if (snapshot.awaits_membership &&
+      std::ranges::none_of(mesh.links, &gossip::LinkStatus::outbound)) {
+    out.emplace_back(
+        "this host had joined an encrypted mesh by invitation, but has lost the password with its "
+        "state, so it stays disconnected; run weave reset --force here, then weave invite on a "
+        "host of the mesh");
+  }
   Kind targets(out, "direct peers cannot be reached");
   Kind pending(out, "connections carry no data yet");
   Kind refused(out, "hosts tried to connect and were refused");

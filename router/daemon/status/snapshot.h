@@ -136,8 +136,9 @@ struct Snapshot {
   std::vector<std::string> range_overlaps;       // the host's routes that overlap the range
   std::vector<std::string> host_problems;        // parts of our setup that are wrong now
   std::string state_problem;                     // why the state is not stored; empty: it is
-  std::vector<std::string> notices;              // of the program that runs us
-  std::vector<std::string> advice;  // what works, and should be otherwise: sentences with the fix
+  bool awaits_membership = false;    // it encrypts without a password, and is no member yet
+  std::vector<std::string> notices;  // of the program that runs us
+  std::vector<std::string> advice;   // what works, and should be otherwise: sentences with the fix
   // Health problems, as sentences that name the fix; empty when all is well.
   std::vector<std::string> degraded;
 };

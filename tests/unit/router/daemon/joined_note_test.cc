@@ -33,7 +33,7 @@ struct Host {
   // Starts without a password. Returns whether the host encrypts.
   bool start() {
     const auto store = opened();
-    const auto warning = keep_joined_note(prefix, *store, rng);
+    const auto warning = keep_joined_note(prefix, prefix + "marker", *store, rng);
     REQUIRE(warning.has_value());
     warned = warning->has_value();
     return trust::has_joined(store->load()->trust);
@@ -70,6 +70,17 @@ TEST_CASE("joined note: without its state the host stays encrypted, however ofte
   CHECK(host.start());
   CHECK_FALSE(host.warned);
   CHECK(host.noted());
+}
+
+TEST_CASE("joined note: the marker keeps a host encrypted without it, also after a failed join") {
+  Host host;
+  std::ofstream(host.prefix + "marker") << "";
+  CHECK(host.start());
+  CHECK(host.warned);
+  host.join();
+  REQUIRE(host.start());
+  host.store({});
+  CHECK(host.start());
 }
 
 TEST_CASE("joined note: a damaged membership document counts as lost") {

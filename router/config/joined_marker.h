@@ -1,0 +1,15 @@
+// SPDX-License-Identifier: Apache-2.0
+// The file beside weaver's configuration that says that this host has joined an encrypted mesh by
+// invitation. The password is in the state directory; this file outlasts its loss.
+#pragma once
+
+#include <string>
+
+namespace weft::config {
+
+// Empty without a configuration file.
+inline std::string joined_marker(const std::string& config_file) {
+  return config_file.empty() ? "" : config_file + ".joined";
+}
+
+}  // namespace weft::config
