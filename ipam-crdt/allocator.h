@@ -247,6 +247,8 @@ class Allocator {
   };
   Verdict ask_for_space(Cidr subnet);
   Verdict refusal(Cidr subnet, const std::map<PeerName, std::uint64_t>& free) const;
+  void note_shortage(Cidr subnet);
+  std::vector<ShortageStatus> shortages() const;
   std::vector<PeerName> by_chance(const std::map<PeerName, std::uint64_t>& weights) const;
   void drop_unused_asks();
   void donate(PeerName to, IpRange range);
@@ -318,6 +320,11 @@ class Allocator {
   std::vector<PendingAllocate> allocates_;
   std::map<Cidr, Ask> asks_;
   std::map<Cidr, Verdict> verdicts_;  // of this round of retries, so that each ask is sent once
+  struct Shortage {
+    TimePoint refused;
+    std::map<PeerName, std::uint64_t> others_free;  // by the ring at that time
+  };
+  std::map<Cidr, Shortage> shortages_;
   std::optional<TimePoint> next_tick_;
 
   // State of the event under way.

@@ -102,6 +102,31 @@ Allocator::Verdict Allocator::refusal(Cidr subnet,
   return {.wait = false, .text = std::move(text)};
 }
 
+void Allocator::note_shortage(Cidr subnet) {
+  shortages_[subnet] = {.refused = now_, .others_free = ring_.others_free(subnet.range())};
+  if (shortages_.size() <= kShortagesMax) return;
+  shortages_.erase(std::ranges::min_element(
+      shortages_, {}, [](const auto& entry) { return entry.second.refused; }));
+}
+
+// The ring does not say where in its ranges a peer has free addresses. So any that it has gained
+// may be in the subnet.
+std::vector<ShortageStatus> Allocator::shortages() const {
+  std::vector<ShortageStatus> out;
+  for (const auto& [subnet, shortage] : shortages_) {
+    const auto has_gained = [&before = shortage.others_free](const auto& now) {
+      const auto then = before.find(now.first);
+      return now.second > (then == before.end() ? 0 : then->second);
+    };
+    if (space_.free().first_in(subnet.host_range()) ||
+        std::ranges::any_of(ring_.others_free(subnet.range()), has_gained)) {
+      continue;
+    }
+    out.push_back({.subnet = subnet, .refused = shortage.refused});
+  }
+  return out;
+}
+
 void Allocator::drop_unused_asks() {
   if (asks_.empty()) return;
   std::set<Cidr> wanted;

@@ -94,12 +94,14 @@ Allocator::Progress Allocator::try_allocate(PendingAllocate& request) {
   if (auto addr = space_.allocate(choose(owner, subnet.host_range()))) {
     Cidr address = *Cidr::make(*addr, subnet.prefix_len());
     record(owner, address);
+    shortages_.erase(subnet);
     reply(request.id, effect::Allocated{address});
     return Progress::done;
   }
   Verdict verdict = ask_for_space(subnet);
   request.waits_for = verdict.text;
   if (verdict.wait) return Progress::waiting;
+  note_shortage(subnet);
   reply(request.id, effect::Refused{std::move(verdict.text)});
   return Progress::done;
 }

@@ -50,6 +50,7 @@ AllocatorStatus Allocator::status() const {
                                   .ours = ring_.seeds(),
                                   .heard = other.heard});
   }
+  out.shortages = shortages();
   out.reserved = owned_.addresses(kReservedOwner);
   out.pending_prime = !primes_.empty();
   out.shut_down = shut_down_;

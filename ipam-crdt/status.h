@@ -56,6 +56,12 @@ struct SeedConflictStatus {
   TimePoint heard;  // last
 };
 
+// A subnet in which the last request found no free address, and in which none has come free since.
+struct ShortageStatus {
+  Cidr subnet;
+  TimePoint refused;  // last
+};
+
 // Sizes of everything in the allocator that peers and clients can make grow.
 struct AllocatorLoad {
   std::size_t primes = 0;
@@ -81,6 +87,7 @@ struct AllocatorStatus {
   std::vector<StrayStatus> strays;
   std::vector<Cidr> reserved;  // on this host
   std::vector<SeedConflictStatus> seed_conflicts;
+  std::vector<ShortageStatus> shortages;
   bool pending_prime = false;
   bool shut_down = false;
 };

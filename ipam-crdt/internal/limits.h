@@ -31,5 +31,7 @@ inline constexpr std::chrono::seconds kOutdatedWaitTime{10};
 inline constexpr std::size_t kRestingMax = 1024;
 // Limit of remembered peers whose ring has other seeds than ours; more add no information.
 inline constexpr std::size_t kSeedConflictsMax = 16;
+// Limit of remembered subnets without a free address; clients may name any subnet.
+inline constexpr std::size_t kShortagesMax = 16;
 
 }  // namespace weft::ipam

@@ -68,7 +68,9 @@ Result<std::string, Fault> DaemonClient::ask(HttpCall call, Duration cap) const 
   return Fault{FaultCode::address,
                "the daemon refused " + call.method + " " + call.target + ": " +
                    std::to_string(reply->status) + ": " + why,
-               ""};
+               why.starts_with("no free address")
+                   ? "remove containers, or look for leaked addresses with weave ipam check"
+                   : ""};
 }
 
 Result<Allocation, Fault> DaemonClient::allocate(const std::string& ident,

@@ -203,4 +203,25 @@ def full_range():
             "no free address" in weave(host, "status", "--check").stderr for host in ("h1", "h2")))
 
 
-main(leaks, in_the_way, away, lost, damaged, moved_in, full_range)
+def full_subnet():
+    with running("--hosts", "2", "--", "--ipalloc-default-subnet=10.32.0.0/29"):
+        def is_green(host):
+            return weave(host, "status", "--check").returncode == 0
+
+        for name in ("p4", "p5"):  # beside p1, p2 and the two bridges
+            state().add_pod(name, "h1")
+        try:
+            said = str(state().add_pod("p3", "h2"))
+        except netns.LabError as error:
+            said = str(error)
+        check("a full subnet: the plugin says what helps",
+              "no free address" in said and "weave ipam check" in said, said[-150:])
+        check("a full subnet: status --check says so where a container was refused",
+              "no free address was found in 10.32.0.0/29"
+              in weave("h2", "status", "--check").stderr and is_green("h1"))
+        state().del_pod("p1")
+        # Free counts travel with the periodic gossip, every 30 s.
+        wait_for("a full subnet: a release on another host ends that", 75, lambda: is_green("h2"))
+
+
+main(leaks, in_the_way, away, lost, damaged, moved_in, full_range, full_subnet)

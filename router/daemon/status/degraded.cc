@@ -200,6 +200,31 @@ void add_relayed(const Snapshot& snapshot, std::vector<std::string>& out) {
   }
 }
 
+// The ring shows that the whole range is full. Of a subnet, only a refused request does.
+void add_shortages(const Snapshot& snapshot, std::vector<std::string>& out) {
+  // The ring counts the range's first and last address as free, although no container gets them.
+  constexpr std::uint64_t kNeverAllocated = 2;
+  // A kubelet repeats a failed request sooner.
+  constexpr std::chrono::minutes kRefusalLasts{10};
+  constexpr const char* kAdvice =
+      "; remove containers, or look for leaked addresses with: weave ipam check";
+  const ipam::AllocatorStatus& ipam = *snapshot.ipam;
+  std::uint64_t free = 0;
+  for (const ipam::RingEntryStatus& entry : ipam.entries)
+    free += entry.free;
+  if (!ipam.entries.empty() && free <= kNeverAllocated) {
+    out.push_back("no free address is left in " + ipam.universe_text +
+                  ", so no new container can start" + kAdvice);
+    return;
+  }
+  Kind kind(out, "subnets have no free address");
+  for (const ipam::ShortageStatus& shortage : ipam.shortages) {
+    if (snapshot.now > shortage.refused + kRefusalLasts) continue;
+    kind.add("no free address was found in " + shortage.subnet.text() +
+             " for the last request, so no new container can start in that subnet" + kAdvice);
+  }
+}
+
 void add_ipam(const Snapshot& snapshot, std::vector<std::string>& out) {
   const ipam::AllocatorStatus& ipam = *snapshot.ipam;
   if (ipam.shut_down) {
@@ -209,16 +234,7 @@ void add_ipam(const Snapshot& snapshot, std::vector<std::string>& out) {
     out.push_back("no address can be allocated until the peers agree on the ring: " +
                   ipam_state(ipam) + "; start the other peers, or correct --ipalloc-init");
   }
-  // The ring counts the range's first and last address as free, although no container gets them.
-  constexpr std::uint64_t kNeverAllocated = 2;
-  std::uint64_t free = 0;
-  for (const ipam::RingEntryStatus& entry : ipam.entries)
-    free += entry.free;
-  if (!ipam.entries.empty() && free <= kNeverAllocated) {
-    out.push_back("no free address is left in " + ipam.universe_text +
-                  ", so no new container can start; remove containers, or look for leaked "
-                  "addresses with: weave ipam check");
-  }
+  add_shortages(snapshot, out);
   Kind rings(out, "peers have conflicting address rings");
   for (const ipam::SeedConflictStatus& conflict : seed_conflicts(ipam, snapshot.now))
     rings.add(seed_conflict_text(conflict));

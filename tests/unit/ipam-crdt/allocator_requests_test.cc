@@ -172,6 +172,50 @@ TEST_CASE("allocator: a full range: the answer comes at once and says who holds 
   CHECK(solo->status().pending_allocates.empty());
 }
 
+TEST_CASE("allocator: a subnet is short from a refusal until one of its addresses is released") {
+  Solo solo({});
+  for (const char* ident : {"a", "b"})
+    solo.allocate(ident, "10.32.0.8/30");
+  solo.allocate("elsewhere");
+  CHECK(solo->status().shortages.empty());
+  CHECK(solo.allocate("c", "10.32.0.8/30").starts_with("refused: no free address"));
+  CHECK(solo.release("elsewhere").empty());
+  CHECK(solo->status().shortages.at(0).subnet == Cidr::parse("10.32.0.8/30"));
+  CHECK(solo.release("a").empty());
+  CHECK(solo->status().shortages.empty());
+  CHECK(solo.allocate("c", "10.32.0.8/30") == "10.32.0.9/30");
+  CHECK(solo->status().shortages.empty());
+}
+
+TEST_CASE("allocator: a shortage ends when another owner gains free addresses") {
+  Solo solo({.universe = "10.32.0.0/29", .init = kBoth});
+  const auto hear_free = [&](std::uint32_t free, std::uint32_t version) {
+    RingData ring = solo.ring();
+    ring.entries.at(1).free = free;
+    ring.entries.at(1).version = version;
+    CHECK(solo.hear(ring).empty());
+  };
+  hear_free(0, 5);
+  for (const char* ident : {"a", "b", "c", "d"})
+    solo.allocate(ident);
+  CHECK(solo->status().shortages.size() == 1);
+  hear_free(1, 6);
+  CHECK(solo->status().shortages.empty());
+}
+
+TEST_CASE("allocator: only the latest shortages are remembered") {
+  Solo solo({});
+  for (int n = 0; n < 20; ++n) {
+    const std::string subnet = "10.32.0." + std::to_string(4 * n) + "/30";
+    for (const char* ident : {"a", "b", "c"})
+      solo.allocate(ident, subnet);
+    solo.pass(std::chrono::seconds(1));
+  }
+  const auto shortages = solo->status().shortages;
+  REQUIRE(shortages.size() == 16);
+  CHECK(shortages.front().subnet == Cidr::parse("10.32.0.16/30"));
+}
+
 TEST_CASE("allocator: space elsewhere: its owner is waited for a while, and then named") {
   Solo solo({.universe = "10.32.0.0/29", .init = kBoth});
   for (const char* ident : {"a", "b", "c"})

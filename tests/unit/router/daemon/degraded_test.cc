@@ -319,4 +319,17 @@ TEST_CASE("degraded: a range without a free address") {
   CHECK(degraded(snapshot).empty());
 }
 
+TEST_CASE("degraded: a subnet without a free address, for ten minutes after a refusal") {
+  const auto report = recorded::report("encrypted/02-after-ipam-host1");
+  if (!report) return;
+  Snapshot snapshot = recorded::snapshot_of(*report);
+  snapshot.ipam->shortages = {{.subnet = *Cidr::parse("10.40.0.0/24"), .refused = snapshot.now}};
+  snapshot.now += std::chrono::minutes(10);
+  const auto sentences = degraded(snapshot);
+  REQUIRE(sentences.size() == 1);
+  CHECK(sentences[0].starts_with("no free address was found in 10.40.0.0/24"));
+  snapshot.now += std::chrono::seconds(1);
+  CHECK(degraded(snapshot).empty());
+}
+
 }  // namespace weft::daemon
