@@ -166,6 +166,7 @@ void Daemon::start_access_rules() {
       std::make_unique<AccessRules>(AccessParts{.options = options_,
                                                 .loop = loop_,
                                                 .engine = *engine_,
+                                                .state = state_,
                                                 .peer = *peer_,
                                                 .dataplane = *dataplane_,
                                                 .config = *config_,

@@ -17,6 +17,7 @@ from access_lab import policy, problems, received, rules_file, udp_address, udp_
 from firewalls import running
 from harness import check, lab, main, metric, netns, state, status, wait_for, weave
 from route_lab import sh
+from faultlab import shim  # found by the path that harness has set
 
 RULES = "web -> db tcp/80 udp/80"
 PORT = 80
@@ -114,11 +115,28 @@ def away(ends):
     healthy("and is healthy")
 
 
+def full_disk(ends):
+    host = state().host("h2")
+    lab("stop", "h2")
+    os.environ["WEFT_LAB_WEAVER_h2"] = shim.wrap(f"{state().settings.bin}/weaver", host)
+    lab("start", "h2")
+    del os.environ["WEFT_LAB_WEAVER_h2"]
+    healthy("before the disk is full, every host is healthy")
+    shim.switch(host, "full-disk", True)
+    done = policy("apply", rules_file("web -> db tcp/81"))
+    check("apply names a host that cannot store the rules", done.returncode == 3
+          and "a restart would lose them" in done.stderr, done.stdout + done.stderr)
+    check("so does the status of other hosts", "not fully in force on h2" in problems("h1"))
+    ends.expect("that host enforces them", (True, "web", "db", 81), (False, "web", "db", 80))
+    shim.switch(host, "full-disk", False)
+    healthy("with room on the disk, every host is healthy")
+
+
 def failures():
     with running("--hosts", "2", "--no-pods", *FLAGS):
         ends = shop()
         apply(RULES)
-        for part in (restarts, without_agent, away):
+        for part in (restarts, without_agent, full_disk, away):
             part(ends)
 
 

@@ -25,6 +25,10 @@ constexpr std::chrono::seconds kCompileTime{5};
 constexpr std::size_t kInventoryBytesMax = 200UL * 1024;
 constexpr std::string_view kNotAContainer = "weave:";  // begins such an owner of addresses
 
+bool has_rules(const peer::StoreConfig& change) {
+  return change.document.kind == trust::ConfigKind::rules;
+}
+
 // Hosts without a report are left out. One that has gone yields its addresses to those that remain.
 std::vector<rules::Host> reporting_hosts(const MeshConfig& config) {
   std::vector<rules::Host> out;
@@ -174,6 +178,10 @@ std::string Enforcement::problem() const {
   }
   if (closed_) return "traffic from other hosts is dropped until the rules are loaded: " + cause;
   if (!cause.empty()) return cause;
+  if (const std::string disk = parts_.state.trouble();
+      !disk.empty() && parts_.state.holds<peer::StoreConfig>(has_rules)) {
+    return "they are loaded, but a restart would lose them: " + disk;
+  }
   if (!wrong_line_.empty()) return wrong_line_ + ". It allows nothing; upgrade Weft there";
   return report_problem_.empty() ? docker_guards_.problem() : report_problem_;
 }

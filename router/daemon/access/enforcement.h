@@ -25,6 +25,7 @@ struct AccessParts {  // all of them outlive their user
   const Options& options;
   io::EventLoop& loop;
   Engine& engine;
+  const StateWriter& state;
   const peer::Peer& peer;
   dataplane::Dataplane& dataplane;
   MeshConfig& config;

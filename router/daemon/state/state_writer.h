@@ -71,9 +71,10 @@ class StateWriter {
     return held_.settings.contains(setting) || (writing_ && writing_->settings.contains(setting));
   }
   template <class Change>
-  bool holds() const {
-    const auto is_one = [](const auto& entry) {
-      return std::holds_alternative<Change>(entry.second.second);
+  bool holds(const std::function<bool(const Change&)>& matches = {}) const {
+    const auto is_one = [&](const auto& entry) {
+      const auto* change = std::get_if<Change>(&entry.second.second);
+      return change != nullptr && (!matches || matches(*change));
     };
     return std::ranges::any_of(held_.changes, is_one) ||
            (writing_ && std::ranges::any_of(writing_->changes, is_one));
