@@ -3,6 +3,8 @@
 """Access rules as an operator uses them: audit, suggest, apply, change and remove."""
 import json
 import re
+import socket
+import struct
 import time
 
 from access_lab import FAMILIES, FLAGS, Ends, agent_pid, apply, carries, has_tables, healthy
@@ -167,6 +169,45 @@ def routed(ends):
                 (False, "web", "lan3", 80), (False, "db", "lan3", 81))
 
 
+def exit_host(ends):
+    """h3's LAN stands for the internet."""
+    server = ["203.0.113.9", "2001:db8::9"]
+    for family, prefix in zip(FAMILIES, ("192.168.3.0/24", "fd00:3::/64")):
+        route("remove", prefix)
+        netns.ip(ends.ns["lan3"], f"addr add {server[family]} dev lo")
+        sh("h3", f"ip route add default via {ends.at['lan3'][family]}")
+    ends.at["internet"] = server
+    route("add", "default", "via", "h3", "--for", "h1,h2")
+    apply("web -> 0.0.0.0/0,::/0 tcp/80")
+    ends.expect("a container uses its exit host as far as the rules allow",
+                (True, "web", "internet", 80), (False, "web", "internet", 81),
+                (False, "db", "internet", 80), (False, "web", "db", 80), (False, "web", "h3", 80))
+    route("remove", "default")
+
+
+def multicast(ends):
+    """Returns the groups in which db hears `other`."""
+    groups = ("239.1.2.3", "ff05::123")
+    with udp_listener(ends, "db") as listener, udp_listener(ends, "other") as sender:
+        index = netns.inside(ends.ns["db"], lambda: socket.if_nametoindex("eth0"))
+        listener.setsockopt(socket.IPPROTO_IP, socket.IP_ADD_MEMBERSHIP,
+                            socket.inet_aton(groups[0]) + socket.inet_aton(ends.at["db"][0]))
+        listener.setsockopt(socket.IPPROTO_IPV6, socket.IPV6_JOIN_GROUP,
+                            socket.inet_pton(socket.AF_INET6, groups[1]) + struct.pack("I", index))
+        for address in (f"::ffff:{groups[0]}", groups[1]) * 10:
+            sender.sendto(address.encode(), (address, 80))
+            time.sleep(0.05)
+        return received(listener)
+
+
+def multicast_line(ends):
+    apply("* -> * udp")
+    check("no other line allows multicast", not multicast(ends))
+    apply("multicast")
+    check("the line multicast does, in both families", len(multicast(ends)) == 2)
+    ends.expect("and allows nothing else", (False, "other", "db", 80))
+
+
 def life_cycle():
     with running("--hosts", "3", "--no-pods", *FLAGS):
         ends = build()
@@ -178,6 +219,8 @@ def life_cycle():
         changes(ends)
         hole_punching(ends)
         routed(ends)
+        exit_host(ends)
+        multicast_line(ends)
         done = policy("remove")
         check("remove ends weave-npc and removes the tables", done.returncode == 0 and not any(
             has_tables(host) or agent_pid(host) for host in HOSTS), done.stdout + done.stderr)

@@ -1,19 +1,20 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
 """Subnet routes beside other software: older versions, Weave, Docker, ufw, firewalld, WireGuard."""
+import contextlib
 import os
 import re
 import socket
 import subprocess
-import time
 
 import firewalls
 import real_weave
 import released
+from access_lab import apply
 from docker_engine import IMAGE, Docker
 from firewalld import H1
 from harness import check, lab, main, netns, pod_address, running, state, status, wait_for
-from route_lab import LAN, MACHINE, add, listed, make_lan, ns, reaches, route, sh
+from route_lab import LAN, MACHINE, add, listed, make_lan, ns, reaches, route, seen_as, sh
 import roots  # found by the path that harness has set
 
 
@@ -96,9 +97,16 @@ def wireguard():
                 ns("p2"), pod_address("p2"), "10.200.0.2")
         reaches("a container reaches the laptop", "p2", laptop, "10.200.0.2")
         state().host("h2").http("PUT", f"/name/web/{pod_address('p2')}?fqdn=web.weave.local")
-        time.sleep(1)
+        apply("10.200.0.0/24 -> web tcp/80")
+        wait_for("access rules admit it to one port", 15,
+                 lambda: seen_as(laptop, ns("p2"), pod_address("p2"), 80))
+        for target, port in (("p2", 81), ("p1", 80)):
+            seen = None
+            with contextlib.suppress(TimeoutError):
+                seen = seen_as(laptop, ns(target), pod_address(target), port)
+            check(f"and not to port {port} of {target}", seen is None)
         answer = netns.inside(laptop, lambda: ask_dns(server))
-        check("and resolves its name", answer.endswith(
+        check("it resolves the container's name", answer.endswith(
             bytes(map(int, pod_address("p2").split(".")))), answer.hex())
 
 
