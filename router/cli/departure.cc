@@ -19,10 +19,11 @@ Result<void, Failure> give_addresses_away(const Context& context, const Departur
   const bool is_shared = failure.status == kNameIsShared;
   if (host.force) {
     context.err << "weave: "
-                << (is_shared ? failure.text
-                              : "this peer still owns its IP ranges: on another host, "
-                                "run weave rmpeer " +
-                                    host.name)
+                << (is_shared
+                        ? failure.text
+                        : "unless it was revoked, this peer still owns its IP ranges: on another "
+                          "host, run weave rmpeer " +
+                              host.name)
                 << "\n";
     return {};
   }

@@ -213,15 +213,16 @@ std::vector<Command> name_commands() {
        "Register a DNS name for a container or an address",
        declare_dns_add,
        {"[OPTIONS] [ADDRESS...] [CONTAINER]",
-        "Without an address, uses all of the container's addresses. Without a container, -h is "
-        "required.",
+        "Without an address, uses all of the container's addresses. Without a container, needs "
+        "an address and -h.",
         {"dns-add web -h shop", "dns-add 192.0.2.7 -h printer"}}},
       {"dns-remove",
        kDnsGroup,
        "Remove DNS names",
        declare_dns_remove,
        {"[OPTIONS] [ADDRESS...] [CONTAINER]",
-        "Without -h, removes all of the container's names. Without a container, -h is required.",
+        "Without -h, removes all of the container's names. Without a container, needs an address "
+        "and -h.",
         {"dns-remove web -h shop", "dns-remove 192.0.2.7 -h printer"}}},
       {"dns-lookup",
        kDnsGroup,
