@@ -43,12 +43,12 @@ def api_server(fill: typing.Callable[[typing.Any], None],
 class Npc:
     """weave-npc, until close()."""
 
-    def __init__(self, ns: str, node: str, folder: str) -> None:
-        self._folder = folder
-        os.makedirs(folder, exist_ok=True)
+    def __init__(self, ns: str, node: str, directory: str) -> None:
+        self._directory = directory
+        os.makedirs(directory, exist_ok=True)
         binary = os.environ.get("WEFT_BIN", f"{ROOT}/build/bin") + "/weave-npc"
-        env = {"PATH": os.environ["PATH"], "HOSTNAME": node, "WEFT_NPC_DIR": folder}
-        with open(f"{folder}/log", "w", encoding="utf-8") as log:
+        env = {"PATH": os.environ["PATH"], "HOSTNAME": node, "WEFT_NPC_DIR": directory}
+        with open(f"{directory}/log", "w", encoding="utf-8") as log:
             self._process = subprocess.Popen(
                 netns.command(ns, binary, "--server", f"http://{API[0]}:{API[1]}"), env=env,
                 stderr=log)
@@ -59,7 +59,7 @@ class Npc:
         connection.sock = socket.socket(socket.AF_UNIX)
         with contextlib.closing(connection):
             connection.sock.settimeout(10)
-            connection.sock.connect(f"{self._folder}/npc.sock")
+            connection.sock.connect(f"{self._directory}/npc.sock")
             connection.request(method, target)
             return connection.getresponse().read().decode()
 
@@ -71,7 +71,7 @@ class Npc:
                 if f"Pods isolated here: {pods} for ingress" in self.ask("GET", "/status"):
                     return
             if self._process.poll() is not None or time.monotonic() > end:
-                with open(f"{self._folder}/log", encoding="utf-8") as log:
+                with open(f"{self._directory}/log", encoding="utf-8") as log:
                     raise netns.LabError(f"weave-npc has no policies: {log.read()[-500:]}")
             time.sleep(0.02)
 

@@ -78,7 +78,7 @@ class KernelNews:
     def __init__(self, ns: str) -> None:
         self.waiting: dict[bytes, float] = {}  # address → when its pod changed
         self.took: list[float] = []
-        self.lost = 0.0  # when a table was first deleted: weave-npc does that, too, to make it anew
+        self.lost = 0.0  # when a table was first deleted: weave-npc does that, too, to recreate it
         self._over = threading.Event()
         self._socket = netns.inside(ns, self._open)
         self._thread = threading.Thread(target=self._listen, daemon=True)
@@ -183,15 +183,15 @@ def _watch(ns: str, api: typing.Any, agent: npc.Npc, seconds: int) -> dict[str, 
 
 
 def measure(seconds: int) -> dict[str, float]:
-    ns, folder = f"{variants.PREFIX}npc", f"{variants.FOLDER}-npc"
+    ns, directory = f"{variants.PREFIX}npc", f"{variants.FOLDER}-npc"
     netns.delete(ns)
-    shutil.rmtree(folder, ignore_errors=True)
+    shutil.rmtree(directory, ignore_errors=True)
     netns.add(ns)
     try:
         netns.ip(ns, "link add weave type bridge", "link set weave up")
         with npc.api_server(_fill, ns) as api:
             start = time.monotonic()
-            with contextlib.closing(npc.Npc(ns, f"node-{NODE}", folder)) as agent:
+            with contextlib.closing(npc.Npc(ns, f"node-{NODE}", directory)) as agent:
                 agent.wait_closed(len(OWN_PODS))
                 sync = time.monotonic() - start
                 _admit_pods(ns, agent)
@@ -201,4 +201,4 @@ def measure(seconds: int) -> dict[str, float]:
                         **_watch(ns, api, agent, seconds)}
     finally:
         netns.delete(ns)
-        shutil.rmtree(folder, ignore_errors=True)
+        shutil.rmtree(directory, ignore_errors=True)

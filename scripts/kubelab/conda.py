@@ -11,7 +11,7 @@ PACKAGES = ("kubernetes-server", "kubernetes-client")
 
 
 def make(cache: str, version: str) -> str:
-    """The folder of the programs of that version ("1.34"), fetched once into the cache."""
+    """The directory of the programs of that version ("1.34"), fetched once into the cache."""
     if not re.fullmatch(r"1\.\d+(\.\d+)?", version):
         raise netns.LabError(f"WEFT_KUBERNETES={version}: is no version, as 1.34 is one")
     return _fetch(f"{cache}/kubernetes-{version}", [f"{name}={version}" for name in PACKAGES],
@@ -28,14 +28,14 @@ def actionlint(cache: str) -> str:
     return _fetch(f"{cache}/actionlint", ["actionlint"], "Debian has none") + "/actionlint"
 
 
-def _fetch(folder: str, packages: list[str], otherwise: str) -> str:
-    if not os.path.exists(f"{folder}/bin"):
+def _fetch(directory: str, packages: list[str], otherwise: str) -> str:
+    if not os.path.exists(f"{directory}/bin"):
         if shutil.which("micromamba") is None:
             raise netns.LabError(f"micromamba fetches {packages[0]}, and is not installed; "
                                  f"{otherwise}")
-        shutil.rmtree(folder, ignore_errors=True)
-        subprocess.run(["micromamba", "create", "--quiet", "--yes", "--prefix", f"{folder}.new",
+        shutil.rmtree(directory, ignore_errors=True)
+        subprocess.run(["micromamba", "create", "--quiet", "--yes", "--prefix", f"{directory}.new",
                         "--override-channels", "--channel", "conda-forge", *packages], check=True,
                        stdin=subprocess.DEVNULL)
-        os.rename(f"{folder}.new", folder)
-    return f"{folder}/bin"
+        os.rename(f"{directory}.new", directory)
+    return f"{directory}/bin"

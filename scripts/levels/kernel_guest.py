@@ -34,19 +34,19 @@ PROGRAMS = (
 )
 
 
-def write_plan(folder: str, series: str, bin_dir: str, wanted: list[str]) -> None:
+def write_plan(directory: str, series: str, bin_dir: str, wanted: list[str]) -> None:
     environment = {name: os.environ[name] for name in HANDED_ON if name in os.environ}
-    with open(f"{folder}/plan", "w", encoding="utf-8") as file:
+    with open(f"{directory}/plan", "w", encoding="utf-8") as file:
         json.dump({"series": series, "bin": bin_dir, "wanted": wanted,
                    "environment": environment, "cwd": os.getcwd()}, file)
 
 
-def main(folder: str) -> None:
-    with open(f"{folder}/plan", encoding="utf-8") as file:
+def main(directory: str) -> None:
+    with open(f"{directory}/plan", encoding="utf-8") as file:
         plan = json.load(file)
     os.environ.update(plan["environment"])
     os.chdir(plan["cwd"])
-    namespaces.LOGS = folder  # which people can read while a program runs
+    namespaces.LOGS = directory  # which people can read while a program runs
     for program in PROGRAMS:
         if plan["wanted"] and program.name not in plan["wanted"]:
             continue
@@ -54,9 +54,9 @@ def main(folder: str) -> None:
                                      plan["bin"], program.tests)
         outcome.level = "kernel"
         outcome.note = outcome.note or "; ".join(SKIPPED.findall(outcome.log))
-        with open(f"{folder}/outcomes", "a", encoding="utf-8") as out:
+        with open(f"{directory}/outcomes", "a", encoding="utf-8") as out:
             out.write(json.dumps(dataclasses.asdict(outcome)) + "\n")
-    with open(f"{folder}/ended", "w", encoding="utf-8"):
+    with open(f"{directory}/ended", "w", encoding="utf-8"):
         pass
 
 

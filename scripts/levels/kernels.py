@@ -3,7 +3,7 @@
 
 A guest's root is this machine's, read-only by 9p under a tmpfs, so that it needs no image of its
 own and changes nothing here. It has no network device. In it kernel_guest.py runs the programs of
-tests/netns as they are, and writes what came of them to a folder that both see.
+tests/netns as they are, and writes what came of them to a directory that both see.
 
 A guest's clock counts its instructions, one for each nanosecond. So bounds in seconds hold in
 emulation too, however busy this machine is, and a run of minutes there takes some more here."""
@@ -21,7 +21,7 @@ from collections.abc import Iterator
 from . import kernel_guest
 from .tally import ROOT, Outcome, Tally
 
-FOLDER = f"{ROOT}/build/kernels"
+DIRECTORY = f"{ROOT}/build/kernels"
 MODULES = ("9pnet_virtio", "9p", "virtio_pci", "overlay")  # what mounting the root takes
 SECONDS = 7200  # then a guest is taken to hang
 # What a kernel says when something in it has gone wrong. Stalls are no fault: others compute, too.
@@ -99,9 +99,9 @@ def run(tally: Tally, bin_dir: str, wanted: list[str]) -> None:
 
 
 def unpacked(kernel: Kernel) -> str:
-    """The folder with a kernel's boot/ and lib/modules/. The newest of its series is fetched if
+    """The directory with a kernel's boot/ and lib/modules/. The newest of its series is fetched if
     there is none yet; it is not installed, since this machine runs another."""
-    target = f"{FOLDER}/linux-{kernel.series}"
+    target = f"{DIRECTORY}/linux-{kernel.series}"
     if os.path.isdir(target):
         return target
     apt = _apt_of(kernel)
@@ -127,17 +127,17 @@ def unpacked(kernel: Kernel) -> str:
 def _apt_of(kernel: Kernel) -> tuple[str, ...]:
     """Options by which apt sees one release, of the archive that this machine uses, and leaves the
     machine's own lists alone."""
-    folder = f"{FOLDER}/apt-{kernel.suite}"
+    directory = f"{DIRECTORY}/apt-{kernel.suite}"
     for part in ("lists/partial", "cache/archives/partial"):
-        os.makedirs(f"{folder}/{part}", exist_ok=True)
+        os.makedirs(f"{directory}/{part}", exist_ok=True)
     known = _output("apt-get", "indextargets", "--format", "$(REPO_URI) $(CODENAME)",
                     "Created-By: Packages") or ""
     own = re.findall(r"^(\S+) bookworm(|-security)$", known, re.MULTILINE)
-    with open(f"{folder}/sources.list", "w", encoding="utf-8") as file:
+    with open(f"{directory}/sources.list", "w", encoding="utf-8") as file:
         for address, part in dict.fromkeys(own):
             file.write(f"deb {address} {kernel.suite}{part} main\n")
-    return ("-o", f"Dir::Etc::SourceList={folder}/sources.list", "-o", "Dir::Etc::SourceParts=-",
-            "-o", f"Dir::State::Lists={folder}/lists", "-o", f"Dir::Cache={folder}/cache",
+    return ("-o", f"Dir::Etc::SourceList={directory}/sources.list", "-o", "Dir::Etc::SourceParts=-",
+            "-o", f"Dir::State::Lists={directory}/lists", "-o", f"Dir::Cache={directory}/cache",
             "-o", "APT::Sandbox::User=root", "-o", "APT::Update::Error-Mode=any")
 
 
@@ -176,18 +176,18 @@ def _initramfs(files: str, target: str) -> None:
 
 def boot(kernel: Kernel, files: str, bin_dir: str, wanted: list[str]) -> Iterator[Outcome]:
     """Outcomes as the guest reports them; the last is the kernel's own."""
-    results = f"{FOLDER}/results-{kernel.series}"
+    results = f"{DIRECTORY}/results-{kernel.series}"
     shutil.rmtree(results, ignore_errors=True)
     os.makedirs(results)
     kernel_guest.write_plan(results, kernel.series, bin_dir, wanted)
-    _initramfs(files, f"{FOLDER}/init-{kernel.series}")
+    _initramfs(files, f"{DIRECTORY}/init-{kernel.series}")
     start = time.monotonic()
     guest = subprocess.Popen([
         "qemu-system-x86_64", "-accel", "tcg", "-icount", "shift=0", "-cpu", "max,-erms",
         "-m", "4096", "-nodefaults", "-no-reboot", "-display", "none", "-nic", "none",
         "-serial", f"file:{results}/console",
         "-kernel", glob.glob(f"{files}/boot/vmlinuz-*")[0],
-        "-initrd", f"{FOLDER}/init-{kernel.series}",
+        "-initrd", f"{DIRECTORY}/init-{kernel.series}",
         "-append", "console=ttyS0 loglevel=5 panic=-1 mitigations=off nokaslr",
         *_shared("/", "root", ",readonly=on,multidevs=remap"), *_shared(results, "results", "")])
     try:

@@ -19,7 +19,7 @@ OLDER = f"{ROOT}/scripts/levels/older_files.txt"
 PASSED = os.path.join(os.environ.get("XDG_CACHE_HOME") or os.path.expanduser("~/.cache"),
                       "weft-clang-tidy")
 INCLUDE = re.compile(r'^\s*#\s*include\s+"([^"]+)"', re.MULTILINE)
-# Paths begin with "../../", since the compiler runs in the build folder.
+# Paths begin with "../../", since the compiler runs in the build directory.
 FAULT = re.compile(r"^(?:\S*\.\./)?(\S+:\d+:\d+: (?:error|warning): .*)$", re.MULTILINE)
 MYPY = ("mypy", "--disallow-untyped-defs", "--ignore-missing-imports", "--follow-imports=silent",
         "--no-error-summary", "--scripts-are-modules")

@@ -100,13 +100,13 @@ class Dockerd:
                     "1000")
 
     def make_image(self) -> None:
-        folder = f"{self.host.folder}/image"
-        os.makedirs(f"{folder}/bin", exist_ok=True)
-        shutil.copy(BUSYBOX, f"{folder}/bin/busybox")
+        directory = f"{self.host.folder}/image"
+        os.makedirs(f"{directory}/bin", exist_ok=True)
+        shutil.copy(BUSYBOX, f"{directory}/bin/busybox")
         for applet in APPLETS:
-            if not os.path.lexists(f"{folder}/bin/{applet}"):
-                os.symlink("busybox", f"{folder}/bin/{applet}")
-        self.run("sh", "-c", f"tar -C {folder} -c . | docker import - {IMAGE}")
+            if not os.path.lexists(f"{directory}/bin/{applet}"):
+                os.symlink("busybox", f"{directory}/bin/{applet}")
+        self.run("sh", "-c", f"tar -C {directory} -c . | docker import - {IMAGE}")
 
     def address(self, name: str, network: str = "weave") -> str:
         place = f'(index .NetworkSettings.Networks "{network}").IPAddress'

@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """Root file systems as machines have them that know nothing of this project.
 
-Each is made once from Debian's packages, and kept below CACHE; remove its folder to have it anew.
+Each is made once from Debian's packages, and kept below CACHE; remove its directory to rebuild it.
 Nobody writes to them: `layer` puts a throw-away overlay on top.
 
     with roots.layer(roots.debian("bookworm")) as root:
@@ -59,18 +59,18 @@ def layer(root: str, proc: bool = True) -> Iterator[str]:
     os.makedirs(layers, exist_ok=True)
     with _locked(f"{layers}/.lock"):
         _sweep(layers)
-        folder = tempfile.mkdtemp(dir=layers)
-        held = _lock(f"{folder}/lock")
-    top = f"{folder}/root"
+        directory = tempfile.mkdtemp(dir=layers)
+        held = _lock(f"{directory}/lock")
+    top = f"{directory}/root"
     try:
         os.mkdir(top)
-        _mount_overlay(root, folder, top)
+        _mount_overlay(root, directory, top)
         if proc:
             _run("mount", "-t", "proc", "proc", f"{top}/proc")
         yield top
     finally:
         with _locked(f"{layers}/.lock"):
-            _remove(folder)
+            _remove(directory)
         os.close(held)
 
 
@@ -86,8 +86,8 @@ def _mirror() -> str:
 
 
 def made(name: str, make: Callable[[str], None]) -> str:
-    """Made in a folder of its own and renamed, so that half a root never counts; whoever else wants
-    the same one waits."""
+    """Made in a directory of its own and renamed, so that half a root never counts; whoever else
+    wants the same one waits."""
     path = f"{CACHE}/{name}"
     os.makedirs(CACHE, exist_ok=True)
     if os.path.isdir(path):
@@ -127,32 +127,32 @@ def _install(base: str, root: str, packages: list[str]) -> None:
 def _unpack(root: str, *packages: str) -> None:
     """A root of nothing but these packages, none of their scripts run."""
     download = ("apt-get", "-qq", "-o", "APT::Sandbox::User=root", "download", *packages)
-    with tempfile.TemporaryDirectory() as folder:
+    with tempfile.TemporaryDirectory() as directory:
         try:
-            _run(*download, cwd=folder)
+            _run(*download, cwd=directory)
         except RuntimeError:  # a machine that has no lists yet, or old ones
             _run("apt-get", "-qq", "update")
-            _run(*download, cwd=folder)
-        for name in sorted(os.listdir(folder)):
-            _run("dpkg-deb", "-x", f"{folder}/{name}", root)
+            _run(*download, cwd=directory)
+        for name in sorted(os.listdir(directory)):
+            _run("dpkg-deb", "-x", f"{directory}/{name}", root)
     for name in ("proc", "sys", "dev", "run", "tmp", "etc", "var"):
         os.makedirs(f"{root}/{name}", exist_ok=True)
 
 
-def _mount_overlay(root: str, folder: str, top: str) -> None:
+def _mount_overlay(root: str, directory: str, top: str) -> None:
     def mount() -> subprocess.CompletedProcess[str]:
         for name in ("upper", "work"):
-            os.makedirs(f"{folder}/layer/{name}")
+            os.makedirs(f"{directory}/layer/{name}")
         return subprocess.run(
             ["mount", "-t", "overlay", "overlay", "-o", f"lowerdir={root},"
-             f"upperdir={folder}/layer/upper,workdir={folder}/layer/work", top],
+             f"upperdir={directory}/layer/upper,workdir={directory}/layer/work", top],
             stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, check=False)
     if mount().returncode == 0:
         return
     # Where the cache is an overlay itself, as in a container, only memory can be written.
-    shutil.rmtree(f"{folder}/layer")
-    os.mkdir(f"{folder}/layer")
-    _run("mount", "-t", "tmpfs", "tmpfs", f"{folder}/layer")
+    shutil.rmtree(f"{directory}/layer")
+    os.mkdir(f"{directory}/layer")
+    _run("mount", "-t", "tmpfs", "tmpfs", f"{directory}/layer")
     done = mount()
     if done.returncode != 0:
         raise RuntimeError(f"no overlay of {root}: {done.stdout.strip()}")
@@ -170,25 +170,25 @@ def _sweep(layers: str) -> None:
         _remove(f"{layers}/{name}")
 
 
-def _remove(folder: str) -> None:
+def _remove(directory: str) -> None:
     """Never reaches into what is mounted there: that may be the machine's own /dev. Nor is it
     unmounted there, too, as it would be while both share their events."""
-    if not os.path.lexists(folder):
+    if not os.path.lexists(directory):
         return
-    points = sorted(_mounted_below(folder), reverse=True)
+    points = sorted(_mounted_below(directory), reverse=True)
     for point in points:
         _run("mount", "--make-private", point)
     for point in points:
         subprocess.run(["umount", "-l", point], check=False)
-    if _mounted_below(folder):
-        raise RuntimeError(f"still mounted: {', '.join(_mounted_below(folder))}")
-    _run("rm", "-rf", "--one-file-system", folder)
+    if _mounted_below(directory):
+        raise RuntimeError(f"still mounted: {', '.join(_mounted_below(directory))}")
+    _run("rm", "-rf", "--one-file-system", directory)
 
 
-def _mounted_below(folder: str) -> list[str]:
+def _mounted_below(directory: str) -> list[str]:
     with open("/proc/self/mounts", encoding="utf-8") as file:
         points = [line.split()[1].encode().decode("unicode_escape") for line in file]
-    return [point for point in points if point.startswith(f"{folder}/")]
+    return [point for point in points if point.startswith(f"{directory}/")]
 
 
 @contextlib.contextmanager

@@ -48,7 +48,7 @@ def environment(arch: str) -> dict[str, str]:
 
 
 def root(arch: str) -> str:
-    """Made anew each month, since nobody upgrades it."""
+    """Recreated each month, since nobody upgrades it."""
     release = inside.release_here()
     prepare = (f"# {time.strftime('%Y-%m')}\n"
                f"echo '{_sources(release)}' >/etc/apt/sources.list\n"

@@ -16,10 +16,10 @@ SCRIPTS = os.path.dirname(os.path.dirname(os.path.abspath(__file__)))
 ENVIRONMENT = {"HOME": "/root", "LANG": "C.UTF-8", "TERM": "dumb", "DPKG_FORCE": "unsafe-io",
                "PATH": "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"}
 KEPT_DAYS = 7
-# In namespaces of its own: $1 the root, $2 the folder to run in, then pairs of a folder and where
-# it is mounted, then -- and the command.
+# In namespaces of its own: $1 the root, $2 the directory to run in, then pairs of a directory and
+# where it is mounted, then -- and the command.
 ENTER = r"""
-root=$1 folder=$2
+root=$1 directory=$2
 shift 2
 mount --make-rprivate /
 mount --bind "$root" "$root"
@@ -37,7 +37,7 @@ shift
 cd "$root"
 pivot_root . .
 umount -l .
-cd "$folder"
+cd "$directory"
 exec "$@"
 """
 
@@ -54,11 +54,11 @@ def _ccache(setting: str) -> str:
                           text=True).stdout.strip()
 
 
-def command(root: str, release: str, argv: Iterable[str], folder: str = "/root",
+def command(root: str, release: str, argv: Iterable[str], directory: str = "/root",
             binds: Mapping[str, str] | None = None,
             environment: Mapping[str, str] | None = None) -> tuple[list[str], dict[str, str]]:
-    """What subprocess takes to run `argv` there: arguments and environment. `binds` names folders
-    of this machine, and where they are mounted. The command ends with whoever runs it."""
+    """What subprocess takes to run `argv` there: arguments and environment. `binds` names
+    directories of this machine, and where they are mounted. The command ends with its caller."""
     variables = {**ENVIRONMENT, **(environment or {})}
     cache = f"{roots.CACHE}/ccache-{release}"
     if release == release_here() and shutil.which("ccache"):  # the same compiler
@@ -70,7 +70,7 @@ def command(root: str, release: str, argv: Iterable[str], folder: str = "/root",
         os.makedirs(path, exist_ok=True)
     pairs = [path for pair in mounted.items() for path in pair]
     return ["setpriv", "--pdeathsig", "KILL", "unshare", "--mount", "--pid", "--fork",
-            "--kill-child", "--uts", "sh", "-euc", ENTER, "sh", root, folder, *pairs, "--",
+            "--kill-child", "--uts", "sh", "-euc", ENTER, "sh", root, directory, *pairs, "--",
             *argv], variables
 
 

@@ -21,13 +21,13 @@ VERSION = netns.sh(f"{ROOT}/scripts/version").strip()
 
 
 @contextlib.contextmanager
-def registry(folder, address, ns=None):
-    """Each namespace has its own loopback, so each gets a server for the same folder."""
+def registry(directory, address, ns=None):
+    """Each namespace has its own loopback, so each gets a server for the same directory."""
     argv = [f"{roots.unpacked('docker-registry')}/usr/bin/docker-registry", "serve",
-            f"{folder}/config"]
-    with open(f"{folder}/config.new", "w", encoding="utf-8") as file:
+            f"{directory}/config"]
+    with open(f"{directory}/config.new", "w", encoding="utf-8") as file:
         json.dump({"version": 0.1, "http": {"addr": address},
-                   "storage": {"filesystem": {"rootdirectory": folder}}}, file)
+                   "storage": {"filesystem": {"rootdirectory": directory}}}, file)
     os.rename(file.name, argv[-1])
     server = subprocess.Popen(netns.command(ns, *argv) if ns else argv,
                               stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
@@ -64,12 +64,12 @@ def publish(address):
 
 def release():
     address = free_address()
-    with tempfile.TemporaryDirectory() as folder, contextlib.ExitStack() as stack:
-        stack.enter_context(registry(folder, address))
+    with tempfile.TemporaryDirectory() as directory, contextlib.ExitStack() as stack:
+        stack.enter_context(registry(directory, address))
         publish(address)
         fresh_nodes()
         for machine in (cluster().control_plane(), *cluster().nodes()):
-            stack.enter_context(registry(folder, address, machine.ns))
+            stack.enter_context(registry(directory, address, machine.ns))
         wait_for("the chart installs from the registry", 20, lambda: helm(
             4, "install", "weft", f"oci://{address}/weft/weft", "--version", TAG,
             "--plain-http") is None)

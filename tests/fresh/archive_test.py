@@ -28,8 +28,8 @@ class Machine:
     def __init__(self, root, host):
         self.root = root
         self._enter = ["nsenter", "-t", str(host.record["holder"]), "-n", "-u", "-i", "-p", "--"]
-        for folder in ("dev", "run/netns", "etc", "tmp", "proc"):
-            os.makedirs(f"{root}/{folder}", exist_ok=True)
+        for directory in ("dev", "run/netns", "etc", "tmp", "proc"):
+            os.makedirs(f"{root}/{directory}", exist_ok=True)
         self._outside("mount", "-t", "proc", "proc", f"{root}/proc")
         self._outside("mount", "--rbind", "/dev", f"{root}/dev")
         self._outside("mount", "-t", "tmpfs", "tmpfs", f"{root}/run")
@@ -69,8 +69,8 @@ def archive():
 
 def owners(root):
     """Of all files below, as numbers."""
-    return {os.lstat(f"{folder}/{name}").st_uid
-            for folder, folders, files in os.walk(root) for name in [*folders, *files]}
+    return {os.lstat(f"{directory}/{name}").st_uid
+            for directory, directories, files in os.walk(root) for name in [*directories, *files]}
 
 
 def wait_for(what, seconds, condition):
@@ -95,10 +95,10 @@ class Archive(unittest.TestCase):
         with roots.layer(made, proc=False) as root:
             machine = Machine(root, state().host("h2"))
             try:
-                folder = self.install(machine)
+                directory = self.install(machine)
                 self.join(machine)
                 self.reach(machine)
-                self.upgrade_and_remove(machine, folder)
+                self.upgrade_and_remove(machine, directory)
             finally:
                 machine.sh("/opt/weft/bin/weave stop")
 
@@ -140,20 +140,20 @@ class Archive(unittest.TestCase):
         home = f"{machine.root}/tmp/somebody"
         os.mkdir(home)
         os.chown(home, int(USER), int(USER))
-        with open(self.packed, "rb") as file:  # by root, as only root may go to either folder
+        with open(self.packed, "rb") as file:  # by root, as only root may go to either directory
             subprocess.run(["setpriv", "--reuid", USER, "--regid", USER, "--clear-groups", "tar",
                             "-xz"], check=True, cwd=home, stdin=file)
-        folder = f"/tmp/somebody/{os.listdir(home)[0]}"
+        directory = f"/tmp/somebody/{os.listdir(home)[0]}"
         os.makedirs(f"{machine.root}/usr/local/bin", exist_ok=True)
         script = f"{machine.root}/usr/local/bin/weave"
         with open(script, "w", encoding="utf-8") as file:
             file.write("#!/bin/sh\necho Weave Net\n")
         os.chmod(script, 0o755)
-        said = self.done(machine, f"{folder}/install")
+        said = self.done(machine, f"{directory}/install")
         self.assertIn("/opt/weft", said)
         self.assertIn("weave init", said)
         self.assertEqual(owners(f"{machine.root}/opt/weft"), {0})
-        return folder
+        return directory
 
     def join(self, machine):
         password = f"{machine.root}/etc/weave/password"
@@ -178,8 +178,8 @@ class Archive(unittest.TestCase):
         finally:
             netns.delete(pod)
 
-    def upgrade_and_remove(self, machine, folder):
-        self.assertIn("weave stop", self.done(machine, f"{folder}/install"))
+    def upgrade_and_remove(self, machine, directory):
+        self.assertIn("weave stop", self.done(machine, f"{directory}/install"))
         self.assertIn("established", self.done(machine, "weave status connections"))
         self.done(machine, "weave reset && /opt/weft/install --remove")
         left = [name for name in ("opt/weft", "opt/cni/bin/weave-net", "usr/local/bin/weaver")

@@ -40,9 +40,9 @@ def cross(script, *arguments):
     return run(f"{ROOT}/scripts/cross", "arm64", "sh", "-euc", script, "sh", *arguments)
 
 
-def machines(folder):
-    """What kinds of machine the programs and libraries below a folder are for."""
-    paths = [os.path.join(at, name) for at, _, names in os.walk(folder) for name in names]
+def machines(directory):
+    """What kinds of machine the programs and libraries below a directory are for."""
+    paths = [os.path.join(at, name) for at, _, names in os.walk(directory) for name in names]
     return set(re.findall(r"Machine: +(.*)", subprocess.run(
         ["readelf", "-h", *paths], capture_output=True, text=True, check=False).stdout))
 
@@ -64,11 +64,12 @@ class Arm64(unittest.TestCase):
     def test_ciphers_give_the_published_answers(self):
         """AES among them, which libsodium has for x86 only."""
         said = cross("apt-get install -y -qq --no-install-recommends cmake doctest-dev >/dev/null;"
-                     ". scripts/compiler-cache; folder=build/arm64/tests;"
-                     "[ -f $folder/build.ninja ] || CXX=\"ccache $CXX\" meson setup $folder"
+                     ". scripts/compiler-cache; directory=build/arm64/tests;"
+                     "[ -f $directory/build.ninja ] || CXX=\"ccache $CXX\" meson setup $directory"
                      " --buildtype=release --cross-file scripts/roots/arm64.ini >/dev/null;"
-                     "ninja -C $folder -j ${WEFT_JOBS:-2} tests/unit/crypto/test_crypto >/dev/null;"
-                     "$WEFT_RUN -cpu max $folder/tests/unit/crypto/test_crypto -s -tc='packet*'")
+                     "ninja -C $directory -j ${WEFT_JOBS:-2} tests/unit/crypto/test_crypto"
+                     " >/dev/null;"
+                     "$WEFT_RUN -cpu max $directory/tests/unit/crypto/test_crypto -s -tc='packet*'")
         self.assertRegex(said, r"\| 0 failed \|")
         self.assertIn("aes", said)
 
@@ -82,9 +83,9 @@ class Arm64(unittest.TestCase):
         tags = {line.split()[2] for line in said.splitlines() if line[:2] in ("E:", "W:")}
         self.assertLessEqual(tags, {"bogus-mail-host", "bogus-mail-host-in-debian-changelog",
                                     "statically-linked-binary"}, said)
-        with tempfile.TemporaryDirectory() as folder:
-            run("dpkg-deb", "-x", deb, folder)
-            self.assertEqual(machines(folder), {"AArch64"})
+        with tempfile.TemporaryDirectory() as directory:
+            run("dpkg-deb", "-x", deb, directory)
+            self.assertEqual(machines(directory), {"AArch64"})
         self.assertRegex(cross("apt-get install -y -qq --no-install-recommends"
                                " ./build/arm64/deb/weft_*.deb >/dev/null;"
                                "$WEFT_RUN /usr/bin/weave --version"), VERSION)
@@ -92,13 +93,13 @@ class Arm64(unittest.TestCase):
     def test_the_archive_needs_nothing_of_its_host(self):
         run(f"{ROOT}/scripts/package", "--arch", "arm64", "--tar", "--bin", f"{OUT}/bin")
         packed, = glob.glob(f"{OUT}/archive/weft-*-linux-arm64.tar.gz")
-        with tempfile.TemporaryDirectory(dir=OUT) as folder:
-            run("tar", "-xzf", packed, "-C", folder)
-            os.mkdir(f"{folder}/opt")
-            os.rename(glob.glob(f"{folder}/weft-*/weft")[0], f"{folder}/opt/weft")
-            self.assertEqual(machines(f"{folder}/opt"), {"AArch64"})
+        with tempfile.TemporaryDirectory(dir=OUT) as directory:
+            run("tar", "-xzf", packed, "-C", directory)
+            os.mkdir(f"{directory}/opt")
+            os.rename(glob.glob(f"{directory}/weft-*/weft")[0], f"{directory}/opt/weft")
+            self.assertEqual(machines(f"{directory}/opt"), {"AArch64"})
             for name in ("weaver", "weave"):
-                self.assertRegex(cross(ALONE, folder, f"/opt/weft/bin/{name}", "--version"),
+                self.assertRegex(cross(ALONE, directory, f"/opt/weft/bin/{name}", "--version"),
                                  VERSION)
 
     def test_one_image_name_serves_both_kinds_of_nodes(self):
@@ -108,15 +109,15 @@ class Arm64(unittest.TestCase):
         self.assertEqual(machines(f"{OUT}/image/rootfs"), {"AArch64"})
         with open(f"{ROOT}/docs/kubernetes.md", encoding="utf-8") as file:
             commands = re.search(r"^name=.*\n(?:buildah manifest .*\n)+", file.read(), re.MULTILINE)
-        with tempfile.TemporaryDirectory(dir=OUT) as folder:
-            script = commands[0].replace("docker://", f"oci-archive:{folder}/both.tar:")
+        with tempfile.TemporaryDirectory(dir=OUT) as directory:
+            script = commands[0].replace("docker://", f"oci-archive:{directory}/both.tar:")
             self.assertIn("oci-archive:", script)
-            with open(f"{folder}/storage.conf", "w", encoding="utf-8") as file:
-                file.write(f'[storage]\ndriver = "vfs"\ngraphroot = "{folder}/graph"\n'
-                           f'runroot = "{folder}/run"\n')
-            run("env", f"CONTAINERS_STORAGE_CONF={folder}/storage.conf", "sh", "-euc",
+            with open(f"{directory}/storage.conf", "w", encoding="utf-8") as file:
+                file.write(f'[storage]\ndriver = "vfs"\ngraphroot = "{directory}/graph"\n'
+                           f'runroot = "{directory}/run"\n')
+            run("env", f"CONTAINERS_STORAGE_CONF={directory}/storage.conf", "sh", "-euc",
                 f"cd {ROOT}; {script}")
-            with tarfile.open(f"{folder}/both.tar") as archive:
+            with tarfile.open(f"{directory}/both.tar") as archive:
                 index = json.load(archive.extractfile("index.json"))
                 digest = index["manifests"][0]["digest"].replace(":", "/")
                 joined = json.load(archive.extractfile(f"blobs/{digest}"))

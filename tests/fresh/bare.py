@@ -64,9 +64,9 @@ def bare(release, group=None):
         yield Bare(root, release)
 
 
-def _clone_to(folder):
+def _clone_to(directory):
     """As a clone has them, but with what is changed and not committed."""
-    os.makedirs(folder)
+    os.makedirs(directory)
     git = ("git", "-c", "safe.directory=*", "-c", "user.name=t", "-c", "user.email=t@localhost")
     names = subprocess.run([*git, "-C", ROOT, "ls-files", "-zco", "--exclude-standard"],
                            capture_output=True, check=True).stdout
@@ -74,6 +74,6 @@ def _clone_to(folder):
                        if name and os.path.lexists(os.path.join(ROOT.encode(), name)))
     packed = subprocess.run(["tar", "-C", ROOT, "--null", "-cT", "-"], input=there,
                             capture_output=True, check=True).stdout
-    subprocess.run(["tar", "-C", folder, "-x"], input=packed, check=True)
+    subprocess.run(["tar", "-C", directory, "-x"], input=packed, check=True)
     for command in (("init", "-q"), ("add", "-A"), ("commit", "-qm", "All of it")):
-        subprocess.run([*git, "-C", folder, *command], check=True)
+        subprocess.run([*git, "-C", directory, *command], check=True)

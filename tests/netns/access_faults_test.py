@@ -247,7 +247,7 @@ def released_weft():
         lab("start", host)
         del os.environ[f"WEFT_LAB_WEAVER_{host}"]
 
-    if not released.FOLDER:
+    if not released.DIRECTORY:
         return print("SKIP: access rules beside a released version need WEFT_RELEASED")
     return beside("a released Weft", start, True)
 

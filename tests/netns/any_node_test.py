@@ -37,8 +37,8 @@ def node(root, hardened):
     """The root of a node with the plugin and the pod's namespace in it."""
     options = "noexec,nosuid,nodev" if hardened == "noexec" else "rw"
     with roots.layer(root, proc=False) as top:
-        for folder in ("opt/cni/bin", "var/lib/weave"):
-            os.makedirs(f"{top}/{folder}", exist_ok=True)
+        for directory in ("opt/cni/bin", "var/lib/weave"):
+            os.makedirs(f"{top}/{directory}", exist_ok=True)
         shutil.copy(f"{state().settings.bin}/weave-net", f"{top}/opt/cni/bin/weave-net")
         mount("-t", "proc", "-o", "hidepid=2" if hardened == "hidepid" else "rw", "proc",
               f"{top}/proc")

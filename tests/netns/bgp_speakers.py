@@ -41,15 +41,15 @@ def _environment(root):
     return dict(os.environ, LD_LIBRARY_PATH=f"{root}/{LIBRARIES}:{root}/{LIBRARIES}/frr")
 
 
-def start_bird(enter, folder, title="/etc/bird/bird.conf"):
+def start_bird(enter, directory, title="/etc/bird/bird.conf"):
     """In the namespaces that `enter` leads to; it ends with them."""
     root = roots.unpacked("bird2", "libssh-gcrypt-4")
-    os.makedirs(folder, exist_ok=True)
-    with open(f"{folder}/bird.conf", "w", encoding="utf-8") as file:
+    os.makedirs(directory, exist_ok=True)
+    with open(f"{directory}/bird.conf", "w", encoding="utf-8") as file:
         file.write(on_page(title))
-    subprocess.run([*enter(f"{root}/usr/sbin/bird", "-c", f"{folder}/bird.conf", "-s",
-                           f"{folder}/bird.ctl", "-D", f"{folder}/bird.log", "-P",
-                           f"{folder}/bird.pid")],
+    subprocess.run([*enter(f"{root}/usr/sbin/bird", "-c", f"{directory}/bird.conf", "-s",
+                           f"{directory}/bird.ctl", "-D", f"{directory}/bird.log", "-P",
+                           f"{directory}/bird.pid")],
                    env=_environment(root), check=True, timeout=20)
 
 

@@ -70,7 +70,7 @@ def policy(outside):
     api = ApiServer()
     api.rights = Rights()
     api.listen(netns.inside(outside.router, lambda: socket.create_server(API, backlog=16)))
-    npc = Npc(types.SimpleNamespace(folder=state().settings.folder), "h1")
+    npc = Npc(types.SimpleNamespace(directory=state().settings.folder), "h1")
     pod = {"metadata": {"name": "p1", "namespace": "x", "labels": {}},
            "spec": {"nodeName": "h1", "containers": [{"name": "c"}]},
            "status": {"phase": "Running", "podIP": pod_address("p1")}}

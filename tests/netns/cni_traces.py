@@ -29,7 +29,7 @@ class Traces:
         sets = [e["set"] for e in json.loads(rules or '{"nftables": []}')["nftables"] if "set" in e]
         self.elements = sum(len(s.get("elem", [])) for s in sets)
         self.rules = rules.count('"rule"')
-        self.files = sorted(os.path.join(folder, name) for folder, _, names in
+        self.files = sorted(os.path.join(directory, name) for directory, _, names in
                             os.walk(f"{host.folder}/cni") for name in names
                             if name != "pending.lock")  # which stays
         self.descriptors = descriptors(host.record["weaver"])

@@ -132,8 +132,8 @@ def no_cipher():
 
 
 def older_relay():
-    with tempfile.TemporaryDirectory() as folder:
-        older = released.program("weaver", folder)
+    with tempfile.TemporaryDirectory() as directory:
+        older = released.program("weaver", directory)
         if not older:
             return print("SKIP: a relay of a released version: WEFT_RELEASED names none")
         os.environ["WEFT_LAB_WEAVER_h2"] = older

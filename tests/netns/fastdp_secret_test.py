@@ -118,8 +118,8 @@ def mixed():
 
 def no_rights():
     """Without CAP_SYS_ADMIN the kernel takes no programs."""
-    with tempfile.TemporaryDirectory() as folder:
-        weaver = f"{folder}/weaver"
+    with tempfile.TemporaryDirectory() as directory:
+        weaver = f"{directory}/weaver"
         with open(os.open(weaver, os.O_WRONLY | os.O_CREAT, 0o755), "w") as file:
             file.write("#!/bin/sh\nexec setpriv --bounding-set -sys_admin,-bpf,-perfmon "
                        f"{lab_of.Settings().bin}/weaver \"$@\"\n")
@@ -139,10 +139,10 @@ def no_rights():
 
 def taken_over():
     """An older weaver takes the host over, as in a rolling upgrade, and gives it back."""
-    with tempfile.TemporaryDirectory() as folder:
-        old = released.program("weaver", folder)
+    with tempfile.TemporaryDirectory() as directory:
+        old = released.program("weaver", directory)
         if old is None:
-            print("SKIP: released: WEFT_RELEASED names no folder of a released version")
+            print("SKIP: released: WEFT_RELEASED names no directory of a released version")
             return
         told = subprocess.run([old, "--help"], capture_output=True, text=True, check=True)
         by = "fastdp" if "fastdp,swift" in told.stdout else "swift"  # some have no kernel path

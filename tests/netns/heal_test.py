@@ -40,7 +40,7 @@ def drop_on_switch(*rules):
 
 
 def without_the_first_host():
-    with empty_lab(), tempfile.TemporaryDirectory() as folder:
+    with empty_lab(), tempfile.TemporaryDirectory() as directory:
         state().prepare(3, "x", "full", [])
         launch("h1", [])
         for name in ("h2", "h3"):
@@ -64,7 +64,7 @@ def without_the_first_host():
         time.sleep(4)  # beyond the first back-off
         check("another peer list, and --no-discovery, end the dialing of remembered peers",
               not established("h2"))
-        old = released.program("weaver", folder)
+        old = released.program("weaver", directory)
         if not old:
             return print("SKIP: rollback: WEFT_RELEASED names no released version")
         launch("h1", [], program=old)

@@ -72,8 +72,8 @@ def beside_a_release():
     if not released.has("weaver"):
         print("SKIP: to IPv6 and back beside a release: WEFT_RELEASED names none")
         return
-    with tempfile.TemporaryDirectory() as folder:
-        os.environ["WEFT_LAB_WEAVER_h3"] = released.program("weaver", folder)
+    with tempfile.TemporaryDirectory() as directory:
+        os.environ["WEFT_LAB_WEAVER_h3"] = released.program("weaver", directory)
         try:
             there_and_back(lambda: state().start_host("h3"))
         finally:

@@ -136,8 +136,8 @@ def plugin():
         said = cni("ADD", runtimeConfig={"ips": ["10.32.0.9", "fd10:32::a20:a"]})
         check("two fixed addresses must be one number", "fd10:32::a20:9 would match" in said, said)
 
-        folder = state().host("h1").folder
-        result = cni("ADD", ipam={"type": "host-local", "dataDir": f"{folder}/host-local",
+        directory = state().host("h1").folder
+        result = cni("ADD", ipam={"type": "host-local", "dataDir": f"{directory}/host-local",
                                   "ranges": [[{"subnet": "10.77.0.0/24"}],
                                              [{"subnet": "fd77::/64"}]]})
         check("another IPAM's IPv6 is taken", addresses(OTHER) == ["10.77.0.2/24", "fd77::2/64"],

@@ -99,10 +99,10 @@ def late(key):
 
 
 def remove_state(name):
-    folder = state().host(name).folder
-    for file in os.listdir(folder):
+    directory = state().host(name).folder
+    for file in os.listdir(directory):
         if file.startswith("weft.db"):
-            os.remove(f"{folder}/{file}")
+            os.remove(f"{directory}/{file}")
 
 
 def revoked(key):
@@ -154,16 +154,16 @@ def loses_state(key):
     invitation.end()
 
 
-def late_with_old_password(folder):
+def late_with_old_password(directory):
     """A host that is installed after a change, with the password file that all others have."""
     lab("stop", "h5")
     remove_state("h5")
     lab("weave", "h1", "forget", "10.99.0.5")  # so that it would not dial the host anyway
-    with open(f"{folder}/password", "w", encoding="utf-8") as file:
+    with open(f"{directory}/password", "w", encoding="utf-8") as file:
         file.write(OLD)
     made = state()
     host = made.host("h5")
-    host.start(made.settings.weaver_of("h5"), [], ["10.99.0.1"], f"{folder}/password")
+    host.start(made.settings.weaver_of("h5"), [], ["10.99.0.1"], f"{directory}/password")
     made._update(lambda saved: saved["hosts"]["h5"].update(host.record))
     wait_for("the member that it dials says that the password is an earlier one", 10,
              lambda: "that host has an earlier password" in weave("h1", "status").stdout)
@@ -184,17 +184,17 @@ def door_invited(key):
 
 
 def join_tells_the_truth():
-    with tempfile.TemporaryDirectory() as folder, empty_lab():
+    with tempfile.TemporaryDirectory() as directory, empty_lab():
         state().prepare(2, OLD, "full", [])
         state().start_host("h1", ["--resume"])
-        invitation = Invitation(f"{folder}/admin.key")
+        invitation = Invitation(f"{directory}/admin.key")
 
         def join(closed):
             netns.sh(*netns.command(state().host("h1").ns, "nft", "-f", "-"), stdin=(
                 "table ip t\ndelete table ip t\ntable ip t { chain c { type filter hook input "
                 f"priority 0; {closed} dport 6783 drop; }}; }}\n"))
             return subprocess.run(
-                ["env", f"WEFT_LOG_DIR={folder}", *state().host("h2").command(
+                ["env", f"WEFT_LOG_DIR={directory}", *state().host("h2").command(
                     f"{state().settings.bin}/weave", *invitation.line.split()[1:])],
                 capture_output=True, text=True, timeout=90)
 
@@ -214,13 +214,13 @@ def join_tells_the_truth():
 
 
 def members():
-    with tempfile.TemporaryDirectory() as folder, mesh():
-        key = f"{folder}/admin.key"
+    with tempfile.TemporaryDirectory() as directory, mesh():
+        key = f"{directory}/admin.key"
         used = joins(key)
         serves_once(key, used)
         revoked(key)
         loses_state(key)
-        late_with_old_password(folder)
+        late_with_old_password(directory)
         door_invited(key)
 
 

@@ -89,15 +89,15 @@ def prometheus(ns, port):
             ns, "curl", "-sS", "--noproxy", "*", "127.0.0.1:9090/api/v1/query?" +
             urllib.parse.urlencode({"query": query}))))["data"]["result"]
 
-    with tempfile.TemporaryDirectory() as folder:
-        with open(f"{folder}/config", "w", encoding="utf-8") as file:
+    with tempfile.TemporaryDirectory() as directory:
+        with open(f"{directory}/config", "w", encoding="utf-8") as file:
             json.dump({"global": {"scrape_interval": "1s", "evaluation_interval": "1s"},
                        "rule_files": [ALERTS],
                        "scrape_configs": [{"job_name": "weft", "static_configs": [
                            {"targets": [f"127.0.0.1:{port}"]}]}]}, file)
         server = subprocess.Popen(
-            netns.command(ns, program("prometheus"), f"--config.file={folder}/config",
-                          f"--storage.tsdb.path={folder}/data",
+            netns.command(ns, program("prometheus"), f"--config.file={directory}/config",
+                          f"--storage.tsdb.path={directory}/data",
                           "--web.listen-address=127.0.0.1:9090"), stderr=subprocess.DEVNULL)
         try:
             wait_for("Prometheus has scraped twice", 60, lambda: has_scraped(ask))

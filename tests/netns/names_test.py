@@ -136,24 +136,24 @@ def many_addresses():
     check("dns-remove: one is left", found(H1, "h1", f"two.{DOMAIN}") == ["10.32.9.2"])
 
 
-def by_name(ns, folder, target):
+def by_name(ns, directory, target):
     """Whether a container whose resolver is ours pings another by its name."""
-    with open(f"{folder}/resolv.conf", "w") as file:
+    with open(f"{directory}/resolv.conf", "w") as file:
         file.write(f"nameserver {server('h1')}\nsearch {DOMAIN}\n")
-    script = f"mount --bind {folder}/resolv.conf /etc/resolv.conf && ping -c1 -W2 {target}"
+    script = f"mount --bind {directory}/resolv.conf /etc/resolv.conf && ping -c1 -W2 {target}"
     done = subprocess.run(netns.command(ns, "unshare", "-m", "sh", "-c", script),
                           capture_output=True, text=True, check=False)
     return done.returncode == 0, done.stdout + done.stderr
 
 
-def containers(folder):
+def containers(directory):
     for ns in (FIRST, SECOND, THIRD):
         netns.add(ns)
     weave("h1", "attach", FIRST)
     out = weave("h2", "attach", SECOND, "-h", "db")[1].strip()
     wait_for("attach -h: the name is found on the other host", 1,
              lambda: found(H1, "h1", f"db.{DOMAIN}") == [out])
-    check("ping finds a container of the other host by its name", *by_name(FIRST, folder, "db"))
+    check("ping finds a container of the other host by its name", *by_name(FIRST, directory, "db"))
     check("a container without a chosen name has its own",
           len(found(H2, "h2", f"{FIRST}.{DOMAIN}")) == 1)
     weave("h2", "detach", SECOND)
@@ -270,26 +270,26 @@ def undo():
 @contextlib.contextmanager
 def programs():
     """resolvectl, and a weaver with the capabilities of its unit alone."""
-    with tempfile.TemporaryDirectory() as folder:
+    with tempfile.TemporaryDirectory() as directory:
         bounds = ",".join(f"+{name}" for name in CAPABILITIES)
         for name, text in (("resolvectl", RESOLVECTL),
                            ("weaver", "#!/bin/sh\nexec setpriv --bounding-set "
                                       f"-all,{bounds} {BIN}/weaver \"$@\"\n")):
-            with open(os.open(f"{folder}/{name}", os.O_WRONLY | os.O_CREAT, 0o755), "w") as file:
+            with open(os.open(f"{directory}/{name}", os.O_WRONLY | os.O_CREAT, 0o755), "w") as file:
                 file.write(text)
-        os.environ["PATH"] = f"{folder}:{os.environ['PATH']}"
+        os.environ["PATH"] = f"{directory}:{os.environ['PATH']}"
         for host in ("h1", "h2"):
-            os.environ[f"WEFT_LAB_WEAVER_{host}"] = f"{folder}/weaver"
+            os.environ[f"WEFT_LAB_WEAVER_{host}"] = f"{directory}/weaver"
         try:
-            yield folder
+            yield directory
         finally:
             for host in ("h1", "h2"):
                 del os.environ[f"WEFT_LAB_WEAVER_{host}"]
 
 
 def names():
-    with programs() as folder, running("--hosts", "2", "--password", "x", "--no-pods", "--",
-                                       "--resolv-conf=/run/resolv.test"):
+    with programs() as directory, running("--hosts", "2", "--password", "x", "--no-pods", "--",
+                                          "--resolv-conf=/run/resolv.test"):
         for host in ("h1", "h2"):
             with open(run_file(host, "resolv.test"), "w") as file:
                 file.write("nameserver 127.0.0.2\nnameserver 127.0.0.3\n")
@@ -297,7 +297,7 @@ def names():
             set_up()
             answers()
             many_addresses()
-            containers(folder)
+            containers(directory)
             by_cni()
             lost_without_del()
             other_servers()

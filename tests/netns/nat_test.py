@@ -197,8 +197,8 @@ def office():
             ping(pod, pod_address("p3"), 10, 0.1)
         wait_for("office: both hosts have a path to the third", OPENS_WITHIN, lambda: all(
             is_direct(host, "h3") for host in ("h1", "h2")))
-        with tempfile.TemporaryDirectory() as folder:
-            key = f"--admin-key={folder}/key"
+        with tempfile.TemporaryDirectory() as directory:
+            key = f"--admin-key={directory}/key"
             lab("weave", "h4", "secret", "change", key)
             lab("weave", "h4", "revoke", "h3", key)
             wait_for("a host that is revoked: its path ends, and no other leads there", 2,
@@ -209,12 +209,12 @@ def office():
 
 def versions():
     """A host of an earlier version finds a direct path if it can, and is relayed otherwise."""
-    with tempfile.TemporaryDirectory() as folder:
-        old = released.program("weaver", folder)
+    with tempfile.TemporaryDirectory() as directory:
+        old = released.program("weaver", directory)
         if old is None:
-            print("SKIP: versions: WEFT_RELEASED names no folder of a released version")
+            print("SKIP: versions: WEFT_RELEASED names no directory of a released version")
             return
-        direct = released.has_ipv6_and_direct_paths(folder)
+        direct = released.has_ipv6_and_direct_paths(directory)
         os.environ["WEFT_LAB_WEAVER_h2"] = old
         with running("--hosts", "3", "--nat", NAT):
             check("an older host: no ping is lost", ping("p1", pod_address("p2"), 20, 0.1) == 100)

@@ -27,8 +27,8 @@ runtime = "crun"
 STORAGE = '[storage]\ndriver = "vfs"\nrunroot = "/run/containers"\ngraphroot = "/var/lib/podman"\n'
 POLICY = '{"default": [{"type": "insecureAcceptAnything"}]}'
 # The root must be the mount namespace's own: after a mere chroot, `podman exec` would land outside.
-# $1 Debian, $2 the lab's folder of the host, $3 our programs. The kernel refuses an upper folder on
-# an overlay, as a container's disk is one.
+# $1 Debian, $2 the lab's directory of the host, $3 our programs. The kernel refuses an upper
+# directory on an overlay, as a container's disk is one.
 ROOT = r"""
 mount --make-rprivate /
 mkdir -p /run/podman && mount -t tmpfs tmpfs /run/podman
@@ -70,13 +70,13 @@ def _unpack(root):
             os.symlink("xtables-nft-multi", f"{root}/usr/sbin/{name}")
 
 
-def _lend_libraries(program, root, folder):
+def _lend_libraries(program, root, directory):
     """Those of our program that the other Debian lacks, or has in another version."""
-    os.makedirs(folder, exist_ok=True)
+    os.makedirs(directory, exist_ok=True)
     listing = subprocess.run(["ldd", program], capture_output=True, text=True, check=True).stdout
     for path in re.findall(r"=> (/\S+)", listing):
         if not os.path.exists(f"{root}/usr/lib/x86_64-linux-gnu/{os.path.basename(path)}"):
-            shutil.copy(path, folder)
+            shutil.copy(path, directory)
 
 
 class Podman:

@@ -221,12 +221,12 @@ def _names(npc):
 
 def test_versions():
     """An older version without IPv6 cannot open that to a closed pod, and must not."""
-    if not released.FOLDER or not released.has("weave-npc"):
+    if not released.DIRECTORY or not released.has("weave-npc"):
         print("SKIP: WEFT_RELEASED names no released version with weave-npc")
         return
     with Lab(ipv6=True) as lab:
         npc = lab.npc["n1"]
-        older, newer = released.program("weave-npc", lab.folder), npc.program
+        older, newer = released.program("weave-npc", lab.directory), npc.program
         lab.policy("p", web(POD_A, ports=[{"port": "http"}]))
         _forbid(lab, {"networks": [f"{SIX['o']}/128", "192.0.2.0/24"]})
         ipv4, ipv6 = [("x/a", "x/b", 80)], [("x/a", B6, 80)]
@@ -239,7 +239,7 @@ def test_versions():
         lab.api.stop()
         npc.program = older
         restart(npc)
-        if released.has_ipv6_and_direct_paths(lab.folder):
+        if released.has_ipv6_and_direct_paths(lab.directory):
             holds(lab, "the older version goes on with that file", ipv4 + ipv6, refused)
             check("its sets and its chains of policies are ours", _names(npc) == ours)
             lab.api_up()

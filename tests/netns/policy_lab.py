@@ -89,14 +89,14 @@ class Npc:
 
     def __init__(self, lab, node):
         self.lab, self.node, self.ns = lab, node, PREFIX + node
-        self.folder = f"{lab.folder}/{node}"
-        self.log = f"{self.folder}/npc.log"
-        os.makedirs(self.folder, exist_ok=True)
+        self.directory = f"{lab.directory}/{node}"
+        self.log = f"{self.directory}/npc.log"
+        os.makedirs(self.directory, exist_ok=True)
         self.program = f"{BIN}/weave-npc"
         self.process = None
 
     def start(self, *flags, **variables):
-        env = {"PATH": os.environ["PATH"], "HOSTNAME": self.node, "WEFT_NPC_DIR": self.folder,
+        env = {"PATH": os.environ["PATH"], "HOSTNAME": self.node, "WEFT_NPC_DIR": self.directory,
                "POD_NAME": f"weave-net-{self.node}",
                **{k: v for k, v in os.environ.items() if k.endswith("SAN_OPTIONS")}, **variables}
         with open(self.log, "a") as log:
@@ -116,7 +116,7 @@ class Npc:
         connection.sock = socket.socket(socket.AF_UNIX)
         connection.sock.settimeout(timeout)
         try:
-            connection.sock.connect(f"{self.folder}/npc.sock")
+            connection.sock.connect(f"{self.directory}/npc.sock")
             connection.request(method, path)
             answer = connection.getresponse()
             return answer.status, answer.read().decode()
@@ -138,7 +138,7 @@ class Npc:
         """The operator's command on this node: (exit code, stdout, stderr)."""
         done = subprocess.run(netns.command(self.ns, f"{BIN}/weave", *arguments),
                               capture_output=True, text=True, timeout=30,
-                              env=dict(os.environ, WEFT_NPC_DIR=self.folder))
+                              env=dict(os.environ, WEFT_NPC_DIR=self.directory))
         return done.returncode, done.stdout, done.stderr
 
     def logged(self):
@@ -147,7 +147,7 @@ class Npc:
 
     def saved(self):
         """npc.state. The lab has no guard, so after a restart only this tells pods' interfaces."""
-        with contextlib.suppress(FileNotFoundError), open(f"{self.folder}/npc.state") as file:
+        with contextlib.suppress(FileNotFoundError), open(f"{self.directory}/npc.state") as file:
             return file.read()
         return ""
 
@@ -159,9 +159,9 @@ class Lab:
     """Everything above; all of it goes away with the block. With `ipv6` whoever has an address
     has six() of it, too."""
 
-    def __init__(self, folder="/tmp/weft-policy-lab", ipv6=False):
+    def __init__(self, directory="/tmp/weft-policy-lab", ipv6=False):
         self.ipv6 = ipv6
-        self.folder = f"{folder}-{PREFIX}{os.getpid()}"
+        self.directory = f"{directory}-{PREFIX}{os.getpid()}"
         self.api = ApiServer()
         self.api.rights = Rights()
         self.servers = Servers(socket.AF_INET6 if ipv6 else socket.AF_INET)
@@ -169,7 +169,7 @@ class Lab:
 
     def __enter__(self):
         self._remove()
-        os.makedirs(self.folder)
+        os.makedirs(self.directory)
         try:
             self._wire()
             self.npc = {node: Npc(self, node) for node in NODES}
@@ -195,7 +195,7 @@ class Lab:
     def _remove(self):
         for ns in netns.names(PREFIX + r"(sw|n1|n2|o|p-.*)"):
             netns.delete(ns)
-        shutil.rmtree(self.folder, ignore_errors=True)
+        shutil.rmtree(self.directory, ignore_errors=True)
 
     def api_up(self):
         self.api.listen(netns.inside(PREFIX + "sw", lambda: socket.create_server(

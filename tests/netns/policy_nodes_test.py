@@ -46,12 +46,13 @@ class Npc:
 
     def __init__(self, host):
         self.host, self.pid = host, None
-        self.folder = f"{host.root}/weavedb"
+        self.directory = f"{host.root}/weavedb"
         self.log = f"{host.host.folder}/npc.log"
 
     def start(self):
         bin_dir = self.host.cluster.lab.settings.bin
-        env = {"PATH": os.environ["PATH"], "HOSTNAME": self.host.name, "WEFT_NPC_DIR": self.folder,
+        env = {"PATH": os.environ["PATH"], "HOSTNAME": self.host.name,
+               "WEFT_NPC_DIR": self.directory,
                **{k: v for k, v in os.environ.items() if k.endswith("SAN_OPTIONS")}}
         self.pid = netns.spawn(self.host.host.record["holder"], [
             f"{bin_dir}/weave-npc", "--server", self.host.cluster.url, *self.host.cluster.flags],
@@ -372,7 +373,7 @@ def ends_while_it_waits(host, npc):
     idle = subprocess.Popen(
         host.host.command("unshare", "--pid", "--fork", f"{cluster.lab.settings.bin}/weave-npc",
                           "--server", cluster.url, *cluster.flags),
-        env=dict(os.environ, HOSTNAME=host.name, WEFT_NPC_DIR=npc.folder),
+        env=dict(os.environ, HOSTNAME=host.name, WEFT_NPC_DIR=npc.directory),
         stderr=subprocess.PIPE, text=True)
     check("a second weave-npc waits", "waiting until it exits" in idle.stderr.readline())
     os.kill(last_descendant(idle.pid), signal.SIGTERM)
@@ -390,8 +391,8 @@ def falls_behind(cluster, host, npc):
              lambda: "may not be enforced: pods: " in host.operator("status")[1])
     wait_for("and in an Event", 10, lambda: "PolicyDegraded" in cluster.api.reasons(host.name))
     said = netns.sh(*host.host.command(
-        "env", f"WEFT_NPC_DIR={npc.folder}", f"{cluster.lab.settings.bin}/weave", "policy", "test",
-        "10.32.0.1", "10.32.0.2", "tcp/80"))
+        "env", f"WEFT_NPC_DIR={npc.directory}", f"{cluster.lab.settings.bin}/weave", "policy",
+        "test", "10.32.0.1", "10.32.0.2", "tcp/80"))
     check("`weave policy test` says that its answer may be stale", "may be stale" in said, said)
     cluster.api.faults.clear()
 
@@ -399,7 +400,7 @@ def falls_behind(cluster, host, npc):
 def tells(host, npc):
     done = subprocess.run(host.host.command(f"{host.cluster.lab.settings.bin}/weave", "policy",
                                             "off"), capture_output=True, text=True, timeout=30,
-                          env=dict(os.environ, WEFT_NPC_DIR=npc.folder))
+                          env=dict(os.environ, WEFT_NPC_DIR=npc.directory))
     check("policies can be switched off", done.returncode == 0, done.stderr)
     wait_for("which `weave status` does not conceal", 15,
              lambda: "switched off on this node by `weave policy off`"

@@ -178,12 +178,12 @@ class Flow:
 
 def test_versions():
     """Whoever of two versions comes after the other: no connection that was cut flows again."""
-    if not released.FOLDER or not released.has("weave-npc"):
+    if not released.DIRECTORY or not released.has("weave-npc"):
         print("SKIP: WEFT_RELEASED names no released version with weave-npc")
         return
     with Lab() as lab:
         npc = lab.npc["n1"]
-        older, newer = released.program("weave-npc", lab.folder), npc.program
+        older, newer = released.program("weave-npc", lab.directory), npc.program
         settles(lab, "without policies c reaches b", TRY, set(TRY), 20)
         for first, then in ((newer, older), (older, newer)):
             _take_turns(lab, npc, [first, then, first])

@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """Weave Net's own weaver (2.8) as a host of the lab, for tests of meshes of both kinds. It is no
-part of this project: WEFT_REAL_WEAVE names the program or its folder; without it such tests say
+part of this project: WEFT_REAL_WEAVE names the program or its directory; without it such tests say
 that they are skipped."""
 import os
 import shlex

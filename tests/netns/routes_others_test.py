@@ -43,7 +43,7 @@ def across(what, start):
 
 
 def released_weft():
-    if not released.FOLDER:
+    if not released.DIRECTORY:
         return print("SKIP: routes across a released version need WEFT_RELEASED")
     return across("a released Weft, on a state file with routes", start_released)
 
@@ -78,7 +78,7 @@ def wireguard():
     """The steps of docs/wireguard.md, with wireguard-go at both ends."""
     program = f"{roots.debian('trixie', ('nebula', 'wireguard-go'))}/usr/bin/wireguard-go"
     with running("--hosts", "2", "--", "--dns"):
-        laptop, folder = make_lan(5, 1), state().settings.folder
+        laptop, directory = make_lan(5, 1), state().settings.folder
         server = lab("weave", "h1", "expose").split("/")[0].strip()
         keys = [netns.sh("wg", "genkey") for _ in range(2)]
         public = [netns.sh("wg", "pubkey", stdin=key).strip() for key in keys]
@@ -87,7 +87,7 @@ def wireguard():
                                           "allowed-ips 10.32.0.0/12,10.200.0.0/24"))
         for (where, address, peer), key in zip(ends, keys):
             subprocess.run(netns.command(where, "unshare", "-m", "sh", "-ec", f"""
-                mount -t tmpfs tmpfs /run; {program} wg0 >>{folder}/wg.log 2>&1 </dev/null
+                mount -t tmpfs tmpfs /run; {program} wg0 >>{directory}/wg.log 2>&1 </dev/null
                 wg set wg0 private-key /dev/stdin {peer}
                 ip addr add {address} dev wg0; ip link set wg0 up"""),
                            input=key, text=True, check=True)

@@ -10,7 +10,7 @@ from netlab.dockerd import OWN_ETC  # which wants the path that harness sets
 from runtimes import missing
 
 CONFIG, NETWORK = "/etc/nerdctl/nerdctl.toml", "/etc/cni/net.d/10-weave.conflist"
-# nerdctl looks for plugins in one folder alone.
+# nerdctl looks for plugins in one directory alone.
 BEFORE = 'debug = true\ncni_path = "/run/plugins"\n'
 LINK = "/run/plugins/weave-net"
 PODMAN = "/etc/containers/containers.conf.d/50-weave.conf"

@@ -62,12 +62,12 @@ class Trickle:
 class Secrets:
     """`weave secret` on the lab's hosts, which share one /etc: h1 has the admin key."""
 
-    def __init__(self, folder):
-        self.folder = folder
+    def __init__(self, directory):
+        self.directory = directory
 
     def run(self, host, *words):
         return subprocess.run([f"{ROOT}/scripts/lab", "weave", host, "secret",
-                               f"--admin-key={self.folder}/{host}.key", *words],
+                               f"--admin-key={self.directory}/{host}.key", *words],
                               capture_output=True, text=True, timeout=60)
 
     def do(self, *words):
@@ -116,7 +116,7 @@ def change(secrets):
                                               if host.running()])
     check("the key and the socket are root's alone",
           [os.stat(path).st_mode & 0o777 for path in
-           (f"{secrets.folder}/h1.key", f"{state().host('h1').folder}/trust.sock")]
+           (f"{secrets.directory}/h1.key", f"{state().host('h1').folder}/trust.sock")]
           == [0o600, 0o600])
     code, _ = state().host("h1").http("GET", "/trust/draft")
     check("over TCP nobody is told", code == 403, str(code))
@@ -179,7 +179,7 @@ def many(secrets):
 
 def at_once(secrets):
     """Two hosts have the admin key, and both change the secret."""
-    shutil.copy(f"{secrets.folder}/h1.key", f"{secrets.folder}/h2.key")
+    shutil.copy(f"{secrets.directory}/h1.key", f"{secrets.directory}/h2.key")
     good, told = True, ""
     for _ in range(AT_ONCE):
         ran = {}
@@ -221,9 +221,9 @@ def faults(secrets):
 
 
 def secret():
-    with tempfile.TemporaryDirectory() as folder, \
+    with tempfile.TemporaryDirectory() as directory, \
             running("--hosts", "3", "--password", OLD):
-        secrets = Secrets(folder)
+        secrets = Secrets(directory)
         wait_for("hosts know each other's secrets", 10, lambda: all(
             "held by 3 of 3 hosts" in secrets.run(host).stdout for host in ("h1", "h2", "h3")))
         new = change(secrets)

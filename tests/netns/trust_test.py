@@ -181,25 +181,25 @@ def start_weft(host, flags):
     lab("start", host, "--", *flags)
 
 
-def start_with(folder, host, passwords, dials, start=start_weft):
+def start_with(directory, host, passwords, dials, start=start_weft):
     """Starts a host with passwords, the newest last; it dials h1 or h2, or is dialled."""
     other = H1 if host == "h2" else "10.99.0.2"
     lab("weave", host, "forget", other)
     lab("stop", host)
     flags = ["--no-discovery", "--resume"]
     for password in passwords:
-        flags += [f"--password-file={folder}/{'old' if password == OLD else 'new'}"]
+        flags += [f"--password-file={directory}/{'old' if password == OLD else 'new'}"]
     start(host, flags)
     if dials:
         lab("weave", host, "connect", other)
 
 
-def meet(folder, what, ours, theirs, start=start_weft):
+def meet(directory, what, ours, theirs, start=start_weft):
     """Both restart, one of them dials; then the other does."""
     shared = set(ours) & set(theirs)
     for dialler in ("h1", "h2"):
-        start_with(folder, "h1", ours, dialler == "h1")
-        start_with(folder, "h2", theirs, dialler == "h2", start)
+        start_with(directory, "h1", ours, dialler == "h1")
+        start_with(directory, "h2", theirs, dialler == "h2", start)
         names = {OLD: "old", NEW: "new"}
         how = (f"h1 with {'+'.join(names[p] for p in ours)}, {what} with "
                f"{'+'.join(names[p] for p in theirs)}, {dialler} dials")
@@ -213,31 +213,31 @@ def meet(folder, what, ours, theirs, start=start_weft):
 
 
 def change():
-    with tempfile.TemporaryDirectory() as folder, \
+    with tempfile.TemporaryDirectory() as directory, \
             running("--hosts", "2", "--password", OLD, "--no-pods"):
         for name, password in (("old", OLD), ("new", NEW)):
-            with open(f"{folder}/{name}", "w") as file:
+            with open(f"{directory}/{name}", "w") as file:
                 file.write(password + "\n")
-        meet(folder, "h2", [OLD, NEW], [OLD])
-        meet(folder, "h2", [NEW], [OLD, NEW])
-        meet(folder, "h2", [NEW], [OLD])
+        meet(directory, "h2", [OLD, NEW], [OLD])
+        meet(directory, "h2", [NEW], [OLD, NEW])
+        meet(directory, "h2", [NEW], [OLD])
         if real_weave.PROGRAM:
-            meet_older(folder, "Weave as h2", real_weave.start)
+            meet_older(directory, "Weave as h2", real_weave.start)
         else:
             print("SKIP: hosts of Weave's: WEFT_REAL_WEAVE names no weaver")
-        weaver = released.program("weaver", folder)
+        weaver = released.program("weaver", directory)
         if weaver:
             os.environ["WEFT_LAB_WEAVER_h2"] = weaver
-            meet_older(folder, "a released h2", start_weft)
+            meet_older(directory, "a released h2", start_weft)
         else:
             print("SKIP: hosts of a released version: WEFT_RELEASED names none")
 
 
-def meet_older(folder, what, start):
+def meet_older(directory, what, start):
     """With programs that know one password at a time."""
     for theirs in (OLD, NEW):
-        meet(folder, what, [OLD, NEW], [theirs], start)
-    meet(folder, what, [NEW], [OLD], start)
+        meet(directory, what, [OLD, NEW], [theirs], start)
+    meet(directory, what, [NEW], [OLD], start)
 
 
 main(trust, plain, change)

@@ -72,13 +72,13 @@ def overlays():
 
 def both_families():
     """h1 knows no IPv6. With WEFT_RELEASED it is of that version, and checks signatures, too."""
-    with tempfile.TemporaryDirectory() as folder:
-        if old := released.program("weaver", folder):
+    with tempfile.TemporaryDirectory() as directory:
+        if old := released.program("weaver", directory):
             os.environ["WEFT_LAB_WEAVER_h1"] = old
         try:
             with running("--hosts", "3", "--underlay", "ipv4,both,ipv6"):
                 reaches("p1", "p3", "IPv4 reaches IPv6 through a host with both")
-                done = weave("h2", "secret", "door", "invited", f"--admin-key={folder}/key")
+                done = weave("h2", "secret", "door", "invited", f"--admin-key={directory}/key")
                 check("the door is closed", done.returncode == 0, done.stderr)
                 restart("h3")  # its record is new, and must pass the closed door
                 wait_for("h1 hears of the link over IPv6, from both its ends", PATIENCE,
@@ -222,12 +222,12 @@ def direct_path():
 
 def invitation():
     with running("--hosts", "2", "--underlay", "ipv6", "--no-password", "--no-pods", "--",
-                 "--resume", "--ipalloc-range="), tempfile.TemporaryDirectory() as folder:
+                 "--resume", "--ipalloc-range="), tempfile.TemporaryDirectory() as directory:
         lab("stop", "h1")
         lab("start", "h1", "--password", "a password for this test", "--", "--resume",
             "--ipalloc-range=", "--host=::")
         with subprocess.Popen([f"{ROOT}/scripts/lab", "weave", "h1", "invite", "--for", "60s",
-                               f"--admin-key={folder}/key"], stdout=subprocess.PIPE,
+                               f"--admin-key={directory}/key"], stdout=subprocess.PIPE,
                               text=True) as inviting:
             line = next((text for text in inviting.stdout if text.startswith("weave join")), "")
             if check("an invitation names the address", line.endswith("@[fd99::1]\n")):

@@ -46,19 +46,19 @@ def hosts():
         for number, name in enumerate((HOST, OTHER), 1):
             on(name, "ip", "address", "add", f"192.0.2.{number}/24", "dev", "eth0")
             on(name, "ip", "link", "set", "eth0", "up")
-        with tempfile.TemporaryDirectory() as folder:
-            yield folder
+        with tempfile.TemporaryDirectory() as directory:
+            yield directory
     finally:
         for name in names:
             subprocess.run(["ip", "netns", "del", name], check=True)
 
 
 @contextlib.contextmanager
-def weaver(folder, *arguments, at=HOST):
-    with open(f"{folder}/{at}.log", "w", encoding="utf-8") as log:
+def weaver(directory, *arguments, at=HOST):
+    with open(f"{directory}/{at}.log", "w", encoding="utf-8") as log:
         daemon = subprocess.Popen(
-            ["ip", "netns", "exec", at, f"{BIN}/weaver", f"--db-prefix={folder}/{at}",
-             f"--cni-state-dir={folder}/cni-{at}", *arguments], stderr=log)
+            ["ip", "netns", "exec", at, f"{BIN}/weaver", f"--db-prefix={directory}/{at}",
+             f"--cni-state-dir={directory}/cni-{at}", *arguments], stderr=log)
     try:
         wait_for(f"{at}: weaver serves where weave looks, unless told otherwise", 10,
                  lambda: weave("status", at=at)[0] == 0)
@@ -75,8 +75,8 @@ def write(path, text):
 
 
 def addresses():
-    with hosts() as folder, weaver(folder, "--ipalloc-range=10.32.0.0/12", "--password=",
-                                   "192.0.2.9", "--ipalloc-init=consensus=1"):
+    with hosts() as directory, weaver(directory, "--ipalloc-range=10.32.0.0/12", "--password=",
+                                      "192.0.2.9", "--ipalloc-init=consensus=1"):
         wait_for("empty password: the peer behind it is a peer", 5,
                  lambda: weave("status", "targets")[1].split() == ["192.0.2.9"])
         exposed = answer("expose").strip()
@@ -94,32 +94,32 @@ def addresses():
 
 
 def passwords():
-    with hosts() as folder:
-        plain = write(f"{folder}/plain", b"gr\xc3\xbcn\n")
-        windows = write(f"{folder}/windows", b"\xff\xfe" + "grün\r\n".encode("utf-16-le"))
-        with weaver(folder, "--password-file", plain), \
-             weaver(folder, "--password-file", windows, "192.0.2.1", at=OTHER):
+    with hosts() as directory:
+        plain = write(f"{directory}/plain", b"gr\xc3\xbcn\n")
+        windows = write(f"{directory}/windows", b"\xff\xfe" + "grün\r\n".encode("utf-16-le"))
+        with weaver(directory, "--password-file", plain), \
+             weaver(directory, "--password-file", windows, "192.0.2.1", at=OTHER):
             wait_for("a password saved as UTF-16 with CR LF is the same", 10,
                      lambda: "established" in weave("status", "connections")[1])
 
 
 def launch_with_file():
-    with hosts() as folder:
-        options = write(f"{folder}/weaver.conf", f"""[weaver]\r
+    with hosts() as directory:
+        options = write(f"{directory}/weaver.conf", f"""[weaver]\r
 HTTP-Addr = 127.0.0.1:7784\r
 ipalloc_range = '10.77.0.0/16' ; ours\r
-db-prefix = "{folder}/state #1/w"\r
-cni-state-dir = {folder}/cni\r
+db-prefix = "{directory}/state #1/w"\r
+cni-state-dir = {directory}/cni\r
 """.encode())
-        env = dict(os.environ, WEFT_RUN_DIR=folder, WEFT_LOG_DIR=folder)
+        env = dict(os.environ, WEFT_RUN_DIR=directory, WEFT_LOG_DIR=directory)
         code, said = on(HOST, f"{BIN}/weave", "launch", "--config", options, env=env)
         check("launch: starts weaver with a file alone", code == 0, said.strip())
         status = weave("--http-addr", "127.0.0.1:7784", "status")[1]
         check("launch: the file's range counts", "10.77.0.0/16" in status)
-        os.chmod(folder, 0o755)
-        shutil.copy(f"{BIN}/weave", folder)
+        os.chmod(directory, 0o755)
+        shutil.copy(f"{BIN}/weave", directory)
         code, said = on(HOST, "setpriv", "--reuid=65534", "--regid=65534", "--clear-groups",
-                        f"{folder}/weave", "--http-addr=127.0.0.1:7784", "reset", env=env)
+                        f"{directory}/weave", "--http-addr=127.0.0.1:7784", "reset", env=env)
         check("reset: who may not stop weaver gives no addresses away",
               code == 1 and "Try as root" in said, said.strip())
         on(HOST, f"{BIN}/weave", "--http-addr=127.0.0.1:7784", "stop", env=env)
@@ -127,8 +127,8 @@ cni-state-dir = {folder}/cni\r
 
 def detach_without_weaver():
     options = ("--ipalloc-range=10.32.0.0/12", "--ipalloc-init=consensus=1")
-    with hosts() as folder:
-        with weaver(folder, *options):
+    with hosts() as directory:
+        with weaver(directory, *options):
             code, said = weave("attach", "--rewrite-hosts", "--add-host", "a:192.0.2.7",
                                "--without-dns", POD)
             check("attach takes Weave's options for names, and says that they do nothing",
@@ -137,7 +137,7 @@ def detach_without_weaver():
         there = "ethwe" in on(POD, "ip", "link")[1]
         check("detach without weaver leaves the interface, whose address nobody could release",
               code == 1 and there, said.strip())
-        with weaver(folder, *options):
+        with weaver(directory, *options):
             check("detach works when weaver is back", weave("detach", POD)[0] == 0)
             code, said = weave("ipam", "check")
             check("nothing is held any more", code == 0, said.strip())
@@ -155,12 +155,12 @@ esac
 
 def launch_by_systemd():
     """With a stand-in for systemctl, under a /run of its own."""
-    with hosts() as folder:
-        os.mkdir(f"{folder}/bin")
-        write(f"{folder}/bin/systemctl", SYSTEMCTL.encode())
-        os.chmod(f"{folder}/bin/systemctl", 0o755)
-        conf = write(f"{folder}/weaver.conf", b"port = 6783\n")
-        env = dict(os.environ, PATH=f"{folder}/bin:{os.environ['PATH']}", WEAVE_PASSWORD="hush",
+    with hosts() as directory:
+        os.mkdir(f"{directory}/bin")
+        write(f"{directory}/bin/systemctl", SYSTEMCTL.encode())
+        os.chmod(f"{directory}/bin/systemctl", 0o755)
+        conf = write(f"{directory}/weaver.conf", b"port = 6783\n")
+        env = dict(os.environ, PATH=f"{directory}/bin:{os.environ['PATH']}", WEAVE_PASSWORD="hush",
                    CONF=conf)
         script = f"mount -t tmpfs none /run; mkdir -p /run/systemd/system; {BIN}/weave launch"
         code, said = on(HOST, "unshare", "-m", "sh", "-c", script, env=env)
@@ -176,10 +176,10 @@ def launch_by_systemd():
 
 
 def log_times():
-    with hosts() as folder:
-        with weaver(folder, at=HOST):
+    with hosts() as directory:
+        with weaver(directory, at=HOST):
             pass
-        with open(f"{folder}/{HOST}.log", encoding="utf-8") as log:
+        with open(f"{directory}/{HOST}.log", encoding="utf-8") as log:
             first = log.readline()
         check("log: each line says which time it is",
               re.match(r"\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d\.\d{6}[+-]\d\d:\d\d level=", first),

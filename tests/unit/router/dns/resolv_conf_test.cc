@@ -49,9 +49,9 @@ TEST_CASE("resolv.conf: any line ending, and a byte order mark") {
 }
 
 TEST_CASE("resolv.conf: a new file counts within seconds, and a missing one changes nothing") {
-  std::string folder = std::filesystem::temp_directory_path() / "weft-resolv-XXXXXX";
-  REQUIRE(::mkdtemp(folder.data()) != nullptr);
-  const std::string path = folder + "/resolv.conf";
+  std::string directory = std::filesystem::temp_directory_path() / "weft-resolv-XXXXXX";
+  REQUIRE(::mkdtemp(directory.data()) != nullptr);
+  const std::string path = directory + "/resolv.conf";
   ResolvConf conf(path);
   TimePoint now{1h};
   CHECK(conf.servers(now).empty());
@@ -64,5 +64,5 @@ TEST_CASE("resolv.conf: a new file counts within seconds, and a missing one chan
   std::filesystem::remove(path);
   CHECK(conf.servers(now + 5s).size() == 1);
   CHECK(conf.trouble() == ENOENT);
-  std::filesystem::remove_all(folder);
+  std::filesystem::remove_all(directory);
 }

@@ -23,14 +23,14 @@ class TemporaryLog {
  public:
   TemporaryLog() {
     std::string name = fs::temp_directory_path() / "weft-log-XXXXXX";
-    folder_ = ::mkdtemp(name.data());
+    directory_ = ::mkdtemp(name.data());
     fd = ::open(path().c_str(), O_WRONLY | O_CREAT | O_APPEND, 0600);
   }
   ~TemporaryLog() {
     ::close(fd);
-    fs::remove_all(folder_);
+    fs::remove_all(directory_);
   }
-  std::string path() const { return folder_ + "/weaver.log"; }
+  std::string path() const { return directory_ + "/weaver.log"; }
   void write(std::string_view text) const {
     REQUIRE(::write(fd, text.data(), text.size()) == static_cast<ssize_t>(text.size()));
   }
@@ -38,7 +38,7 @@ class TemporaryLog {
   int fd = -1;
 
  private:
-  std::string folder_;
+  std::string directory_;
 };
 
 std::string text_of(const std::string& path) {
@@ -76,11 +76,11 @@ TEST_CASE("output file: reopen: a file that logrotate has made already is taken,
 TEST_CASE("output file: reopen: where the directory is gone, the old file is written on") {
   const TemporaryLog log;
   const OutputFile file(log.fd);
-  const std::string folder = fs::path(log.path()).parent_path();
-  fs::rename(folder, folder + "-moved");
+  const std::string directory = fs::path(log.path()).parent_path();
+  fs::rename(directory, directory + "-moved");
   CHECK_FALSE(file.reopen().has_value());
   log.write("on\n");
-  fs::rename(folder + "-moved", folder);
+  fs::rename(directory + "-moved", directory);
   CHECK(text_of(log.path()) == "on\n");
 }
 

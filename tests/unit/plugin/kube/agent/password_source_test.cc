@@ -18,15 +18,17 @@ using Texts = std::vector<std::string>;
 
 // The kubelet's directory with the Secret's keys, and what comes of it.
 struct Bench {
-  Bench() { std::filesystem::create_directory(folder); }
+  Bench() { std::filesystem::create_directory(directory); }
   Bench(const Bench&) = delete;
   Bench& operator=(const Bench&) = delete;
-  ~Bench() { std::filesystem::remove_all(folder); }
+  ~Bench() { std::filesystem::remove_all(directory); }
 
-  void write(const char* key, const char* text) const { std::ofstream(folder + "/" + key) << text; }
+  void write(const char* key, const char* text) const {
+    std::ofstream(directory + "/" + key) << text;
+  }
   // Restarts, with `config` and the directory's file.
   PasswordSource& start(PasswordSource::Config config) {
-    config.file = folder + "/weave-passwd";
+    config.file = directory + "/weave-passwd";
     source.emplace(loop, machines, rng, std::move(config),
                    PasswordSource::Handlers{.on_files = [this](Texts found) { files = found; },
                                             .on_known = [] {},
@@ -37,7 +39,7 @@ struct Bench {
     return *source;
   }
 
-  std::string folder = "/tmp/wf-passwords" + std::to_string(::getpid());
+  std::string directory = "/tmp/wf-passwords" + std::to_string(::getpid());
   io::EventLoop loop;
   SeededRng rng{1};
   Machines machines{loop, Cluster{}, [](const LogLine&) {},

@@ -66,9 +66,9 @@ TEST_CASE("deny log: what was refused in the last minute can be asked for") {
   CHECK(refused[0].protocol == "tcp");
   CHECK(refused[0].why.empty());  // no such rule
   CHECK(log.refused(start + seconds(90)).empty());
-  DenyLog rehearsal(Mode::audit);
-  rehearsal.on_packet(start, packet("10.32.0.7:56648", "10.32.0.11:80"), policy);
-  CHECK(rehearsal.refused(start).empty());
+  DenyLog audited(Mode::audit);
+  audited.on_packet(start, packet("10.32.0.7:56648", "10.32.0.11:80"), policy);
+  CHECK(audited.refused(start).empty());
 }
 
 TEST_CASE("deny log: memory is bounded, however many addresses try") {

@@ -17,7 +17,7 @@ namespace {
 const std::string kOnlyB = ingress(pod_is("a"), "[" + from(pods(pod_is("b"))) + "]");
 
 // Node 1, where x/a lives, and what others do to its kernel.
-struct Mended {
+struct Repaired {
   Letters w;
   World::Host& host = w.world.host(0);
 
@@ -45,7 +45,7 @@ struct Mended {
     }
     return {};
   }
-  void mend() {
+  void repair() {
     CHECK(host.policy->tables_intact());
     host.policy->on_tables_changed(w.world.now());
     CHECK_FALSE(host.policy->tables_intact());
@@ -63,7 +63,7 @@ std::string chain_of(const KernelModel& kernel, const std::string& rule) {
 }  // namespace
 
 TEST_CASE("foreign changes: restored: a pod that was open then is closed by the first steps") {
-  Mended m;
+  Repaired m;
   m.w.world.settle();
   const KernelModel saved = m.host.kernel;
   m.w.policy("x", "only-b", kOnlyB);
@@ -81,7 +81,7 @@ TEST_CASE("foreign changes: restored: a pod that was open then is closed by the 
 }
 
 TEST_CASE("foreign changes: restored: a pod that was closed then is open again") {
-  Mended m;
+  Repaired m;
   m.w.policy("x", "only-b", kOnlyB);
   m.w.world.settle();
   const KernelModel saved = m.host.kernel;
@@ -89,12 +89,12 @@ TEST_CASE("foreign changes: restored: a pod that was closed then is open again")
   m.w.world.settle();
   m.host.kernel = saved;
   CHECK_FALSE(m.open("y/a"));
-  m.mend();
+  m.repair();
   CHECK(m.open("y/a"));
 }
 
 TEST_CASE("foreign changes: restored: a pod that has lost the label is no peer again") {
-  Mended m;
+  Repaired m;
   m.w.policy("x", "only-b", kOnlyB);
   m.w.label("x", "c", "{'pod':'b'}");
   m.w.world.settle();
@@ -103,12 +103,12 @@ TEST_CASE("foreign changes: restored: a pod that has lost the label is no peer a
   m.w.world.settle();
   m.host.kernel = saved;
   CHECK(m.open("x/c"));
-  m.mend();
+  m.repair();
   CHECK_FALSE(m.open("x/c"));
 }
 
 TEST_CASE("foreign changes: rules: what others write or take away is undone in one transaction") {
-  Mended m;
+  Repaired m;
   m.w.policy("x", "only-b", kOnlyB);
   m.w.policy("y", "web",
              ingress(pod_is("c"), "[" +
@@ -133,13 +133,13 @@ TEST_CASE("foreign changes: rules: what others write or take away is undone in o
     CAPTURE(others);
     m.others(others);
     CHECK(m.host.kernel.text() != right);
-    m.mend();
+    m.repair();
     CHECK(m.host.kernel.text() == right);
   }
 }
 
 TEST_CASE("foreign changes: unsure: tables that are as they should be are left alone") {
-  Mended m;
+  Repaired m;
   m.w.policy("x", "only-b", kOnlyB);
   m.w.world.settle();
   m.host.policy->on_tables_unsure(m.w.world.now());
@@ -151,7 +151,7 @@ TEST_CASE("foreign changes: unsure: tables that are as they should be are left a
 }
 
 TEST_CASE("foreign changes: refused: tables that do not take our rules are recreated, soon") {
-  Mended m;
+  Repaired m;
   m.w.policy("x", "only-b", kOnlyB);
   m.w.world.settle();
   const TimePoint start = m.w.world.now();
