@@ -30,6 +30,11 @@ def pods_reach_each_other():
                for one in pods for other in pods)
 
 
+def unreachable_peer(node):
+    found = re.search(r"^([0-9a-f:]{17}).*unreachable!", weave(node, "status", "ipam"), re.M)
+    return found[1] if found else None
+
+
 def remove_from_one_node():
     *others, node = cluster().nodes()
     clean = rendered("--uninstall", "--set",
@@ -43,11 +48,14 @@ def remove_from_one_node():
         kubectl("-n", SYSTEM, "rollout", "status", "daemonset", name, "--timeout=300s")
     kubectl("delete", "-f", "-", stdin=clean)
     check("the node has no bridge", "weave" not in node.sh("ip", "-br", "link"))
-    name = re.search(r"^([0-9a-f:]{17}).*unreachable!", weave(others[0], "status", "ipam"), re.M)
-    check("rmpeer reclaims its addresses", "taken over" in weave(others[0], "rmpeer", name[1]))
-    if not wait_for("the other nodes are healthy", 60,
-                    lambda: all("Degraded" not in status(other) for other in others)):
-        print(status(others[0]))
+    wait_for("it becomes unreachable", 60, lambda: unreachable_peer(others[0]))
+    check("rmpeer reclaims its addresses",
+          "taken over" in weave(others[0], "rmpeer", unreachable_peer(others[0])))
+    check("while it is a Node, the others report it", node.address in status(others[0]))
+    cluster().remove_node(node.name)
+    wait_for("once it is deleted, they are healthy", 60,
+             lambda: all("Degraded" not in status(other) for other in others))
+    cluster().add_nodes(1)
 
 
 def replace_another_cni():
