@@ -12,6 +12,18 @@
 #include "router/daemon/status/worker_format.h"
 
 namespace weft::daemon {
+namespace {
+
+// For a host that encrypts although it was given no password.
+void add_invitation_findings(const trust::Members& members, const std::string& marker,
+                             Snapshot& out) {
+  out.awaits_membership = members.document().number == 0;
+  if (out.awaits_membership || marker.empty() || ::access(marker.c_str(), F_OK) == 0) return;
+  out.advice.push_back(
+      "this host would start unencrypted if its state directory were lost; run: touch " + marker);
+}
+
+}  // namespace
 
 Snapshot Daemon::snapshot() const {
   Snapshot s;
@@ -61,15 +73,8 @@ Snapshot Daemon::snapshot() const {
   s.state_problem = state_.trouble();
   s.notices = notices_.texts(s.now);
   s.advice = open_secrets(options_);
-  if (options_.passwords.empty() && encrypts()) {
-    s.awaits_membership = peer_->node().members().document().number == 0;
-    const std::string& marker = options_.joined_marker;
-    if (!s.awaits_membership && !marker.empty() && ::access(marker.c_str(), F_OK) != 0) {
-      s.advice.push_back(
-          "this host would start unencrypted if its state directory were lost; run: touch " +
-          marker);
-    }
-  }
+  if (options_.passwords.empty() && encrypts())
+    add_invitation_findings(peer_->node().members(), options_.joined_marker, s);
   network_.add_ipv6_findings(s.ipv6_problems, s.advice);
   // A unix socket is root's already.
   if (!options_.api_access_given && options_.http_addr.find(':') != std::string::npos) {
