@@ -117,7 +117,9 @@ void Maps::on_gone(TimePoint now, PeerName neighbour, bool well) {
   const auto at = neighbours_.find(neighbour);
   if (at == neighbours_.end()) return;
   at->second.linked = false;
-  if (!well || at->second.mtu == 0) {
+  // After a restart both ends may dial at once, and one connection ends before it can prove the
+  // path. That says nothing about the path, which keeps the rest of its time.
+  if (at->second.mtu == 0 || (!well && !at->second.until)) {
     neighbours_.erase(at);
   } else if (!at->second.until) {
     at->second.until = now + kRestartMax;

@@ -181,6 +181,17 @@ TEST_CASE("fastdp: maps: the kernel goes on with a neighbour while its weaver re
     s.settle();
     CHECK(s.kernel.link[2] == 0);
   }
+  SUBCASE("it comes back, and a second connection replaces the first") {
+    s.maps.watch(s.now, peer(2), address(2), 99);
+    s.maps.on_gone(s.now, peer(2), false);
+    s.settle();
+    CHECK(s.kernel.link[2] != 0);
+    CHECK(s.kernel.route[2] == (WEFT_ROUTE | 2));
+    s.maps.watch(s.now + 1s, peer(2), address(2), 100);
+    s.now += Maps::kReturnMax;
+    s.settle();
+    CHECK(s.kernel.link[2] == 0);
+  }
   SUBCASE("it does not come back") {
     s.now += Maps::kRestartMax;
     CHECK(s.maps.next_deadline() == s.now);
