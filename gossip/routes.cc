@@ -87,6 +87,27 @@ const std::vector<PeerName>& Routes::broadcast_all(PeerName origin) const {
   return broadcast_all_[origin] = broadcast_hops(origin, Links::all);
 }
 
+// Our parent is the lowest of the neighbors that are one step nearer to the origin. A search whose
+// queue is not sorted by name reaches each origin through that neighbor first.
+std::map<PeerName, PeerName> Routes::broadcast_parents() const {
+  std::map<PeerName, PeerName> parents;
+  const Index self = index_of(self_);
+  if (self == kNone) return parents;
+  std::vector<Index> first_hop(names_.size(), kNone);
+  first_hop[self] = self;
+  std::vector<Index> open{self};
+  for (std::size_t i = 0; i < open.size() && open.size() < unicast_.size(); ++i) {
+    for (const auto& edge : edges_[open[i]]) {
+      if (first_hop[edge.to] != kNone || !edge.usable(Links::strict)) continue;
+      const Index hop = i == 0 ? edge.to : first_hop[open[i]];
+      first_hop[edge.to] = hop;
+      open.push_back(edge.to);
+      if (hop != strict_.next_hop[edge.to]) parents.emplace(names_[edge.to], names_[hop]);
+    }
+  }
+  return parents;
+}
+
 std::vector<PeerName> Routes::random_neighbours(const std::set<PeerName>& except, Rng& rng) const {
   std::vector<std::pair<PeerName, std::uint64_t>> candidates;
   std::uint64_t total = 0;

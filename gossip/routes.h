@@ -38,6 +38,9 @@ class Routes {
   // broadcast() of every peer. Computed at the first call, for many origins at a time. From then on
   // it is updated, and each changed connection costs time in proportion to the number of peers.
   const std::map<PeerName, std::vector<PeerName>>& broadcast_of_all() const;
+  // Our parent in each origin's broadcast tree, for the origins where that is not the next hop in
+  // unicast(). The two can differ from a distance of three on.
+  std::map<PeerName, PeerName> broadcast_parents() const;
   // Our neighbours in a spanning tree of all peers over connections that both ends list: the tree
   // of first paths from the lowest name among them. Ordered.
   const std::vector<PeerName>& tree_neighbours() const { return tree_neighbours_; }

@@ -194,6 +194,30 @@ TEST_CASE("routes: broadcast: all trees at once are those worked out one by one"
   }
 }
 
+TEST_CASE("routes: broadcast: our parent in a tree is the peer that has us as its child") {
+  SeededRng rng(9);
+  std::size_t unlike_next_hop = 0;
+  for (int round = 0; round < 100; ++round) {
+    const auto peers = random_topology(rng, 2 + rng.below(30));
+    std::map<PeerName, Routes> routes;
+    std::map<PeerName, std::map<PeerName, PeerName>> parents;
+    for (const auto& [self, record] : peers) {
+      Routes& ours = routes.try_emplace(self, self).first->second;
+      ours.recalculate(peers);
+      parents[self] = ours.broadcast_parents();
+      unlike_next_hop += parents[self].size();
+      parents[self].insert(ours.unicast().begin(), ours.unicast().end());
+    }
+    for (const auto& [parent, theirs] : routes) {
+      for (const auto& [origin, children] : theirs.broadcast_of_all()) {
+        for (const PeerName child : children)
+          CHECK(parents[child][origin] == parent);
+      }
+    }
+  }
+  CHECK(unlike_next_hop > 0);
+}
+
 // From sparse to full, and changes from one to many at a time.
 TEST_CASE("routes: broadcast: trees that follow changes are those worked out anew") {
   SeededRng rng(8);
