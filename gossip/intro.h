@@ -42,6 +42,7 @@ struct Introduction {
   bool rings = false;                      // knows differences of address rings
   bool udp6 = false;                       // carries frames over IPv6
   bool ping = false;                       // answers ping frames
+  bool flood_marks = false;                // reads and writes the flood marks of swift
   bool follows_port = false;               // as a dialer, it uses `port`
   std::optional<std::uint16_t> port{};     // the sender's real port, if it was dialed at another
   std::optional<IpNet> pods6{};            // the prefix of its pods' IPv6 addresses

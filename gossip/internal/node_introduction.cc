@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 // What the node tells a new peer about itself, and what it tells the mesh and the data plane about
 // that peer.
+#include <algorithm>
+
 #include "gossip/node.h"
 
 namespace weft::gossip {
@@ -35,6 +37,7 @@ Introduction Node::introduction(const PeerLink& link) const {
           .rings = channels_.owns(Channel::ipam),
           .udp6 = config_.families.ipv6,
           .ping = config_.answers_ping,
+          .flood_marks = std::ranges::find(config_.overlays, "swift") != config_.overlays.end(),
           .follows_port = link.outbound,
           .port = at_extra_port ? std::optional(config_.port) : std::nullopt,
           .pods6 = config_.pods6,
@@ -62,7 +65,8 @@ LinkReady Node::link_ready(const PeerLink& link) {
                   .overlays = theirs.overlays,
                   .is_weave = !theirs.delta,
                   .stream_encrypted = link.stream->key().has_value(),
-                  .has_udp_address = !is_unresolved(link) && !other_family};
+                  .has_udp_address = !is_unresolved(link) && !other_family,
+                  .marks_floods = theirs.flood_marks};
   // Overlay traffic goes in the clear only where both ends trust the network between them.
   if (!(link.we_trust && theirs.trusted)) ready.overlay_key = link.stream->key();
   return ready;

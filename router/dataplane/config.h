@@ -23,6 +23,8 @@ struct Routes {
   std::map<PeerName, PeerName> unicast;                      // destination → neighbour
   std::map<PeerName, std::vector<PeerName>> broadcast_hops;  // origin → neighbours
   std::map<PeerName, ShortId> short_ids;                     // only if wants_short_ids()
+  // The neighbor that brings each origin's floods, where that is not the next hop towards it.
+  std::map<PeerName, PeerName> broadcast_parents{};
 };
 
 struct Config {

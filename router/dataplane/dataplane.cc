@@ -39,7 +39,7 @@ Dataplane::Dataplane(Config config)
       forwarding_({.us = config_.name, .bridge_mtu = config_.bridge_mtu}, counters_.dropped) {}
 
 void Dataplane::on_routes(Routes routes) {
-  forwarding_.routes().assign(routes.unicast, routes.broadcast_hops);
+  forwarding_.routes().assign(routes.unicast, routes.broadcast_hops, routes.broadcast_parents);
   if (kernel_) {
     kernel_->on_routes(routes);
     for (const auto& link : links_) {

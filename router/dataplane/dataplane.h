@@ -139,6 +139,7 @@ class Dataplane {
     std::string no_kernel;  // why the kernel path was refused
     std::string failure;    // why the link has no working overlay
     bool queued = false;    // in open_
+    bool marks_floods = false;
     overlay::LogLimiter bad_control;
     std::optional<overlay::FallbackCheck> check;  // while sleeve or tcp stands in for swift
     std::optional<TimePoint> silent_since;        // as the mesh node was told
@@ -265,6 +266,7 @@ class Dataplane {
                Output& out);
   static void trace(const overlay::Decision& decision, Output& out);
   void inject(const overlay::Verdict& verdict, ByteView frame, Output& out);
+  void inject_off_tree(TimePoint now, PeerName source, ByteView frame, Output& out);
   // Room for a frame to the bridge.
   ByteSpan add_injected(std::size_t size, Output& out);
   sleeve::Sent send(Link& link, const sleeve::Frame& frame, bool flood, Output& out);

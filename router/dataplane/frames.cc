@@ -105,7 +105,7 @@ void Dataplane::carry_out(TimePoint now, const overlay::Verdict& verdict, ByteVi
   }
   if (verdict.drop != overlay::Drop::none) return;
   if (verdict.inject) inject(verdict, frame, out);
-  if (!verdict.relay && !verdict.flood) return;
+  if (!verdict.goes_on()) return;
   const overlay::Passage passage{.source = verdict.source,
                                  .destination = verdict.destination,
                                  .flood = verdict.flood,
@@ -129,6 +129,11 @@ void Dataplane::inject(const overlay::Verdict& verdict, ByteView frame, Output& 
                              [&](packet::Ipv4Fragmenter& fragments, std::size_t size) {
                                fragments.write_next(add_injected(size, out));
                              });
+}
+
+void Dataplane::inject_off_tree(TimePoint now, PeerName source, ByteView frame, Output& out) {
+  if (!forwarding_.admits_off_tree(now, source, frame)) return;
+  inject({.inject = true, .flood = true, .source = source}, frame, out);
 }
 
 ByteSpan Dataplane::add_injected(std::size_t size, Output& out) {

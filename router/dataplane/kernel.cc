@@ -66,17 +66,23 @@ void Dataplane::on_kernel_frame(TimePoint now, swift::VnetHeader header, ByteSpa
     std::ranges::copy(frame, add_injected(frame.size(), out).begin());
     return;
   }
-  // Our own name as the destination means a flood: the bridge has its copy already. The neighbour
-  // that brought the frame is unknown; we assume the next hop towards its source.
+  // Our own name as the destination means a flood: the bridge has its copy already, and our parent
+  // brought it. For other frames that neighbor is unknown; we assume the next hop to the source.
+  const bool flood = ends->destination == config_.name;
+  const overlay::ForwardTable& routes = forwarding_.routes();
+  const PeerName from = flood ? routes.flood_parent(ends->source)
+                              : routes.next_hop(ends->source).value_or(PeerName{});
   const overlay::Passage passage{
-      .source = ends->source,
-      .destination = ends->destination,
-      .flood = ends->destination == config_.name,
-      .from = forwarding_.routes().next_hop(ends->source).value_or(PeerName{})};
+      .source = ends->source, .destination = ends->destination, .flood = flood, .from = from};
+  const bool off_tree = ends->destination == ends->source;  // see fastdp/core/relayed.h
   swift::Segment segment;
   while (cutter->next(segment)) {
     segment.complete_checksum(segment.frame());
-    relay_from_kernel(now, passage, segment.frame(), out);
+    if (off_tree) {
+      inject_off_tree(now, ends->source, segment.frame(), out);
+    } else {
+      relay_from_kernel(now, passage, segment.frame(), out);
+    }
   }
   return_answer(now, out);
 }

@@ -20,7 +20,7 @@ KernelLinks::KernelLinks(TimePoint now, PeerName us, std::uint16_t port, KernelC
 
 void KernelLinks::on_routes(const Routes& routes) {
   maps_.set_ids(routes.short_ids);
-  maps_.set_routes(routes.unicast, routes.broadcast_hops);
+  maps_.set_routes(routes.unicast, routes.broadcast_hops, routes.broadcast_parents);
 }
 
 fastdp::Tunnel KernelLinks::start(TimePoint now, const gossip::LinkReady& ready, bool weft) {

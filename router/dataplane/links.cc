@@ -60,7 +60,8 @@ void Dataplane::on_link_ready(TimePoint now, const gossip::LinkReady& ready, Out
                                           .peer_text = display_name(ready.peer, ready.nickname),
                                           .local = ready.local,
                                           .remote = ready.remote,
-                                          .overlays = overlay::OverlaySwitch(std::move(common))});
+                                          .overlays = overlay::OverlaySwitch(std::move(common)),
+                                          .marks_floods = ready.marks_floods});
   Link& link = *made;
   const auto at =
       std::ranges::lower_bound(links_, ready.link, {}, [](const auto& l) { return l->id; });

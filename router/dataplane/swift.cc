@@ -112,6 +112,7 @@ void Dataplane::publish_spec(Output& out) {
   spec->version = ++spec_version_;
   spec->unicast = routes_.unicast;
   spec->broadcast_hops = routes_.broadcast_hops;
+  spec->broadcast_parents = routes_.broadcast_parents;
   if (kernel_) spec->kernel_hops = kernel_->flooded();
   spec->sources = forwarding_.sources();
   spec->sealed = sealed_destinations();
@@ -124,6 +125,7 @@ void Dataplane::publish_spec(Output& out) {
     if (!tunnel) continue;
     // If there are several links to one peer, frames use the newest.
     tunnel->carries_frames = link->on_swift() && find(link->peer) == link.get();
+    tunnel->marks_floods = link->marks_floods;
     spec->tunnels.push_back(std::move(*tunnel));
     link->swift->on_published(spec_version_);
   }
@@ -136,6 +138,9 @@ void Dataplane::on_frame_for_control(TimePoint now, const swift::FrameForControl
     return hold_for_keys(now, frame.destination, frame.bytes, out);
   }
   if (frame.hand == swift::Hand::over) return hand_over(now, frame.source, frame.bytes, out);
+  if (frame.hand == swift::Hand::off_tree) {
+    return inject_off_tree(now, frame.source, frame.bytes, out);
+  }
   if (frame.unresolved) send_unresolved(now, frame, out);
   const auto for_each_hop = [&](auto carry) {
     for (const PeerName hop : hops)

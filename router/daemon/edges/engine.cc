@@ -304,7 +304,8 @@ void Engine::pass_on_events() {
 void Engine::copy_routes() {
   const gossip::Node& node = parts_.peer.node();
   dataplane::Routes routes{.unicast = node.routes().unicast(),
-                           .broadcast_hops = node.routes().broadcast_of_all()};
+                           .broadcast_hops = node.routes().broadcast_of_all(),
+                           .broadcast_parents = node.routes().broadcast_parents()};
   if (parts_.dataplane.wants_short_ids()) {
     routes.short_ids = short_ids(node.status(parts_.loop.now()));
   }

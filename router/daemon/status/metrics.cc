@@ -122,6 +122,8 @@ void add_data_plane(const Snapshot& snapshot, MetricsText& out) {
               {"no_address", c.dropped_no_address},
               {"mac_conflict", c.dropped[Drop::mac_conflict]},
               {"looped", c.dropped[Drop::looped]},
+              {"flood_duplicate", c.dropped[Drop::flood_duplicate]},
+              {"flood_limit", c.dropped[Drop::flood_limit]},
               {"source_check", c.dropped[Drop::source_check]},
               {"foreign", c.dropped_foreign},
               {"no_keys", c.dropped_no_pair},

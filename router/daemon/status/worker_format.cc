@@ -37,6 +37,8 @@ NamedCounts worker_drops(const swift::WorkerCounters& worker) {
           {"bad_frame", path.dropped[Drop::malformed] + worker.tap.malformed},
           {"unknown_source", path.dropped[Drop::unknown_source]},
           {"looped", path.dropped[Drop::looped]},
+          {"flood_duplicate", path.dropped[Drop::flood_duplicate]},
+          {"flood_limit", path.dropped[Drop::flood_limit]},
           {"source_check", path.dropped[Drop::source_check]},
           {"no_route", path.dropped[Drop::no_route]},
           {"mac_conflict", path.dropped[Drop::mac_conflict]},

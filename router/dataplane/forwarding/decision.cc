@@ -24,11 +24,15 @@ std::string drop_text(const Verdict& verdict) {
     case Drop::unknown_source:
       return "drop, in the name of a peer that is not in the mesh";
     case Drop::looped:
-      return "drop, our own frame came back";
+      return "drop, our own frame came back, or a flood crossed too many links";
     case Drop::no_route:
       return "drop, no neighbour leads to its destination";
     case Drop::source_check:
       return "drop, its host may not use this source address";
+    case Drop::flood_duplicate:
+      return "drop, another copy of this flood has arrived";
+    case Drop::flood_limit:
+      return "drop, over the flood limit of its source";
     case Drop::too_big:
       return "drop, too big for its path";
   }
@@ -40,7 +44,8 @@ std::string verdict_text(const Verdict& verdict) {
   std::string text;
   if (verdict.inject) text += ", inject";
   if (verdict.relay) text += ", relay to " + verdict.destination.text();
-  if (verdict.flood) text += ", flood";
+  if (verdict.flood && !verdict.off_tree) text += ", flood";
+  if (verdict.off_tree) text += ", off its source's tree";
   if (verdict.learnt) text += ", learnt its source";
   return text.empty() ? "nothing to do" : text.substr(2);
 }

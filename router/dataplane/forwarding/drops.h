@@ -11,15 +11,17 @@ namespace weft::overlay {
 
 enum class Drop : std::uint8_t {
   none,
-  malformed,       // no Ethernet header, a special frame, or a multicast source
-  mac_conflict,    // captured here, but the source is known to live behind another peer
-  spanning_tree,   // link-local, for neighbouring bridges only
-  local,           // both ends are on our bridge
-  unknown_source,  // in the name of a peer that is not in the mesh
-  looped,          // came back to us, or would go back where it came from, while routes differ
-  no_route,        // no neighbour leads to its destination
-  source_check,    // see SourceCheck
-  too_big,         // for its path or for the bridge, and could not be fragmented
+  malformed,        // no Ethernet header, a special frame, or a multicast source
+  mac_conflict,     // captured here, but the source is known to live behind another peer
+  spanning_tree,    // link-local, for neighbouring bridges only
+  local,            // both ends are on our bridge
+  unknown_source,   // in the name of a peer that is not in the mesh
+  looped,           // came back to us, would go back, or has crossed too many links
+  no_route,         // no neighbour leads to its destination
+  source_check,     // see SourceCheck
+  flood_duplicate,  // see FloodFilter
+  flood_limit,      // see FloodFilter
+  too_big,          // for its path or for the bridge, and could not be fragmented
 };
 
 // Frames dropped, by reason.

@@ -48,6 +48,7 @@ Verdict Forwarding::on_captured(TimePoint now, ByteView frame) {
     return drop(verdict);
   }
   verdict.flood = !peer;
+  if (verdict.flood) verdict.mark = own_mark();
   verdict.relay = peer.has_value();
   verdict.destination = peer.value_or(PeerName{});
   return verdict;
@@ -64,10 +65,48 @@ Verdict Forwarding::on_received(TimePoint now, const Names& names, ByteView fram
   }
   const auto learning = macs_.add_forced(now, packet::source_mac(frame), names.source);
   const auto peer = macs_.find(packet::destination_mac(frame));
-  return {.learnt = is_news(learning),
-          .inject = true,
-          .flood = peer != config_.us,
-          .source = names.source};
+  const Verdict verdict{.learnt = is_news(learning),
+                        .inject = true,
+                        .flood = peer != config_.us,
+                        .source = names.source};
+  return verdict.flood || names.mark.present() ? check_flood(now, names, frame, verdict) : verdict;
+}
+
+FloodMark Forwarding::own_mark() const {
+  const bool reaches_all = routes_.flood_hops(config_.us).size() == routes_.reachable_count();
+  return reaches_all ? FloodMark::complete(routes_.peer_digest(config_.us))
+                     : FloodMark::first_hop();
+}
+
+// Every host relays only what one neighbor sends, so however their views of the topology differ,
+// the relays of a flood form a tree. Split horizon alone would stop only loops of two hosts.
+Verdict Forwarding::check_flood(TimePoint now, const Names& names, ByteView frame,
+                                Verdict verdict) {
+  const bool from_source = names.sender == names.source;
+  if (names.mark.hops() > FloodMark::kHopsMax) {
+    verdict.drop = Drop::looped;
+  } else if (names.sender != routes_.flood_parent(names.source)) {
+    verdict.ends_here = true;
+    // An unmarked frame for a unicast address may have been routed here, from any direction.
+    verdict.off_tree = names.mark.present() || packet::destination_mac(frame).multicast();
+    if (verdict.off_tree) verdict.drop = floods_.on_off_tree(now, names.source, frame);
+  } else {
+    // If the digests differ, we may know a peer that the source has missed.
+    verdict.ends_here =
+        from_source && names.mark == FloodMark::complete(routes_.peer_digest(config_.us));
+    verdict.mark = names.mark.next();
+    if (!from_source && !names.mark.present()) {
+      verdict.drop = floods_.on_unmarked(now, names.source, frame);
+    }
+  }
+  if (verdict.drop == Drop::none) return verdict;
+  return drop({.drop = verdict.drop, .learnt = verdict.learnt, .source = verdict.source});
+}
+
+bool Forwarding::admits_off_tree(TimePoint now, PeerName source, ByteView frame) {
+  const Drop why = floods_.on_off_tree(now, source, frame);
+  if (why != Drop::none) ++dropped_[why];
+  return why == Drop::none;
 }
 
 bool Forwarding::answer_too_big(ByteView frame, std::size_t mtu, PeerName source,

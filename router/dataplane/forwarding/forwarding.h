@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 // The forwarding rules that all overlays share: MAC learning as in a bridge (IEEE 802.1D), unicast
-// to the peer that has the address, flooding along the broadcast tree of a frame's origin, split
-// horizon, and a router's handling of packets that are too big. The data plane and the packet
-// workers carry them out.
+// to the peer that has the address, flooding along the broadcast tree of a frame's origin with a
+// reverse-path check, split horizon, and a router's handling of packets that are too big. The data
+// plane and the packet workers carry them out.
 #pragma once
 
 #include <cstddef>
@@ -14,6 +14,8 @@
 #include "base/peer_name.h"
 #include "base/time_point.h"
 #include "router/dataplane/forwarding/drops.h"
+#include "router/dataplane/forwarding/flood_filter.h"
+#include "router/dataplane/forwarding/flood_mark.h"
 #include "router/dataplane/forwarding/forward_table.h"
 #include "router/dataplane/forwarding/mac_table.h"
 #include "router/dataplane/forwarding/source_check.h"
@@ -27,11 +29,19 @@ struct Verdict {
   PeerName conflicting;  // with mac_conflict: the peer that has the MAC
   // The MAC table has news of the frame's source: new, moved, or heard of again after a while.
   bool learnt = false;
-  bool inject = false;   // into our bridge
-  bool relay = false;    // (source, destination) to the next hop
-  bool flood = false;    // (source, each next hop) along the broadcast tree of `source`
+  bool inject = false;  // into our bridge
+  bool relay = false;   // (source, destination) to the next hop
+  bool flood = false;   // (source, each next hop) along the broadcast tree of `source`
+  // With flood: it goes to no next hop.
+  bool ends_here = false;
+  // With inject: a flood that our parent did not bring. Other copies may reach other threads, so a
+  // packet worker leaves the injection to the control thread, which sees them all.
+  bool off_tree = false;
+  FloodMark mark;        // with flood: for the next hops
   PeerName source;       // the peer whose bridge sent it; always set if `learnt`
   PeerName destination;  // with relay
+
+  bool goes_on() const { return relay || (flood && !ends_here); }
 };
 
 // A frame on its way between two peers.
@@ -39,7 +49,8 @@ struct Passage {
   PeerName source;
   PeerName destination;  // not with flood
   bool flood = false;
-  PeerName from;  // the neighbour that brought it; unknown for what begins here
+  PeerName from;   // the neighbour that brought it; unknown for what begins here
+  FloodMark mark;  // with flood
 };
 
 class Forwarding {
@@ -60,8 +71,11 @@ class Forwarding {
     PeerName sender;
     PeerName source;
     PeerName destination;
+    FloodMark mark{};
   };
   Verdict on_received(TimePoint now, const Names& names, ByteView frame);
+  // A flood that a packet worker or the kernel received off its source's tree. True: inject it.
+  bool admits_off_tree(TimePoint now, PeerName source, ByteView frame);
 
   // For access rules; null: every source passes.
   void check_sources(std::shared_ptr<const SourceCheck> check) { sources_ = std::move(check); }
@@ -107,11 +121,14 @@ class Forwarding {
     ++dropped_[verdict.drop];
     return verdict;
   }
+  FloodMark own_mark() const;
+  Verdict check_flood(TimePoint now, const Names& names, ByteView frame, Verdict verdict);
 
   Config config_;
   DropCounts& dropped_;
   MacTable macs_;
   ForwardTable routes_;
+  FloodFilter floods_;
   std::shared_ptr<const SourceCheck> sources_;
   struct {
     bool ready = false;

@@ -117,6 +117,14 @@ TEST_CASE("intro: encounter: ourselves, our double and a peer without common ove
   CHECK_FALSE(meet(host(1), foreign).has_value());
 }
 
+TEST_CASE("intro: only a peer that advertises flood1 reads flood marks") {
+  auto ours = host(1);
+  CHECK_FALSE(std::get<Introduction>(read_introduction(to_features(ours))).flood_marks);
+  ours.flood_marks = true;
+  CHECK(to_features(ours).at("WeftExtensions") == "flood1");
+  CHECK(std::get<Introduction>(read_introduction(to_features(ours))).flood_marks);
+}
+
 TEST_CASE("intro: the prefix of pods is told only if there is one, and ignored if malformed") {
   auto ours = host(1);
   ours.delta = true;

@@ -50,9 +50,11 @@ void Maps::set_ids(std::map<PeerName, ShortId> ids) {
   changed_ = true;
 }
 
-void Maps::set_routes(std::map<PeerName, PeerName> unicast, Trees trees) {
+void Maps::set_routes(std::map<PeerName, PeerName> unicast, Trees trees,
+                      std::map<PeerName, PeerName> parents) {
   unicast_ = std::move(unicast);
   broadcast_ = std::move(trees);
+  parents_ = std::move(parents);
   changed_ = true;
 }
 
@@ -279,15 +281,25 @@ Maps::Values Maps::wanted_routes() const {
     if (!to || !hop.known() || destination == config_.us) continue;
     const auto by = id_of(hop);
     const bool kernel = by && (hop == destination || !config_.direct_only);
-    routes[to->value()] = WEFT_ROUTE | (kernel ? by->value() : *own_id_);
+    const auto parent = parents_.find(destination);
+    routes[to->value()] = weft_route(kernel ? by->value() : *own_id_,
+                                     address_of(parent != parents_.end() ? parent->second : hop));
   }
   for (const auto& [peer, n] : neighbours_) {
-    if (n.id && n.until) routes[n.id->value()] = WEFT_ROUTE | n.id->value();
+    if (n.id && n.until) routes[n.id->value()] = weft_route(n.id->value(), n.remote.value);
   }
   for (const std::uint16_t id : awaited_) {
-    if (routes[id] == 0) routes[id] = WEFT_ROUTE | id;
+    if (routes[id] == 0) routes[id] = weft_route(id, weft_link_remote(links_[id]));
   }
   return routes;
+}
+
+std::uint32_t Maps::address_of(PeerName neighbour) const {
+  if (const auto at = neighbours_.find(neighbour); at != neighbours_.end()) {
+    return at->second.remote.value;
+  }
+  const auto id = id_of(neighbour);
+  return id && awaited_.contains(id->value()) ? weft_link_remote(links_[id->value()]) : 0;
 }
 
 Maps::Tree Maps::tree_of(PeerName origin, const std::vector<PeerName>& hops) {

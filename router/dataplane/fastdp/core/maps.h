@@ -72,7 +72,9 @@ class Maps {
 
   void set_ids(std::map<PeerName, ShortId> ids);
   using Trees = std::map<PeerName, std::vector<PeerName>>;
-  void set_routes(std::map<PeerName, PeerName> unicast, Trees trees);
+  // The arguments are those of overlay::ForwardTable::assign.
+  void set_routes(std::map<PeerName, PeerName> unicast, Trees trees,
+                  std::map<PeerName, PeerName> parents = {});
 
   // There is an unencrypted link to `neighbour`: count its heartbeats with that UID.
   void watch(TimePoint now, PeerName neighbour, Ipv4Addr remote, std::uint64_t conn_uid);
@@ -127,6 +129,8 @@ class Maps {
   void settle_near(bool only_add, std::vector<Store>& out);
   Values wanted_links() const;
   Values wanted_routes() const;
+  // Returns 0 if the kernel accepts no frames from that peer.
+  std::uint32_t address_of(PeerName neighbour) const;
   std::map<std::uint16_t, Tree> wanted_trees();
   Tree tree_of(PeerName origin, const std::vector<PeerName>& hops);
   // Shortens the lists so that two generations fit; user space serves the origins that are left
@@ -141,6 +145,7 @@ class Maps {
   std::map<PeerName, ShortId> ids_;
   std::map<PeerName, PeerName> unicast_;
   Trees broadcast_;
+  std::map<PeerName, PeerName> parents_;
   std::map<PeerName, Neighbour> neighbours_;
 
   // The state that the kernel has.

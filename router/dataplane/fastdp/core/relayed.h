@@ -3,6 +3,9 @@
 // programs insert two 802.1ad tags, which name the peers between which the frames travel:
 //
 //     addresses 12 | 88a8 | source's short ID | 88a8 | destination's, ours in a flood | type …
+//
+// If both tags name the source, the frame is a flood that came off the source's tree. The bridge
+// has no copy of it yet.
 #pragma once
 
 #include <optional>

@@ -307,7 +307,8 @@ PROGRAM("from_mesh") int from_mesh(struct __sk_buff* skb) {
   }
   if (!mac.to && !mac.from) return on_heartbeat(skb, source);
   if (is_multicast(mac.from)) return drop(WEFT_MALFORMED);
-  if (!value_of(&route, source)) return drop(WEFT_UNKNOWN_SOURCE);
+  const __u64 back = value_of(&route, source);
+  if (!back) return drop(WEFT_UNKNOWN_SOURCE);
   if (destination != c->own) return relay_on(skb, c, &key, source, destination);
 
   if (skb->protocol == SEALED && c->relay && !is_multicast(mac.to)) {
@@ -319,8 +320,16 @@ PROGRAM("from_mesh") int from_mesh(struct __sk_buff* skb) {
   struct weft_traffic* t = lookup(&traffic, &source);
   if (t) note(&t->received, c->now);
   learn_other(c, mac.from, source);
+  /* The reverse-path check: only our parent's floods go on. Of the other copies, user space lets
+   * one into the bridge. A frame for a unicast address may have been routed here instead. */
+  const int off_tree = weft_route_is_off_tree(back, remote);
+  if (off_tree && is_multicast(mac.to) && c->relay) {
+    if (!push_names(skb, source, source)) return TC_ACT_SHOT;
+    count(WEFT_TO_RELAY, 1);
+    return redirect(c->relay, 0);
+  }
   count_frame(WEFT_RECEIVED, skb->len);
-  if (!is_multicast(mac.to) && lookup(&own, &mac.to)) return TC_ACT_OK;
+  if (off_tree || (!is_multicast(mac.to) && lookup(&own, &mac.to))) return TC_ACT_OK;
   if (flood(skb, c->port, source, remote) && c->relay && push_names(skb, source, c->own)) {
     clone_redirect(skb, c->relay, 0);
     count(WEFT_TO_RELAY, 1);

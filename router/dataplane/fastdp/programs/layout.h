@@ -12,8 +12,9 @@
 
 enum {
   WEFT_SHORT_IDS = 4096,
-  WEFT_ROUTE = 0x1000, /* in a value of `route`: there is one */
-  WEFT_HOPS = 16384,   /* of all broadcast trees together */
+  WEFT_ROUTE = 0x1000,  /* in a value of `route`: there is one */
+  WEFT_PARENT = 0x2000, /* likewise: it names a parent */
+  WEFT_HOPS = 16384,    /* of all broadcast trees together */
   WEFT_NEAR = 4096,
   /* MAC addresses of our pods, and of all others: of these as many as in overlay::MacTable. */
   WEFT_OWN_MACS = 4096,
@@ -48,7 +49,15 @@ static inline __u32 weft_link_mtu(__u64 link) {
   return (__u32)(link >> 32) & 0xffff;
 }
 
-/* `route`, by destination's short ID: the neighbour's, with WEFT_ROUTE. 0: no route. */
+/* `route`, by destination's short ID: the neighbour's, with WEFT_ROUTE. 0: no route. The high half
+ * is the IPv4 address of our parent in that peer's broadcast tree, or 0 if the parent has no plain
+ * link. Routes that were adopted from a version without this check lack WEFT_PARENT. */
+static inline __u64 weft_route(__u32 neighbour, __u32 parent) {
+  return neighbour | WEFT_ROUTE | WEFT_PARENT | (__u64)parent << 32;
+}
+static inline int weft_route_is_off_tree(__u64 route, __u32 sender) {
+  return (route & WEFT_PARENT) != 0 && (__u32)(route >> 32) != sender;
+}
 
 /* `tree`, by origin's short ID: first of its hops in `hop`, how many, and whether user space has
  * hops, too. */

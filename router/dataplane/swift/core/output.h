@@ -80,6 +80,7 @@ enum class Hand : std::uint8_t {
   on,        // it must also go to neighbours without swift
   for_keys,  // there are no keys yet with the host behind a relay that it is for
   over,      // it is sealed for us (sealed_frame.h), in a stream of another worker; or a ping
+  off_tree,  // it is for our bridge, unless another copy was: see overlay::Verdict
 };
 
 // A frame for the control thread: whole, MTU-sized, checksums complete.

@@ -50,6 +50,8 @@ struct TunnelSpec {
   bool carries_frames = false;
   // All streams leave from the port that we receive on, because the path shows a NAT.
   bool one_source_port = false;
+  // The peer advertises `flood1`. Others drop a payload that has a flood mark.
+  bool marks_floods = false;
 };
 
 struct Spec {
@@ -59,6 +61,7 @@ struct Spec {
   // The arguments of overlay::ForwardTable::assign: strict routes.
   std::map<PeerName, PeerName> unicast;                      // destination → neighbour
   std::map<PeerName, std::vector<PeerName>> broadcast_hops;  // origin → neighbours
+  std::map<PeerName, PeerName> broadcast_parents;            // origin → neighbor
   // Keys with hosts behind relays; of each, `carries_frames` marks those to seal with. If there is
   // a direct path, `remote` is its other end.
   std::vector<TunnelSpec> pairs;

@@ -53,8 +53,9 @@ std::optional<Inner> Inner::parse(ByteView text) {
               .partial_checksum = (first & kPartialChecksum) != 0,
               .relayed = (first & kRelayed) != 0,
               .a = u8(text, 1),
-              .b = u8(text, 2)};
-  if (u8(text, 3) != 0) return std::nullopt;
+              .b = u8(text, 2),
+              .mark = overlay::FloodMark::from_wire(u8(text, 3))};
+  if (inner.mark.present() && inner.type == InnerType::probe) return std::nullopt;
   if (inner.partial_checksum && inner.type != InnerType::frame) return std::nullopt;
   if (inner.relayed && inner.type == InnerType::probe) return std::nullopt;
   const bool bare = inner.type == InnerType::frame && !inner.partial_checksum;
@@ -70,7 +71,7 @@ void Inner::write(ByteSpan out) const {
   out[0] = Byte{first};
   out[1] = Byte{a};
   out[2] = Byte{b};
-  out[3] = Byte{0};
+  out[3] = Byte{mark.wire()};
 }
 
 std::optional<Probe> Probe::parse(ByteView text) {

@@ -3,7 +3,8 @@
 // super-frame; format to the byte in docs/wire/swift.md:
 //
 //     | kind 1 | stream 1 | epoch 2 | receiver index 4 | counter 8 |     authenticated
-//     | type and flags 1 | a 1 | b 1 | 0 | names 12 if relayed | body |  sealed
+//     | type and flags 1 | a 1 | b 1 | flood mark 1 |                    sealed
+//     | names 12 if relayed | body |                                     sealed
 //     | tag 16 |                                                         sealed datagrams only
 #pragma once
 
@@ -13,6 +14,7 @@
 
 #include "base/bytes.h"
 #include "base/endpoint.h"
+#include "router/dataplane/forwarding/flood_mark.h"
 
 namespace weft::swift {
 
@@ -59,6 +61,7 @@ struct Inner {
   // number of fragments. For a probe: its kind, and 1 if from the main port. Else 0.
   std::uint8_t a = 0;
   std::uint8_t b = 0;
+  overlay::FloodMark mark{};  // not with probe
 
   // nullopt: too short, or flags or values that no sender writes.
   static std::optional<Inner> parse(ByteView text);

@@ -204,6 +204,19 @@ TEST_CASE("dataplane: kernel path: it tells where an address lives, and the fram
   CHECK(pair.a.out.stores.back() == fastdp::Store{Table::macs, fastdp::mac_key(other), 2});
 }
 
+TEST_CASE("dataplane: kernel path: of the off-tree copies that it passes up, one is delivered") {
+  Pair pair;
+  pair.run_for(3s);
+  for (int copy = 0; copy < 3; ++copy) {
+    Bytes room(swift::kPrefixMax);
+    append(room, *from_hex("ffffffffffff02000000000288a8000288a8000288b5cafe"));
+    pair.a.plane.on_kernel_frame(pair.now, {}, room, pair.a.out);
+  }
+  REQUIRE(pair.a.out.frames.size() == 1);
+  CHECK(to_hex(pair.a.out.bytes(pair.a.out.frames[0])) == "ffffffffffff02000000000288b5cafe");
+  CHECK(pair.a.plane.counters().dropped[overlay::Drop::flood_duplicate] == 2);
+}
+
 TEST_CASE("dataplane: kernel path: status shows the addresses that only the kernel has seen") {
   Pair pair;
   pair.run_for(3s);

@@ -72,6 +72,7 @@ class SwiftWorld {
   std::size_t size() const { return hosts_.size(); }
 
   bool direct_paths = false;  // likewise
+  bool marks_floods = true;   // of links that are made from now on
 
   std::size_t add_host(bool has_workers, std::optional<Nat::Kind> behind = std::nullopt) {
     const std::size_t i = hosts_.size();
@@ -139,7 +140,8 @@ class SwiftWorld {
            .local = host(us).address,
            .remote = outbound ? host(them).address : Endpoint{outside_of(them), 51234},
            .overlay_key = crypto::SessionKey(crypto::Secret<32>(key)),
-           .overlays = overlays},
+           .overlays = overlays,
+           .marks_floods = marks_floods},
           host(us).out);
       carry_out(us);
     };

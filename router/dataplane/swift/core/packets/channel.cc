@@ -20,6 +20,7 @@ std::size_t Channel::reconcile(const TunnelSpec& spec) {
   // Once encrypted, never plain again: not even by a mistake of the control thread.
   encrypted_ = encrypted_ || spec.encrypted;
   carries_frames_ = spec.carries_frames;
+  marks_floods_ = spec.marks_floods;
   const int path_mtu = std::clamp(spec.path_mtu, kPathMtuMin, kPathMtuMax);
   text_max_ = static_cast<std::size_t>(path_mtu) - ip_udp_size(spec.remote.ip.family()) -
               kOuterSize - tag_size();

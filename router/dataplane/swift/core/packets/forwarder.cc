@@ -33,7 +33,7 @@ void Forwarder::apply(const Spec& spec) {
     for (const std::uint32_t index : *gone)
       reassembly_.forget(index);
   }
-  forwarding_.routes().assign(spec.unicast, spec.broadcast_hops);
+  forwarding_.routes().assign(spec.unicast, spec.broadcast_hops, spec.broadcast_parents);
   forwarding_.check_sources(spec.sources);
   kernel_hops_ = spec.kernel_hops;
   last_ = {};
@@ -66,8 +66,10 @@ void Forwarder::on_super_frame(TimePoint now, const VnetHeader& header, ByteSpan
   const auto verdict = forwarding_.on_captured(now, frame);
   note(verdict, config_.us, frame, out);
   if (verdict.drop != overlay::Drop::none) return;
-  const Passage passage{
-      .source = verdict.source, .destination = verdict.destination, .flood = verdict.flood};
+  const Passage passage{.source = verdict.source,
+                        .destination = verdict.destination,
+                        .flood = verdict.flood,
+                        .mark = verdict.mark};
   begin(passage, verdict.flood ? std::span(kernel_hops_) : std::span<PeerName>(), out);
   unresolved_ =
       verdict.flood && !kernel_hops_.empty() && !packet::destination_mac(frame).multicast();
@@ -83,8 +85,12 @@ void Forwarder::on_transmit(TimePoint now, const Transmit& where, ByteView frame
     ++counters_.dropped[overlay::Drop::malformed];
     return;
   }
+  // Other overlays carry no hop count, so it starts again here.
   const Passage passage{
-      .source = where.source, .destination = where.destination, .flood = where.flood};
+      .source = where.source,
+      .destination = where.destination,
+      .flood = where.flood,
+      .mark = where.flood ? overlay::FloodMark::first_hop() : overlay::FloodMark()};
   if (!where.hop.known()) {
     begin(passage, {}, out);
     forward(whole(frame, out), passage, out);

@@ -85,7 +85,8 @@ void Forwarder::on_text(const Arrival& arrival, Output& out) {
   }
   Names names{.sender = arrival.channel->peer(),
               .source = arrival.channel->peer(),
-              .destination = config_.us};
+              .destination = config_.us,
+              .mark = inner->mark};
   if (inner->relayed) {
     names.source = PeerName::from_u48(fields::u48(text.data() + kInnerSize));
     names.destination = PeerName::from_u48(fields::u48(text.data() + kInnerSize + kNamesSize / 2));
@@ -156,7 +157,7 @@ void Forwarder::on_frame_of(const Arrival& arrival, const Names& names, const Se
   if (arrival.from.port == 0) ++counters_.unsealed_frames;
   arrival.channel->note_frame(arrival.outer.epoch, out);
   if (overlay::is_ping_frame(segment.frame(), names.source, config_.us)) {
-    return hand_over(segment, names.source, out);
+    return hand_over(segment, names.source, Hand::over, out);
   }
   deliver(arrival.now, *arrival.channel, names, segment, out);
 }
@@ -197,14 +198,16 @@ void Forwarder::on_frame(TimePoint now, const Channel& channel, const Names& nam
 // Its stream may belong to another worker than the relay's stream, by which it came here.
 void Forwarder::on_sealed(TimePoint now, PeerName source, const Segment& sealed, Output& out) {
   if (overlay::is_ping_frame(sealed.frame(), source, config_.us))
-    return hand_over(sealed, source, out);
+    return hand_over(sealed, source, Hand::over, out);
   const ByteSpan datagram = sealed.frame().subspan(kSealedFrameHeader);
   const auto outer = Outer::parse(datagram);
   if (!outer) {
     ++counters_.dropped_malformed;
     return;
   }
-  if (outer->stream % config_.workers != config_.stream) return hand_over(sealed, source, out);
+  if (outer->stream % config_.workers != config_.stream) {
+    return hand_over(sealed, source, Hand::over, out);
+  }
   Channel* pair = pairs_.find(outer->index);
   const Opened opened = pair == nullptr || pair->peer() != source
                             ? Opened::stale_epoch
@@ -224,10 +227,10 @@ void Forwarder::on_sealed(TimePoint now, PeerName source, const Segment& sealed,
 }
 // NOLINTEND(misc-no-recursion)
 
-void Forwarder::hand_over(const Segment& segment, PeerName source, Output& out) {
+void Forwarder::hand_over(const Segment& segment, PeerName source, Hand hand, Output& out) {
   control_count_ = 0;
   unresolved_ = false;
-  pass_up(segment, {.source = source, .destination = config_.us}, Hand::over, out);
+  pass_up(segment, {.source = source, .destination = config_.us}, hand, out);
 }
 
 void Forwarder::note_unknown_keys(TimePoint now, PeerName peer, Output& out) {
@@ -252,13 +255,15 @@ void Forwarder::deliver(TimePoint now, const Channel& channel, const Names& name
   // The MAC table may have changed, so the last verdict is void.
   last_ = {};
   if (verdict.drop != overlay::Drop::none) return;
+  if (verdict.off_tree) return hand_over(segment, names.source, Hand::off_tree, out);
   // What came sealed for us goes nowhere else, though we may not know its pod any more.
   const bool for_us_alone = pairs_.find(channel.index()) == &channel;
-  if ((verdict.relay || verdict.flood) && !for_us_alone) {
+  if (verdict.goes_on() && !for_us_alone) {
     const Passage passage{.source = verdict.source,
                           .destination = verdict.destination,
                           .flood = verdict.flood,
-                          .from = channel.peer()};
+                          .from = channel.peer(),
+                          .mark = verdict.mark};
     choose_legs(passage, {}, out);
     carry(segment, passage, out);
   }

@@ -116,6 +116,7 @@ bool Forwarder::carry(const Segment& segment, const Passage& passage, Output& ou
 std::size_t Forwarder::write_prefix(const Leg& leg, Inner inner, const Passage& passage,
                                     Byte* end) const {
   inner.relayed = passage.source != config_.us || leg.destination != leg.channel->peer();
+  if (leg.channel->marks_floods()) inner.mark = passage.mark;
   const std::size_t size = inner.relayed ? kInnerSize + kNamesSize : kInnerSize;
   inner.write(ByteSpan(end - size, kInnerSize));
   if (inner.relayed) {
@@ -215,9 +216,11 @@ void Forwarder::return_answer(TimePoint now, Output& out) {
   const Segment segment = whole(answer->frame, out);
   note(verdict, answer->from, answer->frame, out);
   if (verdict.inject) add_injected(segment, out);
-  if (!verdict.relay && !verdict.flood) return;
-  const Passage passage{
-      .source = verdict.source, .destination = verdict.destination, .flood = verdict.flood};
+  if (!verdict.goes_on()) return;
+  const Passage passage{.source = verdict.source,
+                        .destination = verdict.destination,
+                        .flood = verdict.flood,
+                        .mark = verdict.mark};
   begin(passage, {}, out);
   forward(segment, passage, out);
 }

@@ -63,6 +63,13 @@ struct Kernel {
         return;
     }
   }
+  // Returns 0 if there is no route.
+  std::uint64_t next_hop(std::uint64_t destination) const {
+    return (route[destination] & WEFT_ROUTE) != 0 ? route[destination] % WEFT_SHORT_IDS : 0;
+  }
+  bool on_tree(std::uint64_t origin, std::uint64_t sender) const {
+    return weft_route_is_off_tree(route[origin], address(sender).value) == 0;
+  }
   std::vector<std::uint64_t> hops_of(std::uint64_t origin) const {
     std::vector<std::uint64_t> hops;
     for (std::uint32_t i = 0; i < weft_tree_count(tree[origin]); ++i)
@@ -123,7 +130,7 @@ TEST_CASE("fastdp: maps: a link is the kernel's from carry() to release(), and n
   CHECK(s.kernel.near ==
         std::map<std::uint64_t, std::uint64_t>{{address(2).value, 1}, {address(3).value, 1}});
   CHECK(s.kernel.want[2] == 2ULL << 56);
-  CHECK(s.kernel.route[2] == (WEFT_ROUTE | 2));
+  CHECK(s.kernel.next_hop(2) == 2);
   CHECK(s.kernel.hops_of(1).empty());
   CHECK(weft_tree_user(s.kernel.tree[1]) == 1);
   CHECK(s.settle().empty());
@@ -162,7 +169,7 @@ TEST_CASE("fastdp: maps: the kernel goes on with a neighbour while its weaver re
   };
   lose({{peer(3), peer(3)}});
   CHECK(s.kernel.link[2] != 0);
-  CHECK(s.kernel.route[2] == (WEFT_ROUTE | 2));
+  CHECK(s.kernel.next_hop(2) == 2);
   CHECK(s.kernel.hops_of(1) == Ids{3, 2});
   SUBCASE("it comes back") {
     s.now += 5s;
@@ -186,7 +193,7 @@ TEST_CASE("fastdp: maps: the kernel goes on with a neighbour while its weaver re
     s.maps.on_gone(s.now, peer(2), false);
     s.settle();
     CHECK(s.kernel.link[2] != 0);
-    CHECK(s.kernel.route[2] == (WEFT_ROUTE | 2));
+    CHECK(s.kernel.next_hop(2) == 2);
     s.maps.watch(s.now + 1s, peer(2), address(2), 100);
     s.now += Maps::kReturnMax;
     s.settle();
@@ -204,10 +211,10 @@ TEST_CASE("fastdp: maps: the kernel goes on with a neighbour while its weaver re
     s.maps.set_ids({{peer(1), id(1)}, {peer(2), id(2)}, {peer(3), id(3)}});
     s.maps.set_routes({{peer(2), peer(3)}, {peer(3), peer(3)}}, {{peer(1), {peer(3)}}});
     s.settle();
-    CHECK(s.kernel.route[2] == (WEFT_ROUTE | 2));
+    CHECK(s.kernel.next_hop(2) == 2);
     s.now += Maps::kDetourSettled;
     s.settle();
-    CHECK(s.kernel.route[2] == (WEFT_ROUTE | 3));
+    CHECK(s.kernel.next_hop(2) == 3);
   }
 }
 
@@ -275,9 +282,9 @@ TEST_CASE("fastdp: maps: what an earlier run left stays until all are back") {
     maps.carry(peer(4), 1410);
     settle(before.now);
     CHECK(kernel.link[4] == weft_link(address(4).value, 1410));
-    CHECK(kernel.route[4] == (WEFT_ROUTE | 4));
+    CHECK(kernel.next_hop(4) == 4);
     CHECK(kernel.link[3] == old.link[3]);
-    CHECK(kernel.route[3] == (WEFT_ROUTE | 3));
+    CHECK(kernel.next_hop(3) == 3);
     CHECK(kernel.near[address(3).value] == 1);
     CHECK(kernel.hops_of(1) == Ids{2, 4, 3});
     CHECK(maps.next_deadline() == before.now + Maps::kRestartMax);
@@ -292,10 +299,10 @@ TEST_CASE("fastdp: maps: what an earlier run left stays until all are back") {
     maps.set_ids({{peer(1), id(1)}, {peer(2), id(2)}, {peer(5), id(5)}});
     maps.set_routes({{peer(2), peer(2)}, {peer(5), peer(2)}}, {{peer(1), {peer(2)}}});
     settle(before.now);
-    CHECK(kernel.route[5] == (WEFT_ROUTE | 3));
+    CHECK(kernel.next_hop(5) == 3);
     CHECK(maps.next_deadline() == before.now + Maps::kReturnMax);
     settle(before.now + Maps::kReturnMax);
-    CHECK(kernel.route[5] == (WEFT_ROUTE | 2));
+    CHECK(kernel.next_hop(5) == 2);
     CHECK(kernel.link[3] == old.link[3]);
     CHECK(kernel.hops_of(1) == Ids{2, 3});
   }
@@ -334,7 +341,7 @@ TEST_CASE("fastdp: maps: an ID that another peer takes over leads to nobody else
   s.maps.set_ids({{peer(1), id(1)}, {peer(2), id(3)}});
   s.settle();
   CHECK(s.kernel.link[3] == 0);
-  CHECK(s.kernel.route[3] == (WEFT_ROUTE | 3));
+  CHECK(s.kernel.next_hop(3) == 3);
   CHECK(s.kernel.want[3] == 2ULL << 56);
   CHECK(s.kernel.hops_of(1).empty());
   s.maps.set_ids({{peer(1), id(1)}, {peer(2), id(3)}, {peer(3), id(4)}});
@@ -349,8 +356,8 @@ TEST_CASE("fastdp: maps: with a password nobody but the next host is reached by 
     s.maps.set_routes({{peer(2), peer(2)}, {peer(3), peer(2)}}, {{peer(1), {peer(2)}}});
     s.maps.carry(peer(2), 1410);
     s.settle();
-    CHECK(s.kernel.route[2] == (WEFT_ROUTE | 2));
-    CHECK(s.kernel.route[3] == (WEFT_ROUTE | (direct_only ? 1 : 2)));
+    CHECK(s.kernel.next_hop(2) == 2);
+    CHECK(s.kernel.next_hop(3) == (direct_only ? 1 : 2));
     CHECK(s.kernel.link[1] == 0);
   }
 }
@@ -433,4 +440,23 @@ TEST_CASE("fastdp: maps: lists of hops in use are not written over, whatever cha
     s.kernel.tree[1] = new_tree;
     CHECK(s.kernel.hops_of(1).size() <= WEFT_FLOOD_MAX);
   }
+}
+
+TEST_CASE("fastdp: maps: a route names the one neighbor whose floods go on") {
+  Scene s(4);
+  const std::map<PeerName, PeerName> unicast{
+      {peer(2), peer(2)}, {peer(3), peer(3)}, {peer(4), peer(3)}};
+  s.maps.set_routes(unicast, {});
+  s.settle();
+  CHECK(s.kernel.on_tree(2, 2));
+  CHECK_FALSE(s.kernel.on_tree(2, 3));
+  CHECK(s.kernel.on_tree(4, 3));
+  s.maps.set_routes(unicast, {}, {{peer(4), peer(2)}});
+  s.settle();
+  CHECK(s.kernel.next_hop(4) == 3);
+  CHECK(s.kernel.on_tree(4, 2));
+  CHECK_FALSE(s.kernel.on_tree(4, 3));
+  // An older version wrote this route, and it stays in force during a restart.
+  s.kernel.route[4] = WEFT_ROUTE | 3;
+  CHECK(s.kernel.on_tree(4, 3));
 }

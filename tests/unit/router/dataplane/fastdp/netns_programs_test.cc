@@ -11,9 +11,6 @@
 #include <vector>
 
 #include <arpa/inet.h>
-#include <linux/if_ether.h>
-#include <linux/if_packet.h>
-#include <net/if.h>
 #include <netinet/in.h>
 #include <poll.h>
 #include <sys/socket.h>
@@ -22,6 +19,7 @@
 #include "router/dataplane/fastdp/kernel_path.h"
 #include "router/host/linux/bridge_plumbing.h"
 #include "router/host/linux/vxlan.h"
+#include "tests/unit/router/dataplane/fastdp/packet_socket.h"
 #include "tests/unit/router/host/linux/test_netns.h"
 
 using namespace weft;
@@ -33,7 +31,6 @@ namespace {
 
 constexpr int kMtu = 1410;
 constexpr std::uint16_t kPort = 6784;
-constexpr std::uint16_t kProbeType = 0x88b5;
 constexpr TimePoint kNow{1h};
 
 PeerName peer(std::size_t host) {
@@ -48,51 +45,6 @@ Ipv4Addr underlay(std::size_t host) {
 MacAddr pod_mac(std::size_t host) {
   return {0x020000000000U + host};
 }
-
-// Sends and counts frames of one Ethernet type in a pod.
-class PacketSocket {
- public:
-  explicit PacketSocket(const TestNs& pod) {
-    fd_ = UniqueFd(run_in(pod.open(), [&]() -> Result<int> {
-                     const int fd = ::socket(AF_PACKET, SOCK_RAW | SOCK_CLOEXEC, htons(ETH_P_ALL));
-                     interface_ = static_cast<int>(::if_nametoindex("eth0"));
-                     sockaddr_ll at{};
-                     at.sll_family = AF_PACKET;
-                     at.sll_protocol = htons(ETH_P_ALL);
-                     at.sll_ifindex = interface_;
-                     REQUIRE(::bind(fd, reinterpret_cast<sockaddr*>(&at), sizeof at) == 0);
-                     return fd;
-                   }).value());
-  }
-  void send(MacAddr to, MacAddr from, const std::string& text, ByteView tags = {}) const {
-    Bytes frame;
-    Writer(frame).u48(to.value).u48(from.value).bytes(tags).u16(kProbeType).bytes(as_bytes(text));
-    frame.resize(std::max<std::size_t>(frame.size(), 60));
-    CHECK(::send(fd_.value(), frame.data(), frame.size(), 0) == static_cast<ssize_t>(frame.size()));
-  }
-  // Frames with that text that came in, until it has been quiet for a while.
-  int count(const std::string& text) const {
-    int found = 0;
-    std::array<char, 65536> frame{};
-    pollfd readable{.fd = fd_.value(), .events = POLLIN, .revents = 0};
-    while (::poll(&readable, 1, 100) == 1) {
-      sockaddr_ll from{};
-      socklen_t size = sizeof from;
-      const ssize_t n = ::recvfrom(fd_.value(), frame.data(), frame.size(), 0,
-                                   reinterpret_cast<sockaddr*>(&from), &size);
-      if (n <= 0 || from.sll_pkttype == PACKET_OUTGOING) continue;
-      if (std::string_view(frame.data(), static_cast<std::size_t>(n)).find(text) !=
-          std::string_view::npos) {
-        ++found;
-      }
-    }
-    return found;
-  }
-
- private:
-  UniqueFd fd_;
-  int interface_ = 0;
-};
 
 struct Host {
   explicit Host(std::size_t n, const TestNs& wire)
@@ -345,6 +297,33 @@ TEST_CASE("kernel path: routes in a circle: a frame ends when its TTL does") {
   }
   CHECK(relayed - before == 630);
   CHECK(looped == 10);
+}
+
+TEST_CASE("kernel path: views differ: only the parent's floods go on") {
+  if (!can_make_namespaces()) return;
+  Mesh mesh(4);
+  // Each of the others believes that it is the only neighbor of host 1.
+  for (std::size_t i = 2; i <= 4; ++i) {
+    std::map<PeerName, PeerName> unicast{{peer(1), peer(1)}};
+    Maps::Trees trees;
+    for (std::size_t j = 2; j <= 4; ++j) {
+      if (j == i) continue;
+      unicast[peer(j)] = peer(j);
+      trees[peer(1)].push_back(peer(j));
+    }
+    mesh.host(i).maps.set_routes(unicast, trees);
+    mesh.host(i).settle();
+  }
+  // Without a relay device, no user space removes the two relayed copies.
+  CHECK(mesh.copies(1, kBroadcast) == Copies{0, 3, 3, 3});
+  for (std::size_t i = 2; i <= 4; ++i) {
+    Host& us = mesh.host(i);
+    const IfIndex user = find_link(*us.nl, "user").value().index;
+    REQUIRE(us.path->set_user_space(*us.nl, user, user));
+  }
+  const std::uint64_t before = mesh.host(2).counted(WEFT_TO_RELAY);
+  CHECK(mesh.copies(1, kBroadcast) == Copies{0, 1, 1, 1});
+  CHECK(mesh.host(2).counted(WEFT_TO_RELAY) - before >= 2);
 }
 
 TEST_CASE("kernel path: heartbeats: only those with the connection's UID count") {

@@ -45,6 +45,7 @@ class Channel {
   std::uint32_t index() const { return index_; }
   PeerName peer() const { return peer_; }
   bool carries_frames() const { return carries_frames_; }
+  bool marks_floods() const { return marks_floods_; }
   bool has_path() const { return model_.to.port != 0; }
   std::uint32_t highest_epoch() const { return highest_epoch_; }
   // The largest text, inner header included, that fits the path. The MTU of the packets in it:
@@ -80,6 +81,7 @@ class Channel {
   PeerName peer_;
   bool encrypted_ = false;
   bool carries_frames_ = false;
+  bool marks_floods_ = false;
   std::size_t text_max_ = 0;
   Train model_;
   // The first half of the outer header.

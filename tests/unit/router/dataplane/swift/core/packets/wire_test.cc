@@ -34,7 +34,13 @@ TEST_CASE(
   fragment.write(bytes);
   CHECK(to_hex(bytes) == "02010300");
   CHECK(Inner::parse(bytes) == fragment);
-  for (const char* bad : {"03000000", "40000000", "80000000", "00000001", "00010000", "00000100",
+  const Inner flooded{.relayed = true, .mark = overlay::FloodMark::first_hop().next()};
+  flooded.write(bytes);
+  CHECK(to_hex(bytes) == "20000002");
+  CHECK(Inner::parse(bytes) == flooded);
+  Inner{.mark = overlay::FloodMark::complete(5)}.write(bytes);
+  CHECK(to_hex(bytes) == "00000085");
+  for (const char* bad : {"03000000", "40000000", "80000000", "01010001", "00010000", "00000100",
                           "12010300", "11010000", "21010000", "000000"}) {
     CHECK_FALSE(Inner::parse(*from_hex(bad)).has_value());
   }

@@ -1,0 +1,60 @@
+// SPDX-License-Identifier: Apache-2.0
+// Duplicate suppression and storm control for flooded frames. A plain rate limit would also
+// throttle multicast streams, so this limits only what a disagreement about the topology produces:
+// copies that arrive off the source's tree, and repeats of one frame. See docs/wire/flooding.md.
+#pragma once
+
+#include <chrono>
+#include <cstddef>
+#include <cstdint>
+#include <vector>
+
+#include "base/bytes.h"
+#include "base/peer_name.h"
+#include "base/time_point.h"
+#include "router/dataplane/forwarding/drops.h"
+
+namespace weft::overlay {
+
+class FloodFilter {
+ public:
+  // How long a frame is remembered after its last copy. It is shorter than the second after which
+  // ARP and neighbor discovery send the same request again.
+  static constexpr std::chrono::milliseconds kWindow{500};
+  // The limits per source, as the time that one frame costs; a burst may use up kWindow. Off-tree
+  // frames share the control thread's queue with heartbeats, and must not fill it.
+  static constexpr std::chrono::milliseconds kOffTreeCost{1};
+  static constexpr std::chrono::milliseconds kRepeatCost{20};
+
+  // A copy from a neighbor that is not our parent in the tree of `source`. The first one passes,
+  // because the parent may not know that it is ours.
+  Drop on_off_tree(TimePoint now, PeerName source, ByteView frame);
+  // A copy from a parent that may not check reverse paths, and so may be part of a loop.
+  Drop on_unmarked(TimePoint now, PeerName source, ByteView frame);
+
+ private:
+  // A collision forgets a frame, which lets a duplicate pass, or makes two sources share a limit.
+  static constexpr std::size_t kFrames = 2048;
+  static constexpr std::size_t kSources = 256;
+
+  struct Seen {
+    std::uint64_t hash = 0;
+    TimePoint until;           // copies before this time are repeats
+    TimePoint off_tree_until;  // the same for off-tree copies alone
+    bool from_parent = false;
+  };
+  // The times at which each limit has its full burst again (the generic cell rate algorithm).
+  struct Budget {
+    TimePoint off_tree;
+    TimePoint repeats;
+  };
+
+  // Returns the frame's entry, which is a new one if the frame is not remembered.
+  Seen& find(TimePoint now, PeerName source, ByteView frame);
+  Budget& budget_of(PeerName source);
+
+  std::vector<Seen> seen_ = std::vector<Seen>(kFrames);
+  std::vector<Budget> budgets_ = std::vector<Budget>(kSources);
+};
+
+}  // namespace weft::overlay
