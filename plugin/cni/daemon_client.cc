@@ -15,6 +15,10 @@ constexpr unsigned kNoContent = 204;
 constexpr unsigned kNotFound = 404;
 constexpr unsigned kServerErrors = 500;
 constexpr std::string_view kUnknown = "the daemon does not serve ";
+constexpr std::string_view kHung = "it is overloaded or hung: see weave status and weaver's log";
+constexpr std::string_view kNoAddressYet =
+    "IPAM is not initialized yet, no address is free, or the disk has stalled: see weave status "
+    "ipam";
 // Addresses are short, and the plugin never requests a listing of all of a host's.
 constexpr std::uint64_t kReplyMax = 1024 * 1024;
 
@@ -36,11 +40,11 @@ Result<Allocation, Fault> parse_cidr(const std::string& target, const std::strin
 
 }  // namespace
 
-Fault DaemonClient::unreachable(const Error& error) const {
+Fault DaemonClient::unreachable(const Error& error, std::string_view if_slow) const {
   const std::string where = address_.text();
   if (error.sys_errno == ETIMEDOUT) {
     return {FaultCode::try_again, "the daemon weaver at " + where + " did not answer in time",
-            "IPAM is not initialized yet, or no address is free: see weave status ipam"};
+            std::string(if_slow.empty() ? kHung : if_slow)};
   }
   return {FaultCode::try_again,
           "cannot reach the daemon weaver at " + where + ": " + to_string(error),
@@ -48,11 +52,12 @@ Fault DaemonClient::unreachable(const Error& error) const {
           "listens"};
 }
 
-Result<std::string, Fault> DaemonClient::ask(HttpCall call, Duration cap) const {
+Result<std::string, Fault> DaemonClient::ask(HttpCall call, Duration cap,
+                                             std::string_view if_slow) const {
   call.timeout = deadline_.left(cap);
   call.body_max = kReplyMax;
   auto reply = io::fetch(address_, call);
-  if (!reply) return unreachable(reply.error());
+  if (!reply) return unreachable(reply.error(), if_slow);
   if (reply->status == kOk || reply->status == kNoContent) return std::move(reply->body);
   std::string why(trim(reply->body));
   if (reply->status >= kServerErrors) {
@@ -76,13 +81,13 @@ Result<std::string, Fault> DaemonClient::ask(HttpCall call, Duration cap) const 
 Result<Allocation, Fault> DaemonClient::allocate(const std::string& ident,
                                                  std::optional<Cidr> subnet) const {
   const HttpCall call = daemon_client::allocate(ident, subnet);
-  auto body = ask(call, timeouts_.allocate);
+  auto body = ask(call, timeouts_.allocate, kNoAddressYet);
   if (!body) return body.error();
   return parse_cidr(call.target, *body);
 }
 
 Result<void, Fault> DaemonClient::claim(const std::string& ident, Cidr address) const {
-  auto body = ask(daemon_client::claim(ident, address), timeouts_.allocate);
+  auto body = ask(daemon_client::claim(ident, address), timeouts_.allocate, kNoAddressYet);
   if (!body) return body.error();
   if (daemon_client::is_cancelled(*body)) return parse_cidr("", *body).error();
   return {};
@@ -158,7 +163,7 @@ Result<void, Fault> DaemonClient::ready() const {
                                     .headers = {},
                                     .form = {},
                                     .body = {},
-                                    .timeout = deadline_.left(timeouts_.status_total),
+                                    .timeout = deadline_.left(timeouts_.call),
                                     .body_max = kReplyMax});
   if (!reply) {
     // Frames between hosts pass through the daemon, so without it containers are cut off, too.

@@ -5,6 +5,7 @@
 
 #include <optional>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "base/address_mapping.h"
@@ -53,8 +54,9 @@ class DaemonClient {
   Result<void, Fault> ready() const;
 
  private:
-  Result<std::string, Fault> ask(HttpCall call, Duration cap) const;
-  Fault unreachable(const Error& error) const;
+  // `if_slow` is the hint for a timeout; empty for a request that the daemon answers at once.
+  Result<std::string, Fault> ask(HttpCall call, Duration cap, std::string_view if_slow = {}) const;
+  Fault unreachable(const Error& error, std::string_view if_slow = {}) const;
 
   io::HttpAddress address_;
   const Timeouts& timeouts_;

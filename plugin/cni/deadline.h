@@ -35,7 +35,11 @@ struct Timeouts {
   Duration del_total = std::chrono::seconds(30);
   Duration delegate = std::chrono::seconds(30);
   Duration name = std::chrono::seconds(2);
-  Duration status_total = std::chrono::milliseconds(400);
+  // How long STATUS retries. This outlasts a restart or handover of weaver, and stays far below the
+  // 30 s after which the kubelet takes a silent runtime for dead.
+  Duration status_total = std::chrono::seconds(5);
+  // The least that one check of the daemon's readiness may take.
+  Duration probe = std::chrono::milliseconds(400);
   // Limits for weave-npc to enforce a container's policies, and to learn that it is gone.
   Duration policy = std::chrono::seconds(2);
   Duration policy_goodbye = std::chrono::milliseconds(500);

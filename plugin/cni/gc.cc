@@ -1,6 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 // GC and STATUS. GC removes every attachment that our records hold for this network and the runtime
 // does not list. If one fails, the others are still removed.
+#include <algorithm>
+#include <thread>
+
 #include "plugin/cni/core/naming.h"
 #include "plugin/cni/delegate.h"
 #include "plugin/cni/guarding.h"
@@ -12,6 +15,8 @@ namespace weft::cni {
 namespace {
 
 namespace net = linux_net;
+
+constexpr Duration kStatusPause = std::chrono::milliseconds(100);
 
 Result<void, Fault> collect(const Call& call, const AttachmentRecord& record,
                             const Deadline& deadline) {
@@ -43,6 +48,30 @@ Result<void, Fault> ask_delegate(const Call& call, Duration timeout) {
   return {};
 }
 
+// weave-npc is not asked. Without it the kernel still enforces the policies of running pods, and
+// ADD refuses new ones.
+Result<void, Fault> check_ready(const Call& call, const Deadline& deadline) {
+  if (call.role == Role::network) {
+    auto nl = net::Netlink::open();
+    auto bridge = nl ? net::find_link(*nl, call.conf.bridge) : Result<net::Link>(nl.error());
+    if (!bridge) {
+      return Fault{FaultCode::limited,
+                   "the bridge " + call.conf.bridge + ": " + to_string(bridge.error()),
+                   "weaver creates the bridge: check that it is running"};
+    }
+  }
+  const bool needs_daemon = call.role == Role::ipam || !call.conf.ipam.delegated();
+  if (needs_daemon) {
+    if (auto ok = call.client(deadline).ready(); !ok) return ok;
+  }
+  return ask_delegate(call, deadline.left(call.timeouts.delegate));
+}
+
+bool may_pass(const Fault& fault) {
+  return fault.code == FaultCode::not_available || fault.code == FaultCode::limited ||
+         fault.code == FaultCode::try_again;
+}
+
 }  // namespace
 
 Result<void, Fault> gc(const Call& call) {
@@ -67,25 +96,18 @@ Result<void, Fault> gc(const Call& call) {
   return first;
 }
 
+// Runtimes turn a single failure into a NotReady node, whose pods leave their Services and are
+// evicted later. So STATUS fails only for what lasts.
 Result<void, Fault> status(const Call& call) {
-  const Deadline deadline(call.timeouts.status_total);
-  if (call.role == Role::network) {
-    auto nl = net::Netlink::open();
-    auto bridge = nl ? net::find_link(*nl, call.conf.bridge) : Result<net::Link>(nl.error());
-    if (!bridge) {
-      return Fault{FaultCode::limited,
-                   "the bridge " + call.conf.bridge + ": " + to_string(bridge.error()),
-                   "weaver creates the bridge: check that it is running"};
-    }
+  const Timeouts& timeouts = call.timeouts;
+  const Deadline deadline(timeouts.status_total);
+  while (true) {
+    // The last attempt needs time too, or its timeout would hide the real reason.
+    const Deadline attempt(std::max(deadline.left(timeouts.status_total), timeouts.probe));
+    auto ready = check_ready(call, attempt);
+    if (ready || !may_pass(ready.error()) || deadline.passed()) return ready;
+    std::this_thread::sleep_for(deadline.left(kStatusPause));
   }
-  if (const auto policies = call.policies()) {
-    if (auto ok = policies->ready(); !ok) return ok;
-  }
-  const bool needs_daemon = call.role == Role::ipam || !call.conf.ipam.delegated();
-  if (needs_daemon) {
-    if (auto ok = call.client(deadline).ready(); !ok) return ok;
-  }
-  return ask_delegate(call, deadline.left(call.timeouts.status_total));
 }
 
 }  // namespace weft::cni

@@ -65,7 +65,7 @@ std::optional<Ipv4Addr> bridge_address_in(Cidr subnet, const std::string& bridge
 // If weaver is away, that is the reason, whatever step has failed.
 Fault explain_fault(const Fault& fault, const Call& call) {
   if (fault.code != FaultCode::try_again) return fault;
-  const Deadline deadline(call.timeouts.status_total);
+  const Deadline deadline(call.timeouts.probe);
   const auto ready = call.client(deadline).ready();
   if (ready || ready.error().code != FaultCode::limited) return fault;
   return {fault.code,

@@ -66,14 +66,4 @@ void PolicyClient::withdraw(const std::string& host_link) const {
   static_cast<void>(ask(std::move(call)));
 }
 
-Result<void, Fault> PolicyClient::ready() const {
-  HttpCall call;
-  call.target = "/status";
-  call.timeout = timeouts_.status_total;
-  const auto done = ask(std::move(call));
-  if (done) return {};
-  return Fault{FaultCode::not_available, "NetworkPolicy is not ready: " + done.error().text,
-               kRemedy};
-}
-
 }  // namespace weft::cni

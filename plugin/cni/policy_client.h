@@ -5,7 +5,6 @@
 //   POST /pod    namespace, name, uid, address (each), link, router=true for a pod without
 //                anti-spoofing                                200: in force; 503: not yet, and why
 //   DELETE /pod  link                                         200, also if it is not known
-//   GET /status                                               200, or 503
 #pragma once
 
 #include <string>
@@ -37,8 +36,6 @@ class PolicyClient {
   Result<void, Fault> enforce(const PolicyPod& pod) const;
   // Reports that the link is gone. If that fails, the next container with the address corrects it.
   void withdraw(const std::string& host_link) const;
-  // not_available: why no ADD can be served.
-  Result<void, Fault> ready() const;
 
  private:
   Result<void, Failure> ask(HttpCall call) const;

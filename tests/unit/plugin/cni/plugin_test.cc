@@ -380,7 +380,21 @@ TEST_CASE("cni status: 50 while the daemon starts, 51 without it, soon in any ca
     CHECK(reply.out.find("no ring") != std::string::npos);
   }
   FakeDaemon daemon(bench.socket(), always(Fate::silence));
-  CHECK(code(bench.call("STATUS", conf)) == 51);
+  const Reply reply = bench.call("STATUS", conf);
+  CHECK(code(reply) == 51);
+  CHECK(reply.out.find("overloaded or hung") != std::string::npos);
+  CHECK(reply.out.find("IPAM") == std::string::npos);
+}
+
+TEST_CASE("cni status: succeeds if the daemon becomes ready while it retries") {
+  Bench bench;
+  bench.timeouts.status_total = std::chrono::seconds(30);
+  FakeDaemon daemon(bench.socket(), [refusals = 2](const HttpRequest&) mutable {
+    const auto answer = refusals-- > 0 ? std::optional(text_reply(503, "starting")) : std::nullopt;
+    return std::pair(Fate::normal, answer);
+  });
+  CHECK(bench.call("STATUS", config("1.1.0", R"("bridge": "lo")")).exit_code == 0);
+  CHECK(daemon.requests().size() == 3);
 }
 
 TEST_CASE("cni check: needs a prevResult, and a namespace that is there") {

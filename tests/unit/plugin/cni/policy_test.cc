@@ -106,7 +106,7 @@ TEST_CASE("cni policy: ADD: weave-npc hears of the pod before its link is up, DE
   CHECK(npc.asked() ==
         std::vector<std::string>{
             "POST /pod namespace=x name=web-0 uid=u-1 link=vethwepl0123456 address=10.32.0.1",
-            "GET /status", "DELETE /pod link=vethwepl0123456"});
+            "DELETE /pod link=vethwepl0123456"});
 }
 
 TEST_CASE("cni policy: ADD: waits for one that is not ready yet, and not for ever") {
@@ -125,8 +125,7 @@ TEST_CASE("cni policy: ADD: waits for one that is not ready yet, and not for eve
   CHECK(world.traces().empty());
   CHECK(world.daemon.held().empty());
   CHECK(npc.asked().back() == "DELETE /pod link=vethwepl0123456");
-  const auto status = parse_reply(world.call("STATUS", world.conf));
-  CHECK(status["code"] == 50);
+  CHECK(world.call("STATUS", world.conf).exit_code == 0);
 }
 
 TEST_CASE("cni policy: without weave-npc no pod gets a link, and every pod is removed") {
@@ -141,6 +140,8 @@ TEST_CASE("cni policy: without weave-npc no pod gets a link, and every pod is re
     const auto start = std::chrono::steady_clock::now();
     CHECK(parse_reply(world.call("ADD", world.conf))["code"] == 11);
     CHECK(std::chrono::steady_clock::now() - start >= world.timeouts.policy);
+    // A failure would have the node's running pods evicted.
+    CHECK(world.call("STATUS", world.conf).exit_code == 0);
     CHECK(world.traces().empty());
   }
 }

@@ -33,7 +33,7 @@ struct Table : World {
   }
   // Who waits for a silent daemon gives up soon; for one that answers nobody does.
   void be_patient(bool patient) {
-    for (Duration* t : {&timeouts.allocate, &timeouts.call, &timeouts.status_total,
+    for (Duration* t : {&timeouts.allocate, &timeouts.call, &timeouts.probe,
                         &timeouts.rollback_total, &timeouts.catch_up})
       *t = patient ? std::chrono::milliseconds(10'000) : std::chrono::milliseconds(100);
   }
