@@ -56,6 +56,8 @@ void ConnectionCutter::look() {
   }
   cut_total_ += cut;
   if (cut > 0) {
+    // A packet that was already under way may overwrite the mark, by `CONNMARK --save-mark`.
+    timer_.arm(*looked_at_ + kCutInterval);
     log_(kube::line(LogLevel::info, "policy",
                     "cut connections that policies now deny: " + std::to_string(cut)));
   }

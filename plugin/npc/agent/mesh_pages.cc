@@ -159,6 +159,9 @@ HttpResponse MeshAgent::public_page(const HttpRequest& request) {
   out.counter("weavenpc_open_seconds_total",
               "Time during which another process had deleted or changed the policy tables.",
               enforcer.open_time());
+  out.counter("weavenpc_unmarked_packets_total",
+              "Packets that reached the access rules without Weft's packet mark.",
+              session_->lost_marks().total());
   out.gauge("weavenpc_problems", "Reasons why the rules may not be in force.", problems().size());
   return {.content_type = kMetricsContentType, .body = out.take()};
 }

@@ -2,6 +2,7 @@
 #include "plugin/npc/agent/mesh_session.h"
 
 #include "plugin/npc/agent/pod_ports.h"
+#include "plugin/npc/core/mesh_base.h"
 #include "router/host/linux/bridge.h"
 #include "router/host/linux/bridge_netfilter.h"
 #include "router/host/linux/bridge_plumbing.h"
@@ -15,6 +16,7 @@ namespace {
 // A new container brings a burst of notifications.
 constexpr Duration kPortsGather = std::chrono::milliseconds(10);
 constexpr Duration kPortsInterval = std::chrono::seconds(5);
+constexpr Duration kMarksInterval = std::chrono::seconds(1);
 
 }  // namespace
 
@@ -53,9 +55,11 @@ MeshSession::MeshSession(io::EventLoop& loop, NodePolicyOptions options, Parts p
                 [this] {
                   if (links_.take().any()) look_soon();
                 }),
-      ports_timer_(loop, [this] { look_at_ports(); }) {
+      ports_timer_(loop, [this] { look_at_ports(); }),
+      marks_timer_(loop, [this] { count_unmarked(); }) {
   bridge_.need_ipv6();
   look_at_ports();
+  count_unmarked();
 }
 
 void MeshSession::on_mesh(std::shared_ptr<const MeshRules> mesh) {
@@ -107,6 +111,11 @@ Result<std::vector<PodPort>> MeshSession::find_ports() {
   return out;
 }
 
+void MeshSession::count_unmarked() {
+  marks_timer_.arm(loop_.now() + kMarksInterval);
+  lost_marks_.on_counted(loop_.now(), enforcer_.kernel().packets(Table::inet, kUnmarkedChain));
+}
+
 std::vector<std::string> MeshSession::problems() const {
   std::vector<std::string> out;
   if (!linux_net::bridge_netfilter_loaded()) {
@@ -118,6 +127,12 @@ std::vector<std::string> MeshSession::problems() const {
   }
   if (enforcer_.keeps_failing())
     out.push_back("nftables rejects the rules: " + enforcer_.trouble());
+  // Without the count, since every change of this text is logged and sent to all hosts.
+  if (lost_marks_.ongoing()) {
+    out.emplace_back(
+        "packets arrive without Weft's packet mark, so allowed traffic may be denied; make "
+        "firewall rules that set marks in FORWARD or INPUT keep the bits 0x1e000000");
+  }
   if (!ports_problem_.empty()) out.push_back(ports_problem_);
   return out;
 }

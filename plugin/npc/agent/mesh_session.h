@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "plugin/npc/agent/agent.h"
+#include "plugin/npc/agent/lost_marks.h"
 #include "plugin/npc/core/mesh_compiler.h"
 #include "router/host/linux/change_monitor.h"
 
@@ -29,6 +30,7 @@ class MeshSession {
   const NodePolicyOptions& options() const { return options_; }
   Enforcer& enforcer() { return enforcer_; }
   const ConnectionCutter& cutter() const { return cutter_; }
+  const LostMarks& lost_marks() const { return lost_marks_; }
   // Why the rules are not in force as written, one sentence each.
   std::vector<std::string> problems() const;
 
@@ -36,6 +38,7 @@ class MeshSession {
   void look_soon();
   void look_at_ports();
   Result<std::vector<PodPort>> find_ports();
+  void count_unmarked();
 
   io::EventLoop& loop_;
   NodePolicyOptions options_;
@@ -45,7 +48,8 @@ class MeshSession {
   linux_net::NftWatch guards_;
   linux_net::ChangeMonitor links_;
   io::ReadableFd on_guards_, on_links_;
-  io::Timer ports_timer_;
+  io::Timer ports_timer_, marks_timer_;
+  LostMarks lost_marks_;
   bool soon_ = false;
   bool settling_ = false;
   // As last seen, by interface index: deleted anti-spoofing rules must not make a port a router.

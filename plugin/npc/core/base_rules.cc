@@ -21,11 +21,14 @@ void add_line(std::string& out, std::initializer_list<std::string_view> parts) {
 
 // ipvs takes packets at `input` 98 and 99, so ours comes after it. A chain of the bridge family at
 // priority 0 sees no IPv4 while br_netfilter is on.
-constexpr std::array<BaseChain, 11> kChains{{
+constexpr std::array<BaseChain, 14> kChains{{
+    {"cut_in", Table::inet, "prerouting priority -199"},
+    {"cut_out", Table::inet, "output priority -199"},
     {"seen", Table::inet, "forward priority 10"},
     {"egress", Table::inet, "postrouting priority 90"},
     {"ingress", Table::inet, "postrouting priority 91"},
     {"own_node", Table::inet, "input priority 101"},
+    {"claims_node", Table::inet, ""},
     {"unsure", Table::inet, ""},
     {"dropped", Table::inet, ""},
     {"frames", Table::bridge, "forward priority 100"},
@@ -67,6 +70,7 @@ class BaseWriter {
     }
     for (const char* side : {"iifname ", "oifname "})
       rule("seen", side + bridge_ + "meta mark set meta mark or " + hex(options_.packet_mark));
+    if (options_.mode == Mode::enforce) without_marks();
     inet_egress();
     inet_ingress();
     own_node();
@@ -94,6 +98,22 @@ class BaseWriter {
   // Pods' sockets are of another network namespace, and do not match.
   static constexpr std::string_view kOwnSocket = "meta skuid 0-4294967295 ";
   static constexpr std::string_view kEstablished = "ct state established,related accept";
+
+  // The mangle table runs before `egress` and `ingress`, and its rules may overwrite both marks. So
+  // what a lost mark would let through is dropped earlier: packets of cut connections, and
+  // forwarded packets that claim an address of this node and that no policy allows.
+  void without_marks() {
+    for (const char* chain : {"cut_in", "cut_out"})
+      rule(chain, is_cut_match(options_) + "drop");
+    rule("seen", std::string(kEstablished));
+    rule("seen", "oifname != " + bridge_ + "accept");
+    rule("seen", std::string(kNeighbours) + "accept");
+    for (const char* judge :
+         {"ip daddr vmap @ingress_of", "ip daddr @ingress_closed goto unsure",
+          "ip6 daddr vmap @ingress_of6", "ip6 daddr @ingress_closed6 goto unsure"})
+      rule("claims_node", judge);
+    rule("seen", "fib saddr type local goto claims_node");
+  }
 
   // Nearly all packets are of connections that were allowed, so those come first in each chain.
   // Connections that do not concern the bridge may have our bits from somebody else. What ipvs
@@ -287,12 +307,18 @@ const BaseSet* base_set(std::string_view name) {
   return found == kBaseSets.end() ? nullptr : found;
 }
 
+std::string is_cut_match(const NodePolicyOptions& options) {
+  const std::string bits = hex(cut_bits(options));
+  return "ct mark and " + bits + " == " + bits + " ";
+}
+
 std::string base_name(const NodePolicyOptions& options) {
   return content_name(prefix::kBase, render_frame(options, "") + BaseWriter(options).text());
 }
 
 bool filled_with_base(const BaseSet& set) {
-  return set.table == Table::inet && !set.map;
+  // The sets of access rules grant access, and must not be filled before the bridge table's.
+  return set.table == Table::inet && !set.map && !set.mesh;
 }
 
 std::map<std::string, std::size_t> base_rule_counts(const NodePolicyOptions& options) {

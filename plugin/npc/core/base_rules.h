@@ -42,7 +42,7 @@ struct BaseSet {
   bool map = false;
   bool mesh = false;  // only for access rules, whose tables no older version takes over
 };
-inline constexpr std::array<BaseSet, 24> kBaseSets{{
+inline constexpr std::array<BaseSet, 28> kBaseSets{{
     {"egress_of", Table::inet, "ipv4_addr", 4, true},
     {"ingress_of", Table::inet, "ipv4_addr", 4, true},
     {"node_of", Table::inet, "ipv4_addr", 4, true},
@@ -66,6 +66,10 @@ inline constexpr std::array<BaseSet, 24> kBaseSets{{
     {"routers6", Table::bridge, "ifname", 16, false},
     {"rest_of", Table::inet, "nf_proto", 1, true, true},
     {"entry_of", Table::inet, "nf_proto", 1, true, true},
+    {"containers", Table::inet, "ipv4_addr", 4, false, true},
+    {"containers6", Table::inet, "ipv6_addr", 16, false, true},
+    {"reserved", Table::bridge, "ipv4_addr", 4, false, true},
+    {"reserved6", Table::bridge, "ipv6_addr", 16, false, true},
     {kStampSet, Table::bridge, "ifname", 16, false, true},
 }};
 const BaseSet* base_set(std::string_view name);
@@ -73,6 +77,10 @@ const BaseSet* base_set(std::string_view name);
 // Elements by the name of a base set: its keys in the kernel's form, each with its chain if it is a
 // map.
 using LocalElements = std::map<std::string, std::map<std::string, std::string>>;
+
+// A match for connections that have all bits of the cut, with a trailing space. A single bit may be
+// another program's.
+std::string is_cut_match(const NodePolicyOptions& options);
 
 // The name of an empty set in both tables that says which base they hold.
 std::string base_name(const NodePolicyOptions& options);

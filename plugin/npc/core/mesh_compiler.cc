@@ -98,9 +98,8 @@ class MeshWriter {
                           {.key = label, .op = Requirement::Operator::not_in, .values = {self}}}));
     }
     // Only a flooded frame comes from the overlay for another host's address.
-    const std::string flooded = "meta mark and " + std::string(kOverlayMark) + " != 0 ";
     write(Direction::egress, {.peers = others},
-          flooded + (mode == Mode::enforce ? "drop" : "accept"), chain);
+          lacks_mark(kLocalMark) + (mode == Mode::enforce ? "drop" : "accept"), chain);
     // The target's host judges too. But if a denied packet left this one, conntrack would let
     // packets of the opposite direction in as its replies, as in UDP hole punching.
     write(Direction::egress, {.peers = others}, "jump by_source", chain);
@@ -210,6 +209,12 @@ class MeshWriter {
   const Policy policy_;  // RuleWriter reads it for named ports alone
 };
 
+// The inet table believes such a source address, and the bridge table keeps others from using it.
+void reserve_address(const IpAddr& address, Wanted& out) {
+  for (const std::string set : {"containers", "reserved"})
+    out.local[address.is_ipv4() ? set : set + "6"][std::string(as_text(address.wire()))];
+}
+
 }  // namespace
 
 std::string mesh_pod_key(const IpAddr& address) {
@@ -245,8 +250,15 @@ Wanted compile_mesh(const Cluster& cluster, const MeshRules& mesh, Mode mode,
     out.local["closed_in"][key];
     if (port.router) out.local["routers"][key];
     if (!port.addresses.empty()) out.local["with6"][key];
-    for (const IpAddr& address : port.addresses)
+    for (const IpAddr& address : port.addresses) {
       out.local[address.is_ipv4() ? "own" : "own6"][key + std::string(as_text(address.wire()))];
+      reserve_address(address, out);
+    }
+  }
+  // In audit mode Docker's containers have no anti-spoofing rules, and so their ports no addresses.
+  if (mode == Mode::audit) {
+    for (const auto& [address, end] : mesh.directory.ends())
+      if (end.host == mesh.directory.self() && !end.is_host) reserve_address(address, out);
   }
   out.local[std::string(kStampSet)][port_key(mesh.stamp)];
   return out;

@@ -89,7 +89,7 @@ struct Word {
   string_view type, text;
   U32 value;
 };
-constexpr std::array<Word, 46> kWords{{
+constexpr std::array<Word, 47> kWords{{
     {"nf_proto", "ipv4", NFPROTO_IPV4},
     {"nf_proto", "ipv6", NFPROTO_IPV6},
     {"ether_type", "ip", 0x0800},
@@ -115,6 +115,7 @@ constexpr std::array<Word, 46> kWords{{
     {"ct_state", "related", 1U << (IP_CT_RELATED + 1)},
     {"ct_state", "new", 1U << (IP_CT_NEW + 1)},
     {"ct_state", "untracked", 64},
+    {"ct_status", "snat", IPS_SRC_NAT},
     {"ct_status", "dnat", IPS_DST_NAT},
     {"icmpv6_type", "destination-unreachable", 1},
     {"icmpv6_type", "packet-too-big", 2},

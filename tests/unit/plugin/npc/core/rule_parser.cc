@@ -183,6 +183,7 @@ bool RuleParser::metadata() {
   }
   if (next("ct mark and * != 0")) return add([](auto&, const Packet& p) { return p.cut; });
   if (next("ct mark and * == 0")) return add([](auto&, const Packet& p) { return !p.cut; });
+  if (next("ct mark and * == *")) return add([](auto&, const Packet& p) { return p.cut; });
   if (next("meta skuid 0-4294967295")) {  // a process of this node has sent it
     return add([](auto&, const Packet& p) { return !p.forwarded && p.from_local; });
   }
