@@ -4,6 +4,7 @@
 
 Also keeps the libraries that belong to one folder (sodium, OpenSSL, Asio) inside it, and the pure
 libraries free of clocks, threads, sockets and randomness of the operating system."""
+import argparse
 import graphlib
 import pathlib
 import re
@@ -66,6 +67,7 @@ def faults_in(text, me, allowed, pure, libraries):
 
 
 def main():
+    argparse.ArgumentParser(description=__doc__).parse_args()
     allowed, pure = read_rules()
     # Raises CycleError, which names the libraries, if the rules allow includes in a circle.
     graphlib.TopologicalSorter({me: others - {me} for me, others in allowed.items()}).prepare()

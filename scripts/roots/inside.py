@@ -84,10 +84,10 @@ def with_packages(kind: str, base: str, release: str, groups: Iterable[str],
 
     def make(root: str) -> None:
         subprocess.run(["cp", "-a", "--reflink=auto", f"{base}/.", root], check=True)
-        for name in ("install-deps", "progress"):
+        for name in ("install-deps", "progress", "help"):
             shutil.copy(f"{SCRIPTS}/{name}", f"{root}/root")
         shutil.copyfile("/etc/resolv.conf", f"{root}/etc/resolv.conf")
-        script = f"{prepare}; ./install-deps {' '.join(groups)}; rm install-deps progress"
+        script = f"{prepare}; ./install-deps {' '.join(groups)}; rm install-deps progress help"
         argv, variables = command(root, release, ["sh", "-euc", script], environment=environment)
         done = subprocess.run(argv, env=variables, stdin=subprocess.DEVNULL, text=True,
                               stdout=subprocess.PIPE, stderr=subprocess.STDOUT, errors="replace")

@@ -14,7 +14,8 @@ class Version(unittest.TestCase):
     def setUp(self):
         self.tree = os.path.realpath(self.enterContext(tempfile.TemporaryDirectory()))
         os.mkdir(f"{self.tree}/scripts")
-        shutil.copy(f"{ROOT}/scripts/version", f"{self.tree}/scripts")
+        for name in ("version", "help"):
+            shutil.copy(f"{ROOT}/scripts/{name}", f"{self.tree}/scripts")
         with open(f"{self.tree}/meson.build", "w", encoding="utf-8") as file:
             file.write("project('weft', version: '1.2.3', meson_version: '>=1.0')\n")
 

@@ -4,8 +4,6 @@ scripted server refuses the rest, so no right is missing and none is too many.""
 import dataclasses
 import os
 
-import yaml
-
 ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 MANIFEST = f"{ROOT}/scripts/deploy/kubernetes/weave-daemonset-k8s.yaml"
 ACCOUNT = {"kind": "ServiceAccount", "name": "weave-net", "namespace": "kube-system"}
@@ -51,6 +49,7 @@ class Rights:
     """The rights of the manifest; remembers which were used and what was asked beyond them."""
 
     def __init__(self):
+        import yaml  # here, because scripts/bench --help loads this file before it is installed
         with open(MANIFEST, encoding="utf-8") as file:
             self.granted = rights_of([part for part in yaml.safe_load_all(file) if part])
         self.used = set()
