@@ -8,7 +8,7 @@ import collections
 import os
 import sys
 
-from . import journal, progress, style
+from . import builds, journal, progress, selection, style
 from .jobs import Runner
 from .tally import ROOT, Outcome, Tally
 from .tiers import BY_HAND, LEVELS, Tiers
@@ -31,13 +31,20 @@ def arguments() -> argparse.Namespace:
     parser.add_argument("--only", action="append", choices=LEVELS + BY_HAND, metavar="LEVEL",
                         help="only this level, as --ci (or --all) runs it; may be repeated: "
                              + " ".join(LEVELS + BY_HAND))
-    parser.add_argument("tests", nargs="*",
-                        help="with --only netns, deploy, fresh or kernels: only these")
+    parser.add_argument("tests", nargs="*", metavar="NAME",
+                        help="with --only style, unit, deploy, netns, fresh or kernels: build and "
+                             "run only these tests; an unknown name lists the known ones")
     options = parser.parse_args()
     if options.resume and not options.all:
         parser.error("--resume needs --all")
     if not options.only and options.tests:
         parser.error("test names need --only LEVEL")
+    try:
+        options.selected = selection.by_level(options.only or LEVELS, options.tests)
+    except selection.UnknownName as error:
+        parser.error(str(error))
+    except builds.BuildFailed as failure:  # meson lists the unit tests
+        sys.exit(str(failure))
     return options
 
 
@@ -67,16 +74,13 @@ def main() -> int:
     progress.start()
     tally = Tally()
     tiers = Tiers(Runner(tally, open_journal(options.resume) if options.all else None),
-                  options.only or LEVELS, options.tests)
+                  options.selected)
     if options.all:
         tiers.all()
-    elif options.only:
+    elif options.only or options.ci:
         tiers.ci()
     else:
         tiers.quick()
-        if options.ci:
-            progress.say(f"quick tests: {tally.closing_line()}; now the rest")
-            tiers.ci()
     report_times(tiers.stages, tally.outcomes)
     progress.say(tally.failures() + tally.closing_line())
     return 1 if tally.failed else 0

@@ -13,6 +13,7 @@ from .tally import ROOT
 
 JOBS = os.environ.get("WEFT_JOBS", str(os.cpu_count() or 1))
 SANITIZED = ("--buildtype=debug",)
+LOCKED = ("bash", "-ec", '. scripts/build-lock; exec "$@"', "bash")  # a prefix for a command
 # Precompiled headers are no reason to compile again what another folder has compiled, nor is
 # another clone.
 os.environ["CCACHE_BASEDIR"] = ROOT
@@ -31,10 +32,11 @@ class Config:
         return f"{ROOT}/build/{self.name}"
 
 
-# Checks of each single pointer are a third of the compiler's work, and the address sanitizer sees
-# most of what they would; the clang build has them all.
-ASAN = Config("asan", "g++", (*SANITIZED, "-Db_sanitize=address,undefined",
-                              "-Dcpp_args=-fno-sanitize=null,alignment,vptr"))
+# What users get, with the simulators; and the sanitizer build, with the tests.
+RELEASE = Config("release", "g++", ())
+ASAN = Config("asan", "g++", ())
+# scripts/build defines the options of these two, and selects them by these arguments.
+BY_SCRIPT = {RELEASE: (), ASAN: ("--debug",)}
 # clang's precompiled headers name the clone they were made in, and save it nothing: without them
 # what one clone has compiled serves the next.
 CLANG = ("-Db_pch=false",)
@@ -42,9 +44,7 @@ CLANG = ("-Db_pch=false",)
 FUZZ = Config("fuzz", "clang++-14",
               (*SANITIZED, *CLANG, "-Doptimization=1", "-Db_sanitize=address,undefined",
                "-Db_lundef=false", "-Dfuzz=true"))
-# What users get, and the simulators. scripts/build owns its options.
-RELEASE = Config("release", "g++", ())
-# The same with the unit tests.
+# The release build with the unit tests.
 GCC_RELEASE = Config("gcc-release", "g++", ("--buildtype=release",))
 # Only set up, for clang-tidy, which looks at each file by itself.
 TIDY = Config("tidy", "clang++-14", (*SANITIZED, *CLANG, "-Dunity=off"))
@@ -63,13 +63,25 @@ def missing_tool(*names):
 
 
 def configure(config):
-    if os.path.exists(f"{config.folder}/build.ninja"):
+    """Creates the build directory, or updates it, since a target or a file may have been added."""
+    _ninja(config, ["build.ninja"])
+
+
+def _ninja(config, targets, activity=None):
+    if config in BY_SCRIPT:
+        _run([f"{ROOT}/scripts/build", *BY_SCRIPT[config], *targets], activity=activity)
         return
+    if not os.path.exists(f"{config.folder}/build.ninja"):
+        _set_up(config)
+    _run([*LOCKED, "ninja", "-C", config.folder, "-j", JOBS, *targets], activity=activity)
+
+
+def _set_up(config):
     options = config.options
     # Warnings are fixed for one version of g++, as in scripts/build.
     if config.compiler == "g++" and _run(["g++", "-dumpversion"]).strip() != "12":
         options += ("-Dwerror=false",)
-    _run(["meson", "setup", config.folder, ROOT, *options],
+    _run([*LOCKED, "meson", "setup", config.folder, ROOT, *options],
          dict(os.environ, CXX=f"ccache {config.compiler}"))
 
 
@@ -77,32 +89,34 @@ def build(config, targets=()):
     """Builds everything, or only some targets (paths inside the build folder)."""
     start = time.monotonic()
     with progress.activity(f"build {config.name}") as activity:
-        if config is RELEASE:
-            _run([f"{ROOT}/scripts/build", *targets], activity=activity)
-        else:
-            configure(config)
-            _run(["ninja", "-C", config.folder, "-j", JOBS, *targets], activity=activity)
+        # Without a target, scripts/build --debug would leave out the test programs.
+        _ninja(config, targets or (["all"] if config is ASAN else []), activity)
     progress.say(f"{'build':7}{config.name:14}{'':48}{time.monotonic() - start:7.1f} s")
 
 
 def executables(config):
     """Name → path inside the build folder, of every executable the configuration can build."""
     configure(config)
-    _run(["ninja", "-C", config.folder, "build.ninja"])  # a target may have been added
-    text = subprocess.run(["meson", "introspect", "--targets", config.folder], check=True,
-                          capture_output=True, text=True).stdout
     return {target["name"]: os.path.relpath(target["filename"][0], config.folder)
-            for target in json.loads(text) if target["type"] == "executable"}
+            for target in introspect(config, "targets") if target["type"] == "executable"}
+
+
+def introspect(config, what):
+    """Meson's list of the "targets" or "tests" of a configured build directory."""
+    with open(f"{config.folder}/meson-info/intro-{what}.json", encoding="utf-8") as file:
+        return json.load(file)
 
 
 def _run(argv, env=None, activity=None):
     lines = []
-    with subprocess.Popen(argv, env=env, stdout=subprocess.PIPE, stderr=subprocess.STDOUT,
-                          text=True, errors="replace") as process:
+    with subprocess.Popen(argv, cwd=ROOT, env=env, stdout=subprocess.PIPE,
+                          stderr=subprocess.STDOUT, text=True, errors="replace") as process:
         for line in process.stdout:
             step = re.match(r"\[\d+/\d+\]", line)
             if step and activity:
                 activity.detail = step[0]
+            elif line.startswith("build: waiting"):
+                progress.say(line.rstrip())
             else:
                 lines.append(line)
     if process.returncode != 0:

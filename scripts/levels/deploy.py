@@ -17,9 +17,13 @@ WHOLE_SECONDS = 7200  # whole builds
 QUICK = re.compile(r"^class (Quick\w*)\(", re.MULTILINE)
 
 
-def jobs(bin_dir, wanted=()):
+def names(level):
+    return [_name(path) for path in _paths(level, ())]
+
+
+def jobs(bin_dir):
     return [Job("deploy", "", _name(path), functools.partial(_run_one, "deploy", path, bin_dir))
-            for path in _paths("deploy", wanted)]
+            for path in _paths("deploy", ())]
 
 
 def fresh_jobs(bin_dir, wanted=(), whole=False):

@@ -70,6 +70,11 @@ class Missing(Exception):
     """Debian's archive does not have a kernel any more."""
 
 
+def known_names() -> list[str]:
+    return [*(kernel.series for kernel in KERNELS),
+            *(program.name for program in kernel_guest.PROGRAMS)]
+
+
 def run(tally: Tally, bin_dir: str, wanted: list[str]) -> None:
     """`wanted` names series of kernels, programs, or both; nothing: all."""
     if os.geteuid() != 0:
@@ -78,10 +83,6 @@ def run(tally: Tally, bin_dir: str, wanted: list[str]) -> None:
     subprocess.run([f"{ROOT}/scripts/install-deps", "kernels"], check=True)
     series = {kernel.series for kernel in KERNELS}
     names = [name for name in wanted if name not in series]
-    unknown = set(names) - {program.name for program in kernel_guest.PROGRAMS}
-    if unknown:
-        tally.add(Outcome("kernel", "", " ".join(unknown), failed=1, note="is not among them"))
-        return
     chosen = [kernel for kernel in KERNELS
               if kernel.series in wanted or series.isdisjoint(wanted)]
 

@@ -8,7 +8,6 @@ import math
 import os
 import re
 import subprocess
-import time
 from collections.abc import Callable, Iterable
 
 from . import builds
@@ -42,31 +41,29 @@ def mypy(paths: list[str]) -> list[str]:
 
 
 def clang_tidy(paths: Iterable[str], in_parallel: Callable,
-               seconds: float = math.inf) -> list[str]:
-    """After so many seconds no further file is begun; what is left is named, and the next run's."""
+               cpu_seconds: float = math.inf) -> list[str]:
+    """Starts no further file after `cpu_seconds`, and leaves the rest to the next run. The budget
+    is CPU time, so that a run in the background checks as many files as one on idle cores."""
     builds.configure(builds.TIDY)
-    # Files that came later are known once meson has run again.
-    subprocess.run(["ninja", "-C", builds.TIDY.folder, "build.ninja"], check=True,
-                   stdout=subprocess.DEVNULL)
     with open(f"{builds.TIDY.folder}/compile_commands.json", encoding="utf-8") as file:
         known = {os.path.relpath(os.path.join(entry["directory"], entry["file"]), ROOT)
                  for entry in json.load(file)}
     os.makedirs(PASSED, exist_ok=True)
     texts: dict[str, bytes] = {}
-    end = time.monotonic() + seconds
+    spent: list[float] = []
     left = []
 
     def check(path: str) -> list[str]:
         passed = f"{PASSED}/{_fingerprint(path, texts)}"
         if os.path.exists(passed):
             return []
-        if time.monotonic() > end:
+        if sum(spent) > cpu_seconds:
             left.append(path)
             return []
-        done = subprocess.run(["clang-tidy-14", "-p", builds.TIDY.folder, "--quiet", path],
-                              cwd=ROOT, capture_output=True, text=True)
-        if done.returncode != 0 or done.stdout.strip():
-            return FAULT.findall(done.stdout) or [f"{path}: clang-tidy failed"]
+        status, output, seconds = _timed("clang-tidy-14", "-p", builds.TIDY.folder, "--quiet", path)
+        spent.append(seconds)
+        if status != 0 or output.strip():
+            return FAULT.findall(output) or [f"{path}: clang-tidy failed"]
         open(passed, "w", encoding="utf-8").close()
         return []
 
@@ -75,6 +72,16 @@ def clang_tidy(paths: Iterable[str], in_parallel: Callable,
         print(f"clang-tidy: no time for {len(left)} files, left for the next run, or for --all: "
               + " ".join(left[:5]) + (" …" if len(left) > 5 else ""), flush=True)
     return faults
+
+
+def _timed(*argv: str) -> tuple[int, str, float]:
+    """A command's exit status, standard output and CPU seconds."""
+    with subprocess.Popen(argv, cwd=ROOT, stdout=subprocess.PIPE, stderr=subprocess.DEVNULL,
+                          text=True) as process:
+        output = process.stdout.read() if process.stdout else ""
+        _, status, usage = os.wait4(process.pid, 0)
+        process.returncode = os.waitstatus_to_exitcode(status)
+    return process.returncode, output, usage.ru_utime + usage.ru_stime
 
 
 def newest_first(paths: list[str]) -> list[str]:

@@ -41,6 +41,10 @@ def programs(wanted=()):
     return [p for p in paths if not wanted or _name(p) in wanted]
 
 
+def names():
+    return [_name(path) for path in programs()]
+
+
 def sanitized_binaries(config):
     """A folder like build/bin, of a build with sanitizers."""
     folder = f"{config.folder}/bin"

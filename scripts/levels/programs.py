@@ -1,12 +1,12 @@
 # SPDX-License-Identifier: Apache-2.0
 """Runs the test programs that meson knows (levels unit, golden, sim) and counts their cases."""
 import functools
-import json
 import os
 import re
 import subprocess
 import time
 
+from . import builds
 from .jobs import Job
 from .tally import Outcome
 
@@ -22,13 +22,29 @@ SANITIZERS = {
 }
 
 
-def jobs(config, suite):
-    """All tests of one meson suite, on a configuration that has been built. Those with the longest
+def names(config, suite):
+    builds.configure(config)
+    return sorted(test["name"] for test in _tests(config, suite))
+
+
+def targets(config, suite, wanted=()):
+    """What ninja must build for the wanted tests of a suite, or for all of them."""
+    builds.configure(config)
+    needed = {one for test in _tests(config, suite, wanted) for one in test["depends"]}
+    return [os.path.relpath(target["filename"][0], config.folder)
+            for target in builds.introspect(config, "targets") if target["id"] in needed]
+
+
+def _tests(config, suite, wanted=()):
+    return [test for test in builds.introspect(config, "tests")
+            if any(name.split(":")[-1] == suite for name in test["suite"])
+            and (not wanted or test["name"] in wanted)]
+
+
+def jobs(config, suite, wanted=()):
+    """The tests of one meson suite, on a configuration that has been built. Those with the longest
     time limit come first, so that none is left to run alone."""
-    text = subprocess.run(["meson", "introspect", "--tests", config.folder], check=True,
-                          capture_output=True, text=True).stdout
-    tests = [test for test in json.loads(text)
-             if any(name.split(":")[-1] == suite for name in test["suite"])]
+    tests = _tests(config, suite, wanted)
     return [Job(suite, config.name, test["name"], functools.partial(_run, test, config, suite),
                 alone=not test["is_parallel"])
             for test in sorted(tests, key=lambda test: -test["timeout"])]

@@ -15,7 +15,7 @@ FILE_LINES_MAX = 500
 LINE_COLUMNS_MAX = 100
 FORMATTED_AT_ONCE = 40  # files
 # What has passed is not looked at again, so only a run on a new machine needs more.
-TIDY_SECONDS = 100
+TIDY_CPU_SECONDS = 200
 # Other versions of these give other results.
 EXACT_TOOLS = {"format": ["clang-format-14"], "bytecode": ["clang-14"],
                "clang-tidy": ["clang-tidy-14", "clang++-14"]}
@@ -88,7 +88,7 @@ def _clang_tidy(whole):
     if whole:
         return lint.clang_tidy(tracked(".cc"), _in_parallel)
     return lint.clang_tidy(lint.newest_first(lint.new_only(tracked(".cc"))), _in_parallel,
-                           TIDY_SECONDS)
+                           TIDY_CPU_SECONDS)
 
 
 def _format():

@@ -2,7 +2,7 @@
 """What each tier of the tests runs, and in which order. Each tier includes the one before it."""
 import contextlib
 import time
-from collections.abc import Callable, Collection, Iterator, Sequence
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 
 from . import builds, deploy, fuzz, kernels, namespaces, programs, progress, sim, style
 from .jobs import Job, Runner
@@ -23,12 +23,19 @@ SANITIZED_NETNS = ("cni_parallel", "garbage", "kill")
 THREADED_NETNS = ("kill", "swift_peers")
 
 
+def _build_fuzz_targets() -> list[Outcome]:
+    """Only saves time: the fuzz stage builds again, and reports a failure or a missing compiler."""
+    if not builds.missing_tool(builds.FUZZ.compiler):
+        with contextlib.suppress(builds.BuildFailed):
+            fuzz.build()
+    return []
+
+
 class Tiers:
-    def __init__(self, runner: Runner, levels: Collection[str], names: Sequence[str]) -> None:
-        """`names`: only these programs of the levels netns, deploy, fresh and kernels."""
+    def __init__(self, runner: Runner, levels: Mapping[str, Sequence[str]]) -> None:
+        """`levels` names the tests to run of each level. An empty list means all of them."""
         self._runner = runner
         self._levels = levels
-        self._names = names
         self._builds: dict[tuple[str, Sequence[str]], bool] = {}
         self.stages: list[tuple[str, float]] = []  # wall time, in the order run
 
@@ -42,28 +49,21 @@ class Tiers:
 
     def ci(self, whole: bool = False) -> None:
         """`whole`: with the sizes of --all."""
-        self._level("style", lambda: [*style.jobs(), style.tidy_job(whole)])
+        self._level("style", lambda: self._selected(style.jobs()), CORES)
         self._test_programs(builds.ASAN, ("unit", "golden", "sim"))
+        self._test_programs(builds.ASAN, ("netns",))
+        needs_programs = bool({"deploy", "fresh", "kernels"} & {*self._levels}) or (
+            "netns" in self._levels and bool(namespaces.programs(self._levels["netns"])))
+        has_programs = needs_programs and self._built(builds.RELEASE)
+        self._netns_and_background(has_programs, whole)
         self._fuzz(60 if whole else 5)
-        if not self._names:
-            self._test_programs(builds.ASAN, ("netns",))
-        if not {"sim", "deploy", "netns", "fresh", "kernels"} & {*self._levels}:
+        if not has_programs:
             return
-        if not self._built(builds.RELEASE):
-            return
-        computing = [job for job in (
-            sim.histories_job(1, CI_SEEDS), sim.mutants_job(),
-            sim.members_job(10_000 if whole else 1_000), *deploy.jobs(BIN, self._names),
-        ) if job.level in self._levels]
-        waiting = namespaces.jobs("release", BIN, self._names, whole)
-        with self._stage("netns, beside sim and deploy"):
-            self._runner.run(waiting if "netns" in self._levels else [],
-                             CORES if whole else namespaces.AT_ONCE, computing)
-        self._level("fresh", lambda: deploy.fresh_jobs(BIN, self._names,
-                                                       whole or bool(self._names)))
+        self._level("fresh", lambda: deploy.fresh_jobs(BIN, self._levels["fresh"],
+                                                       whole or bool(self._levels["fresh"])))
         if "kernels" in self._levels:
             with self._stage("kernels"), progress.activity("kernels"):
-                kernels.run(self._runner.tally, BIN, list(self._names))
+                kernels.run(self._runner.tally, BIN, list(self._levels["kernels"]))
 
     def all(self) -> None:
         self.ci(whole=True)
@@ -74,12 +74,42 @@ class Tiers:
         self._sanitized_netns(builds.ASAN, SANITIZED_NETNS)
         self._sanitized_netns(builds.TSAN, THREADED_NETNS)
 
+    def _netns_and_background(self, has_programs: bool, whole: bool) -> None:
+        """Namespace tests mostly wait, so all work that has no deadline runs beside them."""
+        background = self._selected([
+            sim.histories_job(1, CI_SEEDS), sim.mutants_job(),
+            sim.members_job(10_000 if whole else 1_000),
+            *(deploy.jobs(BIN) if has_programs else ()),
+            # Fuzzing itself is limited by wall time, so it gets the idle machine afterwards.
+            Job("fuzz", builds.FUZZ.name, "build", _build_fuzz_targets),
+            style.tidy_job(whole)])
+        waiting = []
+        if has_programs and "netns" in self._levels:
+            waiting = namespaces.jobs("release", BIN, self._levels["netns"], whole)
+        if waiting or background:
+            with self._stage("netns and background jobs"):
+                self._runner.run(waiting, CORES if whole else namespaces.AT_ONCE, background)
+
+    def _selected(self, jobs: Iterable[Job]) -> list[Job]:
+        return [job for job in jobs if job.level in self._levels
+                and job.name in (self._levels[job.level] or [job.name])]
+
     def _test_programs(self, config: builds.Config, suites: Sequence[str]) -> None:
-        wanted = [suite for suite in suites if suite in self._levels]
-        if wanted and self._built(config):
+        wanted = {suite: self._levels[suite] for suite in suites if suite in self._levels}
+        if wanted.get("netns") and {*wanted["netns"]} <= {*namespaces.names()}:
+            del wanted["netns"]  # only Python programs are named
+        if not wanted:
+            return
+        if any(wanted.values()):
+            built = self._try_build(config, lambda: builds.build(config, [
+                target for suite, names in wanted.items()
+                for target in programs.targets(config, suite, names)]))
+        else:
+            built = self._built(config)
+        if built:
             with self._stage(f"{', '.join(wanted)} ({config.name})"):
-                self._runner.run([job for suite in wanted for job in programs.jobs(config, suite)],
-                                 CORES)
+                self._runner.run([job for suite, names in wanted.items()
+                                  for job in programs.jobs(config, suite, names)], CORES)
 
     def _fuzz(self, seconds: int) -> None:
         if "fuzz" not in self._levels or not self._has_clang("fuzz"):

@@ -74,5 +74,86 @@ class Help(CopyOfScripts):
         self.assert_helps("scripts/test", "--help")
 
 
+class BuildLock(CopyOfScripts):
+    """The fake ninja prints its directory, and then runs until its input is closed."""
+
+    def setUp(self):
+        super().setUp()
+        write_script(f"{self.tree}/scripts/install-deps", "")
+        write_script(f"{self.tools}/meson", "")
+        write_script(f"{self.tools}/ninja", f'echo "${{2##*/}}" >>{self.tree}/started; echo; cat')
+
+    def start(self, *argv):
+        env = dict(os.environ, PATH=f"{self.tools}:{os.environ['PATH']}", PYTHONPATH="scripts")
+        # The timeout ends a build that neither waits nor prints, and so unblocks readline().
+        return self.enterContext(subprocess.Popen(
+            ["timeout", "120", *argv], cwd=self.tree, env=env, text=True, stdin=subprocess.PIPE,
+            stdout=subprocess.PIPE, stderr=subprocess.STDOUT))
+
+    def started(self):
+        with open(f"{self.tree}/started", encoding="utf-8") as file:
+            return file.read().split()
+
+    def assert_waits(self, directory, *argv):
+        first = self.start("scripts/build", "target")
+        self.assertEqual(first.stdout.readline(), "\n")
+        second = self.start(*argv)
+        self.assertIn("waiting for another build", second.stdout.readline())
+        second.stdin.close()
+        with self.assertRaises(subprocess.TimeoutExpired):
+            second.wait(1)
+        self.assertEqual(self.started(), ["release"])
+        first.stdin.close()
+        self.assertEqual((first.wait(), second.wait()), (0, 0))
+        self.assertEqual(self.started(), ["release", directory])
+
+    def test_a_second_build_waits_for_the_first(self):
+        self.assert_waits("asan", "scripts/build", "--debug", "target")
+
+    def test_so_does_a_build_of_the_tests(self):
+        self.assert_waits("tsan", sys.executable, "-c",
+                          "from levels import builds; builds.build(builds.TSAN)")
+
+
+class Names(CopyOfScripts):
+    """In a project of two unit tests, which only print the totals of doctest."""
+
+    def setUp(self):
+        super().setUp()
+        write_script(f"{self.tree}/scripts/install-deps", "")
+        with open(f"{self.tree}/passes.cc", "w", encoding="utf-8") as file:
+            file.write("""#include <cstdio>
+                int main() {
+                  puts("[doctest] test cases: 3 | 3 passed | 0 failed | 0 skipped");
+                }""")
+        with open(f"{self.tree}/meson.build", "w", encoding="utf-8") as file:
+            file.write("""project('weft', 'cpp')
+                foreach name : ['first', 'second']
+                  test(name, executable(name, 'passes.cc'), suite: 'unit')
+                endforeach""")
+
+    def only(self, *words):
+        return subprocess.run(["scripts/test", "--only", *words], cwd=self.tree, text=True,
+                              stdout=subprocess.PIPE, stderr=subprocess.STDOUT, timeout=300)
+
+    def test_only_the_named_unit_test_is_built_and_run(self):
+        self.assertRegex(self.only("unit", "second").stdout, r"\n3 passed, 0 failed\n$")
+        self.assertEqual([os.path.exists(f"{self.tree}/build/asan/{name}")
+                          for name in ("first", "second")], [False, True])
+        self.assertRegex(self.only("unit").stdout, r"\n6 passed, 0 failed\n$")
+
+    def test_an_unknown_name_is_an_error_that_lists_the_names(self):
+        for level in ("deploy", "fresh"):
+            os.mkdir(f"{self.tree}/tests/{level}")
+            write_script(f"{self.tree}/tests/{level}/of_{level}_test.py", "")
+        for level, listed in (("unit", "first second"), ("style", "clang-tidy"), ("netns", "relay"),
+                              ("deploy", "of_deploy"), ("fresh", "of_fresh"), ("kernels", "5.10"),
+                              ("golden", "takes no names")):
+            with self.subTest(level):
+                done = self.only(level, "misspelled")
+                self.assertEqual(done.returncode, 2, done.stdout)
+                self.assertRegex(done.stdout, rf"no test is named misspelled\n{level}:.* {listed}")
+
+
 if __name__ == "__main__":
     unittest.main()
