@@ -60,7 +60,7 @@ def clang_tidy(paths: Iterable[str], in_parallel: Callable,
         if sum(spent) > cpu_seconds:
             left.append(path)
             return []
-        status, output, seconds = _timed("clang-tidy-14", "-p", builds.TIDY.folder, "--quiet", path)
+        status, output, seconds = timed("clang-tidy-14", "-p", builds.TIDY.folder, "--quiet", path)
         spent.append(seconds)
         if status != 0 or output.strip():
             return FAULT.findall(output) or [f"{path}: clang-tidy failed"]
@@ -74,7 +74,7 @@ def clang_tidy(paths: Iterable[str], in_parallel: Callable,
     return faults
 
 
-def _timed(*argv: str) -> tuple[int, str, float]:
+def timed(*argv: str) -> tuple[int, str, float]:
     """A command's exit status, standard output and CPU seconds."""
     with subprocess.Popen(argv, cwd=ROOT, stdout=subprocess.PIPE, stderr=subprocess.DEVNULL,
                           text=True) as process:

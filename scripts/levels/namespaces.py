@@ -14,12 +14,12 @@ from .tally import ROOT, Outcome
 TIMEOUT_SECONDS = 900
 # Most of them wait most of the time; these run by themselves. They measure, but for cni_parallel:
 # while it removes its 200 pods, changes to nftables wait in all namespaces of the machine.
-ALONE = ("cni_parallel", "cni_status", "overload", "pods", "reference", "swift", "swift_kernel",
-         "swift_peers", "thousand")
+ALONE = ("access_limits", "cni_parallel", "cni_status", "overload", "pods", "reference", "swift",
+         "swift_kernel", "swift_peers", "thousand")
 AT_ONCE = int(os.environ.get("WEFT_TESTS_AT_ONCE", "6"))
 # Minutes of a core, or a Debian 13 of its own: only with --all, or by name.
-LARGE = ("access_runtimes", "docker_firewalls", "fastdp_product", "firewalld", "netavark",
-         "overload", "routes_others", "thousand")
+LARGE = ("access_limits", "access_runtimes", "docker_firewalls", "fastdp_product", "firewalld",
+         "netavark", "overload", "routes_others", "thousand")
 # What makes others take as long, with --all.
 LARGE_VARIABLES = {"WEFT_NAT": "all", "WEFT_NODES": "all", "WEFT_POLICY_CASES": "all"}
 LARGE_TIMEOUT_SECONDS = 3600
@@ -33,7 +33,7 @@ PROGRAMS = {"weaver": "router/daemon/weaver", "weave": "router/cli/weave",
             "weave-kube": "plugin/kube/agent/weave-kube",
             "weave-npc": "plugin/npc/agent/weave-npc"}
 LOGS = f"{ROOT}/build/logs"
-MARK = re.compile(r"^(PASS|FAIL|SKIP): ", re.MULTILINE)
+MARK = re.compile(r"^(PASS|FAIL|SKIP|KNOWN): ", re.MULTILINE)
 
 
 def programs(wanted=()):
@@ -104,6 +104,8 @@ def run_one(path, config_name, bin_dir, tests=(), env=None):
     with open(kept, encoding="utf-8", errors="replace") as file:
         log = file.read()
     marks = MARK.findall(log)
+    if "KNOWN" in marks:
+        note = note or f"{marks.count('KNOWN')} known failures"
     outcome = Outcome("netns", config_name, _name(path), marks.count("PASS"), marks.count("FAIL"),
                       marks.count("SKIP"), time.monotonic() - start, log, note)
     if outcome.failed == 0 and (code != 0 or not marks):

@@ -14,9 +14,8 @@ def by_level(levels: Iterable[str], names: Sequence[str]) -> dict[str, list[str]
     known = {level: _names_of(level, names) if names else [] for level in levels}
     unknown = [name for name in names if not any(name in tests for tests in known.values())]
     if unknown:
-        raise UnknownName("\n".join([
-            f"no test is named {', '.join(unknown)}",
-            *(f"{level}: {' '.join(tests) or 'takes no names'}" for level, tests in known.items())]))
+        lists = (f"\n{level}: {' '.join(known[level]) or 'takes no names'}" for level in known)
+        raise UnknownName(f"no test is named {', '.join(unknown)}{''.join(lists)}")
     return {level: [name for name in names if name in tests] for level, tests in known.items()}
 
 

@@ -8,12 +8,13 @@ import os
 import subprocess
 import sys
 import tempfile
+import tomllib
 import unittest
 
 ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 sys.path.insert(0, f"{ROOT}/scripts")
 
-from levels import journal, namespaces, tiers  # noqa: E402  (the path comes first)
+from levels import journal, lint, namespaces, tiers  # noqa: E402  (the path comes first)
 from levels.jobs import Job, Runner  # noqa: E402
 from levels.tally import Outcome, Tally  # noqa: E402
 
@@ -90,10 +91,51 @@ class Jobs(unittest.TestCase):
         runner.run([self.job("a"), self.job("c")])
         self.assertEqual(self.ran, ["b", "a", "c"])
 
+    def test_clang_tidy_is_charged_its_cpu_time_and_not_its_waiting(self):
+        work = "import time\ntime.sleep(1)\nwhile time.process_time() < 0.3: pass\nexit(3)"
+        status, _, seconds = lint.timed(sys.executable, "-c", work)
+        self.assertEqual(status, 3)
+        self.assertTrue(0.29 < seconds < 1, seconds)
+
     def test_every_program_that_a_tier_names_exists(self):
         named = {*tiers.QUICK_NETNS, *tiers.SANITIZED_NETNS, *tiers.THREADED_NETNS,
                  *namespaces.ALONE, *namespaces.LARGE, *namespaces.LONG}
         self.assertEqual(len(namespaces.programs(named)), len(named))
+
+
+class KnownFailures(unittest.TestCase):
+    def run_case(self, body, listed="sample.case"):
+        """The exit status and the marks of a namespace test program with one case."""
+        directory = self.enterContext(tempfile.TemporaryDirectory())
+        with open(f"{directory}/known.toml", "w", encoding="utf-8") as file:
+            file.write(f'[[test]]\nname = "{listed}"\nbug = "A bug."\n[[chaos]]\nother = 1\n')
+        with open(f"{directory}/sample_test.py", "w", encoding="utf-8") as file:
+            file.write(f"import harness\nharness.KNOWN_FAILURES = '{directory}/known.toml'\n"
+                       f"def case(): {body}\nharness.main(case)\n")
+        done = subprocess.run([sys.executable, file.name], capture_output=True, text=True,
+                              env=dict(os.environ, PYTHONPATH=f"{ROOT}/tests/netns"), timeout=60)
+        return done.returncode, namespaces.MARK.findall(done.stdout)
+
+    def test_a_listed_case_passes_while_its_check_fails(self):
+        self.assertEqual(self.run_case("harness.check('x', False)"), (0, ["KNOWN", "PASS"]))
+
+    def test_it_fails_once_its_checks_pass(self):
+        self.assertEqual(self.run_case("harness.check('x', True)"), (1, ["PASS", "FAIL"]))
+
+    def test_it_fails_if_a_precondition_does_not_hold(self):
+        self.assertEqual(self.run_case("harness.check('x', False); harness.require('y', False)"),
+                         (1, ["KNOWN", "FAIL"]))
+
+    def test_an_entry_for_another_program_excuses_nothing(self):
+        self.assertEqual(self.run_case("harness.check('x', False)", "other.case"), (1, ["FAIL"]))
+
+    def test_every_listed_case_exists(self):
+        with open(f"{ROOT}/tests/known_failures.toml", "rb") as file:
+            entries = tomllib.load(file).get("test", [])
+        for entry in entries:
+            program, case = entry["name"].split(".")
+            with open(f"{ROOT}/tests/netns/{program}_test.py", encoding="utf-8") as file:
+                self.assertRegex(file.read(), rf"\bmain\([^)]*\b{case}\b")
 
 
 class Progress(unittest.TestCase):

@@ -3,6 +3,7 @@
 """Access rules when things fail, beside older versions, and against a member that spoofs."""
 import contextlib
 import os
+import select
 import shutil
 import signal
 import socket
@@ -37,19 +38,35 @@ def nothing_forbidden(ends, statement):
     def send():
         while not over.wait(0.005):
             for family in FAMILIES:
-                with contextlib.suppress(OSError):
-                    sender.sendto(b"forbidden", (udp_address(ends, "db", family), PORT))
+                try:
+                    sender.sendto(bytes([family]), (udp_address(ends, "db", family), PORT))
+                except OSError as error:
+                    errors.append(error)
 
-    over = threading.Event()
-    with udp_listener(ends, "db") as listener, udp_listener(ends, "h1") as sender:
+    def both_families_arrive():
+        seen.add(listener.recv(100))
+        return len(seen) == len(FAMILIES)
+
+    # A host that accepts nothing answers no ARP, and the packets would only queue up on h1.
+    for address in ends.at["db"]:
+        netns.ip(ends.ns["h1"], f"neigh replace {address} dev weave nud permanent "
+                                f"lladdr {mac_of(ends.ns['db'], 'eth0').hex(':')}")
+    over, errors, seen = threading.Event(), [], set()
+    # A new source port each time, so that conntrack remembers no earlier permission.
+    with udp_listener(ends, "db") as listener, udp_listener(ends, "h1", port=0) as sender:
         thread = threading.Thread(target=send, daemon=True)
         thread.start()
         try:
             yield
+            check(f"{statement}: no forbidden packet arrives",
+                  not select.select([listener], [], [], 0.5)[0])
+            check(f"{statement}: all of them were sent", not errors, str(errors[:3] or ""))
+            apply(f"{RULES}\n@h1 -> db udp/{PORT}")
+            wait_for(f"{statement}: with a rule, they arrive", 20, both_families_arrive)
         finally:
             over.set()
             thread.join()
-        check(f"{statement}: no forbidden packet arrives", not received(listener))
+    apply(RULES)
 
 
 def allowed_again(ends, statement, seconds=20):

@@ -5,14 +5,17 @@ import contextlib
 import ipaddress
 import re
 import socket
+import time
 
-from harness import check, lab, netns, pod_address, state, wait_for, weave
+from harness import check, lab, netns, pod_address, require, state, wait_for, weave
 
 FLAGS = ("--", "--dns", "--ipalloc-range6=fd10:32::/64")
 PORTS = (80, 81)
 FAMILIES = (0, 1)
 # An allowed connection may wait for a busy machine. A denied one is never answered.
 ALLOWED_SECONDS, DENIED_SECONDS = 6, 0.8
+CUT_SECONDS = 5  # docs/access-rules.md: "Removing a line cuts its connections within 5 s."
+SILENCE_SECONDS = 3  # after that, to tell a cut from a delay
 
 
 def both(address):
@@ -36,6 +39,20 @@ def apply(text, *options):
     if done.returncode != 0:
         raise AssertionError(f"policy apply: {done.returncode}: {done.stdout}{done.stderr}")
     return done
+
+
+def check_cut(what, rules, cut, kept):
+    """Applies rules that allow the stream `kept`, but no longer the stream `cut`."""
+    path = rules_file(rules)
+    require("the connection carries data before the change", cut.passes_after(time.monotonic()))
+    start = time.monotonic()
+    done = policy("apply", path)
+    require(f"the rules were signed: {done.stderr[-200:]}", done.returncode in (0, 3))
+    time.sleep(max(0, start + CUT_SECONDS + SILENCE_SECONDS - time.monotonic()))
+    took = cut.last_arrived() - start
+    check(f"{what}, the connection is cut within {CUT_SECONDS} s", took <= CUT_SECONDS,
+          f"the last packet to arrive was sent after {took:.2f} s")
+    check("and no other", kept.passes_after(start + CUT_SECONDS))
 
 
 def problems(host):
@@ -154,10 +171,10 @@ def udp_address(ends, name, family):
     return ends.at[name][1] if family else f"::ffff:{ends.at[name][0]}"
 
 
-def udp_listener(ends, name):
+def udp_listener(ends, name, port=80):
     def make():
         made = socket.socket(socket.AF_INET6, socket.SOCK_DGRAM)
-        made.bind(("::", 80))
+        made.bind(("::", port))
         made.settimeout(0.5)
         return made
     return netns.inside(ends.ns[name], make)

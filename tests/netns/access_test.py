@@ -7,10 +7,11 @@ import socket
 import struct
 import time
 
-from access_lab import FAMILIES, FLAGS, Ends, agent_pid, apply, carries, has_tables, healthy
+from access_lab import FAMILIES, FLAGS, Ends, agent_pid, apply, check_cut, has_tables, healthy
 from access_lab import policy, received, rules_file, udp_address, udp_listener
 from harness import PREFIX, check, main, metric, netns, running, state, status, wait_for, weave
 from route_lab import make_lan, route, sh
+from stream import Stream
 
 HOSTS = ("h1", "h2", "h3")
 RULES = """\
@@ -142,22 +143,29 @@ def changes(ends):
     apply("web@h1,other -> db tcp/80\nweb@h1 -> db tcp/81")
     ends.expect("a web on h3 has no rights of web@h1", (True, "web", "db", 81),
                 (False, "other", "db", 81))
-    kept, cut = ends.open_pair("web", "db"), ends.open_pair("other", "db")
-    apply("web@h1 -> db tcp/80")
-    wait_for("removing a source cuts its connection", 15, lambda: not carries(*cut))
-    check("and no other", carries(*kept, seconds=5))
+    with (Stream(*ends.open_pair("web", "db")) as kept,
+          Stream(*ends.open_pair("other", "db")) as cut):
+        check_cut("when its source is removed", "web@h1 -> db tcp/80", cut, kept)
 
 
 def hole_punching(ends):
     """To conntrack, a packet between the ports of one that has left is a reply."""
-    apply("web@h1 -> db udp/80")
-    with udp_listener(ends, "other") as one, udp_listener(ends, "db") as two:
+    def exchange():
         for family in FAMILIES * 2:
             for sender, target in ((one, "db"), (two, "other")):
-                sender.sendto(b"x", (udp_address(ends, target, family), 80))
+                sender.sendto(f"{target} {family}".encode(),
+                              (udp_address(ends, target, family), 80))
                 time.sleep(0.05)
-        check("two containers that send to each other get nothing through",
-              not received(one) | received(two))
+        return received(one) | received(two)
+
+    apply("web@h1 -> db udp/80")
+    with udp_listener(ends, "other") as one, udp_listener(ends, "db") as two:
+        found = exchange()
+        check("two containers that send to each other get nothing through", not found,
+              str(found or ""))
+        apply("other -> db udp/80")
+        wait_for("with a rule, the same packets arrive both ways, in both families", 10,
+                 lambda: len(exchange()) == 4)
 
 
 def routed(ends):

@@ -12,6 +12,7 @@ import subprocess
 import sys
 import threading
 import time
+import tomllib
 
 ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 sys.path.insert(0, f"{ROOT}/scripts")
@@ -23,7 +24,9 @@ from netlab import netns, pod  # noqa: E402, F401  (pod: for the tests that call
 
 PREFIX = os.environ["WEFT_LAB_PREFIX"]  # of every namespace
 UNIVERSE = 1 << 20  # addresses in 10.32.0.0/12
+KNOWN_FAILURES = f"{ROOT}/tests/known_failures.toml"
 _failures = []
+_known = None  # during a case that is listed in KNOWN_FAILURES: the statements that did not hold
 
 
 class PingFailed(OSError):
@@ -32,10 +35,17 @@ class PingFailed(OSError):
 
 def check(statement, good, detail=""):
     """One checked statement, one line."""
-    print(f"{'PASS' if good else 'FAIL'}: {statement}" + (f" ({detail})" if detail else ""))
+    mark, failed = ("FAIL", _failures) if _known is None else ("KNOWN", _known)
+    print(f"{'PASS' if good else mark}: {statement}" + (f" ({detail})" if detail else ""))
     if not good:
-        _failures.append(statement)
+        failed.append(statement)
     return good
+
+
+def require(statement, good):
+    """A precondition. It ends the case, and fails it even if the case is a known failure."""
+    if not good:
+        raise AssertionError(f"not true: {statement}")
 
 
 def failures():
@@ -284,15 +294,37 @@ def _show_logs():
             print(f"--- {host.name}: end of its log\n{host.log_tail(40)}")
 
 
+def known_failures():
+    """The bug that makes a case fail, by PROGRAM.CASE."""
+    with open(KNOWN_FAILURES, "rb") as file:
+        return {entry["name"]: entry["bug"] for entry in tomllib.load(file).get("test", [])}
+
+
+def _expect_failure(test, name, bug):
+    global _known
+    _known = failed = []
+    try:
+        test()
+    finally:
+        _known = None
+    check(f"{name} still fails because of a known bug", bool(failed),
+          bug if failed else "it passes: remove it from tests/known_failures.toml")
+
+
 def main(*tests):
     """Runs the tests of one file, or those that the command line names; the exit code says whether
     all held."""
-    wanted = sys.argv[1:]
+    wanted, known = sys.argv[1:], known_failures()
+    program = os.path.basename(sys.argv[0]).removesuffix("_test.py")
     for test in tests:
         if wanted and test.__name__ not in wanted:
             continue
+        name = f"{program}.{test.__name__}"
         try:
-            test()
+            if name in known:
+                _expect_failure(test, name, known[name])
+            else:
+                test()
         except Exception as error:  # a test that breaks is a test that fails
             check(f"{test.__name__} runs to its end", False, f"{type(error).__name__}: {error}")
     sys.exit(1 if _failures else 0)

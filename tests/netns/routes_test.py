@@ -11,10 +11,12 @@ import time
 
 from firewalls import running
 from harness import capture, check, lab, main, metric, netns, pod_address, state, status, wait_for
-from harness import ping_from, weave
+from harness import ping_from, require, weave
 from route_lab import LAN, MACHINE, add, installed, listed, make_lan, ns, reaches, route, seen_as
 from route_lab import sh
+from stream import Stream
 
+FAILOVER_SECONDS = 4  # docs/routes.md: "replaced 3 to 4 s after it stops answering"
 STRICT = """sysctl -qw net.ipv4.conf.all.rp_filter=1
 nft 'add table inet strict; add chain inet strict f { type filter hook forward priority 0; }
      add rule inet strict f ct state invalid drop'"""
@@ -119,6 +121,20 @@ def is_rejected():
     return False
 
 
+def unplug_first_gateway(office):
+    with Stream.udp(ns("p1"), office, MACHINE, 9000) as stream:
+        require("the stream arrives", stream.passes_after(time.monotonic()))
+        start = stream.last_arrived()
+        sh("sw", "ip link set h2 down")
+        require("the stream resumes", stream.passes_after(time.monotonic()))
+        end = stream.last_arrived()
+    lost = stream.lost(start, end)
+    outage = lost[-1] - lost[0] if lost else 0
+    check(f"unplugged, it is replaced by the second within {FAILOVER_SECONDS} s",
+          outage <= FAILOVER_SECONDS and stream.arrived[end] == "192.168.2.3",
+          f"packets were lost for {outage:.2f} s")
+
+
 def failover():
     with running("--hosts", "3"):
         office = make_lan(2, 2, 3)
@@ -126,8 +142,8 @@ def failover():
         add(LAN, "via", "h2,h3")
         reaches("the first gateway is used", "p1", office, seen="192.168.2.2")
         time.sleep(3)  # until the choice has settled
-        sh("sw", "ip link set h2 down")
-        reaches("unplugged, the second takes over", "p1", office, seen="192.168.2.3", seconds=10)
+        unplug_first_gateway(office)
+        reaches("new connections use the second", "p1", office, seen="192.168.2.3")
         sh("sw", "ip link set h2 up")
         wait_for("the first returns", 40, lambda: "h2 stands by" in status("h1", "routes"))
         reaches("and the second stays", "p1", office, seen="192.168.2.3", seconds=3)
@@ -209,7 +225,10 @@ def exit_host():
             reaches(f"{how}: the host does not", "h1", internet, server, "192.168.7.1")
             wait_for(f"{how}: a published port answers", 10,
                      lambda: seen_as(internet, ns("p1"), "192.168.7.1", 8080))
-        check("exit hosts cannot loop", route("add", "default", "via", "h1", "--for=h2").returncode)
+        routes = len(listed("h1"))
+        done = route("add", "default", "via", "h1", "--for=h2")
+        check("exit hosts cannot loop", done.returncode == 1 and "could loop" in done.stderr
+              and len(listed("h1")) == routes, done.stderr.strip())
         lab("stop", "h2")
         wait_for("without the exit host, containers are rejected", 15,
                  lambda: "unreachable default" in installed("h1"))

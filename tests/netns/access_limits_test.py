@@ -1,0 +1,100 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: Apache-2.0
+"""Access rules at their documented limits, in the shapes that cost most.
+
+Loading such rules can stall all network namespaces of the machine. A case that grows its file
+therefore stops at the first size that fails."""
+import contextlib
+import socket
+import time
+
+from access_lab import FLAGS, Ends, agent_pid, apply, check_cut, peak_mb, policy, problems
+from access_lab import rules_file
+from harness import check, main, netns, require, running
+from route_lab import sh
+from stream import Stream
+
+RULES_MAX, BYTES_MAX, WORDS_MAX = 10_000, 256 * 1024, 64
+HOSTS = ("h1", "h2")
+PORT = 65_000
+ALLOWED = f"web -> db udp/{PORT}"
+CONNECTIONS = 100_000
+
+
+@contextlib.contextmanager
+def allowed_stream():
+    with running("--hosts", "2", "--no-pods", *FLAGS):
+        ends = Ends()
+        ends.add_pod("web", "h1", "web")
+        ends.add_pod("db", "h2", "db")
+        apply(ALLOWED)
+        with Stream.udp(ends.ns["web"], ends.ns["db"], ends.at["db"][0], PORT) as stream:
+            require("allowed packets arrive", stream.passes_after(time.monotonic()))
+            yield ends, stream
+
+
+def applies_without_loss(stream, lines):
+    text = "\n".join([ALLOWED, *lines])
+    require("the file is within the limits", len(lines) < RULES_MAX and len(text) < BYTES_MAX)
+    start = time.monotonic()
+    done = policy("apply", rules_file(text))
+    end = time.monotonic()
+    resumed = stream.passes_after(end, seconds=5)
+    lost = stream.lost(start, end)
+    return check(f"{len(lines) + 1} rules of {len(text)} bytes apply, and allowed traffic goes on",
+                 done.returncode == 0 and resumed and not lost,
+                 f"exit status {done.returncode} after {end - start:.1f} s, {len(lost)} packets "
+                 f"lost" + (f"; {done.stderr[-200:].strip()}" if done.returncode else ""))
+
+
+def many_lines_for_one_container():
+    with allowed_stream() as (_, stream):
+        for count in (RULES_MAX // 4, RULES_MAX // 2, RULES_MAX):
+            if not applies_without_loss(stream, [f"a{n},db -> db,b{n}" for n in range(count - 1)]):
+                return
+
+
+def widest_line(number):
+    def words(pattern):
+        return ",".join(pattern.format(n) for n in range(1, 2 * WORDS_MAX, 2))
+    return f"{words(f'a{number}x{{}}')} -> {words('b{}')} tcp/{words(f'{number + 1}{{:02}}')}"
+
+
+def widest_lines():
+    most = (BYTES_MAX - 1024) // len(widest_line(200))
+    with allowed_stream() as (_, stream):
+        for count in (most // 32, most // 8, most // 2, most):
+            if not applies_without_loss(stream, [widest_line(n) for n in range(count)]):
+                return
+            peak = max(peak_mb(agent_pid(host)) for host in HOSTS)
+            if not check("weave-npc stays under 60 MB", peak < 60, f"{peak:.0f} MB"):
+                return
+
+
+def fill_conntrack(ends):
+    """With a tenth more than needed, in case some packets are dropped."""
+    for host in HOSTS:
+        sh(host, "sysctl -qw net.netfilter.nf_conntrack_udp_timeout=200")
+    for _ in range(2):
+        with netns.inside(ends.ns["web"], lambda: socket.socket(type=socket.SOCK_DGRAM)) as sender:
+            for port in range(1, CONNECTIONS * 11 // 20):
+                sender.sendto(b"x", (ends.at["db"][0], port))
+                if port % 200 == 0:
+                    time.sleep(0.01)
+    counts = [int(sh(host, "sysctl -n net.netfilter.nf_conntrack_count")) for host in HOSTS]
+    require(f"both hosts track {CONNECTIONS} connections: {counts}", min(counts) >= CONNECTIONS)
+
+
+def cut_on_a_busy_host():
+    rules = "\n".join(["web -> db udp/1-60000", *(f"a{n} -> b{n}" for n in range(RULES_MAX - 2))])
+    with allowed_stream() as (ends, stream):
+        policy("apply", rules_file(f"{rules}\n{ALLOWED}"))
+        # Right after its start, weave-npc cuts nothing until it has waited 10 s for reports.
+        time.sleep(11)
+        require("the rules are in force", not any(map(problems, HOSTS)))
+        fill_conntrack(ends)
+        with Stream.udp(ends.ns["web"], ends.ns["db"], ends.at["db"][0], 60_000) as kept:
+            check_cut(f"with {RULES_MAX} rules and {CONNECTIONS} connections", rules, stream, kept)
+
+
+main(many_lines_for_one_container, widest_lines, cut_on_a_busy_host)
