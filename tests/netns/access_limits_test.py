@@ -5,6 +5,7 @@
 Loading such rules can stall all network namespaces of the machine. A case that grows its file
 therefore stops at the first size that fails."""
 import contextlib
+import random
 import socket
 import time
 
@@ -19,6 +20,7 @@ HOSTS = ("h1", "h2")
 PORT = 65_000
 ALLOWED = f"web -> db udp/{PORT}"
 CONNECTIONS = 100_000
+TARGETS = [f"b{100 + n}" for n in range(2 * WORDS_MAX)]
 
 
 @contextlib.contextmanager
@@ -39,6 +41,7 @@ def applies_without_loss(stream, lines):
     start = time.monotonic()
     done = policy("apply", rules_file(text))
     end = time.monotonic()
+    require(f"the file is valid: {done.stderr[-200:]}", "Nothing was changed" not in done.stderr)
     resumed = stream.passes_after(end, seconds=5)
     lost = stream.lost(start, end)
     return check(f"{len(lines) + 1} rules of {len(text)} bytes apply, and allowed traffic goes on",
@@ -55,15 +58,21 @@ def many_lines_for_one_container():
 
 
 def widest_line(number):
-    def words(pattern):
-        return ",".join(pattern.format(n) for n in range(1, 2 * WORDS_MAX, 2))
-    return f"{words(f'a{number}x{{}}')} -> {words('b{}')} tcp/{words(f'{number + 1}{{:02}}')}"
+    """Lines differ in their targets, and ports are not adjacent, so that nothing can be merged.
+    16 ports of a protocol cost most: each is a kernel rule, while 17 become one set."""
+    sources = ["web", *(f"a{n}" for n in range(WORDS_MAX - 1))]
+    targets = random.Random(number).sample(TARGETS, WORDS_MAX)
+    ports = ",".join(str(10_000 + 500 * n + number) for n in range(16))
+    return f"{','.join(sources)} -> {','.join(targets)} tcp/{ports} udp/{ports} sctp/{ports}"
 
 
 def widest_lines():
-    most = (BYTES_MAX - 1024) // len(widest_line(200))
-    with allowed_stream() as (_, stream):
-        for count in (most // 32, most // 8, most // 2, most):
+    most = (BYTES_MAX - 1024) // (len(widest_line(0)) + 1)
+    with allowed_stream() as (ends, stream):
+        # A host compiles a line only for targets that exist. A container has at most 64 names.
+        ends.add_pod("one", "h2", *TARGETS[:WORDS_MAX])
+        ends.add_pod("two", "h2", *TARGETS[WORDS_MAX:])
+        for count in (most // 64, most // 16, most // 4, most):
             if not applies_without_loss(stream, [widest_line(n) for n in range(count)]):
                 return
             peak = max(peak_mb(agent_pid(host)) for host in HOSTS)
@@ -86,7 +95,8 @@ def fill_conntrack(ends):
 
 
 def cut_on_a_busy_host():
-    rules = "\n".join(["web -> db udp/1-60000", *(f"a{n} -> b{n}" for n in range(RULES_MAX - 2))])
+    # The line that allows the connections comes last, where a linear search finds it latest.
+    rules = "\n".join([*(f"a{n} -> b{n}" for n in range(RULES_MAX - 2)), "web -> db udp/1-60000"])
     with allowed_stream() as (ends, stream):
         policy("apply", rules_file(f"{rules}\n{ALLOWED}"))
         # Right after its start, weave-npc cuts nothing until it has waited 10 s for reports.
