@@ -41,11 +41,20 @@ IpNet some_prefix(Rng& rng) {
   return IpNet::make(address, 23 + static_cast<unsigned>(rng.below(10))).value_or(IpNet()).subnet();
 }
 
+// The length of the host's longest own route to the address; 0 for its default route.
+unsigned own_length(const Host& host, const IpAddr& address) {
+  unsigned length = 0;
+  for (const OwnRoute& route : host.routes) {
+    if (route.to.contains(address)) length = std::max<unsigned>(length, route.to.prefix_len());
+  }
+  return length;
+}
+
 // The kernel's longest match, in which a mesh route wins a tie.
-const Decision* winner(const std::vector<Decision>& decisions, const OwnRoute& own,
+const Decision* winner(const std::vector<Decision>& decisions, const Host& host,
                        const IpAddr& address) {
   const Decision* best = nullptr;
-  unsigned length = own.to.prefix_len();
+  unsigned length = own_length(host, address);
   for (const Decision& decision : decisions) {
     for (const IpNet& piece : decision.pieces) {
       if (!piece.contains(address) || piece.prefix_len() < length) continue;
@@ -56,27 +65,45 @@ const Decision* winner(const std::vector<Decision>& decisions, const OwnRoute& o
   return best;
 }
 
-void check_address(const std::vector<Decision>& decisions, const Host& host,
-                   const IpAddr& address) {
-  const OwnRoute& own = *covering_route(host.routes, IpNet::single(address));
-  const Decision* longest = nullptr;
-  for (const Decision& one : decisions) {
-    const IpNet& prefix = one.wanted.prefix;
-    if (!prefix.contains(address)) continue;
-    if (longest == nullptr || prefix.prefix_len() > longest->wanted.prefix.prefix_len()) {
+// The route that carries the address, or null. This models "What a route never captures" in
+// docs/routes.md, from the inputs alone.
+const Wanted* expected_route(const std::vector<Wanted>& wanted, const Host& host,
+                             const IpAddr& address) {
+  if (own_length(host, address) != 0) return nullptr;
+  if (std::ranges::count(host.protect, address, &Protected::address) != 0) return nullptr;
+  const Wanted* longest = nullptr;
+  for (const Wanted& one : wanted) {
+    const bool has_connected_peer = std::ranges::any_of(host.protect, [&](const Protected& peer) {
+      return peer.role == Role::connected_peer && one.prefix.contains(peer.address) &&
+             own_length(host, peer.address) == 0;
+    });
+    if (has_connected_peer || !one.prefix.contains(address)) continue;
+    if (longest == nullptr || one.prefix.prefix_len() > longest->prefix.prefix_len()) {
       longest = &one;
     }
   }
-  const bool kept =
-      !is_catch_all(own.to) || std::ranges::count(host.protect, address, &Protected::address) != 0;
-  const bool routed = !kept && longest != nullptr && longest->state == State::active;
-  REQUIRE(winner(decisions, own, address) == (routed ? longest : nullptr));
+  return longest;
+}
+
+// Returns whether the address is routed.
+bool check_address(const std::vector<Wanted>& wanted, const std::vector<Decision>& decisions,
+                   const Host& host, const IpAddr& address) {
+  const Wanted* expected = expected_route(wanted, host, address);
+  const Decision* found = winner(decisions, host, address);
+  REQUIRE((found != nullptr) == (expected != nullptr));
+  if (found == nullptr || expected == nullptr) return false;
+  REQUIRE(found->wanted == *expected);
+  REQUIRE(found->state == State::active);
+  REQUIRE(found->next_hop == net("10.32.0.2/32").addr());
+  return true;
 }
 
 }  // namespace
 
 TEST_CASE(
     "routes: generated tables: own networks and protected addresses stay, the rest is routed") {
+  std::size_t routed = 0;
+  std::size_t kept = 0;
   for (std::uint64_t seed = 1; seed <= 500; ++seed) {
     CAPTURE(seed);
     SeededRng rng(seed);
@@ -93,8 +120,11 @@ TEST_CASE(
     }
     const auto decisions = decide(wanted, host);
     for (std::uint32_t last = 0; last < 256; ++last)
-      check_address(decisions, host, Ipv4Addr{0xc0a80000 + last});
+      ++(check_address(wanted, decisions, host, Ipv4Addr{0xc0a80000 + last}) ? routed : kept);
   }
+  // The generator must produce both outcomes often.
+  CHECK(routed > kept / 10);
+  CHECK(kept > routed / 10);
 }
 
 TEST_CASE("routes: gateways: the one in use stays until it falls silent and another answers") {
