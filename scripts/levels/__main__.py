@@ -34,7 +34,7 @@ def arguments() -> argparse.Namespace:
     parser.add_argument("tests", nargs="*", metavar="NAME",
                         help="with --only style, unit, deploy, netns, fresh or kernels: build and "
                              "run only these tests; an unknown name lists the known ones")
-    options = parser.parse_args()
+    options = parser.parse_intermixed_args()
     if options.resume and not options.all:
         parser.error("--resume needs --all")
     if not options.only and options.tests:

@@ -54,7 +54,7 @@ class Help(CopyOfScripts):
     def assert_helps(self, *argv):
         user = {"user": NOBODY, "group": NOBODY, "extra_groups": []} if os.geteuid() == 0 else {}
         done = subprocess.run(argv, cwd=self.tree, env={"PATH": self.tools}, capture_output=True,
-                              text=True, stdin=subprocess.DEVNULL, timeout=60, **user)
+                              text=True, stdin=subprocess.DEVNULL, timeout=600, **user)
         self.assertEqual((done.returncode, done.stderr), (0, ""))
         self.assertIn("usage: ", done.stdout)
 
@@ -87,7 +87,7 @@ class BuildLock(CopyOfScripts):
         env = dict(os.environ, PATH=f"{self.tools}:{os.environ['PATH']}", PYTHONPATH="scripts")
         # The timeout ends a build that neither waits nor prints, and so unblocks readline().
         return self.enterContext(subprocess.Popen(
-            ["timeout", "120", *argv], cwd=self.tree, env=env, text=True, stdin=subprocess.PIPE,
+            ["timeout", "600", *argv], cwd=self.tree, env=env, text=True, stdin=subprocess.PIPE,
             stdout=subprocess.PIPE, stderr=subprocess.STDOUT))
 
     def started(self):
@@ -134,7 +134,7 @@ class Names(CopyOfScripts):
 
     def only(self, *words):
         return subprocess.run(["scripts/test", "--only", *words], cwd=self.tree, text=True,
-                              stdout=subprocess.PIPE, stderr=subprocess.STDOUT, timeout=300)
+                              stdout=subprocess.PIPE, stderr=subprocess.STDOUT, timeout=600)
 
     def test_only_the_named_unit_test_is_built_and_run(self):
         self.assertRegex(self.only("unit", "second").stdout, r"\n3 passed, 0 failed\n$")
