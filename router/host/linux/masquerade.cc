@@ -75,8 +75,9 @@ std::string render_host_rules(const HostRules& rules) {
     out.append(rule).append(to).append(net.text()).append(" return\n");
   for (const IpNet& net : rules.unmasqueraded_from)
     out.append(rule).append(from).append(net.text()).append(" return\n");
+  // 224.0.0.0/3 has multicast and 255.255.255.255. With br_netfilter, bridged frames pass here too.
   const auto rules_of = [&](const std::string& subnet) {
-    return rule + from + subnet + " " + to + (ipv4 ? "224.0.0.0/4" : "ff00::/8") + " return\n" +
+    return rule + from + subnet + " " + to + (ipv4 ? "224.0.0.0/3" : "ff00::/8") + " return\n" +
            rule + to + subnet + " " + from + "!= " + subnet + " masquerade\n" +  //
            rule + from + subnet + " " + to + "!= " + subnet + " masquerade\n";
   };

@@ -275,7 +275,7 @@ TEST_CASE("host rules: kernel: rules are what was asked for, and replacing leave
   for (const std::string rule : {
            "elements = { 10.32.0.0/13 }",
            "ip daddr @local_ranges return",
-           "ip saddr 10.32.0.0/12 ip daddr 224.0.0.0/4 return",
+           "ip saddr 10.32.0.0/12 ip daddr 224.0.0.0/3 return",
            "ip daddr 10.32.0.0/12 ip saddr != 10.32.0.0/12 masquerade",
            "ip saddr 10.32.0.0/12 ip daddr != 10.32.0.0/12 masquerade",
        }) {
