@@ -230,7 +230,9 @@ bool Connector::on_dial_failed(TimePoint now, Endpoint to, std::string_view erro
   candidate.answered = false;
   candidate.greeted = false;
   candidate.refused_secret = RefusedSecret::none;
-  const bool eager = member && candidate.failures < kMemberRetries;
+  // The address book has no targets behind a proxy, but one that has answered is a member too.
+  const bool is_member = member || (!proxied.empty() && candidate.reached);
+  const bool eager = is_member && candidate.failures < kMemberRetries;
   if (eager) candidate.retry.interval = std::min(candidate.retry.interval, kMemberRetryMax);
   back_off(now, candidate.retry, candidate.direct && !candidate.reached);
   return ++candidate.failures <= kTriesTold || (candidate.direct && !eager);

@@ -3,6 +3,8 @@
 
 #include <doctest/doctest.h>
 
+#include <algorithm>
+
 using namespace weft;
 using namespace weft::gossip;
 using namespace std::chrono_literals;
@@ -64,6 +66,28 @@ TEST_CASE("connector: direct: is dialled at once, then quickly, then with growin
   CHECK(pauses[4] <= 3s);
   CHECK(pauses.back() >= 3min);
   CHECK(pauses.back() <= 9min);
+}
+
+TEST_CASE("connector: proxy: a target that has answered is retried like a stored address") {
+  SeededRng rng{1};
+  Connector connector{{.http_proxy = true}, rng};
+  const std::map<Endpoint, PeerName> discovered;
+  Connector::Surroundings around{};
+  around.discovered = &discovered;
+  connector.add(kStart, targets({"10.0.0.1:443"}), false);
+  REQUIRE(connector.plan(kStart, around).dial == std::vector{at(1, 443)});
+  connector.on_connected(at(1, 443), name(2));
+  connector.on_terminated(kStart, at(1, 443), {.error = "reset", .peer = name(2)});
+  std::vector<Duration> pauses;
+  TimePoint now = connector.next_deadline().value_or(kStart);
+  while (pauses.size() < kMemberRetries + 20) {
+    REQUIRE(connector.plan(now, around).dial == std::vector{at(1, 443)});
+    connector.on_dial_failed(now, at(1, 443), "502 Bad Gateway");
+    pauses.push_back(connector.next_deadline().value_or(now) - now);
+    now += pauses.back();
+  }
+  CHECK(*std::max_element(pauses.begin(), pauses.begin() + kMemberRetries) <= 6s);
+  CHECK(pauses.back() >= 3min);
 }
 
 TEST_CASE("connector: lived long: an old connection is tried again at once, a young one later") {
