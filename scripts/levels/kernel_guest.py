@@ -25,6 +25,7 @@ PROGRAMS = (
     Program("fastdp", ("relays", "restarts")),
     Program("pods", ("plain",)),
     Program("spoof"),
+    Program("marks"),
     Program("swift_kernel", ("checksums", "other_frames")),
     Program("ipvs_sctp"),
     Program("policy", ("test_constructs",)),
