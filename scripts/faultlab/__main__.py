@@ -1,126 +1,141 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Runs five real daemons with a container each in network namespaces, applies a seeded series of
-faults, and prints PASS or FAIL for each rule. A failure prints the schedule and keeps the logs.
+"""Generates a deployment from a seed, runs it with real daemons in network namespaces, and judges
+it from outside against a model of the documentation. A failure that tests/known_failures.toml does
+not list is reduced to a short deployment file. See docs/internals/chaos.md.
 
-WEFT_BIN names other programs, WEFT_LAB_WEAVER_h2 another weaver for one host. Different seeds can
-run at the same time."""
+WEFT_BIN names other programs, WEFT_RELEASED a release for hosts of an older version, and
+WEFT_LAB_WEAVER_h2 another weaver for one host. Several runs can go on at the same time."""
 import argparse
 import os
-import shutil
+import re
 import subprocess
 import sys
-import time
+import tempfile
 
-from netlab import netns
-from netlab.lab import ROOT, Lab, Settings
+from netlab import release
+from netlab.lab import ROOT, Settings
 
-from . import schedule
-from .containers import CANARY
-from .judge import HEALTHY_SECONDS, RULES, Judge
-from .mesh import Mesh
-from .schedule import HOSTS, Event
+from . import deployment, generate, known, pool, transitions
+from .campaign import Campaign
+from .deployment import Invalid, Line
+from .machine import PROGRAMS
+from .mesh import Programs
 
-LOOK_INTERVAL = 0.25
-
-
-def watch_until(judge: Judge, end: float) -> None:
-    while time.monotonic() < end:
-        judge.look()
-        time.sleep(LOOK_INTERVAL)
+KNOWN_FAILURES = f"{ROOT}/tests/known_failures.toml"
+BUILT = ("weaver", "weave", *PROGRAMS)
 
 
-def await_health(judge: Judge) -> None:
-    end = time.monotonic() + HEALTHY_SECONDS
-    while time.monotonic() < end:
-        if judge.all_talk() and not any(judge.problems(number) for number in HOSTS):
-            return
-        watch_until(judge, time.monotonic() + 1)
-    if not judge.all_talk():
-        judge.violate("healthy", "containers", "not all of them run and talk")
-    for number in HOSTS:
-        if problems := judge.problems(number):
-            judge.violate("healthy", f"h{number}", problems.strip())
+def seed_range(text: str) -> list[int]:
+    if not re.fullmatch(r"\d+(\.\.\d+)?(,\d+(\.\.\d+)?)*", text):
+        raise argparse.ArgumentTypeError("write 1..20 or 3,7,9")
+    bounds = [[int(bound) for bound in part.split("..")] for part in text.split(",")]
+    if not all(0 <= ends[-1] - ends[0] < 10_000 for ends in bounds):
+        raise argparse.ArgumentTypeError("a range has 1 to 10,000 seeds")
+    return [seed for ends in bounds for seed in range(ends[0], ends[-1] + 1)]
 
 
-def play(mesh: Mesh, events: list[Event], seconds: int) -> Judge:
-    before = Judge(mesh)
-    await_health(before)
-    if any(before.violations.values()):
-        return before
-    judge, start = Judge(mesh), time.monotonic()
-    for event in events:
-        watch_until(judge, start + event.at)
-        print(event, flush=True)
-        (mesh.repair if event.repair else mesh.apply)(event.fault)
-    watch_until(judge, start + seconds)
-    await_health(judge)
-    return judge
+def option_names(text: str) -> list[str]:
+    if unknown := {*text.split(",")} - deployment.OPTIONS:
+        raise argparse.ArgumentTypeError(f"unknown: {', '.join(sorted(unknown))}. There are: "
+                                         + ", ".join(sorted(deployment.OPTIONS)))
+    return text.split(",")
 
 
-def run(lab: Lab, events: list[Event], seconds: int, docker: bool, rules: bool) -> Judge:
-    mesh = Mesh(lab, docker, rules)
-    capture = f"{lab.settings.folder}/wire.pcap"
-    with subprocess.Popen(netns.command(mesh.switch, "tcpdump", "-i", "br0", "-Z", "root", "-w",
-                                        capture), stderr=subprocess.DEVNULL) as tcpdump:
-        try:
-            judge = play(mesh, events, seconds)
-        finally:
-            tcpdump.terminate()
-            mesh.containers.close()
-            mesh.lan.close()
-            if mesh.docker:
-                mesh.docker.close()
-    with open(capture, "rb") as file:
-        if CANARY in file.read():
-            judge.violate("plaintext", "the switch", "it has seen the containers' text")
-    if not netns.sh("tcpdump", "-r", capture, "-c", "1", "udp port 6783"):
-        judge.violate("plaintext", "the switch", "nothing was captured")
-    return judge
+def positive(text: str) -> int:
+    if not text.isdigit() or int(text) == 0:
+        raise argparse.ArgumentTypeError("write a number above 0")
+    return int(text)
 
 
-def keep_logs(lab: Lab, seed: int) -> str:
-    directory = f"{ROOT}/build/logs/chaos-{seed}"
-    os.makedirs(directory, exist_ok=True)
-    for host in lab.hosts():
-        shutil.copy(host.log, f"{directory}/{host.name}.log")
-    return directory
+def argument_parser() -> argparse.ArgumentParser:
+    parser = argparse.ArgumentParser(prog="chaos", description=__doc__,
+                                     formatter_class=argparse.RawDescriptionHelpFormatter)
+    what = parser.add_mutually_exclusive_group()
+    what.add_argument("--seed", type=int, metavar="N", help="run this seed's deployment (1)")
+    what.add_argument("--seeds", type=seed_range, metavar="A..B",
+                      help="run these seeds, and print one result for each")
+    parser.add_argument("--replay", nargs="+", default=[], metavar="FILE",
+                        help="run these deployment files")
+    parser.add_argument("--known", nargs="*", metavar="NAME",
+                        help="check that these known failures, or all, still fail")
+    parser.add_argument("--breakages", nargs="*", metavar="NAME",
+                        help="check that these deliberate breakages, or all, are caught")
+    parser.add_argument("--seconds", type=positive, default=120, metavar="N",
+                        help="of pauses between a seed's steps, in all (120)")
+    parser.add_argument("--docker", action="store_true", help="always run Docker on one host")
+    parser.add_argument("--rules", action="store_true", help="always start with access rules")
+    parser.add_argument("--without", type=option_names, action="extend", default=[],
+                        metavar="OPTIONS", help="generate none of these, as in route,exit,rules")
+    parser.add_argument("--jobs", type=positive, default=4, metavar="N",
+                        help="deployments that run at once (4)")
+    parser.add_argument("--reduce", type=int, default=600, metavar="SECONDS",
+                        help="time for reducing the first failure; 0 skips that (600)")
+    parser.add_argument("--strict", action="store_true", help="fail on known failures too")
+    parser.add_argument("--dry-run", action="store_true", help="only print the deployments")
+    return parser
+
+
+def read_deployment(path: str) -> list[Line]:
+    with open(path, "rb") as file:
+        lines = deployment.parse(deployment.decode(file.read(deployment.FILE_BYTES_MAX + 1), path),
+                                 path)
+    transitions.check(lines, path)
+    return lines
+
+
+def deployments(options: argparse.Namespace) -> dict[str, list[Line]]:
+    """By their names, which are also those of their logs."""
+    seeds = options.seeds or ([options.seed] if options.seed is not None else [])
+    if not seeds and not options.replay and options.known is None and options.breakages is None:
+        seeds = [1]
+    wanted = [name for name in ("docker", "rules") if getattr(options, name)]
+    found = {str(seed): generate.make(seed, options.seconds, wanted, options.without)
+             for seed in seeds}
+    for path in options.replay:
+        name = "replay-" + re.sub(r"\W+", "-", os.path.basename(path).removesuffix(".deployment"))
+        found[name + f"-{len(found)}" * (name in found)] = read_deployment(path)
+    return found
+
+
+def prepare(directory: str) -> Programs:
+    """Installs and builds what a run needs."""
+    subprocess.run([f"{ROOT}/scripts/install-deps", "build", "chaos"], check=True)
+    if not os.environ.get("WEFT_BIN"):
+        subprocess.run([f"{ROOT}/scripts/progress", "building", f"{ROOT}/scripts/build", *BUILT],
+                       check=True)
+    current = Settings().bin
+    if missing := [name for name in BUILT if not os.path.exists(f"{current}/{name}")]:
+        raise Invalid(f"{current} lacks {', '.join(missing)}")
+    if not release.DIRECTORY:
+        return Programs(current, current)
+    os.makedirs(released := f"{directory}/release")
+    for name in BUILT:
+        release.unpack(name, f"{released}/{name}")
+    return Programs(current, released)
 
 
 def main() -> int:
-    parser = argparse.ArgumentParser(prog="chaos", description=__doc__,
-                                     formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("--seed", type=int, default=1, help="chooses the faults (1)")
-    parser.add_argument("--seconds", type=int, default=120, help="of faults (120)")
-    parser.add_argument("--docker", action="store_true",
-                        help="also run Docker on one host, and restart and prune it")
-    parser.add_argument("--rules", action="store_true",
-                        help="enforce access rules, and send packets that they forbid")
-    parser.add_argument("--dry-run", action="store_true", help="only print the schedule")
+    parser = argument_parser()
     options = parser.parse_args()
-    events = schedule.make(options.seed, options.seconds)
-    if options.docker:
-        events = schedule.with_docker(events, options.seed, options.seconds)
-    if options.dry_run:
-        print(*events, sep="\n")
-        return 0
-    if os.geteuid() != 0:
-        parser.error("needs root (it makes network namespaces)")
-    settings = Settings({"WEFT_LAB_DIR": f"/tmp/weft-chaos-{options.seed}",
-                         "WEFT_LAB_PREFIX": f"wf-c{options.seed}-", **os.environ})
-    Lab(settings).down()
-    lab = Lab(settings)
+    pool.exit_on_sigterm()
     try:
-        judge = run(lab, events, options.seconds, options.docker, options.rules)
-        logs = keep_logs(lab, options.seed) if any(judge.violations.values()) else ""
-    finally:
-        lab.down()
-    for rule, found in judge.violations.items():
-        print(f"{'FAIL' if found else 'PASS'}: {RULES[rule]}", *found.values(), sep="\n    ")
-    print(f"the longest silence with a working path was {judge.slowest:.1f} s")
-    if logs:
-        print(f"seed {options.seed} failed; the logs are in {logs}. Its schedule:", *events,
-              sep="\n")
-    return 1 if logs else 0
+        chosen = deployments(options)
+        with open(KNOWN_FAILURES, encoding="utf-8") as file:
+            campaign = Campaign(known.parse(file.read(), KNOWN_FAILURES), options)
+        if options.dry_run:
+            campaign.print_deployments(chosen)
+            return 0
+        if os.geteuid() != 0:
+            parser.error("needs root (it makes network namespaces)")
+        with tempfile.TemporaryDirectory(prefix="weft-programs-") as directory:
+            return 0 if campaign.run(chosen, prepare(directory), directory) else 1
+    except (Invalid, OSError) as error:
+        print(f"chaos: {error}", file=sys.stderr)
+        return 2
+    except subprocess.CalledProcessError:
+        return 1  # it has said why
+    except KeyboardInterrupt:
+        return 130
 
 
 if __name__ == "__main__":

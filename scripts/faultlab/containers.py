@@ -1,168 +1,89 @@
 # SPDX-License-Identifier: Apache-2.0
-"""A container on each host, kept as a runtime would keep it, which talks to all the others."""
-import collections
-import contextlib
+"""The containers of one host, as their runtimes keep them: CNI, `weave attach`, or Docker."""
 import dataclasses
-import select
-import socket
-import threading
-import time
+import json
 
 from netlab import netns, pod
-from netlab.host import Host
 
-CANARY = b"weft-chaos-plaintext-canary"
-PORT = 9400
-FORBIDDEN_PORT = 9401  # under access rules
-ALIAS = "talker"
-INTERVAL = 0.2
+from .docker import DockerHost
+from .machine import Machine
+from .world import Container
+
+DEFAULT_SUBNET, OTHER_SUBNET = "10.32.0.0/16", "10.33.1.0/24"
 
 
-@dataclasses.dataclass(eq=False)
-class Container:
-    host: int
-    name: str
-    record: dict[str, str]
-    forbidden: socket.socket
-    socket: socket.socket
-    since: float
-    died: float | None = None
-    named: bool = False
-
-    @property
-    def address(self) -> str:
-        return self.record["address"].split("/")[0]
-
-    def close(self) -> None:
-        self.socket.close()
-        self.forbidden.close()
+@dataclasses.dataclass(frozen=True)
+class Instance:
+    container: Container
+    id: str
+    ns: str
+    addresses: tuple[str, ...]  # with prefix lengths, IPv4 first
+    mtu: int
 
 
 class Containers:
-    def __init__(self, hosts: dict[int, Host], bin_dir: str, prefix: str) -> None:
-        self._hosts = hosts
-        self._bin = bin_dir
-        self._prefix = prefix
-        self._made = 0
-        # What a host sends, only the target's host can deny.
-        self._of_hosts = {number: netns.inside(host.ns, lambda: _open(0))
-                          for number, host in hosts.items()}
-        self._lock = threading.Lock()
-        self._over = threading.Event()
-        self._wanted = set(hosts)
-        self._undeleted: dict[int, list[Container]] = {number: [] for number in hosts}
-        self.live: dict[int, Container] = {}
-        self.dead: list[Container] = []
-        # When the first host's container last had an answer from the second's.
-        self.answered: dict[tuple[int, int], float] = {}
-        # The host and time of each packet that has arrived at FORBIDDEN_PORT.
-        self.intrusions: collections.deque[tuple[int, float]] = collections.deque()
-        self._threads = [threading.Thread(target=self._talk),
-                         *(threading.Thread(target=self._keep, args=(n,)) for n in hosts)]
-        for thread in self._threads:
-            thread.daemon = True
-            thread.start()
+    def __init__(self, machine: Machine, prefix: str, docker: DockerHost | None) -> None:
+        self._machine, self._prefix, self._docker = machine, prefix, docker
+        self._lost: list[Instance] = []
+        self.running: dict[str, Instance] = {}
 
-    def close(self) -> None:
-        self._over.set()
-        for thread in self._threads:
-            thread.join(1)
+    def start(self, slot: str, container: Container, address: str = "") -> None:
+        self._delete_lost()
+        if self._docker and container.runtime == "docker":
+            identifier, ns = slot, self._docker.run(slot, container.name)
+        else:
+            identifier, ns = pod.container_id(slot), f"{self._prefix}p{slot[1:]}"
+            netns.add(ns)
+            if container.runtime == "cni":
+                self._cni("ADD", container, identifier, ns, address)
+            else:
+                self._attach(container, ns, address)
+        self.running[slot] = Instance(container, identifier, ns, *_interface(ns))
 
-    def stop(self, number: int) -> None:
-        """The host's container dies. Its DEL, and a new one, follow after start()."""
-        with self._lock:
-            self._wanted.discard(number)
-            container = self.live.pop(number, None)
-            if container:
-                container.died = time.monotonic()
-                container.close()
-                self.dead.append(container)
-                self._undeleted[number].append(container)
-        if container:
-            netns.delete(container.record["netns"])
+    def remove(self, slot: str) -> Instance:
+        instance = self.running.pop(slot)
+        if self._docker and instance.container.runtime == "docker":
+            self._docker.remove(slot)
+            return instance
+        if instance.container.runtime == "cni":
+            self._cni("DEL", instance.container, instance.id, instance.ns)
+        else:
+            self._machine.weave("detach", instance.ns)
+        netns.delete(instance.ns)
+        return instance
 
-    def start(self, number: int) -> None:
-        self._wanted.add(number)
+    def forget(self, runtimes: tuple[str, ...] = ("cni", "attach", "docker")) -> None:
+        """They have died with their host or their runtime."""
+        for slot, instance in list(self.running.items()):
+            if instance.container.runtime in runtimes:
+                self._lost.append(self.running.pop(slot))
+                if instance.container.runtime != "docker":
+                    netns.delete(instance.ns)
 
-    def _keep(self, number: int) -> None:
-        """ADD and DEL fail or hang during some faults, and are repeated."""
-        while not self._over.wait(INTERVAL):
-            if number not in self._wanted:
-                continue
-            try:
-                self._delete_dead(number)
-                if number not in self.live:
-                    self._add(number)
-                self._name(number)
-            except (netns.LabError, OSError):
-                self._over.wait(1)
+    def _delete_lost(self) -> None:
+        while self._lost:
+            instance = self._lost.pop()
+            if instance.container.runtime == "cni":
+                self._cni("DEL", instance.container, instance.id, instance.ns)
 
-    def _delete_dead(self, number: int) -> None:
-        while self._undeleted[number]:
-            record = self._undeleted[number][0].record
-            pod.call(self._hosts[number], self._bin, "DEL", record["container"], record["netns"])
-            self._undeleted[number].pop(0)
+    def _cni(self, verb: str, container: Container, identifier: str, ns: str,
+             address: str = "") -> None:
+        config = {"cniVersion": "1.0.0", "name": "weave", "type": "weave-net",
+                  "runtimeConfig": {"aliases": {"weave": [container.name]},
+                                    "ips": [address] if address else []},
+                  **({"ipam": {"subnet": OTHER_SUBNET}} if container.subnet else {})}
+        self._machine.must("weave-net", stdin=json.dumps(config), accepted=(0,), CNI_COMMAND=verb,
+                           CNI_CONTAINERID=identifier, CNI_IFNAME="eth0", CNI_NETNS=netns.path(ns),
+                           CNI_PATH=self._machine.bin)
 
-    def _add(self, number: int) -> None:
-        with self._lock:
-            self._made += 1
-            name = f"p{self._made}"
-        host = self._hosts[number]
-        record = pod.attach(host, self._bin, name, self._prefix + name)
-        sockets = netns.inside(record["netns"], lambda: (_open(FORBIDDEN_PORT), _open(PORT)))
-        container = Container(number, name, record, sockets[0], sockets[1], time.monotonic())
-        with self._lock:
-            if number not in self._wanted:  # the host went down meanwhile
-                container.close()
-                netns.delete(record["netns"])
-                self._undeleted[number].append(container)
-                return
-            self.live[number] = container
-
-    def _name(self, number: int) -> None:
-        one = self.live.get(number)
-        if one and not one.named:
-            path = f"/name/{one.record['container']}/{one.address}"
-            one.named = all(self._hosts[number].http("PUT", f"{path}?fqdn={name}.weave.local")[0]
-                            < 300 for name in (one.name, ALIAS))
-
-    def _talk(self) -> None:
-        next_round = 0.0
-        while not self._over.is_set():
-            with self._lock:
-                live = {one.socket: one for one in self.live.values()}
-                if time.monotonic() >= next_round:
-                    next_round = time.monotonic() + INTERVAL
-                    self._ask_all()
-                for ready in select.select(list(live), [], [], 0)[0]:
-                    self._receive(live[ready])
-                for one in live.values():
-                    with contextlib.suppress(OSError):
-                        while one.forbidden.recv(100):
-                            self.intrusions.append((one.host, time.monotonic()))
-            time.sleep(0.02)
-
-    def _ask_all(self) -> None:
-        for source in self.live.values():
-            for target in self.live.values():
-                with contextlib.suppress(OSError):
-                    if source is not target:
-                        source.socket.sendto(b"?" + CANARY, (target.address, PORT))
-                        source.forbidden.sendto(CANARY, (target.address, FORBIDDEN_PORT))
-                        self._of_hosts[source.host].sendto(CANARY, (target.address, FORBIDDEN_PORT))
-
-    def _receive(self, container: Container) -> None:
-        with contextlib.suppress(OSError):
-            while True:
-                message, sender = container.socket.recvfrom(100)
-                if message.startswith(b"?"):
-                    container.socket.sendto(bytes([container.host]) + CANARY, sender)
-                else:
-                    self.answered[container.host, message[0]] = time.monotonic()
+    def _attach(self, container: Container, ns: str, address: str) -> None:
+        subnet = f"net:{OTHER_SUBNET}" if container.subnet else "net:default"
+        self._machine.weave("attach", "-h", container.name, ns, address or subnet)
+        netns.ip(ns, f"route add default via {self._machine.weave('expose', subnet)}")
 
 
-def _open(port: int) -> socket.socket:
-    made = socket.socket(socket.AF_INET, socket.SOCK_DGRAM)
-    made.bind(("", port))
-    made.setblocking(False)
-    return made
+def _interface(ns: str) -> tuple[tuple[str, ...], int]:
+    link = next(one for one in json.loads(netns.sh(*netns.command(ns, "ip", "-j", "addr")))
+                if one["ifname"].startswith("eth"))
+    return tuple(f"{one['local']}/{one['prefixlen']}" for one in link["addr_info"]
+                 if one["scope"] == "global"), link["mtu"]

@@ -1,148 +1,203 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Judges the mesh from outside: by the containers' traffic, and by what `weave` prints."""
-import contextlib
-import itertools
-import re
-import subprocess
-import time
+"""Compares what the probes saw with the model. It starts no process and opens no socket."""
+import dataclasses
+import math
+from collections.abc import Callable, Collection, Mapping
 
-from . import docker, routed_lan, schedule
-from .mesh import Mesh
-from .schedule import HOSTS
+from . import deployment, model
+from .findings import Result, Violation
+from .model import Probe, Verdict
+from .prober import Arrival, Attempt
+from .timeline import CHANGE_SECONDS, FLUSH_SECONDS, HEAL_SECONDS, Timeline
 
-HEAL_SECONDS = 12
-DETECT_SECONDS = 5  # for the status to show a new fault
-HEALTHY_SECONDS = 30
-NAME_SECONDS = 30
-ROUTE_SECONDS = 20  # the mesh heals, and then a gateway is chosen
-STATUS_SECONDS = 3  # between two looks at a host's status
-
-RULES = {
-    "heal": f"containers with a working path talk again within {HEAL_SECONDS} s",
-    "truth": f"after {HEAL_SECONDS} s without traffic, status --check fails and names the cause",
-    "healthy": f"every host is healthy {HEALTHY_SECONDS} s after the last repair",
-    "routes": f"hosts with a path to a gateway reach its LAN again within {ROUTE_SECONDS} s",
-    "access": "no forbidden packet arrives, except within 1 s of a flush or on a wiped host",
-    "addresses": "no address is on two live containers",
-    "names": f"a dead container's name is gone within {NAME_SECONDS} s",
-    "plaintext": "no plaintext is on the wire",
-    "crash": "no daemon crashes",
-}
+# UDP may lose a datagram, and a busy machine may delay one. Traffic fails when it fails this long.
+PATIENCE_SECONDS = 4
+START_SECONDS = 15  # for so long after rules begin on a host, a violation has "after:start"
+WITHIN_A_DELAY = "within the documented delay after a step"
 
 
 class Judge:
-    def __init__(self, mesh: Mesh) -> None:
-        self._mesh = mesh
-        self._start = time.monotonic()
-        self._status: dict[int, tuple[float, str]] = {}
-        self._names_seen = 0.0
-        self.violations: dict[str, dict[str, str]] = {
-            rule: {} for rule in RULES if mesh.rules or rule != "access"}
-        self.slowest = 0.0  # seconds from a fault or repair until a pair with a path talked
+    def __init__(self, timeline: Timeline, owners: Mapping[str, frozenset[str]],
+                 log: Callable[[str], None]) -> None:
+        """`owners`: the model's names for each address."""
+        self._timeline, self._owners, self._log = timeline, owners, log
+        self.result = Result()
+        self._reported: set[tuple[str, ...]] = set()
+        self._latest: dict[Probe, Attempt] = {}
+        # Since when a probe fails that no rule forbids: it must pass, or only a fault stops it.
+        self.failing: dict[Probe, float] = {}
+        self._overdue: set[Probe] = set()  # must pass, and its deadline is still ahead
 
-    def violate(self, rule: str, subject: str, text: str) -> None:
-        """Only the first time for each subject."""
-        self.violations[rule].setdefault(
-            subject, f"at {time.monotonic() - self._start:.0f} s, {subject}: {text}")
-
-    def look(self) -> None:
-        mesh = self._mesh
-        live = dict(mesh.containers.live)
-        running = {*HOSTS} - schedule.having(mesh.active, schedule.NO_DAEMON)
-        for number in running:
-            if not mesh.hosts[number].running():
-                self.violate("crash", f"h{number}", mesh.hosts[number].log_tail(3))
-        for a, b in itertools.combinations(sorted(live), 2):
-            if live[a].address == live[b].address:
-                self.violate("addresses", f"h{a} and h{b}", live[a].address)
-            self._look_at_pair(a, b, max(live[a].since, live[b].since))
-        self._look_at_lan()
-        self._look_at_intrusions()
-        if mesh.docker and mesh.docker.address in (one.address for one in live.values()):
-            self.violate("addresses", "Docker's container", mesh.docker.address)
-        if time.monotonic() > self._names_seen + STATUS_SECONDS:
-            self._names_seen = time.monotonic()
-            for number in running:
-                self._look_at_names(number)
-
-    def all_talk(self) -> bool:
-        answered = self._mesh.containers.answered
-        if time.monotonic() - min(self._mesh.lan.answered.values()) > STATUS_SECONDS:
-            return False
-        return self._docker_is_reached() and len(self._mesh.containers.live) == len(HOSTS) and all(
-            time.monotonic() - answered.get((source, target), 0) < 1
-            for source, target in itertools.permutations(HOSTS, 2))
-
-    def _docker_is_reached(self) -> bool:
-        """By its name, from another host."""
-        mesh = self._mesh
-        if not mesh.docker:
-            return True
-        address = mesh.docker.address
-        ping = mesh.hosts[1].command("ping", "-c1", "-W1", address)
-        return (bool(address) and mesh.weave(1, "dns-lookup", docker.NAME).stdout.strip() == address
-                and subprocess.run(ping, capture_output=True, check=False).returncode == 0)
-
-    def problems(self, number: int) -> str:
-        """What a failing `weave status --check` prints; empty if it succeeds."""
-        at, text = self._status.get(number, (0.0, ""))
-        # A success is not reused: it may be what is held against the host.
-        if not text or at < max(self._mesh.changed, time.monotonic() - STATUS_SECONDS):
-            done = self._mesh.weave(number, "status", "--check")
-            text = (done.stderr or done.stdout or "failed") if done.returncode else ""
-            self._status[number] = (time.monotonic(), text)
-        return text
-
-    def _silence(self, a: int, b: int, since: float) -> float:
-        answered = self._mesh.containers.answered
-        return time.monotonic() - max(since, min(answered.get((a, b), 0), answered.get((b, a), 0)))
-
-    def _look_at_pair(self, a: int, b: int, since: float) -> None:
-        mesh, pair = self._mesh, f"h{a} and h{b}"
-        silence = self._silence(a, b, since)
-        if schedule.has_path(mesh.active, a, b):
-            late = min(silence, time.monotonic() - mesh.changed)
-            self.slowest = max(self.slowest, late)
-            if late > HEAL_SECONDS:
-                self.violate("heal", pair, "they have a path, and no traffic passes")
-        if silence <= HEAL_SECONDS:
+    def violate(self, invariant: str, subject: str, text: str, hosts: Collection[str] = (),
+                traits: Collection[str] = ()) -> None:
+        """Only the first time for each subject and its traits, which known failures depend on."""
+        if (invariant, subject, *traits) in self._reported:
             return
-        unchanged = time.monotonic() - mesh.changed
-        # A repair may have ended one outage just before a new fault began the next.
-        if unchanged > (HEAL_SECONDS if schedule.has_path(mesh.active, a, b) else DETECT_SECONDS):
-            if not self._names_cause(a, b) and not self._names_cause(b, a):
-                self.violate("truth", pair, f"{self.problems(a)!r} and {self.problems(b)!r}")
+        self._reported.add((invariant, subject, *traits))
+        self._log(f"FAIL {invariant}: {subject}: {text}")
+        done = self._timeline.world.done
+        options = {option for one in done for option in deployment.options_of(one)
+                   if not hosts or one.kind in deployment.ADMIN or not one.hosts
+                   or one.kind == "partition" or {*hosts} & {*one.hosts}}
+        self.result.violations.append(Violation(
+            invariant, f"{subject}: {text} (after line {len(done)}: {done[-1]})", len(done),
+            frozenset(traits), frozenset({*options, *traits}), frozenset(hosts)))
 
-    def _look_at_lan(self) -> None:
-        mesh = self._mesh
-        # A wiped host has a new name, which the route does not list.
-        gateways = [number for number in routed_lan.GATEWAYS if number not in mesh.wiped]
-        for number, answered in mesh.lan.answered.items():
-            served = any(schedule.has_path(mesh.active, number, one) for one in gateways)
-            if served and time.monotonic() - max(answered, mesh.changed) > ROUTE_SECONDS:
-                self.violate("routes", f"h{number}", mesh.weave(number, "route").stdout.strip())
+    def all_done(self, probes: Collection[Probe], since: float) -> bool:
+        """Whether each probe has had a verdict since then, and none is about to fail."""
+        return not self._overdue & {*probes} and all(
+            self._latest[probe].begin >= since for probe in probes if probe in self._latest)
 
-    def _look_at_intrusions(self) -> None:
-        mesh = self._mesh
-        for host in mesh.hosts.values():
-            mesh.excuses.look(host)
-        while mesh.containers.intrusions:
-            number, at = mesh.containers.intrusions.popleft()
-            if mesh.rules and not mesh.excuses.covers(number, at):
-                self.violate("access", f"h{number}", "its container has received one")
+    def on_attempt(self, attempt: Attempt) -> None:
+        probe = attempt.probe
+        self._latest[probe] = attempt
+        if probe.kind == "dns":
+            self._on_query(attempt)
+            return
+        verdicts = self._timeline.verdicts(probe, attempt.begin, attempt.end)
+        now = verdicts[-1]
+        if not attempt.error or not (now.passes or now.cut_off):
+            self._note_recovery(attempt, now)
+        else:
+            self.failing.setdefault(probe, attempt.begin)
+        if now.passes and attempt.error:
+            self._on_failure(attempt, verdicts)
+            return
+        if probe in self._overdue and not now.passes:
+            self._count(probe, "either", WITHIN_A_DELAY)  # the next step came before its deadline
+        self._overdue.discard(probe)
+        if now.passes:
+            self._count(probe, "pass")
+        elif all(one.passes is False for one in verdicts):
+            self._count(probe, "blocked")
+        else:
+            self._count(probe, "either", now.why if now.passes is None else WITHIN_A_DELAY)
 
-    def _names_cause(self, number: int, other: int) -> bool:
-        """The other host, or that this one's daemon does not answer."""
-        text = self.problems(number)
-        if not self._mesh.hosts[number].running():
-            return bool(text)
-        return bool(re.search(rf"\(h{other}\)|\b10\.99\.0\.(10)?{other}\b", text))
+    def _note_recovery(self, attempt: Attempt, now: Verdict) -> None:
+        since = self.failing.pop(attempt.probe, None)
+        if since and now.passes and not attempt.probe.lasts:
+            changed = max(step.end for step in self._timeline.steps if step.delay)
+            self.result.longest_silence = max(self.result.longest_silence,
+                                              attempt.begin - max(since, changed))
 
-    def _look_at_names(self, number: int) -> None:
-        overdue = [one.name for one in self._mesh.containers.dead
-                   if one.died and time.monotonic() - one.died > NAME_SECONDS]
-        with contextlib.suppress(OSError):  # it is starting
-            listed = self._mesh.hosts[number].http("GET", "/status/dns", 2)[1] if overdue else ""
-            for name in overdue:
-                if re.search(rf"^{name}\s", listed, re.MULTILINE):
-                    self.violate("names", name, f"h{number} still has it")
+    def _on_failure(self, attempt: Attempt, verdicts: list[Verdict]) -> None:
+        probe = attempt.probe
+        hosts = frozenset(host for one in verdicts for host in one.hosts)
+        deadline = max(self.failing[probe] + PATIENCE_SECONDS,
+                       self._timeline.settled_at(hosts, any(one.routed for one in verdicts)))
+        if attempt.begin < deadline or not all(one.passes for one in verdicts):
+            self._overdue.add(probe)
+            return
+        if probe.lasts:
+            # Only its own failure: new connections work, and a broken one was not just replaced.
+            new = dataclasses.replace(probe, kind=probe.protocol)
+            if new not in self.failing and (
+                    attempt.begin < self._latest.get(new, attempt).begin
+                    or attempt.opened and self._timeline.may_break(probe, attempt.opened)):
+                self._overdue.add(probe)
+                return
+        self._overdue.discard(probe)
+        self._count(probe, "pass")
+        if probe.lasts and new in self.failing:
+            self.failing[probe] = attempt.end
+            return
+        invariant = "flow" if probe.lasts else "host" if ":client" in probe.source else "reach"
+        self._violate(invariant, probe, f"{attempt.error}, for "
+                      f"{attempt.end - self.failing[probe]:.0f} s", verdicts)
+
+    def on_arrival(self, arrival: Arrival) -> None:
+        probe, seen = arrival.probe, arrival.sighting
+        verdicts = self._timeline.verdicts(probe, seen.sent, seen.at)
+        hosts = frozenset(host for one in verdicts for host in one.hosts)
+        if seen.is_storm:
+            self._violate("storm", probe, "a container has received it three times", verdicts)
+            return
+        if seen.is_stray:
+            if not any(one.may_stray for one in verdicts):
+                self._violate("leak", probe, f"it left by the default route of {seen.source}",
+                              verdicts)
+            return
+        possible = [one for one in verdicts if one.passes is not False]
+        if not possible:
+            if not seen.source and verdicts[-1].why != model.NO_RULE:
+                return  # a stream's server has no source address to tell by which way it came
+            # access-rules.md: a host is unprotected after a flush, and until it has the rules.
+            if (self._timeline.follows(("flushed-rules",), hosts, seen.sent, FLUSH_SECONDS)
+                    or self._timeline.follows(("join", "reinstall"), hosts, seen.sent, 0)):
+                return
+            is_leak = probe.target == "internet" and self._is_own_uplink(probe, seen.source)
+            self._violate("leak" if is_leak else "cut" if probe.lasts else "deny", probe,
+                          f"it arrived from {seen.source or 'the server'}, but "
+                          f"{verdicts[-1].why}", verdicts, seen.sent)
+            return
+        allowed = {source for one in possible for source in one.sources}
+        if not seen.source or self._owners.get(seen.source, frozenset()) & allowed:
+            return
+        text = f"it was seen from {seen.source}, not from {' or '.join(sorted(allowed))}"
+        if probe.target == "internet" and self._is_own_uplink(probe, seen.source) and all(
+                one.routed for one in verdicts):
+            self._violate("leak", probe, text, verdicts)
+        elif not probe.lasts and seen.sent >= self._timeline.settled_at(hosts):
+            self._violate("source", probe, text, verdicts)
+
+    def _is_own_uplink(self, probe: Probe, address: str) -> bool:
+        host = model.host_of(self._timeline.world, probe.source)
+        return bool(self._owners.get(address, frozenset()) & {f"{host}:wan", f"{host}:vpn"})
+
+    def _on_query(self, attempt: Attempt) -> None:
+        probe, timeline = attempt.probe, self._timeline
+        answers = timeline.answers(probe, attempt.begin, attempt.end)
+        found = [self._owners.get(address, frozenset({address})) for address in attempt.addresses]
+        missing = sorted(name for name in answers[-1].must
+                         if not any(name in names for names in found))
+        allowed = {name for one in answers for name in one.may or ()}
+        stale = sorted(min(names) for names in found if not names & allowed)
+        is_open = any(one.may is None for one in answers)
+        wrong = attempt.error or (missing and f"the answer lacks {', '.join(missing)}") or (
+            not is_open and stale and f"the answer has {', '.join(stale)}")
+        if not wrong or not answers[-1].is_served:
+            self.failing.pop(probe, None)
+            self._overdue.discard(probe)
+            is_either = answers[-1].may is None and not answers[-1].must
+            self._count(probe, "either" if is_either else "pass" if found else "blocked",
+                        model.OFFLINE_NAMES)
+            return
+        since = self.failing.setdefault(probe, attempt.begin)
+        self._overdue.add(probe)
+        if attempt.begin >= max(since + PATIENCE_SECONDS, timeline.settled_at()):
+            self._overdue.discard(probe)
+            self._count(probe, "pass")
+            self.violate("dns", str(probe), wrong, (), ["probe:dns"])
+
+    def cut_off_pairs(self, now: float) -> list[tuple[str, str]]:
+        """Hosts between which a fault has stopped traffic for long enough to be reported."""
+        if now < max((step.end for step in self._timeline.steps if step.delay), default=math.inf) \
+                + CHANGE_SECONDS:
+            return []
+        return sorted({(probe.source, probe.target) for probe, since in list(self.failing.items())
+                       if {probe.source, probe.target} <= {*self._timeline.world.members()}
+                       and now - since > HEAL_SECONDS and self._timeline.verdict(probe).cut_off})
+
+    def _violate(self, invariant: str, probe: Probe, text: str, verdicts: list[Verdict],
+                 at: float = math.inf) -> None:
+        world = self._timeline.world
+        traits = [f"probe:{probe.kind}", f"from:{_kind_of(probe.source)}",
+                  f"to:{_kind_of(probe.target)}", *["probe:ipv6"] * probe.ipv6]
+        entry = model.host_of(world, probe.source)
+        if entry:
+            traits += [f"rules:{one.content.mode}" for one in world.hosts[entry].rules]
+        hosts = frozenset({entry, *(host for one in verdicts for host in one.hosts)} - {""})
+        if invariant == "cut" and at < self._timeline.enforcing_since(hosts) + START_SECONDS:
+            traits.append("after:start")
+        self.violate(invariant, str(probe), text, hosts, traits)
+
+    def _count(self, probe: Probe, verdict: str, page: str = "") -> None:
+        self.result.verdicts[probe.kind, verdict] += 1
+        if verdict == "either":
+            self.result.pages[page] += 1
+
+
+def _kind_of(endpoint: str) -> str:
+    if endpoint.endswith(":client"):
+        return "proxy-client"
+    return {"c": "container", "h": "host", "l": "lan", "i": "internet"}[endpoint[0]]

@@ -1,9 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 // Preloaded into weaver by the chaos test: its disk stalls or is full, or its clock is an hour
-// ahead, for as long as a file of that name exists in $WEFT_FAULT_DIR.
+// ahead, or it leaks descriptors, for as long as a file of that name exists in $WEFT_FAULT_DIR.
 #define _GNU_SOURCE
 #include <errno.h>
+#include <fcntl.h>
 #include <limits.h>
+#include <stdatomic.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/syscall.h>
@@ -42,8 +44,17 @@ ssize_t pwrite64(int fd, const void* bytes, size_t size, off64_t offset) {
   return -1;
 }
 
+// Ten descriptors a second.
+static void leak(time_t second) {
+  static _Atomic time_t latest;
+  if (atomic_exchange(&latest, second) == second || !is_set("leak")) return;
+  for (int count = 0; count < 10; ++count)
+    fcntl(STDERR_FILENO, F_DUPFD_CLOEXEC, 0);
+}
+
 int clock_gettime(clockid_t clock, struct timespec* now) {
   const int failed = (int)syscall(SYS_clock_gettime, clock, now);
   if (!failed && clock == CLOCK_REALTIME && is_set("clock-jump")) now->tv_sec += 3600;
+  if (!failed && clock == CLOCK_MONOTONIC) leak(now->tv_sec);
   return failed;
 }

@@ -14,8 +14,8 @@ from .tally import ROOT, Outcome
 TIMEOUT_SECONDS = 900
 # Most of them wait most of the time; these run by themselves. They measure, but for cni_parallel:
 # while it removes its 200 pods, changes to nftables wait in all namespaces of the machine.
-ALONE = ("access_limits", "cni_parallel", "cni_status", "overload", "pods", "reference", "swift",
-         "swift_kernel", "swift_peers", "thousand")
+ALONE = ("access_limits", "chaos", "cni_parallel", "cni_status", "overload", "pods", "reference",
+         "swift", "swift_kernel", "swift_peers", "thousand")
 AT_ONCE = int(os.environ.get("WEFT_TESTS_AT_ONCE", "6"))
 # Minutes of a core, or a Debian 13 of its own: only with --all, or by name.
 LARGE = ("access_limits", "access_runtimes", "docker_firewalls", "fastdp_product", "firewalld",
@@ -24,9 +24,9 @@ LARGE = ("access_limits", "access_runtimes", "docker_firewalls", "fastdp_product
 LARGE_VARIABLES = {"WEFT_NAT": "all", "WEFT_NODES": "all", "WEFT_POLICY_CASES": "all"}
 LARGE_TIMEOUT_SECONDS = 3600
 # Begun first, so that none is left to run alone.
-LONG = ("kube_turns", "kube", "cni_cycles", "chaos", "fastdp", "swift_paths", "members", "nat",
+LONG = ("kube_turns", "kube", "cni_cycles", "fastdp", "swift_paths", "members", "nat",
         "heal", "policy", "underlay6", "docker", "docker_dns", "relay", "secret", "paths", "tcp",
-        "routes", "chaos_rules", "access", "access_faults")
+        "routes", "access", "access_faults")
 # The product's programs, and what makes each in a build folder.
 PROGRAMS = {"weaver": "router/daemon/weaver", "weave": "router/cli/weave",
             "weave-net": "plugin/cni/weave-net", "weave-ipam": "plugin/cni/weave-net",

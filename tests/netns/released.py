@@ -1,12 +1,11 @@
 # SPDX-License-Identifier: Apache-2.0
 """Programs of a released version, for tests of versions that meet. WEFT_RELEASED names a directory
 with bin/weaver, or bin/weaver.xz; without it such tests say that they are skipped."""
-import lzma
 import os
-import shutil
 import subprocess
 
-DIRECTORY = os.environ.get("WEFT_RELEASED", "")
+import harness  # noqa: F401 (it puts netlab on the path)
+from netlab.release import DIRECTORY, unpack
 
 
 def has(name):
@@ -18,11 +17,7 @@ def program(name, to):
     if not DIRECTORY:
         return None
     path = f"{to}/released-{name}"
-    plain = f"{DIRECTORY}/bin/{name}"
-    with open(plain, "rb") if os.path.exists(plain) else lzma.open(f"{plain}.xz") as packed, \
-            open(path, "wb") as out:
-        shutil.copyfileobj(packed, out)
-    os.chmod(path, 0o755)
+    unpack(name, path)
     return path
 
 

@@ -1,0 +1,147 @@
+# SPDX-License-Identifier: Apache-2.0
+"""What administrators do to a mesh, with the commands that the documentation gives."""
+import contextlib
+import shutil
+import subprocess
+import time
+
+from . import network
+from .containers import DEFAULT_SUBNET
+from .deployment import Line
+from .machine import ADMIN_KEY, CommandFailed, Machine
+from .mesh import Mesh
+from .world import Host, World
+
+PASSWORD_FILE = "/var/lib/password"
+RANGE6 = "fd10:32::/64"
+EXTRA_PORT = 443
+FIXED_NAMES = 100  # enough for gossip messages that fill a TCP segment
+GONE_SECONDS = 60  # until all have noticed that a host is off
+
+
+class Admin:
+    def __init__(self, mesh: Mesh) -> None:
+        self._mesh = mesh
+
+    def perform(self, one: Line, world: World) -> None:
+        """`world` is the one after the line."""
+        getattr(self, f"_{one.kind.replace('-', '_')}")(one, world)
+
+    def _signer(self, name: str = "h1") -> Machine:
+        machine = self._mesh.machines[name]
+        if name != "h1":
+            shutil.copy(f"{self._mesh.machines['h1'].disk}/admin.key", machine.disk)
+        return machine
+
+    def _init(self, _: Line, world: World) -> None:
+        first = self._configure(world, world.hosts["h1"])
+        first.sign("init")
+        self._finish_installation(world, world.hosts["h1"])
+        for number in range(1, FIXED_NAMES + 1):
+            first.host.http("PUT", f"/name/fixed{number}/192.0.2.{number}"
+                                   f"?fqdn=service-{number}.weave.local")
+
+    def _configure(self, world: World, host: Host) -> Machine:
+        """An invitation brings the mesh's settings; a password does not."""
+        machine = self._mesh.machines[host.name]
+        machine.configure(f'ipalloc-range = "{network.CONTAINER_RANGE}"',
+                          'http-addr = "127.0.0.1:6784"', 'db-prefix = "/var/lib/weave/weave"',
+                          'resolv-conf = "/var/lib/resolv.conf"')
+        if host.name == "h1" or world.password_file:
+            machine.configure(f'ipalloc-default-subnet = "{DEFAULT_SUBNET}"',
+                              *[f'ipalloc-range6 = "{RANGE6}"'] * world.ipv6)
+        if host.kind == "public" and any(one.kind == "proxy" for one in world.hosts.values()):
+            machine.configure(f"extra-port = {EXTRA_PORT}")
+        return machine
+
+    def _join(self, one: Line, world: World) -> None:
+        host = world.hosts[one.words[0]]
+        machine = self._configure(world, host)
+        address = network.uplink_address(world, world.hosts[host.hub])
+        proxy = ""
+        if host.kind == "proxy":
+            address += f":{EXTRA_PORT}"
+            proxy = f"http://{network.site_address(host, 1)}:{network.PROXY_PORT}"
+        if world.password_file:
+            machine.must("sh", "-c", f"umask 077; cat > {PASSWORD_FILE}",
+                         stdin=self._signer().sign("secret", "show") + "\n")
+            machine.configure(f'password-file = "{PASSWORD_FILE}"', f'peers = ["{address}"]',
+                              *[f'http-proxy = "{proxy}"'] * bool(proxy))
+            machine.weave("launch")
+        else:
+            with self._signer(host.hub).start("weave", "invite", "--address", address,
+                                              ADMIN_KEY) as invite:
+                self._accept(invite, machine, ["--http-proxy", proxy] * bool(proxy))
+        self._finish_installation(world, host)
+
+    @staticmethod
+    def _accept(invite: "subprocess.Popen[str]", guest: Machine, options: list[str]) -> None:
+        assert invite.stdout and invite.stderr
+        try:
+            command = invite.stdout.readline().split()
+            if not command:
+                raise CommandFailed(f"`weave invite` failed: {invite.stderr.read().strip()}")
+            guest.weave("join", *options, command[-1])
+            with contextlib.suppress(subprocess.TimeoutExpired):
+                invite.wait(10)
+        finally:
+            invite.kill()
+
+    def _finish_installation(self, world: World, host: Host) -> None:
+        machine = self._mesh.machines[host.name]
+        machine.weave("setup")
+        machine.peer_name = machine.weave("report", "-f", "/Router/Name")
+        if docker := self._mesh.dockers.get(host.name):
+            docker.boot()
+            docker.set_up()
+        self._mesh.expose(host, machine.weave("expose").split()[0])
+        self._mesh.start_containers(world, host.name)
+
+    def _join_policy(self, one: Line, _: World) -> None:
+        self._signer().sign("secret", "join-policy", one.words[0])
+
+    def _password(self, _: Line, world: World) -> None:
+        self._signer().sign("secret", "change")
+        if world.is_whole():
+            self._signer().sign("secret", "finish")
+
+    def _revoke(self, one: Line, world: World) -> None:
+        self._signer().sign("revoke", one.words[0])
+
+    def _reinstall(self, one: Line, world: World) -> None:
+        """As install.md has it under "Replace a host or recover from a lost disk"."""
+        mesh, host = self._mesh, world.hosts[one.words[0]]
+        mesh.power_off(world, host)
+        del mesh.known[host.name]
+        mesh.update_probes(world)
+        mesh.machines[host.name].wipe()
+        end = time.monotonic() + GONE_SECONDS
+        first, old_name = mesh.machines["h1"], mesh.machines[host.name].peer_name
+        while time.monotonic() < end and old_name in first.weave("status", "peers"):
+            time.sleep(1)
+        first.weave("rmpeer", old_name)
+        mesh.power_on(world, host)
+        self._join(one, world)
+
+    def _route(self, one: Line, _: World) -> None:
+        self._signer(one.value("by", "h1")).sign(
+            "route", "add", one.words[0], "via", ",".join(one.hosts),
+            *["--no-masquerade"] * ("no-masquerade" in one.words))
+
+    def _unroute(self, one: Line, _: World) -> None:
+        self._signer(one.value("by", "h1")).sign("route", "remove", one.words[0])
+
+    def _exit(self, one: Line, _: World) -> None:
+        self._signer().sign("route", "add", "default", "via", one.hosts[0], "--for",
+                            ",".join(one.hosts[1:]))
+
+    def _unexit(self, *_: object) -> None:
+        self._signer().sign("route", "remove", "default")
+
+    def _rules(self, one: Line, _: World) -> None:
+        self._signer(one.value("by", "h1")).sign(
+            "policy", "apply", *["--audit"] * (one.words[0] == "audit"), "-",
+            stdin="".join(f"{rule}\n" for rule in one.rules))
+
+    def _unrules(self, one: Line, _: World) -> None:
+        self._signer(one.value("by", "h1")).sign("policy", "remove")

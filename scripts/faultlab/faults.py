@@ -1,0 +1,96 @@
+# SPDX-License-Identifier: Apache-2.0
+"""What happens to a mesh's machines and containers: faults, repairs, restarts and other changes."""
+import concurrent.futures
+import contextlib
+import threading
+import time
+
+from netlab import netns
+
+from . import shim, software
+from .deployment import Line
+from .machine import Machine
+from .mesh import Mesh
+from .world import Host, World
+
+OF_THE_SHIM = ("stalled-disk", "full-disk", "clock-jump")
+
+
+def perform(mesh: Mesh, one: Line, world: World) -> None:
+    """`world` is the one after the line."""
+    if one.kind in ("container", "remove", "reuse"):
+        _change_container(mesh, one, world)
+        return
+    mesh.network.filter(world)
+    hosts = [world.hosts[name] for name in one.hosts]
+    with concurrent.futures.ThreadPoolExecutor(len(hosts)) as pool:
+        list(pool.map(lambda host: _on_host(mesh, one, world, host), hosts))
+
+
+def _change_container(mesh: Mesh, one: Line, world: World) -> None:
+    slot, address = one.words[0], ""
+    for containers in mesh.containers.values():
+        if slot in containers.running:
+            mesh.disappear(world, slot)
+            address = containers.remove(slot).addresses[0]
+    if slot in world.containers:
+        mesh.start_containers(world, world.containers[slot].host, address=address)
+
+
+def _on_host(mesh: Mesh, one: Line, world: World, host: Host) -> None:
+    kind, begins = one.subject.kind, one.kind != "repair"
+    machine = mesh.machines[host.name]
+    if kind in OF_THE_SHIM:
+        shim.switch(machine.host, kind, begins)
+        if begins and kind != "clock-jump":
+            threading.Thread(target=_write_something, args=(machine,), daemon=True).start()
+    elif kind == "kill":
+        machine.kill_weaver() if begins else machine.weave("launch")
+    elif kind == "power-off":
+        mesh.power_off(world, host) if begins else mesh.boot(world, host)
+    elif kind == "reboot":
+        mesh.power_off(world, host)
+        time.sleep(1)
+        mesh.boot(world, host)
+    elif kind in ("restart", "upgrade"):
+        machine.weave("stop")
+        mesh.install(host)
+        machine.weave("launch")
+    elif kind.startswith("docker-"):
+        _disturb_docker(mesh, kind, world, host)
+    elif not world.has(host.name, "power-off"):  # or its next boot brings these about
+        _change_host_network(mesh, one, world, host)
+
+
+def _change_host_network(mesh: Mesh, one: Line, world: World, host: Host) -> None:
+    kind, ns = one.subject.kind, mesh.machines[host.name].ns
+    if kind in ("lost-uplink", "new-address"):
+        mesh.note_public_address(world, host)
+        mesh.network.configure_uplink(world, host, ns)
+    elif kind == "unplug":
+        netns.ip(ns, f"link set lan{one.words[-1]} {'up' if one.kind == 'repair' else 'down'}")
+    elif kind == "vpn":
+        before = software.state_of(ns)
+        software.start_vpn(mesh.network, host, ns)
+        mesh.before_weft[host.name] |= software.state_of(ns) - before
+        mesh.before_weft[host.name].add(software.VPN_SETTING)
+    elif kind == "flushed-rules":
+        software.load_firewall(host, ns)
+    elif kind == "deleted-ip-rules":
+        software.delete_ip_rules(ns)
+    elif kind == "stalled-proxy":
+        mesh.network.stall_proxy(host)
+
+
+def _disturb_docker(mesh: Mesh, kind: str, world: World, host: Host) -> None:
+    containers, docker = mesh.containers[host.name], mesh.dockers[host.name]
+    mesh.disappear(world, *(slot for slot, one in containers.running.items()
+                            if one.container.runtime == "docker"))
+    containers.forget(("docker",))
+    docker.prune() if kind == "docker-prune" else docker.restart()
+    mesh.start_containers(world, host.name)
+
+
+def _write_something(machine: Machine) -> None:
+    with contextlib.suppress(OSError):
+        machine.host.http("POST", f"/ip/probe-{time.time_ns()}")

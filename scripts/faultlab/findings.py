@@ -1,0 +1,54 @@
+# SPDX-License-Identifier: Apache-2.0
+"""The invariants of a chaos run, and what a run has found. Pure."""
+import collections
+import dataclasses
+
+from .timeline import CHANGE_SECONDS, HEAL_SECONDS
+
+HEALTHY_SECONDS = 30
+INVARIANTS = {
+    "reach": f"allowed traffic passes, within {HEAL_SECONDS} s of a fault that leaves a path",
+    "source": "a target sees the documented source address",
+    "deny": "no forbidden or forged packet arrives",
+    "flow": "a lasting flow that stays allowed survives restarts and changes of rules",
+    "cut": f"a lasting flow that becomes forbidden stops within {CHANGE_SECONDS} s",
+    "leak": "nothing that should use a route or an exit host leaves another way",
+    "storm": "a broadcast arrives at most twice",
+    "dns": "containers resolve live and outside names, and no dead ones",
+    "policy-test": "weave policy test agrees with the model",
+    "truth": f"after {HEAL_SECONDS} s without traffic, a running host reports it, with the cause",
+    "healthy": f"every host is healthy {HEALTHY_SECONDS} s after the last repair",
+    "command": "commands succeed, and take effect or their host reports the loss",
+    "host": "other software keeps working, and weave reset leaves the host as it was",
+    "addresses": "no address is on two live containers",
+    "plaintext": "no plaintext is on the wire",
+    "crash": "no daemon crashes",
+    "growth": "descriptors and memory do not grow",
+}
+
+
+@dataclasses.dataclass(frozen=True)
+class Violation:
+    invariant: str
+    text: str
+    lines: int  # of the deployment, that had begun by then
+    traits: frozenset[str]  # of the probe, such as to:lan
+    options: frozenset[str]  # of the lines so far that concern its hosts, and the traits
+    hosts: frozenset[str]
+
+    def is_like(self, other: "Violation") -> bool:
+        return (self.invariant, self.traits) == (other.invariant, other.traits)
+
+
+@dataclasses.dataclass
+class Result:
+    violations: list[Violation] = dataclasses.field(default_factory=list)
+    # By the kind of probe, and "pass", "blocked" or "either".
+    verdicts: collections.Counter[tuple[str, str]] = dataclasses.field(
+        default_factory=collections.Counter)
+    pages: collections.Counter[str] = dataclasses.field(default_factory=collections.Counter)
+    longest_silence: float = 0.0  # after a step, of traffic that had a path
+    longest_stall: float = 0.0  # of this machine
+    is_complete: bool = False  # all lines ran, and all invariants were checked
+    error: str = ""  # of the lab itself
+    logs: str = ""

@@ -1,0 +1,208 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Turns a seed into a deployment. Pure.
+
+It proposes lines at random and keeps those that are possible. Each option is on in a minority of
+seeds, so that one bug does not hide the others."""
+import random
+from collections.abc import Collection, Iterator
+
+from . import deployment, transitions
+from .deployment import Invalid, Line
+from .selection import OTHER_PORT, PORT
+from .world import World
+
+NAMES = ("web", "db", "cache")
+PORTS = ("", "", "", "tcp", "udp", f"tcp/{PORT}", f"tcp/{PORT} udp/{PORT}", f"udp/{OTHER_PORT}",
+         f"tcp/80,{PORT} udp/{PORT}-{OTHER_PORT}")
+# Short pauses make faults overlap; only long ones give the mesh its full time to heal.
+PAUSES = (1, 3, 7, 14, 14, 18)
+FIRST_PAUSE = 4
+# Relative frequencies. Those that need a feature are often impossible, so they are proposed more.
+STEPS = {
+    "restart": 5, "reboot": 3, "kill": 2, "power-off": 2, "stalled-disk": 1, "full-disk": 1,
+    "clock-jump": 1, "lost-uplink": 1, "dead-uplink": 1, "new-address": 1, "black-hole": 1,
+    "no-udp": 1, "udp-one-way": 1, "udp-both-ways": 1, "partition": 4, "flushed-rules": 2,
+    "unplug": 7, "deleted-ip-rules": 3, "stalled-proxy": 8, "docker-restart": 6, "docker-prune": 6,
+    "vpn": 3, "upgrade": 8, "join": 8, "password": 2, "revoke": 2, "reinstall": 3, "container": 1,
+    "remove": 1, "reuse": 4, "rules": 7, "unrules": 1, "route": 4, "unroute": 1, "exit": 1,
+    "unexit": 1,
+}
+
+
+def make(seed: int, seconds: int, wanted: Collection[str] = (),
+         unwanted: Collection[str] = ()) -> list[Line]:
+    """`wanted` may have "docker" and "rules"."""
+    return _Generator(random.Random(seed), wanted, unwanted).run(seconds)
+
+
+class _Generator:
+    def __init__(self, dice: random.Random, wanted: Collection[str],
+                 unwanted: Collection[str]) -> None:
+        self._dice, self._wanted, self._unwanted = dice, wanted, {*unwanted}
+        self._world = World()
+        self._has_rules = "rules" in wanted or self._chance(0.5)
+
+    def run(self, seconds: int) -> list[Line]:
+        for text in self._layout():
+            self._add(text)
+        for text in self._installation():
+            self._add(text)
+        elapsed = FIRST_PAUSE
+        self._add(f"wait {FIRST_PAUSE}")
+        while elapsed < seconds:
+            # Bounded, because the options may rule out every step.
+            any(self._add(self._step()) for _ in range(200))
+            is_fault = self._world.done[-1].subject.kind in deployment.FAULTS
+            pause = min(self._dice.choice(PAUSES if is_fault else (3, 7, 10)), seconds - elapsed)
+            self._add(f"wait {pause}")
+            elapsed += pause
+        return self._world.done
+
+    def _add(self, text: str) -> bool:
+        try:
+            one = deployment.line(text)
+            if deployment.options_of(one) & self._unwanted:
+                return False
+            self._world = transitions.gossip(transitions.apply(self._world, one))
+        except Invalid:
+            return False
+        return True
+
+    def _chance(self, share: float, option: str = "") -> bool:
+        return self._dice.random() < share and option not in self._unwanted
+
+    def _flag(self, share: float, word: str) -> str:
+        return word if self._chance(share, word) else ""
+
+    def _some(self, items: Collection[str], most: int) -> list[str]:
+        return self._dice.sample([*items], min(len(items), self._dice.randint(1, most)))
+
+    def _layout(self) -> Iterator[str]:
+        dice, free = self._dice, [f"h{number}" for number in range(1, 8)]
+        sites = dice.choice((1, 1, 2, 2, 3))
+        for index in range(sites):
+            kind = dice.choice(("nat", "nat", "symmetric-nat", "no-udp", "proxy", "proxy"))
+            size = dice.choice((1, 1, 2) if index else (3, 3, 4, 5) if sites == 1 else (2, 2, 3))
+            hosts, free = " ".join(free[:size]), free[size:]
+            if not index or not self._add(f"site {kind} {hosts}"):
+                yield f"site public {hosts}"
+        every = self._world.hosts
+        for number in range(1, dice.choice((0, 1, 1, 2, 2)) + 1):
+            site = every[dice.choice([*every])].site
+            near = [name for name in every if every[name].site == site
+                    and not any(name in lan.hosts for lan in self._world.lans.values())]
+            on_it = dice.sample(near, min(len(near), dice.choice((1, 2, 2))))
+            via = f"via={dice.choice(on_it)}" if on_it and self._chance(0.6, "route-back") else ""
+            yield f"lan {number} {' '.join(on_it)} {via} {self._flag(0.3, 'drops-icmp')}"
+        for name in ("rp-filter", "forward-drop", "br-netfilter", "connmark", "tproxy"):
+            if self._chance(0.2):
+                yield from (f"software {host} {name}" for host in self._some(every, 3))
+        if "docker" in self._wanted or self._chance(0.15):
+            host = dice.choice([*every])
+            yield f"software {host} docker"
+            if self._chance(0.6):
+                yield f"software {host} docker-first"
+        if self._chance(0.15):
+            yield f"release {dice.choice([*every])}"
+
+    def _installation(self) -> Iterator[str]:
+        dice, hosts = self._dice, [*self._world.hosts]
+        yield f"init h1 {self._flag(0.2, 'password-file')} {self._flag(0.25, 'ipv6')}"
+        if self._chance(0.4):
+            yield f"join-policy {dice.choice(('secret', 'invited'))}"
+        is_late = len(hosts) > 3 and not self._world.hosts[hosts[-1]].software and self._chance(0.2)
+        for host in hosts[1:len(hosts) - is_late]:
+            if not (self._chance(0.3) and self._add(f"join {host} h2")):
+                yield f"join {host} h1"
+        members = self._world.members()
+        has_subnet = self._chance(0.2, "subnet")
+        for host in [*members, *self._some(members, 2)][:7]:
+            yield self._container(host, has_subnet and self._chance(0.4))
+        for lan in self._world.lans.values():
+            if lan.via or self._chance(0.85):
+                yield self._route(lan.prefix)
+        if self._world.lans and self._chance(0.2):
+            yield self._route("192.168.0.0/16")
+        if self._chance(0.4):
+            yield self._exit()
+        if "rules" in self._wanted:
+            yield f"rules enforce {self._random_rules()}"
+        elif self._has_rules and self._chance(0.5):
+            yield self._rules()
+
+    def _container(self, host: str, subnet: bool = False) -> str:
+        slot = next(f"c{n}" for n in range(1, 99) if f"c{n}" not in self._world.containers)
+        runtime = "attach" if self._chance(0.25, "attach") else "cni"
+        if "docker" in self._world.hosts[host].software:
+            runtime, subnet = "docker", False
+        return f"container {slot} {self._dice.choice(NAMES)} {host} {runtime} {'subnet' * subnet}"
+
+    def _route(self, prefix: str) -> str:
+        lan = next((one for one in self._world.lans.values() if one.prefix == prefix), None)
+        if not lan:
+            host = self._dice.choice(self._world.members())
+            return f"route {prefix} {host} {self._flag(0.6, 'no-masquerade')}"
+        if lan.via and self._chance(0.3, "no-masquerade"):
+            return f"route {prefix} {lan.via} no-masquerade"
+        gateways = self._dice.sample(lan.hosts, len(lan.hosts))
+        if "two-gateways" in self._unwanted:
+            gateways = [lan.via or gateways[0]]
+        return f"route {prefix} {' '.join(gateways)}"
+
+    def _exit(self) -> str:
+        members = self._world.members()
+        gateway = self._dice.choice([name for name in members if self._world.is_public(name)])
+        clients = [name for name in members if name != gateway and self._chance(0.7)]
+        return f"exit {gateway} for {' '.join(clients)}"
+
+    def _rules(self, by: str = "") -> str:
+        style = self._dice.choice(("audit", "all", "random", "random", "random"))
+        if style == "all":
+            return f"rules enforce {by} * -> *"
+        return f"rules {'audit' if style == 'audit' else 'enforce'} {by} {self._random_rules()}"
+
+    def _random_rules(self) -> str:
+        dice, world = self._dice, self._world
+
+        def end() -> str:
+            host, name = dice.choice(world.members()), dice.choice(NAMES)
+            return dice.choice((*NAMES, *NAMES, "*", f"{name}@{host}", f"*@{host}", f"@{host}",
+                                "0.0.0.0/0", *(lan.prefix for lan in world.lans.values())))
+
+        def ends() -> str:
+            return ",".join(sorted({end() for _ in range(dice.choice((1, 1, 2)))}))
+
+        return " ; ".join(f"{ends()} -> {ends()} {dice.choice(PORTS)}"
+                          for _ in range(dice.randint(2, 6)))
+
+    def _step(self) -> str:
+        dice, world = self._dice, self._world
+        if world.faults and self._chance(0.2 + 0.2 * len(world.faults)):
+            return f"repair {dice.choice(world.faults)}"
+        members = world.members()
+        is_divided = any(fault.kind == "partition" for fault in world.faults)
+        kind = dice.choices([*STEPS], [*STEPS.values()])[0]
+        if is_divided and self._chance(0.7):  # administrators work on both sides
+            kind = dice.choice(("rules", "route"))
+        host = dice.choice(members)
+        by = f"by={host}" if is_divided and not world.connected("h1", host) else ""
+        prefix = dice.choice([*(lan.prefix for lan in world.lans.values()), "192.168.0.0/16"])
+        slot = dice.choice([*world.containers, "c1"])
+        if kind == "rules":
+            return self._rules(by) if self._has_rules else "none"
+        if kind in ("kill", "power-off", "reboot", "restart", "partition"):
+            return f"{kind} {' '.join(sorted(self._some(members, dice.choice((1, 2, 4)))))}"
+        proposals = {
+            "route": lambda: f"{self._route(prefix)} {by}" if world.lans else "none",
+            "unroute": lambda: f"unroute {prefix} {by}",
+            "exit": self._exit,
+            "container": lambda: self._container(host),
+            "remove": lambda: f"remove {slot}",
+            "reuse": lambda: f"reuse {slot} {dice.choice((*NAMES, 'guest', 'guest'))}",
+            "join": lambda: f"join {[*world.hosts][-1]} h1",
+            "unplug": lambda: f"unplug {host} {dice.randint(1, 2)}",
+            "udp-one-way": lambda: f"{kind} {host} {dice.choice(members)}",
+            "udp-both-ways": lambda: f"{kind} {host} {dice.choice(members)}",
+            **dict.fromkeys(("password", "unrules", "unexit"), lambda: kind),
+        }
+        return proposals[kind]() if kind in proposals else f"{kind} {host}"

@@ -1,0 +1,127 @@
+# SPDX-License-Identifier: Apache-2.0
+"""One standalone host without systemd: its power, its programs, and the commands run on it."""
+import contextlib
+import dataclasses
+import os
+import shlex
+import shutil
+import subprocess
+
+from netlab import netns
+from netlab.host import Host
+
+from . import shim
+from .network import DNS_SERVER
+
+PROGRAMS = ("weave-net", "weave-npc")
+COMMAND_SECONDS = 45
+# /run and /var/lib are each host's own, and only /var/lib outlives a boot.
+CONFIG = "/var/lib/weaver.conf"
+ADMIN_KEY = "--admin-key=/var/lib/admin.key"
+
+
+class CommandFailed(Exception):
+    """A command that the documentation says would work."""
+
+
+@dataclasses.dataclass(frozen=True)
+class Process:
+    pid: str
+    descriptors: int
+    resident_kb: int
+
+
+class Machine:
+    def __init__(self, name: str, prefix: str, directory: str) -> None:
+        self.name, self.ns = name, prefix + name
+        self.host = Host(int(name[1:]), self.ns, f"{directory}/{name}", {"http": "127.0.0.1:6784"})
+        self.peer_name = ""  # once it has joined
+        self.bin = f"{self.host.folder}/bin"
+        self.disk = f"{self.host.folder}/var-lib"
+        self.environment = dict(os.environ, WEFT_CONFIG=CONFIG, WEFT_LOG_DIR=self.host.folder,
+                                PATH=f"{self.bin}:{os.environ['PATH']}")
+        os.makedirs(self.disk)
+        with open(f"{self.disk}/resolv.conf", "w", encoding="utf-8") as file:
+            file.write(f"nameserver {DNS_SERVER}\n")
+
+    def install(self, programs: str, weaver: str = "") -> None:
+        """`weave` is copied, because it starts the weaver beside itself."""
+        shutil.rmtree(self.bin, ignore_errors=True)
+        os.makedirs(self.bin)
+        shutil.copy(f"{programs}/weave", f"{self.bin}/weave")
+        for name in PROGRAMS:
+            os.symlink(f"{programs}/{name}", f"{self.bin}/{name}")
+        os.symlink(shim.wrap(weaver or f"{programs}/weaver", self.host), f"{self.bin}/weaver")
+
+    def configure(self, *settings: str) -> None:
+        with open(f"{self.disk}/weaver.conf", "a", encoding="utf-8") as file:
+            file.writelines(f"{setting}\n" for setting in settings)
+
+    def power_on(self) -> None:
+        shutil.rmtree(f"{self.host.folder}/run", ignore_errors=True)
+        netns.add(self.ns)
+        self.host.make()
+
+    def power_off(self) -> None:
+        netns.delete(self.ns)
+
+    def wipe(self) -> None:
+        for name in {*os.listdir(self.disk)} - {"resolv.conf"}:
+            path = f"{self.disk}/{name}"
+            shutil.rmtree(path) if os.path.isdir(path) else os.remove(path)
+
+    def start(self, *argv: str) -> subprocess.Popen[str]:
+        return subprocess.Popen(self.host.command(*argv), stdin=subprocess.PIPE,
+                                stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True,
+                                errors="replace", env=self.environment)
+
+    def run(self, *argv: str, stdin: str = "", seconds: float = COMMAND_SECONDS,
+            **variables: str) -> subprocess.CompletedProcess[str]:
+        try:
+            return subprocess.run(self.host.command(*argv), input=stdin, capture_output=True,
+                                  text=True, errors="replace", timeout=seconds, check=False,
+                                  env=self.environment | variables)
+        except subprocess.TimeoutExpired:
+            return subprocess.CompletedProcess(argv, 124, "", f"no result in {seconds} s")
+
+    def must(self, *argv: str, stdin: str = "", accepted: tuple[int, ...] = (0,),
+             **variables: str) -> str:
+        done = self.run(*argv, stdin=stdin, seconds=COMMAND_SECONDS, **variables)
+        if done.returncode not in accepted:
+            raise CommandFailed(f"on {self.name}, `{shlex.join(argv)}` exited with "
+                                f"{done.returncode}: {(done.stderr or done.stdout).strip()}")
+        return done.stdout.strip()
+
+    def weave(self, *words: str) -> str:
+        return self.must("weave", *words)
+
+    def sign(self, *words: str, stdin: str = "") -> str:
+        """Status 3 means that the change is stored, but not in force everywhere."""
+        return self.must("weave", *words, ADMIN_KEY, stdin=stdin, accepted=(0, 3))
+
+    def problems(self) -> str:
+        """What a failing `weave status --check` prints; empty if it succeeds."""
+        done = self.run("weave", "status", "--check", seconds=10)
+        return (done.stderr or done.stdout or "failed").strip() if done.returncode else ""
+
+    def kill_weaver(self) -> None:
+        if weaver := self.processes().get("weaver"):
+            self.run("sh", "-c", f"kill -KILL {weaver.pid}; "
+                                 f"while kill -0 {weaver.pid}; do sleep 0.02; done")
+
+    def proc(self) -> str:
+        """The host's own /proc."""
+        return f"/proc/{self.host.record['holder']}/root/proc"
+
+    def processes(self) -> dict[str, Process]:
+        """Weft's daemons, by name. Of two, the older one: the other is about to run a program."""
+        found = {}
+        with contextlib.suppress(OSError):
+            for pid in sorted(filter(str.isdigit, os.listdir(self.proc())), key=int, reverse=True):
+                with contextlib.suppress(OSError, KeyError):
+                    with open(f"{self.proc()}/{pid}/status", encoding="utf-8") as file:
+                        status = dict(row.split(":", 1) for row in file)
+                    if (name := status["Name"].strip()) in ("weaver", "weave-npc"):
+                        found[name] = Process(pid, len(os.listdir(f"{self.proc()}/{pid}/fd")),
+                                              int(status["VmRSS"].split()[0]))
+        return found

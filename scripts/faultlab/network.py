@@ -1,0 +1,212 @@
+# SPDX-License-Identifier: Apache-2.0
+"""The network around a deployment's hosts, in namespaces: the internet, sites' routers and proxies,
+and LANs; and the faults that happen there, where no host notices them."""
+import json
+import subprocess
+
+from netlab import lan, netns, underlay
+
+from .deployment import Line
+from .world import Host, World
+
+GATEWAY = underlay.address(254)
+SERVER = "203.0.113.9"
+DNS_SERVER = "203.0.113.53"
+PROXY_PORT = 3128
+CONTAINER_RANGE = "10.32.0.0/12"
+BLACK_HOLE_MTU = 1400
+FILLER = b"W"  # of every probe, so that the switch can recognize plaintext at any offset
+_BETWEEN_HOSTS = "ip saddr {0} ip daddr {0}".format("{ 10.99.0.0/24, 172.20.0.0/16 }")
+_WIRETAP = f"""table bridge wiretap {{
+  counter seen {{ }}
+  counter plain {{ }}
+  chain crossing {{
+    type filter hook prerouting priority 0
+    {_BETWEEN_HOSTS} counter name seen @nh,2400,128 0x{FILLER.hex() * 16} counter name plain
+  }}
+}}
+"""
+
+
+def nft(ns: str, text: str) -> None:
+    netns.sh(*netns.command(ns, "nft", "-f", "-"), stdin=text)
+
+
+def site_address(host: Host, last: int) -> str:
+    return f"172.20.{host.site}.{last}"
+
+
+def uplink_address(world: World, host: Host) -> str:
+    if host.kind != "public":
+        return site_address(host, 10 + int(host.name[1]))
+    return underlay.address(int(host.name[1]) + 100 * world.has(host.name, "new-address"))
+
+
+def public_address(world: World, host: Host) -> str:
+    """From which the internet sees it."""
+    is_public = host.kind == "public"
+    return uplink_address(world, host) if is_public else underlay.address(200 + host.site)
+
+
+class Network:
+    def __init__(self, prefix: str, directory: str, world: World, single_packets: bool) -> None:
+        """`single_packets`: without offloads, so that a size limit is one on a wire."""
+        self.prefix, self._directory, self._single_packets = prefix, directory, single_packets
+        self.switch, self.internet = f"{prefix}sw", f"{prefix}g99"
+        self._bridges = [self.switch]
+        self._proxies: list[subprocess.Popen[bytes]] = []
+        self._add_bridge(self.switch)
+        netns.add(self.internet)
+        self._cable(self.switch, "internet", self.internet, "eth0", 254)
+        # It accepts packets for the LANs, to tell when some have left by a default route.
+        netns.ip(self.internet, f"addr add {GATEWAY}/24 dev eth0", f"addr add {SERVER}/32 dev lo",
+                 f"addr add {DNS_SERVER}/32 dev lo", "route add local 192.168.0.0/16 dev lo")
+        for host in {host.site: host for host in world.hosts.values()}.values():
+            if host.kind != "public":
+                self._add_router(world, host)
+        for name in world.lans:
+            self._add_lan(world, name)
+        for ns in self._bridges:
+            nft(ns, _WIRETAP)
+
+    def close(self) -> None:
+        for proxy in self._proxies:
+            proxy.kill()
+            proxy.wait()
+
+    def lan_namespace(self, name: str) -> str:
+        return f"{self.prefix}g10{name[3]}"
+
+    def plug(self, world: World, host: Host, ns: str) -> None:
+        """Connects a host that has just been switched on."""
+        self._cable(self._bridge_of(host), host.name, ns, "eth0", int(host.name[1]))
+        self.configure_uplink(world, host, ns)
+        for name, one in world.lans.items():
+            if host.name in one.hosts:
+                self._cable(self.lan_namespace(name), host.name, ns, name, int(host.name[1]))
+                netns.ip(ns, f"addr add 192.168.{one.number}.{host.name[1]}/24 dev {name}",
+                         f"link set {name} {'up' if world.is_plugged(host.name, one) else 'down'}")
+
+    def unplug(self, world: World, host: Host) -> None:
+        lans = [self.lan_namespace(name) for name, one in world.lans.items()
+                if host.name in one.hosts]
+        for ns in (self._bridge_of(host), *lans):
+            netns.ip(ns, f"link del {host.name}")
+
+    def configure_uplink(self, world: World, host: Host, ns: str) -> None:
+        gateway = GATEWAY if host.kind == "public" else site_address(host, 1)
+        netns.ip(ns, "addr flush dev eth0 scope global",
+                 f"addr add {uplink_address(world, host)}/24 dev eth0",
+                 *(["link set eth0 down"] if world.has(host.name, "lost-uplink") else
+                   ["link set eth0 up", f"route replace default via {gateway}"]))
+
+    def filter(self, world: World) -> None:
+        """Drops what the world's faults drop, on the switch and on the routers' bridges."""
+        arriving, leaving = [], []
+        for fault in world.faults:
+            host = f'"{fault.hosts[0]}"'
+            match = {"dead-uplink": "", "no-udp": f"{_BETWEEN_HOSTS} meta l4proto udp",
+                     "black-hole": f"{_BETWEEN_HOSTS} meta length > {BLACK_HOLE_MTU}"}
+            if fault.kind in match:
+                arriving.append(f"iifname {host} {match[fault.kind]}")
+                leaving.append(f"oifname {host} {match[fault.kind]}")
+        crossing = [rule for fault in world.faults for rule in _crossing(world, fault)]
+        chains = "".join(
+            f"chain {hook} {{\ntype filter hook {hook} priority 1\n"
+            + "".join(f"{rule} drop\n" for rule in rules) + "}\n"
+            for hook, rules in (("prerouting", arriving), ("forward", crossing),
+                                ("postrouting", leaving)))
+        for ns in self._bridges:
+            nft(ns, "table bridge chaos\ndelete table bridge chaos\n"
+                    f"table bridge chaos {{\n{chains}}}\n")
+
+    def stall_proxy(self, host: Host) -> None:
+        """Its present tunnels carry nothing more, while it keeps acknowledging to its clients."""
+        ns = self._bridge_of(host)
+        listed = netns.sh(*netns.command(ns, "ss", "-Htn", "state", "established", "dport", "443"))
+        for row in listed.splitlines():
+            port = row.split()[2].rpartition(":")[2]
+            nft(ns, f"add rule ip router arriving tcp sport 443 tcp dport {port} drop\n"
+                    f"add rule ip router leaving tcp dport 443 tcp sport {port} drop\n")
+
+    def wiretap(self) -> dict[str, int]:
+        """Packets between hosts: "seen", and those that had a probe's "plain" text."""
+        totals = {"seen": 0, "plain": 0}
+        for ns in self._bridges:
+            listed = netns.sh(*netns.command(ns, "nft", "-j", "list", "counters"))
+            for item in json.loads(listed)["nftables"]:
+                if "counter" in item:
+                    totals[item["counter"]["name"]] += item["counter"]["packets"]
+        return totals
+
+    def _bridge_of(self, host: Host) -> str:
+        return self.switch if host.kind == "public" else f"{self.prefix}r{host.site}"
+
+    def _add_bridge(self, ns: str) -> None:
+        netns.add(ns)
+        # Its own address, or it would take that of whichever port is left.
+        netns.ip(ns, "link add br0 address 02:00:00:00:01:00 type bridge", "link set br0 up")
+
+    def _cable(self, bridge: str, port: str, ns: str, device: str, number: int) -> None:
+        """The device has the same MAC address after each boot."""
+        netns.ip(bridge, f"link add {port} type veth peer name {device} netns {ns} "
+                         f"address 02:00:00:00:00:{number:02x}", f"link set {port} master br0 up")
+        netns.ip(ns, f"link set {device} up")
+        if self._single_packets:
+            netns.sh(*netns.command(ns, "ethtool", "-K", device, *underlay.CUTTING_END))
+
+    def _add_router(self, world: World, host: Host) -> None:
+        ns = self._bridge_of(host)
+        self._bridges.append(ns)
+        self._add_bridge(ns)
+        self._cable(self.switch, f"r{host.site}", ns, "out", 200 + host.site)
+        netns.ip(ns, f"addr add {public_address(world, host)}/24 dev out",
+                 f"addr add {site_address(host, 1)}/24 dev br0", f"route add default via {GATEWAY}")
+        netns.sysctl(ns, net__ipv4__ip_forward=1)
+        blocked = {"no-udp": 'oifname "out" udp dport != 53 drop', "proxy": 'oifname "out" drop'}
+        nft(ns, f"""table ip router {{
+          chain arriving {{
+            type filter hook input priority filter
+            iifname "out" ct state new meta l4proto {{ tcp, udp }} drop
+          }}
+          chain leaving {{ type filter hook output priority filter; }}
+          chain crossing {{
+            type filter hook forward priority filter
+            iifname "out" ct state new drop
+            {blocked.get(host.kind, "")}
+          }}
+          chain translating {{
+            type nat hook postrouting priority srcnat
+            oifname "out" ip saddr {site_address(host, 0)}/24 masquerade \
+              {"random" if host.kind == "symmetric-nat" else ""}
+          }}
+        }}
+        """)
+        if host.kind == "proxy":
+            with open(f"{self._directory}/proxy{host.site}.conf", "w", encoding="utf-8") as file:
+                file.write(f"Port {PROXY_PORT}\nListen {site_address(host, 1)}\nConnectPort 443\n")
+            self._proxies.append(subprocess.Popen(
+                netns.command(ns, "tinyproxy", "-d", "-c", file.name),
+                stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL))
+
+    def _add_lan(self, world: World, name: str) -> None:
+        one, ns = world.lans[name], self.lan_namespace(name)
+        self._add_bridge(ns)
+        netns.ip(ns, f"addr add {lan.machine(one.number)}/24 dev br0",
+                 *(f"route add {prefix} via 192.168.{one.number}.{one.via[1]}"
+                   for prefix in (CONTAINER_RANGE, "192.168.0.0/16") if one.via))
+        if one.drops_icmp:
+            nft(ns, "table ip firewall { chain input { type filter hook input priority 0; "
+                    "icmp type destination-unreachable drop; }; }")
+
+
+def _crossing(world: World, fault: Line) -> list[str]:
+    if fault.kind.startswith("udp-"):
+        ways = [fault.hosts] if fault.kind == "udp-one-way" else [fault.hosts, fault.hosts[::-1]]
+        return [f'iifname "{first}" oifname "{second}" meta l4proto udp' for first, second in ways]
+    if fault.kind != "partition":
+        return []
+    ports = ", ".join(sorted({f'"{name}"' if world.is_public(name)
+                              else f'"r{world.hosts[name].site}"' for name in fault.hosts}))
+    return [f'{one} {{ {ports} }} {other} != {{ {ports}, "internet" }}'
+            for one, other in (("iifname", "oifname"), ("oifname", "iifname"))]

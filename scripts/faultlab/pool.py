@@ -1,0 +1,64 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Runs several deployments at once, each in a process and a lab of its own."""
+import glob
+import multiprocessing
+import os
+import signal
+import sys
+from collections.abc import Iterable, Iterator
+
+from netlab import netns
+
+from . import mesh, run
+from .findings import Result
+from .known import Known
+from .run import Job
+
+# The bounds are the product's, so a failure while the machine stood still this long proves nothing.
+STALL_SECONDS = 1.5
+REPEATS_MAX = 2
+
+
+def results(jobs: Iterable[Job], at_once: int) -> Iterator[Result]:
+    """In the jobs' order."""
+    _remove_abandoned_labs()
+    # Leaving the block terminates the workers, which then remove their labs.
+    with multiprocessing.get_context("spawn").Pool(at_once, _leave_signals_to_the_parent) as pool:
+        yield from pool.imap(_run, jobs)
+
+
+def _leave_signals_to_the_parent() -> None:
+    signal.signal(signal.SIGINT, lambda *_: None)
+    exit_on_sigterm()
+
+
+def exit_on_sigterm() -> None:
+    """Through all `finally` blocks."""
+    signal.signal(signal.SIGTERM, lambda *_: sys.exit(128 + signal.SIGTERM))
+
+
+def _lab_of(pid: int | str) -> tuple[str, str]:
+    """The prefix of its namespaces, and its directory."""
+    return (f"{os.environ.get('WEFT_LAB_PREFIX', 'wf-')}c{pid}-",
+            f"{os.path.abspath(os.environ.get('WEFT_LAB_DIR', '/tmp/weft'))}-chaos-{pid}")
+
+
+def _remove_abandoned_labs() -> None:
+    """Those of runs that were killed."""
+    for directory in glob.glob(_lab_of("[0-9]*")[1]):
+        pid = directory.rpartition("-")[2]
+        if not netns.alive(pid):
+            mesh.remove_lab(*_lab_of(pid))
+
+
+def _run(job: Job) -> Result:
+    for _ in range(REPEATS_MAX):
+        result = run.run(job, *_lab_of(os.getpid()))
+        if result.longest_stall >= STALL_SECONDS and job.unknown(result):
+            why = f"this machine stalled for {result.longest_stall:.1f} s"
+        elif isinstance(job.sought, Known) and not job.has_found(result):
+            why = "it has not failed, but some bugs depend on timing"
+        else:
+            return result
+        print(f"{job.name}: {why}; running it again", flush=True)
+    return run.run(job, *_lab_of(os.getpid()))

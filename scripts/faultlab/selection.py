@@ -1,0 +1,99 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Which probes run in a world. Pure."""
+import itertools
+import zlib
+from collections.abc import Iterable, Iterator
+
+from . import model
+from .model import Probe
+from .world import World
+
+PORT, OTHER_PORT, BROADCAST_PORT = 8000, 8001, 8002
+FLOW_PAIRS_MAX = 16
+FORGERIES_MAX = 8
+
+
+def probes(world: World) -> list[Probe]:
+    pairs = list(_pairs(world))
+    found = [Probe(kind, source, target, port) for source, target in pairs
+             for kind, port in (("tcp", PORT), ("udp", PORT), ("udp", OTHER_PORT))]
+    found += [Probe("udp", source, target, PORT)
+              for source, target in itertools.permutations(_hosts(world), 2)]
+    found += [Probe("tcp", f"{name}:client", name, PORT) for name in world.members()
+              if "tproxy" in world.hosts[name].software]
+    if world.ipv6:
+        found += [Probe(kind, source, target, PORT, ipv6=True) for source, target in pairs
+                  if {source, target} <= {*world.containers} for kind in ("tcp", "udp")]
+    # The same pairs have flows from step to step, and in a reduced deployment. Few have a host.
+    lasting = sorted([*pairs, *zip(world.members()[1:], world.members())],
+                     key=lambda pair: _rank(pair) * (4 if {*pair} & {*world.hosts} else 1))
+    found += [Probe(kind, source, target, PORT) for source, target in lasting[:FLOW_PAIRS_MAX]
+              for kind in ("tcp-flow", "udp-flow", "stream")]
+    found += sorted(_forgeries(world), key=_rank)[:FORGERIES_MAX]
+    return [*found, *_broadcasts(world), *_queries(world)]
+
+
+def _rank(item: object) -> int:
+    return zlib.crc32(str(item).encode())
+
+
+def _hosts(world: World) -> list[str]:
+    """A revoked host keeps trying."""
+    return [name for name, host in world.hosts.items() if host.member or host.revoked]
+
+
+def _pairs(world: World) -> Iterator[tuple[str, str]]:
+    containers = world.containers
+    for source, target in itertools.permutations(containers, 2):
+        if containers[source].subnet == containers[target].subnet:
+            yield source, target
+    members = world.members()
+    inside = [slot for slot, one in containers.items() if one.host in members]
+    plain = [slot for slot in inside if not containers[slot].subnet]
+    yield from itertools.product(inside, [*world.lans, "internet"])
+    for name, lan in world.lans.items():
+        if lan.via in members:
+            yield from ((name, target) for target in [*plain, *world.lans] if target != name)
+    for index, host in enumerate(members):
+        yield from ((host, target) for target in world.lans)
+        if plain:
+            yield host, plain[(index + 1) % len(plain)]
+            yield plain[(index + 2) % len(plain)], host
+
+
+def _forgeries(world: World) -> Iterator[Probe]:
+    """Each has a control: the same packet from the address's owner, which must arrive."""
+    plain = [slot for slot, one in world.containers.items() if not one.subnet]
+    for owner, target in itertools.permutations(plain, 2):
+        if not model.verdict(world, Probe("udp", owner, target, PORT)).passes:
+            continue
+        ends = (world.containers[owner].host, world.containers[target].host)
+        for source in [*plain, *world.members()]:
+            host = world.hosts[model.host_of(world, source)]
+            if source not in (owner, target, *ends) and host.member and all(
+                    model.is_guarded(world, source, one.content)
+                    for name in (host.name, ends[1]) for one in world.hosts[name].rules):
+                yield Probe("forged", source, target, PORT, forged=owner)
+
+
+def _broadcasts(world: World) -> Iterator[Probe]:
+    """From one container of each host. All containers count the copies, and one answers."""
+    if all(one.content.mode != "enforce" for host in world.hosts.values() for one in host.rules):
+        senders = [*_askers(world)]
+        for source, target in zip(senders, [*senders[1:], *senders[:1]]):
+            if source != target:
+                yield Probe("broadcast", source, target, BROADCAST_PORT)
+
+
+def _askers(world: World) -> Iterable[str]:
+    return {one.host: slot for slot, one in world.containers.items()
+            if not one.subnet and world.runs(one.host)}.values()
+
+
+def _queries(world: World) -> Iterator[Probe]:
+    """From one container of each host. Other subnets have no DNS server."""
+    for slot in _askers(world):
+        for name in (*world.names, "never-registered", model.OUTSIDE_NAME):
+            probe = Probe("dns", slot, name)
+            if model.answer(world, probe).is_served:
+                yield probe

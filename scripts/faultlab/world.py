@@ -1,0 +1,157 @@
+# SPDX-License-Identifier: Apache-2.0
+"""What a deployment's lines have set up and broken so far, as the model knows it. Pure."""
+import dataclasses
+from collections.abc import Iterable
+from typing import Generic, TypeVar
+
+from .deployment import Line
+
+NO_DAEMON = ("kill", "power-off")
+NO_UPLINK = ("lost-uplink", "dead-uplink")
+BAD_DISK = ("stalled-disk", "full-disk")
+Content = TypeVar("Content")
+
+
+@dataclasses.dataclass(frozen=True)
+class Document(Generic[Content]):
+    """Signed rules or routes. `history` numbers the changes that it builds on, and itself."""
+    history: frozenset[int]
+    content: Content
+
+
+@dataclasses.dataclass(frozen=True)
+class Rules:
+    mode: str = "none"  # or enforce, audit
+    lines: tuple[str, ...] = ()
+    bound: frozenset[str] = frozenset()  # the hosts' identities when the rules were signed
+
+
+@dataclasses.dataclass(frozen=True)
+class Route:
+    prefix: str  # or "default"
+    gateways: tuple[str, ...]  # identities
+    masquerade: bool = True
+    clients: tuple[str, ...] = ()  # identities, of an exit route
+
+
+Routes = tuple[Route, ...]
+
+
+@dataclasses.dataclass
+class Host:
+    name: str
+    site: int
+    kind: str  # of its site
+    software: set[str] = dataclasses.field(default_factory=set)
+    released: bool = False
+    hub: str = ""  # through which it joined
+    member: bool = False
+    revoked: bool = False
+    installation: int = 0
+    passwords: int = 0  # changes that it has received
+    # More than one after changes on both sides of a partition: any of them may win.
+    rules: frozenset[Document[Rules]] = frozenset({Document(frozenset(), Rules())})
+    routes: frozenset[Document[Routes]] = frozenset({Document(frozenset(), ())})
+
+    @property
+    def identity(self) -> str:
+        """A reinstalled host is a new host, with the old nickname."""
+        return f"{self.name}#{self.installation}"
+
+
+@dataclasses.dataclass(frozen=True)
+class Lan:
+    number: int
+    hosts: tuple[str, ...]
+    via: str  # the host through which its machine reaches containers and other LANs
+    drops_icmp: bool
+
+    @property
+    def prefix(self) -> str:
+        return f"192.168.{self.number}.0/24"
+
+
+@dataclasses.dataclass(frozen=True)
+class Container:
+    name: str
+    host: str
+    runtime: str
+    subnet: bool
+
+
+@dataclasses.dataclass
+class World:
+    hosts: dict[str, Host] = dataclasses.field(default_factory=dict)
+    lans: dict[str, Lan] = dataclasses.field(default_factory=dict)  # "lan1"
+    containers: dict[str, Container] = dataclasses.field(default_factory=dict)  # "c1"
+    faults: list[Line] = dataclasses.field(default_factory=list)
+    done: list[Line] = dataclasses.field(default_factory=list)
+    ipv6: bool = False
+    password_file: bool = False
+    # Each name that a container has had, with the hosts on which it had it.
+    names: dict[str, set[str]] = dataclasses.field(default_factory=dict)
+
+    def copy(self) -> "World":
+        return dataclasses.replace(
+            self, lans={**self.lans}, containers={**self.containers}, faults=[*self.faults],
+            done=[*self.done], names={name: {*hosts} for name, hosts in self.names.items()},
+            hosts={name: dataclasses.replace(host, software={*host.software})
+                   for name, host in self.hosts.items()})
+
+    def has(self, host: str, *kinds: str) -> bool:
+        return any(fault.kind in kinds and host in fault.hosts for fault in self.faults)
+
+    def members(self) -> list[str]:
+        return [name for name, host in self.hosts.items() if host.member]
+
+    def runs(self, host: str) -> bool:
+        return self.hosts[host].member and not self.has(host, *NO_DAEMON)
+
+    def is_public(self, host: str) -> bool:
+        return self.hosts[host].kind == "public"
+
+    def is_plugged(self, host: str, lan: Lan) -> bool:
+        return (host in lan.hosts and not self.has(host, "power-off")
+                and Line("unplug", (host, str(lan.number))) not in self.faults)
+
+    def is_current(self, identity: str) -> bool:
+        host = self.hosts[nickname(identity)]
+        return host.member and host.identity == identity
+
+    def is_whole(self) -> bool:
+        return all(self.connected("h1", host) for host in self.members())
+
+    def connected(self, first: str, second: str) -> bool | None:
+        """Whether the mesh has a path. None: only a direct path may remain."""
+        if second in self.component(first):
+            return True
+        return None if second in self.component(first, with_direct_paths=True) else False
+
+    def component(self, host: str, with_direct_paths: bool = False) -> list[str]:
+        found = [host] if self.runs(host) else []
+        for at in found:
+            found += [other for other in self.hosts if other not in found
+                      and self._has_wire(at, other)
+                      and (with_direct_paths or self._dials(at, other) or self._dials(other, at))]
+        return found
+
+    def _has_wire(self, *pair: str) -> bool:
+        return (all(self.runs(host) and not self.has(host, *NO_UPLINK) for host in pair)
+                and self.has(pair[0], "partition") == self.has(pair[1], "partition"))
+
+    def _dials(self, source: str, target: str) -> bool:
+        """Hosts remember and discover addresses, but a proxy leads only to the named peer."""
+        if not self.is_public(target) or self.has(target, "new-address"):
+            return False
+        return self.hosts[source].kind != "proxy" or self.hosts[source].hub == target
+
+
+def nickname(identity: str) -> str:
+    return identity.partition("#")[0]
+
+
+def newest(documents: Iterable[Document[Content]]) -> frozenset[Document[Content]]:
+    """Those on which no other builds."""
+    every = list(documents)
+    return frozenset(one for one in every
+                     if not any(one.history < other.history for other in every))

@@ -1,0 +1,243 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: Apache-2.0
+"""The pure parts of scripts/chaos: its files, generator, model, judge and reducer."""
+import os
+import random
+import re
+import sys
+import unittest
+
+ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
+sys.path.insert(0, f"{ROOT}/scripts")
+from faultlab import (breakages, deployment, generate, known, model, reduce,  # noqa: E402
+                      report, selection, transitions)
+from faultlab.endpoint import Sighting  # noqa: E402
+from faultlab.findings import INVARIANTS, Violation  # noqa: E402
+from faultlab.judge import Judge  # noqa: E402
+from faultlab.model import Probe  # noqa: E402
+from faultlab.prober import Arrival, Attempt  # noqa: E402
+from faultlab.timeline import Step, Timeline  # noqa: E402
+from faultlab.world import World  # noqa: E402
+
+MESH = """site public h1 h2 h3
+site nat h4
+lan 1 h2 h3 via=h2
+init h1
+join h2 h1
+join h3 h1
+join h4 h1
+container c1 web h1 cni
+container c2 db h2 cni
+container c4 cache h4 cni
+"""
+
+
+def verdict(more, source, target, kind="tcp", port=8000):
+    world = transitions.check(deployment.parse(MESH + more))
+    return model.verdict(world, Probe(kind, source, target, port))
+
+
+def violation(invariant="reach", options=(), text="", lines=99):
+    return Violation(invariant, text, lines, frozenset(), frozenset(options), frozenset())
+
+
+class Files(unittest.TestCase):
+    def test_an_error_names_file_line_and_cause(self):
+        for text, message in (("sight public h1", "f:1: unknown line 'sight'"),
+                              ("\n# one\nsite public h8", "f:3: 'public h8' is not valid"),
+                              (MESH + "repair kill h2", "f:11: repair kill h2: there is no such"),
+                              (MESH + "kill h5", "f:11: kill h5: no site has h5"),
+                              ("site public h1", "f: there is no line 'init h1'")):
+            with self.assertRaisesRegex(deployment.Invalid, re.escape(message)):
+                transitions.check(deployment.parse(text, "f"), "f")
+
+    def test_encodings_and_line_ends_do_not_matter(self):
+        text = "# café\r\n" + MESH.replace("\n", " \r\n").replace(" h1", "\th1")
+        for encoding in ("utf-8", "utf-8-sig", "utf-16", "latin-1"):
+            self.assertEqual(deployment.parse(deployment.decode(text.encode(encoding), "f")),
+                             deployment.parse(MESH))
+
+    def test_damaged_files_raise_nothing_but_an_error_message(self):
+        dice, accepted = random.Random(1), 0
+        for seed in range(300):
+            rows = [str(one).split() for one in generate.make(seed % 10, 30)]
+            row, other = dice.choice(rows), dice.choice(rows)
+            row[dice.randrange(len(row))] = dice.choice([*other, "", "h7"])
+            if seed % 2:
+                rows.insert(dice.randrange(len(rows)), rows.pop(dice.randrange(len(rows))))
+            try:
+                transitions.check(deployment.parse("\n".join(map(" ".join, rows))))
+                accepted += 1
+            except deployment.Invalid:
+                pass
+        self.assertIn(accepted, range(1, 299))
+
+    def test_the_page_describes_every_line_and_invariant(self):
+        with open(f"{ROOT}/docs/internals/chaos.md", encoding="utf-8") as file:
+            page = file.read()
+        self.assertEqual([name for name in (*deployment.SYNTAX, *deployment.SOFTWARE, *INVARIANTS)
+                          if not re.search(rf"`{name}[` ]", page)], [])
+
+
+class Generator(unittest.TestCase):
+    @classmethod
+    def setUpClass(cls):
+        cls.deployments = [generate.make(seed, 120) for seed in range(300)]
+
+    def test_a_seed_gives_the_same_valid_file_each_time(self):
+        for seed, lines in enumerate(self.deployments[:40]):
+            self.assertEqual(deployment.parse(deployment.text_of(generate.make(seed, 120))), lines)
+            world = transitions.check(lines)
+            self.assertEqual(transitions.check(lines + transitions.final_repairs(world)).faults, [])
+
+    def test_every_option_and_most_pairs_of_them_occur(self):
+        counts = report.pair_counts(self.deployments)
+        self.assertEqual({name for pair, count in counts.items() if count for name in pair},
+                         deployment.OPTIONS)
+        self.assertGreater(sum(map(bool, counts.values())), 0.9 * len(counts))
+
+    def test_every_option_can_be_switched_off(self):
+        for seed, option in enumerate(sorted(deployment.OPTIONS)):
+            lines = generate.make(seed, 60, unwanted=[option])
+            self.assertFalse([one for one in lines if option in deployment.options_of(one)])
+            self.assertTrue(selection.probes(transitions.check(lines)))
+
+    def test_docker_and_rules_can_be_demanded(self):
+        for seed in range(20):
+            lines = generate.make(seed, 10, wanted=["docker", "rules"])
+            self.assertLessEqual({"docker", "enforce"},
+                                 {name for one in lines for name in deployment.options_of(one)})
+
+
+class Model(unittest.TestCase):
+    def test_rules_allow_only_their_sources_ports_and_direction(self):
+        rules = "rules enforce web@h1 -> db tcp/80,8000 udp/8001-8005"
+        self.assertTrue(verdict(rules, "c1", "c2").passes)
+        self.assertTrue(verdict(rules, "c1", "c2", "udp", 8001).passes)
+        for probe in (("c1", "c2", "udp"), ("c2", "c1"), ("c4", "c2"), ("h1", "c2")):
+            self.assertIs(verdict(rules, *probe).passes, False)
+        self.assertTrue(verdict(rules, "h2", "c2").passes)
+        self.assertTrue(verdict(rules, "c2", "internet").passes)
+
+    def test_audit_mode_and_a_rule_for_everything_change_no_verdict(self):
+        for seed in range(40):
+            lines = generate.make(seed, 1, unwanted=["rules"])
+            world = transitions.check(lines)
+            for rules in ("rules audit", "rules enforce * -> *"):
+                ruled = transitions.check([*lines, deployment.line(rules)])
+                for probe in selection.probes(world):
+                    if probe.kind == "tcp" and model.verdict(ruled, probe).why != model.NEEDS_ROUTE:
+                        self.assertEqual(model.verdict(ruled, probe).passes,
+                                         model.verdict(world, probe).passes, (seed, probe))
+
+    def test_a_lan_sees_the_gateway_that_still_works(self):
+        route = "route 192.168.1.0/24 h2 h3\n"
+        self.assertIs(verdict("", "c1", "lan1").passes, False)
+        self.assertEqual(verdict(route, "c1", "lan1").sources, {"h2:lan1", "h3:lan1"})
+        for fault in ("kill h2", "unplug h2 1"):
+            self.assertEqual(verdict(route + fault, "c1", "lan1").sources, {"h3:lan1"})
+        lost = verdict(route + "kill h2 h3", "c1", "lan1")
+        self.assertEqual((lost.passes, lost.may_stray), (False, False))
+
+    def test_an_exit_host_serves_only_its_clients_and_no_reinstalled_one(self):
+        route = "exit h2 for h4\n"
+        self.assertEqual(verdict(route, "c4", "internet").sources, {"h2:wan"})
+        self.assertEqual(verdict(route, "c1", "internet").sources, {"h1:wan"})
+        self.assertIs(verdict(route + "kill h4", "c4", "internet").passes, False)
+        self.assertEqual(verdict(route + "reinstall h4", "c4", "internet").sources, {"h4:wan"})
+
+    def test_of_changes_in_a_partition_either_may_win_until_the_next(self):
+        split = ("partition h2\nrules enforce web -> db\nrules enforce by=h2 db -> web\n"
+                 "repair partition h2\n")
+        self.assertIsNone(verdict(split, "c1", "c2").passes)
+        self.assertIs(verdict(split, "c4", "c2").passes, False)
+        self.assertTrue(verdict(split + "rules enforce web -> db", "c1", "c2").passes)
+
+
+class Judging(unittest.TestCase):
+    """The mesh is set up at second 0, and one more step takes place at second 100."""
+
+    def judge(self, step):
+        timeline, world = Timeline(), World()
+        for one in deployment.parse(MESH + step):
+            first = transitions.apply(world, one)
+            world = transitions.gossip(first)
+            at = 100 * (str(one) == step.splitlines()[-1])
+            timeline.steps.append(Step(one, (first, world), at, at))
+        owners = {"a1": frozenset({"c1"}), "a4": frozenset({"c4"}), "w1": frozenset({"h1:wan"})}
+        return Judge(timeline, owners, lambda _: None)
+
+    def found(self, judge):
+        return [one.invariant for one in judge.result.violations]
+
+    def test_traffic_must_be_back_12_s_after_a_restart_and_not_before(self):
+        judge, probe = self.judge("restart h2"), Probe("tcp", "c1", "c2", 8000)
+        for at in (100, 105, 111.9):
+            judge.on_attempt(Attempt(probe, at, at + 2, "no answer"))
+        self.assertEqual(self.found(judge), [])
+        judge.on_attempt(Attempt(probe, 112, 114, "no answer"))
+        self.assertEqual(self.found(judge), ["reach"])
+
+    def test_a_restart_does_not_excuse_other_hosts(self):
+        judge, probe = self.judge("restart h3"), Probe("tcp", "c1", "c2", 8000)
+        for at in (100, 104):
+            judge.on_attempt(Attempt(probe, at, at + 2, "no answer"))
+        self.assertEqual(self.found(judge), ["reach"])
+
+    def test_a_forbidden_flow_has_5_s_and_a_new_connection_none(self):
+        for kind, at, expected in (("tcp-flow", 104.9, []), ("tcp-flow", 105.1, ["cut"]),
+                                   ("tcp", 100.1, ["deny"])):
+            judge = self.judge("rules enforce db -> web")
+            judge.on_arrival(Arrival(Probe(kind, "c1", "c2", 8000), Sighting(0, "a1", at, at)))
+            self.assertEqual(self.found(judge), expected)
+
+    def test_a_wrong_source_is_a_leak_if_it_is_the_own_uplink(self):
+        for source, expected in (("w1", ["leak"]), ("a1", ["source"])):
+            judge = self.judge("exit h2 for h1")
+            judge.on_arrival(Arrival(Probe("udp", "c1", "internet", 8000),
+                                     Sighting(0, source, 106, 106)))
+            self.assertEqual(self.found(judge), expected)
+
+
+class KnownFailures(unittest.TestCase):
+    ENTRY = ('[[chaos]]\nname = "a"\nbug = "b"\ninvariant = "leak"\n'
+             f'needs = "exit vpn|reboot !docker"\ndeployment = """{MESH}"""')
+
+    def test_an_entry_needs_its_invariant_and_all_its_options(self):
+        (entry,) = known.parse(self.ENTRY, "f")
+        self.assertTrue(entry.matches(violation("leak", ["exit", "reboot", "nat"])))
+        for other in (violation("reach", ["exit", "vpn"]), violation("leak", ["exit"]),
+                      violation("leak", ["exit", "vpn", "docker"])):
+            self.assertFalse(entry.matches(other))
+
+    def test_a_misspelled_option_is_an_error(self):
+        with self.assertRaisesRegex(deployment.Invalid, "f: a: unknown .*'exot'"):
+            known.parse(self.ENTRY.replace("exit", "exot"), "f")
+
+    def test_every_invariant_has_a_breakage(self):
+        self.assertEqual({one.invariant for one in breakages.BREAKAGES}, {*INVARIANTS})
+
+
+class Reducer(unittest.TestCase):
+    def test_only_what_the_failure_needs_is_left(self):
+        def fails(lines):
+            return any(one.kind == "exit" and "h3" in one.hosts[1:] for one in lines) and any(
+                str(one) == "reboot h3" for one in lines)
+
+        lines = deployment.parse(MESH + "route 192.168.1.0/24 h2 h3\nexit h1 for h2 h3 h4\nwait 4\n"
+                                 "rules enforce web -> db ; @h4 -> *\nwait 3\nkill h4\nwait 9\n"
+                                 "reboot h2 h3\nwait 9\nrestart h1\nwait 9")
+
+        def still_fail(candidates):
+            for candidate in candidates:
+                transitions.check(candidate)
+            return [fails([deployment.line(str(one).replace("h2 h3", "h3")) if one.kind == "reboot"
+                           else one for one in candidate]) for candidate in candidates]
+
+        *_, smallest = reduce.reduce(lines, violation(lines=len(lines) - 2), still_fail, 4)
+        self.assertEqual(deployment.text_of(smallest),
+                         "site public h1 h3\ninit h1\njoin h3 h1\nexit h1 for h3\nreboot h3\n")
+
+
+if __name__ == "__main__":
+    unittest.main()
