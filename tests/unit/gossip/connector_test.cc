@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "gossip/connector.h"
 
-#include <doctest/doctest.h>
-
 #include <algorithm>
+
+#include <doctest/doctest.h>
 
 using namespace weft;
 using namespace weft::gossip;
