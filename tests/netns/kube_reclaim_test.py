@@ -17,6 +17,14 @@ def reclaimed(host):
     return int(found[1])
 
 
+def annotations(api):
+    return api.store.get("configmaps", "weave-net", "kube-system")["metadata"]["annotations"]
+
+
+def listed_count(api):
+    return annotations(api)["kube-peers.weave.works/peers"].count("PeerName")
+
+
 def five_nodes_gone():
     with Cluster(NODES, tls=False) as cluster:
         api = cluster.api
@@ -28,6 +36,8 @@ def five_nodes_gone():
         # Each has asked for an address, so each owns a part of the ring.
         wait_for("every peer owns addresses", 20,
                  lambda: stay[0].weave("ipam").count("IPs (") == NODES)
+        # A peer that was never listed may belong to another cluster, and is left alone.
+        wait_for("every peer is listed", 60, lambda: listed_count(api) == NODES)
         api.fault(r" /apis/coordination", 503, times=10 ** 9)  # nobody gets the Lease
         for host in leave:
             host.signal(signal.SIGTERM)
@@ -44,10 +54,9 @@ def five_nodes_gone():
         took = time.monotonic() - start
         total = sum(reclaimed(h) for h in stay)
         check("resumed: what was taken over is counted", total > 0, f"{total} in {took:.0f} s")
-        listed = api.store.get("configmaps", "weave-net", "kube-system")["metadata"]["annotations"]
         wait_for("the list of peers has those that are left", 20,
-                 lambda: api.store.get("configmaps", "weave-net", "kube-system")["metadata"][
-                     "annotations"]["kube-peers.weave.works/peers"].count("PeerName") == 3)
+                 lambda: listed_count(api) == NODES - GONE)
+        listed = annotations(api)
         check("no lock is left", not [k for k in listed if re.search(r"(\w\w_){5}", k)], listed)
         check("RBAC: nothing was asked that the manifest does not grant", not api.rights.refused,
               sorted(map(str, api.rights.refused)))

@@ -117,6 +117,12 @@ def invite_and_join(one, inviting, two, joining):
     check("the inviting block succeeds", invitation.returncode == 0)
 
 
+def await_docker(host):
+    """weaver looks for a restarted Docker every 2 s, and names no container until then."""
+    wait_for("weaver follows Docker again", 5,
+             lambda: "Docker: follows" in host.run("weave", "status")[1])
+
+
 def visit(web, commands, database):
     """The web server needs a moment to start, which a reader takes anyway."""
     wait_for("the web server listens", 15, lambda: web.run(
@@ -150,6 +156,8 @@ def tutorial():
             else:
                 for number in numbers:
                     out = succeed(hosts[number], commands)
+                    if commands.startswith("weave setup docker\n"):
+                        await_docker(hosts[number])
                     if "redis-cli" in commands:
                         stored = out.strip()
                     if "weave status" in commands:
@@ -158,7 +166,7 @@ def tutorial():
               visits is not None and stored == str(visits), f"{stored}, {visits}")
         check("both hosts show an encrypted connection and both names", len(statuses) == 2 and all(
             re.search(pattern, out, re.MULTILINE) for out in statuses
-            for pattern in (r"established +encrypted", r"^db +10\.", r"^web +10\.")))
+            for pattern in (r"established +encrypted", r"^db +10\.", r"^web +10\.")), statuses)
         for host in hosts.values():
             left = host.run("sh", "-c", "docker ps -aq; docker network ls -q -f name=weave; "
                             "ip -o link show weave; ls -d /etc/weave /run/home/*; pgrep -x weaver",

@@ -80,11 +80,13 @@ TEST_CASE("pod link: attach: repeating it changes nothing, a second address is a
   if (!can_make_namespaces()) return;
   Host host;
   const auto first = attach_pod(host.spec()).value();
-  const std::string before = host.in_pod("ip addr; ip route");
+  // The long format reads /run/netns, and complains while another test adds a namespace there.
+  const std::string show = "ip -brief link; ip -brief addr; ip route";
+  const std::string before = host.in_pod(show);
   const auto again = attach_pod(host.spec()).value();
   CHECK_FALSE(again.created);
   CHECK(again.mac == first.mac);
-  CHECK(host.in_pod("ip addr; ip route") == before);
+  CHECK(host.in_pod(show) == before);
   auto more = host.spec();
   more.addresses = {cidr("10.32.0.6/12")};
   REQUIRE(attach_pod(more));
