@@ -24,6 +24,7 @@ class Judge:
         self.result = Result()
         self._reported: set[tuple[str, ...]] = set()
         self._latest: dict[Probe, Attempt] = {}
+        self._last_failed: dict[Probe, float] = {}
         # Since when a probe fails that no rule forbids: it must pass, or only a fault stops it.
         self.failing: dict[Probe, float] = {}
         self._overdue: set[Probe] = set()  # must pass, and its deadline is still ahead
@@ -51,6 +52,8 @@ class Judge:
     def on_attempt(self, attempt: Attempt) -> None:
         probe = attempt.probe
         self._latest[probe] = attempt
+        if attempt.error:
+            self._last_failed[probe] = attempt.end
         if probe.kind == "dns":
             self._on_query(attempt)
             return
@@ -88,14 +91,10 @@ class Judge:
         if attempt.begin < deadline or not all(one.passes for one in verdicts):
             self._overdue.add(probe)
             return
-        if probe.lasts:
-            # Only its own failure: new connections work, and a broken one was not just replaced.
-            new = dataclasses.replace(probe, kind=probe.protocol)
-            if new not in self.failing and (
-                    attempt.begin < self._latest.get(new, attempt).begin
-                    or attempt.opened and self._timeline.may_break(probe, attempt.opened)):
-                self._overdue.add(probe)
-                return
+        new = dataclasses.replace(probe, kind=probe.protocol)
+        if probe.lasts and new not in self.failing and not self._fails_alone(attempt, new):
+            self._overdue.add(probe)
+            return
         self._overdue.discard(probe)
         self._count(probe, "pass")
         if probe.lasts and new in self.failing:
@@ -104,6 +103,14 @@ class Judge:
         invariant = "flow" if probe.lasts else "host" if ":client" in probe.source else "reach"
         self._violate(invariant, probe, f"{attempt.error}, for "
                       f"{attempt.end - self.failing[probe]:.0f} s", verdicts)
+
+    def _fails_alone(self, attempt: Attempt, new: Probe) -> bool:
+        """Whether a flow fails while new connections work, and is not about to be replaced."""
+        if attempt.opened and self._timeline.may_break(attempt.probe, attempt.opened):
+            return False
+        return new not in self._latest or (
+            self._last_failed.get(new, -math.inf) + PATIENCE_SECONDS <= attempt.begin
+            and self._latest[new].begin > self.failing[attempt.probe] + PATIENCE_SECONDS / 2)
 
     def on_arrival(self, arrival: Arrival) -> None:
         probe, seen = arrival.probe, arrival.sighting
@@ -122,8 +129,10 @@ class Judge:
             if not seen.source and verdicts[-1].why != model.NO_RULE:
                 return  # a stream's server has no source address to tell by which way it came
             # access-rules.md: a host is unprotected after a flush, and until it has the rules.
-            if (self._timeline.follows(("flushed-rules",), hosts, seen.sent, FLUSH_SECONDS)
-                    or self._timeline.follows(("join", "reinstall"), hosts, seen.sent, 0)):
+            # A datagram is repeated unchanged, so it may have left at any time until it arrived.
+            if any(self._timeline.follows(kinds, hosts, seen.sent, seen.at, seconds)
+                   for kinds, seconds in ((("flushed-rules",), FLUSH_SECONDS),
+                                          (("join", "reinstall"), 0))):
                 return
             is_leak = probe.target == "internet" and self._is_own_uplink(probe, seen.source)
             self._violate("leak" if is_leak else "cut" if probe.lasts else "deny", probe,

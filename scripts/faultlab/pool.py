@@ -25,6 +25,8 @@ def results(jobs: Iterable[Job], at_once: int) -> Iterator[Result]:
     # Leaving the block terminates the workers, which then remove their labs.
     with multiprocessing.get_context("spawn").Pool(at_once, _leave_signals_to_the_parent) as pool:
         yield from pool.imap(_run, jobs)
+        pool.close()
+        pool.join()
 
 
 def _leave_signals_to_the_parent() -> None:

@@ -119,10 +119,11 @@ class Timeline:
                     if enforces(step, host) and (not enforces(before, host) or (
                         step.line.kind in STARTS and host in step.line.hosts))), default=-math.inf)
 
-    def follows(self, kinds: tuple[str, ...], hosts: frozenset[str], at: float,
+    def follows(self, kinds: tuple[str, ...], hosts: frozenset[str], begin: float, end: float,
                 seconds: float) -> bool:
+        """Whether some time in between is within so many seconds of such a step."""
         return any(step.line.kind in kinds and hosts & {*step.line.hosts}
-                   and step.begin <= at <= step.end + seconds for step in self.steps)
+                   and step.begin <= end and begin <= step.end + seconds for step in self.steps)
 
     def may_break(self, probe: Probe, opened: float) -> bool:
         """Whether anything since then has excused the loss of a connection."""

@@ -184,11 +184,30 @@ class Judging(unittest.TestCase):
             judge.on_attempt(Attempt(probe, at, at + 2, "no answer"))
         self.assertEqual(self.found(judge), ["reach"])
 
+    def test_a_flow_that_fails_alone_is_found_whenever_the_new_connections_run(self):
+        for offset in (-0.5, 0.5, 1.5):
+            for error, expected in (("", ["flow"]), ("no answer", ["reach"])):
+                judge = self.judge("wait 1")
+                for at in range(100, 112, 2):
+                    judge.on_attempt(Attempt(Probe("udp", "c1", "c2", 8000), at + offset,
+                                             at + offset + 0.1, error))
+                    judge.on_attempt(Attempt(Probe("udp-flow", "c1", "c2", 8000), at, at + 2,
+                                             "no answer"))
+                self.assertEqual(self.found(judge), expected)
+
     def test_a_forbidden_flow_has_5_s_and_a_new_connection_none(self):
         for kind, at, expected in (("tcp-flow", 104.9, []), ("tcp-flow", 105.1, ["cut"]),
                                    ("tcp", 100.1, ["deny"])):
             judge = self.judge("rules enforce db -> web")
             judge.on_arrival(Arrival(Probe(kind, "c1", "c2", 8000), Sighting(0, "a1", at, at)))
+            self.assertEqual(self.found(judge), expected)
+
+    def test_a_flush_excuses_only_datagrams_that_may_have_left_within_a_second(self):
+        probe = Probe("forged", "c1", "c2", 8000, forged="c4")
+        for sent, at, expected in ((99, 99.1, ["deny"]), (99.5, 100.1, []),
+                                   (101.1, 101.2, ["deny"])):
+            judge = self.judge("flushed-rules h1")
+            judge.on_arrival(Arrival(probe, Sighting(0, "a4", sent, at)))
             self.assertEqual(self.found(judge), expected)
 
     def test_a_wrong_source_is_a_leak_if_it_is_the_own_uplink(self):

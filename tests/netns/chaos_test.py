@@ -7,7 +7,8 @@ import os
 
 from harness import ROOT
 
-SEEDS = "1..6"
+# Between them: each kind of site except no-udp, Docker, rules, routes and exit hosts.
+SEEDS = "2,9,11,13,14,15"
 
 os.execv(f"{ROOT}/scripts/chaos", [
     "chaos", "--seeds", SEEDS, "--seconds", "90", "--known", "--breakages", "--reduce", "0",
