@@ -80,9 +80,10 @@ TEST_CASE("pod link: attach: repeating it changes nothing, a second address is a
   if (!can_make_namespaces()) return;
   Host host;
   const auto first = attach_pod(host.spec()).value();
-  // The long format reads /run/netns, and complains while another test adds a namespace there.
-  const std::string show = "ip -brief link; ip -brief addr; ip route";
+  // ip addr reads /run/netns, and complains while another test adds a namespace there.
+  const std::string show = "ip addr 2>/dev/null; ip route";
   const std::string before = host.in_pod(show);
+  REQUIRE(contains(before, "inet 10.32.0.5/12"));
   const auto again = attach_pod(host.spec()).value();
   CHECK_FALSE(again.created);
   CHECK(again.mac == first.mac);
