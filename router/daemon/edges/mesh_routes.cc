@@ -8,6 +8,7 @@
 #include "base/printable.h"
 #include "base/text.h"
 #include "router/daemon/control/log.h"
+#include "router/daemon/options/mesh_options.h"
 #include "router/daemon/status/routes_format.h"
 #include "router/host/linux/mesh_routing.h"
 
@@ -23,6 +24,9 @@ constexpr std::chrono::milliseconds kKernelPause{300};
 constexpr std::chrono::seconds kRouteSettling{3};
 // After a start, the gateway of the earlier run has this long to be heard from.
 constexpr std::chrono::seconds kRouteHold{5};
+// `weave join` restarts weaver with the mesh's options within this time. A bridge address taken
+// before that would stay, in a subnet to which the gateways have no route.
+constexpr std::chrono::seconds kOptionsAwaited{20};
 constexpr std::chrono::seconds kAddressRetry{10};
 
 std::optional<IpAddr> installed_hop(const std::vector<linux_net::Route>& installed,
@@ -303,6 +307,10 @@ void MeshRoutes::take_bridge_address() {
     return decision.state == routes::State::gateway || !decision.pieces.empty();
   });
   if (!needed || !parts_.options.ipam || !parts_.network.exposed().empty()) return;
+  if (!options_to_adopt(parts_.options, parts_.node.inviter_options()).empty() &&
+      !std::exchange(awaited_options_, true)) {
+    address_at_ = parts_.loop.now() + kOptionsAwaited;
+  }
   if (awaits_address_ || parts_.loop.now() < address_at_) return;
   awaits_address_ = true;
   const ipam::Allocate request{.owner = std::string(kExposeIdent),

@@ -79,6 +79,7 @@ class MeshRoutes {
   std::vector<std::string> failures_;          // of the last installation
   bool idle_ = false;  // there are no routes, and the kernel has none of ours
   bool awaits_address_ = false;
+  bool awaited_options_ = false;
   TimePoint address_at_;  // not before
   io::Timer timer_;
 };
