@@ -5,6 +5,7 @@ before, it resolves the same way afterwards, on every kind of network."""
 import contextlib
 import json
 import os
+import time
 
 import dns
 from docker_engine import IMAGE, Docker, require
@@ -142,10 +143,14 @@ def firewall_later(host):
 def new_resolver(host):
     moved = {"moved.example.test": "192.0.2.99"}
     host.write(RESOLV, f"nameserver {NEW_SITE}\n")
+    # The old server is still Docker's fallback, and musl takes the first answer of any server.
+    netns.sh(*netns.command(SWITCH, "nft", DROP_DNS.replace("udp", f"ip daddr {SITE} udp")))
     with dns.site(SWITCH, NEW_SITE, moved):
+        time.sleep(2)  # names.md: until weaver notices the change
         for network in (*NETWORKS[:3], "weave"):
-            wait_for(f"the host has a new resolver: {network} uses it", 10,
-                     lambda on=network: resolves(host, on, moved) == moved)
+            found = resolves(host, network, moved)
+            check(f"the host has a new resolver: {network} uses it", found == moved, str(found))
+    netns.sh(*netns.command(SWITCH, "nft", "delete table ip wall"))
     wait_for("the status advises to renew the fallback, and the firewall is no problem now", 15,
              lambda: "no longer uses" in host.weave("status")[1] and not problems(host))
     host.weave("setup", "docker")
