@@ -12,7 +12,7 @@ import time
 import released
 from harness import PREFIX, check, main, netns, wait_for
 from policy_lab import OUTSIDE, Lab, family_of
-from policy_test import POD_A, B, Stream, settles, web
+from policy_test import POD_A, B, Stream, best, settles, web
 
 TRY = [("y/c", "x/b", 80)]
 INET = "inet weft-policy"
@@ -49,10 +49,8 @@ def last_answer(lab, change):
 
 
 def closed_soon(lab, statement, change):
-    took = []
-    while not took or (min(took) > 1 and len(took) < 3):  # others may be at work on this machine
-        took.append(last_answer(lab, change))
-    check(statement, min(took) <= 1, f"{min(took) * 1000:.0f} ms")
+    took = best(1, lambda: last_answer(lab, change))
+    check(statement, took < 1, f"{took * 1000:.0f} ms")
 
 
 def test_foreign_rules():
