@@ -5,7 +5,6 @@ import collections
 import contextlib
 import ctypes
 import dataclasses
-import itertools
 import os
 import socket
 import struct
@@ -25,8 +24,6 @@ ECHO, BULK, STREAM = b"e", b"b", b"s"
 BULK_BYTES = 100_000
 COPIES_MAX = 2
 TICK_SECONDS = 0.5
-# Taken in turn: a random one might make a new datagram part of a flow that conntrack remembers.
-SOURCE_PORTS = range(10000, 20000)
 IP_MTU_DISCOVER, IP_PMTUDISC_DONT = 10, 0
 _libc = ctypes.CDLL(None, use_errno=True)
 
@@ -60,7 +57,6 @@ class Endpoint:
     def __init__(self, place: Place, report: Callable[[Sighting], None]) -> None:
         self.place, self._report = place, report
         self._ns = os.open(netns.path(place.ns), os.O_RDONLY | os.O_CLOEXEC)
-        self.ports = itertools.cycle(SOURCE_PORTS)
         self._tasks: set[asyncio.Task[None]] = set()
         for address in place.addresses:
             for port in (PORT, OTHER_PORT):

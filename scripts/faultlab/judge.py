@@ -140,6 +140,8 @@ class Judge:
                           f"{verdicts[-1].why}", verdicts, seen.sent)
             return
         allowed = {source for one in possible for source in one.sources}
+        if any(one.why == model.REVOKED_HOST for one in possible):
+            return
         if not seen.source or self._owners.get(seen.source, frozenset()) & allowed:
             return
         text = f"it was seen from {seen.source}, not from {' or '.join(sorted(allowed))}"

@@ -136,7 +136,9 @@ class Mesh:
 
     def update_probes(self, world: World) -> None:
         with self._updating:  # several hosts may boot at once
-            self._prober.update({**self._up}, {**self.known}, selection.probes(world))
+            known = {**self.known}
+            self._prober.update({**self._up}, known, selection.unambiguous(
+                world, {name: place.addresses for name, place in known.items()}))
 
     def _appear(self, place: Place) -> None:
         self._up[place.name] = self.known[place.name] = place

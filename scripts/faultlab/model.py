@@ -18,6 +18,7 @@ DIRECT_PATH = "direct-paths.md: without a relay, a direct path lasts some minute
 ROUTE_BACK = "routes.md: the route back must lead to the gateway in use"
 NEEDS_ROUTE = "access-rules.md: another host's LAN needs a subnet route"
 TWO_CHANGES = "secrets.md: of changes on both sides of a partition, only one wins"
+REVOKED_HOST = "secrets.md says nothing of a revoked host's own traffic"
 OFFLINE_NAMES = "names.md: an offline host's names stop resolving some time after it has left"
 
 
@@ -90,7 +91,7 @@ def _revoked(world: World, probe: Probe) -> Verdict:
     far = host_of(world, probe.target)
     if far and far != host_of(world, probe.source) and probe.target not in world.lans:
         return Verdict(False, "its host is revoked")
-    return Verdict(None, "secrets.md says nothing of a revoked host's own traffic", may_stray=True)
+    return Verdict(None, REVOKED_HOST, may_stray=True)
 
 
 class _Walk:

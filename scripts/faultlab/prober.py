@@ -1,14 +1,16 @@
 # SPDX-License-Identifier: Apache-2.0
 """Sends all probes again and again from one thread, and queues what became of them."""
 import asyncio
+import collections
 import contextlib
 import dataclasses
+import itertools
 import queue
 import random
 import socket
 import threading
 import time
-from collections.abc import Callable, Collection, Mapping
+from collections.abc import Callable, Collection, Iterator, Mapping
 
 from . import dns, endpoint
 from .endpoint import BULK, BULK_BYTES, ECHO, HEADER, STREAM, TICK_SECONDS, Endpoint, Place
@@ -22,6 +24,9 @@ TIMEOUT_SECONDS = 2.0
 BULK_PER_SECOND = 10  # in all, which leaves most of a core to the daemons
 DATAGRAM_TRIES = 3
 FIRST_FIXED_PORT = 20000
+# Each address takes them in turn, across reboots and owners: a port that was used lately would make
+# a new datagram part of a flow that conntrack remembers.
+SOURCE_PORTS = range(10000, FIRST_FIXED_PORT)
 
 
 @dataclasses.dataclass(frozen=True)
@@ -50,6 +55,8 @@ class Prober:
         self._probes: list[Probe] = []
         self._endpoints: dict[str, Endpoint] = {}
         self._running: dict[tuple[Probe, Place, str, int], asyncio.Task[None]] = {}
+        self._ports: dict[tuple[str, ...], Iterator[int]] = collections.defaultdict(
+            lambda: itertools.cycle(SOURCE_PORTS))
         self._bulk_interval = INTERVAL_SECONDS
         self._loop = asyncio.new_event_loop()
         self._thread = threading.Thread(target=self._loop.run_forever, daemon=True)
@@ -93,7 +100,8 @@ class Prober:
                 self._numbers[probe] = len(self._probes)
                 self._probes.append(probe)
             sender = _Sender(probe, self._numbers[probe], self._endpoints[probe.source], key[2],
-                             owner.addresses[0] if owner else "", self.results.put)
+                             owner.addresses[0] if owner else "",
+                             self._ports[(owner or key[1]).addresses[:1]], self.results.put)
             self._running[key] = asyncio.create_task(self._repeat(probe, sender))
 
     def _on_sighting(self, sighting: endpoint.Sighting) -> None:
@@ -137,10 +145,10 @@ def _address(probe: Probe, source: Place, known: Mapping[str, Place]) -> str:
 
 class _Sender:
     def __init__(self, probe: Probe, number: int, source: Endpoint, address: str, forged: str,
-                 report: Callable[[Attempt | Arrival], None]) -> None:
+                 ports: Iterator[int], report: Callable[[Attempt | Arrival], None]) -> None:
         self._probe, self._number, self._source, self._report = probe, number, source, report
         self._target = (address, 53 if probe.kind == "dns" else probe.port or PORT)
-        self._forged = forged
+        self._forged, self._ports = forged, ports
         self._loop = asyncio.get_running_loop()
 
     def _open(self) -> socket.socket:
@@ -176,7 +184,7 @@ class _Sender:
     async def _datagram(self, client: socket.socket) -> None:
         if self._forged:
             client.setsockopt(socket.SOL_IP, socket.IP_TRANSPARENT, 1)
-        client.bind((self._forged, next(self._source.ports)))
+        client.bind((self._forged, next(self._ports)))
         size = self._source.place.mtu - (48 if self._probe.ipv6 else 28)
         message = endpoint.message_of(self._number, ECHO, size)
         if await self._exchange(client, message) != message:

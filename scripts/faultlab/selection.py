@@ -1,8 +1,9 @@
 # SPDX-License-Identifier: Apache-2.0
 """Which probes run in a world. Pure."""
+import collections
 import itertools
 import zlib
-from collections.abc import Iterable, Iterator
+from collections.abc import Collection, Iterable, Iterator, Mapping
 
 from . import model
 from .model import Probe
@@ -31,6 +32,19 @@ def probes(world: World) -> list[Probe]:
               for kind in ("tcp-flow", "udp-flow", "stream")]
     found += sorted(_forgeries(world), key=_rank)[:FORGERIES_MAX]
     return [*found, *_broadcasts(world), *_queries(world)]
+
+
+def unambiguous(world: World, addresses: Mapping[str, Collection[str]]) -> list[Probe]:
+    """The mesh gives away a revoked host's addresses, which that host keeps using. A packet to such
+    an address reaches the owner on the sender's side, whichever the probe was for."""
+    def is_revoked(endpoint: str) -> bool:
+        host = model.host_of(world, endpoint)
+        return bool(host) and world.hosts[host].revoked
+
+    uses = collections.Counter(one for some in addresses.values() for one in some)
+    return [probe for probe in probes(world)
+            if all(uses[one] == 1 for one in addresses.get(probe.target, ()))
+            or is_revoked(probe.source) == is_revoked(probe.target)]
 
 
 def _rank(item: object) -> int:
