@@ -9,72 +9,97 @@ import re
 from collections.abc import Iterable
 
 FILE_BYTES_MAX = 100_000
-HOST = r"h[1-7]"
-HOSTS = rf"{HOST}(?: {HOST})*"
-PREFIX = r"192\.168\.(?:[1-3]\.0/24|0\.0/16)"
-NAME = r"[a-z][a-z-]{1,20}"
-BY = rf"(?: by={HOST})?"
+PORT_MAX = 65535
+LIST_MAX = 64  # access-rules.md: of a rule's sources, targets and ports each
 SOFTWARE = ("rp-filter", "forward-drop", "br-netfilter", "connmark", "tproxy", "docker",
             "docker-first")
-_END = rf"(?:\*|(?:\*|{NAME})?@{HOST}|{NAME}|{PREFIX}|0\.0\.0\.0/0)"
-_RULE = rf"{_END}(?:,{_END})* -> {_END}(?:,{_END})*(?: (?:tcp|udp)(?:/\d+(?:[-,]\d+)?)?)*"
+_HOST = r"h[1-7]"
+_PREFIX = r"192\.168\.(?:[1-3]\.0/24|0\.0/16)"
+_NAME = r"(?!(?:tcp|udp|sctp|icmp)(?![a-z-]))[a-z][a-z-]{1,20}"
+_END = rf"(?:\*|(?:\*|{_NAME})?@{_HOST}|{_NAME}|{_PREFIX}|0\.0\.0\.0/0)"
+_PORTS = r"(?:tcp|udp)(?:/\d{1,9}(?:[-,]\d{1,9})?)?"
+_RULE = rf"{_END}(?:,{_END})* -> {_END}(?:,{_END})*(?: {_PORTS})*"
 
+
+def _one_of(*words: str) -> tuple[str, str]:
+    return "|".join(words), f"{', '.join(words[:-1])} or {words[-1]}"
+
+
+# The capitalized words of the forms below: a regular expression, and its explanation for errors.
+_PLACEHOLDERS = {
+    "HOST": (_HOST, "h1 to h7"),
+    "SLOT": (r"c[1-9]", "c1 to c9"),
+    "N": (r"[1-3]", "1 to 3"),
+    "SECONDS": (r"\d{1,3}", "a whole number from 0 to 999"),
+    "NAME": (_NAME, "2 to 21 lowercase letters or hyphens, starts with a letter, and is not the "
+                    "name of a protocol"),
+    "PREFIX": (_PREFIX, "192.168.1.0/24, 192.168.2.0/24, 192.168.3.0/24 or 192.168.0.0/16"),
+    "KIND": _one_of("public", "nat", "symmetric-nat", "no-udp", "proxy"),
+    "SOFTWARE": _one_of(*SOFTWARE),
+    "POLICY": _one_of("secret", "invited"),
+    "MODE": _one_of("enforce", "audit"),
+    "RUNTIME": _one_of("cni", "attach", "docker"),
+    "RULES": (rf"{_RULE}(?: ; {_RULE})*",
+              "a list such as 'web,@h1 -> db tcp/80,443 udp ; * -> 192.168.1.0/24', with spaces "
+              "around ';' and '->', and none around ','"),
+}
+
+# The form of each line: [a] is optional, and A... is one or more.
 # These describe the machines, and come before all others.
 LAYOUT = {
-    "site": rf"(?:public|nat|symmetric-nat|no-udp|proxy) {HOSTS}",
-    "lan": rf"[1-3] {HOSTS}(?: via={HOST})?(?: drops-icmp)?",
-    "software": rf"{HOST} (?:{'|'.join(SOFTWARE)})",
-    "release": HOST,
+    "site": "KIND HOST...",
+    "lan": "N HOST... [via=HOST] [drops-icmp]",
+    "software": "HOST SOFTWARE",
+    "release": "HOST",
 }
 ADMIN = {
-    "init": r"h1(?: password-file)?(?: ipv6)?",
-    "join": rf"{HOST} {HOST}",
-    "join-policy": r"secret|invited",
-    "password": r"",
-    "revoke": HOST,
-    "reinstall": HOST,
-    "route": rf"{PREFIX} {HOSTS}(?: no-masquerade)?{BY}",
-    "unroute": rf"{PREFIX}{BY}",
-    "exit": rf"{HOST} for {HOSTS}",
-    "unexit": r"",
-    "rules": rf"(?:enforce|audit){BY}(?: {_RULE}(?: ; {_RULE})*)?",
-    "unrules": rf"(?:by={HOST})?",
+    "init": "h1 [password-file] [ipv6]",
+    "join": "HOST HOST",
+    "join-policy": "POLICY",
+    "password": "",
+    "revoke": "HOST",
+    "reinstall": "HOST",
+    "route": "PREFIX HOST... [no-masquerade] [by=HOST]",
+    "unroute": "PREFIX [by=HOST]",
+    "exit": "HOST for HOST...",
+    "unexit": "",
+    "rules": "MODE [by=HOST] [RULES]",
+    "unrules": "[by=HOST]",
 }
 # Over as soon as they have happened.
 INSTANT = {
-    "wait": r"\d{1,3}",
-    "container": rf"c[1-9] {NAME} {HOST} (?:cni|attach|docker)(?: subnet)?",
-    "remove": r"c[1-9]",
-    "reuse": rf"c[1-9] {NAME}",
-    "restart": HOSTS,
-    "upgrade": HOST,
-    "reboot": HOSTS,
-    "vpn": HOST,
-    "flushed-rules": HOST,
-    "deleted-ip-rules": HOST,
-    "stalled-proxy": HOST,
-    "docker-restart": HOST,
-    "docker-prune": HOST,
+    "wait": "SECONDS",
+    "container": "SLOT NAME HOST RUNTIME [subnet]",
+    "remove": "SLOT",
+    "reuse": "SLOT NAME",
+    "restart": "HOST...",
+    "upgrade": "HOST",
+    "reboot": "HOST...",
+    "vpn": "HOST",
+    "flushed-rules": "HOST",
+    "deleted-ip-rules": "HOST",
+    "stalled-proxy": "HOST",
+    "docker-restart": "HOST",
+    "docker-prune": "HOST",
 }
 # These last until "repair" is followed by the same words.
 FAULTS = {
-    "kill": HOSTS,
-    "power-off": HOSTS,
-    "stalled-disk": HOST,
-    "full-disk": HOST,
-    "clock-jump": HOST,
-    "lost-uplink": HOST,
-    "dead-uplink": HOST,
-    "new-address": HOST,
-    "black-hole": HOST,
-    "no-udp": HOST,
-    "udp-one-way": rf"{HOST} {HOST}",
-    "udp-both-ways": rf"{HOST} {HOST}",
-    "partition": HOSTS,
-    "unplug": rf"{HOST} [1-3]",
+    "kill": "HOST...",
+    "power-off": "HOST...",
+    "stalled-disk": "HOST",
+    "full-disk": "HOST",
+    "clock-jump": "HOST",
+    "lost-uplink": "HOST",
+    "dead-uplink": "HOST",
+    "new-address": "HOST",
+    "black-hole": "HOST",
+    "no-udp": "HOST",
+    "udp-one-way": "HOST HOST",
+    "udp-both-ways": "HOST HOST",
+    "partition": "HOST...",
+    "unplug": "HOST N",
 }
-SYNTAX = {**LAYOUT, **ADMIN, **INSTANT, **FAULTS,
-          "repair": "|".join(f"{kind} {words}" for kind, words in FAULTS.items())}
+SYNTAX = {**LAYOUT, **ADMIN, **INSTANT, **FAULTS}
 
 
 class Invalid(Exception):
@@ -92,7 +117,7 @@ class Line:
 
     @functools.cached_property
     def hosts(self) -> tuple[str, ...]:
-        return tuple(word for word in self.words if re.fullmatch(HOST, word))
+        return tuple(word for word in self.words if re.fullmatch(_HOST, word))
 
     @property
     def subject(self) -> "Line":
@@ -111,11 +136,47 @@ class Line:
 
 def line(text: str, number: int = 0) -> Line:
     kind, *words = text.split()
-    if kind not in SYNTAX:
+    one = Line(kind, tuple(words), number)
+    if kind == "repair":
+        if not words or words[0] not in FAULTS:
+            raise Invalid(f"'repair' must be followed by the line of a fault: {', '.join(FAULTS)}")
+    elif kind not in SYNTAX:
         raise Invalid(f"unknown line {kind!r}")
-    if not re.fullmatch(SYNTAX[kind], " ".join(words), re.ASCII):
-        raise Invalid(f"{' '.join(words)!r} is not valid after {kind!r}")
-    return Line(kind, tuple(words), number)
+    _check_form(one.subject)
+    if kind == "rules":
+        for rule in one.rules:
+            _check_limits(rule)
+    return one
+
+
+def _check_form(one: Line) -> None:
+    form = f"{one.kind} {SYNTAX[one.kind]}".strip()
+    if not _pattern(form).fullmatch(str(one)):
+        what = (f"{' '.join(one.words)!r} is not valid after {one.kind!r}" if one.words
+                else f"{one.kind!r} is incomplete")
+        meanings = (f"{name} is {_PLACEHOLDERS[name][1]}"
+                    for name in dict.fromkeys(re.findall(r"[A-Z]+", form)))
+        raise Invalid(". ".join((what, f"Write {form!r}", *meanings)))
+
+
+@functools.cache
+def _pattern(form: str) -> re.Pattern[str]:
+    grouped = re.sub(r" (\w+)\.\.\.", r"(?: \1)+", re.sub(r" \[(\S+)\]", r"(?: \1)?", form))
+    return re.compile("".join(f"(?:{_PLACEHOLDERS[part][0]})" if part in _PLACEHOLDERS else part
+                              for part in re.split(r"([A-Z]+)", grouped)), re.ASCII)
+
+
+def _check_limits(rule: str) -> None:
+    """The product would refuse such a rule, and that would count as its failure."""
+    sources, _, targets, *words = rule.split()
+    ports = [part for word in words for part in word.rpartition("/")[2].split(",")]
+    if max(len(ports), len(sources.split(",")), len(targets.split(","))) > LIST_MAX:
+        raise Invalid(f"a rule has at most {LIST_MAX} sources, targets and ports each")
+    for part in ports:
+        bounds = [int(bound) for bound in re.findall(r"\d+", part)]
+        if bounds and not 1 <= bounds[0] <= bounds[-1] <= PORT_MAX:
+            raise Invalid(f"{part!r} in {rule!r} is not a port from 1 to {PORT_MAX}, or a range "
+                          "of them from low to high")
 
 
 def parse(text: str, name: str = "deployment") -> list[Line]:
@@ -125,7 +186,7 @@ def parse(text: str, name: str = "deployment") -> list[Line]:
             if content := row.partition("#")[0].strip():
                 lines.append(line(content, number))
         except Invalid as error:
-            raise Invalid(f"{name}:{number}: {error}; see docs/internals/chaos.md") from None
+            raise Invalid(f"{name}:{number}: {error}. See docs/internals/chaos.md") from None
     return lines
 
 
@@ -169,4 +230,4 @@ OPTIONS = frozenset({
     *SYNTAX, *SOFTWARE, "nat", "symmetric-nat", "no-udp-site", "proxy", "attach", "subnet",
     "second-hub", "drops-icmp", "password-file", "ipv6", "no-masquerade", "enforce", "audit",
     "route-back", "second-admin", "two-gateways", "nested",
-} - {"site", "software", "container", "wait", "repair", "join", "init"})
+} - {"site", "software", "container", "wait", "join", "init"})

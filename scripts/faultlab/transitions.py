@@ -20,6 +20,8 @@ def apply(before: World, one: Line) -> World:
     world = before.copy()
     if one.kind in deployment.LAYOUT:
         _need(not any(host.member for host in world.hosts.values()), "it must come before init")
+    elif one.kind != "init":
+        _need(world.members(), "it must come after 'init h1'")
     if one.kind != "site":
         for name in {*one.hosts, one.value("by"), one.value("via")} - {""}:
             _need(name in world.hosts, f"no site has {name}")
@@ -89,6 +91,11 @@ def _need_calm(world: World) -> None:
     _need(not world.faults, "all faults must be repaired first")
 
 
+def _need_docker(host: Host) -> None:
+    _need("docker" in host.software,
+          f"{host.name} has no Docker; add the line 'software {host.name} docker' after its site")
+
+
 def _site(world: World, one: Line) -> None:
     site = len({host.site for host in world.hosts.values()}) + 1
     for name in one.hosts:
@@ -106,7 +113,8 @@ def _lan(world: World, one: Line) -> None:
 
 def _software(world: World, one: Line) -> None:
     host = world.hosts[one.words[0]]
-    _need(one.words[1] != "docker-first" or "docker" in host.software, "the host needs docker")
+    if one.words[1] == "docker-first":
+        _need_docker(host)
     host.software.add(one.words[1])
 
 
@@ -168,7 +176,8 @@ def _sign_routes(world: World, one: Line, prefix: str, added: Route | None) -> N
     admin = _admin(world, one)
 
     def changed(routes: Routes) -> Routes:
-        _need(added or any(route.prefix == prefix for route in routes), "there is no such route")
+        _need(added or any(route.prefix == prefix for route in routes),
+              "there is no exit host" if one.kind == "unexit" else "there is no such route")
         return (*(route for route in routes if route.prefix != prefix), *filter(None, [added]))
 
     admin.routes = frozenset(Document(old.history | {len(world.done)}, changed(old.content))
@@ -226,8 +235,8 @@ def _container(world: World, one: Line) -> None:
     _need_working(world, host)
     _need("subnet" not in one.words or not world.faults, "a subnet's addresses need the mesh")
     if runtime == "docker":
-        _need("docker" in world.hosts[host].software and "subnet" not in one.words,
-              "the host needs docker, whose network has the default subnet")
+        _need_docker(world.hosts[host])
+        _need("subnet" not in one.words, "Docker's network has only the default subnet")
     world.containers[slot] = Container(name, host, runtime, "subnet" in one.words)
     world.names.setdefault(name, set()).add(host)
 
@@ -257,7 +266,7 @@ def _instant(world: World, one: Line) -> None:
         elif one.kind == "stalled-proxy":
             _need(host.kind == "proxy", "it has no proxy")
         elif one.kind.startswith("docker-"):
-            _need("docker" in host.software, "it needs docker")
+            _need_docker(host)
 
 
 def _fault(world: World, one: Line) -> None:

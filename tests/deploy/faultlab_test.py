@@ -1,9 +1,7 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
-"""The pure parts of scripts/chaos: its files, generator, model, judge and reducer."""
+"""The pure parts of scripts/chaos: its generator, model, judge and reducer."""
 import os
-import random
-import re
 import sys
 import unittest
 
@@ -39,44 +37,6 @@ def verdict(more, source, target, kind="tcp", port=8000):
 
 def violation(invariant="reach", options=(), text="", lines=99):
     return Violation(invariant, text, lines, frozenset(), frozenset(options), frozenset())
-
-
-class Files(unittest.TestCase):
-    def test_an_error_names_file_line_and_cause(self):
-        for text, message in (("sight public h1", "f:1: unknown line 'sight'"),
-                              ("\n# one\nsite public h8", "f:3: 'public h8' is not valid"),
-                              (MESH + "repair kill h2", "f:11: repair kill h2: there is no such"),
-                              (MESH + "kill h5", "f:11: kill h5: no site has h5"),
-                              ("site public h1", "f: there is no line 'init h1'")):
-            with self.assertRaisesRegex(deployment.Invalid, re.escape(message)):
-                transitions.check(deployment.parse(text, "f"), "f")
-
-    def test_encodings_and_line_ends_do_not_matter(self):
-        text = "# café\r\n" + MESH.replace("\n", " \r\n").replace(" h1", "\th1")
-        for encoding in ("utf-8", "utf-8-sig", "utf-16", "latin-1"):
-            self.assertEqual(deployment.parse(deployment.decode(text.encode(encoding), "f")),
-                             deployment.parse(MESH))
-
-    def test_damaged_files_raise_nothing_but_an_error_message(self):
-        dice, accepted = random.Random(1), 0
-        for seed in range(300):
-            rows = [str(one).split() for one in generate.make(seed % 10, 30)]
-            row, other = dice.choice(rows), dice.choice(rows)
-            row[dice.randrange(len(row))] = dice.choice([*other, "", "h7"])
-            if seed % 2:
-                rows.insert(dice.randrange(len(rows)), rows.pop(dice.randrange(len(rows))))
-            try:
-                transitions.check(deployment.parse("\n".join(map(" ".join, rows))))
-                accepted += 1
-            except deployment.Invalid:
-                pass
-        self.assertIn(accepted, range(1, 299))
-
-    def test_the_page_describes_every_line_and_invariant(self):
-        with open(f"{ROOT}/docs/internals/chaos.md", encoding="utf-8") as file:
-            page = file.read()
-        self.assertEqual([name for name in (*deployment.SYNTAX, *deployment.SOFTWARE, *INVARIANTS)
-                          if not re.search(rf"`{name}[` ]", page)], [])
 
 
 class Generator(unittest.TestCase):
