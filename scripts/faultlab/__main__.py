@@ -120,7 +120,7 @@ def main() -> int:
     pool.exit_on_sigterm()
     try:
         chosen = deployments(options)
-        with open(KNOWN_FAILURES, encoding="utf-8") as file:
+        with open(KNOWN_FAILURES, encoding="utf-8-sig", errors="replace") as file:
             campaign = Campaign(known.parse(file.read(), KNOWN_FAILURES), options)
         if options.dry_run:
             campaign.print_deployments(chosen)

@@ -3,6 +3,7 @@
 import collections
 import dataclasses
 
+from .deployment import SYNTAX
 from .timeline import CHANGE_SECONDS, HEAL_SECONDS
 
 HEALTHY_SECONDS = 30
@@ -24,6 +25,21 @@ INVARIANTS = {
     "plaintext": "no plaintext is on the wire",
     "crash": "no daemon crashes",
     "growth": "descriptors and memory do not grow",
+}
+# Every trait that a violation can have, as KEY:VALUE. A known failure can need only these and
+# deployment.OPTIONS.
+TRAITS = {
+    "probe": ("tcp", "udp", "tcp-flow", "udp-flow", "stream", "forged", "broadcast", "dns", "ipv6"),
+    "from": ("container", "host", "lan", "proxy-client"),
+    "to": ("container", "host", "lan", "internet"),
+    "rules": ("none", "audit", "enforce"),
+    "after": ("start", "reset"),
+    "left": ("rp_filter", "src_valid_mark", "forwarding", "bridge-nf-call-iptables",
+             "bridge-nf-call-ip6tables", "bridge-nf-call-arptables", "other"),
+    "status": ("unreachable", "exit", "refused"),
+    "missing": ("rules", "routes"),
+    "lost": ("change",),
+    "failed": tuple(SYNTAX),
 }
 
 

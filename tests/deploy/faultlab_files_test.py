@@ -1,16 +1,22 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
 """The files that scripts/chaos reads, and the errors that it reports in them."""
+import glob
 import random
 import re
 import sys
 import unittest
 
-from faultlab_test import MESH, ROOT
+from faultlab_test import MESH, ROOT, violation
 
 sys.path.insert(0, f"{ROOT}/scripts")
-from faultlab import deployment, generate, transitions  # noqa: E402
-from faultlab.findings import INVARIANTS  # noqa: E402
+from faultlab import deployment, generate, known, selection, transitions  # noqa: E402
+from faultlab.findings import INVARIANTS, TRAITS  # noqa: E402
+
+
+def read(path):
+    with open(path, encoding="utf-8") as file:
+        return file.read()
 
 
 class Deployments(unittest.TestCase):
@@ -80,10 +86,71 @@ class Deployments(unittest.TestCase):
         self.assertIn(accepted, range(1, 299))
 
     def test_the_page_describes_every_line_and_invariant(self):
-        with open(f"{ROOT}/docs/internals/chaos.md", encoding="utf-8") as file:
-            page = file.read()
+        page = read(f"{ROOT}/docs/internals/chaos.md")
         self.assertEqual([name for name in (*deployment.SYNTAX, *deployment.SOFTWARE, *INVARIANTS)
                           if not re.search(rf"`{name}[` ]", page)], [])
+
+
+class KnownFailures(unittest.TestCase):
+    ENTRY = ('[[chaos]]\nname = "a"\nbug = "b"\ninvariant = "leak"\n'
+             f'needs = "exit vpn|reboot !docker"\ndeployment = """{MESH}"""')
+
+    def assert_refused(self, text, message):
+        with self.subTest(message), self.assertRaisesRegex(deployment.Invalid, re.escape(message)):
+            known.parse(text, "f")
+
+    def test_an_entry_needs_its_invariant_and_all_its_options(self):
+        (entry,) = known.parse(self.ENTRY, "f")
+        self.assertTrue(entry.matches(violation("leak", ["exit", "reboot", "nat"])))
+        for other in (violation("reach", ["exit", "vpn"]), violation("leak", ["exit"]),
+                      violation("leak", ["exit", "vpn", "docker"])):
+            self.assertFalse(entry.matches(other))
+
+    def test_a_misspelled_word_is_an_error_that_lists_the_valid_ones(self):
+        for old, new, message in (
+                ("exit", "exot", "f: a: needs: unknown option 'exot'. There are: attach, audit, "),
+                ("exit", "to:lann", "'to:lann'. There are: to:container, to:host, to:lan, "),
+                ("vpn", "!probe:tpc", "'probe:tpc'. There are: probe:tcp, "),
+                ("exit", "too:lan", "probe:..., from:..., to:..."),
+                ("exit", "to:...", "unknown option 'to:...'"),
+                ("!docker", "!!docker", "unknown option '!docker'"),
+                ("vpn|", "vpn | ", "write a|b and !a without spaces"),
+                ("leak", "leak|lek", "f: a: unknown invariant 'lek'. There are: reach, "),
+                ("bug =", "bugs =", "f: a: unknown key 'bugs'. There are: name, bug, "),
+                ("[[chaos]]", "[[choas]]", "f: unknown table 'choas'. There are: test, chaos")):
+            self.assert_refused(self.ENTRY.replace(old, new), message)
+
+    def test_an_error_names_the_entry_and_its_key(self):
+        needs = '"exit vpn|reboot !docker"'
+        for old, new, message in (
+                (needs, '["exit"]', "f: a: 'needs' must be one string"),
+                (needs, '" "', "f: a: 'needs' must not be empty"),
+                ('bug = "b"', "", "f: a: the key 'bug' is missing"),
+                ('name = "a"', "", "f: [[chaos]] entry 1: the key 'name' is missing"),
+                ('"a"', "7", "f: [[chaos]] entry 1: 'name' must be one string"),
+                ('"a"', '"a/b"', "f: a/b: a name has only"),
+                ("[[chaos]]", "[chaos]", "must start with the line [[chaos]]")):
+            self.assert_refused(self.ENTRY.replace(old, new), message)
+        self.assert_refused("chaos = [1]", "must start with the line [[chaos]]")
+
+    def test_names_are_unique(self):
+        self.assert_refused(f"{self.ENTRY}\n{self.ENTRY}", "f: a: two [[chaos]] entries")
+        with self.assertRaisesRegex(deployment.Invalid, r"f: a.b: two \[\[test\]\] entries"):
+            known.bugs_of_tests('[[test]]\nname = "a.b"\nbug = "c"\n' * 2, "f")
+
+    def test_the_file_of_this_repository_is_valid(self):
+        text = read(f"{ROOT}/tests/known_failures.toml")
+        known.parse(text, "f")
+        known.bugs_of_tests(text, "f")
+
+    def test_every_trait_that_the_judge_reports_can_be_needed(self):
+        code = "".join(map(read, glob.glob(f"{ROOT}/scripts/faultlab/*.py")))
+        traits = {*re.findall(r'"([a-z]+):([a-z][\w-]*)"', code)}
+        self.assertIn(("after", "start"), traits)
+        traits |= {("probe", probe.kind) for seed in range(5)
+                   for probe in selection.probes(transitions.check(generate.make(seed, 1)))}
+        self.assertEqual([(key, value) for key, value in traits
+                          if key in TRAITS and value not in TRAITS[key]], [])
 
 
 if __name__ == "__main__":

@@ -7,8 +7,8 @@ import unittest
 
 ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 sys.path.insert(0, f"{ROOT}/scripts")
-from faultlab import (breakages, deployment, generate, known, model, reduce,  # noqa: E402
-                      report, selection, transitions)
+from faultlab import (breakages, deployment, generate, model, reduce, report,  # noqa: E402
+                      selection, transitions)
 from faultlab.endpoint import Sighting  # noqa: E402
 from faultlab.findings import INVARIANTS, Violation  # noqa: E402
 from faultlab.judge import Judge  # noqa: E402
@@ -178,21 +178,7 @@ class Judging(unittest.TestCase):
             self.assertEqual(self.found(judge), expected)
 
 
-class KnownFailures(unittest.TestCase):
-    ENTRY = ('[[chaos]]\nname = "a"\nbug = "b"\ninvariant = "leak"\n'
-             f'needs = "exit vpn|reboot !docker"\ndeployment = """{MESH}"""')
-
-    def test_an_entry_needs_its_invariant_and_all_its_options(self):
-        (entry,) = known.parse(self.ENTRY, "f")
-        self.assertTrue(entry.matches(violation("leak", ["exit", "reboot", "nat"])))
-        for other in (violation("reach", ["exit", "vpn"]), violation("leak", ["exit"]),
-                      violation("leak", ["exit", "vpn", "docker"])):
-            self.assertFalse(entry.matches(other))
-
-    def test_a_misspelled_option_is_an_error(self):
-        with self.assertRaisesRegex(deployment.Invalid, "f: a: unknown .*'exot'"):
-            known.parse(self.ENTRY.replace("exit", "exot"), "f")
-
+class Breakages(unittest.TestCase):
     def test_every_invariant_has_a_breakage(self):
         self.assertEqual({one.invariant for one in breakages.BREAKAGES}, {*INVARIANTS})
 

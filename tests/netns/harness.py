@@ -12,14 +12,14 @@ import subprocess
 import sys
 import threading
 import time
-import tomllib
 
 ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 sys.path.insert(0, f"{ROOT}/scripts")
 os.environ.setdefault("WEFT_LAB_DIR", "/tmp/weft-lab-test")
 os.environ.setdefault("WEFT_LAB_PREFIX", "wf-t-")
 
-from netlab import lab as lab_of  # noqa: E402  (the path comes first)
+from faultlab.known import bugs_of_tests  # noqa: E402  (the path comes first)
+from netlab import lab as lab_of  # noqa: E402
 from netlab import netns, pod  # noqa: E402, F401  (pod: for the tests that call the plugin)
 
 PREFIX = os.environ["WEFT_LAB_PREFIX"]  # of every namespace
@@ -296,8 +296,8 @@ def _show_logs():
 
 def known_failures():
     """The bug that makes a case fail, by PROGRAM.CASE."""
-    with open(KNOWN_FAILURES, "rb") as file:
-        return {entry["name"]: entry["bug"] for entry in tomllib.load(file).get("test", [])}
+    with open(KNOWN_FAILURES, encoding="utf-8-sig", errors="replace") as file:
+        return bugs_of_tests(file.read(), KNOWN_FAILURES)
 
 
 def _expect_failure(test, name, bug):
