@@ -84,8 +84,9 @@ class Campaign:
         if job.has_found(result):
             is_ok = not job.unknown(result)
             return self._print(is_ok, f"known failure {job.name} still fails", result, is_ok)
-        return self._print(False, f"known failure {job.name} no longer fails; if it is fixed, "
-                                  "remove it from tests/known_failures.toml", result)
+        assert isinstance(job.sought, Known)
+        why = report.why_not_reproduced(job.sought, result, self._entries)
+        return self._print(False, f"known failure {job.name} {why}", result)
 
     def _on_breakage(self, job: Job, result: Result) -> bool:
         is_ok = job.has_found(result)
@@ -102,7 +103,8 @@ class Campaign:
         results = [result for _, result in self._results]
         if not results:
             return True
-        print(*report.verdicts(results), sep="\n")
+        for row in report.verdicts(results):
+            print(row)
         is_ok = True
         if self._options.seeds:
             counts = report.pair_counts(job.lines for job, _ in self._results)
@@ -125,20 +127,26 @@ class Campaign:
         print(f"reducing {job.name} for up to {self._options.reduce} s: {violation.text}",
               flush=True)
 
+        # A smaller deployment has fewer options, so each has a violation of its own.
+        violations = {tuple(job.lines): violation}
+
         def still_fail(candidates: list[list[Line]]) -> list[bool]:
             jobs = [dataclasses.replace(sought, lines=lines) for lines in candidates]
-            return [sought.has_found(one) for one in pool.results(jobs, self._options.jobs)]
+            for lines, one in zip(candidates, pool.results(jobs, self._options.jobs), strict=True):
+                if found := next(filter(violation.is_like, job.unknown(one)), None):
+                    violations[tuple(lines)] = found
+            return [tuple(lines) in violations for lines in candidates]
 
         end, path = time.monotonic() + self._options.reduce, f"{result.logs}/reduced.deployment"
-        title = f"# {violation.invariant}: {' '.join(sorted(violation.traits))}\n"
-        smallest = job.lines
+        text = ""
         for smallest in reduce.reduce(job.lines, violation, still_fail, self._options.jobs):
+            text = report.reduced_file(smallest, violations[tuple(smallest)])
             with open(path, "w", encoding="utf-8") as file:
-                file.write(title + deployment.text_of(smallest))
+                file.write(text)
             print(f"    {len(smallest)} of {len(job.lines)} lines are left", flush=True)
             if time.monotonic() > end:
                 break
-        print(f"{title}{deployment.text_of(smallest)}to run it: scripts/chaos --replay {path}")
+        print(f"{text}to run it: scripts/chaos --replay {path}")
 
 
 def _title(name: str) -> str:

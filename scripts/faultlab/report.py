@@ -43,6 +43,30 @@ def details(violations: Iterable[Violation], entries: Sequence[Known]) -> Iterat
             yield f"    {invariant}: and {len(group) - len(shown)} more"
 
 
+def why_not_reproduced(entry: Known, result: Result, entries: Sequence[Known]) -> str:
+    """For a run of the entry's deployment in which it has explained no violation."""
+    found = [one for one in result.violations if one.invariant in entry.invariants]
+    if found:
+        closest = min(found, key=lambda one: len(entry.unmet_needs(one)))
+        other = known.explanation(entries, closest)
+        if other and entry.matches(closest):
+            return f"still fails, but the earlier entry {other.name} matches it too; narrow that"
+        return (f"violates {closest.invariant}, but these needs are not met: "
+                + " ".join(entry.unmet_needs(closest)))
+    if not result.is_complete:
+        return "was not checked, because its deployment did not run to the end"
+    if result.violations:
+        others = ", ".join(sorted({one.invariant for one in result.violations}))
+        return f"no longer violates {'|'.join(entry.invariants)}, but violates {others}"
+    return "no longer fails; if it is fixed, remove it from tests/known_failures.toml"
+
+
+def reduced_file(lines: Sequence[Line], violation: Violation) -> str:
+    return (f"# invariant: {violation.invariant}\n"
+            f"# options for a known failure's needs: {' '.join(sorted(violation.options))}\n"
+            + deployment.text_of(lines))
+
+
 def either_shares(results: Iterable[Result]) -> dict[str, tuple[float, int]]:
     """For each kind of probe: the share of "either", and the number of verdicts."""
     counts = sum((result.verdicts for result in results), collections.Counter[tuple[str, str]]())
@@ -53,8 +77,10 @@ def either_shares(results: Iterable[Result]) -> dict[str, tuple[float, int]]:
 
 
 def verdicts(results: Sequence[Result]) -> Iterator[str]:
+    if not (shares := either_shares(results)):
+        return
     yield 'verdicts that were "either": ' + ", ".join(
-        f"{kind} {share:.1%} of {total}" for kind, (share, total) in either_shares(results).items())
+        f"{kind} {share:.1%} of {total}" for kind, (share, total) in shares.items())
     pages = sum((result.pages for result in results), collections.Counter[str]())
     yield from (f"  {count:7}  {page}" for page, count in pages.most_common())
     silence = max((result.longest_silence for result in results), default=0)

@@ -1,0 +1,103 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: Apache-2.0
+"""The command line of scripts/chaos: its options, output and exit status, with made-up results in
+place of a lab."""
+import contextlib
+import io
+import os
+import signal
+import sys
+import tempfile
+import unittest
+from unittest import mock
+
+from faultlab_test import MESH, ROOT, violation
+
+sys.path.insert(0, f"{ROOT}/scripts")
+from faultlab import __main__ as command  # noqa: E402
+from faultlab import campaign, deployment, pool  # noqa: E402
+from faultlab.findings import Result  # noqa: E402
+from faultlab.mesh import Programs  # noqa: E402
+from netlab import release  # noqa: E402
+
+
+def entry(name, needs, lines=MESH):
+    return (f'[[chaos]]\nname = "{name}"\nbug = "b"\ninvariant = "reach"\nneeds = "{needs}"\n'
+            f'deployment = """{lines}"""\n')
+
+
+class Command(unittest.TestCase):
+    def setUp(self):
+        self.directory = self.enterContext(tempfile.TemporaryDirectory())
+        self.addCleanup(signal.signal, signal.SIGTERM, signal.getsignal(signal.SIGTERM))
+        self.jobs = []
+        self.result_of = lambda job: Result(is_complete=True)
+        for module, name, value in (
+                (command, "KNOWN_FAILURES", self.file("", "known.toml")),
+                (command, "prepare", lambda _: Programs("new", release.DIRECTORY or "new")),
+                (campaign, "LOGS", self.directory), (release, "DIRECTORY", ""),
+                (pool, "results", self.results), (os, "geteuid", lambda: 0)):
+            self.enterContext(mock.patch.object(module, name, value))
+
+    def file(self, text, name="a.deployment"):
+        with open(f"{self.directory}/{name}", "w", encoding="utf-8") as file:
+            file.write(text)
+        return file.name
+
+    def results(self, jobs, _):
+        for job in jobs:
+            self.jobs.append(job)
+            yield self.result_of(job)
+
+    def chaos(self, status, *arguments):
+        """Returns its output."""
+        output = io.StringIO()
+        with mock.patch.object(sys, "argv", ["chaos", *arguments]), \
+                contextlib.redirect_stdout(output), contextlib.redirect_stderr(output):
+            try:
+                actual = command.main()
+            except SystemExit as ending:
+                actual = ending.code
+        self.assertEqual(actual, status, output.getvalue())
+        return output.getvalue()
+
+
+class Results(Command):
+    def test_a_wrong_file_of_known_failures_is_an_error(self):
+        self.file(entry("a", "nat").replace('"nat"', '["nat"]'), "known.toml")
+        self.assertIn("a: 'needs' must be one string", self.chaos(2, "--dry-run"))
+
+    def test_a_known_failure_that_is_not_reproduced_says_why(self):
+        self.file(entry("wide", "vpn") + entry("a", "nat to:lan|to:host !exit"), "known.toml")
+        for violations, is_complete, text in (
+                ([], True, "no longer fails"),
+                ([], False, "was not checked"),
+                ([violation("dns")], True, "no longer violates reach, but violates dns"),
+                ([violation("reach", ["exit"]), violation("reach", ["nat", "exit"])], True,
+                 "violates reach, but these needs are not met: to:lan|to:host !exit\n"),
+                ([violation("reach", ["nat", "to:lan", "vpn"])], True,
+                 "still fails, but the earlier entry wide")):
+            self.result_of = lambda _: Result(violations, is_complete=is_complete)
+            self.assertIn(f"FAIL: known failure a {text}", self.chaos(1, "--known", "a"))
+
+    def test_a_run_without_verdicts_prints_no_shares(self):
+        output = self.chaos(0, "--replay", self.file(MESH))
+        self.assertNotIn("either", output)
+        self.assertNotIn("\n\n", output)
+
+    def test_a_reduced_file_lists_the_options_that_are_left(self):
+        def result_of(job):
+            options = {name for one in job.lines for name in deployment.options_of(one)}
+            found = [violation("reach", {*options, "to:host"})] * ("restart" in options)
+            return Result(found, logs=self.directory)
+
+        self.result_of = result_of
+        self.chaos(1, "--replay", self.file(MESH + "vpn h2\nrestart h1"))
+        with open(f"{self.directory}/reduced.deployment", encoding="utf-8") as file:
+            self.assertEqual(file.read(), "# invariant: reach\n"
+                             "# options for a known failure's needs: restart to:host\n"
+                             "site public h1\ninit h1\nrestart h1\n")
+
+
+if __name__ == "__main__":
+    unittest.main()
