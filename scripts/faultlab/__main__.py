@@ -125,6 +125,7 @@ def main() -> int:
         if options.dry_run:
             campaign.print_deployments(chosen)
             return 0
+        campaign.fit_to_release(chosen)
         if os.geteuid() != 0:
             parser.error("needs root (it makes network namespaces)")
         with tempfile.TemporaryDirectory(prefix="weft-programs-") as directory:

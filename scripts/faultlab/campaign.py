@@ -7,7 +7,7 @@ import time
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from typing import TypeVar
 
-from netlab import dockerd
+from netlab import dockerd, release
 from netlab.lab import ROOT
 
 from . import breakages, deployment, pool, reduce, report
@@ -41,6 +41,25 @@ class Campaign:
         if self._options.seeds:
             print(f"# {report.coverage(report.pair_counts(chosen.values()))}")
 
+    def fit_to_release(self, chosen: dict[str, list[Line]]) -> None:
+        """Without a release, refuses what was asked for by name and needs one. Seeds and the whole
+        list of known failures must run anywhere, so they are changed or skipped."""
+        if release.DIRECTORY:
+            return
+        named = {name: lines for name, lines in chosen.items() if not name.isdigit()}
+        named |= {one.name: list(one.lines) for one in self._known if self._options.known}
+        for name, lines in named.items():
+            if deployment.needs_release(lines):
+                raise Invalid(f"{name} has a 'release' line, but WEFT_RELEASED is not set. Set it "
+                              "to a directory whose bin/ has the programs of a release")
+        for name, lines in chosen.items():
+            if deployment.needs_release(lines):
+                print(f"{_title(name)}: WEFT_RELEASED is not set, so all hosts run one version")
+                chosen[name] = deployment.without_release(lines)
+        for one in [one for one in self._known if deployment.needs_release(one.lines)]:
+            print(f"SKIP: known failure {one.name} needs WEFT_RELEASED")
+            self._known.remove(one)
+
     def run(self, chosen: Mapping[str, list[Line]], programs: Programs, directory: str) -> bool:
         def job(name: str, lines: Sequence[Line]) -> Job:
             return Job(name, lines, programs, LOGS, self._excuses)
@@ -59,8 +78,6 @@ class Campaign:
         every = [one for job, _ in checks for one in job.lines]
         if any("docker" in one.words for one in every):
             dockerd.programs()  # fetched once, and not while bounds are being timed
-        if programs.released == programs.current and any(one.kind == "release" for one in every):
-            print("WEFT_RELEASED names no release, so all hosts run the same version")
         results = pool.results((job for job, _ in checks), self._options.jobs)
         passed = [judge(job, result) for (job, judge), result in zip(checks, results, strict=True)]
         return all([*passed, self._summarize()])

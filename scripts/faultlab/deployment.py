@@ -202,6 +202,16 @@ def text_of(lines: Iterable[Line]) -> str:
     return "".join(f"{one}\n" for one in lines)
 
 
+def needs_release(lines: Iterable[Line]) -> bool:
+    return any(one.kind == "release" for one in lines)
+
+
+def without_release(lines: Iterable[Line]) -> list[Line]:
+    """The same steps, with the current programs on all hosts."""
+    return [dataclasses.replace(one, kind="restart") if one.kind == "upgrade" else one
+            for one in lines if one.kind != "release"]
+
+
 def options_of(one: Line) -> set[str]:
     """The names by which a line can be switched off, counted for coverage, or be needed by a known
     failure."""

@@ -15,7 +15,7 @@ from faultlab_test import MESH, ROOT, violation
 
 sys.path.insert(0, f"{ROOT}/scripts")
 from faultlab import __main__ as command  # noqa: E402
-from faultlab import campaign, deployment, pool  # noqa: E402
+from faultlab import campaign, deployment, generate, pool  # noqa: E402
 from faultlab.findings import Result  # noqa: E402
 from faultlab.mesh import Programs  # noqa: E402
 from netlab import release  # noqa: E402
@@ -97,6 +97,30 @@ class Results(Command):
             self.assertEqual(file.read(), "# invariant: reach\n"
                              "# options for a known failure's needs: restart to:host\n"
                              "site public h1\ninit h1\nrestart h1\n")
+
+
+class Releases(Command):
+    UPGRADE = "site public h1\nrelease h1\ninit h1\nupgrade h1\n"
+
+    def test_a_file_with_a_release_runs_only_if_there_is_one(self):
+        path = self.file(self.UPGRADE)
+        self.assertIn("WEFT_RELEASED is not set", self.chaos(2, "--replay", path))
+        self.assertEqual(self.chaos(0, "--replay", path, "--dry-run"), self.UPGRADE)
+        self.assertEqual(self.jobs, [])
+        release.DIRECTORY = "old"
+        self.chaos(0, "--replay", path)
+        self.assertEqual(deployment.text_of(self.jobs[0].lines), self.UPGRADE)
+
+    def test_a_known_failure_with_a_release_is_skipped_unless_it_is_named(self):
+        self.file(entry("a", "upgrade", self.UPGRADE), "known.toml")
+        self.assertIn("SKIP: known failure a", self.chaos(0, "--known"))
+        self.assertIn("WEFT_RELEASED is not set", self.chaos(2, "--known", "a"))
+
+    def test_a_seed_runs_without_its_release_so_that_its_file_can_be_replayed(self):
+        with mock.patch.object(generate, "make", return_value=deployment.parse(self.UPGRADE)):
+            self.assertIn("all hosts run one version", self.chaos(0, "--seed", "1"))
+        self.assertEqual(deployment.text_of(self.jobs[0].lines),
+                         "site public h1\ninit h1\nrestart h1\n")
 
 
 if __name__ == "__main__":
