@@ -4,13 +4,18 @@ it from outside against a model of the documentation. A failure that tests/known
 not list is reduced to a short deployment file. See docs/internals/chaos.md.
 
 WEFT_BIN names other programs, WEFT_RELEASED a release for hosts of an older version, and
-WEFT_LAB_WEAVER_h2 another weaver for one host. Several runs can go on at the same time."""
+WEFT_LAB_WEAVER_h2 another weaver for one host. Several runs can go on at the same time.
+
+The exit status is 0 if nothing failed except known failures, 1 after another failure, 2 for a
+wrong option or file, 130 after Ctrl-C, 141 if the output was closed, and 143 after SIGTERM."""
 import argparse
 import os
 import re
+import signal
 import subprocess
 import sys
 import tempfile
+import textwrap
 
 from netlab import release
 from netlab.lab import ROOT, Settings
@@ -23,6 +28,8 @@ from .mesh import Programs
 
 KNOWN_FAILURES = f"{ROOT}/tests/known_failures.toml"
 BUILT = ("weaver", "weave", *PROGRAMS)
+# The options of the lines that --docker and --rules add to a seed.
+ADDED_BY = {"docker": ("docker",), "rules": ("rules", "enforce")}
 
 
 def seed_range(text: str) -> list[int]:
@@ -48,12 +55,14 @@ def positive(text: str) -> int:
 
 
 def argument_parser() -> argparse.ArgumentParser:
-    parser = argparse.ArgumentParser(prog="chaos", description=__doc__,
+    words = textwrap.fill(f"--without accepts: {', '.join(sorted(deployment.OPTIONS))}", 100,
+                          break_on_hyphens=False)
+    parser = argparse.ArgumentParser(prog="chaos", description=__doc__, epilog=words,
                                      formatter_class=argparse.RawDescriptionHelpFormatter)
     what = parser.add_mutually_exclusive_group()
     what.add_argument("--seed", type=int, metavar="N", help="run this seed's deployment (1)")
-    what.add_argument("--seeds", type=seed_range, metavar="A..B",
-                      help="run these seeds, and print one result for each")
+    what.add_argument("--seeds", type=seed_range, metavar="LIST",
+                      help="run these seeds, as in 1..20 or 3,7,9, and print one result for each")
     parser.add_argument("--replay", nargs="+", default=[], metavar="FILE",
                         help="run these deployment files")
     parser.add_argument("--known", nargs="*", metavar="NAME",
@@ -88,7 +97,10 @@ def deployments(options: argparse.Namespace) -> dict[str, list[Line]]:
     seeds = options.seeds or ([options.seed] if options.seed is not None else [])
     if not seeds and not options.replay and options.known is None and options.breakages is None:
         seeds = [1]
-    wanted = [name for name in ("docker", "rules") if getattr(options, name)]
+    wanted = [name for name in ADDED_BY if getattr(options, name)]
+    for name in wanted:
+        if excluded := [word for word in ADDED_BY[name] if word in options.without]:
+            raise Invalid(f"--{name} contradicts --without {excluded[0]}; leave one of them out")
     found = {str(seed): generate.make(seed, options.seconds, wanted, options.without)
              for seed in seeds}
     for path in options.replay:
@@ -114,29 +126,48 @@ def prepare(directory: str) -> Programs:
     return Programs(current, released)
 
 
-def main() -> int:
-    parser = argument_parser()
+def run(parser: argparse.ArgumentParser) -> int:
     options = parser.parse_args()
+    chosen = deployments(options)
+    with open(KNOWN_FAILURES, encoding="utf-8-sig", errors="replace") as file:
+        campaign = Campaign(known.parse(file.read(), KNOWN_FAILURES), options)
+    if options.dry_run:
+        campaign.print_deployments(chosen)
+        return 0
+    campaign.fit_to_release(chosen)
+    if os.geteuid() != 0:
+        parser.error("needs root (it makes network namespaces)")
+    with tempfile.TemporaryDirectory(prefix="weft-programs-") as directory:
+        return 0 if campaign.run(chosen, prepare(directory), directory) else 1
+
+
+def interrupted(by: signal.Signals) -> int:
+    print(f"chaos: interrupted by {by.name}; the results are incomplete", file=sys.stderr)
+    return 128 + by
+
+
+def main() -> int:
     pool.exit_on_sigterm()
     try:
-        chosen = deployments(options)
-        with open(KNOWN_FAILURES, encoding="utf-8-sig", errors="replace") as file:
-            campaign = Campaign(known.parse(file.read(), KNOWN_FAILURES), options)
-        if options.dry_run:
-            campaign.print_deployments(chosen)
-            return 0
-        campaign.fit_to_release(chosen)
-        if os.geteuid() != 0:
-            parser.error("needs root (it makes network namespaces)")
-        with tempfile.TemporaryDirectory(prefix="weft-programs-") as directory:
-            return 0 if campaign.run(chosen, prepare(directory), directory) else 1
+        try:
+            return run(argument_parser())
+        finally:
+            sys.stdout.flush()  # so that a closed pipe is noticed here, also after --help
+    except BrokenPipeError:
+        # Python flushes once more when it exits, and would report the error then.
+        os.dup2(os.open(os.devnull, os.O_WRONLY), sys.stdout.fileno())
+        return 128 + signal.SIGPIPE
     except (Invalid, OSError) as error:
         print(f"chaos: {error}", file=sys.stderr)
         return 2
     except subprocess.CalledProcessError:
         return 1  # it has said why
     except KeyboardInterrupt:
-        return 130
+        return interrupted(signal.SIGINT)
+    except SystemExit as ending:
+        if ending.code != 128 + signal.SIGTERM:
+            raise
+        return interrupted(signal.SIGTERM)
 
 
 if __name__ == "__main__":

@@ -5,7 +5,9 @@ place of a lab."""
 import contextlib
 import io
 import os
+import re
 import signal
+import subprocess
 import sys
 import tempfile
 import unittest
@@ -60,6 +62,38 @@ class Command(unittest.TestCase):
                 actual = ending.code
         self.assertEqual(actual, status, output.getvalue())
         return output.getvalue()
+
+
+class Options(Command):
+    def test_an_option_cannot_be_demanded_and_left_out(self):
+        for flag, word in (("--rules", "rules"), ("--rules", "enforce"), ("--docker", "docker")):
+            self.assertIn(f"{flag} contradicts --without {word}",
+                          self.chaos(2, flag, "--without", f"exit,{word}"))
+        self.chaos(0, "--rules", "--docker", "--without", "audit,docker-first", "--dry-run")
+
+    def test_the_help_has_lists_of_seeds_exit_statuses_and_all_options(self):
+        self.assertLessEqual({"3,7,9", "130", "143", *deployment.OPTIONS},
+                             {*re.split(r",?\s", self.chaos(0, "--help"))})
+
+
+class Interruptions(Command):
+    def test_a_signal_is_reported(self):
+        # A shell starts background jobs with SIGINT ignored.
+        self.addCleanup(signal.signal, signal.SIGINT,
+                        signal.signal(signal.SIGINT, signal.default_int_handler))
+        for number, status in ((signal.SIGINT, 130), (signal.SIGTERM, 143)):
+            self.result_of = lambda _: signal.raise_signal(number)
+            self.assertIn(f"chaos: interrupted by {number.name}",
+                          self.chaos(status, "--replay", self.file(MESH)))
+
+    def test_a_closed_pipe_prints_nothing(self):
+        reader, writer = os.pipe()
+        os.close(reader)
+        self.addCleanup(os.close, writer)
+        for arguments in (["--help"], ["--dry-run"], ["--dry-run", "--seeds", "1..20"]):
+            done = subprocess.run([f"{ROOT}/scripts/chaos", *arguments], stdout=writer,
+                                  stderr=subprocess.PIPE, env=dict(os.environ, PYTHONUNBUFFERED=""))
+            self.assertEqual((done.returncode, done.stderr), (141, b""))
 
 
 class Results(Command):
