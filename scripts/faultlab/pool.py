@@ -24,14 +24,13 @@ def results(jobs: Iterable[Job], at_once: int) -> Iterator[Result]:
     _remove_abandoned_labs()
     # Leaving the block terminates the workers, which then remove their labs.
     with multiprocessing.get_context("spawn").Pool(at_once, _leave_signals_to_the_parent) as pool:
-        yield from pool.imap(_run, jobs)
+        yield from pool.imap(_work, jobs)
         pool.close()
         pool.join()
 
 
 def _leave_signals_to_the_parent() -> None:
     signal.signal(signal.SIGINT, lambda *_: None)
-    exit_on_sigterm()
 
 
 def exit_on_sigterm() -> None:
@@ -51,6 +50,16 @@ def _remove_abandoned_labs() -> None:
         pid = directory.rpartition("-")[2]
         if not netns.alive(pid):
             mesh.remove_lab(*_lab_of(pid))
+
+
+def _work(job: Job) -> Result:
+    """An idle worker must not have a handler for SIGTERM. Python can miss the signal while it waits
+    for the queue's lock, and the parent would then wait for that worker forever."""
+    exit_on_sigterm()
+    try:
+        return _run(job)
+    finally:
+        signal.signal(signal.SIGTERM, signal.SIG_DFL)
 
 
 def _run(job: Job) -> Result:

@@ -86,6 +86,11 @@ class Interruptions(Command):
             self.assertIn(f"chaos: interrupted by {number.name}",
                           self.chaos(status, "--replay", self.file(MESH)))
 
+    def test_a_worker_handles_sigterm_only_while_it_has_a_lab(self):
+        with mock.patch.object(pool, "_run", lambda _: signal.getsignal(signal.SIGTERM)):
+            self.assertTrue(callable(pool._work(None)))
+        self.assertEqual(signal.getsignal(signal.SIGTERM), signal.SIG_DFL)
+
     def test_a_closed_pipe_prints_nothing(self):
         reader, writer = os.pipe()
         os.close(reader)
