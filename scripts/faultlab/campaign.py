@@ -7,7 +7,7 @@ import time
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from typing import TypeVar
 
-from netlab import dockerd
+from netlab import dockerd, release
 from netlab.lab import ROOT
 
 from . import breakages, deployment, pool, reduce, report
@@ -41,6 +41,25 @@ class Campaign:
         if self._options.seeds:
             print(f"# {report.coverage(report.pair_counts(chosen.values()))}")
 
+    def fit_to_release(self, chosen: dict[str, list[Line]]) -> None:
+        """Without a release, refuses what was asked for by name and needs one. Seeds and the whole
+        list of known failures must run anywhere, so they are changed or skipped."""
+        if release.DIRECTORY:
+            return
+        named = {name: lines for name, lines in chosen.items() if not name.isdigit()}
+        named |= {one.name: list(one.lines) for one in self._known if self._options.known}
+        for name, lines in named.items():
+            if deployment.needs_release(lines):
+                raise Invalid(f"{name} has a 'release' line, but WEFT_RELEASED is not set. Set it "
+                              "to a directory whose bin/ has the programs of a release")
+        for name, lines in chosen.items():
+            if deployment.needs_release(lines):
+                print(f"{_title(name)}: WEFT_RELEASED is not set, so all hosts run one version")
+                chosen[name] = deployment.without_release(lines)
+        for one in [one for one in self._known if deployment.needs_release(one.lines)]:
+            print(f"SKIP: known failure {one.name} needs WEFT_RELEASED")
+            self._known.remove(one)
+
     def run(self, chosen: Mapping[str, list[Line]], programs: Programs, directory: str) -> bool:
         def job(name: str, lines: Sequence[Line]) -> Job:
             return Job(name, lines, programs, LOGS, self._excuses)
@@ -59,8 +78,6 @@ class Campaign:
         every = [one for job, _ in checks for one in job.lines]
         if any("docker" in one.words for one in every):
             dockerd.programs()  # fetched once, and not while bounds are being timed
-        if programs.released == programs.current and any(one.kind == "release" for one in every):
-            print("WEFT_RELEASED names no release, so all hosts run the same version")
         results = pool.results((job for job, _ in checks), self._options.jobs)
         passed = [judge(job, result) for (job, judge), result in zip(checks, results, strict=True)]
         return all([*passed, self._summarize()])
@@ -84,8 +101,9 @@ class Campaign:
         if job.has_found(result):
             is_ok = not job.unknown(result)
             return self._print(is_ok, f"known failure {job.name} still fails", result, is_ok)
-        return self._print(False, f"known failure {job.name} no longer fails; if it is fixed, "
-                                  "remove it from tests/known_failures.toml", result)
+        assert isinstance(job.sought, Known)
+        why = report.why_not_reproduced(job.sought, result, self._entries)
+        return self._print(False, f"known failure {job.name} {why}", result)
 
     def _on_breakage(self, job: Job, result: Result) -> bool:
         is_ok = job.has_found(result)
@@ -102,7 +120,8 @@ class Campaign:
         results = [result for _, result in self._results]
         if not results:
             return True
-        print(*report.verdicts(results), sep="\n")
+        for row in report.verdicts(results):
+            print(row)
         is_ok = True
         if self._options.seeds:
             counts = report.pair_counts(job.lines for job, _ in self._results)
@@ -125,20 +144,26 @@ class Campaign:
         print(f"reducing {job.name} for up to {self._options.reduce} s: {violation.text}",
               flush=True)
 
+        # A smaller deployment has fewer options, so each has a violation of its own.
+        violations = {tuple(job.lines): violation}
+
         def still_fail(candidates: list[list[Line]]) -> list[bool]:
             jobs = [dataclasses.replace(sought, lines=lines) for lines in candidates]
-            return [sought.has_found(one) for one in pool.results(jobs, self._options.jobs)]
+            for lines, one in zip(candidates, pool.results(jobs, self._options.jobs), strict=True):
+                if found := next(filter(violation.is_like, job.unknown(one)), None):
+                    violations[tuple(lines)] = found
+            return [tuple(lines) in violations for lines in candidates]
 
         end, path = time.monotonic() + self._options.reduce, f"{result.logs}/reduced.deployment"
-        title = f"# {violation.invariant}: {' '.join(sorted(violation.traits))}\n"
-        smallest = job.lines
+        text = ""
         for smallest in reduce.reduce(job.lines, violation, still_fail, self._options.jobs):
+            text = report.reduced_file(smallest, violations[tuple(smallest)])
             with open(path, "w", encoding="utf-8") as file:
-                file.write(title + deployment.text_of(smallest))
+                file.write(text)
             print(f"    {len(smallest)} of {len(job.lines)} lines are left", flush=True)
             if time.monotonic() > end:
                 break
-        print(f"{title}{deployment.text_of(smallest)}to run it: scripts/chaos --replay {path}")
+        print(f"{text}to run it: scripts/chaos --replay {path}")
 
 
 def _title(name: str) -> str:
