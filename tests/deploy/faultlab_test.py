@@ -90,6 +90,13 @@ class Model(unittest.TestCase):
                         self.assertEqual(model.verdict(ruled, probe).passes,
                                          model.verdict(world, probe).passes, (seed, probe))
 
+    def test_a_revoked_host_is_probed_only_at_addresses_that_are_its_alone(self):
+        world = transitions.check(deployment.parse(MESH + "revoke h4"))
+        addresses = {"c1": ["10.32.0.2"], "c2": ["10.32.0.9"], "c4": ["10.32.0.9"]}
+        pairs = {(probe.source, probe.target) for probe in selection.unambiguous(world, addresses)}
+        self.assertLessEqual({("c1", "c2"), ("c4", "c1")}, pairs)
+        self.assertFalse({("c1", "c4"), ("c4", "c2")} & pairs)
+
     def test_a_lan_sees_the_gateway_that_still_works(self):
         route = "route 192.168.1.0/24 h2 h3\n"
         self.assertIs(verdict("", "c1", "lan1").passes, False)
