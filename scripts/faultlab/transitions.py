@@ -128,11 +128,18 @@ def _init(world: World, one: Line) -> None:
     world.ipv6, world.password_file = "ipv6" in one.words, "password-file" in one.words
 
 
+def _need_able_to_join(world: World, host: Host) -> None:
+    """The release takes a bridge address before it has the mesh's default subnet."""
+    _need(not host.released or not any(old.content for old in world.hosts["h1"].routes),
+          "a host of the release cannot use routes that are older than its join")
+
+
 def _join(world: World, one: Line) -> None:
     host, hub = (world.hosts[name] for name in one.hosts)
     _need_calm(world)
     _need(not host.member and not host.revoked, f"{host.name} has joined already")
     _need(hub.member and hub.kind == "public", f"{hub.name} must be a public member")
+    _need_able_to_join(world, host)
     host.member, host.hub = True, hub.name
 
 
@@ -169,6 +176,7 @@ def _reinstall(world: World, one: Line) -> None:
     host = world.hosts[one.words[0]]
     _need_replaceable(world, host)
     _need(not any(other.value("by") for other in world.done), "there is a second administrator")
+    _need_able_to_join(world, host)
     host.installation += 1
 
 
