@@ -101,7 +101,7 @@ class Prober:
                 self._probes.append(probe)
             sender = _Sender(probe, self._numbers[probe], self._endpoints[probe.source], key[2],
                              owner.addresses[0] if owner else "",
-                             self._ports[(owner or key[1]).addresses[:1]], self.results.put)
+                             self._ports[key[1].addresses[:1]], self.results.put)
             self._running[key] = asyncio.create_task(self._repeat(probe, sender))
 
     def _on_sighting(self, sighting: endpoint.Sighting) -> None:
