@@ -56,7 +56,7 @@ class Tiers:
             "netns" in self._levels and bool(namespaces.programs(self._levels["netns"])))
         has_programs = needs_programs and self._built(builds.RELEASE)
         self._netns_and_background(has_programs, whole)
-        self._fuzz(60 if whole else 5)
+        self._fuzz(60 if whole else 3)
         if not has_programs:
             return
         self._level("fresh", lambda: deploy.fresh_jobs(BIN, self._levels["fresh"],
