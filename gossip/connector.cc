@@ -4,7 +4,10 @@
 #include <algorithm>
 #include <cctype>
 #include <iterator>
+#include <tuple>
 #include <utility>
+
+#include "base/mix.h"
 
 namespace weft::gossip {
 namespace {
@@ -24,32 +27,64 @@ Connector::Plan Connector::plan(TimePoint now, const Surroundings& around) {
   refresh_candidates(now, around);
   plan_lookups(now, plan);
   std::size_t dialling = 0;
+  std::vector<TimePoint> turns;  // when each ends
   for (const auto& [to, candidate] : candidates_) {
-    if (candidate.state == State::attempting) ++dialling;
+    if (candidate.state != State::attempting) continue;
+    ++dialling;
+    const TimePoint end = candidate.dialed_at + kHandshakeTurn;
+    if (end > now) turns.push_back(end);
   }
   std::set<Endpoint> dialled;
-  for (auto& [to, candidate] : candidates_) {
-    if (!due(candidate, now) || awaits_lookup(to)) continue;
-    if (!has_room(to, candidate, around)) {
-      candidate.error =
-          "connection limit (" + std::to_string(config_.conn_limit) + ") reached on this host";
-      back_off(now, candidate.retry, false);
-      continue;
-    }
-    // The operator's targets are dialled at once, addresses that peers reported in turn.
+  for (const Endpoint to : due_candidates(now, around)) {
+    if (turns.size() >= kHandshakesMax) break;
+    Candidate& candidate = candidates_.at(to);
     if (!candidate.direct && dialling >= kDiallingMax) continue;
+    if (candidate.paced && now < next_paced_) continue;
+    if (candidate.paced) next_paced_ = now + kTargetInterval;
     ++dialling;
+    turns.push_back(now + kHandshakeTurn);
     ++candidate.attempts;
     candidate.state = State::attempting;
+    candidate.dialed_at = now;
     plan.dial.push_back(to);
     dialled.insert(to);
   }
+  next_turn_ = turns.size() < kHandshakesMax ? TimePoint() : std::ranges::min(turns);
   for (auto& direct : directs_) {
     for (auto address : direct.addresses) {
       if (dialled.contains(address)) direct.fresh = false;
     }
   }
   return plan;
+}
+
+// Addresses that have failed least often come first, so that those that never answer cannot use up
+// all turns. Among equals, the operator's targets do.
+std::vector<Endpoint> Connector::due_candidates(TimePoint now, const Surroundings& around) {
+  const bool joined = around.is_unneeded && around.connections >= kJoinedConnections;
+  std::vector<Endpoint> found;
+  for (auto& [to, candidate] : candidates_) {
+    if (candidate.state == State::waiting) {
+      const bool discovered = around.discovered != nullptr && around.discovered->contains(to);
+      candidate.paced = joined && candidate.direct && !discovered;
+    }
+    if (!due(candidate, now) || awaits_lookup(to)) continue;
+    if (has_room(to, candidate, around)) {
+      found.push_back(to);
+      continue;
+    }
+    candidate.error =
+        "connection limit (" + std::to_string(config_.conn_limit) + ") reached on this host";
+    candidate.at_limit = true;
+    back_off(now, candidate.retry, false);
+  }
+  if (found.size() <= kHandshakesMax && !joined) return found;
+  std::ranges::stable_sort(found, {}, [&](const Endpoint& to) {
+    const Candidate& candidate = candidates_.at(to);
+    return std::tuple(candidate.failures, !candidate.direct,
+                      mix(mix(around.order) ^ to.ip.last_32_bits().value));
+  });
+  return found;
 }
 
 // At the limit it dials only peers that it cannot reach through others. They may be the other part
@@ -76,7 +111,8 @@ std::optional<TimePoint> Connector::next_deadline() const {
     if (candidate.state != State::waiting || candidate.never_retry || awaits_lookup(to)) continue;
     // These wait for the end of another attempt, not for a time.
     if (!candidate.direct && dialling >= kDiallingMax) continue;
-    next = earliest(next, candidate.retry.due);
+    const TimePoint turn = candidate.paced ? std::max(next_turn_, next_paced_) : next_turn_;
+    next = earliest(next, std::max(candidate.retry.due, turn));
   }
   for (const auto& direct : directs_) {
     if (direct.target.address || direct.resolving) continue;
@@ -228,6 +264,7 @@ bool Connector::on_dial_failed(TimePoint now, Endpoint to, std::string_view erro
   const std::string proxied = proxy_target(to);
   candidate.error = "dial " + (proxied.empty() ? to.text() : proxied) + ": " + std::string(error);
   candidate.answered = false;
+  candidate.at_limit = false;
   candidate.greeted = false;
   candidate.refused_secret = RefusedSecret::none;
   // The address book has no targets behind a proxy, but one that has answered is a member too.
@@ -252,6 +289,7 @@ void Connector::on_connected(Endpoint to, PeerName peer) {
   if (found == candidates_.end()) return;
   auto& candidate = found->second;
   candidate.state = State::connected;
+  if (candidate.paced) next_paced_ = candidate.dialed_at + kTargetPause;
   candidate.reached = true;
   candidate.failures = 0;
   candidate.peer = peer;
@@ -265,6 +303,7 @@ void Connector::on_terminated(TimePoint now, Endpoint to, Ending ending) {
   candidate.error = std::move(ending.error);
   if (ending.peer.known()) candidate.peer = ending.peer;
   candidate.answered = ending.peer.known();
+  candidate.at_limit = ending.at_limit;
   candidate.greeted = ending.greeted;
   candidate.refused_secret = ending.refused_secret;
   candidate.never_retry = ending.never_retry;
@@ -310,6 +349,12 @@ bool Connector::ipv4_may_do(const Direct& direct) const {
 // A name's addresses of IPv6 are most likely those of the same hosts as its addresses of IPv4, so
 // they are dialled only when these have failed.
 bool Connector::worthwhile(const Direct& direct, Endpoint to, const Surroundings& around) const {
+  if (around.is_unneeded && !is_proxied(direct.target)) {
+    const auto found = candidates_.find(to);
+    const bool tried = found != candidates_.end();
+    const PeerName peer = tried ? found->second.peer : PeerName();
+    if (around.is_unneeded(to, peer, tried && found->second.at_limit)) return false;
+  }
   const auto& all = direct.addresses;
   const bool one_host = all.size() == 2 && all[0].ip.family() != all[1].ip.family();
   if (one_host && is_connected(direct, to == all[0] ? all[1] : all[0], around)) return false;
@@ -405,6 +450,7 @@ void Connector::report(std::vector<LinkStatus>& out) const {
     status.attempts = candidate.attempts;
     status.retry_never = candidate.never_retry;
     status.answered = candidate.answered;
+    status.at_limit = candidate.at_limit;
     status.greeted = candidate.greeted;
     status.refused_secret = candidate.refused_secret;
     status.state = state_of(candidate.state == State::attempting, candidate.error);

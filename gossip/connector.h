@@ -37,6 +37,15 @@ inline constexpr std::uint64_t kMemberRetries = 256;
 // Limits on the dials that peers' reports can cause.
 inline constexpr std::size_t kDiscoveredMax = 4'096;
 inline constexpr std::size_t kDiallingMax = 64;
+// Handshakes are costly, so only this many dials start at a time. One that gets no answer gives its
+// turn up after kHandshakeTurn.
+inline constexpr std::size_t kHandshakesMax = 8;
+inline constexpr Duration kHandshakeTurn = std::chrono::seconds(1);
+// In a partial mesh, a host with this many connections expects gossip to lead to its other targets.
+// It then dials them one by one, and pauses after each that answers.
+inline constexpr std::size_t kJoinedConnections = 3;
+inline constexpr Duration kTargetInterval = std::chrono::milliseconds(100);
+inline constexpr Duration kTargetPause = std::chrono::seconds(2);
 // Limit of remembered addresses that the operator has removed from the targets.
 inline constexpr std::size_t kGivenUpMax = 4'096;
 
@@ -60,6 +69,10 @@ class Connector {
     // Whether the peer at an address is reachable through others. The name, if known, is that of
     // the last peer there, or the one reported. Null: all are reachable.
     std::function<bool(Endpoint, PeerName)> within_reach{};
+    // Set in a partial mesh: whether one of the operator's targets need not be dialed now. The name
+    // is as above, and the flag tells whether that peer has refused us at its connection limit.
+    std::function<bool(Endpoint, PeerName, bool)> is_unneeded{};
+    std::uint64_t order = 0;  // of dials; it differs between hosts, so that they spread their load
   };
   struct Plan {
     std::vector<Endpoint> dial;
@@ -101,9 +114,10 @@ class Connector {
   struct Ending {
     std::string error;
     bool never_retry = false;
-    PeerName peer;         // if it got so far as to introduce itself
-    bool at_once = false;  // another connection may do better: no back-off
-    bool greeted = false;  // see LinkStatus
+    PeerName peer;          // if it got so far as to introduce itself
+    bool at_once = false;   // another connection may do better: no back-off
+    bool at_limit = false;  // see LinkStatus
+    bool greeted = false;   // see LinkStatus
     RefusedSecret refused_secret = RefusedSecret::none;
   };
   void on_terminated(TimePoint now, Endpoint to, Ending ending);
@@ -139,8 +153,11 @@ class Connector {
     std::uint64_t failures = 0;  // of dials, since it was connected
     PeerName peer;               // the last peer that answered there
     bool answered = false;       // at the last attempt
+    bool at_limit = false;
     bool greeted = false;
     RefusedSecret refused_secret = RefusedSecret::none;
+    bool paced = false;  // see kJoinedConnections
+    TimePoint dialed_at;
   };
 
   std::uint16_t port_of(const Target& target) const { return target.port.value_or(config_.port); }
@@ -157,6 +174,7 @@ class Connector {
   bool worthwhile(const Direct& direct, Endpoint to, const Surroundings& around) const;
   void refresh_candidates(TimePoint now, const Surroundings& around);
   void plan_lookups(TimePoint now, Plan& plan);
+  std::vector<Endpoint> due_candidates(TimePoint now, const Surroundings& around);
   bool awaits_lookup(Endpoint to) const;
   bool has_room(Endpoint to, const Candidate& candidate, const Surroundings& around) const;
   bool due(const Candidate& candidate, TimePoint now) const {
@@ -173,6 +191,8 @@ class Connector {
   std::set<Endpoint> given_up_;
   std::uint32_t proxied_names_ = 0;
   std::map<Endpoint, Candidate> candidates_;
+  TimePoint next_turn_;   // for a dial, if all turns are taken
+  TimePoint next_paced_;  // for a paced one
 };
 
 }  // namespace weft::gossip

@@ -5,7 +5,6 @@
 #include <tuple>
 #include <utility>
 
-#include "base/mix.h"
 #include "gossip/internal/node_limits.h"
 
 namespace weft::gossip {
@@ -46,15 +45,26 @@ void Discovery::avoid(Avoided avoided) {
 
 void Discovery::refresh(TimePoint now, const Mesh& mesh) {
   const bool again = is_stale_ && (!refreshed_at_ || *refreshed_at_ + kRediscoverInterval <= now);
-  const bool changed =
-      revision_ != mesh.topology.revision() || book_revision_ != mesh.book.revision();
+  const std::size_t targets = mesh.connector.texts().size();
+  const bool changed = revision_ != mesh.topology.revision() ||
+                       book_revision_ != mesh.book.revision() || targets_ != targets;
   if (!config_.enabled || (!changed && !again)) return;
   book_revision_ = mesh.book.revision();
   revision_ = mesh.topology.revision();
   is_stale_ = false;
   refreshed_at_ = now;
   found_.clear();
-  if (config_.conn_limit != 0 && mesh.topology.peers().size() > config_.conn_limit + 1) {
+  wanted_.clear();
+  reported_.clear();
+  targets_ = targets;
+  // On Kubernetes all nodes are targets, so the size is known before any of them has answered.
+  const std::size_t hosts = std::max(mesh.topology.peers().size(), targets + 1);
+  partial_ = config_.partial_mesh ? hosts > LinkPlan::kFullMeshMax
+                                  : config_.conn_limit != 0 && hosts > config_.conn_limit + 1;
+  if (partial_ && targets != 0) index_addresses(mesh);
+  if (partial_ && config_.partial_mesh) {
+    find_planned(now, mesh, hosts);
+  } else if (partial_) {
     find_some(mesh);
   } else {
     const PeerName self = mesh.topology.self().name;
@@ -67,33 +77,68 @@ void Discovery::refresh(TimePoint now, const Mesh& mesh) {
   if (avoided_) std::erase_if(found_, [this](const auto& one) { return avoided_(one.first.ip); });
 }
 
-// For a mesh larger than the limit. Each peer tries others in an order of its own, and skips those
-// that seem full. It stops a little below the limit and waits for others, so that all find
-// somebody.
-void Discovery::find_some(const Mesh& mesh) {
-  const std::size_t goal = config_.conn_limit - config_.conn_limit / kDialReserve;
-  if (mesh.table.size() >= goal) return;
+// Each selected peer that cannot be dialed is replaced by the next in the order, so a host that can
+// reach only a few others tries all of them.
+void Discovery::find_planned(TimePoint now, const Mesh& mesh, std::size_t hosts) {
   const PeerName self = mesh.topology.self().name;
-  std::map<std::uint64_t, const PeerRecord*> ranked;
-  for (const auto& [name, record] : mesh.topology.peers()) {
-    if (name == self || mesh.table.contains(name)) continue;
-    if (record.connections.size() >= config_.conn_limit) continue;
-    ranked.emplace(mix(mix(self.value()) ^ name.value()), &record);
+  std::size_t selected = 0;
+  std::size_t failed = 0;
+  std::size_t replaced = 0;
+  for (const PeerRecord* record : LinkPlan::ranked(mesh.topology)) {
+    const bool is_selected = LinkPlan::selects(self, record->name, LinkPlan::kDialed, hosts);
+    const bool replaces = !is_selected && replaced < failed;
+    if (!is_selected && !replaces && !mesh.plan.is_busy(now, record->name)) continue;
+    wanted_.insert(record->name);
+    const bool fails = !mesh.table.contains(record->name) && find(mesh, *record) == Outlook::failed;
+    if (is_selected) ++selected;
+    if (is_selected && fails) ++failed;
+    if (replaces && !fails) ++replaced;
   }
-  std::size_t wanted = 4 * (goal - mesh.table.size()) + kNewcomerReserve;
-  for (const auto& [rank, record] : ranked) {
-    find(mesh, *record);
-    if (--wanted == 0) return;
+  restricted_ = 4 * failed > selected;
+}
+
+// For a mesh larger than the operator's limit. A peer dials as many others as it has free places,
+// and skips those that seem full. It stops a little below the limit and waits for others, so that
+// all find somebody. If it has few connections, it also dials full peers, which make room for it.
+void Discovery::find_some(const Mesh& mesh) {
+  const std::size_t limit = config_.conn_limit;
+  std::size_t expected = mesh.table.size();
+  const auto ranked = LinkPlan::ranked(mesh.topology);
+  const auto fill = [&](std::size_t goal, bool full) {
+    for (const PeerRecord* record : ranked) {
+      if (expected >= goal) return;
+      if (mesh.table.contains(record->name) || (record->connections.size() >= limit) != full)
+        continue;
+      if (find(mesh, *record) == Outlook::untried) ++expected;
+    }
+  };
+  fill(limit - limit / kDialReserve, false);
+  if (limit >= kSharingLimitMin) fill(limit / 2, true);
+}
+
+bool Discovery::needs_target(PeerName peer, std::size_t connections, bool refused_at_limit) const {
+  if (config_.partial_mesh) return restricted_ || wants(peer);
+  return !refused_at_limit && 2 * connections < config_.conn_limit;
+}
+
+PeerName Discovery::peer_at(Endpoint at) const {
+  const auto found = reported_.find(at);
+  return found == reported_.end() ? PeerName() : found->second;
+}
+
+// One report for each peer is enough: a target at another address is dialed once, and then known.
+void Discovery::index_addresses(const Mesh& mesh) {
+  for (const auto& [name, record] : mesh.topology.peers()) {
+    for (const auto& [address, votes] : reported_addresses(mesh, record, 1))
+      reported_.emplace(address, name);
   }
 }
 
-// The peers connected to a peer report its address. An address that somebody dialled ranks above
-// one seen as the source of a connection, then IPv4 above IPv6, and more reports rank higher. If
-// the best one failed, the next is tried.
-void Discovery::find(const Mesh& mesh, const PeerRecord& record) {
+// The peers connected to a peer report its address. At most `reports` of them are asked.
+Discovery::Votes Discovery::reported_addresses(const Mesh& mesh, const PeerRecord& record,
+                                               std::size_t reports) const {
   const PeerName self = mesh.topology.self().name;
-  std::map<Endpoint, std::size_t> votes;
-  std::size_t reports = 0;
+  Votes votes;
   for (const auto& connection : record.connections) {
     if (connection.peer == self) continue;
     const auto* report = mesh.topology.connection(connection.peer, record.name);
@@ -105,16 +150,25 @@ void Discovery::find(const Mesh& mesh, const PeerRecord& record) {
     // A peer that dialled the reporter came from an ephemeral port; it listens on the usual one.
     if (!report->outbound) address->port = config_.port;
     votes[*address] += report->outbound ? kReportsMax + 1 : 1;
-    if (++reports == kReportsMax) break;
+    if (--reports == 0) break;
   }
+  return votes;
+}
+
+// An address that somebody dialled ranks above one seen as the source of a connection, then IPv4
+// above IPv6, and more reports rank higher. If the best one failed, the next is tried.
+Discovery::Outlook Discovery::find(const Mesh& mesh, const PeerRecord& record) {
+  Votes votes = reported_addresses(mesh, record, kReportsMax);
+  const bool has_address = !votes.empty();
   while (!votes.empty() && found_.size() < kDiscoveredMax) {
     const auto best =
         std::max_element(votes.begin(), votes.end(),
                          [](const auto& a, const auto& b) { return rank_of(a) < rank_of(b); });
     found_.emplace(best->first, record.name);
-    if (!mesh.connector.failed(best->first)) return;
+    if (!mesh.connector.failed(best->first)) return Outlook::untried;
     votes.erase(best);
   }
+  return has_address ? Outlook::failed : Outlook::no_address;
 }
 
 void Discovery::find_lost(TimePoint now, const Mesh& mesh) {

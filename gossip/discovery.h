@@ -18,6 +18,7 @@
 #include "gossip/address_book.h"
 #include "gossip/connector.h"
 #include "gossip/link_id.h"
+#include "gossip/link_plan.h"
 #include "gossip/topology.h"
 
 namespace weft::gossip {
@@ -28,6 +29,7 @@ class Discovery {
     bool enabled = true;
     std::uint16_t port = 6783;
     std::size_t conn_limit = 0;  // 0: none
+    bool partial_mesh = false;   // see NodeConfig
     SocketFamilies families{};   // addresses of others are passed over
   };
   // The inputs of discovery; `table` has our connections.
@@ -36,6 +38,7 @@ class Discovery {
     const std::map<PeerName, LinkId>& table;
     const Connector& connector;
     const AddressBook& book;
+    const LinkPlan& plan;
   };
 
   explicit Discovery(Config config) : config_(config) {}
@@ -45,6 +48,8 @@ class Discovery {
   bool remembers(PeerName peer, Endpoint at) const;
   // Another address of the same peer may be worth a try.
   void on_dial_failed() { is_stale_ = true; }
+  // LinkPlan has found lasting traffic to a peer.
+  void on_busy_peer() { revision_ = 0; }
   // Addresses that are passed over from now on; null: none.
   using Avoided = std::function<bool(const IpAddr&)>;
   void avoid(Avoided avoided);
@@ -54,6 +59,14 @@ class Discovery {
   const std::map<Endpoint, PeerName>& found() const { return found_; }
   // Whether only the address book leads to this address.
   bool is_from_book(Endpoint at) const { return from_book_.contains(at); }
+  // There are too many hosts to connect to all, by the limit or by default.
+  bool is_partial() const { return partial_; }
+  // Whether LinkPlan asks for a connection with the peer.
+  bool wants(PeerName peer) const { return wanted_.contains(peer); }
+  // In a partial mesh: the peer that is reported at an address; unknown if there is none.
+  PeerName peer_at(Endpoint at) const;
+  // In a partial mesh: whether to dial a target of the operator although other hosts lead to it.
+  bool needs_target(PeerName peer, std::size_t connections, bool refused_at_limit) const;
   std::size_t remembered_count() const { return lost_.size(); }
 
  private:
@@ -63,8 +76,15 @@ class Discovery {
     TimePoint since;
   };
 
+  using Votes = std::map<Endpoint, std::size_t>;
+  // Whether an address of the peer is to be dialed, and whether an earlier dial to it has failed.
+  enum class Outlook : std::uint8_t { no_address, untried, failed };
+
+  void find_planned(TimePoint now, const Mesh& mesh, std::size_t hosts);
   void find_some(const Mesh& mesh);
-  void find(const Mesh& mesh, const PeerRecord& record);
+  Outlook find(const Mesh& mesh, const PeerRecord& record);
+  Votes reported_addresses(const Mesh& mesh, const PeerRecord& record, std::size_t reports) const;
+  void index_addresses(const Mesh& mesh);
   void find_lost(TimePoint now, const Mesh& mesh);
   void find_in_book(const Mesh& mesh);
 
@@ -74,6 +94,11 @@ class Discovery {
   std::uint64_t revision_ = 0;  // of the topology that found_ was made of
   std::uint64_t book_revision_ = 0;
   std::set<Endpoint> from_book_;
+  bool partial_ = false;
+  std::set<PeerName> wanted_;
+  bool restricted_ = false;  // many of the peers that LinkPlan selects cannot be dialed
+  std::map<Endpoint, PeerName> reported_;  // of a partial mesh
+  std::size_t targets_ = 0;                // the operator's, at the last refresh
   bool is_stale_ = false;
   std::optional<TimePoint> refreshed_at_;
   std::deque<Lost> lost_;  // oldest first

@@ -66,6 +66,9 @@ struct RoutesChanged {};  // or the hosts that can agree on keys, or who is a me
 struct PeerGone {         // garbage-collected from the topology
   PeerName peer;
 };
+struct Suspected {  // another host misses this neighbor's heartbeats: probe it now
+  PeerName peer;
+};
 enum class Delivery : std::uint8_t {
   gossip,
   broadcast,
@@ -89,9 +92,9 @@ struct Joined {  // a host has come in by our invitation, which is used up
   std::string nickname;
 };
 
-using Effect =
-    std::variant<Dial, Resolve, Send, Close, LinkReady, LinkGone, OverlayControl, RoutesChanged,
-                 PeerGone, ChannelMessage, TargetsChanged, TrustChanged, Joined, LogLine>;
+using Effect = std::variant<Dial, Resolve, Send, Close, LinkReady, LinkGone, OverlayControl,
+                            RoutesChanged, PeerGone, Suspected, ChannelMessage, TargetsChanged,
+                            TrustChanged, Joined, LogLine>;
 using Effects = std::vector<Effect>;
 
 }  // namespace weft::gossip

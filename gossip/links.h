@@ -40,12 +40,14 @@ struct PeerLink {
   bool ready = false;  // in the table
   bool established = false;
   bool silent = false;        // established, but the peer does not answer over UDP now
+  bool stalled = false;       // silent, and advertised as not established until it answers
   bool ring_checked = false;  // the peer has our address ring's ID, or was sent the ring
   bool overlay_encrypted = false;
   bool delta = false;       // both ends speak delta gossip
   bool signatures = false;  // with signed records
   bool rings = false;       // both ends know differences of address rings
   TimePoint ready_since{};
+  std::optional<TimePoint> suspected_at{};
 
   Sender sender{};
   FrameQueue frames{};

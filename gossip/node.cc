@@ -51,6 +51,7 @@ Node::Node(NodeConfig config, Rng& rng, const ChannelStates& channels)
       discovery_({.enabled = config_.discovery,
                   .port = config_.port,
                   .conn_limit = config_.conn_limit,
+                  .partial_mesh = config_.partial_mesh,
                   .families = config_.families}) {
   ensure(config_.secrets.empty() || config_.host_key, "a mesh with a password has host keys");
   config_.nickname.resize(std::min(config_.nickname.size(), kNicknameMax));
@@ -68,11 +69,6 @@ void Node::on_network_change(TimePoint now, Effects& out) {
   const EventScope event(*this, now, out);
   connector_.retry_now(now);
   run_connector_now();
-}
-
-void Node::on_overlay_answering(TimePoint now, LinkId id, bool answering, Effects& out) {
-  const EventScope event(*this, now, out);
-  if (auto* link = links_.find(id)) link->silent = !answering;
 }
 
 void Node::on_overlay_failed(TimePoint now, LinkId link, std::string_view reason, Effects& out) {

@@ -25,6 +25,7 @@
 #include "gossip/discovery.h"
 #include "gossip/effects.h"
 #include "gossip/failed_inbound.h"
+#include "gossip/link_plan.h"
 #include "gossip/links.h"
 #include "gossip/outbox.h"
 #include "gossip/record_signing.h"
@@ -50,6 +51,7 @@ struct NodeConfig {
   std::optional<crypto::HostKeyPair> host_key{};
   std::uint16_t port = 6783;     // control port, and the default of targets
   std::size_t conn_limit = 200;  // in + out; 0: none
+  bool partial_mesh = false;     // the operator has set no limit: a large mesh follows LinkPlan
   bool discovery = true;
   std::vector<IpNet> trusted_subnets;
   std::vector<std::string> overlays{"sleeve"};  // ours, most preferred first
@@ -76,6 +78,8 @@ struct LinkEnding {
   bool ourselves = false;   // never dialled again
   bool duplicate = false;   // the other of two connections survives: no need to tell anybody
   bool no_overlay = false;  // packets did not get through: another connection is tried at once
+  bool at_limit = false;    // see LinkStatus
+  bool spare = false;       // a partial mesh does not need it, which is no error
 };
 
 class Node {
@@ -108,6 +112,12 @@ class Node {
   void on_overlay_failed(TimePoint now, LinkId link, std::string_view reason, Effects& out);
   // Whether the other end answers over UDP, on a link that was established.
   void on_overlay_answering(TimePoint now, LinkId id, bool answering, Effects& out);
+  // The other end's kernel answers, but its daemon does not: the link stays, without routes.
+  void on_overlay_stalled(TimePoint now, LinkId id, Effects& out);
+  // Heartbeats are missing: the peer's other neighbors are asked to probe it.
+  void on_overlay_overdue(TimePoint now, LinkId id, Effects& out);
+  // Unicast frames go to the peer, or over the link to it. Steady traffic is reported every 5 s.
+  void on_traffic(TimePoint now, PeerName peer, Effects& out);
   void send_overlay_control(TimePoint now, LinkId id, ByteView payload, Effects& out);
   // The same for a message of frames, which yields to gossip. Returns false if it is dropped.
   bool send_overlay_frames(TimePoint now, LinkId id, Bytes payload, Effects& out);
@@ -191,7 +201,8 @@ class Node {
     answers,  // when there may be room for an answer to a stranger
     collection,
     routes,
-    limit,     // routes were settled with more connections than the limit
+    limit,  // routes were settled with more connections than the limit
+    spare_links,
     topology,  // the exchange's own deadline
     gossip,
     trust,      // the exchange's own deadline
@@ -238,14 +249,26 @@ class Node {
   // Returns false if it closed the link, because another link to the peer survives, or the table is
   // full.
   bool make_room(PeerLink& link);
-  // Whether a peer may have a connection although the table is full: no other peer leads to it.
-  bool let_in(const Introduction& newcomer) const;
-  // Closes a connection whose peer is reachable without it, if there are more than `keep`.
-  void shed(std::size_t keep, std::string_view why);
   void refuse_double(PeerLink& link, PeerLink& other);
   void add_to_table(PeerLink& link);
   void remove_from_table(const PeerLink& link, const LinkEnding& ending);
   void log(LogLevel level, const PeerLink& link, std::string text) const;
+
+  // node_link_limits.cc
+  // Returns false if it closed the link, because the table is full.
+  bool admit_at_limit(PeerLink& link);
+  // Whether a peer may have a connection although the table is full.
+  bool let_in(const Introduction& newcomer) const;
+  // Closes a connection whose peer is reachable without it, if there are more than `keep`.
+  void shed(std::size_t keep, std::string_view why);
+  bool may_close_spare_links() const;
+  void close_spare_links();
+
+  // node_health.cc
+  void on_suspicion(const PeerLink& from, ByteView body);
+  // Returns false if the peer was suspected too recently. `from` is unknown for our own suspicion.
+  bool spread_suspicion(PeerLink& suspect, PeerName from);
+  void note_unrouted();
 
   // node_introduction.cc
   Introduction introduction(const PeerLink& link) const;
@@ -337,6 +360,8 @@ class Node {
   TimePoint ring_awaited_until_{};  // we have none, and have asked a neighbour
   std::optional<TimePoint> collect_latest_;
   std::optional<TimePoint> connector_ran_at_;
+  std::map<PeerName, TimePoint> unrouted_since_;  // peers that gossip reaches, and frames do not
+  LinkPlan plan_;
   Discovery discovery_;
   AddressBook book_;
   MeshOptions inviter_options_;

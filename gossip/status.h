@@ -13,18 +13,11 @@
 #include "base/peer_name.h"
 #include "base/time_point.h"
 #include "gossip/link_id.h"
+#include "gossip/topology_wire.h"
 #include "gossip/trust/membership_document.h"
 #include "gossip/trust/secret_text.h"
 
 namespace weft::gossip {
-
-struct ConnectionSummary {  // one connection of one peer, as the topology knows it
-  PeerName peer;
-  std::string nickname;
-  std::string address;  // the remote end, "ip:port", as the reporting peer sees it
-  bool outbound = false;
-  bool established = false;
-};
 
 struct PeerStatus {
   PeerName name;
@@ -32,7 +25,7 @@ struct PeerStatus {
   PeerUid uid;
   std::uint64_t version = 0;
   std::optional<ShortId> short_id;
-  std::vector<ConnectionSummary> connections;
+  std::vector<ConnectionRecord> connections;
   std::optional<bool> answers_ping{};  // known of neighbors, and of hosts that sign their records
 };
 
@@ -81,6 +74,8 @@ struct LinkStatus {
   std::uint64_t attempts = 0;
   // For a link that ended: the peer introduced itself at the last attempt, so it lives.
   bool answered = false;
+  // It ended at the connection limit of one end, and other hosts relay frames to the peer.
+  bool at_limit = false;
   bool greeted = false;  // likewise: something there speaks the protocol, even if it told no name
   RefusedSecret refused_secret = RefusedSecret::none;
   std::optional<IpNet> pods6{};  // of a live connection: the prefix of the peer's pods, if any
@@ -132,6 +127,7 @@ struct MeshStatus {
   bool encrypted = false;
   bool discovery = false;
   std::size_t conn_limit = 0;
+  bool partial = false;           // there are too many hosts to connect to all
   std::vector<PeerStatus> peers;  // ourselves first
   std::vector<LinkStatus> links;
   std::uint64_t termination_count = 0;
@@ -143,6 +139,7 @@ struct MeshStatus {
   std::vector<PeerName> struck_on_roll;  // revoked, but on the member list
   bool revoked = false;                  // this host, as others say
   bool undone = false;                   // see SecretStatus
+  std::vector<PeerName> unrouted{};      // no neighbors; gossip reaches them, and frames do not
   std::uint64_t forged_records = 0;      // ignored: not signed by the host that they speak of
 };
 

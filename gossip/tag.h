@@ -15,8 +15,9 @@ enum class Tag : std::uint8_t {
   gossip_unicast = 5,
   gossip_broadcast = 6,
   overlay_control = 7,
-  delta = 8,  // only between peers that both offered it
-  trust = 9,  // on links of version 3: the proof of a secret, before they are open
+  delta = 8,       // only between peers that both offered it
+  trust = 9,       // on links of version 3: the proof of a secret, before they are open
+  suspicion = 10,  // only to peers that advertise `watch1`
 };
 
 }  // namespace weft::gossip

@@ -109,14 +109,14 @@ void Topology::add_connection(ConnectionRecord connection) {
   ++connections_;
 }
 
-void Topology::establish_connection(PeerName peer) {
+void Topology::establish_connection(PeerName peer, bool established) {
   auto& self = mutable_self();
   auto at = find_connection(self.connections, peer);
   ensure(at != self.connections.end() && at->peer == peer, "a connection of ours");
   note_own(peer);
   auto& check = histories_.at(self_).check;
   check -= fingerprint(*at);
-  at->established = true;
+  at->established = established;
   check += fingerprint(*at);
 }
 

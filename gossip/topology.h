@@ -59,7 +59,7 @@ class Topology {
 
   // Our own record; each change raises its version.
   void add_connection(ConnectionRecord connection);
-  void establish_connection(PeerName peer);
+  void establish_connection(PeerName peer, bool established = true);
   void remove_connection(PeerName peer);
   // Returns true if our short ID had to change, and could.
   bool reassign_short_id(Rng& rng);

@@ -75,6 +75,12 @@ void TopologyExchange::on_established(TimePoint now, PeerName neighbour) {
   if (session.delta) tell_news(session, {{topology_.self().name, {.since = own_told_}}});
 }
 
+void TopologyExchange::on_stalled(TimePoint now, PeerName neighbor) {
+  topology_.establish_connection(neighbor, false);
+  note_change(now);
+  note_own_change(now, neighbor);
+}
+
 void TopologyExchange::note_change(TimePoint now) {
   if (!timers_.armed(Timer::comparison)) compared_after_change_ = changes_go_on_ = false;
   comparisons_left_ = kComparisonsAfterChange;

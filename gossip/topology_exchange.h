@@ -74,6 +74,8 @@ class TopologyExchange {
   void on_neighbour_gone(TimePoint now, PeerName name);
   // The overlay carries packets to the neighbour.
   void on_established(TimePoint now, PeerName neighbour);
+  // It no longer does, although the link stays open.
+  void on_stalled(TimePoint now, PeerName neighbor);
 
   void on_summary(TimePoint now, PeerName from, const Summary& theirs);
   void on_versions(PeerName from, const Versions& theirs);

@@ -107,6 +107,8 @@ void Node::on_message(PeerLink& link, ByteView message) {
     case Tag::delta:
       if (link.delta) return on_delta(link, body);
       break;
+    case Tag::suspicion:
+      return on_suspicion(link, body);
     case Tag::trust:
       if (!link.stream->peer()) break;
       trust_.on_message(now_, link.theirs->name, body);

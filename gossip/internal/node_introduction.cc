@@ -38,6 +38,7 @@ Introduction Node::introduction(const PeerLink& link) const {
           .udp6 = config_.families.ipv6,
           .ping = config_.answers_ping,
           .flood_marks = std::ranges::find(config_.overlays, "swift") != config_.overlays.end(),
+          .watch = config_.delta_gossip,
           .follows_port = link.outbound,
           .port = at_extra_port ? std::optional(config_.port) : std::nullopt,
           .pods6 = config_.pods6,

@@ -25,6 +25,13 @@ inline constexpr std::chrono::seconds kRingAwaitedFor{1};
 inline constexpr std::chrono::seconds kRefusedWithin{2};
 // How long a name collision is shown after it was last seen.
 inline constexpr std::chrono::minutes kCollisionShownFor{10};
+// Suspicions of one neighbor are raised or passed on at most this often.
+inline constexpr std::chrono::seconds kSuspicionInterval{10};
+// A peer that is known but has no route for frames is reported after this time. A host that joins
+// gets its routes sooner.
+inline constexpr std::chrono::seconds kUnroutedShownAfter{5};
+// Time from a change of the topology until spare connections are closed.
+inline constexpr std::chrono::seconds kSpareLinksDelay{5};
 
 // Number of reports considered for one peer's address.
 inline constexpr std::size_t kReportsMax = 8;
@@ -39,6 +46,9 @@ inline constexpr std::chrono::milliseconds kConnectorPause{50};
 // there is room for others; newcomers may exceed the limit by a quarter, and by four at least.
 inline constexpr std::size_t kDialReserve = 8;
 inline constexpr std::size_t kNewcomerReserve = 4;
+// From this limit on, a full host makes room for a peer that has less than half as many
+// connections.
+inline constexpr std::size_t kSharingLimitMin = 8;
 // Last known addresses of neighbours we can no longer reach. They are retried for a while; for
 // longer if we have no connection at all.
 inline constexpr std::size_t kRememberedMax = 64;

@@ -95,12 +95,16 @@ void Node::on_closed(TimePoint now, LinkId id, std::string_view reason, Effects&
   if (link == nullptr) return;
   if (!link->stream) return give_up_dial(*link, reason);
   auto text = link->stream->explain_close(reason);
-  if (link->ready && !link->established && now - link->ready_since < kRefusedWithin) {
+  const bool refused =
+      link->ready && !link->established && now - link->ready_since < kRefusedWithin;
+  if (refused) {
     text +=
         " (right after the introduction: perhaps its connection limit is reached, or it has "
         "another connection to us)";
   }
-  close_link(id, LinkEnding{.reason = text, .by_peer = true});
+  // A peer does not say that it makes room for another. If it has exited, the next dial shows that.
+  const bool displaced = link->established && discovery_.is_partial();
+  close_link(id, LinkEnding{.reason = text, .by_peer = true, .at_limit = refused || displaced});
 }
 
 void Node::on_overlay_established(TimePoint now, LinkId id, Effects& out) {
@@ -130,21 +134,23 @@ void Node::close_link(LinkId id, LinkEnding ending) {
   log(ending.duplicate ? LogLevel::debug : LogLevel::info, link,
       "connection closed: " + ending.reason + std::string(log_text(refused)));
   if (!ending.by_peer) out_->emplace_back(Close{id});
-  if (!ending.ourselves) ++terminations_;
+  if (!ending.ourselves && !ending.spare) ++terminations_;
   if (link.ready) remove_from_table(link, ending);
   if (trust_.revoked()) book_.clear();
   // Not a refusal: the peer has ended a connection, or has stopped answering on one that worked.
   const bool went_away = (link.ready && ending.by_peer) || (link.established && ending.no_overlay);
   if (link.outbound) {
+    if (!link.established) discovery_.on_dial_failed();
     const bool greeted = link.stream && link.stream->greeted();
-    if (greeted && !link.established && !ending.duplicate && !ending.no_overlay) {
+    if (greeted && !link.established && !ending.duplicate && !ending.no_overlay && !ending.spare) {
       book_.on_refused(link.remote);
     }
     connector_.on_terminated(now_, link.remote,
-                             {.error = ending.reason,
+                             {.error = ending.spare ? std::string() : ending.reason,
                               .never_retry = ending.ourselves,
                               .peer = link.theirs ? link.theirs->name : PeerName(),
                               .at_once = ending.no_overlay,
+                              .at_limit = ending.at_limit,
                               .greeted = greeted,
                               .refused_secret = refused});
   } else if (!ending.duplicate && !ending.ourselves && !went_away) {
@@ -154,6 +160,7 @@ void Node::close_link(LinkId id, LinkEnding ending) {
                                .nickname = link.theirs ? link.theirs->nickname : std::string(),
                                .error = ending.reason,
                                .answered = link.theirs.has_value(),
+                               .at_limit = ending.at_limit,
                                .refused_secret = refused});
     if (unproved) call_back(link);
   }
@@ -310,48 +317,7 @@ bool Node::make_room(PeerLink& link) {
       return false;
     }
   }
-  if (config_.conn_limit != 0 && links_.table().size() >= config_.conn_limit) {
-    settle_routes();
-    if (let_in(*link.theirs)) {
-      shed(config_.conn_limit - 1, "to make room for a new host");
-      return true;
-    }
-    close_link(link.id,
-               LinkEnding{.reason = "connection limit (" + std::to_string(config_.conn_limit) +
-                                    ") reached on this host"});
-    return false;
-  }
-  return true;
-}
-
-bool Node::let_in(const Introduction& newcomer) const {
-  // The known routes lead to the previous run of a restarted host, not to it. Until an old
-  // neighbour notices, perhaps nobody else leads to the new run.
-  const auto* known = topology_.find(newcomer.name);
-  bool anew = known != nullptr && known->uid != PeerUid{} && known->uid != newcomer.uid;
-  if (!anew && routes_.unicast_all().contains(newcomer.name)) return false;
-  auto reserve = std::max(kNewcomerReserve, config_.conn_limit / 4);
-  return links_.table().size() < config_.conn_limit + reserve;
-}
-
-void Node::shed(std::size_t keep, std::string_view why) {
-  if (links_.table().size() <= keep) return;
-  // Discovered links go first, then links that others dialled, the operator's own targets last.
-  auto rank = [&](const PeerLink& link) {
-    if (!link.outbound) return 1;
-    return connector_.is_direct(link.remote) ? 2 : 0;
-  };
-  std::vector<std::tuple<int, std::uint64_t, LinkId>> order;
-  for (const auto* link : links_.connections())
-    order.emplace_back(rank(*link), rng_.next(), link->id);
-  std::sort(order.begin(), order.end());
-  for (const auto& [rank_of, ticket, id] : order) {
-    if (!routes_.redundant(links_.find(id)->theirs->name)) continue;
-    auto reason = "closed " + std::string(why) + ": connection limit (" +
-                  std::to_string(config_.conn_limit) +
-                  ") reached on this host, and the peer is reachable through other hosts";
-    return close_link(id, LinkEnding{.reason = reason});
-  }
+  return admit_at_limit(link);
 }
 
 // Two hosts have one name, or one host has moved. The first link stays as long as it answers.

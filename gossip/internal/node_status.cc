@@ -86,6 +86,7 @@ MeshStatus Node::status(TimePoint now) const {
                     .encrypted = trust_.encrypts(),
                     .discovery = config_.discovery,
                     .conn_limit = config_.conn_limit,
+                    .partial = discovery_.is_partial(),
                     .termination_count = terminations_,
                     .targets = connector_.texts(),
                     .trusted_subnets = config_.trusted_subnets};
@@ -95,15 +96,8 @@ MeshStatus Node::status(TimePoint now) const {
                     .uid = record.uid,
                     .version = record.version,
                     .short_id = record.short_id,
+                    .connections = record.connections,
                     .answers_ping = answers_ping(record, links_)};
-    for (const auto& connection : record.connections) {
-      const auto* other = topology_.find(connection.peer);
-      peer.connections.push_back({.peer = connection.peer,
-                                  .nickname = other == nullptr ? std::string() : other->nickname,
-                                  .address = connection.remote_address.text(),
-                                  .outbound = connection.outbound,
-                                  .established = connection.established});
-    }
     status.peers.push_back(std::move(peer));
   };
   add_peer(topology_.self());
@@ -119,6 +113,15 @@ MeshStatus Node::status(TimePoint now) const {
            discovery_.is_from_book(link.address);
   });
   failed_inbound_.report(now, status.links);
+  for (LinkStatus& link : status.links) {
+    if (!link.at_limit) continue;
+    const PeerName peer = link.peer.known() ? link.peer : discovery_.peer_at(link.address);
+    link.at_limit = routes_.unicast().contains(peer);
+  }
+  for (const auto& [peer, since] : unrouted_since_) {
+    const bool lasts = now - since >= kUnroutedShownAfter;
+    if (lasts && !links_.table().contains(peer)) status.unrouted.push_back(peer);
+  }
   if (collision_ && now - collision_->at < kCollisionShownFor) {
     status.name_collision = collision_->text;
     status.colliding_name = collision_->name;

@@ -49,6 +49,8 @@ void Node::on_timer(Timer timer) {
       // Newcomers that were let in beyond the limit find other neighbours; then some connection is
       // redundant.
       return shed(config_.conn_limit, "again");
+    case Timer::spare_links:
+      return close_spare_links();
     case Timer::topology:
       settle_routes();
       exchange_.on_deadline(now_);
@@ -109,6 +111,8 @@ void Node::recalculate_routes() {
   // Enforce the limit later: the caller may be using a connection that would be closed.
   if (config_.conn_limit != 0 && links_.table().size() > config_.conn_limit)
     timers_.arm(Timer::limit, now_);
+  if (may_close_spare_links()) timers_.arm_by(Timer::spare_links, now_ + kSpareLinksDelay);
+  note_unrouted();
   exchange_.on_routes_settled();
   carry_out_topology();
 }
@@ -126,6 +130,7 @@ void Node::collect_peers() {
   if (gone.empty()) return;
   for (auto peer : gone) {
     trust_.on_peer_gone(peer);
+    plan_.forget(peer);
     out_->emplace_back(
         LogLine{LogLevel::info, "mesh", peer.text(), "", "peer removed: unreachable"});
     out_->emplace_back(PeerGone{peer});
@@ -172,9 +177,11 @@ void Node::run_connector() {
   const auto discovery_at = timers_.at(Timer::discovery);
   if (!discovery_at || *discovery_at <= now_) {
     timers_.cancel(Timer::discovery);
-    discovery_.refresh(
-        now_,
-        {.topology = topology_, .table = links_.table(), .connector = connector_, .book = book_});
+    discovery_.refresh(now_, {.topology = topology_,
+                              .table = links_.table(),
+                              .connector = connector_,
+                              .book = book_,
+                              .plan = plan_});
   }
   auto plan = connector_.plan(now_, surroundings());
   timers_.cancel(Timer::connector);
@@ -192,11 +199,19 @@ void Node::run_connector() {
 }
 
 Connector::Surroundings Node::surroundings() const {
-  Connector::Surroundings around{.connections = links_.table().size(),
-                                 .discovered = &discovery_.found(),
-                                 .within_reach = [this](Endpoint at, PeerName peer) {
-                                   return within_reach(topology_, routes_, at, peer);
-                                 }};
+  Connector::Surroundings around{
+      .connections = links_.table().size(),
+      .discovered = &discovery_.found(),
+      .within_reach = [this](Endpoint at,
+                             PeerName peer) { return within_reach(topology_, routes_, at, peer); },
+      .order = config_.name.value()};
+  if (discovery_.is_partial()) {
+    around.is_unneeded = [this](Endpoint at, PeerName peer, bool refused) {
+      if (!peer.known()) peer = discovery_.peer_at(at);
+      return routes_.unicast_all().contains(peer) &&
+             !discovery_.needs_target(peer, links_.table().size(), refused);
+    };
+  }
   for (const auto* link : links_.connections()) {
     around.peers.insert(link->theirs->name);
     around.remotes.insert(link->remote);

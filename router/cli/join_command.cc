@@ -25,6 +25,8 @@ constexpr std::chrono::seconds kJoinTime{15};
 constexpr std::chrono::seconds kConnectTime{3};
 // How long it then waits for the first frames.
 constexpr std::chrono::seconds kFramesTime{8};
+// In a large mesh, a host does not connect to all others.
+constexpr std::size_t kEnoughConnections = 16;
 // So often in a row the same was found: there is no more to come.
 constexpr int kStablePolls = 5;
 
@@ -131,7 +133,9 @@ ExitCode join_mesh(const Context& context, const JoinOptions& options) {
   const SecretProgress progress = client.watch(kConnectTime, [&](const SecretProgress& now) {
     const auto found = std::pair(now.hosts, now.connections);
     stable_polls = found == std::exchange(before, found) ? stable_polls + 1 : 0;
-    return stable_polls >= kStablePolls && now.hosts > 1 && now.connections + 1 >= now.hosts;
+    const bool connected =
+        now.connections + 1 >= now.hosts || now.connections >= kEnoughConnections;
+    return stable_polls >= kStablePolls && now.hosts > 1 && connected;
   });
   if (progress.established != 0) {
     context.out << "joined: " << progress.hosts << " hosts, " << progress.connections

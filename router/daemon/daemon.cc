@@ -201,6 +201,7 @@ peer::PeerConfig Daemon::peer_config() {
                                    .newest_forms = options_.newest_password_forms,
                                    .port = options_.port,
                                    .conn_limit = options_.conn_limit,
+                                   .partial_mesh = !options_.conn_limit_given,
                                    .discovery = options_.discovery,
                                    .trusted_subnets = options_.trusted_subnets,
                                    .overlays = overlays_,

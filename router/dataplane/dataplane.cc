@@ -20,6 +20,9 @@ void Output::clear() {
   established.clear();
   failed.clear();
   answering.clear();
+  stalled.clear();
+  overdue.clear();
+  in_use.clear();
   tcp_frames.clear();
   ping_replies.clear();
   log.clear();
@@ -48,7 +51,7 @@ void Dataplane::on_routes(Routes routes) {
   }
   std::erase_if(outliving_, [&](PeerName peer) { return routes.unicast.contains(peer); });
   routes_ = std::move(routes);
-  tcp_stale_ = true;
+  links_changed_ = true;
   spec_changed_ |= swift_.has_value();
 }
 
@@ -57,6 +60,19 @@ void Dataplane::on_deadline(TimePoint now, Output& out) {
   forwarding_.macs().sweep(now);
   if (pairs_) on_pairs_deadline(now, out);
   if (!links_deadline_ || now < *links_deadline_) return;
+  health_.on_timer(*links_deadline_, now);
+  if (kernel_) poll_kernel_use(now, out);
+  for (const auto& link : links_) {
+    if (link->due && *link->due <= now) run_tunnels(now, *link, out);
+  }
+  // After all tunnels: when the whole network fails, every link's path is lost at the same beat.
+  for (const auto& link : links_) {
+    if (link->check && link->check->next_deadline() <= now) run_check(now, *link, out);
+  }
+  reschedule_all();
+}
+
+void Dataplane::run_tunnels(TimePoint now, Link& link, Output& out) {
   const auto is_due = [now](const auto& tunnel) {
     const auto due = tunnel ? tunnel->next_deadline() : std::nullopt;
     return due && *due <= now;
@@ -64,20 +80,17 @@ void Dataplane::on_deadline(TimePoint now, Output& out) {
   const auto on_deadline = [now](auto& tunnel, auto& effects) {
     tunnel.on_deadline(now, effects);
   };
-  for (const auto& link : links_) {
-    if (is_due(link->sleeve)) with_sleeve(*link, out, on_deadline);
-    if (is_due(link->swift)) with_swift(*link, out, on_deadline);
-    if (is_due(link->tcp)) with_tcp(*link, out, on_deadline);
-    if (!is_due(link->fastdp)) continue;
-    with_kernel(*link, out, [&](auto& tunnel, auto& effects) {
-      kernel_->on_deadline(now, link->peer, tunnel, effects);
-    });
-  }
-  // After all tunnels: when the whole network fails, every link's path is lost at the same beat.
-  for (const auto& link : links_) {
-    if (link->check && link->check->next_deadline() <= now) run_check(now, *link, out);
-  }
-  refresh_deadline();
+  settle_pace(link);
+  if (link.swift) link.swift->set_stretch(health_.stretch(now));
+  if (is_due(link.sleeve)) with_sleeve(link, out, on_deadline);
+  if (is_due(link.swift)) with_swift(link, out, on_deadline);
+  if (is_due(link.tcp)) with_tcp(link, out, on_deadline);
+  if (!is_due(link.fastdp)) return;
+  with_kernel(link, out, [&](auto& tunnel, auto& effects) {
+    kernel_->on_deadline(now, link.peer, tunnel, effects);
+  });
+  // Swift takes over if the kernel path is lost, so it must know by then whether it works.
+  if (link.swift && link.fastdp->overdue(now)) link.swift->probe_now(now);
 }
 
 std::optional<TimePoint> Dataplane::next_deadline() const {

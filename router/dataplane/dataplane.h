@@ -29,9 +29,11 @@
 #include "router/dataplane/forwarding/decision.h"
 #include "router/dataplane/forwarding/fallback_check.h"
 #include "router/dataplane/forwarding/forwarding.h"
+#include "router/dataplane/forwarding/local_health.h"
 #include "router/dataplane/forwarding/log_limiter.h"
 #include "router/dataplane/forwarding/overlay_switch.h"
 #include "router/dataplane/forwarding/ping_frame.h"
+#include "router/dataplane/forwarding/use_filter.h"
 #include "router/dataplane/kernel_links.h"
 #include "router/dataplane/output.h"
 #include "router/dataplane/sleeve/tunnel.h"
@@ -62,11 +64,18 @@ class Dataplane {
     has_detour_ = std::move(has_detour);
   }
 
+  // Tells whether the peer's kernel has acknowledged everything sent on a link's TCP connection.
+  void find_stalls_by(std::function<bool(gossip::LinkId)> is_acknowledged) {
+    is_acknowledged_ = std::move(is_acknowledged);
+  }
+
   // Mesh events.
   void on_link_ready(TimePoint now, const gossip::LinkReady& ready, Output& out);
   void on_link_gone(TimePoint now, gossip::LinkId id);
   void on_control(TimePoint now, gossip::LinkId id, ByteView payload, Output& out);
   void on_routes(Routes routes);
+  // Another host misses this neighbor's heartbeats.
+  void on_suspected(TimePoint now, PeerName peer);
   // Null: no access rules are enforced.
   void on_sources(std::shared_ptr<const overlay::SourceCheck> check) {
     forwarding_.check_sources(std::move(check));
@@ -144,6 +153,9 @@ class Dataplane {
     std::optional<overlay::FallbackCheck> check;  // while sleeve or tcp stands in for swift
     std::optional<TimePoint> silent_since;        // as the mesh node was told
     TimePoint probed_at;  // when the peer's last heartbeat or probe came by sleeve
+    TimePoint busy_until;
+    bool watched = false;
+    std::optional<TimePoint> due;  // the earliest deadline of its tunnels and its check
 
     bool sleeve_alive() const { return sleeve && sleeve->alive(); }
     bool on_swift() const { return swift && swift->up(); }
@@ -159,7 +171,12 @@ class Dataplane {
   // The newest usable link to a neighbour.
   Link* find(PeerName peer) const;
   void index_peers();
-  void refresh_deadline();
+  // Call after any input to a link's tunnels; reschedule_all() after one to a tcp tunnel, since
+  // those take turns.
+  void reschedule(Link& link);
+  void reschedule_all();
+  void update_due(Link& link) const;
+  void find_earliest();
   void start_sleeve(TimePoint now, Link& link, const gossip::LinkReady& ready, Output& out);
   void start_swift(TimePoint now, Link& link, const gossip::LinkReady& ready, Output& out);
   void start_kernel(TimePoint now, Link& link, const gossip::LinkReady& ready);
@@ -186,12 +203,23 @@ class Dataplane {
   void take_swift(Link& link, swift::TunnelEffects& effects, Output& out);
   void take_kernel(Link& link, const fastdp::Tunnel::Effects& effects, Output& out);
 
+  // dataplane.cc
+  void run_tunnels(TimePoint now, Link& link, Output& out);
+
+  // pace.cc
+  void note_use(TimePoint now, overlay::InUse use, Output& out);
+  void on_use(TimePoint now, overlay::InUse use, Output& out);
+  void poll_kernel_use(TimePoint now, Output& out);
+  void settle_pace(Link& link);
+  void choose_watched();
+
   // fallback.cc
   // Starts or ends the link's check as its overlays require. `lost`: a better one has just failed.
   void settle_check(Link& link, bool lost, Output& out);
   void run_check(TimePoint now, Link& link, Output& out);
   void on_answer(TimePoint now, Link& link, Output& out);
   void report_silence(Link& link, Output& out) const;
+  bool is_stalled(const Link& link) const;
   bool has_alternative(const Link& link) const;
   bool others_answer(const Link& link) const;
   std::string silence_text(const Link& link) const;
@@ -288,6 +316,9 @@ class Dataplane {
   const Output* open_in_ = nullptr;  // the output, and its batch, whose arena those lie in
   std::uint64_t open_batch_ = 0;
   std::optional<TimePoint> links_deadline_;
+  overlay::LocalHealth health_;
+  overlay::UseFilter use_filter_;
+  bool links_changed_ = false;     // links, overlays or routes have, since the last flush()
   TimePoint now_;                  // of the last event that can change the condition of an overlay
   std::set<PeerName> unanswered_;  // peers whose last sleeve failed: the next one gets more time
   sleeve::Effects effects_;        // reused, empty between calls
@@ -306,9 +337,9 @@ class Dataplane {
   std::optional<KernelLinks> kernel_;
 
   tcp::Turns tcp_turns_;
-  bool tcp_stale_ = false;                // routes or overlays have changed since review_tcp()
   std::optional<TimePoint> udp_lost_at_;  // when the last silent link ended
   std::function<bool(PeerName)> has_detour_;
+  std::function<bool(gossip::LinkId)> is_acknowledged_;
 
   TimePoint ping_replies_since_;
   int ping_replies_ = 0;

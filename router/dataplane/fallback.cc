@@ -21,8 +21,11 @@ void Dataplane::settle_check(Link& link, bool lost, Output& out) {
 }
 
 void Dataplane::run_check(TimePoint now, Link& link, Output& out) {
-  link.check->on_probe(now, has_alternative(link));
-  if (link.check->given_up()) {
+  link.check->on_probe(now, has_alternative(link), health_.stretch(now));
+  if (link.check->given_up() && is_stalled(link)) {
+    link.check = overlay::FallbackCheck::after_loss(now + overlay::FallbackCheck::kInterval);
+    out.stalled.push_back(link.id);
+  } else if (link.check->given_up()) {
     link.check.reset();
     return fail(link, silence_text(link), out);
   }
@@ -32,7 +35,10 @@ void Dataplane::run_check(TimePoint now, Link& link, Output& out) {
   };
   if (link.on_tcp() || link.silent_since) ping_tcp(link);
   if (!link.on_tcp()) {
-    return with_sleeve(link, out, [](auto& tunnel, auto& effects) { tunnel.probe(effects); });
+    return with_sleeve(link, out, [now](auto& tunnel, auto& effects) {
+      tunnel.on_needed(now, effects);
+      tunnel.probe(effects);
+    });
   }
   if (!link.silent_since) return;
   // Spare links have no other sign of life.
@@ -54,6 +60,13 @@ void Dataplane::report_silence(Link& link, Output& out) const {
   out.answering.push_back({.link = link.id, .answering = !silent});
 }
 
+// The peer's kernel has taken our ping, and its daemon has not answered: that host is overloaded
+// or paused. A new connection would fare no better, and would add to its load.
+bool Dataplane::is_stalled(const Link& link) const {
+  return link.tcp && !link.on_tcp() && link.tcp->awaits_answer() && is_acknowledged_ &&
+         is_acknowledged_(link.id);
+}
+
 bool Dataplane::has_alternative(const Link& link) const {
   if (link.tcp && !link.on_tcp()) {
     if (link.tcp->answers(now_)) return true;
@@ -68,7 +81,8 @@ bool Dataplane::others_answer(const Link& link) const {
   if (!link.silent_since) return false;
   return std::ranges::any_of(links_, [&](const auto& other) {
     if (other->peer == link.peer) return false;
-    if (other->on_swift() || other->on_kernel()) return true;
+    if (other->on_kernel()) return true;
+    if (other->on_swift()) return other->swift->answers(now_);
     if (link.on_tcp() && other->tcp && other->tcp->answers(now_)) return true;
     if (other->swift || other->on_tcp()) return other->check && !other->check->silent();
     // Sleeve's heartbeats are rare, so only one that came during the silence counts.

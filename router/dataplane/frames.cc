@@ -67,7 +67,7 @@ void Dataplane::on_datagram(TimePoint now, Endpoint from, ByteSpan datagram, Out
         ++counters_.dropped_forged;
       }
     });
-    refresh_deadline();
+    reschedule(*link);
   }
   if (frames.malformed()) ++counters_.dropped_malformed;
 }
@@ -105,7 +105,9 @@ void Dataplane::carry_out(TimePoint now, const overlay::Verdict& verdict, ByteVi
   }
   if (verdict.drop != overlay::Drop::none) return;
   if (verdict.inject) inject(verdict, frame, out);
+  if (!verdict.flood && from.known()) note_use(now, {.peer = from}, out);
   if (!verdict.goes_on()) return;
+  if (!verdict.flood) note_use(now, {.peer = verdict.destination, .own = !from.known()}, out);
   const overlay::Passage passage{.source = verdict.source,
                                  .destination = verdict.destination,
                                  .flood = verdict.flood,
@@ -214,7 +216,13 @@ void Dataplane::on_sent(TimePoint now, const Link& link, const sleeve::Frame& fr
 
 void Dataplane::flush(TimePoint now, Output& out) {
   if (pairs_) look_outside(now, out);
-  if (tcp_stale_) review_tcp(out);
+  if (links_changed_) {
+    links_changed_ = false;
+    now_ = now;
+    review_tcp(out);
+    choose_watched();
+    reschedule_all();
+  }
   if (!outliving_.empty()) forget_outlived(out);
   for (Link* link : open_) {
     link->queued = false;

@@ -5,6 +5,7 @@
 #include <map>
 
 #include "router/dataplane/fastdp/core/relayed.h"
+#include "router/dataplane/forwarding/heartbeat.h"
 
 namespace weft::dataplane {
 
@@ -14,7 +15,8 @@ KernelLinks::KernelLinks(TimePoint now, PeerName us, std::uint16_t port, KernelC
       port_(port),
       mtu_(config.mtu),
       kernel_(kernel),
-      maps_({.us = us, .direct_only = config.direct_only}) {
+      maps_({.us = us, .direct_only = config.direct_only}),
+      last_sent_(ShortId::kMax + 1) {
   if (config.held) maps_.adopt(now, std::move(*config.held));
 }
 
@@ -47,6 +49,17 @@ void KernelLinks::on_deadline(TimePoint now, PeerName peer, fastdp::Tunnel& tunn
     tunnel.on_traffic(now, kernel_.traffic(*id));
   }
   tunnel.on_deadline(now, effects);
+}
+
+std::vector<PeerName> KernelLinks::newly_used(TimePoint now, const Routes& routes) {
+  std::vector<PeerName> used;
+  if (now < next_look_) return used;
+  next_look_ = overlay::next_beat(now, fastdp::Tunnel::kBeat);
+  for (const auto& [peer, id] : routes.short_ids) {
+    const std::uint32_t sent = kernel_.traffic(id).sent;
+    if (std::exchange(last_sent_[id.value()], sent) != sent) used.push_back(peer);
+  }
+  return used;
 }
 
 void KernelLinks::on_spec_applied(std::uint64_t version,

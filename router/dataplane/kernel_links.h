@@ -38,6 +38,10 @@ class KernelLinks {
   void on_deadline(TimePoint now, PeerName peer, fastdp::Tunnel& tunnel,
                    fastdp::Tunnel::Effects& effects) const;
 
+  // The peers to which the kernel has sent unicast frames since the last call. It looks at most
+  // once a second, which is the resolution of the kernel's records.
+  std::vector<PeerName> newly_used(TimePoint now, const Routes& routes);
+
   // The kernel carries the link from now on.
   void carry(PeerName peer, int mtu) { maps_.carry(peer, mtu); }
   // The kernel is to stop once the packet workers have the Spec with that version: they flood to
@@ -83,6 +87,8 @@ class KernelLinks {
   fastdp::Maps maps_;
   std::vector<PeerName> flooded_;
   std::vector<std::pair<std::uint64_t, PeerName>> leaving_;
+  std::vector<std::uint32_t> last_sent_;  // by short ID
+  TimePoint next_look_;
 };
 
 }  // namespace weft::dataplane

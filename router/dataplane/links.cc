@@ -40,20 +40,38 @@ void Dataplane::index_peers() {
   links_by_peer_.erase(older, links_by_peer_.end());
 }
 
-void Dataplane::refresh_deadline() {
-  links_deadline_.reset();
-  for (const auto& link : links_) {
-    if (link->sleeve) links_deadline_ = earliest(links_deadline_, link->sleeve->next_deadline());
-    if (link->swift) links_deadline_ = earliest(links_deadline_, link->swift->next_deadline());
-    if (link->fastdp) links_deadline_ = earliest(links_deadline_, link->fastdp->next_deadline());
-    if (link->tcp) links_deadline_ = earliest(links_deadline_, link->tcp->next_deadline());
-    if (link->check) links_deadline_ = earliest(links_deadline_, link->check->next_deadline());
-  }
-  if (kernel_) links_deadline_ = earliest(links_deadline_, kernel_->next_deadline());
+void Dataplane::update_due(Link& link) const {
+  std::optional<TimePoint> due;
+  if (link.sleeve) due = link.sleeve->next_deadline();
+  if (link.swift) due = earliest(due, link.swift->next_deadline());
+  if (link.fastdp) due = earliest(due, link.fastdp->next_deadline());
+  if (link.tcp) due = earliest(due, link.tcp->next_deadline());
+  if (link.check) due = earliest(due, link.check->next_deadline());
+  // A deadline that was set in the past is no sign of a late event loop.
+  const TimePoint floor = link.due ? std::min(*link.due, now_) : now_;
+  link.due = due ? std::optional(std::max(*due, floor)) : std::nullopt;
+}
+
+void Dataplane::find_earliest() {
+  links_deadline_ = kernel_ ? kernel_->next_deadline() : std::nullopt;
+  for (const auto& link : links_)
+    links_deadline_ = earliest(links_deadline_, link->due);
+}
+
+void Dataplane::reschedule(Link& link) {
+  update_due(link);
+  find_earliest();
+}
+
+void Dataplane::reschedule_all() {
+  for (const auto& link : links_)
+    update_due(*link);
+  find_earliest();
 }
 
 void Dataplane::on_link_ready(TimePoint now, const gossip::LinkReady& ready, Output& out) {
   if (find(ready.link) != nullptr) return;
+  now_ = now;
   auto common = overlay::OverlaySwitch::common(config_.overlays, ready.overlays);
   auto made = std::make_unique<Link>(Link{.id = ready.link,
                                           .peer = ready.peer,
@@ -86,7 +104,7 @@ void Dataplane::on_link_ready(TimePoint now, const gossip::LinkReady& ready, Out
     } else if (!link.sleeve && !link.swift && !link.tcp) {
       fail(link, "no overlay in common with peer is available here", out);
     }
-    refresh_deadline();
+    reschedule(link);
   }
 }
 
@@ -94,17 +112,18 @@ void Dataplane::start_sleeve(TimePoint now, Link& link, const gossip::LinkReady&
                              Output& out) {
   const auto index = link.overlays.find(sleeve::Tunnel::kName);
   if (!index) return;
-  link.sleeve.emplace(sleeve::TunnelConfig{
-      .us = config_.name,
-      .them = ready.peer,
-      .peer_text = link.peer_text,
-      .conn_uid = ready.conn_uid,
-      .outbound = ready.outbound,
-      .port = config_.port,
-      .tcp_remote = ready.remote,
-      .key = ready.overlay_key,
-      .far_mtu = ready.is_weave ? config_.weave_mtu : std::nullopt,
-      .may_be_forgotten = ready.is_weave && !unanswered_.contains(ready.peer)});
+  link.sleeve.emplace(
+      sleeve::TunnelConfig{.us = config_.name,
+                           .them = ready.peer,
+                           .peer_text = link.peer_text,
+                           .conn_uid = ready.conn_uid,
+                           .outbound = ready.outbound,
+                           .port = config_.port,
+                           .tcp_remote = ready.remote,
+                           .key = ready.overlay_key,
+                           .far_mtu = ready.is_weave ? config_.weave_mtu : std::nullopt,
+                           .may_be_forgotten = ready.is_weave && !unanswered_.contains(ready.peer),
+                           .standby = swift_ && link.overlays.find(swift::Tunnel::kName)});
   link.overlays.set(*index, link.sleeve->condition());
   index_peers();
   with_sleeve(link, out, [now](auto& tunnel, auto& effects) { tunnel.confirm(now, effects); });
@@ -141,11 +160,11 @@ void Dataplane::on_link_gone(TimePoint now, gossip::LinkId id) {
   on_kernel_link_gone(now, *link);
   spec_changed_ |= link->swift.has_value();
   if (link->silent_since) udp_lost_at_ = now;
-  tcp_stale_ = true;
+  links_changed_ = true;
   std::erase(open_, link);
   std::erase_if(links_, [link](const auto& l) { return l.get() == link; });
   index_peers();
-  refresh_deadline();
+  find_earliest();
 }
 
 void Dataplane::fail(Link& link, std::string reason, Output& out) {
@@ -198,6 +217,8 @@ void Dataplane::take_swift(Link& link, swift::TunnelEffects& effects, Output& ou
     out.probes.push_back(
         {.tunnel = link.swift->index(), .stream = stream, .probe = probe, .way = way});
   }
+  // A host that runs late itself would suspect everybody.
+  if (effects.overdue && health_.stretch(now_) == 1) out.overdue.push_back(link.id);
   if (effects.outside) seen_outside_.push_back(*effects.outside);
   for (LogLine& line : effects.log) {
     line.component = swift::Tunnel::kName;
@@ -261,7 +282,7 @@ void Dataplane::on_condition(Link& link, std::size_t overlay, overlay::Condition
   const auto before = link.overlays.best();
   if (link.overlays.set(overlay, condition)) out.established.push_back(link.id);
   index_peers();
-  tcp_stale_ = true;
+  links_changed_ = true;
   const auto best = link.overlays.best();
   if (!best) return fail(link, trouble, out);
   const bool lost = condition != overlay::Condition::established && before == overlay;
@@ -306,8 +327,9 @@ void Dataplane::on_control(TimePoint now, gossip::LinkId id, ByteView payload, O
     });
   } else if (link->tcp && name == tcp::Tunnel::kName) {
     on_tcp_control(now, *link, *message, out);
+    return reschedule_all();
   }
-  refresh_deadline();
+  reschedule(*link);
 }
 
 void Dataplane::on_bad_control(TimePoint now, Link& link, const Error& error, Output& out) {
@@ -329,7 +351,7 @@ void Dataplane::on_path_mtu(TimePoint now, gossip::LinkId id, int path_mtu, Outp
   };
   if (link->sleeve) with_sleeve(*link, out, on_path_mtu);
   if (link->fastdp) with_kernel(*link, out, on_path_mtu);
-  refresh_deadline();
+  reschedule(*link);
 }
 
 LinkOverlayStatus Dataplane::link_status(gossip::LinkId id) const {

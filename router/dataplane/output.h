@@ -73,6 +73,9 @@ struct Output {
   std::vector<gossip::LinkId> established;  // on_overlay_established
   std::vector<Failed> failed;               // on_overlay_failed
   std::vector<Answering> answering;         // on_overlay_answering
+  std::vector<gossip::LinkId> stalled;      // on_overlay_stalled
+  std::vector<gossip::LinkId> overdue;      // on_overlay_overdue
+  std::vector<PeerName> in_use;             // on_traffic
   std::vector<TcpFrames> tcp_frames;        // send_overlay_frames, after `control`
   std::vector<PingReply> ping_replies;
   std::vector<LogLine> log;

@@ -60,15 +60,16 @@ void Dataplane::on_swift_event(TimePoint now, const swift::Event& event, Output&
   if (const auto* conflict = std::get_if<swift::MacConflict>(&event)) {
     return log_conflict(now, conflict->mac, conflict->peer, out);
   }
+  if (const auto* use = std::get_if<overlay::InUse>(&event)) return on_use(now, *use, out);
   now_ = now;
   if (pairs_) on_pairs_event(now, event, out);
   // RemoteMoved needs no answer: datagrams must not go to a worker's own source port, and the
-  // peer's next heartbeat, at most a second away, comes from the right one.
+  // peer's next heartbeat, at most a few seconds away, comes from the right one.
   const auto tell = [&](std::uint32_t tunnel, auto input) {
     Link* link = find_tunnel(tunnel);
     if (link == nullptr) return;
     with_swift(*link, out, input);
-    refresh_deadline();
+    reschedule(*link);
   };
   if (const auto* probe = std::get_if<swift::ProbeReceived>(&event)) {
     // Behind a long queue echoes come too late for swift, but they show that UDP works.
@@ -85,6 +86,7 @@ void Dataplane::on_swift_event(TimePoint now, const swift::Event& event, Output&
 }
 
 void Dataplane::on_spec_applied(TimePoint now, std::uint64_t version, Output& out) {
+  now_ = now;
   if (kernel_) {
     kernel_->on_spec_applied(version, [this](PeerName peer) {
       const Link* link = find(peer);
@@ -96,14 +98,14 @@ void Dataplane::on_spec_applied(TimePoint now, std::uint64_t version, Output& ou
     if (!link->swift) continue;
     with_swift(*link, out, [&](auto& t, auto& effects) { t.on_applied(now, version, effects); });
   }
-  refresh_deadline();
+  reschedule_all();
 }
 
 void Dataplane::on_swift_path_mtu(TimePoint now, std::uint32_t tunnel, int path_mtu, Output& out) {
   Link* link = find_tunnel(tunnel);
   if (link == nullptr) return on_pair_path_mtu(now, tunnel, path_mtu, out);
   with_swift(*link, out, [&](auto& t, auto& effects) { t.on_path_mtu(now, path_mtu, effects); });
-  refresh_deadline();
+  reschedule(*link);
 }
 
 void Dataplane::publish_spec(Output& out) {

@@ -31,7 +31,7 @@ void Dataplane::start_tcp(TimePoint now, Link& link, const gossip::LinkReady& re
                         .request_at = now + (doubtful ? tcp::kUdpWaitAfterLoss : tcp::kUdpWait)},
       tcp_turns_);
   link.overlays.set(*index, link.tcp->condition());
-  tcp_stale_ = true;
+  links_changed_ = true;
 }
 
 tcp::Situation Dataplane::tcp_situation(const Link& link) const {
@@ -68,11 +68,9 @@ void Dataplane::take_tcp(Link& link, const tcp::Tunnel::Effects& effects, Output
 }
 
 void Dataplane::review_tcp(Output& out) {
-  tcp_stale_ = false;
   for (const auto& link : links_) {
     if (link->tcp) with_tcp(*link, out, [](auto& /*tunnel*/, auto& /*effects*/) {});
   }
-  refresh_deadline();
 }
 
 void Dataplane::on_tcp_control(TimePoint now, Link& link, const overlay::ControlMessage& message,

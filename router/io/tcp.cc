@@ -207,6 +207,14 @@ Result<> TcpStream::write(ByteView bytes) {
 std::size_t TcpStream::queued() const {
   return state_->queued();
 }
+
+bool TcpStream::is_acknowledged() const {
+  tcp_info info{};
+  socklen_t size = sizeof info;
+  return ::getsockopt(state_->socket.native_handle(), IPPROTO_TCP, TCP_INFO, &info, &size) == 0 &&
+         info.tcpi_retransmits == 0 && info.tcpi_probes == 0;
+}
+
 void TcpStream::close() {
   state_->close();
 }

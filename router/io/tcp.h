@@ -50,6 +50,8 @@ class TcpStream {
   // Queues bytes; too_large, and nothing queued, if the queue is over its bound.
   Result<> write(ByteView bytes);
   std::size_t queued() const;
+  // False while the kernel retransmits or probes, because the other end has not acknowledged.
+  bool is_acknowledged() const;
   // Stops reading, sends what is queued (for at most kCloseGrace), then resets the connection, as
   // Weave does, so that no port lingers. No more callbacks.
   void close();

@@ -98,6 +98,7 @@ void check_message(const nlohmann::json& c) {
     case Tag::overlay_mtu_verified:
     case Tag::delta:
     case Tag::trust:
+    case Tag::suspicion:
       break;
   }
   FAIL("a tag that Weave does not send here");

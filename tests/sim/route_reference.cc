@@ -7,7 +7,7 @@ StrictGraph strict_graph(const gossip::MeshStatus& status) {
   std::map<PeerName, std::set<PeerName>> says;  // whom each calls established
   for (const gossip::PeerStatus& peer : status.peers) {
     says[peer.name];
-    for (const gossip::ConnectionSummary& connection : peer.connections) {
+    for (const gossip::ConnectionRecord& connection : peer.connections) {
       if (connection.established) says[peer.name].insert(connection.peer);
     }
   }

@@ -141,7 +141,7 @@ class LaunchReader {
 
   void read_numbers() {
     read_number("WEAVE_PORT", "--port", "6783");
-    read_number("CONN_LIMIT", "--conn-limit", "200");
+    read_number("CONN_LIMIT", "--conn-limit", "");
     read_number("WEAVE_MTU", "--mtu", "");
   }
 

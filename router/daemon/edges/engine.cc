@@ -41,12 +41,10 @@ void move_to_end(std::vector<T>& from, std::vector<T>& to) {
 }
 
 // If several peers have the same ID, the peer with the lowest name keeps it.
-std::map<PeerName, ShortId> short_ids(const gossip::MeshStatus& mesh) {
+std::map<PeerName, ShortId> short_ids(const gossip::Topology& topology) {
   std::map<ShortId, PeerName> owners;
-  for (const gossip::PeerStatus& peer : mesh.peers) {
-    if (!peer.short_id) continue;
-    const auto [at, added] = owners.emplace(*peer.short_id, peer.name);
-    if (!added) at->second = std::min(at->second, peer.name);
+  for (const auto& [name, record] : topology.peers()) {
+    if (record.short_id) owners.emplace(*record.short_id, name);
   }
   std::map<PeerName, ShortId> ids;
   for (const auto& [id, peer] : owners)
@@ -70,6 +68,7 @@ Engine::~Engine() = default;
 void Engine::attach(MeshDriver& mesh, PacketDriver& packets) {
   mesh_ = &mesh;
   packets_ = &packets;
+  parts_.dataplane.find_stalls_by([&mesh](gossip::LinkId link) { return mesh.acknowledges(link); });
 }
 
 void Engine::with_peer(const PeerCall& call) {
@@ -263,6 +262,9 @@ void Engine::carry_out(gossip::Effect& effect) {
     if (joined_) joined_(*joined);
   } else if (std::holds_alternative<gossip::RoutesChanged>(effect)) {
     copy_routes();
+  } else if (auto* suspected = std::get_if<gossip::Suspected>(&effect)) {
+    with_packets(
+        [&](TimePoint now, auto&) { parts_.dataplane.on_suspected(now, suspected->peer); });
   } else if (auto* peer_gone = std::get_if<gossip::PeerGone>(&effect)) {
     if (parts_.dataplane.on_peer_gone(peer_gone->peer)) packets_->forget(peer_gone->peer);
   } else {
@@ -297,6 +299,12 @@ void Engine::pass_on_events() {
     on_mesh(&gossip::Node::on_overlay_established, link);
   for (const dataplane::Output::Answering& change : output_.answering)
     on_mesh(&gossip::Node::on_overlay_answering, change.link, change.answering);
+  for (const gossip::LinkId link : output_.stalled)
+    on_mesh(&gossip::Node::on_overlay_stalled, link);
+  for (const gossip::LinkId link : output_.overdue)
+    on_mesh(&gossip::Node::on_overlay_overdue, link);
+  for (const PeerName peer : output_.in_use)
+    on_mesh(&gossip::Node::on_traffic, peer);
   for (const dataplane::Output::Failed& failed : output_.failed)
     on_mesh(&gossip::Node::on_overlay_failed, failed.link, failed.reason);
 }
@@ -306,9 +314,7 @@ void Engine::copy_routes() {
   dataplane::Routes routes{.unicast = node.routes().unicast(),
                            .broadcast_hops = node.routes().broadcast_of_all(),
                            .broadcast_parents = node.routes().broadcast_parents()};
-  if (parts_.dataplane.wants_short_ids()) {
-    routes.short_ids = short_ids(node.status(parts_.loop.now()));
-  }
+  if (parts_.dataplane.wants_short_ids()) routes.short_ids = short_ids(node.topology());
   with_packets([&](TimePoint, auto&) {
     parts_.dataplane.on_routes(std::move(routes));
     parts_.dataplane.on_pairing_hosts(

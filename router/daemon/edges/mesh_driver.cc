@@ -83,6 +83,11 @@ void MeshDriver::close_all() {
   dialling_.clear();
 }
 
+bool MeshDriver::acknowledges(gossip::LinkId link) const {
+  const auto stream = streams_.find(link);
+  return stream != streams_.end() && stream->second->is_acknowledged();
+}
+
 void MeshDriver::dial(const gossip::Dial& dial) {
   gossip::LinkId link = dial.link;
   if (proxy_ && !dial.proxy_target.empty()) return proxy_->dial(link, dial.proxy_target);

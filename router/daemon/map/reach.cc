@@ -44,7 +44,7 @@ class Hosts {
       HostReach& host = named(peer.name, peer.nickname);
       host.reachable = true;
       host.connections = static_cast<std::size_t>(
-          std::ranges::count(peer.connections, true, &gossip::ConnectionSummary::established));
+          std::ranges::count(peer.connections, true, &gossip::ConnectionRecord::established));
     }
     add_addresses();
     if (snapshot.ipam) {
@@ -75,10 +75,10 @@ class Hosts {
   void add_addresses() {
     std::size_t missing = all_.size();
     for (const gossip::PeerStatus& peer : snapshot_.mesh.peers) {
-      for (const gossip::ConnectionSummary& connection : peer.connections) {
+      for (const gossip::ConnectionRecord& connection : peer.connections) {
         const auto at = indexes_.find(connection.peer);
         if (at == indexes_.end() || !all_[at->second].address.empty()) continue;
-        all_[at->second].address = printable(without_port(connection.address));
+        all_[at->second].address = printable(without_port(connection.remote_address.text()));
         if (--missing == 0) return;
       }
     }
@@ -140,6 +140,7 @@ class Hosts {
     if (mesh.conn_limit != 0 && all_.front().connections >= mesh.conn_limit) {
       return "this host has reached its --conn-limit";
     }
+    if (mesh.partial) return "in a mesh of this size, not all hosts are connected to each other";
     return "neither host has reached the other yet";
   }
 
@@ -164,7 +165,7 @@ std::vector<PairApart> pairs_apart(const gossip::MeshStatus& mesh) {
   std::vector<Between> between(count * count, Between::nothing);
   for (const gossip::PeerStatus& peer : mesh.peers) {
     const std::size_t one = indexes.at(peer.name);
-    for (const gossip::ConnectionSummary& connection : peer.connections) {
+    for (const gossip::ConnectionRecord& connection : peer.connections) {
       const auto other = indexes.find(connection.peer);
       if (other == indexes.end()) continue;
       Between& now = between[std::min(one, other->second) * count + std::max(one, other->second)];

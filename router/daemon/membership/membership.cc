@@ -40,9 +40,9 @@ Membership::Membership(Parts parts)
 std::string Membership::address() const {
   const gossip::MeshStatus mesh = node().status(parts_.loop.now());
   for (const gossip::PeerStatus& peer : mesh.peers) {
-    for (const gossip::ConnectionSummary& connection : peer.connections) {
+    for (const gossip::ConnectionRecord& connection : peer.connections) {
       if (connection.peer != mesh.name || !connection.outbound) continue;
-      return without_default_port(connection.address);
+      return without_default_port(connection.remote_address.text());
     }
   }
   auto nl = linux_net::Netlink::open();

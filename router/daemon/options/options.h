@@ -49,6 +49,7 @@ struct Options {
   std::vector<std::string> secret_files;    // that hold them
   std::string joined_marker;                // its path; empty: there is no configuration file
   std::size_t conn_limit = 200;
+  bool conn_limit_given = false;
   bool discovery = true;
   int mtu = 0;                               // of the bridge; 0: from the underlay
   std::string http_addr = "127.0.0.1:6784";  // for the tools; empty: none

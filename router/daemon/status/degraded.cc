@@ -114,6 +114,7 @@ void add_mesh(const Snapshot& snapshot, std::vector<std::string>& out) {
   Kind pending(out, "connections carry no data yet");
   Kind refused(out, "hosts tried to connect and were refused");
   for (const gossip::LinkStatus& link : mesh.links) {
+    if (link.state == LinkState::established || link.at_limit) continue;
     const LinkText words = describe(snapshot, link);
     if (words.reason.empty() || words.spare || is_told(mesh, link)) continue;
     const std::string address = address_text(link);
@@ -128,6 +129,18 @@ void add_mesh(const Snapshot& snapshot, std::vector<std::string>& out) {
       refused.add("a connection from " + link.address.ip.text() + " was refused: " + words.reason +
                   advice_on(link.refused_secret));
     }
+  }
+}
+
+// In a partial mesh, a host may have no connection of its own that would show the problem.
+void add_unrouted(const Snapshot& snapshot, std::vector<std::string>& out) {
+  Kind kind(out, "peers cannot be reached by container traffic");
+  for (const PeerName peer : snapshot.mesh.unrouted) {
+    const auto way = std::ranges::find(snapshot.relayed, peer, &dataplane::RelayedPeer::peer);
+    if (way != snapshot.relayed.end() && way->direct) continue;
+    kind.add("container traffic cannot reach " + peer_label(peer, nickname_of(snapshot, peer)) +
+             ": it is in the mesh, but no chain of established connections leads to it; run weave "
+             "status there, and check that its weaver responds");
   }
 }
 
@@ -306,6 +319,7 @@ void add_tcp_advice(const Snapshot& snapshot, std::vector<std::string>& out) {
 std::vector<std::string> degraded(const Snapshot& snapshot) {
   std::vector<std::string> out;
   add_mesh(snapshot, out);
+  add_unrouted(snapshot, out);
   add_relayed(snapshot, out);
   if (snapshot.ipam) add_ipam(snapshot, out);
   add_other_prefixes(snapshot, out);

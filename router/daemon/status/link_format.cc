@@ -137,6 +137,13 @@ LinkText describe(const Snapshot& snapshot, const gossip::LinkStatus& link) {
   return out;
 }
 
+std::map<PeerName, std::string> nicknames_by_peer(const gossip::MeshStatus& mesh) {
+  std::map<PeerName, std::string> nicknames;
+  for (const gossip::PeerStatus& peer : mesh.peers)
+    nicknames.emplace(peer.name, peer.nickname);
+  return nicknames;
+}
+
 std::string nickname_of(const Snapshot& snapshot, PeerName peer) {
   const auto& peers = snapshot.mesh.peers;
   const auto found = std::ranges::find(peers, peer, &gossip::PeerStatus::name);

@@ -44,5 +44,6 @@ LinkText describe(const Snapshot& snapshot, const gossip::LinkStatus& link);
 
 // Empty if neither the mesh nor the address ring knows the peer.
 std::string nickname_of(const Snapshot& snapshot, PeerName peer);
+std::map<PeerName, std::string> nicknames_by_peer(const gossip::MeshStatus& mesh);
 
 }  // namespace weft::daemon

@@ -35,13 +35,14 @@ Json version_check() {
 }
 
 Json peers(const gossip::MeshStatus& mesh) {
+  auto nicknames = nicknames_by_peer(mesh);
   Json out = Json::array();
   for (const gossip::PeerStatus& peer : mesh.peers) {
     Json connections = Json::array();
-    for (const gossip::ConnectionSummary& c : peer.connections) {
+    for (const gossip::ConnectionRecord& c : peer.connections) {
       connections.push_back({{"Name", c.peer.text()},
-                             {"NickName", c.nickname},
-                             {"Address", c.address},
+                             {"NickName", nicknames[c.peer]},
+                             {"Address", c.remote_address.text()},
                              {"Outbound", c.outbound},
                              {"Established", c.established}});
     }

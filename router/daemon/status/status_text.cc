@@ -62,7 +62,7 @@ std::string peer_counts(const std::vector<gossip::PeerStatus>& peers) {
   std::size_t established = 0;
   std::size_t pending = 0;
   for (const gossip::PeerStatus& peer : peers) {
-    for (const gossip::ConnectionSummary& connection : peer.connections) {
+    for (const gossip::ConnectionRecord& connection : peer.connections) {
       ++(connection.established ? established : pending);
     }
   }
@@ -213,13 +213,14 @@ std::string status_connections(const Snapshot& snapshot) {
 }
 
 std::string status_peers(const Snapshot& snapshot) {
+  auto nicknames = nicknames_by_peer(snapshot.mesh);
   std::string out;
   for (const gossip::PeerStatus& peer : snapshot.mesh.peers) {
     out += peer_label(peer.name, peer.nickname) + "\n";
-    for (const gossip::ConnectionSummary& connection : peer.connections) {
-      const std::string label = peer_label(connection.peer, connection.nickname);
+    for (const gossip::ConnectionRecord& connection : peer.connections) {
+      const std::string label = peer_label(connection.peer, nicknames[connection.peer]);
       out += "   " + arrow(connection.outbound) +
-             pad_right(printable(connection.address), kAddressWidth) + " " +
+             pad_right(printable(connection.remote_address.text()), kAddressWidth) + " " +
              pad_right(label, kPeerWidth) + " " +
              (connection.established ? "established" : "pending") + "\n";
     }

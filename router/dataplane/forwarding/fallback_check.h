@@ -29,8 +29,9 @@ class FallbackCheck {
   TimePoint next_deadline() const { return next_; }
   // If no other path answers there is no alternative, and the outage may be our own: the link is
   // then kept, so that it works again as soon as the network does.
-  void on_probe(TimePoint now, bool others_answer) {
-    next_ = now + kIntervalUnanswered;
+  // `stretch`: see LocalHealth.
+  void on_probe(TimePoint now, bool others_answer, int stretch = 1) {
+    next_ = now + stretch * kIntervalUnanswered;
     blamed_ = silent() && others_answer ? blamed_ + 1 : 0;
     if (!silent()) ++unanswered_;
   }

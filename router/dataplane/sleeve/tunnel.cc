@@ -97,8 +97,13 @@ void Tunnel::on_acknowledged(TimePoint now, Effects& out) {
 
 // The probe is larger than any path's MTU: the kernel refuses it and reports that MTU.
 void Tunnel::start_tests(TimePoint now, Effects& out) {
-  send_fragmentation_test(now, out);
+  if (!config_.standby) send_fragmentation_test(now, out);
   send_special(Path::df, kPathMtuProbeSize, {}, out);
+}
+
+void Tunnel::on_needed(TimePoint now, Effects& out) {
+  if (!std::exchange(config_.standby, false)) return;
+  if (alive_ && acknowledged_ && outbox_.remote()) send_fragmentation_test(now, out);
 }
 
 void Tunnel::send_fragmentation_test(TimePoint now, Effects& out) {

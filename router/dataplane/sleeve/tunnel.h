@@ -59,6 +59,9 @@ struct TunnelConfig {
   // one it gave up last (its router/dataplane/sleeve.go, removeForwarder). Only a new connection
   // helps.
   bool may_be_forgotten = false;
+  // A better overlay is expected to carry the frames, so the costly fragmentation test waits for
+  // on_needed().
+  bool standby = false;
 };
 
 enum class Opened : std::uint8_t { ok, malformed, forged, replayed };
@@ -85,6 +88,8 @@ class Tunnel {
   // The kernel refused a DF datagram of ours.
   void on_path_mtu(TimePoint now, int path_mtu, Effects& out);
 
+  // Frames use this tunnel after all.
+  void on_needed(TimePoint now, Effects& out);
   // Sends a small MTU test, which every peer answers over TCP.
   void probe(Effects& out);
   // Whether a control message is that answer.

@@ -79,6 +79,7 @@ class Tunnel {
   // Tests the connection, unless a ping is still unanswered: TCP delivers that one.
   void ping(Effects& out);
   bool answers(TimePoint now) const;
+  bool awaits_answer() const { return pinged_; }
 
   bool granted() const { return granted_; }
   // The link waits unused, because the peer is reached over another link's TCP fallback.

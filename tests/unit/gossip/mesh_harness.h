@@ -55,6 +55,7 @@ struct HostOptions {
   std::string older_password{};  // accepted, too
   bool discovery = true;
   std::size_t conn_limit = 200;
+  bool partial_mesh = false;
   bool owns_ipam = true;
   std::vector<IpNet> trusted{};
   std::optional<PeerName> name{};
@@ -79,6 +80,7 @@ struct Host {
                       .nickname = "host" + std::to_string(index),
                       .uid = PeerUid{rng.next() | 1},
                       .conn_limit = options.conn_limit,
+                      .partial_mesh = options.partial_mesh,
                       .discovery = options.discovery,
                       .trusted_subnets = options.trusted,
                       .overlays = options.overlays,
@@ -104,6 +106,7 @@ struct Host {
   std::map<LinkId, LinkReady> ready;
   std::vector<LinkGone> gone;
   std::vector<PeerGone> peers_gone;
+  std::vector<PeerName> suspected;
   std::vector<std::pair<PeerName, std::string>> unicasts;
   std::vector<OverlayControl> controls;
   std::vector<LogLine> log;
@@ -306,6 +309,9 @@ class Mesh {
   }
   void carry_out(unsigned, RoutesChanged&, Effects&) {}
   void carry_out(unsigned i, PeerGone& gone, Effects&) { host(i).peers_gone.push_back(gone); }
+  void carry_out(unsigned i, Suspected& suspected, Effects&) {
+    host(i).suspected.push_back(suspected.peer);
+  }
   void carry_out(unsigned i, ChannelMessage& message, Effects& effects) {
     if (message.delivery == Delivery::unicast) {
       host(i).unicasts.emplace_back(message.source, as_text(message.payload));

@@ -103,6 +103,10 @@ class Tunnel {
   void on_deadline(TimePoint now, Effects& out);
   std::optional<TimePoint> next_deadline() const;
 
+  // A heartbeat is missing, but the path does not count as lost yet.
+  bool overdue(TimePoint now) const {
+    return config_.weft && hearing_ && now - heard_at_ > Duration(kBeat) * 5 / 4;
+  }
   overlay::Condition condition() const;
   static constexpr bool encrypted() { return false; }
   int mtu() const;

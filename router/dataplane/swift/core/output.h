@@ -15,6 +15,7 @@
 #include "base/mac.h"
 #include "base/peer_name.h"
 #include "router/dataplane/forwarding/decision.h"
+#include "router/dataplane/forwarding/use_filter.h"
 #include "router/dataplane/swift/core/candidates.h"
 #include "router/dataplane/swift/core/vnet_header.h"
 #include "router/dataplane/swift/core/wire.h"
@@ -139,7 +140,7 @@ struct CounterHigh {  // so many datagrams that new keys are wanted; once per ep
   std::uint32_t epoch = 0;
 };
 using Event = std::variant<Learnt, MacConflict, ProbeReceived, RemoteMoved, FirstOfEpoch,
-                           FirstFrame, CandidatesReceived, UnknownKeys, CounterHigh,
+                           FirstFrame, CandidatesReceived, UnknownKeys, CounterHigh, overlay::InUse,
                            overlay::Decision>;  // decisions only if they are traced
 
 struct Output {

@@ -33,6 +33,7 @@ struct TunnelEffects {
   std::vector<ProbeOut> probes;
   std::vector<LogLine> log;            // the caller fills in component, peer and address
   bool spec_changed = false;           // Tunnel::spec() has changed
+  bool overdue = false;                // several heartbeats in a row are unanswered
   std::optional<Endpoint> outside;     // see Path::look_outside
   std::optional<std::string> refused;  // the other end will not do it for the life of the link
 };

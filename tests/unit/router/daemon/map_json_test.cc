@@ -20,9 +20,9 @@ constexpr PeerName peer(std::uint64_t number) {
   return PeerName::from_u48(0x7a0000000000 + number);
 }
 
-gossip::ConnectionSummary connection(std::uint64_t to, const char* address,
-                                     bool established = true) {
-  return {.peer = peer(to), .address = address, .established = established};
+gossip::ConnectionRecord connection(std::uint64_t to, const char* address,
+                                    bool established = true) {
+  return {.peer = peer(to), .remote_address = address, .established = established};
 }
 
 // Hosts 1 to 4: 1 is connected with 2 and 3, and reaches 4 through 2; 5 owns addresses and is away.

@@ -53,8 +53,7 @@ gossip::PeerStatus parse_peer(const Json& json) {
                          .short_id = ShortId::make(json["ShortID"].get<std::uint64_t>())};
   for (const Json& c : json["Connections"]) {
     out.connections.push_back({.peer = peer(c["Name"]),
-                               .nickname = c["NickName"],
-                               .address = c["Address"],
+                               .remote_address = c["Address"].get<std::string>(),
                                .outbound = c["Outbound"],
                                .established = c["Established"]});
   }

@@ -66,6 +66,7 @@ void Forwarder::on_super_frame(TimePoint now, const VnetHeader& header, ByteSpan
   const auto verdict = forwarding_.on_captured(now, frame);
   note(verdict, config_.us, frame, out);
   if (verdict.drop != overlay::Drop::none) return;
+  if (!verdict.flood) note_use(now, {.peer = verdict.destination, .own = true}, out);
   const Passage passage{.source = verdict.source,
                         .destination = verdict.destination,
                         .flood = verdict.flood,

@@ -192,6 +192,9 @@ class Forwarder {
   void count(Opened why);
 
   void note(const overlay::Verdict& verdict, PeerName from, ByteView frame, Output& out) const;
+  void note_use(TimePoint now, overlay::InUse use, Output& out) {
+    if (use_filter_.admit(now, use)) out.events.emplace_back(use);
+  }
   // Returns a writable copy of `frame`, in the arena.
   static Segment whole(ByteView frame, Output& out);
 
@@ -202,6 +205,7 @@ class Forwarder {
   ChannelTable pairs_;            // keys with hosts behind relays
   std::vector<PeerName> sealed_;  // as in the Spec
   std::optional<TimePoint> told_unknown_;
+  overlay::UseFilter use_filter_;
   Coalescer coalescer_;
   Reassembly reassembly_;
 

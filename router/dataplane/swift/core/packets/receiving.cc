@@ -258,7 +258,9 @@ void Forwarder::deliver(TimePoint now, const Channel& channel, const Names& name
   if (verdict.off_tree) return hand_over(segment, names.source, Hand::off_tree, out);
   // What came sealed for us goes nowhere else, though we may not know its pod any more.
   const bool for_us_alone = pairs_.find(channel.index()) == &channel;
+  if (!verdict.flood && !for_us_alone) note_use(now, {.peer = channel.peer()}, out);
   if (verdict.goes_on() && !for_us_alone) {
+    if (!verdict.flood) note_use(now, {.peer = verdict.destination}, out);
     const Passage passage{.source = verdict.source,
                           .destination = verdict.destination,
                           .flood = verdict.flood,

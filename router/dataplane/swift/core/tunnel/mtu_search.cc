@@ -70,6 +70,11 @@ void MtuSearch::settle(TimePoint now, int found) {
   deadline_ = now + check_interval_;
 }
 
+bool MtuSearch::between_checks() const {
+  const auto* settled = std::get_if<Settled>(&phase_);
+  return settled != nullptr && settled->checks == 0 && known();
+}
+
 void MtuSearch::hasten(TimePoint now, Duration by) {
   const auto* settled = std::get_if<Settled>(&phase_);
   if (settled != nullptr && settled->checks == 0 && *deadline_ <= now + by) deadline_ = now;

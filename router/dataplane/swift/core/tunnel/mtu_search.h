@@ -57,6 +57,8 @@ class MtuSearch {
   int mtu() const { return mtu_; }
   // The first search has come so far that mtu() is worth using.
   bool known() const { return mtu_ >= kFloor && !first_round_; }
+  // The MTU is found, and no check is waiting for its answer.
+  bool between_checks() const;
 
  private:
   struct Idle {};

@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <bit>
 #include <tuple>
+#include <utility>
 
 #include "router/dataplane/forwarding/heartbeat.h"
 
@@ -36,9 +37,17 @@ MtuSearch Path::new_search() const {
   return MtuSearch(config_.mtu_ceiling, config_.direct ? kCheckDirect : MtuSearch::kCheckInterval);
 }
 
-Duration Path::silence_max() const {
-  if (state_ != State::up) return kProbingMax;
-  return config_.direct ? Duration(kSilenceMaxDirect) : kSilenceMax;
+std::optional<TimePoint> Path::lost_at() const {
+  if (!up()) {
+    if (unanswered_ < kProbingMax / kHeartbeatProbing) return std::nullopt;
+    return silent_from_ + kProbingMax;
+  }
+  const Duration silence_max = config_.direct ? Duration(kSilenceMaxDirect) : kSilenceMax;
+  // The first heartbeat follows the last answer by up to one and a half intervals.
+  if (unanswered_ <= (silence_max - 3 * heartbeat_interval() / 2) / kHeartbeatAgain) {
+    return std::nullopt;
+  }
+  return silent_from_ + silence_max;
 }
 
 template <class Change>
@@ -70,7 +79,8 @@ void Path::begin_probing(TimePoint now, TunnelEffects& out) {
     state_ = State::probing;
     retry_at_.reset();
     echoes_ = 0;
-    good_at_ = answered_at_ = now;
+    good_at_ = answered_at_ = silent_from_ = now;
+    unanswered_ = 0;
     // This may be another path than before.
     mtu_ = new_search();
     translated_ = false;
@@ -133,7 +143,23 @@ void Path::send(TimePoint now, Sent what, bool main_port, TunnelEffects& out) {
 void Path::send_heartbeat(TimePoint now, TunnelEffects& out) {
   // Heartbeats take turns over all streams, so that no worker can fail unnoticed.
   send(now, {.stream = next_stream()}, true, out);
-  heartbeat_at_ = now + (state_ == State::probing ? kHeartbeatProbing : kHeartbeatAgain);
+  heartbeat_at_ = now + stretch_ * (up() ? kHeartbeatAgain : kHeartbeatProbing);
+  if (up() && unanswered_ == 0 && now - answered_at_ > 3 * heartbeat_interval() / 2) {
+    // After a rest or a stall, the answer gets as much time as it has on a busy path.
+    silent_from_ = now - heartbeat_interval() + round_trip_.value_or(Duration());
+  }
+  out.overdue |= up() && unanswered_ == kOverdueAfter;
+  ++unanswered_;
+}
+
+void Path::set_pace(TimePoint now, Pace pace) {
+  const Pace before = std::exchange(pace_, pace);
+  if (before != Pace::resting || pace == Pace::resting || !up() || unanswered_ != 0) return;
+  heartbeat_at_ = std::max(now, next_heartbeat());
+}
+
+void Path::probe_now(TimePoint now) {
+  if (up() && unanswered_ == 0) heartbeat_at_ = now;
 }
 
 void Path::on_probe(TimePoint now, std::uint8_t stream, Endpoint from, const Probe& probe,
@@ -234,7 +260,8 @@ void Path::on_echo(TimePoint now, const Probe& echo, TunnelEffects& out) {
 
 void Path::on_good(TimePoint now, const Sent& sent, Endpoint seen) {
   good_at_ = std::max(good_at_, sent.at);
-  answered_at_ = now;
+  answered_at_ = silent_from_ = now;
+  unanswered_ = 0;
   note_beat(false);
   if (state_ == State::up) heartbeat_at_ = next_heartbeat();
   round_trip_ = now - sent.at;
@@ -245,8 +272,14 @@ void Path::on_good(TimePoint now, const Sent& sent, Endpoint seen) {
 }
 
 // A direct path counts as lost sooner, so its heartbeats are twice as many.
+Duration Path::heartbeat_interval() const {
+  return Duration(kHeartbeatUp) / (config_.direct ? 2 : 1);
+}
+
 TimePoint Path::next_heartbeat() const {
-  return overlay::next_beat(good_at_, Duration(kHeartbeatUp) / (config_.direct ? 2 : 1));
+  if (pace_ != Pace::resting) return overlay::next_beat(good_at_, heartbeat_interval());
+  // The next multiple of the interval, so that the pause is never longer than one interval.
+  return good_at_ - good_at_.time_since_epoch() % kHeartbeatResting + kHeartbeatResting;
 }
 
 void Path::note_beat(bool lost) {
@@ -271,10 +304,6 @@ void Path::on_path_mtu(TimePoint now, int mtu, TunnelEffects& out) {
   watch(out, [&] { mtu_.on_too_big(now, mtu); });
 }
 
-void Path::check_silence(TimePoint now, TunnelEffects& out) {
-  if (now - answered_at_ >= silence_max()) go_down(now, out);
-}
-
 void Path::on_deadline(TimePoint now, TunnelEffects& out) {
   while (!sent_.empty() && now - sent_.front().at > kSentAgeMax) {
     // Those from before the path came up were lost for certain.
@@ -290,18 +319,22 @@ void Path::on_deadline(TimePoint now, TunnelEffects& out) {
     mtu_.hasten(now, kWithHeartbeat);
     ports_.hasten(now, kWithHeartbeat);
   }
+  run_checks(now, out);
+  if (const auto lost = lost_at(); lost && *lost <= now) go_down(now, out);
+}
+
+void Path::run_checks(TimePoint now, TunnelEffects& out) {
   watch(out, [&] {
     std::vector<int> sizes;
-    mtu_.on_deadline(now, sizes);
+    if (!mtu_paused()) mtu_.on_deadline(now, sizes);
     for (const int size : sizes)
       send(now, {.purpose = Purpose::size, .stream = next_stream(), .size = size}, true, out);
     maybe_up(now, out);
     std::vector<std::uint8_t> streams;
-    ports_.on_deadline(now, streams);
+    if (!ports_paused()) ports_.on_deadline(now, streams);
     for (const std::uint8_t stream : streams)
       send(now, {.purpose = Purpose::port, .stream = stream}, false, out);
   });
-  check_silence(now, out);
 }
 
 std::optional<TimePoint> Path::next_deadline() const {
@@ -314,8 +347,9 @@ std::optional<TimePoint> Path::next_deadline() const {
     case State::up:
       break;
   }
-  auto next = earliest(heartbeat_at_, answered_at_ + silence_max());
-  return earliest(next, earliest(mtu_.next_deadline(), ports_.next_deadline()));
+  auto next = earliest(heartbeat_at_, lost_at());
+  if (!mtu_paused()) next = earliest(next, mtu_.next_deadline());
+  return ports_paused() ? next : earliest(next, ports_.next_deadline());
 }
 
 std::string Path::trouble() const {

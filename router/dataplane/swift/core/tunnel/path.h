@@ -40,19 +40,31 @@ struct PathConfig {
   std::uint64_t last_number = 0;  // of the probes that found it
 };
 
+// How closely a working path is monitored.
+enum class Pace : std::uint8_t {
+  busy,     // fast heartbeats, and periodic checks of its MTU and source ports
+  watched,  // fast heartbeats only
+  resting,  // slow heartbeats only
+};
+
 class Path {
  public:
   static constexpr std::chrono::milliseconds kHeartbeatProbing{500};
   static constexpr std::chrono::seconds kHeartbeatUp{1};
+  // Short enough to keep NAT mappings, and to replace an idle path within 12 s of its failure.
+  static constexpr std::chrono::seconds kHeartbeatResting{5};
   // Events that are due this soon after a heartbeat are sent with it: an idle host wakes only once.
   static constexpr std::chrono::milliseconds kWithHeartbeat{900};
   // Interval while an answer is missing: a dozen must be lost before a neighbour counts as lost.
   static constexpr std::chrono::milliseconds kHeartbeatAgain{250};
   // The longest time without an answer to a heartbeat. A late answer counts from its arrival: a
-  // full uplink delays all of them by seconds, and the path still works.
+  // full uplink delays all of them by seconds, and the path still works. The heartbeats for that
+  // time must also have been sent, so that a stall of this host is not blamed on the path.
   static constexpr std::chrono::seconds kSilenceMax{3};
   static constexpr std::chrono::milliseconds kSilenceMaxDirect{1500};
   static constexpr std::chrono::seconds kProbingMax{3};
+  // After this many unanswered heartbeats, TunnelEffects::overdue is set.
+  static constexpr int kOverdueAfter = 2;
   static constexpr std::chrono::seconds kBackOffMin{2};
   static constexpr std::chrono::seconds kBackOffMax{60};
   // A path that was up for this long is retried quickly.
@@ -73,10 +85,17 @@ class Path {
   void look_outside(TimePoint now, TunnelEffects& out);
   // The kernel says that our side of the path takes IP packets of `mtu` bytes.
   void on_path_mtu(TimePoint now, int mtu, TunnelEffects& out);
+  // A path starts busy. A faster pace makes the postponed heartbeat and checks due at once.
+  void set_pace(TimePoint now, Pace pace);
+  // Makes the next heartbeat due, unless one is unanswered.
+  void probe_now(TimePoint now);
+  // See overlay::LocalHealth.
+  void set_stretch(int factor) { stretch_ = factor; }
   void on_deadline(TimePoint now, TunnelEffects& out);
   std::optional<TimePoint> next_deadline() const;
 
   bool up() const { return state_ == State::up; }
+  TimePoint answered_at() const { return answered_at_; }  // while it is up
   Endpoint remote() const { return remote_; }
   std::uint64_t last_number() const { return number_; }  // of our probes
   int mtu() const { return std::max(mtu_.mtu(), MtuSearch::kFloor); }
@@ -113,8 +132,12 @@ class Path {
   void note_beat(bool lost);
   void send_heartbeat(TimePoint now, TunnelEffects& out);
   void send(TimePoint now, Sent what, bool main_port, TunnelEffects& out);
-  void check_silence(TimePoint now, TunnelEffects& out);
-  Duration silence_max() const;  // in the present state
+  void run_checks(TimePoint now, TunnelEffects& out);
+  Duration heartbeat_interval() const;  // of a path that is up and not resting
+  // When the path counts as lost; nothing until enough heartbeats are unanswered.
+  std::optional<TimePoint> lost_at() const;
+  bool mtu_paused() const { return pace_ != Pace::busy && mtu_.between_checks(); }
+  bool ports_paused() const { return pace_ != Pace::busy && ports_.between_rounds(); }
   MtuSearch new_search() const;
   std::uint8_t next_stream();
   // Runs `change` and notes in `out` whether it changed a field of the Spec.
@@ -123,6 +146,8 @@ class Path {
 
   PathConfig config_;
   State state_ = State::idle;
+  Pace pace_ = Pace::busy;
+  int stretch_ = 1;
   bool ready_ = false;
   Endpoint remote_;
   MtuSearch mtu_;
@@ -137,6 +162,8 @@ class Path {
   bool was_up_ = false;
   TimePoint good_at_;      // when the latest answered heartbeat was sent, or probing began
   TimePoint answered_at_;  // when its answer came
+  TimePoint silent_from_;  // the same, without the time for which the path then rested
+  int unanswered_ = 0;     // heartbeats since that answer
   TimePoint up_since_;
   std::optional<TimePoint> heartbeat_at_;
   std::optional<TimePoint> retry_at_;

@@ -9,7 +9,7 @@ PortCheck::PortCheck(std::vector<std::uint16_t> ports)
     : ports_(std::move(ports)), answered_(ports_.size()) {}
 
 void PortCheck::start(TimePoint now) {
-  usable_ = false;
+  usable_ = has_result_ = false;
   tries_ = 0;
   if (!ports_.empty()) deadline_ = now;
 }
@@ -21,6 +21,7 @@ void PortCheck::stop() {
 
 void PortCheck::finish(TimePoint now, bool usable) {
   usable_ = usable;
+  has_result_ = true;
   tries_ = 0;
   deadline_ = now + (usable ? kInterval : kAgain);
 }

@@ -35,6 +35,8 @@ class PortCheck {
 
   // Every port got through in the latest round.
   bool usable() const { return usable_; }
+  // A round has ended, and the next has not begun.
+  bool between_rounds() const { return has_result_ && tries_ == 0; }
 
  private:
   void finish(TimePoint now, bool usable);
@@ -43,6 +45,7 @@ class PortCheck {
   std::vector<bool> answered_;  // in this round, by stream
   int tries_ = 0;
   bool usable_ = false;
+  bool has_result_ = false;
   std::optional<TimePoint> deadline_;
 };
 

@@ -74,12 +74,20 @@ class Tunnel {
   void on_counter_high(TimePoint now, std::uint32_t epoch, TunnelEffects& out);
   void on_path_mtu(TimePoint now, int mtu, TunnelEffects& out);
   void look_outside(TimePoint now, TunnelEffects& out) { path_.look_outside(now, out); }
+  // See Path.
+  void set_pace(TimePoint now, Pace pace) { path_.set_pace(now, pace); }
+  void probe_now(TimePoint now) { path_.probe_now(now); }
+  void set_stretch(int factor) { path_.set_stretch(factor); }
   void on_deadline(TimePoint now, TunnelEffects& out);
   std::optional<TimePoint> next_deadline() const;
 
   std::uint32_t index() const { return keys_.index(); }
   // Frames can use it now.
   bool up() const { return !dead_ && keys_.ready() && path_.up(); }
+  // It is up, and that is no old result of a resting path.
+  bool answers(TimePoint now) const {
+    return up() && now - path_.answered_at() <= Path::kSilenceMax;
+  }
   overlay::Condition condition() const;
   bool encrypted() const { return keys_.sealed(); }
   std::string waiting_for() const { return status().trouble; }

@@ -45,7 +45,7 @@ bool has_flag(const LaunchSettings& settings, const std::string& name) {
 
 TEST_CASE("launch: defaults: they are those of Weave's launch script") {
   const LaunchSettings s = good({});
-  CHECK(s.weaver_args == Texts{"--port=6783", "--conn-limit=200", "--http-addr=127.0.0.1:6784",
+  CHECK(s.weaver_args == Texts{"--port=6783", "--http-addr=127.0.0.1:6784",
                                "--metrics-addr=0.0.0.0:6782", "--no-dns", "--no-masq-local",
                                "--db-prefix=/weavedb/weave-net", "--cni-state-dir=/weavedb/cni",
                                "--nickname=node1", "--ipalloc-range=10.32.0.0/12"});
