@@ -88,7 +88,7 @@ void Discovery::find_planned(TimePoint now, const Mesh& mesh, std::size_t hosts)
     const bool is_selected = LinkPlan::selects(self, record->name, LinkPlan::kDialed, hosts);
     const bool replaces = !is_selected && replaced < failed;
     if (!is_selected && !replaces && !mesh.plan.is_busy(now, record->name)) continue;
-    wanted_.insert(record->name);
+    if (is_selected || replaces) wanted_.insert(record->name);
     const bool fails = !mesh.table.contains(record->name) && find(mesh, *record) == Outlook::failed;
     if (is_selected) ++selected;
     if (is_selected && fails) ++failed;

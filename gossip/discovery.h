@@ -61,7 +61,7 @@ class Discovery {
   bool is_from_book(Endpoint at) const { return from_book_.contains(at); }
   // There are too many hosts to connect to all, by the limit or by default.
   bool is_partial() const { return partial_; }
-  // Whether LinkPlan asks for a connection with the peer.
+  // Whether LinkPlan selects the peer, or it replaces one that cannot be dialed.
   bool wants(PeerName peer) const { return wanted_.contains(peer); }
   // In a partial mesh: the peer that is reported at an address; unknown if there is none.
   PeerName peer_at(Endpoint at) const;

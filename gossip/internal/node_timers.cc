@@ -177,6 +177,9 @@ void Node::run_connector() {
   const auto discovery_at = timers_.at(Timer::discovery);
   if (!discovery_at || *discovery_at <= now_) {
     timers_.cancel(Timer::discovery);
+    // Summaries cover only peers with a route. With stale routes, each peer that we dial would
+    // send us the topology again.
+    settle_routes();
     discovery_.refresh(now_, {.topology = topology_,
                               .table = links_.table(),
                               .connector = connector_,

@@ -19,7 +19,7 @@ ALONE = ("access_limits", "chaos", "cni_parallel", "cni_status", "overload", "po
 AT_ONCE = int(os.environ.get("WEFT_TESTS_AT_ONCE", "6"))
 # Minutes of a core, or a Debian 13 of its own: only with --all, or by name.
 LARGE = ("access_limits", "access_runtimes", "docker_firewalls", "fastdp_product", "firewalld",
-         "netavark", "overload", "routes_others", "thousand")
+         "netavark", "overload", "partial_mesh", "routes_others", "thousand")
 # What makes others take as long, with --all.
 LARGE_VARIABLES = {"WEFT_NAT": "all", "WEFT_NODES": "all", "WEFT_POLICY_CASES": "all"}
 LARGE_TIMEOUT_SECONDS = 3600

@@ -91,6 +91,16 @@ def with_value(path, value):
     return values
 
 
+class ConnectionLimit(unittest.TestCase):
+    def test_it_is_passed_only_if_the_user_sets_it_even_to_zero(self):
+        for value, expected in (("", set()), (0, {"0"}), (30, {"30"})):
+            passed = {one["value"] for part in chart(with_value("connectionLimit", value))
+                      if part["kind"] == "DaemonSet"
+                      for one in part["spec"]["template"]["spec"]["containers"][0]["env"]
+                      if one["name"] == "CONN_LIMIT"}
+            self.assertEqual(passed, expected)
+
+
 class OwnNodePolicy(unittest.TestCase):
     def test_it_is_about_all_that_the_account_may_write_of_nodes(self):
         policy, binding = documents(read(f"{HERE}/own-node-policy.yaml"))

@@ -59,9 +59,9 @@ OPTIONS = [
            "Create that Secret. Disable if it already exists."),
     Option("mtu", 0, {"type": "integer", "minimum": 0, "maximum": 65535},
            "Pod MTU (WEAVE_MTU). 0 derives it from the underlay."),
-    Option("connectionLimit", 200, {"type": "integer", "minimum": 0},
-           "Maximum connections per node (CONN_LIMIT), or 0 for unlimited. Other nodes are "
-           "reached by relaying."),
+    Option("connectionLimit", "", {"type": ["integer", "string"], "minimum": 0, "pattern": "^$"},
+           "Maximum connections per node (CONN_LIMIT), or 0 for unlimited. Empty lets Weft choose "
+           "by the size of the cluster and its traffic."),
     Option("keepSourceAddresses", True, SWITCH,
            "Preserve the source address of external traffic to local pods (NO_MASQ_LOCAL)."),
     Option("hairpin", True, SWITCH, "Let pods reach themselves through a Service (HAIRPIN_MODE)."),

@@ -16,7 +16,7 @@ def faults(schema: dict[str, Any], value: Any, at: str = "values") -> list[str]:
         return [f"{at}: must be of type {names}"]
     if "enum" in schema and value not in schema["enum"]:
         out.append(f"{at}: must be one of {schema['enum']}")
-    if "pattern" in schema and not re.search(schema["pattern"], value):
+    if isinstance(value, str) and not re.search(schema.get("pattern", ""), value):
         out.append(f"{at}: does not match {schema['pattern']}")
     if isinstance(value, int) and not schema.get("minimum", value) <= value <= schema.get(
             "maximum", value):

@@ -224,8 +224,6 @@ spec:
               value: "0.0.0.0:6782"
             - name: WEFT_KUBE_STATUS_ADDR
               value: "0.0.0.0:6785"
-            - name: CONN_LIMIT
-              value: "200"
             - name: HAIRPIN_MODE
               value: "true"
             - name: NO_MASQ_LOCAL
@@ -476,8 +474,6 @@ spec:
               value: "0.0.0.0:6782"
             - name: WEFT_KUBE_STATUS_ADDR
               value: "127.0.0.1:6786"
-            - name: CONN_LIMIT
-              value: "200"
             - name: HAIRPIN_MODE
               value: "true"
             - name: NO_MASQ_LOCAL

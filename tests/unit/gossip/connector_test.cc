@@ -152,12 +152,16 @@ TEST_CASE("connector: discovery: a flood of reports is dialled a few at a time")
   Fixture f;
   for (std::uint32_t i = 1; i <= 10'000; ++i)
     f.discovered.emplace(at(i), name(i));
-  auto first = f.dials(kStart);
-  CHECK(first.size() == kDiallingMax);
-  CHECK(f.dials(kStart + 1s).empty());
-  for (auto to : first)
-    f.connector.on_dial_failed(kStart, to, "refused");
-  CHECK(f.dials(kStart).size() == kDiallingMax);
+  std::vector<Endpoint> silent;
+  for (int turn = 0; turn < 20; ++turn) {
+    const auto dials = f.dials(kStart + turn * kHandshakeTurn);
+    CHECK(dials.size() <= kHandshakesMax);
+    silent.insert(silent.end(), dials.begin(), dials.end());
+  }
+  CHECK(silent.size() == kDiallingMax);
+  for (auto to : silent)
+    f.connector.on_dial_failed(kStart + 20s, to, "refused");
+  CHECK(f.dials(kStart + 20s).size() == kHandshakesMax);
   std::vector<LinkStatus> all;
   f.connector.report(all);
   CHECK(all.size() <= kDiscoveredMax);

@@ -26,9 +26,9 @@ encryption:
   createSecret: true
 # Pod MTU (WEAVE_MTU). 0 derives it from the underlay.
 mtu: 0
-# Maximum connections per node (CONN_LIMIT), or 0 for unlimited. Other nodes are reached by
-# relaying.
-connectionLimit: 200
+# Maximum connections per node (CONN_LIMIT), or 0 for unlimited. Empty lets Weft choose by the size
+# of the cluster and its traffic.
+connectionLimit: ""
 # Preserve the source address of external traffic to local pods (NO_MASQ_LOCAL).
 keepSourceAddresses: true
 # Let pods reach themselves through a Service (HAIRPIN_MODE).

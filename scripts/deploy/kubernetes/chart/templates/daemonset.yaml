@@ -108,8 +108,10 @@ spec:
 {{- else }}
               value: "127.0.0.1:{{ $.Values.metrics.kubePort }}"
 {{- end }}
+{{- if $.Values.connectionLimit | quote | ne "\"\"" }}
             - name: CONN_LIMIT
               value: {{ $.Values.connectionLimit | quote }}
+{{- end }}
             - name: HAIRPIN_MODE
               value: {{ $.Values.hairpin | quote }}
             - name: NO_MASQ_LOCAL

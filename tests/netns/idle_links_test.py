@@ -1,0 +1,100 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: Apache-2.0
+"""Seven hosts, so that each has links that rest: their failure is still noticed in time, and a
+paused weaver loses neither paths nor connections."""
+import signal
+import time
+
+from harness import (PREFIX, check, lab, main, ping, pod_address, require, running, state, status,
+                     wait_for, weave)
+from stream import Stream
+
+HOSTS = [f"h{n}" for n in range(1, 8)]
+MESH = ("--hosts", str(len(HOSTS)), "--password", "x")
+WATCHED = 4
+
+
+def healthy():
+    return all(status(host, "connections").count(" swift ") == len(HOSTS) - 1
+               and "Degraded" not in status(host) for host in HOSTS)
+
+
+def logged(text):
+    return sum(state().host(host).log_tail(10_000).count(text) for host in HOSTS)
+
+
+def resting_pairs():
+    """Two pairs of hosts whose first host does not watch the second."""
+    ring = sorted(HOSTS, key=lambda host: weave(host, "report", "-f", "/Router/Name").stdout)
+    return (ring[0], ring[WATCHED + 1]), (ring[1], ring[WATCHED + 2])
+
+
+def pod(host):
+    return "p" + host[1:]
+
+
+def outage(source, target, port):
+    """Seconds without traffic, if the path fails under a running stream."""
+    with Stream.udp(PREFIX + pod(source), PREFIX + pod(target), pod_address(pod(target)),
+                    port) as stream:
+        require("the stream passes", stream.passes_after(time.monotonic()))
+        lab("cut", source, target)
+        cut = time.monotonic()
+        require("the stream passes again", stream.passes_after(cut))
+        return min(at for at in stream.arrived.copy() if at > cut) - cut
+
+
+def failures():
+    with running(*MESH):
+        wait_for("the mesh is healthy", 30, healthy)
+        (source, target), busy = resting_pairs()
+        lab("cut", source, target)
+        cut = time.monotonic()
+        wait_for("an idle path that died is given up", 12,
+                 lambda: f"({target})" not in "".join(
+                     row for row in status(source, "connections").splitlines()
+                     if "established" in row or "pending" in row))
+        while ping(pod(source), pod_address(pod(target)), 1, options=("-W", "0.2")) == 0:
+            require("a relay takes over", time.monotonic() < cut + 30)
+        seconds = time.monotonic() - cut
+        check("its traffic is relayed within 12 s", seconds <= 12, f"{seconds:.1f} s")
+        seconds = outage(*busy, 9000)
+        # A relay's routes follow the closing of the connection by up to a second.
+        check("a path with traffic is replaced within 7 s", seconds <= 7, f"{seconds:.1f} s")
+
+
+def pause(hosts, seconds, meanwhile=lambda: None):
+    end = time.monotonic() + seconds
+    try:
+        for host in hosts:
+            state().host(host).signal(signal.SIGSTOP)
+        meanwhile()
+        time.sleep(max(0.0, end - time.monotonic()))
+    finally:
+        for host in hosts:
+            state().host(host).signal(signal.SIGCONT)
+
+
+def pauses():
+    with running(*MESH):
+        wait_for("the mesh is healthy", 30, healthy)
+        closed, lost = logged("connection closed"), logged("path is lost")
+        pause(HOSTS, 4)
+        time.sleep(4)
+        check("a pause of all hosts loses no path", logged("path is lost") == lost)
+
+        def while_paused():
+            wait_for("all other hosts report the paused one", 6, lambda: all(
+                any("Degraded" in row and "(h7)" in row for row in status(host).splitlines())
+                for host in HOSTS[:-1]))
+            wait_for("they route around it", 6,
+                     lambda: logged("routing around it") == len(HOSTS) - 1)
+
+        pause(["h7"], 10, while_paused)
+        wait_for("it is reachable soon after its pause", 5,
+                 lambda: ping("p1", pod_address("p7"), 1) > 0)
+        wait_for("the mesh is healthy again", 10, healthy)
+        check("no connection was closed", logged("connection closed") == closed)
+
+
+main(failures, pauses)
