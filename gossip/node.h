@@ -326,6 +326,8 @@ class Node {
   void tend_links();
   void run_connector();
   Connector::Surroundings surroundings() const;
+  // Whether other peers lead to the peer, or if its name is unknown, to a host at that address.
+  bool within_reach(Endpoint at, PeerName peer) const;
 
   struct Collision {
     TimePoint at;

@@ -29,7 +29,7 @@ inline constexpr std::chrono::minutes kCollisionShownFor{10};
 inline constexpr std::chrono::seconds kSuspicionInterval{10};
 // A peer that is known but has no route for frames is reported after this time. A host that joins
 // gets its routes sooner.
-inline constexpr std::chrono::seconds kUnroutedShownAfter{5};
+inline constexpr std::chrono::seconds kUnroutedShownAfter{3};
 // Time from a change of the topology until spare connections are closed.
 inline constexpr std::chrono::seconds kSpareLinksDelay{5};
 

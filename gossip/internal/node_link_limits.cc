@@ -8,6 +8,15 @@
 #include "gossip/node.h"
 
 namespace weft::gossip {
+namespace {
+
+// A seed that all hosts have joined through may be too busy to establish its own connections. It
+// keeps enough of the others in any case, namely those that their scores select.
+bool is_hub(const PeerRecord& record) {
+  return record.connections.size() > LinkPlan::kCloseAbove;
+}
+
+}  // namespace
 
 bool Node::admit_at_limit(PeerLink& link) {
   if (config_.conn_limit == 0 || links_.table().size() < config_.conn_limit) return true;
@@ -90,7 +99,8 @@ void Node::close_spare_links() {
     const PeerRecord* record = topology_.find(peer);
     if (plan_.was_used(now_, peer)) {
       later = true;
-    } else if (record != nullptr && LinkPlan::is_well_connected(topology_, *record)) {
+    } else if (record != nullptr &&
+               (is_hub(*record) || LinkPlan::is_well_connected(topology_, *record))) {
       spare.push_back(link->id);
     }
   }

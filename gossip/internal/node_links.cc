@@ -138,7 +138,8 @@ void Node::close_link(LinkId id, LinkEnding ending) {
   if (link.ready) remove_from_table(link, ending);
   if (trust_.revoked()) book_.clear();
   // Not a refusal: the peer has ended a connection, or has stopped answering on one that worked.
-  const bool went_away = (link.ready && ending.by_peer) || (link.established && ending.no_overlay);
+  const bool went_away =
+      (link.ready && ending.by_peer) || (link.established && (ending.no_overlay || link.silent));
   if (link.outbound) {
     if (!link.established) discovery_.on_dial_failed();
     const bool greeted = link.stream && link.stream->greeted();
@@ -153,7 +154,8 @@ void Node::close_link(LinkId id, LinkEnding ending) {
                               .at_limit = ending.at_limit,
                               .greeted = greeted,
                               .refused_secret = refused});
-  } else if (!ending.duplicate && !ending.ourselves && !went_away) {
+  } else if (!ending.duplicate && !ending.ourselves && !went_away && !link.remote.ip.any()) {
+    // A connection that was reset while it waited to be accepted has no address.
     failed_inbound_.add(now_, {.address = link.remote,
                                .state = LinkState::failed,
                                .peer = link.theirs ? link.theirs->name : PeerName(),
@@ -161,6 +163,7 @@ void Node::close_link(LinkId id, LinkEnding ending) {
                                .error = ending.reason,
                                .answered = link.theirs.has_value(),
                                .at_limit = ending.at_limit,
+                               .hung_up = ending.by_peer && !link.theirs && !unproved,
                                .refused_secret = refused});
     if (unproved) call_back(link);
   }

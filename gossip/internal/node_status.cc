@@ -113,6 +113,12 @@ MeshStatus Node::status(TimePoint now) const {
            discovery_.is_from_book(link.address);
   });
   failed_inbound_.report(now, status.links);
+  // A refusal is forgotten when that host connects. In a partial mesh it may join elsewhere
+  // instead, and a member's dial that timed out while we were stalled need not be repeated.
+  std::erase_if(status.links, [this](const LinkStatus& link) {
+    if (link.link || link.outbound || link.at_limit || link.peer == config_.name) return false;
+    return (discovery_.is_partial() || link.hung_up) && within_reach(link.address, link.peer);
+  });
   for (LinkStatus& link : status.links) {
     if (!link.at_limit) continue;
     const PeerName peer = link.peer.known() ? link.peer : discovery_.peer_at(link.address);

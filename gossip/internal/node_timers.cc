@@ -9,11 +9,10 @@
 #include "gossip/node.h"
 
 namespace weft::gossip {
-namespace {
 
-bool within_reach(const Topology& topology, const Routes& routes, Endpoint at, PeerName peer) {
-  if (peer.known()) return routes.unicast_all().contains(peer);
-  for (const auto& [name, record] : topology.peers()) {
+bool Node::within_reach(Endpoint at, PeerName peer) const {
+  if (peer.known()) return routes_.unicast_all().contains(peer);
+  for (const auto& [name, record] : topology_.peers()) {
     for (const auto& connection : record.connections) {
       const auto address = connection.remote_address.endpoint();
       if (address && address->ip == at.ip) return true;
@@ -21,8 +20,6 @@ bool within_reach(const Topology& topology, const Routes& routes, Endpoint at, P
   }
   return false;
 }
-
-}  // namespace
 
 void Node::start() {
   if (started_) return;
@@ -205,8 +202,7 @@ Connector::Surroundings Node::surroundings() const {
   Connector::Surroundings around{
       .connections = links_.table().size(),
       .discovered = &discovery_.found(),
-      .within_reach = [this](Endpoint at,
-                             PeerName peer) { return within_reach(topology_, routes_, at, peer); },
+      .within_reach = [this](Endpoint at, PeerName peer) { return within_reach(at, peer); },
       .order = config_.name.value()};
   if (discovery_.is_partial()) {
     around.is_unneeded = [this](Endpoint at, PeerName peer, bool refused) {

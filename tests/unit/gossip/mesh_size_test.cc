@@ -211,6 +211,26 @@ TEST_CASE("size: dials: eight start at a time, and silent addresses give their t
   CHECK(connector.plan(now + kHandshakeTurn, {}).dial.size() == kHandshakesMax - 1);
 }
 
+TEST_CASE("health: a member's dial that timed out is no refusal, and a stranger's is") {
+  Mesh mesh;
+  start(mesh, 1, 3, by_default(), addresses(1));
+  const auto failures = [&] {
+    return std::ranges::count_if(mesh.node(1).status(mesh.now()).links, [](const LinkStatus& link) {
+      return !link.outbound && !link.error.empty() && link.peer != name_of(1);
+    });
+  };
+  const auto hang_up = [&](Endpoint from) {
+    const auto id = mesh.punch(1, from);
+    REQUIRE(id);
+    mesh.act(1, [&](Node& node, Effects& out) { node.on_closed(mesh.now(), *id, "reset", out); });
+  };
+  hang_up(address_of(2, 40000));
+  hang_up(Endpoint());
+  CHECK(failures() == 0);
+  hang_up(address_of(99, 40000));
+  CHECK(failures() == 1);
+}
+
 TEST_CASE("health: stall: the link stays without routes, and distant hosts report the peer") {
   Mesh mesh;
   mesh.start(1, {.discovery = false});
