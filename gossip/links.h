@@ -48,6 +48,8 @@ struct PeerLink {
   bool rings = false;       // both ends know differences of address rings
   TimePoint ready_since{};
   std::optional<TimePoint> suspected_at{};
+  bool listed = false;  // the peer's record has had a connection to us
+  std::optional<TimePoint> unlisted_since{};
 
   Sender sender{};
   FrameQueue frames{};

@@ -79,6 +79,7 @@ struct LinkEnding {
   bool duplicate = false;   // the other of two connections survives: no need to tell anybody
   bool no_overlay = false;  // packets did not get through: another connection is tried at once
   bool at_limit = false;    // see LinkStatus
+  bool abandoned = false;   // the peer's record shows that it has closed its end
   bool spare = false;       // a partial mesh does not need it, which is no error
 };
 
@@ -203,6 +204,7 @@ class Node {
     routes,
     limit,  // routes were settled with more connections than the limit
     spare_links,
+    abandoned_links,
     topology,  // the exchange's own deadline
     gossip,
     trust,      // the exchange's own deadline
@@ -269,6 +271,8 @@ class Node {
   // Returns false if the peer was suspected too recently. `from` is unknown for our own suspicion.
   bool spread_suspicion(PeerLink& suspect, PeerName from);
   void note_unrouted();
+  void note_abandoned_links();
+  void close_abandoned_links();
 
   // node_introduction.cc
   Introduction introduction(const PeerLink& link) const;

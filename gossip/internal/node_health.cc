@@ -66,6 +66,34 @@ bool Node::spread_suspicion(PeerLink& suspect, PeerName from) {
   return true;
 }
 
+// A pending link has no heartbeats. If the peer has moved, only TCP's timeout would end it, and
+// until then it would swallow the unicast gossip for that peer.
+void Node::note_abandoned_links() {
+  for (const auto& [peer, id] : links_.table()) {
+    PeerLink& link = *links_.find(id);
+    if (link.established || !link.delta || topology_.connection(peer, config_.name) != nullptr) {
+      link.listed = !link.established && link.delta;
+      link.unlisted_since.reset();
+    } else if (link.listed) {
+      if (!link.unlisted_since) link.unlisted_since = now_;
+      timers_.arm_by(Timer::abandoned_links, *link.unlisted_since + kAbandonedAfter);
+    }
+  }
+}
+
+void Node::close_abandoned_links() {
+  settle_routes();
+  std::vector<LinkId> abandoned;
+  for (const PeerLink* link : links_.connections()) {
+    if (link->unlisted_since && now_ - *link->unlisted_since >= kAbandonedAfter) {
+      abandoned.push_back(link->id);
+    }
+  }
+  for (const LinkId id : abandoned)
+    close_link(id, {.reason = "the peer has closed its end", .abandoned = true});
+  note_abandoned_links();
+}
+
 void Node::note_unrouted() {
   std::map<PeerName, TimePoint> unrouted;
   if (routes_.unicast_all().size() != routes_.unicast().size()) {

@@ -30,6 +30,9 @@ inline constexpr std::chrono::seconds kSuspicionInterval{10};
 // A peer that is known but has no route for frames is reported after this time. A host that joins
 // gets its routes sooner.
 inline constexpr std::chrono::seconds kUnroutedShownAfter{3};
+// A connection that the peer has stopped advertising is closed after this time. A new connection
+// that replaces an old one is advertised sooner.
+inline constexpr std::chrono::seconds kAbandonedAfter{3};
 // Time from a change of the topology until spare connections are closed.
 inline constexpr std::chrono::seconds kSpareLinksDelay{5};
 

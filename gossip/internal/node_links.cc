@@ -138,12 +138,13 @@ void Node::close_link(LinkId id, LinkEnding ending) {
   if (link.ready) remove_from_table(link, ending);
   if (trust_.revoked()) book_.clear();
   // Not a refusal: the peer has ended a connection, or has stopped answering on one that worked.
-  const bool went_away =
-      (link.ready && ending.by_peer) || (link.established && (ending.no_overlay || link.silent));
+  const bool went_away = (link.ready && ending.by_peer) || ending.abandoned ||
+                         (link.established && (ending.no_overlay || link.silent));
   if (link.outbound) {
     if (!link.established) discovery_.on_dial_failed();
     const bool greeted = link.stream && link.stream->greeted();
-    if (greeted && !link.established && !ending.duplicate && !ending.no_overlay && !ending.spare) {
+    if (greeted && !link.established && !ending.duplicate && !ending.no_overlay && !ending.spare &&
+        !ending.abandoned) {
       book_.on_refused(link.remote);
     }
     connector_.on_terminated(now_, link.remote,

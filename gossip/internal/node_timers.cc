@@ -48,6 +48,8 @@ void Node::on_timer(Timer timer) {
       return shed(config_.conn_limit, "again");
     case Timer::spare_links:
       return close_spare_links();
+    case Timer::abandoned_links:
+      return close_abandoned_links();
     case Timer::topology:
       settle_routes();
       exchange_.on_deadline(now_);
@@ -110,6 +112,7 @@ void Node::recalculate_routes() {
     timers_.arm(Timer::limit, now_);
   if (may_close_spare_links()) timers_.arm_by(Timer::spare_links, now_ + kSpareLinksDelay);
   note_unrouted();
+  note_abandoned_links();
   exchange_.on_routes_settled();
   carry_out_topology();
 }

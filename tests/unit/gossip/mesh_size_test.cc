@@ -231,6 +231,22 @@ TEST_CASE("health: a member's dial that timed out is no refusal, and a stranger'
   CHECK(failures() == 1);
 }
 
+TEST_CASE("health: a pending link is closed soon after its other end has given it up") {
+  Mesh mesh;
+  mesh.overlays_work = false;
+  for (unsigned i = 1; i <= 3; ++i)
+    mesh.start(i, {}, addresses(i - 1));
+  mesh.run_for(10s);
+  const LinkId link = link_to(mesh, 2, 3);
+  // As if its address had changed: the other end gets no reset.
+  mesh.cut(2, 3);
+  mesh.act(2, [&](Node& node, Effects& out) { node.on_closed(mesh.now(), link, "moved", out); });
+  mesh.run_for(1s);
+  REQUIRE(mesh.linked(3, 2));
+  CHECK(mesh.run_until([&] { return !mesh.linked(3, 2); }, 6s));
+  CHECK(mesh.linked(3, 1));
+}
+
 TEST_CASE("health: stall: the link stays without routes, and distant hosts report the peer") {
   Mesh mesh;
   mesh.start(1, {.discovery = false});
