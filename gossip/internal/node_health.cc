@@ -25,6 +25,10 @@ void Node::on_overlay_stalled(TimePoint now, LinkId id, Effects& out) {
   const EventScope event(*this, now, out);
   auto* link = links_.find(id);
   if (link == nullptr || !link->established || std::exchange(link->stalled, true)) return;
+  // With so few connections, the stalled ones may be all that holds the mesh together.
+  if (discovery_.is_partial() && !config_.partial_mesh && config_.conn_limit < kSharingLimitMin) {
+    return close_link(id, {.reason = "the peer's weaver does not respond", .no_overlay = true});
+  }
   log(LogLevel::warning, *link,
       "the peer's host is up, but its weaver does not respond; routing around it");
   request_routes();
