@@ -4,7 +4,7 @@ network policies of a large cluster.
 
 Prints medians over the rounds and their ratios to kernel VXLAN, or without it to swift-filtered:
 what policies cost. Everything runs in network namespaces of this machine; compare figures of one
-run only."""
+run only. For meshes of many hosts, see `bench scale --help`."""
 import argparse
 import dataclasses
 import json

@@ -62,9 +62,10 @@ class Host:
         """Whether it runs on this host. A pid of one that has ended may be another's by now."""
         return netns.alive(pid) and netns.share_pids(pid, self.record["holder"])
 
-    def start(self, binary, flags, peers, password_file, count=None):
+    def start(self, binary, flags, peers, password_file, count=None, launcher=(), prepare=None):
         """Launches weaver with the lab's flags, save those that `flags` sets itself. `peers`:
-        numbers of hosts, or addresses. `count`: all hosts, if some are not named as peers."""
+        numbers of hosts, or addresses. `count`: all hosts, if some are not named as peers.
+        `launcher`: a command that executes its arguments. `prepare`: see netns.spawn."""
         if self.running():
             raise netns.LabError(f"{self.name}: weaver runs already (pid {self.record['weaver']})")
         defaults = {
@@ -83,7 +84,8 @@ class Host:
         env = {k: v for k, v in os.environ.items() if k != "WEAVE_PASSWORD"}
         argv += [] if "resume" in given else [
             underlay.address(peer) if isinstance(peer, int) else peer for peer in peers]
-        self.record["weaver"] = netns.spawn(self.record["holder"], argv, env, self.log)
+        self.record["weaver"] = netns.spawn(self.record["holder"], [*launcher, *argv], env,
+                                            self.log, prepare)
 
     def signal(self, number):
         if self.running():

@@ -8,6 +8,7 @@ import subprocess
 import threading
 import time
 
+CLONE_NEWTIME = 0x00000080
 CLONE_NEWNS = 0x00020000
 CLONE_NEWUTS = 0x04000000
 CLONE_NEWIPC = 0x08000000
@@ -174,9 +175,20 @@ def make_holder(ns, hostname, script, env):
     return pid
 
 
-def spawn(holder, argv, env, log):
-    """Starts a daemon in all namespaces of a holder; gives its pid as the caller sees it."""
+def shift_clock(nanoseconds):
+    """Advances the monotonic clock of this process's future children by less than a second. Does
+    nothing on a kernel without time namespaces."""
+    if _libc.unshare(CLONE_NEWTIME) == 0:
+        with open("/proc/self/timens_offsets", "w") as file:
+            file.write(f"monotonic 0 {nanoseconds}")
+
+
+def spawn(holder, argv, env, log, prepare=None):
+    """Starts a daemon in all namespaces of a holder; gives its pid as the caller sees it.
+    prepare() runs in the daemon's parent, which has a session of its own."""
     def child():
+        if prepare:
+            prepare()
         every = CLONE_NEWNS | CLONE_NEWUTS | CLONE_NEWIPC | CLONE_NEWPID | CLONE_NEWNET
         _check(_libc.setns(os.pidfd_open(holder), every), "enter the host")
 
