@@ -135,6 +135,7 @@ class Allocator {
   // What a broadcast of `origin` says to them: the last change of the ring. Nothing if it must be
   // the whole state.
   std::optional<Bytes> last_change(PeerName origin) const;
+  const RingData& ring_data() const { return ring_.data(); }
   const OwnedMap& owned() const { return owned_.all(); }
   // The peer to whose range the address belongs; nothing if it is outside, or there is no ring yet.
   std::optional<PeerName> range_owner(Ipv4Addr addr) const { return ring_.owner(addr); }

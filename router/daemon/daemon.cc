@@ -76,8 +76,11 @@ Result<void, Failure> Daemon::start() {
   }
   if (auto done = open_packets(); !done) return done;
   peer_ = std::make_unique<peer::Peer>(peer_config(), rng_);
-  engine_ = std::make_unique<Engine>(
-      Engine::Parts{.loop = loop_, .peer = *peer_, .dataplane = *dataplane_, .state = state_});
+  engine_ = std::make_unique<Engine>(Engine::Parts{.loop = loop_,
+                                                   .peer = *peer_,
+                                                   .dataplane = *dataplane_,
+                                                   .state = state_,
+                                                   .mapping = mapping_of(options_)});
   config_ = std::make_unique<MeshConfig>(
       MeshConfig::Parts{.engine = *engine_, .peer = *peer_, .nickname = [this](PeerName p) {
                           return nickname(p);

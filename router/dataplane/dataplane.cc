@@ -55,6 +55,7 @@ void Dataplane::on_routes(Routes routes) {
 void Dataplane::on_deadline(TimePoint now, Output& out) {
   now_ = now;
   forwarding_.macs().sweep(now);
+  flood_unanswered(now, out);
   if (pairs_) on_pairs_deadline(now, out);
   if (!links_deadline_ || now < *links_deadline_) return;
   const auto is_due = [now](const auto& tunnel) {
@@ -81,7 +82,8 @@ void Dataplane::on_deadline(TimePoint now, Output& out) {
 }
 
 std::optional<TimePoint> Dataplane::next_deadline() const {
-  const auto next = earliest(links_deadline_, forwarding_.macs().next_sweep());
+  const auto next = earliest(earliest(links_deadline_, forwarding_.macs().next_sweep()),
+                             request_fallback_.next_deadline());
   return pairs_ ? earliest(next, pairs_->next_deadline()) : next;
 }
 

@@ -32,6 +32,7 @@
 #include "router/dataplane/forwarding/log_limiter.h"
 #include "router/dataplane/forwarding/overlay_switch.h"
 #include "router/dataplane/forwarding/ping_frame.h"
+#include "router/dataplane/forwarding/request_fallback.h"
 #include "router/dataplane/kernel_links.h"
 #include "router/dataplane/output.h"
 #include "router/dataplane/sleeve/tunnel.h"
@@ -61,6 +62,13 @@ class Dataplane {
   void find_detours_by(std::function<bool(PeerName)> has_detour) {
     has_detour_ = std::move(has_detour);
   }
+
+  // Tells whether an address of this host's share is in use on its own bridge.
+  void find_local_addresses_by(std::function<bool(Ipv4Addr)> is_local) {
+    is_local_address_ = std::move(is_local);
+  }
+  // From the IPAM ring. Without shares, every ARP request and neighbor solicitation is flooded.
+  void on_address_owners(overlay::AddressOwners owners);
 
   // Mesh events.
   void on_link_ready(TimePoint now, const gossip::LinkReady& ready, Output& out);
@@ -213,6 +221,10 @@ class Dataplane {
   bool send_as_kernel(const Link& link, ByteView frame, Output& out);
   void on_ping(TimePoint now, const overlay::PingFrame& ping, Output& out);
 
+  // requests.cc
+  void on_directed_request(TimePoint now, ByteView frame);
+  void flood_unanswered(TimePoint now, Output& out);
+
   // kernel.cc
   void on_kernel_link_gone(TimePoint now, const Link& link);
   void relay_from_kernel(TimePoint now, const overlay::Passage& passage, ByteView frame,
@@ -309,6 +321,9 @@ class Dataplane {
   bool tcp_stale_ = false;                // routes or overlays have changed since review_tcp()
   std::optional<TimePoint> udp_lost_at_;  // when the last silent link ended
   std::function<bool(PeerName)> has_detour_;
+
+  overlay::RequestFallback request_fallback_;
+  std::function<bool(Ipv4Addr)> is_local_address_;
 
   TimePoint ping_replies_since_;
   int ping_replies_ = 0;

@@ -103,6 +103,8 @@ void Dataplane::carry_out(TimePoint now, const overlay::Verdict& verdict, ByteVi
   if (verdict.drop == overlay::Drop::mac_conflict) {
     log_conflict(now, packet::source_mac(frame), verdict.conflicting, out);
   }
+  if (verdict.report_request) on_directed_request(now, frame);
+  if (verdict.report_reply) request_fallback_.on_reply(now, *overlay::parse_address_reply(frame));
   if (verdict.drop != overlay::Drop::none) return;
   if (verdict.inject) inject(verdict, frame, out);
   if (!verdict.goes_on()) return;
@@ -223,6 +225,7 @@ void Dataplane::flush(TimePoint now, Output& out) {
   }
   open_.clear();
   counters_.unlearnt_macs = forwarding_.macs().refused();
+  counters_.requests = forwarding_.requests().counts();
   if (kernel_) spec_changed_ |= kernel_->settle(now, out.stores);
   publish_spec(out);
   if (pairs_) release_held(out);

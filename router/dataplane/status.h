@@ -12,6 +12,7 @@
 #include "base/peer_name.h"
 #include "base/time_point.h"
 #include "router/dataplane/forwarding/drops.h"
+#include "router/dataplane/forwarding/request_router.h"
 #include "router/dataplane/swift/core/tunnel/tunnel.h"
 
 namespace weft::dataplane {
@@ -22,6 +23,8 @@ struct Counters {
   std::uint64_t sent_datagrams = 0, received_datagrams = 0;
   std::uint64_t relayed_frames = 0;
   std::uint64_t unlearnt_macs = 0;  // see overlay::MacTable::refused()
+  overlay::RequestCounts requests;
+  std::uint64_t fallback_requests = 0;  // see overlay::RequestFallback
   // Dropped datagrams, and frames for a neighbour whose address is not known yet.
   std::uint64_t dropped_unknown_sender = 0, dropped_forged = 0, dropped_replayed = 0,
                 dropped_malformed = 0, dropped_no_address = 0;

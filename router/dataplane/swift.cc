@@ -54,6 +54,9 @@ void Dataplane::on_swift_event(TimePoint now, const swift::Event& event, Output&
   if (const auto* learnt = std::get_if<swift::Learnt>(&event)) {
     return on_learnt(now, *learnt, out);
   }
+  if (const auto* reply = std::get_if<swift::AddressReplied>(&event)) {
+    return request_fallback_.on_reply(now, reply->query);
+  }
   if (const auto* decision = std::get_if<overlay::Decision>(&event)) {
     return trace(*decision, out);
   }
@@ -115,6 +118,8 @@ void Dataplane::publish_spec(Output& out) {
   spec->broadcast_parents = routes_.broadcast_parents;
   if (kernel_) spec->kernel_hops = kernel_->flooded();
   spec->sources = forwarding_.sources();
+  // The kernel floods every request before a worker sees it, and receives the replies.
+  if (spec->kernel_hops.empty()) spec->owners = forwarding_.requests().owners();
   spec->sealed = sealed_destinations();
   if (pairs_) {
     spec->pairs = pairs_->spec();
@@ -138,6 +143,7 @@ void Dataplane::on_frame_for_control(TimePoint now, const swift::FrameForControl
     return hold_for_keys(now, frame.destination, frame.bytes, out);
   }
   if (frame.hand == swift::Hand::over) return hand_over(now, frame.source, frame.bytes, out);
+  if (frame.hand == swift::Hand::directed) return on_directed_request(now, frame.bytes);
   if (frame.hand == swift::Hand::off_tree) {
     return inject_off_tree(now, frame.source, frame.bytes, out);
   }

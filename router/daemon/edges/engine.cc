@@ -64,6 +64,10 @@ Engine::Engine(Parts parts)
   parts_.dataplane.find_detours_by([this](PeerName neighbor) {
     return parts_.peer.node().routes().redundant_for_frames(neighbor);
   });
+  parts_.dataplane.find_local_addresses_by([this](Ipv4Addr address) {
+    const std::string holder = parts_.peer.allocator()->holder(address);
+    return !holder.empty() && holder != ipam::kReservedOwner;
+  });
 }
 Engine::~Engine() = default;
 
@@ -234,7 +238,10 @@ void Engine::withhold_from(peer::PeerEffects& turn) {
 }
 
 void Engine::finish(Turn turn) {
-  if (!turn.effects.store.empty() && ring_changed_) ring_changed_();
+  if (!turn.effects.store.empty()) {
+    copy_address_owners();
+    if (ring_changed_) ring_changed_();
+  }
   for (gossip::Effect& effect : turn.effects.mesh)
     carry_out(effect);
   for (const ipam::effect::Reply& reply : turn.effects.replies)
@@ -263,6 +270,8 @@ void Engine::carry_out(gossip::Effect& effect) {
     if (joined_) joined_(*joined);
   } else if (std::holds_alternative<gossip::RoutesChanged>(effect)) {
     copy_routes();
+    // A ring that was restored from the disk may never change.
+    copy_address_owners();
   } else if (auto* peer_gone = std::get_if<gossip::PeerGone>(&effect)) {
     if (parts_.dataplane.on_peer_gone(peer_gone->peer)) packets_->forget(peer_gone->peer);
   } else {
@@ -326,6 +335,16 @@ void Engine::copy_routes() {
                  (!by_key || trust::recognises(known, key));
         });
   });
+}
+
+void Engine::copy_address_owners() {
+  const ipam::Allocator* allocator = parts_.peer.allocator();
+  if (allocator == nullptr) return;
+  const ipam::RingData& ring = allocator->ring_data();
+  overlay::AddressOwners owners{.mapping = parts_.mapping};
+  for (const auto& [range, entry] : ipam::ranges(ring))
+    owners.shares.push_back({.range = range, .owner = ring.entries[entry].peer});
+  with_packets([&](TimePoint, auto&) { parts_.dataplane.on_address_owners(std::move(owners)); });
 }
 
 void Engine::on_timer() {

@@ -11,6 +11,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/address_mapping.h"
 #include "base/result.h"
 #include "router/daemon/control/control.h"
 #include "router/daemon/edges/mesh_driver.h"
@@ -31,6 +32,7 @@ class Engine {
     peer::Peer& peer;
     dataplane::Dataplane& dataplane;
     StateWriter& state;
+    AddressMapping mapping{};
   };
   explicit Engine(Parts parts);
   Engine(const Engine&) = delete;
@@ -103,6 +105,7 @@ class Engine {
   void answer(const ipam::effect::Reply& reply);
   void pass_on_events();
   void copy_routes();
+  void copy_address_owners();
   void on_timer();
   void arm();
 

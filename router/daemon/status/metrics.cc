@@ -99,6 +99,15 @@ void add_dns(const Snapshot& snapshot, MetricsText& out) {
       {{"local", queries.local}, {"forwarded", queries.forwarded}, {"failed", queries.failed}});
 }
 
+void add_address_requests(const dataplane::Counters& c, MetricsText& out) {
+  out.family("weft_address_requests_total", "counter",
+             "ARP requests and neighbor solicitations from this host, by delivery.");
+  add_counts(out, "delivery",
+             {{"owner", c.requests.directed},
+              {"flood", c.requests.flooded},
+              {"fallback", c.fallback_requests}});
+}
+
 void add_data_plane(const Snapshot& snapshot, MetricsText& out) {
   const dataplane::Counters& c = snapshot.counters;
   out.family("weft_frames_total", "counter", "Ethernet frames, by action.");
@@ -157,6 +166,7 @@ void add_data_plane(const Snapshot& snapshot, MetricsText& out) {
               "Topology records ignored because their host did not sign them.",
               snapshot.mesh.forged_records);
   out.gauge("weft_mac_cache_entries", "Learned MAC addresses.", snapshot.macs.size());
+  add_address_requests(c, out);
   out.counter("weft_mac_cache_full_total",
               "Times a MAC address was not learned because the cache was full.", c.unlearnt_macs);
 }

@@ -63,6 +63,8 @@ void add_workers(const std::vector<swift::WorkerCounters>& workers, dataplane::C
     counters.received_datagrams += path.received_datagrams;
     counters.relayed_frames += path.relayed_frames;
     counters.unlearnt_macs += path.unlearnt_macs;
+    counters.requests.directed += path.requests.directed;
+    counters.requests.flooded += path.requests.flooded;
     counters.dropped += path.dropped;
     counters.dropped_unknown_sender += path.dropped_foreign_index;
     counters.dropped_forged += path.dropped_tampered + path.dropped_wrong_kind;

@@ -8,7 +8,7 @@
 namespace weft::overlay {
 
 //     | 0 | links crossed 7 |     all zeros: not marked
-//     | 1 | peer digest 7 |       the source has sent a copy to every peer that it can reach
+//     | 1 | peer digest 7 |       the source has sent a copy to every peer that needs one
 class FloodMark {
  public:
   // The most links that a flood may cross. The kernel path's TTL gives unicast the same limit.

@@ -47,6 +47,9 @@ Verdict Forwarding::on_captured(TimePoint now, ByteView frame) {
     verdict.drop = Drop::local;
     return drop(verdict);
   }
+  if (const auto route = peer ? std::nullopt : requests_.route(now, frame, routes_)) {
+    return direct_request(*route, verdict);
+  }
   verdict.flood = !peer;
   if (verdict.flood) verdict.mark = own_mark();
   verdict.relay = peer.has_value();
@@ -67,9 +70,24 @@ Verdict Forwarding::on_received(TimePoint now, const Names& names, ByteView fram
   const auto peer = macs_.find(packet::destination_mac(frame));
   const Verdict verdict{.learnt = is_news(learning),
                         .inject = true,
-                        .flood = peer != config_.us,
+                        // A frame encrypted for us goes no further, whatever its address.
+                        .flood = peer != config_.us && !names.end_to_end,
+                        .report_reply = requests_.reports_reply(now, frame),
                         .source = names.source};
   return verdict.flood || names.mark.present() ? check_flood(now, names, frame, verdict) : verdict;
+}
+
+Verdict Forwarding::direct_request(const RequestRouter::Route& route, Verdict verdict) {
+  verdict.report_request = route.report;
+  if (route.owner == config_.us) {
+    verdict.drop = Drop::local;
+    return drop(verdict);
+  }
+  verdict.relay = true;
+  verdict.destination = route.owner;
+  // Without the mark, a neighbor would relay the broadcast to its children in our tree.
+  verdict.mark = FloodMark::complete(routes_.peer_digest(config_.us));
+  return verdict;
 }
 
 FloodMark Forwarding::own_mark() const {

@@ -18,6 +18,7 @@
 #include "router/dataplane/forwarding/flood_mark.h"
 #include "router/dataplane/forwarding/forward_table.h"
 #include "router/dataplane/forwarding/mac_table.h"
+#include "router/dataplane/forwarding/request_router.h"
 #include "router/dataplane/forwarding/source_check.h"
 #include "router/dataplane/packet/fragment.h"
 #include "router/dataplane/packet/icmp.h"
@@ -37,7 +38,10 @@ struct Verdict {
   // With inject: a flood that our parent did not bring. Other copies may reach other threads, so a
   // packet worker leaves the injection to the control thread, which sees them all.
   bool off_tree = false;
-  FloodMark mark;        // with flood: for the next hops
+  // For RequestFallback: an ARP request or neighbor solicitation that is not flooded, or a reply.
+  bool report_request = false;
+  bool report_reply = false;
+  FloodMark mark;        // for the next hops
   PeerName source;       // the peer whose bridge sent it; always set if `learnt`
   PeerName destination;  // with relay
 
@@ -49,8 +53,8 @@ struct Passage {
   PeerName source;
   PeerName destination;  // not with flood
   bool flood = false;
-  PeerName from;   // the neighbour that brought it; unknown for what begins here
-  FloodMark mark;  // with flood
+  PeerName from;  // the neighbour that brought it; unknown for what begins here
+  FloodMark mark;
 };
 
 class Forwarding {
@@ -62,7 +66,8 @@ class Forwarding {
     std::size_t bridge_mtu = 65535;
   };
   // Counts what it drops in `dropped`, which outlives this.
-  Forwarding(Config config, DropCounts& dropped) : config_(config), dropped_(dropped) {}
+  Forwarding(Config config, DropCounts& dropped)
+      : config_(config), dropped_(dropped), requests_(config.us) {}
 
   // A frame that the local bridge sent out.
   Verdict on_captured(TimePoint now, ByteView frame);
@@ -72,6 +77,7 @@ class Forwarding {
     PeerName source;
     PeerName destination;
     FloodMark mark{};
+    bool end_to_end = false;  // it came under the keys that we share with `source` alone
   };
   Verdict on_received(TimePoint now, const Names& names, ByteView frame);
   // A flood that a packet worker or the kernel received off its source's tree. True: inject it.
@@ -111,6 +117,7 @@ class Forwarding {
   // Returns the answer that is ready, once.
   std::optional<Answer> take_answer(TimePoint now);
 
+  RequestRouter& requests() { return requests_; }
   MacTable& macs() { return macs_; }
   const MacTable& macs() const { return macs_; }
   ForwardTable& routes() { return routes_; }
@@ -122,6 +129,7 @@ class Forwarding {
     return verdict;
   }
   FloodMark own_mark() const;
+  Verdict direct_request(const RequestRouter::Route& route, Verdict verdict);
   Verdict check_flood(TimePoint now, const Names& names, ByteView frame, Verdict verdict);
 
   Config config_;
@@ -129,6 +137,7 @@ class Forwarding {
   MacTable macs_;
   ForwardTable routes_;
   FloodFilter floods_;
+  RequestRouter requests_;
   std::shared_ptr<const SourceCheck> sources_;
   struct {
     bool ready = false;

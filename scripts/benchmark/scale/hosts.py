@@ -71,9 +71,11 @@ class Hosts:
 
     def destroy(self, logs: str | None) -> None:
         # The end of a host's first process ends all its others.
-        for host in self.all:
-            if netns.alive(host.record.get("holder")):
-                netns.signal_pid(host.record["holder"], signal.SIGKILL)
+        holders = [pid for host in self.all if netns.alive(pid := host.record.get("holder"))]
+        for pid in holders:
+            netns.signal_pid(pid, signal.SIGKILL)
+        for pid in holders:
+            netns.wait_gone(pid, 10)
         for namespace in self._namespaces():
             netns.delete(namespace)
         try:

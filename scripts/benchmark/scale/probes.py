@@ -22,11 +22,11 @@ def open_socket(namespace: str, family: int, kind: int, protocol: int = 0) -> so
     return opened
 
 
-def packet_socket(namespace: str, ethertype: int = 0) -> socket.socket:
+def packet_socket(namespace: str, ethertype: int = 0, device: str = "eth0") -> socket.socket:
     def open_and_bind() -> socket.socket:
         raw = socket.socket(socket.AF_PACKET, socket.SOCK_RAW)
         raw.setsockopt(socket.SOL_SOCKET, SO_RCVBUFFORCE, 64 << 20)
-        raw.bind(("eth0", ethertype))
+        raw.bind((device, ethertype))
         return raw
     opened: socket.socket = netns.inside(namespace, open_and_bind)
     return opened

@@ -81,6 +81,7 @@ enum class Hand : std::uint8_t {
   for_keys,  // there are no keys yet with the host behind a relay that it is for
   over,      // it is sealed for us (sealed_frame.h), in a stream of another worker; or a ping
   off_tree,  // it is for our bridge, unless another copy was: see overlay::Verdict
+  directed,  // it is an ARP request or neighbor solicitation that was not flooded
 };
 
 // A frame for the control thread: whole, MTU-sized, checksums complete.
@@ -106,6 +107,9 @@ struct Learnt {
 struct MacConflict {
   MacAddr mac;
   PeerName peer;
+};
+struct AddressReplied {  // by ARP or neighbor discovery
+  overlay::AddressQuery query;
 };
 struct ProbeReceived {
   std::uint32_t tunnel = 0;  // our index
@@ -138,8 +142,8 @@ struct CounterHigh {  // so many datagrams that new keys are wanted; once per ep
   std::uint32_t tunnel = 0;
   std::uint32_t epoch = 0;
 };
-using Event = std::variant<Learnt, MacConflict, ProbeReceived, RemoteMoved, FirstOfEpoch,
-                           FirstFrame, CandidatesReceived, UnknownKeys, CounterHigh,
+using Event = std::variant<Learnt, MacConflict, AddressReplied, ProbeReceived, RemoteMoved,
+                           FirstOfEpoch, FirstFrame, CandidatesReceived, UnknownKeys, CounterHigh,
                            overlay::Decision>;  // decisions only if they are traced
 
 struct Output {

@@ -16,6 +16,7 @@
 #include "crypto/packet_aead.h"
 #include "crypto/secret.h"
 #include "gossip/link_id.h"
+#include "router/dataplane/forwarding/address_owners.h"
 #include "router/dataplane/forwarding/source_check.h"
 
 namespace weft::swift {
@@ -69,7 +70,8 @@ struct Spec {
   std::vector<PeerName> sealed;
   // Neighbours to which the kernel floods the frames of our bridge, sorted: workers must skip them.
   std::vector<PeerName> kernel_hops;
-  std::shared_ptr<const overlay::SourceCheck> sources;  // null: no access rules are enforced
+  std::shared_ptr<const overlay::SourceCheck> sources;   // null: no access rules are enforced
+  std::shared_ptr<const overlay::AddressOwners> owners;  // null: all ARP requests are flooded
 };
 
 }  // namespace weft::swift

@@ -3,7 +3,7 @@ test('dataplane', executable('test_dataplane',
   dependencies: [dataplane_dep, test_dep]), suite: 'unit')
 # Apart from the above, which counts allocations and so replaces operator new.
 test('dataplane_swift', executable('test_dataplane_swift', ['direct_test.cc', 'fallback_test.cc', 'kernel_links_test.cc', 'kernel_test.cc', 'relays_test.cc',
-  'swift_test.cc'],
+  'requests_test.cc', 'swift_test.cc'],
   dependencies: [dataplane_dep, test_dep]), suite: 'unit', timeout: 120)
 test('dataplane_flood', executable('test_dataplane_flood', 'flood_test.cc',
   dependencies: [dataplane_dep, test_dep]), suite: 'unit', timeout: 120)

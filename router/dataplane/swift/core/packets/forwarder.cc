@@ -35,6 +35,7 @@ void Forwarder::apply(const Spec& spec) {
   }
   forwarding_.routes().assign(spec.unicast, spec.broadcast_hops, spec.broadcast_parents);
   forwarding_.check_sources(spec.sources);
+  forwarding_.requests().set_owners(spec.owners);
   kernel_hops_ = spec.kernel_hops;
   last_ = {};
 }
@@ -65,6 +66,7 @@ void Forwarder::on_super_frame(TimePoint now, const VnetHeader& header, ByteSpan
   counters_.captured_bytes += frame.size();
   const auto verdict = forwarding_.on_captured(now, frame);
   note(verdict, config_.us, frame, out);
+  if (verdict.report_request) hand_over({.room = room}, config_.us, Hand::directed, out);
   if (verdict.drop != overlay::Drop::none) return;
   const Passage passage{.source = verdict.source,
                         .destination = verdict.destination,
@@ -145,6 +147,7 @@ void Forwarder::flush(TimePoint now, Output& out) {
   last_ = {};
   forwarding_.macs().sweep(now);
   counters_.unlearnt_macs = forwarding_.macs().refused();
+  counters_.requests = forwarding_.requests().counts();
 }
 
 Segment Forwarder::whole(ByteView frame, Output& out) {
@@ -158,6 +161,9 @@ void Forwarder::note(const overlay::Verdict& verdict, PeerName from, ByteView fr
   if (config_.traces) out.events.emplace_back(overlay::describe(frame, from, verdict));
   if (verdict.learnt) {
     out.events.emplace_back(Learnt{.mac = packet::source_mac(frame), .peer = verdict.source});
+  }
+  if (verdict.report_reply) {
+    out.events.emplace_back(AddressReplied{.query = *overlay::parse_address_reply(frame)});
   }
   if (verdict.drop == overlay::Drop::mac_conflict) {
     out.events.emplace_back(

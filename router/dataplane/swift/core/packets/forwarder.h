@@ -43,6 +43,7 @@ struct Counters {
   std::uint64_t sealed_frames = 0, unsealed_frames = 0;  // for and from hosts behind relays
   std::uint64_t too_big_answered = 0;
   std::uint64_t unlearnt_macs = 0;  // see overlay::MacTable::refused()
+  overlay::RequestCounts requests;
 
   // Datagrams that were dropped before their content was trusted.
   std::uint64_t dropped_truncated = 0, dropped_malformed = 0;

@@ -86,7 +86,8 @@ void Forwarder::on_text(const Arrival& arrival, Output& out) {
   Names names{.sender = arrival.channel->peer(),
               .source = arrival.channel->peer(),
               .destination = config_.us,
-              .mark = inner->mark};
+              .mark = arrival.pair ? overlay::FloodMark() : inner->mark,
+              .end_to_end = arrival.pair};
   if (inner->relayed) {
     names.source = PeerName::from_u48(fields::u48(text.data() + kInnerSize));
     names.destination = PeerName::from_u48(fields::u48(text.data() + kInnerSize + kNamesSize / 2));
@@ -256,9 +257,7 @@ void Forwarder::deliver(TimePoint now, const Channel& channel, const Names& name
   last_ = {};
   if (verdict.drop != overlay::Drop::none) return;
   if (verdict.off_tree) return hand_over(segment, names.source, Hand::off_tree, out);
-  // What came sealed for us goes nowhere else, though we may not know its pod any more.
-  const bool for_us_alone = pairs_.find(channel.index()) == &channel;
-  if (verdict.goes_on() && !for_us_alone) {
+  if (verdict.goes_on()) {
     const Passage passage{.source = verdict.source,
                           .destination = verdict.destination,
                           .flood = verdict.flood,
