@@ -15,6 +15,7 @@
 #include "crypto/host_key.h"
 #include "crypto/packet_aead.h"
 #include "router/dataplane/fastdp/core/maps.h"
+#include "router/dataplane/swift/core/nat/pairs.h"
 
 namespace weft::dataplane {
 
@@ -53,6 +54,7 @@ struct SwiftConfig {
   std::uint16_t direct_port = 0;
   std::vector<IpNet> pods{};  // whose addresses are no host's
   SocketFamilies families{};  // of the workers' sockets
+  std::size_t direct_paths_max = swift::Pairs::kPathsMax;
 };
 
 // The programs in the kernel that plain links can use.

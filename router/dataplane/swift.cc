@@ -28,7 +28,8 @@ std::optional<swift::Pairs::Direct> Dataplane::direct_paths() const {
                               .stream_ports = swift_->stream_ports,
                               .mtu_ceiling = swift_->mtu_ceiling,
                               .pods = swift_->pods,
-                              .families = swift_->families};
+                              .families = swift_->families,
+                              .paths_max = swift_->direct_paths_max};
 }
 
 Dataplane::Link* Dataplane::find_tunnel(std::uint32_t index) const {

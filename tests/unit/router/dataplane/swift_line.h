@@ -18,7 +18,9 @@ struct Line {
     connect();
   }
   // Hosts that find direct paths, each behind a router of that kind or none.
-  explicit Line(const std::vector<std::optional<Nat::Kind>>& routers, bool traces = false) {
+  explicit Line(const std::vector<std::optional<Nat::Kind>>& routers, bool traces = false,
+                std::size_t paths_max = swift::Pairs::kPathsMax) {
+    world.direct_paths_max = paths_max;
     world.direct_paths = true;
     world.traces = traces;
     for (const auto& router : routers)

@@ -72,7 +72,8 @@ class SwiftWorld {
   std::size_t size() const { return hosts_.size(); }
 
   bool direct_paths = false;  // likewise
-  bool marks_floods = true;   // of links that are made from now on
+  std::size_t direct_paths_max = swift::Pairs::kPathsMax;
+  bool marks_floods = true;  // of links that are made from now on
 
   std::size_t add_host(bool has_workers, std::optional<Nat::Kind> behind = std::nullopt) {
     const std::size_t i = hosts_.size();
@@ -97,7 +98,8 @@ class SwiftWorld {
     h.plane.enable_swift({.aeads = crypto::usable_aeads(),
                           .stream_ports = {40000, 40001},
                           .host_key = &h.key,
-                          .direct_port = h.direct_port},
+                          .direct_port = h.direct_port,
+                          .direct_paths_max = direct_paths_max},
                          rng_);
     return i;
   }

@@ -143,9 +143,9 @@ void Pair::on_path_mtu(TimePoint now, int mtu, PairEffects& out) {
 }
 
 void Pair::refuse_path(TimePoint now, std::string why, PairEffects& out) {
-  with_hole_punch(index(), out, [&](HolePunch& hole_punch, auto& effects) {
-    hole_punch.refuse(now, std::move(why), effects);
-  });
+  if (hole_punch() == nullptr) return;
+  current_->hole_punch->refuse(now, std::move(why), out.hole_punch);
+  out.spec_changed |= std::exchange(out.hole_punch.spec_changed, false);
 }
 
 void Pair::offer_again(TimePoint now, std::unique_ptr<Run>& run, PairEffects& out) {
@@ -328,11 +328,15 @@ std::optional<TimePoint> Pair::next_deadline() const {
     next = earliest(next, (*run)->keys.next_deadline());
     if (!(*run)->keys.ready()) next = earliest(next, (*run)->since + kPatience);
   }
-  return next;
+  // Then it becomes idle.
+  return !next && !current_ && asked_at_ ? *asked_at_ + kStartOver : next;
 }
 
-bool Pair::has_index(std::uint32_t index) const {
-  return (current_ && current_->keys.index() == index) || (next_ && next_->keys.index() == index);
+std::array<std::optional<std::uint32_t>, 2> Pair::indices() const {
+  const auto of = [](const auto& run) {
+    return run ? std::optional(run->keys.index()) : std::nullopt;
+  };
+  return {of(current_), of(next_)};
 }
 
 std::optional<std::uint32_t> Pair::epoch() const {

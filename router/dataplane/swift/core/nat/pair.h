@@ -5,6 +5,7 @@
 // disturbs nothing.
 #pragma once
 
+#include <array>
 #include <cstdint>
 #include <memory>
 #include <optional>
@@ -76,7 +77,8 @@ class Pair {
     return current_ && current_->hole_punch ? &*current_->hole_punch : nullptr;
   }
 
-  bool has_index(std::uint32_t index) const;
+  // Ours, of the keys in use and of an exchange beside them.
+  std::array<std::optional<std::uint32_t>, 2> indices() const;
   std::uint32_t index() const {
     return current_ ? current_->keys.index() : 0;
   }  // of the keys in use
@@ -88,7 +90,7 @@ class Pair {
   // There is nothing to keep.
   bool idle(TimePoint now) const {
     return !current_ && !next_ && !replaced_ && trouble_.empty() &&
-           (!asked_at_ || now - *asked_at_ > kStartOver);
+           (!asked_at_ || now - *asked_at_ >= kStartOver);
   }
   // For Spec::pairs.
   void append_to(std::vector<TunnelSpec>& pairs) const;

@@ -14,27 +14,78 @@ Pairs::Pairs(Config config, Rng& rng)
            config_.direct ? config_.direct->families : SocketFamilies{}) {}
 
 template <class Input>
-void Pairs::with(TimePoint now, PeerName peer, Effects& out, Input input) {
-  Pair* pair = find_or_make(peer);
-  if (pair == nullptr) return;
+void Pairs::run(TimePoint now, Entries::iterator at, Effects& out, Input input) {
+  const PeerName peer = at->first;
+  Pair& pair = *at->second.pair;
+  const bool was_ready = pair.ready();
+  const std::uint32_t index = pair.index();
   PairEffects effects;
-  input(*pair, effects);
-  if (effects.hole_punch.look && paths() > kPathsMax) {
-    effects.hole_punch.look = false;
-    pair->refuse_path(now, "this host has " + std::to_string(kPathsMax) + " direct paths already",
-                      effects);
-  }
+  input(pair, effects);
   for (Bytes& message : effects.messages)
     out.messages.push_back({.to = peer, .payload = std::move(message)});
-  out.spec_changed |= effects.spec_changed;
-  take(now, peer, pair->index(), effects.hole_punch, out);
+  if (effects.spec_changed) {
+    unpublished_.insert(peer);
+    out.spec_changed |= !was_ready || pair.index() != index;
+    const auto count = static_cast<Duration::rep>(pairs_.size());
+    publish_at_ = earliest(publish_at_, now + count * Duration(kSpecDelayPerPair));
+  }
+  if (effects.hole_punch.look) looking_.insert(peer);
+  take(now, peer, pair.index(), effects.hole_punch, out);
+  if (pair.idle(now)) {
+    erase(at);
+    return;
+  }
+  const bool has_path = pair.hole_punch() != nullptr && pair.hole_punch()->under_way();
+  list(peer, at->second,
+       {.deadline = pair.next_deadline(),
+        .path_used_at = has_path ? std::optional(at->second.used_at) : std::nullopt,
+        .indices = pair.indices()});
+}
+
+template <class Input>
+void Pairs::with(TimePoint now, PeerName peer, Effects& out, Input input) {
+  const auto at = find_or_make(now, peer);
+  if (at == pairs_.end()) return;
+  run(now, at, out, input);
+  if (config_.direct && paths_.size() > config_.direct->paths_max) evict_path(now, out);
 }
 
 template <class Input>
 void Pairs::with_index(TimePoint now, std::uint32_t index, Effects& out, Input input) {
-  const auto at = std::ranges::find_if(
-      pairs_, [index](const auto& entry) { return entry.second->has_index(index); });
-  if (at != pairs_.end()) with(now, at->first, out, input);
+  const auto at = by_index_.lower_bound({index, PeerName{}});
+  if (at != by_index_.end() && at->first == index) with(now, at->second, out, input);
+}
+
+void Pairs::list(PeerName peer, Entry& entry, const Entry::Listed& listed) {
+  const auto move = [peer](auto& index, const auto& from, const auto& to) {
+    if (from == to) return;
+    if (from) index.erase({*from, peer});
+    if (to) index.emplace(*to, peer);
+  };
+  const Entry::Listed before = std::exchange(entry.listed, listed);
+  move(deadlines_, before.deadline, listed.deadline);
+  move(paths_, before.path_used_at, listed.path_used_at);
+  if (before.indices == listed.indices) return;
+  // An index can change from one place to the other, so all leave before any returns.
+  for (const auto& index : before.indices) {
+    if (index) by_index_.erase({*index, peer});
+  }
+  for (const auto& index : listed.indices) {
+    if (index) by_index_.emplace(*index, peer);
+  }
+}
+
+Pairs::Entries::iterator Pairs::erase(Entries::iterator at) {
+  list(at->first, at->second, {});
+  return pairs_.erase(at);
+}
+
+// This may be the new path itself, if the other host only seeks again what was evicted.
+void Pairs::evict_path(TimePoint now, Effects& out) {
+  run(now, pairs_.find(paths_.begin()->second), out, [&](Pair& pair, auto& effects) {
+    const std::string count = std::to_string(config_.direct->paths_max);
+    pair.refuse_path(now, "this host has " + count + " direct paths already", effects);
+  });
 }
 
 void Pairs::take(TimePoint now, PeerName peer, std::uint32_t index, HolePunchEffects& hole_punch,
@@ -59,12 +110,6 @@ void Pairs::take(TimePoint now, PeerName peer, std::uint32_t index, HolePunchEff
   path_counters_.lost += hole_punch.lost;
 }
 
-std::size_t Pairs::paths() const {
-  return static_cast<std::size_t>(std::ranges::count_if(pairs_, [](const auto& entry) {
-    return entry.second->hole_punch() != nullptr && entry.second->hole_punch()->under_way();
-  }));
-}
-
 std::optional<PathConfig> Pairs::direct_with(const gossip::Signer& host) const {
   if (!config_.direct || (host.abilities & gossip::Signer::kDirectPaths) == 0) return std::nullopt;
   return PathConfig{.port = config_.direct->port,
@@ -72,10 +117,15 @@ std::optional<PathConfig> Pairs::direct_with(const gossip::Signer& host) const {
                     .mtu_ceiling = config_.direct->mtu_ceiling};
 }
 
-Pair* Pairs::find_or_make(PeerName peer) {
-  if (const auto found = pairs_.find(peer); found != pairs_.end()) return found->second.get();
+const Pair* Pairs::find(PeerName peer) const {
+  const auto found = pairs_.find(peer);
+  return found == pairs_.end() ? nullptr : found->second.pair.get();
+}
+
+Pairs::Entries::iterator Pairs::find_or_make(TimePoint now, PeerName peer) {
+  if (const auto found = pairs_.find(peer); found != pairs_.end()) return found;
   const auto host = hosts_.find(peer);
-  if (host == hosts_.end() || pairs_.size() >= kPairsMax) return nullptr;
+  if (host == hosts_.end() || pairs_.size() >= kPairsMax) return pairs_.end();
   auto made = Pair::make({.us = config_.us,
                           .them = peer,
                           .host = config_.host,
@@ -84,8 +134,8 @@ Pair* Pairs::find_or_make(PeerName peer) {
                           .rekey_interval = config_.rekey_interval,
                           .direct = direct_with(host->second)},
                          rng_);
-  if (!made) return nullptr;
-  return pairs_.emplace(peer, std::move(*made)).first->second.get();
+  if (!made) return pairs_.end();
+  return pairs_.emplace(peer, Entry{.pair = std::move(*made), .used_at = now}).first;
 }
 
 bool Pairs::set_hosts(std::map<PeerName, gossip::Signer> hosts, const Membership& is_member) {
@@ -94,13 +144,15 @@ bool Pairs::set_hosts(std::map<PeerName, gossip::Signer> hosts, const Membership
       hosts.emplace(peer, host);
     }
   }
-  const std::size_t ended = std::erase_if(pairs_, [&](const auto& entry) {
-    const auto now = hosts.find(entry.first);
-    if (now == hosts.end() || now->second != hosts_.at(entry.first)) return true;
+  const std::size_t before = pairs_.size();
+  for (auto at = pairs_.begin(); at != pairs_.end();) {
+    const auto host = hosts.find(at->first);
     // A revoked host stays in the topology for some seconds.
-    return is_member && !is_member(entry.first, now->second.key);
-  });
-  if (ended == 0 && hosts == hosts_) return false;
+    const bool stays = host != hosts.end() && host->second == hosts_.at(at->first) &&
+                       (!is_member || is_member(at->first, host->second.key));
+    at = stays ? std::next(at) : erase(at);
+  }
+  if (pairs_.size() == before && hosts == hosts_) return false;
   hosts_ = std::move(hosts);
   return true;
 }
@@ -130,14 +182,28 @@ void Pairs::on_message(TimePoint now, PeerName from, ByteView payload, Effects& 
 }
 
 void Pairs::on_published(std::uint64_t version) {
-  for (const auto& [peer, pair] : pairs_)
-    pair->on_published(version);
+  publish_at_.reset();
+  for (const PeerName peer : std::exchange(unpublished_, {})) {
+    const auto at = pairs_.find(peer);
+    if (at == pairs_.end()) continue;
+    at->second.pair->on_published(version);
+    unapplied_.emplace(version, peer);
+  }
 }
 
 void Pairs::on_applied(TimePoint now, std::uint64_t version, Effects& out) {
-  for (const auto& [peer, pair] : pairs_) {
+  while (!unapplied_.empty() && unapplied_.begin()->first <= version) {
+    const PeerName peer = unapplied_.extract(unapplied_.begin()).value().second;
+    if (!pairs_.contains(peer)) continue;
     with(now, peer, out, [&](Pair& p, auto& effects) { p.on_applied(now, version, effects); });
   }
+}
+
+void Pairs::on_use(TimePoint now, PeerName peer, Effects& out) {
+  const auto at = pairs_.find(peer);
+  if (at == pairs_.end()) return;
+  at->second.used_at = now;
+  run(now, at, out, [](Pair&, auto&) {});
 }
 
 void Pairs::on_event(TimePoint now, const Event& event, Effects& out) {
@@ -178,7 +244,8 @@ void Pairs::on_seen(TimePoint now, Endpoint seen, Effects& out) {
 // To all hosts that are waiting for them.
 void Pairs::name_addresses(TimePoint now, Effects& out) {
   if (!own_.take_complete(now)) return;
-  for (const auto& [peer, pair] : pairs_) {
+  for (const PeerName peer : std::exchange(looking_, {})) {
+    if (!pairs_.contains(peer)) continue;
     with(now, peer, out, [&](Pair& p, auto& effects) { p.on_own_addresses(now, own_, effects); });
   }
 }
@@ -198,50 +265,52 @@ std::size_t Pairs::on_deadline(TimePoint now, Effects& out) {
     }
     it = waiting.empty() ? held_.erase(it) : std::next(it);
   }
-  for (const auto& [peer, pair] : pairs_) {
-    const auto due = pair->next_deadline();
-    if (!due || *due > now) continue;
+  std::vector<PeerName> due;
+  for (auto at = deadlines_.begin(); at != deadlines_.end() && at->first <= now; ++at)
+    due.push_back(at->second);
+  for (const PeerName peer : due)
     with(now, peer, out, [now](Pair& p, auto& effects) { p.on_deadline(now, effects); });
-  }
   name_addresses(now, out);
-  std::erase_if(pairs_, [now](const auto& entry) { return entry.second->idle(now); });
+  if (publish_at_ && *publish_at_ <= now) {
+    publish_at_.reset();
+    out.spec_changed = true;
+  }
   return dropped;
 }
 
 std::optional<TimePoint> Pairs::next_deadline() const {
-  std::optional<TimePoint> next = own_.next_deadline();
+  std::optional<TimePoint> next = earliest(own_.next_deadline(), publish_at_);
   for (const auto& [peer, waiting] : held_)
     next = earliest(next, waiting.front().until);
-  for (const auto& [peer, pair] : pairs_)
-    next = earliest(next, pair->next_deadline());
-  return next;
+  return deadlines_.empty() ? next : earliest(next, deadlines_.begin()->first);
 }
 
 std::vector<TunnelSpec> Pairs::spec() const {
   std::vector<TunnelSpec> all;
-  for (const auto& [peer, pair] : pairs_)
-    pair->append_to(all);
+  all.reserve(pairs_.size());
+  for (const auto& [peer, entry] : pairs_)
+    entry.pair->append_to(all);
   return all;
 }
 
 bool Pairs::ready(PeerName peer) const {
-  const auto found = pairs_.find(peer);
-  return found != pairs_.end() && found->second->ready();
+  const Pair* pair = find(peer);
+  return pair != nullptr && pair->ready();
 }
 
 std::string Pairs::trouble(PeerName peer) const {
-  const auto found = pairs_.find(peer);
-  return found == pairs_.end() ? std::string() : found->second->trouble();
+  const Pair* pair = find(peer);
+  return pair == nullptr ? std::string() : pair->trouble();
 }
 
 const HolePunch* Pairs::hole_punch(PeerName peer) const {
-  const auto found = pairs_.find(peer);
-  return found == pairs_.end() ? nullptr : found->second->hole_punch();
+  const Pair* pair = find(peer);
+  return pair == nullptr ? nullptr : pair->hole_punch();
 }
 
 std::optional<std::uint32_t> Pairs::epoch(PeerName peer) const {
-  const auto found = pairs_.find(peer);
-  return found == pairs_.end() ? std::nullopt : found->second->epoch();
+  const Pair* pair = find(peer);
+  return pair == nullptr ? std::nullopt : pair->epoch();
 }
 
 }  // namespace weft::swift

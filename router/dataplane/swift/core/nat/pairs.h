@@ -2,13 +2,17 @@
 // The hosts with which this one talks through relays, and the keys it shares with each, so that
 // relays cannot read what they pass on. Keys are made when the first frame needs them; it waits,
 // and is dropped rather than sent readable. Between hosts that have keys a direct path is sought
-// (hole_punch.h). Driven by the data plane.
+// (hole_punch.h). Driven by the data plane. The work for an event does not depend on the number
+// of hosts, except that of spec() and set_hosts().
 #pragma once
 
+#include <array>
 #include <deque>
 #include <functional>
 #include <map>
 #include <memory>
+#include <set>
+#include <utility>
 
 #include "base/endpoint.h"
 #include "gossip/token_bucket.h"
@@ -25,12 +29,15 @@ class Pairs {
   static constexpr std::chrono::seconds kHeldFor{1};
   static constexpr std::size_t kHeldBytesMax = std::size_t{4} << 20;
   // Hosts with keys at one time.
-  static constexpr std::size_t kPairsMax = 4096;
+  static constexpr std::size_t kPairsMax = 8192;
   // Messages that are looked at in a second: each costs a check of a signature, 56 us.
   static constexpr std::uint32_t kMessagesMax = 1000;
   static constexpr std::chrono::milliseconds kMessageEvery{1};
-  // Direct paths at one time: each costs 0.7 kB/s.
-  static constexpr std::size_t kPathsMax = 128;
+  // Direct paths at one time. The least recently used one makes room for a new one.
+  static constexpr std::size_t kPathsMax = 4096;
+  // A Spec lists all keys. Changes for which no frame waits are therefore collected for this time
+  // per host with keys, which keeps rekeying at a constant share of the CPU.
+  static constexpr std::chrono::microseconds kSpecDelayPerPair{50};
   // Probes in a second to addresses that have not answered yet, over all hosts.
   static constexpr std::uint32_t kPunchesMax = 200;
   static constexpr std::chrono::milliseconds kPunchEvery{5};
@@ -42,6 +49,7 @@ class Pairs {
     int mtu_ceiling = 1500;
     std::vector<IpNet> pods;  // whose addresses are no host's
     SocketFamilies families{};
+    std::size_t paths_max = kPathsMax;
   };
 
   struct Config {
@@ -98,6 +106,8 @@ class Pairs {
   void on_applied(TimePoint now, std::uint64_t version, Effects& out);
   // Reports of the packet workers.
   void on_event(TimePoint now, const Event& event, Effects& out);
+  // Frames go to that host, or come from it.
+  void on_use(TimePoint now, PeerName peer, Effects& out);
   // As in OwnAddresses.
   void on_asked(TimePoint now, std::size_t asked, std::vector<IpAddr> local, Effects& out);
   void on_seen(TimePoint now, Endpoint seen, Effects& out);
@@ -123,22 +133,50 @@ class Pairs {
     Bytes frame;
   };
 
-  Pair* find_or_make(PeerName peer);
+  // A pair, and the values under which the indexes below list it.
+  struct Entry {
+    std::unique_ptr<Pair> pair;
+    TimePoint used_at;
+    struct Listed {
+      std::optional<TimePoint> deadline;
+      std::optional<TimePoint> path_used_at;  // if it has a direct path, or seeks one
+      std::array<std::optional<std::uint32_t>, 2> indices;
+    } listed{};
+  };
+  using Entries = std::map<PeerName, Entry>;
+  template <class Key>
+  using Index = std::set<std::pair<Key, PeerName>>;
+
+  const Pair* find(PeerName peer) const;
+  // pairs_.end(): that host cannot have keys.
+  Entries::iterator find_or_make(TimePoint now, PeerName peer);
+  void list(PeerName peer, Entry& entry, const Entry::Listed& listed);
+  Entries::iterator erase(Entries::iterator at);
   std::optional<PathConfig> direct_with(const gossip::Signer& host) const;
   template <class Input>
   void with(TimePoint now, PeerName peer, Effects& out, Input input);
-  // The same for the host with which we share keys of that index.
+  // Takes the effects of one input, and brings the indexes up to date.
+  template <class Input>
+  void run(TimePoint now, Entries::iterator at, Effects& out, Input input);
+  // The same as with(), for the host with which we share keys of that index.
   template <class Input>
   void with_index(TimePoint now, std::uint32_t index, Effects& out, Input input);
   void take(TimePoint now, PeerName peer, std::uint32_t index, HolePunchEffects& hole_punch,
             Effects& out);
   void name_addresses(TimePoint now, Effects& out);
-  std::size_t paths() const;  // sought ones included
+  void evict_path(TimePoint now, Effects& out);
 
   Config config_;
   Rng& rng_;
   std::map<PeerName, gossip::Signer> hosts_;
-  std::map<PeerName, std::unique_ptr<Pair>> pairs_;
+  Entries pairs_;
+  Index<TimePoint> deadlines_;
+  Index<TimePoint> paths_;  // by last use
+  Index<std::uint32_t> by_index_;
+  std::set<PeerName> looking_;      // they wait for our own addresses
+  std::set<PeerName> unpublished_;  // their part of spec() has changed since the last Spec
+  Index<std::uint64_t> unapplied_;  // by the version of the Spec that has their changes
+  std::optional<TimePoint> publish_at_;
   std::map<PeerName, std::deque<Held>> held_;  // none is empty
   std::size_t held_bytes_ = 0;
   gossip::TokenBucket heard_{kMessagesMax, kMessageEvery};
