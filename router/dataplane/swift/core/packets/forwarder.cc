@@ -68,6 +68,7 @@ void Forwarder::on_super_frame(TimePoint now, const VnetHeader& header, ByteSpan
   note(verdict, config_.us, frame, out);
   if (verdict.report_request) hand_over({.room = room}, config_.us, Hand::directed, out);
   if (verdict.drop != overlay::Drop::none) return;
+  if (!verdict.flood) note_use(now, {.peer = verdict.destination, .own = true}, out);
   const Passage passage{.source = verdict.source,
                         .destination = verdict.destination,
                         .flood = verdict.flood,

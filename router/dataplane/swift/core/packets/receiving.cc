@@ -257,7 +257,9 @@ void Forwarder::deliver(TimePoint now, const Channel& channel, const Names& name
   last_ = {};
   if (verdict.drop != overlay::Drop::none) return;
   if (verdict.off_tree) return hand_over(segment, names.source, Hand::off_tree, out);
+  if (!verdict.flood && !names.end_to_end) note_use(now, {.peer = channel.peer()}, out);
   if (verdict.goes_on()) {
+    if (!verdict.flood) note_use(now, {.peer = verdict.destination}, out);
     const Passage passage{.source = verdict.source,
                           .destination = verdict.destination,
                           .flood = verdict.flood,
