@@ -270,6 +270,7 @@ class Dataplane {
   void with_pairs(Output& out, Input input);
   void on_pairs_deadline(TimePoint now, Output& out);
   void on_pairs_event(TimePoint now, const swift::Event& event, Output& out);
+  void on_pair_traffic(TimePoint now, PeerName peer, Output& out);
   void on_pairs_applied(TimePoint now, std::uint64_t version, Output& out);
   void on_pair_path_mtu(TimePoint now, std::uint32_t tunnel, int path_mtu, Output& out);
   // Has neighbours tell what they see of the port for direct paths, and passes on what they said.

@@ -22,6 +22,7 @@ void Dataplane::note_use(TimePoint now, overlay::InUse use, Output& out) {
 void Dataplane::on_use(TimePoint now, overlay::InUse use, Output& out) {
   now_ = now;
   const auto hop = forwarding_.routes().next_hop(use.peer);
+  if (use.own && pairs_ && hop != use.peer) on_pair_traffic(now, use.peer, out);
   const bool has_direct_path = hop != use.peer && pairs_ && pairs_->has_path(use.peer);
   // A link is better than relays. It is better than a direct path only if the kernel can carry it.
   if (use.own && hop != use.peer && (!has_direct_path || kernel_)) out.in_use.push_back(use.peer);

@@ -103,6 +103,10 @@ void Dataplane::on_pairs_event(TimePoint now, const swift::Event& event, Output&
   with_pairs(out, [&](auto& pairs, auto& effects) { pairs.on_event(now, event, effects); });
 }
 
+void Dataplane::on_pair_traffic(TimePoint now, PeerName peer, Output& out) {
+  with_pairs(out, [&](auto& pairs, auto& effects) { pairs.on_traffic(now, peer, effects); });
+}
+
 void Dataplane::on_pairs_applied(TimePoint now, std::uint64_t version, Output& out) {
   with_pairs(out, [&](auto& pairs, auto& effects) { pairs.on_applied(now, version, effects); });
 }

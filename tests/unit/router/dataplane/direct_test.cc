@@ -192,3 +192,65 @@ TEST_CASE("direct paths: a host that does not know them: is relayed as before") 
   CHECK_FALSE(far(line, 0).direct.has_value());
   CHECK(far(line, 0).why_relayed == "NAT traversal is off or unsupported on the other host");
 }
+
+TEST_CASE("direct paths: at the limit: the least recently used one makes room, and stays closed") {
+  // Host 0 is the initiator of all its pairs, and host 4 of none.
+  for (const std::size_t hub : {std::size_t{0}, std::size_t{4}}) {
+    CAPTURE(hub);
+    Line line({kOpen, kOpen, kOpen, kOpen, kOpen}, false, 2);
+    line.greet();
+    const Hosts others = hub == 0 ? Hosts{2, 3, 4} : Hosts{0, 1, 2};
+    const auto talk = [&](std::size_t to) {
+      for (int i = 0; i < 6; ++i) {
+        CHECK(line.say(hub, mac(to + 1)) == Hosts{to});
+        line.world.run_for(1s);
+      }
+    };
+    const auto direct = [&] {
+      Hosts hosts;
+      for (const auto& peer : line.world.host(hub).plane.relayed()) {
+        if (peer.direct) hosts.push_back(peer.peer.value() - peer_name(1).value());
+      }
+      return hosts;
+    };
+    for (const std::size_t to : {others[0], others[1], others[0]})
+      talk(to);
+    CHECK(direct() == Hosts{others[0], others[1]});
+    talk(others[2]);
+    CHECK(direct() == Hosts{others[0], others[2]});
+    line.world.run_for(40s);
+    CHECK(direct() == Hosts{others[0], others[2]});
+    CHECK(line.world.host(hub).plane.path_counters().made == 3);
+    talk(others[1]);
+  }
+}
+
+TEST_CASE("direct paths: an unused one rests, keeps its NAT mappings, and wakes with a frame") {
+  Line line({kDrops, kOpen, kDrops});
+  line.greet();
+  for (int i = 0; i < 50; ++i)
+    line.say(0, mac(3));
+  REQUIRE(far(line, 0).direct.has_value());
+  const std::uint32_t index = line.world.host(2).spec->pairs.front().index;
+  const auto is_for_host_2 = [index](ByteView datagram) {
+    return datagram.size() >= 8 && load_u32(datagram.subspan(4)) == index;
+  };
+  line.world.run_for(35s);
+  line.world.recorded.clear();
+  line.world.run_for(60s);
+  // A heartbeat and an echo per interval.
+  CHECK(std::ranges::count_if(line.world.recorded, is_for_host_2) <=
+        2 * (60s / swift::Path::kHeartbeatResting + 1));
+  SUBCASE("the first frame takes it") {
+    const std::size_t before = relayed_frames(line);
+    CHECK(line.say(0, mac(3)) == Hosts{2});
+    CHECK(line.say(2, mac(1)) == Hosts{0});
+    CHECK(relayed_frames(line) == before);
+  }
+  SUBCASE("if it has died meanwhile, relays take over within two seconds") {
+    line.world.keep = std::not_fn(is_for_host_2);
+    CHECK(line.say(0, mac(3)).empty());
+    line.world.run_for(2s);
+    CHECK(line.say(0, mac(3)) == Hosts{2});
+  }
+}

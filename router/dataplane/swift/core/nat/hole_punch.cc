@@ -37,6 +37,11 @@ void HolePunch::set_in_use(bool in_use, HolePunchEffects& out) {
   deadline_.reset();
 }
 
+void HolePunch::on_traffic(TimePoint now) {
+  busy_until_ = now + kBusyFor;
+  if (path_) path_->set_pace(now, Pace::busy);
+}
+
 void HolePunch::look(HolePunchEffects& out) {
   if (path_) drop_path(out);
   theirs_.clear();
@@ -167,12 +172,14 @@ void HolePunch::open_path(TimePoint now, Endpoint remote, HolePunchEffects& out)
   state_ = State::path;
   deadline_.reset();
   up_since_.reset();
+  busy_until_ = now + kBusyFor;
   with_path(now, remote, out,
             [&](TunnelEffects& effects) { path_->set_ready(now, true, effects); });
 }
 
 template <class Input>
 void HolePunch::with_path(TimePoint now, Endpoint from, HolePunchEffects& out, Input input) {
+  if (now >= busy_until_) path_->set_pace(now, Pace::resting);
   TunnelEffects effects;
   input(effects);
   for (ProbeOut& probe : effects.probes) {

@@ -54,6 +54,8 @@ class HolePunch {
   static constexpr std::chrono::seconds kBackOffAfterLoss{20};
   // A path that was up for this long is sought again at once when it is lost.
   static constexpr std::chrono::seconds kSettled{60};
+  // A path rests after this time without a report of frames. The workers report every 5 s.
+  static constexpr std::chrono::seconds kBusyFor{15};
   // Addresses that one attempt tries: those that were named, and one from which something came.
   static constexpr std::size_t kAddressesMax = Candidates::kMax + 1;
 
@@ -62,6 +64,8 @@ class HolePunch {
 
   // Whether frames go between the two: only then a path is sought and kept.
   void set_in_use(bool in_use, HolePunchEffects& out);
+  // This host is sending frames to the other.
+  void on_traffic(TimePoint now);
   void on_own_addresses(TimePoint now, const OwnAddresses& own, HolePunchEffects& out);
   void on_candidates(TimePoint now, const Candidates& theirs, const OwnAddresses& own,
                      HolePunchEffects& out);
@@ -126,6 +130,7 @@ class HolePunch {
   TimePoint until_;                    // of probing or punching
   std::optional<Path> path_;
   std::optional<TimePoint> up_since_;
+  TimePoint busy_until_;
   bool hurried_ = false;  // the latest attempt was made at once after a loss
   bool lost_before_ = false;
   Duration back_off_ = kBackOffMin;

@@ -142,6 +142,10 @@ void Pair::on_path_mtu(TimePoint now, int mtu, PairEffects& out) {
   });
 }
 
+void Pair::on_traffic(TimePoint now) {
+  if (hole_punch() != nullptr) current_->hole_punch->on_traffic(now);
+}
+
 void Pair::refuse_path(TimePoint now, std::string why, PairEffects& out) {
   if (hole_punch() == nullptr) return;
   current_->hole_punch->refuse(now, std::move(why), out.hole_punch);

@@ -71,12 +71,14 @@ class Pair {
                      PairEffects& out);
   void on_probe(TimePoint now, const ProbeReceived& received, PairEffects& out);
   void on_path_mtu(TimePoint now, int mtu, PairEffects& out);
+  void on_traffic(TimePoint now);
   void refuse_path(TimePoint now, std::string why, PairEffects& out);
   // Null: there are no keys, or one of the two hosts finds no direct paths.
   const HolePunch* hole_punch() const {
     return current_ && current_->hole_punch ? &*current_->hole_punch : nullptr;
   }
 
+  PeerName peer() const { return config_.them; }
   // Ours, of the keys in use and of an exchange beside them.
   std::array<std::optional<std::uint32_t>, 2> indices() const;
   std::uint32_t index() const {

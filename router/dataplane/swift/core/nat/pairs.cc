@@ -199,11 +199,11 @@ void Pairs::on_applied(TimePoint now, std::uint64_t version, Effects& out) {
   }
 }
 
-void Pairs::on_use(TimePoint now, PeerName peer, Effects& out) {
+void Pairs::on_traffic(TimePoint now, PeerName peer, Effects& out) {
   const auto at = pairs_.find(peer);
   if (at == pairs_.end()) return;
   at->second.used_at = now;
-  run(now, at, out, [](Pair&, auto&) {});
+  run(now, at, out, [now](Pair& pair, auto&) { pair.on_traffic(now); });
 }
 
 void Pairs::on_event(TimePoint now, const Event& event, Effects& out) {
@@ -217,6 +217,8 @@ void Pairs::on_event(TimePoint now, const Event& event, Effects& out) {
   } else if (const auto* used = std::get_if<FirstFrame>(&event)) {
     with_index(now, used->tunnel, out, [&](Pair& pair, auto& effects) {
       pair.on_used(now, used->tunnel, used->epoch, effects);
+      // For a host that only sends to us, this is the only report of use.
+      pairs_.at(pair.peer()).used_at = now;
     });
   } else if (const auto* high = std::get_if<CounterHigh>(&event)) {
     with_index(now, high->tunnel, out, [&](Pair& pair, auto& effects) {
@@ -265,11 +267,7 @@ std::size_t Pairs::on_deadline(TimePoint now, Effects& out) {
     }
     it = waiting.empty() ? held_.erase(it) : std::next(it);
   }
-  std::vector<PeerName> due;
-  for (auto at = deadlines_.begin(); at != deadlines_.end() && at->first <= now; ++at)
-    due.push_back(at->second);
-  for (const PeerName peer : due)
-    with(now, peer, out, [now](Pair& p, auto& effects) { p.on_deadline(now, effects); });
+  if (now >= next_turn_) run_due(now, out);
   name_addresses(now, out);
   if (publish_at_ && *publish_at_ <= now) {
     publish_at_.reset();
@@ -278,11 +276,23 @@ std::size_t Pairs::on_deadline(TimePoint now, Effects& out) {
   return dropped;
 }
 
+void Pairs::run_due(TimePoint now, Effects& out) {
+  std::vector<PeerName> due;
+  for (const auto& [deadline, peer] : deadlines_) {
+    if (deadline > now || due.size() == kDuePerTurn) break;
+    due.push_back(peer);
+  }
+  if (due.size() == kDuePerTurn) next_turn_ = now + kTurnEvery;
+  for (const PeerName peer : due)
+    with(now, peer, out, [now](Pair& p, auto& effects) { p.on_deadline(now, effects); });
+}
+
 std::optional<TimePoint> Pairs::next_deadline() const {
   std::optional<TimePoint> next = earliest(own_.next_deadline(), publish_at_);
   for (const auto& [peer, waiting] : held_)
     next = earliest(next, waiting.front().until);
-  return deadlines_.empty() ? next : earliest(next, deadlines_.begin()->first);
+  return deadlines_.empty() ? next
+                            : earliest(next, std::max(next_turn_, deadlines_.begin()->first));
 }
 
 std::vector<TunnelSpec> Pairs::spec() const {

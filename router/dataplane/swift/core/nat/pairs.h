@@ -38,6 +38,10 @@ class Pairs {
   // A Spec lists all keys. Changes for which no frame waits are therefore collected for this time
   // per host with keys, which keeps rekeying at a constant share of the CPU.
   static constexpr std::chrono::microseconds kSpecDelayPerPair{50};
+  // Heartbeats of all paths are due at the same instant. They leave in turns, so that neither they
+  // nor their echoes overflow a queue.
+  static constexpr std::size_t kDuePerTurn = 128;
+  static constexpr std::chrono::milliseconds kTurnEvery{5};
   // Probes in a second to addresses that have not answered yet, over all hosts.
   static constexpr std::uint32_t kPunchesMax = 200;
   static constexpr std::chrono::milliseconds kPunchEvery{5};
@@ -106,8 +110,8 @@ class Pairs {
   void on_applied(TimePoint now, std::uint64_t version, Effects& out);
   // Reports of the packet workers.
   void on_event(TimePoint now, const Event& event, Effects& out);
-  // Frames go to that host, or come from it.
-  void on_use(TimePoint now, PeerName peer, Effects& out);
+  // This host is sending frames to that one.
+  void on_traffic(TimePoint now, PeerName peer, Effects& out);
   // As in OwnAddresses.
   void on_asked(TimePoint now, std::size_t asked, std::vector<IpAddr> local, Effects& out);
   void on_seen(TimePoint now, Endpoint seen, Effects& out);
@@ -164,6 +168,7 @@ class Pairs {
   void take(TimePoint now, PeerName peer, std::uint32_t index, HolePunchEffects& hole_punch,
             Effects& out);
   void name_addresses(TimePoint now, Effects& out);
+  void run_due(TimePoint now, Effects& out);
   void evict_path(TimePoint now, Effects& out);
 
   Config config_;
@@ -177,6 +182,7 @@ class Pairs {
   std::set<PeerName> unpublished_;  // their part of spec() has changed since the last Spec
   Index<std::uint64_t> unapplied_;  // by the version of the Spec that has their changes
   std::optional<TimePoint> publish_at_;
+  TimePoint next_turn_;
   std::map<PeerName, std::deque<Held>> held_;  // none is empty
   std::size_t held_bytes_ = 0;
   gossip::TokenBucket heard_{kMessagesMax, kMessageEvery};
