@@ -136,7 +136,7 @@ def arguments():
                         help="instead, print ratios of the programs in this directory to this "
                              "tree's, with confidence intervals (repeatable); for variants of "
                              "Weft, by default swift")
-    parser.add_argument("--micro", choices=("flood", "gossip", "policy", "swift"),
+    parser.add_argument("--micro", choices=("flood", "gossip", "paths", "policy", "swift"),
                         help="only run these micro-benchmarks (tests/bench)")
     parser.add_argument("-o", "--output", choices=("text", "json"), default="text")
     parser.add_argument("--idle-seconds", type=int, default=30, help="of watching (30)")

@@ -3,6 +3,8 @@
 benchmark_dep = dependency('benchmark')
 executable('bench_swift', ['swift_bench.cc'], include_directories: root_inc,
   dependencies: [swift_core_dep, benchmark_dep])
+executable('bench_paths', ['paths_bench.cc'], include_directories: root_inc,
+  dependencies: [dataplane_dep])
 executable('bench_gossip', ['gossip_bench.cc'], include_directories: root_inc,
   dependencies: [ipam_dep, gossip_dep, benchmark_dep])
 executable('bench_policy', ['policy_bench.cc'], include_directories: root_inc,
