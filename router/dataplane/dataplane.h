@@ -33,6 +33,7 @@
 #include "router/dataplane/forwarding/log_limiter.h"
 #include "router/dataplane/forwarding/overlay_switch.h"
 #include "router/dataplane/forwarding/ping_frame.h"
+#include "router/dataplane/forwarding/request_fallback.h"
 #include "router/dataplane/forwarding/use_filter.h"
 #include "router/dataplane/kernel_links.h"
 #include "router/dataplane/output.h"
@@ -63,6 +64,13 @@ class Dataplane {
   void find_detours_by(std::function<bool(PeerName)> has_detour) {
     has_detour_ = std::move(has_detour);
   }
+
+  // Tells whether an address of this host's share is in use on its own bridge.
+  void find_local_addresses_by(std::function<bool(Ipv4Addr)> is_local) {
+    is_local_address_ = std::move(is_local);
+  }
+  // From the IPAM ring. Without shares, every ARP request and neighbor solicitation is flooded.
+  void on_address_owners(overlay::AddressOwners owners);
 
   // Tells whether the peer's kernel has acknowledged everything sent on a link's TCP connection.
   void find_stalls_by(std::function<bool(gossip::LinkId)> is_acknowledged) {
@@ -241,6 +249,10 @@ class Dataplane {
   bool send_as_kernel(const Link& link, ByteView frame, Output& out);
   void on_ping(TimePoint now, const overlay::PingFrame& ping, Output& out);
 
+  // requests.cc
+  void on_directed_request(TimePoint now, ByteView frame);
+  void flood_unanswered(TimePoint now, Output& out);
+
   // kernel.cc
   void on_kernel_link_gone(TimePoint now, const Link& link);
   void relay_from_kernel(TimePoint now, const overlay::Passage& passage, ByteView frame,
@@ -258,6 +270,7 @@ class Dataplane {
   void with_pairs(Output& out, Input input);
   void on_pairs_deadline(TimePoint now, Output& out);
   void on_pairs_event(TimePoint now, const swift::Event& event, Output& out);
+  void on_pair_traffic(TimePoint now, PeerName peer, Output& out);
   void on_pairs_applied(TimePoint now, std::uint64_t version, Output& out);
   void on_pair_path_mtu(TimePoint now, std::uint32_t tunnel, int path_mtu, Output& out);
   // Has neighbours tell what they see of the port for direct paths, and passes on what they said.
@@ -340,6 +353,9 @@ class Dataplane {
   std::optional<TimePoint> udp_lost_at_;  // when the last silent link ended
   std::function<bool(PeerName)> has_detour_;
   std::function<bool(gossip::LinkId)> is_acknowledged_;
+
+  overlay::RequestFallback request_fallback_;
+  std::function<bool(Ipv4Addr)> is_local_address_;
 
   TimePoint ping_replies_since_;
   int ping_replies_ = 0;

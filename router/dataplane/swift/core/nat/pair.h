@@ -5,6 +5,7 @@
 // disturbs nothing.
 #pragma once
 
+#include <array>
 #include <cstdint>
 #include <memory>
 #include <optional>
@@ -70,13 +71,16 @@ class Pair {
                      PairEffects& out);
   void on_probe(TimePoint now, const ProbeReceived& received, PairEffects& out);
   void on_path_mtu(TimePoint now, int mtu, PairEffects& out);
+  void on_traffic(TimePoint now);
   void refuse_path(TimePoint now, std::string why, PairEffects& out);
   // Null: there are no keys, or one of the two hosts finds no direct paths.
   const HolePunch* hole_punch() const {
     return current_ && current_->hole_punch ? &*current_->hole_punch : nullptr;
   }
 
-  bool has_index(std::uint32_t index) const;
+  PeerName peer() const { return config_.them; }
+  // Ours, of the keys in use and of an exchange beside them.
+  std::array<std::optional<std::uint32_t>, 2> indices() const;
   std::uint32_t index() const {
     return current_ ? current_->keys.index() : 0;
   }  // of the keys in use
@@ -88,7 +92,7 @@ class Pair {
   // There is nothing to keep.
   bool idle(TimePoint now) const {
     return !current_ && !next_ && !replaced_ && trouble_.empty() &&
-           (!asked_at_ || now - *asked_at_ > kStartOver);
+           (!asked_at_ || now - *asked_at_ >= kStartOver);
   }
   // For Spec::pairs.
   void append_to(std::vector<TunnelSpec>& pairs) const;
