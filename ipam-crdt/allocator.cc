@@ -33,6 +33,7 @@ void Allocator::start(TimePoint now, const StoredAllocator& stored, Effects& out
   } else if (const auto* seed = std::get_if<InitSeed>(&config_.init)) {
     log(LogLevel::info, "starting the ring with the given seed");
     create_ring(normalised(seed->peers));
+    broadcast();
   }
   unconfirmed_ = space_.used();
   ring_outdated_ = ring_restored_ && stored.outdated;
@@ -117,19 +118,20 @@ void Allocator::settle(Effects& out) {
 
 void Allocator::on_deadline(TimePoint now, Effects& out) {
   const EventScope event(*this, now, out);
+  on_election_deadline();
   if (!next_tick_ || now_ < *next_tick_) return;
   next_tick_.reset();
   for (auto& [subnet, ask] : asks_)
     ask.denied.clear();
-  if (ring_.empty()) {
-    if (awaiting_ring_) propose();
-  } else {
-    retry_pending();
-  }
+  retry_pending();
+}
+
+std::optional<TimePoint> Allocator::next_deadline() const {
+  return earliest(next_tick_, earliest(propose_at_, accept_at_));
 }
 
 void Allocator::arm_tick() {
-  bool needed = anything_pending() || awaiting_ring_;
+  bool needed = anything_pending();
   if (!needed) next_tick_.reset();
   if (needed && !next_tick_) next_tick_ = now_ + kRetryInterval;
 }
@@ -138,44 +140,9 @@ bool Allocator::anything_pending() const {
   return !primes_.empty() || !claims_.empty() || !allocates_.empty();
 }
 
-// Called by every operation that needs a ring while there is none.
-void Allocator::establish() {
-  if (!ring_.empty() || awaiting_ring_ || shut_down_) return;
-  awaiting_ring_ = true;
-  if (elector()) set_quorum();
-  propose();
-}
-
-void Allocator::propose() {
-  if (elector()) paxos_->propose();
-  broadcast();
-  create_ring_on_consensus();
-}
-
-// Set when it is first needed: without a configured count it is guessed from the targets at that
-// time.
-void Allocator::set_quorum() {
-  std::size_t peers = 0;
-  if (const auto* consensus = std::get_if<InitConsensus>(&config_.init)) {
-    peers = consensus->peer_count;
-  }
-  if (peers == 0) peers = mesh_.active_target_count() + 1;
-  paxos_->set_quorum(peers / 2 + 1);
-}
-
-void Allocator::create_ring_on_consensus() {
-  if (!elector()) return;
-  PeerList peers = paxos_->consensus();
-  if (!peers) return;
-  log(LogLevel::info, "consensus of " + std::to_string(paxos_->quorum()) + " among " +
-                          std::to_string(paxos_->state().size()) + " peers");
-  create_ring(normalised(*peers));
-}
-
 void Allocator::create_ring(const std::vector<PeerName>& peers) {
   ring_.claim_for_peers(peers);
   ring_changed();
-  broadcast();
 }
 
 // Called when ranges of the ring have changed owners, or the ring has just been created.
@@ -186,8 +153,8 @@ void Allocator::ring_changed() {
 }
 
 void Allocator::ring_known() {
-  if (!awaiting_ring_ && !paxos_ && ring_known_at_) return;
-  awaiting_ring_ = false;
+  propose_at_.reset();
+  accept_at_.reset();
   paxos_.reset();
   if (ring_known_at_) return;
   ring_known_at_ = now_;

@@ -4,9 +4,10 @@
 // out as Store effects, which the driver makes durable before it acts on anything else of the same
 // call.
 //
-// Its functions are in allocator.cc (life cycle, ring and tick), allocator_requests.cc (clients'
-// requests), allocator_donors.cc (requests for space), allocator_gossip.cc (peers' messages),
-// allocator_differences.cc (those of neighbours that compare rings) and allocator_status.cc.
+// Its functions are in allocator.cc (life cycle, ring and tick), allocator_election.cc (the first
+// ring), allocator_requests.cc (clients' requests), allocator_donors.cc (requests for space),
+// allocator_gossip.cc (peers' messages), allocator_differences.cc (those of neighbours that compare
+// rings) and allocator_status.cc.
 #pragma once
 
 #include <deque>
@@ -55,6 +56,7 @@ class MeshView {
   virtual bool known(PeerName peer) const = 0;
   virtual bool reachable(PeerName peer) const = 0;
   virtual std::size_t active_target_count() const = 0;
+  virtual std::size_t peer_count() const = 0;  // known peers, including this one
 };
 
 namespace effect {
@@ -123,7 +125,7 @@ class Allocator {
   void forget_seeds_of(PeerName holder) { seed_conflicts_.erase(holder); }
 
   void on_deadline(TimePoint now, Effects& out);
-  std::optional<TimePoint> next_deadline() const { return next_tick_; }
+  std::optional<TimePoint> next_deadline() const;
 
   // Views.
   Bytes state(TimePoint now) const;  // gossipState, encoded
@@ -198,12 +200,6 @@ class Allocator {
   bool restore_promise(const Bytes& stored);
   void restore_owned(const OwnedMap& stored);
   void store_promise(Effects& out);
-  void establish();
-  void propose();
-  void set_quorum();
-  bool elector() const { return paxos_ && !std::holds_alternative<InitObserver>(config_.init); }
-  const PaxosState* votes(TimePoint now) const;
-  void create_ring_on_consensus();
   void create_ring(const std::vector<PeerName>& peers);
   void ring_changed();
   void ring_known();
@@ -213,6 +209,22 @@ class Allocator {
   bool anything_pending() const;
   void log(LogLevel level, std::string text, PeerName peer = {});
   std::string display(PeerName peer) const;
+
+  // The election (allocator_election.cc).
+  bool elector() const { return paxos_ && !std::holds_alternative<InitObserver>(config_.init); }
+  bool large_mesh() const;
+  void establish();
+  void set_quorum();
+  Duration proposal_delay();
+  void postpone_proposal();
+  void propose();
+  void on_election_deadline();
+  void update_paxos(const PaxosState& theirs);
+  bool awaits_more_promises() const;
+  void vote();
+  void send_vote();
+  void create_ring_on_consensus();
+  std::optional<PaxosState> votes(TimePoint now) const;
 
   // Requests (allocator_requests.cc).
   void serve(RequestId id, Allocate wanted);
@@ -249,7 +261,9 @@ class Allocator {
   Verdict refusal(Cidr subnet, const std::map<PeerName, std::uint64_t>& free) const;
   void note_shortage(Cidr subnet);
   std::vector<ShortageStatus> shortages() const;
-  std::vector<PeerName> by_chance(const std::map<PeerName, std::uint64_t>& weights) const;
+  PeerName choose_donor(const std::map<PeerName, std::uint64_t>& free, IpRange range) const;
+  std::uint64_t fair_share(IpRange range) const;
+  std::uint64_t grant_size_max(PeerName to, IpRange range) const;
   void drop_unused_asks();
   void donate(PeerName to, IpRange range);
   void on_denied(PeerName source, IpRange range);
@@ -261,7 +275,6 @@ class Allocator {
   Refusal update(PeerName sender, const GossipState& state);
   Refusal update_ring(const RingData& theirs);
   void note_seeds(const RingData& theirs);
-  void update_paxos(const PaxosState& theirs);
   void prune_nicknames();
   void send_state(PeerName to);
   void unicast(PeerName to, Bytes payload);
@@ -303,7 +316,9 @@ class Allocator {
   std::optional<Paxos> paxos_;
   std::optional<TimePoint> votes_changed_at_;
   NodeClaims promise_stored_;
-  bool awaiting_ring_ = false;
+  std::optional<TimePoint> propose_at_;  // set while we need a ring and have none
+  std::optional<TimePoint> accept_at_;   // set while our proposal waits for more promises
+  TimePoint election_busy_until_{};
   std::optional<TimePoint> ring_known_at_;
   Nicknames nicknames_;
   bool shut_down_ = false;

@@ -2,6 +2,7 @@
 // Transfer of address ranges between peers: choosing a donor when ours are used up, the refusal
 // when nobody has a free address, choosing an heir for ours, and taking over a dead peer's.
 #include <algorithm>
+#include <bit>
 #include <limits>
 
 #include "base/namesakes.h"
@@ -43,7 +44,7 @@ Allocator::Verdict Allocator::ask_for_space(Cidr subnet) {
     verdict = refusal(subnet, free);
   } else {
     if (!candidates.contains(ask.peer)) {
-      ask.peer = by_chance(candidates).front();
+      ask.peer = choose_donor(candidates, subnet.range());
       ask.at = now_;
       unicast(ask.peer, write_space_request(subnet.range()));
     }
@@ -53,21 +54,33 @@ Allocator::Verdict Allocator::ask_for_space(Cidr subnet) {
   return verdict;
 }
 
-// Orders owners by weight times a random factor, so that those with much free space are asked more
-// often, but not by everybody at once.
-std::vector<PeerName> Allocator::by_chance(const std::map<PeerName, std::uint64_t>& weights) const {
-  std::vector<std::pair<double, PeerName>> drawn;
-  drawn.reserve(weights.size());
-  for (const auto& [peer, weight] : weights) {
-    drawn.emplace_back(static_cast<double>(weight) * rng_.unit(), peer);
+// Chooses at random, in proportion to free space, so that peers which ask at the same time spread
+// over the donors. It skips those that have neither a fair share nor half as much as the richest.
+PeerName Allocator::choose_donor(const std::map<PeerName, std::uint64_t>& free,
+                                 IpRange range) const {
+  const std::uint64_t most =
+      std::ranges::max_element(free, {}, [](const auto& entry) { return entry.second; })->second;
+  const std::uint64_t least = std::min(most / 2, fair_share(range));
+  PeerName chosen;
+  std::uint64_t total = 0;
+  for (const auto& [peer, count] : free) {
+    if (count <= least) continue;
+    total += count;
+    if (rng_.below(total) < count) chosen = peer;
   }
-  std::sort(drawn.begin(), drawn.end(),
-            [](const auto& a, const auto& b) { return a.first > b.first; });
-  std::vector<PeerName> out;
-  out.reserve(drawn.size());
-  for (const auto& [weight, peer] : drawn)
-    out.push_back(peer);
-  return out;
+  return chosen;
+}
+
+std::uint64_t Allocator::fair_share(IpRange range) const {
+  return range.intersection(ring_.universe()).size() / std::max<std::size_t>(mesh_.peer_count(), 1);
+}
+
+// Halving the donor's block would leave nothing after 20 requests. Half of a fair share leaves
+// enough even if all peers ask at once. A peer that asks again can double what it has.
+std::uint64_t Allocator::grant_size_max(PeerName to, IpRange range) const {
+  if (!large_mesh()) return Space::kAnySize;
+  const std::uint64_t held = IntervalSet(ring_.ranges_of(to)).size_in(range);
+  return std::bit_floor(std::max({fair_share(range) / 2, held, kGrantMin}));
 }
 
 // The refusal when there is no peer to ask: it lists the owners with their shares, and the cure.
@@ -139,7 +152,7 @@ void Allocator::donate(PeerName to, IpRange range) {
   if (ring_.empty()) return;
   // A grant splits an entry in three at most.
   const bool room = ring_.entries().size() + 2 <= kRingEntriesMax;
-  if (auto chunk = room ? space_.donate(range) : std::nullopt) {
+  if (auto chunk = room ? space_.donate(range, grant_size_max(to, range)) : std::nullopt) {
     ring_.grant(*chunk, to);
     ranges_changed_ = true;
     ring_stored_ = false;

@@ -22,6 +22,8 @@ Refusal Allocator::on_broadcast(TimePoint now, PeerName origin, ByteView payload
   if (!state) return "undecodable IPAM broadcast of " + display(origin);
   if (origin == config_.name) return std::nullopt;
   if (auto refused = update(origin, *state)) return refused;
+  // Another peer is asking for a ring, or electing one, and all peers will receive the result.
+  if (ring_.empty() && !elector()) postpone_proposal();
   queue_.push_back(effect::RelayBroadcast{origin});
   return std::nullopt;
 }
@@ -116,16 +118,6 @@ void Allocator::note_seeds(const RingData& theirs) {
   }
 }
 
-void Allocator::update_paxos(const PaxosState& theirs) {
-  if (!paxos_) return;
-  if (elector() && paxos_->quorum() == 0) set_quorum();
-  if (!paxos_->update(theirs)) return;
-  votes_changed_at_ = now_;
-  if (!elector()) return;
-  if (paxos_->think()) broadcast();
-  create_ring_on_consensus();
-}
-
 void Allocator::update_nicknames(const Nicknames& theirs) {
   for (const auto& [peer, nickname] : theirs) {
     if (peer == config_.name) continue;
@@ -154,28 +146,21 @@ void Allocator::on_peer_gone(TimePoint now, PeerName peer) {
   if (awaited) next_tick_ = now_;  // the requests that wait for it must ask another peer
 }
 
-// The votes to tell others. An observer may be the only connection between two groups of electors,
-// so it relays them. When they no longer change the election is over, and it tells none. Electors
-// see from that that it waits for a ring, and begin.
-const PaxosState* Allocator::votes(TimePoint now) const {
-  if (!ring_.empty() || !paxos_) return nullptr;
-  const bool fresh = votes_changed_at_ && now < *votes_changed_at_ + kElectionPause;
-  return elector() || fresh ? &paxos_->state() : nullptr;
-}
-
 Bytes Allocator::state(TimePoint now) const {
   bool has_ring = !ring_.empty();
+  const auto told = votes(now);
   return write_state({.now = config_.wall.unix_seconds(now),
                       .nicknames = nicknames_,
-                      .paxos = votes(now),
+                      .paxos = told ? &*told : nullptr,
                       .ring = has_ring ? &ring_.data() : nullptr});
 }
 
 Bytes Allocator::common_state() const {
   RingData ring = ring_.data();
   ring.holder = {};
+  const auto told = votes(now_);
   return write_state(
-      {.nicknames = {}, .paxos = votes(now_), .ring = ring_.empty() ? nullptr : &ring});
+      {.nicknames = {}, .paxos = told ? &*told : nullptr, .ring = ring_.empty() ? nullptr : &ring});
 }
 
 void Allocator::send_state(PeerName to) {

@@ -333,7 +333,7 @@ void Allocator::cancel_all() {
   primes_.clear();
   allocates_.clear();
   claims_.clear();
-  awaiting_ring_ = false;
+  propose_at_.reset();
 }
 
 }  // namespace weft::ipam

@@ -6,7 +6,7 @@ namespace weft::ipam {
 
 AllocatorStatus Allocator::status() const {
   AllocatorStatus out;
-  if (awaiting_ring_) {
+  if (propose_at_) {
     out.paxos = PaxosStatus{.elector = elector()};
     if (elector()) {
       out.paxos->known_nodes = paxos_->state().size();

@@ -66,8 +66,7 @@ bool Paxos::think() {
   NodeClaims& mine = known_[self_];
   const NodeClaims before = mine;
 
-  for (const auto& [node, claims] : known_)
-    mine.promise = std::max(mine.promise, claims.promise);
+  mine.promise = highest_promise();
   if (mine.promise.proposer == self_) accept_own_proposal(mine);
   for (const auto& [node, claims] : known_) {
     if (!claims.accepted.valid() || claims.accepted != mine.promise) continue;
@@ -76,6 +75,31 @@ bool Paxos::think() {
     break;
   }
   return !mine.same_as(before);
+}
+
+ProposalId Paxos::highest_promise() const {
+  ProposalId highest;
+  for (const auto& [node, claims] : known_)
+    highest = std::max(highest, claims.promise);
+  return highest;
+}
+
+std::size_t Paxos::promises() const {
+  const ProposalId highest = highest_promise();
+  return static_cast<std::size_t>(std::ranges::count_if(
+      known_, [&](const auto& entry) { return entry.second.promise == highest; }));
+}
+
+// A claim is left out whole: a promise without its accepted value would let a proposer ignore a
+// value that may have been chosen.
+PaxosState Paxos::needed_by_others() const {
+  const ProposalId highest = highest_promise();
+  PaxosState needed;
+  for (const auto& [node, claims] : known_) {
+    const bool in_transit = claims.promise == highest && highest.proposer != self_;
+    if (node == self_ || !claims.accepted.valid() || in_transit) needed.emplace(node, claims);
+  }
+  return needed;
 }
 
 // If a quorum has promised us this round, we accept our own proposal. Its value is that of the

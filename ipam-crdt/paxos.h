@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // Single-decree Paxos over gossip: peers without any state agree on the set of peers among which
-// the ring is first divided. Every node hears every claim, so there are no separate messages.
+// the ring is first divided. Every message is a set of claims, which the receiver merges.
 #pragma once
 
 #include <compare>
@@ -76,6 +76,14 @@ class Paxos {
   // Returns the agreed list, once a quorum has accepted one.
   PeerList consensus() const;
 
+  // Whether the highest known proposal is ours.
+  bool leads() const { return highest_promise().proposer == self_ && highest_promise().valid(); }
+  // The number of nodes known to have promised the highest proposal.
+  std::size_t promises() const;
+  // The known claims without most accepted values, each of which names all nodes. Of the claims
+  // that have a value, it keeps our own, and those that the highest proposer has yet to receive.
+  PaxosState needed_by_others() const;
+
   const PaxosState& state() const { return known_; }
   NodeId self() const { return self_; }
   NodeClaims own_claims() const {
@@ -84,6 +92,7 @@ class Paxos {
   }
 
  private:
+  ProposalId highest_promise() const;
   void accept_own_proposal(NodeClaims& mine) const;
   bool has_room_for_another() const;
   bool has_room_for(const NodeClaims& now, const NodeClaims& next) const;

@@ -63,16 +63,21 @@ Result<> Space::release(Ipv4Addr addr) {
   return {};
 }
 
-std::optional<IpRange> Space::donate(IpRange range) {
+std::optional<IpRange> Space::donate(IpRange range, std::uint64_t size_max) {
   std::optional<IpRange> best;
+  std::optional<IpRange> limited;
   std::uint64_t total = 0;
   for (IpRange chunk : free_.ranges_in(range)) {
     total += chunk.size();
     IpRange candidate = biggest_cidr(chunk);
     if (!best || candidate.size() >= best->size()) best = candidate;
+    if (candidate.size() >= size_max) {
+      limited = block((chunk.end.value / size_max - 1) * size_max, size_max);
+    }
   }
   if (!best) return std::nullopt;
   if (best->size() > total / 2) best->start = best->start + best->size() / 2;
+  if (best->size() > size_max) best = limited;
   free_.remove(*best);
   owned_.remove(*best);
   return best;

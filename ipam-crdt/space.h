@@ -32,8 +32,10 @@ class Space {
   Result<> claim(Ipv4Addr addr);
   Result<> release(Ipv4Addr addr);
   // Chooses a block to give up, which `set_ranges` and the ring then lose: the biggest free one in
-  // the range, or its upper half if that is more than half of the free addresses there.
-  std::optional<IpRange> donate(IpRange range);
+  // the range, or its upper half if that is more than half of the free addresses there. If that
+  // exceeds `size_max`, a power of two, chooses the highest free block of that size.
+  static constexpr std::uint64_t kAnySize = std::uint64_t{1} << 32;
+  std::optional<IpRange> donate(IpRange range, std::uint64_t size_max = kAnySize);
 
   bool owns(Ipv4Addr addr) const { return owned_.contains(addr); }
   bool is_used(Ipv4Addr addr) const { return used_.contains(addr); }

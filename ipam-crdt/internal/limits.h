@@ -4,6 +4,7 @@
 
 #include <chrono>
 #include <cstddef>
+#include <cstdint>
 
 namespace weft::ipam {
 
@@ -12,6 +13,14 @@ inline constexpr std::chrono::seconds kRetryInterval{5};
 // Electors that need a ring vote again every kRetryInterval. If no vote has changed for this long,
 // the election is over.
 inline constexpr std::chrono::seconds kElectionPause{2 * kRetryInterval};
+// Up to this many peers, elections and grants work as in Weave.
+inline constexpr std::size_t kSmallMeshMax = 8;
+// The unit of the random delay before a proposal: about the time that a broadcast takes.
+inline constexpr std::chrono::milliseconds kProposalStep{200};
+// A proposer stops waiting for further promises when none has arrived for this long.
+inline constexpr std::chrono::seconds kPromiseWaitTime{1};
+// A donor that has enough grants at least this many addresses, however many peers there are.
+inline constexpr std::uint64_t kGrantMin = 8;
 // Time for peers to become reachable after the ring is known. Until then a request that only
 // unreachable peers could serve waits. A mesh link takes a second or two.
 inline constexpr std::chrono::seconds kSettleTime{5};

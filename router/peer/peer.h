@@ -175,6 +175,7 @@ class Peer final : private gossip::ChannelStates, private ipam::MeshView {
   bool known(PeerName peer) const override { return node_.knows(peer); }
   bool reachable(PeerName peer) const override { return node_.reachable(peer); }
   std::size_t active_target_count() const override { return node_.active_target_count(); }
+  std::size_t peer_count() const override { return node_.topology().peers().size(); }
 
   // Passes effects between node and allocator until the rest concerns only the outside.
   void settle(TimePoint now, gossip::Effects& raised, PeerEffects& out);

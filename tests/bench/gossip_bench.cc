@@ -222,6 +222,7 @@ class Everybody final : public ipam::MeshView {
   bool known(PeerName) const override { return true; }
   bool reachable(PeerName) const override { return true; }
   std::size_t active_target_count() const override { return 1; }
+  std::size_t peer_count() const override { return 2; }
 };
 
 // All that follows from a message with such a ring, up to what is to be stored.

@@ -23,6 +23,7 @@ class Network final : public MeshView {
   bool known(PeerName) const override { return true; }
   bool reachable(PeerName) const override { return true; }
   std::size_t active_target_count() const override { return 1; }
+  std::size_t peer_count() const override { return 2; }
 };
 
 // What the slowest takes: a claim that is tried until its owner's answer, and a second ring's end.

@@ -21,6 +21,7 @@ class OpenMesh final : public MeshView {
   bool known(PeerName) const override { return true; }
   bool reachable(PeerName) const override { return true; }
   std::size_t active_target_count() const override { return 2; }
+  std::size_t peer_count() const override { return 3; }
 };
 
 PeerName peer(unsigned n) {

@@ -16,6 +16,7 @@ class TwoHosts final : public MeshView {
   bool known(PeerName) const override { return true; }
   bool reachable(PeerName) const override { return true; }
   std::size_t active_target_count() const override { return 2; }
+  std::size_t peer_count() const override { return 3; }
 };
 
 constexpr PeerName kUs = PeerName::from_u48(0x7a0000000001);

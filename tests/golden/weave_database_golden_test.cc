@@ -27,6 +27,7 @@ class NoMesh final : public MeshView {
   bool known(PeerName) const override { return false; }
   bool reachable(PeerName) const override { return false; }
   std::size_t active_target_count() const override { return 2; }
+  std::size_t peer_count() const override { return 3; }
 };
 
 }  // namespace

@@ -64,6 +64,7 @@ void ScaleWorld::start(std::size_t id) {
                                              .default_subnet = range,
                                              .init = ipam::InitSeed{.peers = owners},
                                              .wall = {}};
+    if (options_.ipam_init) config.allocator->init = *options_.ipam_init;
   }
   host.peer = std::make_unique<peer::Peer>(std::move(config), *host.rng);
   std::vector<std::string> targets;

@@ -23,6 +23,7 @@ struct ScaleOptions {
   std::size_t conn_limit = 0;  // 0: none, a full mesh
   bool delta = true;
   bool ipam = true;
+  std::optional<ipam::InitMode> ipam_init{};  // by default, all first hosts are seeds of the ring
   bool password = false;
   std::size_t seeds = 3;  // how many hosts everybody has as targets
   // In place of seeds and discovery each host dials so many others, and is dialled by as many. Such

@@ -35,6 +35,10 @@ bool World::View::reachable(PeerName peer) const {
   return other < world_.size() && (other == node_ || world_.linked(node_, other));
 }
 
+std::size_t World::View::peer_count() const {
+  return node_ < world_.config_.like_weave ? 1 : world_.size();
+}
+
 World::World(WorldConfig config)
     : config_(std::move(config)),
       rng_(config_.seed),
@@ -323,6 +327,7 @@ void World::run(Duration time) {
 }
 
 RingData World::ring_of(std::size_t node) const {
+  if (!hosts_[node].allocator->has_ring()) return {};
   Bytes bytes = hosts_[node].allocator->state(now_);
   auto state = parse_state(bytes);
   REQUIRE(state.has_value());

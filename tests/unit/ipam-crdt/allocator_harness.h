@@ -36,6 +36,8 @@ struct WorldConfig {
   std::string init = "consensus=3";
   std::map<std::size_t, std::string> init_of = {};    // of single nodes
   std::map<std::size_t, std::string> nicknames = {};  // of single nodes; else host0, host1, …
+  // The first nodes take the mesh for a small one, so they vote and donate as Weave does.
+  std::size_t like_weave = 0;
   unsigned loss_percent = 0;
   Duration delay_max = milliseconds(50);
 };
@@ -93,6 +95,7 @@ class World {
     bool known(PeerName peer) const override { return reachable(peer); }
     bool reachable(PeerName peer) const override;
     std::size_t active_target_count() const override { return world_.size() - 1; }
+    std::size_t peer_count() const override;
 
    private:
     const World& world_;

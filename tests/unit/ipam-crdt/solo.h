@@ -74,6 +74,7 @@ class Solo {
     bool known(PeerName peer) const override { return reachable(peer); }
     bool reachable(PeerName peer) const override { return solo_.reachable.contains(peer); }
     std::size_t active_target_count() const override { return 0; }
+    std::size_t peer_count() const override { return solo_.reachable.size() + 1; }
 
    private:
     const Solo& solo_;
