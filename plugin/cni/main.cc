@@ -14,6 +14,7 @@
 
 #include "plugin/cni/core/json_text.h"
 #include "plugin/cni/plugin.h"
+#include "router/host/linux/dump_retry.h"
 
 namespace {
 
@@ -57,6 +58,7 @@ int main(int argc, char** argv) {
   std::signal(SIGPIPE, SIG_IGN);
   const std::string input = reads ? read_stdin(invocation.stdin_errno) : "";
   invocation.config_text = input;
+  const weft::linux_net::DumpPatience patience(std::chrono::seconds(5));
   const auto reply = weft::cni::run_plugin(invocation);
   std::fputs(reply.log.c_str(), stderr);
   std::fputs(reply.out.c_str(), stdout);

@@ -4,6 +4,7 @@
 #include <iostream>
 
 #include "router/cli/run.h"
+#include "router/host/linux/dump_retry.h"
 
 int main(int argc, char** argv) {
   const std::vector<std::string> arguments(argv + 1, argv + argc);
@@ -12,5 +13,6 @@ int main(int argc, char** argv) {
     if (value == nullptr) return std::nullopt;
     return value;
   };
+  const weft::linux_net::DumpPatience patience(std::chrono::seconds(10));
   return static_cast<int>(weft::cli::run(arguments, variable, std::cout, std::cerr));
 }

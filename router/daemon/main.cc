@@ -15,6 +15,7 @@
 #include "router/daemon/daemon.h"
 #include "router/daemon/state/joined_note.h"
 #include "router/daemon/state/weave_migration.h"
+#include "router/host/linux/dump_retry.h"
 #include "router/io/hang_up.h"
 
 namespace weft::daemon {
@@ -161,6 +162,7 @@ int serve(Options options, OpenState state, const std::string& path) {
       Daemon daemon(options, state.identity, std::move(state.store), std::move(state.stored),
                     service, sockets);
       if (const auto started = daemon.start(); !started) return fail(started.error());
+      const linux_net::DumpPatience none_while_serving(std::chrono::seconds(0));
       if (daemon.run() == Daemon::End::stop) return 0;
       AcceptedPasswords held = daemon.passwords();
       options.passwords = std::move(held.passwords);
@@ -184,6 +186,8 @@ void raise_descriptor_limit() {
 int run(const Options& options) {
   raise_descriptor_limit();
   start_log(options.log_level);
+  // At boot, a runtime may be creating interfaces. `weave launch` waits for 30 s.
+  const linux_net::DumpPatience patience(std::chrono::seconds(20));
   std::string path = options.db_prefix + "weft.db";
   if (options.print_peer_name) return print_peer_name(options, path);
   auto opened = open_state(options, path);

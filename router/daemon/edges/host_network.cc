@@ -98,6 +98,12 @@ std::string how_to_forward_ipv6(const std::vector<net::Route>& defaults) {
          (first.empty() ? "" : ", in this order");
 }
 
+const char* bridge_advice(const Error& error) {
+  if (error.sys_errno == EPERM) return "weaver needs CAP_NET_ADMIN: run it as root";
+  if (error.sys_errno == EAGAIN) return "another program keeps changing them: start weaver again";
+  return "'weave reset' removes conflicting devices";
+}
+
 }  // namespace
 
 std::optional<net::FoundBridge> HostNetwork::existing_bridge(const std::string& bridge) {
@@ -129,10 +135,7 @@ Result<void, Failure> HostNetwork::prepare(PeerName name, const StoredState& sto
                        .capture = capture};
   auto state = net::ensure_bridge(spec);
   if (!state) {
-    bool rights = state.error().sys_errno == EPERM;
-    return Failure::of(state.error(), "bridge " + options_.bridge,
-                       rights ? "weaver needs CAP_NET_ADMIN: run it as root"
-                              : "'weave reset' removes conflicting devices");
+    return Failure::of(state.error(), "bridge " + options_.bridge, bridge_advice(state.error()));
   }
   mtu_ = state->bridge.mtu;
   if (!spec.mtu && mtu_ == spec.mtu_if_new) weave_mtu_ = kWeaveMtu;

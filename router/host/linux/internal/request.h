@@ -16,6 +16,7 @@
 #include "base/bytes.h"
 #include "base/ip_addr.h"
 #include "base/mac.h"
+#include "router/host/linux/dump_retry.h"
 #include "router/host/linux/netlink.h"
 
 namespace weft::linux_net {
@@ -123,22 +124,18 @@ ByteView attribute_bytes(const nlattr* attribute);  // empty if it is null
 std::string attribute_text(const nlattr* attribute);
 MacAddr attribute_mac(const nlattr* attribute);
 
-// A listing that changed while it was read is read again, this often at most.
-inline constexpr int kListAttempts = 5;
-
 // Lists all objects of the request's kind; `parse` gives an optional<T> for each answer.
 template <class T, class Parse>
 Result<std::vector<T>> collect(Netlink& nl, Request& request, std::string_view what, Parse parse) {
-  Result<> done = Error{Errc::system, EAGAIN, what};
-  for (int attempt = 0; attempt < kListAttempts; ++attempt) {
-    std::vector<T> all;
-    done = nl.query(request, what, [&](nlmsghdr* answer) {
+  std::vector<T> all;
+  const Result<> done = retry_dump([&] {
+    all.clear();
+    return nl.query(request, what, [&](nlmsghdr* answer) {
       if (auto one = parse(answer)) all.push_back(std::move(*one));
     });
-    if (done) return all;
-    if (done.error().sys_errno != EAGAIN) break;
-  }
-  return done.error();
+  });
+  if (!done) return done.error();
+  return all;
 }
 
 template <int Max>

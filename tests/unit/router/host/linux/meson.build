@@ -1,6 +1,6 @@
 test('linux', executable('test_linux',
-  ['container_subnets_test.cc', 'masquerade_test.cc', 'netfilter_wire_test.cc',
-   'nft_language_test.cc', 'nft_print.cc',
+  ['container_subnets_test.cc', 'dump_retry_test.cc', 'masquerade_test.cc',
+   'netfilter_wire_test.cc', 'nft_language_test.cc', 'nft_print.cc',
    'pod_guard_test.cc', 'tcp_sockets_test.cc'],
   dependencies: [linux_dep, test_dep]), suite: 'unit')
 test('linux-netns', executable('test_linux_netns',
