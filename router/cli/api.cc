@@ -154,6 +154,12 @@ Result<AddressMapping, Failure> Api::mapping() const {
   return *mapping;
 }
 
+Result<void, Failure> Api::await_ring() const {
+  auto answer = await({.target = "/ring"});
+  if (without_ipam(answer)) return {};
+  return without_value(answer);
+}
+
 Result<Cidr, Failure> Api::allocate(const std::string& ident, std::optional<Cidr> subnet) const {
   const HttpCall call = daemon_client::allocate(ident, subnet);
   auto answer = await({.method = call.method,

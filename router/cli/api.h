@@ -60,6 +60,7 @@ class Api {
   Result<std::vector<Cidr>, Failure> lookup(const std::string& ident,
                                             std::optional<Cidr> subnet) const;
   Result<AddressMapping, Failure> mapping() const;
+  Result<void, Failure> await_ring() const;
   Result<Cidr, Failure> allocate(const std::string& ident, std::optional<Cidr> subnet) const;
   Result<void, Failure> claim(const std::string& ident, Cidr address) const;
   Result<void, Failure> release(const std::string& ident, Ipv4Addr address) const;

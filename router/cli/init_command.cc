@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-// `weave init`: creates a mesh's secret, and configures and starts its first host.
+// `weave init`: creates a mesh's secret, configures and starts its first host, and creates the
+// address ring.
 #include <filesystem>
 #include <memory>
 
@@ -7,6 +8,7 @@
 
 #include "base/os/file.h"
 #include "crypto/sodium_rng.h"
+#include "router/cli/api.h"
 #include "router/cli/command.h"
 #include "router/cli/launch.h"
 #include "router/cli/secret_client.h"
@@ -41,6 +43,24 @@ Result<std::string, Failure> configured(const std::string& path, const std::stri
   return text;
 }
 
+// A host without peers is its own quorum, so it only has to ask for the ring, and keeps one that it
+// already has. Configured peers may hold an election without this host, so it must not go ahead.
+Result<void, Failure> create_ring(Context context, const std::string& path) {
+  const WeaverOptions file(path);
+  if (const auto weaver = find_weaver(context)) {
+    context.http_addr = flag_value(weaver->arguments, "--http-addr")
+                            .value_or(file.value("--http-addr").value_or(context.http_addr));
+  }
+  const Api api(context);
+  const auto targets = api.read({.target = "/status/targets"});
+  if (!targets) return targets.error();
+  const std::string mode = file.value("--ipalloc-init").value_or("");
+  if (targets->empty() && (mode.empty() || mode == "consensus")) return api.await_ring();
+  context.err << "This host has peers or sets ipalloc-init, so init creates no address ring. To "
+                 "wait for one, run: weave prime\n";
+  return {};
+}
+
 ExitCode init_mesh(const Context& context, const std::string& key_file) {
   namespace fs = std::filesystem;
   if (context.variable("KUBERNETES_SERVICE_HOST")) {
@@ -71,11 +91,16 @@ ExitCode init_mesh(const Context& context, const std::string& key_file) {
     return context.fail(written.error());
   }
   context.out << "wrote " << password_file << " and " << path << "\n";
-  const ExitCode launched = launch(context, {});
-  context.err << (launched == ExitCode::done
-                      ? "To add a host, run: weave invite\n"
-                      : "The configuration was kept. Fix the problem, then run: weave launch\n");
-  return launched;
+  if (const ExitCode launched = launch(context, {}); launched != ExitCode::done) {
+    context.err << "The configuration was kept. Fix the problem, then run: weave launch\n";
+    return launched;
+  }
+  if (const auto created = create_ring(context, path); !created) {
+    return context.fail("weaver is running, but cannot create the address ring: " +
+                        created.error().text + ". Fix the problem, then run: weave prime");
+  }
+  context.err << "To add a host, run: weave invite\n";
+  return ExitCode::done;
 }
 
 Action declare_init(CLI::App& app) {
@@ -96,8 +121,8 @@ std::vector<Command> init_commands() {
            "Create an encrypted mesh with this host as its first member",
            declare_init,
            {"[OPTIONS]",
-            "Generates a password and the admin key, updates /etc/weave/weaver.conf, and starts "
-            "weaver. Add more hosts with `weave invite`.",
+            "Generates a password and the admin key, updates /etc/weave/weaver.conf, starts "
+            "weaver, and creates the address ring. Add more hosts with `weave invite`.",
             {"init"}}}};
 }
 

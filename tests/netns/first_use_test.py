@@ -3,9 +3,11 @@
 """The first steps with `weave`, as docs/install.md has them, on hosts with and without a service
 manager: a first host, an invitation, a restart; and what is said where something is missing."""
 import contextlib
+import json
 import os
 import re
 import subprocess
+import time
 
 from harness import PREFIX, ROOT, check, empty_lab, main, state, wait_for
 
@@ -152,6 +154,25 @@ def support_bundle():
               "report.json: " in text and "weaver.log" not in text, text)
 
 
+def during_interface_changes():
+    """Listing 600 interfaces takes longer than creating another, so the kernel interrupts every
+    listing until the creation stops, as it does while a runtime starts containers at boot."""
+    def add_pairs(numbers):
+        return "".join(f"link add a{number} type veth peer name b{number}\n" for number in numbers)
+
+    with hosts(1):
+        command = state().host("h1").command("ip", "-batch", "-")
+        subprocess.run(command, input=add_pairs(range(300)), text=True, check=True)
+        with subprocess.Popen(command, stdin=subprocess.PIPE, text=True) as adder:
+            launch = begin("h1", "launch")
+            for number in range(300, 600):
+                adder.stdin.write(add_pairs([number]))
+                adder.stdin.flush()
+                time.sleep(0.003)
+        _, err = launch.communicate(timeout=60)
+        check("weaver starts while interfaces are being created", launch.returncode == 0, err)
+
+
 def said_at_launch():
     with hosts(3):
         for wrong in ("--nosuch", "--neither"):
@@ -237,6 +258,39 @@ def by_init():
         check("without api-access the status advises it", "api-access" in weave("h2", "status")[1])
 
 
+def ring_by_init():
+    def owners(host):
+        entries = json.loads(weave(host, "report", "-f", "/IPAM/Entries")[1]) or []
+        return {entry["Nickname"] for entry in entries}
+
+    with hosts(4):
+        on("h1", "sh", "-c", f"echo 'nickname = one' > {CONFIG}")
+        weave("h1", "init", ADMIN_KEY)
+        check("init creates the ring", owners("h1") == {"one"})
+        invitation, line = invite_from("h1")
+        weave("h2", *line)
+        invitation.communicate(timeout=30)
+        wait_for("a host that joins receives it without an election", 5,
+                 lambda: owners("h2") == {"one"})
+
+        weave("h3", "launch")
+        address = weave("h3", "expose")[1].strip()
+        weave("h3", "stop")
+        code, _, err = weave("h3", "init", ADMIN_KEY)
+        check("a host that has a ring keeps it, and its addresses",
+              code == 0 and address and address in weave("h3", "ps")[1], err)
+
+        for setting in ('peers = ["10.99.0.77"]', 'ipalloc-init = "consensus=3"'):
+            on("h4", "sh", "-c", f"echo '{setting}' > {CONFIG}; rm -rf /var/lib/password "
+               "/var/lib/weave")
+            code, _, err = weave("h4", "init", ADMIN_KEY)
+            check(f"with {setting}, init says that it creates no ring",
+                  code == 0 and "weave prime" in err and not owners("h4"), err)
+            check("and status ipam says why it is empty",
+                  "has not been divided" in weave("h4", "status", "ipam")[2])
+            weave("h4", "stop")
+
+
 def invite_from(host):
     invitation = begin(host, "invite", ADMIN_KEY)
     return invitation, invitation.stdout.readline().split()[1:]
@@ -247,8 +301,6 @@ def mesh_options():
         on("h1", "sh", "-c", "printf 'ipalloc-range = 10.50.0.0/16\\ndns-domain = mesh.test\\n"
            f"ipalloc-range6 = fd50::/64\\nnickname = one\\nstatus-addr = :6782\\n' > {CONFIG}")
         weave("h1", "init", ADMIN_KEY)
-        check("before the first address, status ipam says why it is empty",
-              "has not been divided" in weave("h1", "status", "ipam")[2])
         weave("h1", "expose", "-h", "gate")
         on("h2", "sh", "-c", f"printf 'ipalloc-range = 10.32.0.0/12\\r\\n# mine' > {CONFIG}")
         weave("h3", "launch", "--nickname", "$(three)")
@@ -292,5 +344,5 @@ def mesh_options():
               and not on("h4", "cat", CONFIG)[1] and weave("h4", "status")[0] == 1, err)
 
 
-main(by_invitation, lost_state_directory, support_bundle, by_init, mesh_options, said_at_launch,
-     under_systemd)
+main(by_invitation, lost_state_directory, support_bundle, by_init, ring_by_init, mesh_options,
+     said_at_launch, during_interface_changes, under_systemd)
