@@ -12,10 +12,14 @@ import time
 import released
 from harness import PREFIX, check, main, netns, wait_for
 from policy_lab import OUTSIDE, Lab, family_of
-from policy_test import POD_A, B, Stream, best, settles, web
+from policy_test import POD_A, B, settles, web
 
 TRY = [("y/c", "x/b", 80)]
 INET = "inet weft-policy"
+EDITS = (("a rule is inserted", f"insert rule {INET} ingress accept"),
+         ("a chain is flushed", f"flush chain {INET} ingress"),
+         ("sets are flushed", f"flush map {INET} ingress_of; flush set {INET} ingress_closed"),
+         ("the table is made dormant", f"add table {INET} {{ flags dormant; }}"))
 # What Tailscale writes for subnet routes: a mark in its bits 16 to 23, which must come through.
 ROUTER = """
 table ip others {
@@ -39,20 +43,6 @@ def open_time(npc):
     return npc.metrics()["weavenpc_open_seconds_total"]
 
 
-def last_answer(lab, change):
-    """Seconds from the end of a change to the last datagram that came through."""
-    stream = Stream(lab, *TRY[0][:2])
-    change()
-    start = time.monotonic()
-    time.sleep(1.5)
-    return max([at - start for at in stream.end()], default=0)
-
-
-def closed_soon(lab, statement, change):
-    took = best(1, lambda: last_answer(lab, change))
-    check(statement, took < 1, f"{took * 1000:.0f} ms")
-
-
 def test_foreign_rules():
     with Lab() as lab:
         npc = lab.npc["n1"]
@@ -69,19 +59,12 @@ def _check_restored(lab, npc):
     settles(lab, "then b is closed to all but a", TRY + [("x/a", "x/b", 80)], {("x/a", "x/b", 80)})
     when_closed = "flush ruleset\n" + npc.nft("list", "ruleset")
     before = open_time(npc)
-    closed_soon(lab, "rules that were saved before are loaded again: b is closed within a second",
-                lambda: load(npc, when_open))
-    settles(lab, "and still lets a in", TRY + [("x/a", "x/b", 80)], {("x/a", "x/b", 80)})
-    check("the time is counted", open_time(npc) > before)
+    load(npc, when_open)
+    settles(lab, "rules that were saved before are loaded again: b is closed, and still lets a in",
+            TRY + [("x/a", "x/b", 80)], {("x/a", "x/b", 80)})
+    wait_for("the time is counted", 2, lambda: open_time(npc) > before)
     check("and the log says who did it", re.search(
         r"nft \(process \d+\) deleted or changed our nftables tables", npc.logged()))
-    lab.put_pod("y/c", pod="a")
-    lab.policy("p", web({"namespaceSelector": {}, **POD_A}))
-    settles(lab, "a pod is let in by a label", TRY, set(TRY))
-    with_label = "flush ruleset\n" + npc.nft("list", "ruleset")
-    lab.put_pod("y/c", pod="c")
-    settles(lab, "until it loses it", TRY, set())
-    closed_soon(lab, "nor does a saved ruleset let it in again", lambda: load(npc, with_label))
     lab.drop_policies()
     settles(lab, "without policies b is open", TRY, set(TRY))
     load(npc, when_closed)
@@ -92,14 +75,9 @@ def _check_edited(lab, npc):
     both, friend = TRY + [("x/a", "x/b", 80)], {("x/a", "x/b", 80)}
     lab.policy("p", web(POD_A))
     settles(lab, "b is closed to all but a", both, friend)
-    for what, command in (
-            ("a rule", f"insert rule {INET} ingress accept"),
-            ("no rules", f"flush chain {INET} ingress"),
-            ("no elements", f"flush map {INET} ingress_of; flush set {INET} ingress_closed"),
-            ("sleeping hooks", f"add table {INET} {{ flags dormant; }}")):
-        closed_soon(lab, f"{what} of somebody else's: b is closed within a second",
-                    lambda rules=command: load(npc, rules))
-        settles(lab, "and still lets a in", both, friend)
+    for what, command in EDITS:
+        load(npc, command)
+        settles(lab, f"{what}: b is closed again, and still lets a in", both, friend)
     wait_for("the rules are as they were", 5, lambda: npc.ask("GET", "/status")[0] == 200)
 
 

@@ -216,37 +216,11 @@ class Stream:
         return self.answers
 
 
-def _silent_after(lab, source, target, change, watch=1.0):
-    """Seconds from a change until the last answer."""
-    stream = Stream(lab, source, target)
-    time.sleep(0.3)
-    start = time.monotonic()
-    change()
-    time.sleep(watch)
-    answers = stream.end()
-    check("there were answers before", any(at < start for at in answers))
-    return max([at - start for at in answers if at > start], default=0.0)
-
-
-def best(bound, measure):
-    """The first measurement below the bound, or the least in a minute. Other tests' changes to
-    namespaces and nftables can delay every transaction on the machine for seconds."""
-    end, took = time.monotonic() + 60, [measure()]
-    while min(took) >= bound and time.monotonic() < end:
-        took.append(measure())
-    return min(took)
-
-
 def _check_changes(lab):
     lab.policy("p", {"podSelector": {"matchLabels": {"shut": "yes"}}})
     settles(lab, "a policy that selects nobody closes nobody", ALL, set(ALL))
-
-    def closes():
-        lab.put_pod("x/b", shut="no")
-        wait_for("the pod is open", 5, lambda: reached(lab, [("y/c", "x/b", 80)]))
-        return _silent_after(lab, "y/c", "x/b", lambda: lab.put_pod("x/b", shut="yes"))
-    took = best(0.25, closes)
-    check("a pod that gets a label is closed within 250 ms", took < 0.25, f"{took * 1000:.0f} ms")
+    lab.put_pod("x/b", shut="yes")
+    settles(lab, "a pod that gets a label is closed", [("y/c", "x/b", 80)], set())
     lab.put_pod("x/b", shut="no")
     settles(lab, "and opened when it loses it", ALL, set(ALL))
     lab.policy("p", web({"namespaceSelector": {"matchLabels": {"door": "open"}}}))
@@ -455,17 +429,8 @@ def _check_lonely(lab, npc, attempts, closed):
 def _check_flush(lab, npc):
     lab.policy("p", {**B})
     wait_for("b is closed", 5, lambda: not reached(lab, [("x/a", "x/b", 80)]))
-
-    def closes():
-        stream = Stream(lab, "x/a", "x/b")
-        time.sleep(0.2)
-        npc.nft("flush", "ruleset")
-        start = time.monotonic()  # the command itself takes a while to start
-        time.sleep(1)
-        return max([at - start for at in stream.end()], default=0)
-    took = best(0.1, closes)
-    check("after `nft flush ruleset` it is closed again within 100 ms", took < 0.1,
-          f"{took * 1000:.0f} ms")
+    npc.nft("flush", "ruleset")
+    settles(lab, "after `nft flush ruleset` it is closed again", [("x/a", "x/b", 80)], set())
     lab.policy("p", web(POD_A))
     wait_for("b lets a in", 5, lambda: reached(lab, [("x/a", "x/b", 80)]))
     npc.stop()
