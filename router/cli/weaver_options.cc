@@ -58,6 +58,7 @@ WeaverOptions::WeaverOptions(std::string path) : path_(std::move(path)) {
                                                    {"status-addr", Kind::text},
                                                    {"db-prefix", Kind::text},
                                                    {"ipalloc-range", Kind::text},
+                                                   {"ipalloc-init", Kind::text},
                                                    {"weave-bridge", Kind::text},
                                                    {"password", Kind::secret},
                                                    {"password-file", Kind::texts}},
