@@ -155,20 +155,21 @@ def support_bundle():
 
 
 def during_interface_changes():
-    """Listing 600 interfaces takes longer than creating another, so the kernel interrupts every
+    """Listing 1,000 interfaces takes longer than creating another, so the kernel interrupts every
     listing until the creation stops, as it does while a runtime starts containers at boot."""
     def add_pairs(numbers):
         return "".join(f"link add a{number} type veth peer name b{number}\n" for number in numbers)
 
     with hosts(1):
         command = state().host("h1").command("ip", "-batch", "-")
-        subprocess.run(command, input=add_pairs(range(300)), text=True, check=True)
+        subprocess.run(command, input=add_pairs(range(500)), text=True, check=True)
         with subprocess.Popen(command, stdin=subprocess.PIPE, text=True) as adder:
-            launch = begin("h1", "launch")
-            for number in range(300, 600):
+            for number in range(500, 1000):
+                if number == 550:
+                    launch = begin("h1", "launch")
                 adder.stdin.write(add_pairs([number]))
                 adder.stdin.flush()
-                time.sleep(0.003)
+                time.sleep(0.004)
         _, err = launch.communicate(timeout=60)
         check("weaver starts while interfaces are being created", launch.returncode == 0, err)
 
