@@ -53,7 +53,7 @@ def _check_foreign_changes(lab, npc):
     without_policy = saved_ruleset(npc)
     lab.put_pod("y/c", pod="a")
     lab.policy("p", web({"namespaceSelector": {}, **POD_A}))
-    settles(lab, "c is allowed by a label", TRY + [("y/c", "x/b", 81)], set(TRY))
+    settles(lab, "c is allowed by a label", TRY + [("o", "x/b", 80)], set(TRY))
     with_label = saved_ruleset(npc)
     lab.put_pod("y/c", pod="c")
     settles(lab, "until it loses it", TRY + FRIEND, set(FRIEND))
