@@ -36,7 +36,7 @@ void check_one_ring(World& world, std::size_t nodes) {
 
 TEST_CASE("large mesh: election: one ring despite loss, crashes and peers that vote like Weave") {
   for (const std::size_t like_weave : {0U, 3U}) {
-    for (const std::uint64_t seed : seeds(1)) {
+    for (const std::uint64_t seed : seeds(3)) {
       CAPTURE(like_weave);
       CAPTURE(seed);
       World world({.seed = seed,
