@@ -42,6 +42,8 @@ Allocator::Verdict Allocator::ask_for_space(Cidr subnet) {
   Verdict verdict;
   if (candidates.empty()) {
     verdict = refusal(subnet, free);
+  } else if (!ask.peer.known() && awaits_richer_donor(free, subnet.range())) {
+    verdict = {.wait = true, .text = "a peer with more space to be reachable"};
   } else {
     if (!candidates.contains(ask.peer)) {
       ask.peer = choose_donor(candidates, subnet.range());
@@ -69,6 +71,20 @@ PeerName Allocator::choose_donor(const std::map<PeerName, std::uint64_t>& free,
     if (rng_.below(total) < count) chosen = peer;
   }
   return chosen;
+}
+
+// While a large mesh is forming, the few owners in reach may have only their own small grant, which
+// they would halve for each of us.
+bool Allocator::awaits_richer_donor(const std::map<PeerName, std::uint64_t>& free,
+                                    IpRange range) const {
+  if (!large_mesh() || now_ >= *ring_known_at_ + kSettleTime) return false;
+  bool out_of_reach = false;
+  for (const auto& [peer, count] : free) {
+    if (count <= fair_share(range)) continue;
+    if (mesh_.reachable(peer)) return false;
+    out_of_reach = true;
+  }
+  return out_of_reach;
 }
 
 std::uint64_t Allocator::fair_share(IpRange range) const {

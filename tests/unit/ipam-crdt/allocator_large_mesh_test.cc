@@ -137,6 +137,17 @@ TEST_CASE("large mesh: grants: at least eight addresses of a small subnet, and o
   CHECK(share_of(self, kOther) == 9);
 }
 
+TEST_CASE("large mesh: grants: a poor donor is asked only if the rich one stays unreachable") {
+  Solo rich({.universe = "10.32.0.0/12", .init = "seed=7a:0:0:0:1:0", .name = name_of(255)});
+  among(rich, 128).ask(rich->config().universe.range());
+  Solo self({.universe = "10.32.0.0/12", .init = "observer"});
+  among(self, 128).hear(rich.ring());
+  self.allocate("c");
+  CHECK_FALSE(self.said("ask"));
+  self.pass(seconds(5));
+  CHECK(self.said("ask"));
+}
+
 TEST_CASE("large mesh: grants: among eight peers a donor still gives half") {
   Solo self({.universe = "10.32.0.0/12"});
   among(self, 8).ask(self->config().universe.range());
