@@ -1,8 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "router/dns/core/directory.h"
 
-#include <algorithm>
-
 #include "base/ensure.h"
 
 namespace weft::dns {
@@ -14,16 +12,8 @@ constexpr const char* kNotListed = "names: the directory lacks what the table ho
 
 void Directory::add(std::string_view name, const IpAddr& address, Marks marks) {
   auto found = names_.find(name);
-  if (found == names_.end()) found = names_.emplace(name, Name()).first;
-  Name& entry = found->second;
-  const auto at = std::lower_bound(entry.addresses.begin(), entry.addresses.end(), address);
-  const auto index = at - entry.addresses.begin();
-  if (at != entry.addresses.end() && *at == address) {
-    ++entry.holders[static_cast<std::size_t>(index)];
-  } else {
-    entry.addresses.insert(at, address);
-    entry.holders.insert(entry.holders.begin() + index, 1);
-  }
+  if (found == names_.end()) found = names_.emplace(name, Addresses()).first;
+  ++found->second[address];
   ++by_address_[address][{marks.alias, std::string(name)}];
   if (marks.internal) internal_.insert(address);
 }
@@ -31,14 +21,9 @@ void Directory::add(std::string_view name, const IpAddr& address, Marks marks) {
 void Directory::remove(std::string_view name, const IpAddr& address, Marks marks) {
   const auto found = names_.find(name);
   ensure(found != names_.end(), kNotListed);
-  Name& entry = found->second;
-  const auto at = std::lower_bound(entry.addresses.begin(), entry.addresses.end(), address);
-  ensure(at != entry.addresses.end() && *at == address, kNotListed);
-  const auto index = at - entry.addresses.begin();
-  if (--entry.holders[static_cast<std::size_t>(index)] == 0) {
-    entry.addresses.erase(at);
-    entry.holders.erase(entry.holders.begin() + index);
-  }
+  const auto at = found->second.find(address);
+  ensure(at != found->second.end(), kNotListed);
+  if (--at->second == 0) found->second.erase(at);
   const auto names = by_address_.find(address);
   ensure(names != by_address_.end(), kNotListed);
   const auto count = names->second.find({marks.alias, std::string(name)});
@@ -46,12 +31,12 @@ void Directory::remove(std::string_view name, const IpAddr& address, Marks marks
   if (--count->second == 0) names->second.erase(count);
   if (names->second.empty()) by_address_.erase(names);
   if (marks.internal) internal_.extract(address);
-  if (entry.addresses.empty()) names_.erase(found);
+  if (found->second.empty()) names_.erase(found);
 }
 
-const std::vector<IpAddr>* Directory::addresses(std::string_view name) const {
+const Directory::Addresses* Directory::addresses(std::string_view name) const {
   const auto found = names_.find(name);
-  return found == names_.end() ? nullptr : &found->second.addresses;
+  return found == names_.end() ? nullptr : &found->second;
 }
 
 const std::string* Directory::name_of(const IpAddr& address) const {

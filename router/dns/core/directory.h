@@ -18,12 +18,15 @@ namespace weft::dns {
 
 class Directory {
  public:
+  // Each with the number of containers that give it. One name may have as many as the table holds.
+  using Addresses = std::map<IpAddr, unsigned>;
+
   // `name` is in lower case.
   void add(std::string_view name, const IpAddr& address, Marks marks = {});
   void remove(std::string_view name, const IpAddr& address, Marks marks = {});
 
-  // Without repetitions; null: there is no such name.
-  const std::vector<IpAddr>* addresses(std::string_view name) const;
+  // Null: there is no such name.
+  const Addresses* addresses(std::string_view name) const;
   // The first name of an address by the alphabet, aliases last; null: it has none.
   const std::string* name_of(const IpAddr& address) const;
   bool is_internal(const IpAddr& address) const { return internal_.contains(address); }
@@ -38,13 +41,9 @@ class Directory {
       return std::lexicographical_compare(a.rbegin(), a.rend(), b.rbegin(), b.rend());
     }
   };
-  struct Name {
-    std::vector<IpAddr> addresses;  // sorted
-    std::vector<unsigned> holders;  // of each
-  };
   using Counts = std::map<std::pair<bool, std::string>, unsigned>;  // by Marks::alias and name
 
-  std::map<std::string, Name, FromTheEnd> names_;
+  std::map<std::string, Addresses, FromTheEnd> names_;
   std::map<IpAddr, Counts> by_address_;
   std::multiset<IpAddr> internal_;
 };

@@ -103,7 +103,7 @@ std::optional<Records> Zone::fallback(const Question& question, Client client,
 
 std::optional<Records> Zone::look_up(const std::string& name, std::uint16_t type,
                                      std::string zone) const {
-  const std::vector<IpAddr>* addresses = names_.addresses(name);
+  const Directory::Addresses* addresses = names_.addresses(name);
   if (addresses == nullptr) return std::nullopt;
   auto found = shuffled(*addresses, type == kTypeA ? Family::ipv4 : Family::ipv6);
   if ((type != kTypeA && type != kTypeAaaa) || found.empty()) {
@@ -133,9 +133,10 @@ std::optional<Records> Zone::reverse(const Question& question) const {
   return out;
 }
 
-std::vector<IpAddr> Zone::shuffled(const std::vector<IpAddr>& addresses, Family family) const {
-  std::vector<IpAddr> out = addresses;
-  std::erase_if(out, [family](const IpAddr& address) { return address.family() != family; });
+std::vector<IpAddr> Zone::shuffled(const Directory::Addresses& addresses, Family family) const {
+  std::vector<IpAddr> out;
+  for (const auto& [address, holders] : addresses)
+    if (address.family() == family) out.push_back(address);
   for (std::size_t left = out.size(); left > 1; --left)
     std::swap(out[left - 1], out[rng_.below(left)]);
   return out;

@@ -64,7 +64,7 @@ class Zone {
                                  std::string zone) const;
   std::optional<Records> reverse(const Question& question) const;
   Records nothing(Rcode rcode, std::string zone) const;
-  std::vector<IpAddr> shuffled(const std::vector<IpAddr>& addresses, Family family) const;
+  std::vector<IpAddr> shuffled(const Directory::Addresses& addresses, Family family) const;
 
   ZoneConfig config_;
   const Directory& names_;

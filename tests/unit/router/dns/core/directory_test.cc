@@ -18,11 +18,11 @@ TEST_CASE("directory: a name has its addresses until the last container that gav
   all.add("web.x.", kOne);
   all.add("web.x.", kOne);
   REQUIRE(all.addresses("web.x.") != nullptr);
-  CHECK(*all.addresses("web.x.") == std::vector{kOne, kTwo});
+  CHECK(*all.addresses("web.x.") == Directory::Addresses{{kOne, 2}, {kTwo, 1}});
   all.remove("web.x.", kOne);
-  CHECK(*all.addresses("web.x.") == std::vector{kOne, kTwo});
+  CHECK(*all.addresses("web.x.") == Directory::Addresses{{kOne, 1}, {kTwo, 1}});
   all.remove("web.x.", kOne);
-  CHECK(*all.addresses("web.x.") == std::vector{kTwo});
+  CHECK(*all.addresses("web.x.") == Directory::Addresses{{kTwo, 1}});
   all.remove("web.x.", kTwo);
   CHECK(all.addresses("web.x.") == nullptr);
   CHECK(all.name_of(kTwo) == nullptr);

@@ -21,7 +21,11 @@ const auto kAll = [](PeerName) {
 
 std::vector<IpAddr> asked(const Table& table, std::string_view name) {
   const auto* found = table.living().addresses(name);
-  return found == nullptr ? std::vector<IpAddr>() : *found;
+  std::vector<IpAddr> out;
+  if (found == nullptr) return out;
+  for (const auto& [address, holders] : *found)
+    out.push_back(address);
+  return out;
 }
 
 Entry added(Table& table, const IpAddr& address, const std::string& name) {
