@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "gossip/channels.h"
 
+#include "gossip/links.h"
+
 namespace weft::gossip {
 namespace {
 
@@ -9,6 +11,14 @@ constexpr Channel kOwnable[] = {Channel::ipam, Channel::nameserver, Channel::pod
                                 Channel::config};
 
 }  // namespace
+
+Comparison comparison_on(const PeerLink& link, const ChannelStates& channels, Channel channel) {
+  if (!link.delta || !link.theirs) return Comparison::none;
+  if (channel == Channel::ipam) return link.rings ? Comparison::parts : Comparison::hash;
+  const bool offered = (channel == Channel::nameserver && link.theirs->name_parts) ||
+                       (channel == Channel::config && link.theirs->config_parts);
+  return offered && channels.reconciles(channel) ? Comparison::parts : Comparison::hash;
+}
 
 std::string_view to_string(Channel channel) {
   switch (channel) {

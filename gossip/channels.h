@@ -36,11 +36,25 @@ class ChannelStates {
   // For neighbours that know differences of address rings. Whether our owner finds out from theirs
   // how the states differ; else both are sent whole.
   virtual bool finds_differences(Channel) const { return false; }
+  // Whether the owner runs set reconciliation (docs/wire/reconciliation.md). It then also chooses
+  // when to compare with neighbors that do not.
+  virtual bool reconciles(Channel) const { return false; }
   // What a broadcast tells their owner in place of the state; nothing if it must be that.
   virtual std::optional<Bytes> last_change(Channel, PeerName /*origin*/) const {
     return std::nullopt;
   }
 };
+
+// How two neighbors find out that their states of a channel differ.
+enum class Comparison : std::uint8_t {
+  none,   // they send whole states without comparing, as Weave does
+  hash,   // they compare hashes, and exchange whole states if those differ
+  parts,  // their owners find the parts that differ
+};
+
+struct PeerLink;
+// For a link whose peer has introduced itself.
+Comparison comparison_on(const PeerLink& link, const ChannelStates& channels, Channel channel);
 
 // The name on the wire.
 std::string_view to_string(Channel channel);

@@ -75,6 +75,8 @@ enum class Delivery : std::uint8_t {
   unicast,
   comparison,  // no message, but the neighbour's state differs from ours
   neighbour,   // from its owner to ours
+  // No message: it is time to send our hash to a neighbor that exchanges whole states.
+  older_comparison,
 };
 struct ChannelMessage {  // for the owner of the channel; answer errors with on_channel_error
   LinkId link;
@@ -82,6 +84,7 @@ struct ChannelMessage {  // for the owner of the channel; answer errors with on_
   Delivery delivery = Delivery::gossip;
   PeerName source;  // broadcast, unicast: the originator; else the neighbour
   Bytes payload;
+  std::uint64_t hash = 0;  // comparison: of the neighbor's state
 };
 struct TargetsChanged {};  // the list of direct peers changed: persist it
 struct TrustChanged {      // who may be in the mesh: persist it

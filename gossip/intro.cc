@@ -16,6 +16,8 @@ constexpr std::string_view kDelta = "delta1";
 constexpr std::string_view kSignatures = "sign1";
 constexpr std::string_view kSums = "sums1";
 constexpr std::string_view kRings = "ring1";
+constexpr std::string_view kNameParts = "names1";
+constexpr std::string_view kConfigParts = "config1";
 constexpr std::string_view kUdp6 = "udp6";
 constexpr std::string_view kPing = "ping1";
 constexpr std::string_view kFloodMarks = "flood1";
@@ -98,6 +100,8 @@ void read_extensions(std::string_view text, Introduction& intro) {
     intro.signatures = intro.signatures || extension == kSignatures;
     intro.sums = intro.sums || extension == kSums;
     intro.rings = intro.rings || extension == kRings;
+    intro.name_parts = intro.name_parts || extension == kNameParts;
+    intro.config_parts = intro.config_parts || extension == kConfigParts;
     intro.udp6 = intro.udp6 || extension == kUdp6;
     intro.ping = intro.ping || extension == kPing;
     intro.flood_marks = intro.flood_marks || extension == kFloodMarks;
@@ -123,6 +127,8 @@ std::vector<std::string> extensions_of(const Introduction& ours) {
   if (ours.delta && ours.signatures) words.emplace_back(kSignatures);
   if (ours.delta && ours.sums) words.emplace_back(kSums);
   if (ours.delta && ours.rings) words.emplace_back(kRings);
+  if (ours.delta && ours.name_parts) words.emplace_back(kNameParts);
+  if (ours.delta && ours.config_parts) words.emplace_back(kConfigParts);
   if (ours.udp6) words.emplace_back(kUdp6);
   if (ours.ping) words.emplace_back(kPing);
   if (ours.flood_marks) words.emplace_back(kFloodMarks);

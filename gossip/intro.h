@@ -40,6 +40,8 @@ struct Introduction {
   bool signatures = false;                 // and knows signed records in it
   bool sums = false;                       // compares statements by their sums (trust/messages.h)
   bool rings = false;                      // knows differences of address rings
+  bool name_parts = false;                 // reconciles DNS names
+  bool config_parts = false;               // reconciles documents and reports
   bool udp6 = false;                       // carries frames over IPv6
   bool ping = false;                       // answers ping frames
   bool flood_marks = false;                // reads and writes the flood marks of swift

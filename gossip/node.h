@@ -124,8 +124,14 @@ class Node {
 
   // Channels owned by the composition.
   void broadcast(TimePoint now, Channel channel, Effects& out);  // our state, to all
-  // Sends the channel's hash to each neighbour that can compare it, and then fetch the state.
-  void compare(TimePoint now, Channel channel, Effects& out);
+  // How each neighbor compares the channel's state with ours.
+  std::vector<std::pair<PeerName, Comparison>> comparisons(Channel channel) const;
+  // Sends the channel's hash to a neighbor that can compare it. A host without a state asks an
+  // older neighbor for its state instead.
+  void compare(TimePoint now, Channel channel, PeerName neighbor, Effects& out);
+  // Broadcasts along one branch of our tree: to the neighbor, and to the hosts behind it.
+  void broadcast_through(TimePoint now, Channel channel, PeerName neighbor, const Datum& datum,
+                         Effects& out);
   // Relays our state, changed by a broadcast of `origin`, along its tree.
   void relay_broadcast(TimePoint now, Channel channel, PeerName origin, Effects& out);
   // Sends one message, of ours or of another `origin`, along the origin's tree: for channels whose
@@ -135,7 +141,7 @@ class Node {
   // Returns false if there is no route to `destination`.
   bool unicast(TimePoint now, Channel channel, PeerName destination, ByteView payload,
                Effects& out);
-  // From our owner of a channel to that of a neighbour that knows differences of address rings.
+  // From our owner of a channel to that of a neighbor that compares its parts.
   void tell_owner(TimePoint now, Channel channel, PeerName peer, Bytes payload, Effects& out);
   // The owner refused a message: the link is closed with this reason, as in Weave.
   void on_channel_error(TimePoint now, LinkId link, std::string_view reason, Effects& out);

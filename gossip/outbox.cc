@@ -54,8 +54,20 @@ void Outbox::broadcast(PeerLink& link, std::string_view channel, PeerName origin
 }
 
 void Outbox::gossip_everything(PeerLink& link) {
-  for (const auto channel : own_channels(channels_))
-    link.sender.gossip(channel, Datum{.everything = true});
+  for (const auto name : own_channels(channels_)) {
+    const auto channel = find_owned(channels_, name);
+    // A restarted older host would fetch the whole state from each neighbor that sent a hash now.
+    if (!channel || !channels_.reconciles(*channel) ||
+        comparison_on(link, channels_, *channel) != Comparison::hash) {
+      link.sender.gossip(name, Datum{.everything = true});
+    } else if (channels_.hash(now_, *channel)) {
+      out_->emplace_back(ChannelMessage{.link = link.id,
+                                        .channel = *channel,
+                                        .delivery = Delivery::older_comparison,
+                                        .source = link.theirs->name,
+                                        .payload = {}});
+    }
+  }
   drain(link);
 }
 
@@ -125,11 +137,11 @@ void Outbox::send_pending(PeerLink& link, const Sender::Pending& pending) {
 
 std::vector<Bytes> Outbox::encode(const Sender::Pending& pending) {
   if (pending.channel == to_string(Channel::topology)) return topology_.encode_whole(pending.datum);
-  if (!pending.datum.messages.empty()) return pending.datum.messages;
+  std::vector<Bytes> payloads = pending.datum.messages;
   const auto channel = find_owned(channels_, pending.channel);
-  auto state = channel ? channels_.state(now_, *channel) : std::nullopt;
-  if (!state) return {};
-  return {std::move(*state)};
+  if (!channel || !pending.datum.everything) return payloads;
+  if (auto state = channels_.state(now_, *channel)) payloads.push_back(std::move(*state));
+  return payloads;
 }
 
 }  // namespace weft::gossip

@@ -58,11 +58,21 @@ void Node::on_records(PeerLink& link, const Records& told) {
   if (!rebuilt.wanted.entries.empty()) outbox_.send_delta(link, rebuilt.wanted);
 }
 
-void Node::compare(TimePoint now, Channel channel, Effects& out) {
+std::vector<std::pair<PeerName, Comparison>> Node::comparisons(Channel channel) const {
+  std::vector<std::pair<PeerName, Comparison>> out;
+  for (const PeerLink* link : links_.connections())
+    out.emplace_back(link->theirs->name, comparison_on(*link, channels_, channel));
+  return out;
+}
+
+void Node::compare(TimePoint now, Channel channel, PeerName neighbor, Effects& out) {
   const EventScope event(*this, now, out);
-  for (const auto& [peer, id] : links_.table()) {
-    PeerLink& link = *links_.find(id);
-    if (link.delta) outbox_.gossip(link, to_string(channel), Datum{.everything = true});
+  PeerLink* link = links_.neighbour(neighbor);
+  if (link == nullptr || !link->delta) return;
+  if (channels_.hash(now, channel)) {
+    outbox_.gossip(*link, to_string(channel), Datum{.everything = true});
+  } else if (comparison_on(*link, channels_, channel) == Comparison::hash) {
+    outbox_.send_delta(*link, ChannelWanted{std::string(to_string(channel))});
   }
 }
 
@@ -70,12 +80,16 @@ void Node::on_channel_summary(PeerLink& link, const ChannelSummary& theirs) {
   const auto channel = find_owned(channels_, theirs.channel);
   const auto ours = channel ? channels_.hash(now_, *channel) : std::nullopt;
   if (ours == theirs.hash) return;
-  if (channel && link.rings && channels_.finds_differences(*channel)) {
-    out_->emplace_back(ChannelMessage{.link = link.id,
-                                      .channel = *channel,
-                                      .delivery = Delivery::comparison,
-                                      .source = link.theirs->name,
-                                      .payload = {}});
+  const bool parts = channel && comparison_on(link, channels_, *channel) == Comparison::parts;
+  if (channel &&
+      (channels_.reconciles(*channel) || (parts && channels_.finds_differences(*channel)))) {
+    out_->emplace_back(
+        ChannelMessage{.link = link.id,
+                       .channel = *channel,
+                       .delivery = parts ? Delivery::comparison : Delivery::older_comparison,
+                       .source = link.theirs->name,
+                       .payload = {},
+                       .hash = theirs.hash});
     return;
   }
   // Without an owner here the answer is relayed like any other message of the channel. A host that
@@ -90,7 +104,7 @@ void Node::on_channel_summary(PeerLink& link, const ChannelSummary& theirs) {
 
 void Node::on_owner_message(PeerLink& link, const OwnerMessage& message) {
   const auto channel = find_owned(channels_, message.channel);
-  if (channel != Channel::ipam || !link.rings) return;
+  if (!channel || comparison_on(link, channels_, *channel) != Comparison::parts) return;
   out_->emplace_back(ChannelMessage{.link = link.id,
                                     .channel = *channel,
                                     .delivery = Delivery::neighbour,
@@ -101,7 +115,7 @@ void Node::on_owner_message(PeerLink& link, const OwnerMessage& message) {
 void Node::tell_owner(TimePoint now, Channel channel, PeerName peer, Bytes payload, Effects& out) {
   const EventScope event(*this, now, out);
   auto* link = links_.neighbour(peer);
-  if (link == nullptr || !link->rings) return;
+  if (link == nullptr || comparison_on(*link, channels_, channel) != Comparison::parts) return;
   outbox_.send_delta(*link, OwnerMessage{std::string(to_string(channel)), std::move(payload)});
 }
 

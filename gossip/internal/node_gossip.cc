@@ -63,6 +63,13 @@ void Node::broadcast_message(TimePoint now, Channel channel, PeerName origin, By
   broadcast_from(to_string(channel), origin, datum);
 }
 
+void Node::broadcast_through(TimePoint now, Channel channel, PeerName neighbor, const Datum& datum,
+                             Effects& out) {
+  const EventScope event(*this, now, out);
+  PeerLink* link = links_.neighbour(neighbor);
+  if (link != nullptr) outbox_.broadcast(*link, to_string(channel), config_.name, datum);
+}
+
 PeerLink* Node::towards(PeerName destination) {
   auto next = [&] {
     auto hop = routes_.unicast_all().find(destination);

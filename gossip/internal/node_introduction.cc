@@ -35,6 +35,8 @@ Introduction Node::introduction(const PeerLink& link) const {
           .signatures = signing_.active(),
           .sums = signing_.active(),
           .rings = channels_.owns(Channel::ipam),
+          .name_parts = channels_.reconciles(Channel::nameserver),
+          .config_parts = channels_.reconciles(Channel::config),
           .udp6 = config_.families.ipv6,
           .ping = config_.answers_ping,
           .flood_marks = std::ranges::find(config_.overlays, "swift") != config_.overlays.end(),

@@ -2,9 +2,9 @@
 #include "router/peer/config_news.h"
 
 #include <algorithm>
+#include <set>
 #include <utility>
 
-#include "base/mix.h"
 #include "crypto/hash.h"
 #include "gossip/trust/secret_text.h"
 
@@ -17,10 +17,6 @@ using trust::HostReport;
 // A report's entry in a message, without its fields.
 constexpr std::size_t kReportOverhead = 127;
 
-std::size_t entry_size(const HostReport& report) {
-  return kReportOverhead + trust::wire_size(report.fields);
-}
-
 bool outranks(const ConfigDocument& offered, const ConfigDocument& held) {
   if (offered.number != held.number) return offered.number > held.number;
   if (offered == held) return false;
@@ -30,6 +26,10 @@ bool outranks(const ConfigDocument& offered, const ConfigDocument& held) {
 }
 
 }  // namespace
+
+std::size_t entry_size(const HostReport& report) {
+  return kReportOverhead + trust::wire_size(report.fields);
+}
 
 bool announces_config(const gossip::PeerRecord& record) {
   return record.signer && (record.signer->abilities & gossip::Signer::kConfig) != 0;
@@ -69,6 +69,7 @@ Result<> ConfigNews::take_document(const ConfigDocument& document, Effects& out)
     return Error{.code = Errc::refused, .what = "the document has an invalid signature"};
   }
   documents_[document.kind] = document;
+  ++document_revision_;
   out.store.push_back({document});
   out.changed = true;
   return {};
@@ -118,6 +119,12 @@ void ConfigNews::on_gossip(TimePoint now, ByteView message, Effects& out) {
   if (out.changed) compare_soon(now);
 }
 
+void ConfigNews::on_page(TimePoint now, ByteView message, Effects& out) {
+  on_gossip(now, message, out);
+  // The comparison passes a fetched document on. A broadcast would come from every host.
+  out.broadcast.clear();
+}
+
 ConfigNews::Held* ConfigNews::hear_report(TimePoint now, HostReport report, Effects& out) {
   if (report.name == topology_.self().name) return nullptr;
   const bool believed = is_current(report) && has_right_key(report);
@@ -132,24 +139,81 @@ ConfigNews::Held* ConfigNews::hear_report(TimePoint now, HostReport report, Effe
     ++rejected_count_;
     return nullptr;
   }
-  Held* kept = keep(among, {.report = std::move(report), .at = now});
+  Held held{.report = std::move(report), .at = now};
+  Held* kept = believed ? believe(std::move(held)) : keep_waiting(std::move(held));
   if (kept != nullptr && believed) out.changed = true;
   if (kept != nullptr && !believed) expire_at_ = earliest(expire_at_, now + kReportGrace);
   return kept;
 }
 
-ConfigNews::Held* ConfigNews::keep(std::map<PeerName, Held>& among, Held held) {
+bool ConfigNews::has_room(PeerName name, std::size_t size) const {
+  const auto old = reports_.find(name);
+  if (old == reports_.end()) {
+    return reports_.size() < trust::kHostsMax && report_bytes_ + size <= kReportBytesMax;
+  }
+  const std::size_t old_size = entry_size(old->second.report);
+  return size <= old_size || report_bytes_ - old_size + size <= kReportBytesMax;
+}
+
+ConfigNews::Held* ConfigNews::believe(Held held) {
+  const HostReport& report = held.report;
+  const Dropped offered{.uid = report.uid, .version = report.version, .size = entry_size(report)};
+  const auto dropped = dropped_.find(report.name);
+  const bool newest = dropped == dropped_.end() || dropped->second.version <= report.version;
+  if (has_room(report.name, offered.size)) {
+    if (newest) dropped_.erase(report.name);
+    return &put_report(std::move(held));
+  }
+  ++rejected_count_;
+  if (newest) dropped_[report.name] = offered;
+  return nullptr;
+}
+
+ConfigNews::Held* ConfigNews::keep_waiting(Held held) {
   const PeerName name = held.report.name;
-  const auto old = among.find(name);
-  const bool grows = old == among.end() || entry_size(old->second.report) < entry_size(held.report);
-  std::size_t size = entry_size(held.report);
-  for (auto at = among.begin(); grows && at != among.end(); ++at)
-    size += at == old ? 0 : entry_size(at->second.report);
-  if (size > kReportBytesMax || (old == among.end() && among.size() >= trust::kHostsMax)) {
+  const auto old = early_reports_.find(name);
+  const bool is_new = old == early_reports_.end();
+  const std::size_t size =
+      early_report_bytes_ + entry_size(held.report) - (is_new ? 0 : entry_size(old->second.report));
+  if (size > kMessageReportBytesMax || (is_new && early_reports_.size() >= trust::kHostsMax)) {
     ++rejected_count_;
     return nullptr;
   }
-  return &among.insert_or_assign(name, std::move(held)).first->second;
+  early_report_bytes_ = size;
+  return &early_reports_.insert_or_assign(name, std::move(held)).first->second;
+}
+
+ConfigNews::Held& ConfigNews::put_report(Held held) {
+  const auto [at, is_new] = reports_.try_emplace(held.report.name);
+  Held& slot = at->second;
+  if (!is_new) report_bytes_ -= entry_size(slot.report);
+  report_bytes_ += entry_size(held.report);
+  // Readers tell a stale report from a current one with the same fields.
+  if (slot.stale_since) count_changes({}, held.report.fields);
+  count_changes(slot.report.fields, held.report.fields);
+  slot = std::move(held);
+  return slot;
+}
+
+bool ConfigNews::erase_reports(const std::function<bool(const Held&)>& goes) {
+  const std::size_t erased = std::erase_if(reports_, [&](const auto& entry) {
+    if (!goes(entry.second)) return false;
+    report_bytes_ -= entry_size(entry.second.report);
+    count_changes(entry.second.report.fields, {});
+    return true;
+  });
+  return erased != 0;
+}
+
+void ConfigNews::count_changes(const trust::ReportFields& before,
+                               const trust::ReportFields& after) {
+  for (const auto& [tag, value] : before) {
+    const auto found = after.find(tag);
+    if (found == after.end() || found->second != value) ++revisions_[tag];
+  }
+  for (const auto& [tag, value] : after) {
+    if (!before.contains(tag)) ++revisions_[tag];
+  }
 }
 
 bool ConfigNews::is_authentic(const HostReport& report) const {
@@ -181,16 +245,26 @@ void ConfigNews::on_mesh_change(TimePoint now, Effects& out) {
     if (decided && take_document(at->second, out)) trust::append_entry(out.broadcast, at->second);
     at = decided ? early_documents_.erase(at) : std::next(at);
   }
-  const auto is_disowned = [this](const auto& entry) {
-    return entry.first != topology_.self().name && !has_right_key(entry.second.report);
+  const auto is_disowned = [this](const Held& held) {
+    return held.report.name != topology_.self().name && !has_right_key(held.report);
   };
-  if (std::erase_if(reports_, is_disowned) != 0) out.changed = true;
+  if (erase_reports(is_disowned)) out.changed = true;
   for (auto& [name, held] : reports_) {
     if (is_current(held.report) != held.stale_since.has_value()) continue;
     held.stale_since = held.stale_since ? std::nullopt : std::optional(now);
     expire_at_ = earliest(expire_at_, now + kReportGrace);
+    count_changes(held.report.fields, {});
     out.changed = true;
   }
+  std::erase_if(dropped_, [this](const auto& entry) {
+    const gossip::PeerRecord* record = topology_.find(entry.first);
+    return record == nullptr || record->uid != entry.second.uid;
+  });
+  promote_early_reports(out);
+  if (!documents_.empty() || !reports_.empty()) compare_soon(now);
+}
+
+void ConfigNews::promote_early_reports(Effects& out) {
   for (auto at = early_reports_.begin(); at != early_reports_.end();) {
     const HostReport& report = at->second.report;
     if (!is_current(report) || !has_right_key(report)) {
@@ -200,10 +274,10 @@ void ConfigNews::on_mesh_change(TimePoint now, Effects& out) {
     const auto held = reports_.find(report.name);
     const bool newer = held == reports_.end() || held->second.report.uid != report.uid ||
                        held->second.report.version < report.version;
-    if (newer && keep(reports_, std::move(at->second)) != nullptr) out.changed = true;
+    early_report_bytes_ -= entry_size(report);
+    if (newer && believe(std::move(at->second)) != nullptr) out.changed = true;
     at = early_reports_.erase(at);
   }
-  if (!documents_.empty() || !reports_.empty()) compare_soon(now);
 }
 
 Result<> ConfigNews::set_field(TimePoint now, std::uint8_t tag, std::optional<Bytes> value) {
@@ -225,7 +299,7 @@ void ConfigNews::publish(TimePoint now, Effects& out) {
       .name = self.name, .uid = self.uid, .version = ++own_version_, .fields = own_fields_};
   if (key_ != nullptr) trust::sign(report, *key_);
   trust::append_entry(out.broadcast, report);
-  reports_.insert_or_assign(self.name, Held{.report = std::move(report), .at = now});
+  put_report({.report = std::move(report), .at = now});
   publish_at_.reset();
   published_at_ = now;
   out.changed = true;
@@ -238,11 +312,14 @@ void ConfigNews::expire(TimePoint now, Effects& out) {
     expire_at_ = earliest(expire_at_, since + kReportGrace);
     return false;
   };
-  std::erase_if(early_reports_, [&](const auto& entry) { return is_over(entry.second.at); });
-  const auto dropped = std::erase_if(reports_, [&](const auto& entry) {
-    return entry.second.stale_since && is_over(*entry.second.stale_since);
+  std::erase_if(early_reports_, [&](const auto& entry) {
+    if (!is_over(entry.second.at)) return false;
+    early_report_bytes_ -= entry_size(entry.second.report);
+    return true;
   });
-  if (dropped != 0) out.changed = true;
+  if (erase_reports(
+          [&](const Held& held) { return held.stale_since && is_over(*held.stale_since); }))
+    out.changed = true;
 }
 
 void ConfigNews::compare_soon(TimePoint now) {
@@ -257,46 +334,30 @@ void ConfigNews::on_deadline(TimePoint now, Effects& out) {
   compare_at_.reset();
   compare_by_.reset();
   out.compare = true;
-  // A neighbor that relays the channel unread cannot compare for the hosts behind it.
-  const auto relays_unread = [this](const gossip::ConnectionRecord& connection) {
-    const gossip::PeerRecord* record = topology_.find(connection.peer);
-    return record != nullptr && !announces_config(*record);
+  if (key_ != nullptr) out.state_through = unread_relays();
+}
+
+// A neighbor that relays the channel unread cannot compare for the hosts behind it. Those that are
+// also our neighbors compare with us.
+std::vector<PeerName> ConfigNews::unread_relays() const {
+  const gossip::PeerRecord& self = topology_.self();
+  std::set<PeerName> near{self.name};
+  for (const gossip::ConnectionRecord& connection : self.connections)
+    near.insert(connection.peer);
+  const auto leads_further = [&](const gossip::ConnectionRecord& connection) {
+    return !near.contains(connection.peer);
   };
-  if (key_ != nullptr && std::ranges::any_of(topology_.self().connections, relays_unread)) {
-    out.broadcast = state().value_or(Bytes());
+  std::vector<PeerName> out;
+  for (const gossip::ConnectionRecord& connection : self.connections) {
+    const gossip::PeerRecord* record = topology_.find(connection.peer);
+    if (record == nullptr || announces_config(*record)) continue;
+    if (std::ranges::any_of(record->connections, leads_further)) out.push_back(connection.peer);
   }
+  return out;
 }
 
 std::optional<TimePoint> ConfigNews::next_deadline() const {
   return earliest(publish_at_, earliest(expire_at_, compare_at_));
-}
-
-std::optional<Bytes> ConfigNews::state() const {
-  Bytes message;
-  for (const auto& [kind, document] : documents_) {
-    if (is_admin(document.admin)) trust::append_entry(message, document);
-  }
-  for (const auto& [name, held] : reports_) {
-    if (!held.stale_since) trust::append_entry(message, held.report);
-  }
-  if (message.empty()) return std::nullopt;
-  return message;
-}
-
-std::optional<std::uint64_t> ConfigNews::hash() const {
-  std::optional<std::uint64_t> out;
-  const auto add = [&out](std::uint64_t part) {
-    out = mix(out.value_or(0) ^ part);
-  };
-  for (const auto& [kind, document] : documents_) {
-    if (is_admin(document.admin)) add(load_u64(document.signature));
-  }
-  for (const auto& [name, held] : reports_) {
-    if (held.stale_since) continue;
-    add(held.report.uid.value);
-    add(held.report.version);
-  }
-  return out;
 }
 
 }  // namespace weft::peer

@@ -4,9 +4,11 @@
 // docs/wire/config.md.
 #pragma once
 
+#include <array>
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <optional>
 #include <vector>
@@ -15,6 +17,7 @@
 #include "gossip/topology.h"
 #include "gossip/trust/config_wire.h"
 #include "gossip/trust/members.h"
+#include "router/peer/replica.h"
 
 namespace weft::peer {
 
@@ -23,8 +26,11 @@ namespace weft::peer {
 inline constexpr std::chrono::seconds kReportGrace{60};
 // Changes of our report within this time are sent as one.
 inline constexpr std::chrono::milliseconds kReportPause{50};
-// Of all believed reports, and of all waiting ones. With the documents they fit one message.
-inline constexpr std::size_t kReportBytesMax = 6UL * 1024 * 1024;
+// Of all believed reports: 10 kB for each of 5,000 hosts. The view for weave-npc has room for them.
+inline constexpr std::size_t kReportBytesMax = 48UL * 1024 * 1024;
+// Of the reports in one message, of all waiting reports, and of all reports on a host without
+// `config1`.
+inline constexpr std::size_t kMessageReportBytesMax = 6UL * 1024 * 1024;
 // Broadcasts get lost while the topology changes, so neighbors compare their states once it has
 // been quiet for the first time, and at the latest after the second.
 inline constexpr std::chrono::milliseconds kConfigQuiet{300};
@@ -34,10 +40,13 @@ struct StoreConfig {
   trust::ConfigDocument document;
 };
 
+// The size of the report's entry in a message.
+std::size_t entry_size(const trust::HostReport& report);
+
 // Whether the host's signed topology record says that it reads this channel.
 bool announces_config(const gossip::PeerRecord& record);
 
-class ConfigNews {
+class ConfigNews final : public Replica {
  public:
   struct Options {  // what they refer to outlives this
     const gossip::Topology& topology;
@@ -51,6 +60,8 @@ class ConfigNews {
     Bytes broadcast;       // to go along our own tree
     bool compare = false;  // with all neighbors
     bool changed = false;  // a document or a believed report
+    // Neighbors that relay the channel unread, and get our state for the hosts behind them.
+    std::vector<PeerName> state_through;
   };
   struct Held {
     trust::HostReport report;
@@ -69,6 +80,8 @@ class ConfigNews {
 
   void on_broadcast(TimePoint now, ByteView message, Effects& out);
   void on_gossip(TimePoint now, ByteView message, Effects& out);
+  // A message that was fetched from a neighbor.
+  void on_page(TimePoint now, ByteView message, Effects& out);
   // The topology or the membership has changed.
   void on_mesh_change(TimePoint now, Effects& out);
   void on_deadline(TimePoint now, Effects& out);
@@ -81,12 +94,29 @@ class ConfigNews {
   const std::map<PeerName, Held>& reports() const { return reports_; }
   // Documents and reports that were dropped for a wrong signature or for lack of room.
   std::uint64_t rejected_count() const { return rejected_count_; }
+  // Hosts whose newest report was dropped for lack of room.
+  std::size_t dropped_report_count() const { return dropped_.size(); }
+  // Grows when a document changes, or the field with this tag in a believed report.
+  std::uint64_t revision(std::uint8_t tag) const { return document_revision_ + revisions_[tag]; }
 
-  // Everything that others would believe; nothing if there is nothing.
+  // For hosts that cannot fetch: the documents, and as many reports as fit a message. Nothing if
+  // there is nothing.
   std::optional<Bytes> state() const;
-  std::optional<std::uint64_t> hash() const;
+  bool fits_message() const { return report_bytes_ <= kMessageReportBytesMax; }
+
+  // Each document and each report is a part.
+  std::optional<std::uint64_t> hash() const override;
+  std::vector<PartDigest> digests() const override;
+  Need need(const PartDigest& theirs) const override;
+  PartsPage page(TimePoint now, std::span<const std::uint64_t> keys) const override;
 
  private:
+  struct Dropped {
+    PeerUid uid;
+    std::uint64_t version = 0;
+    std::size_t size = 0;
+  };
+
   Result<> take_document(const trust::ConfigDocument& document, Effects& out);
   bool hear_document(trust::ConfigDocument& document, Effects& out);
   // Returns where the report is kept, now or since earlier; null if it is not.
@@ -94,7 +124,18 @@ class ConfigNews {
   bool is_authentic(const trust::HostReport& report) const;
   bool is_current(const trust::HostReport& report) const;
   bool has_right_key(const trust::HostReport& report) const;
-  Held* keep(std::map<PeerName, Held>& among, Held held);
+  // These return null if there is no room.
+  Held* believe(Held held);
+  Held* keep_waiting(Held held);
+  bool has_room(PeerName name, std::size_t size) const;
+  // All changes of reports_ go through these two, so that the size and the revisions follow.
+  Held& put_report(Held held);
+  bool erase_reports(const std::function<bool(const Held&)>& goes);
+  void count_changes(const trust::ReportFields& before, const trust::ReportFields& after);
+  void promote_early_reports(Effects& out);
+  std::vector<PeerName> unread_relays() const;
+  Need need_document(trust::ConfigKind kind, const PartDigest& theirs) const;
+  Need need_report(PeerName name, const PartDigest& theirs) const;
   void publish(TimePoint now, Effects& out);
   void expire(TimePoint now, Effects& out);
   void compare_soon(TimePoint now);
@@ -106,6 +147,10 @@ class ConfigNews {
   std::map<trust::ConfigKind, trust::ConfigDocument> early_documents_;  // by an unknown admin key
   std::map<PeerName, Held> reports_;
   std::map<PeerName, Held> early_reports_;  // of a run or key that we do not know yet
+  std::size_t report_bytes_ = 0, early_report_bytes_ = 0;
+  std::map<PeerName, Dropped> dropped_;
+  std::uint64_t document_revision_ = 0;
+  std::array<std::uint64_t, 256> revisions_{};  // by tag
   trust::ReportFields own_fields_;
   std::uint64_t own_version_ = 0;
   std::uint64_t rejected_count_ = 0;

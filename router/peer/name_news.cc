@@ -3,7 +3,9 @@
 
 #include <algorithm>
 #include <cstdlib>
+#include <iterator>
 
+#include "router/dns/core/domain_name.h"
 #include "router/dns/core/table_wire.h"
 
 namespace weft::peer {
@@ -15,6 +17,19 @@ constexpr Duration kSweepEvery = std::chrono::minutes(1);
 constexpr std::size_t kPassedOnMax = 256;
 constexpr std::int64_t kClockStepMin = 60;                // seconds
 constexpr std::int64_t kTimeMax = std::int64_t{1} << 40;  // far beyond any clock, in seconds
+// After a fetch, neighbors are asked to compare with this delay, in which most of them end their
+// own fetches of the same names. Under constant change they are asked at most once per interval.
+constexpr std::chrono::milliseconds kNamesCompareDelay{50};
+constexpr std::chrono::milliseconds kNamesCompareInterval{500};
+// About the size of an entry in a message, without its name and container ID.
+constexpr std::size_t kNameEntryOverhead = 32;
+
+std::size_t text_size(const std::vector<dns::Entry>& entries) {
+  std::size_t size = 0;
+  for (const dns::Entry& entry : entries)
+    size += entry.name.size() + entry.container.size();
+  return size;
+}
 
 }  // namespace
 
@@ -25,9 +40,7 @@ std::optional<Bytes> NameNews::set_clock(TimePoint now, WallOffset wall) {
   if (skew_) skew_->seconds -= step;
   if (skew_ && std::abs(skew_->seconds) <= kClockDifferenceMax.count()) skew_.reset();
   if (table_.size() == 0) return std::nullopt;
-  Entries own = table_.entries();
-  std::erase_if(own, [&](const dns::Entry& entry) { return entry.origin != self_; });
-  return message(now, std::move(own));
+  return message(now, table_.entries_of(self_));
 }
 
 NameNews::Entries NameNews::restore(TimePoint now, const std::vector<StoreName>& stored,
@@ -80,6 +93,34 @@ NameNews::Entries NameNews::on_leases(TimePoint now, const std::vector<Cidr>& he
   return out;
 }
 
+std::optional<Bytes> NameNews::publish(TimePoint now, const Entries& changed) {
+  for (const dns::Entry& entry : changed)
+    batch_.insert_or_assign({dns::lower_case(entry.name), entry.container, entry.address}, entry);
+  return take_batch(now);
+}
+
+std::optional<Bytes> NameNews::take_batch(TimePoint now) {
+  const bool waits = now < batch_not_before_ && batch_.size() < dns::kEntriesOfOnePeerMax;
+  if (batch_.empty() || waits) return std::nullopt;
+  batch_not_before_ = now + kNamesPause;
+  Entries entries;
+  for (auto& [key, entry] : std::exchange(batch_, {}))
+    entries.push_back(std::move(entry));
+  return message(now, std::move(entries));
+}
+
+NameNews::Heard NameNews::on_page(TimePoint now, PeerName from, ByteView message,
+                                  const Known& known) {
+  Heard heard = on_message(now, from, message, known);
+  if (!heard.foreign.empty()) compare_soon(now);
+  return heard;
+}
+
+void NameNews::compare_soon(TimePoint now) {
+  if (compare_at_) return;
+  compare_at_ = std::max<TimePoint>(now + kNamesCompareDelay, compare_not_before_);
+}
+
 NameNews::Heard NameNews::on_message(TimePoint now, PeerName from, ByteView message,
                                      const Known& known) {
   // Whoever sent it may only have relayed it, so the link is not to blame.
@@ -105,6 +146,11 @@ void NameNews::on_peer_gone(TimePoint now, PeerName peer) {
 }
 
 NameNews::Heard NameNews::on_topology(TimePoint now, const Known& known) {
+  // A host is back whose names we have dropped. Neighbors that kept them have no news to announce.
+  const auto is_back = [&](const auto& entry) {
+    return known(entry.first) && table_.hash_of(entry.first) == 0;
+  };
+  if (std::ranges::any_of(lingering_until_, is_back)) compare_soon(now);
   Entries arrived;
   std::erase_if(strangers_, [&](const auto& stranger) {
     const auto& [until, entry] = stranger;
@@ -132,21 +178,29 @@ NameNews::Heard NameNews::merge(TimePoint now, const Entries& told, const Known&
 }
 
 std::optional<TimePoint> NameNews::next_deadline() const {
-  std::optional<TimePoint> next = sweep_at_;
+  std::optional<TimePoint> next = earliest(sweep_at_, compare_at_);
+  if (!batch_.empty()) next = earliest(next, batch_not_before_);
   for (const auto& [peer, until] : lingering_until_)
     next = earliest(next, until);
   return next;
 }
 
-void NameNews::on_deadline(TimePoint now) {
+NameNews::Due NameNews::on_deadline(TimePoint now) {
   std::erase_if(lingering_until_, [&](const auto& entry) {
     if (entry.second <= now) table_.end_lingering(entry.first);
     return entry.second <= now;
   });
-  if (!sweep_at_ || now < *sweep_at_) return;
-  table_.sweep(unix_time(now));
-  sweep_at_.reset();
-  schedule_sweep(now);
+  if (sweep_at_ && *sweep_at_ <= now) {
+    table_.sweep(unix_time(now));
+    sweep_at_.reset();
+    schedule_sweep(now);
+  }
+  Due due{.broadcast = take_batch(now), .compare = compare_at_ && *compare_at_ <= now};
+  if (due.compare) {
+    compare_at_.reset();
+    compare_not_before_ = now + kNamesCompareInterval;
+  }
+  return due;
 }
 
 void NameNews::schedule_sweep(TimePoint now) {
@@ -159,12 +213,49 @@ Bytes NameNews::message(TimePoint now, Entries entries) const {
 
 std::optional<Bytes> NameNews::state(TimePoint now) const {
   if (table_.size() == 0) return std::nullopt;
+  Entries entries = table_.entries_of(self_);
+  std::size_t text = text_size(entries);
+  for (const auto& [origin, hash] : table_.origin_hashes()) {
+    if (origin == self_) continue;
+    Entries more = table_.entries_of(origin);
+    text += text_size(more);
+    if (entries.size() + more.size() > dns::kMessageEntriesMax || text > dns::kMessageTextMax)
+      break;
+    std::ranges::move(more, std::back_inserter(entries));
+  }
   // Hosts that do without names relay what differs from before: let it be the same for a minute.
-  return dns::write_table({.sent = unix_time(now) / 60 * 60, .entries = table_.entries()});
+  return dns::write_table({.sent = unix_time(now) / 60 * 60, .entries = std::move(entries)});
 }
 
 std::optional<std::uint64_t> NameNews::hash() const {
   return table_.size() == 0 ? std::nullopt : std::optional(table_.hash());
+}
+
+std::vector<PartDigest> NameReplica::digests() const {
+  std::vector<PartDigest> out;
+  for (const auto& [origin, hash] : news_.table().origin_hashes())
+    out.push_back({.key = origin.value(), .hash = hash});
+  return out;
+}
+
+// Either side may have the newer entries of a host, so any difference is fetched.
+Replica::Need NameReplica::need(const PartDigest& theirs) const {
+  const auto origin = PeerName::make(theirs.key);
+  if (!origin || news_.table().hash_of(*origin) == theirs.hash) return Need::no;
+  return known_(*origin) ? Need::yes : Need::later;
+}
+
+PartsPage NameReplica::page(TimePoint now, std::span<const std::uint64_t> keys) const {
+  NameNews::Entries entries;
+  std::uint16_t count = 0;
+  for (std::size_t size = 0; count < keys.size() && size < kPageBytes; ++count) {
+    const auto origin = PeerName::make(keys[count]);
+    if (!origin) continue;
+    NameNews::Entries more = news_.table().entries_of(*origin);
+    size += text_size(more) + more.size() * kNameEntryOverhead;
+    std::ranges::move(more, std::back_inserter(entries));
+  }
+  return {.key_count = count, .message = news_.message(now, std::move(entries))};
 }
 
 }  // namespace weft::peer

@@ -8,11 +8,13 @@
 #include <map>
 #include <optional>
 #include <string>
+#include <tuple>
 #include <utility>
 #include <vector>
 
 #include "base/time_point.h"
 #include "router/dns/core/table.h"
+#include "router/peer/replica.h"
 
 namespace weft::peer {
 
@@ -25,6 +27,9 @@ inline constexpr std::size_t kStrangersMax = dns::kEntriesOfOnePeerMax;
 // Names of a host that has left are still answered for this long: its weaver, or a relay's, may
 // only be restarting.
 inline constexpr Duration kNamesLinger = std::chrono::seconds(10);
+
+// Changes of this host's names within this time are sent as one message.
+inline constexpr std::chrono::milliseconds kNamesPause{50};
 
 // A name of this host, to be stored, or removed if it is dead.
 struct StoreName {
@@ -64,21 +69,31 @@ class NameNews {
   // address is not held any more by who held it.
   Entries on_leases(TimePoint now, const std::vector<Cidr>& held, const Holder& holder);
 
+  // Returns the broadcast for such entries, unless one was sent just before: on_deadline() then
+  // returns it.
+  std::optional<Bytes> publish(TimePoint now, const Entries& changed);
+
   struct Heard {
     Entries own;           // as above
     Entries foreign;       // news of others, to be passed on
     bool compare = false;  // there is more news than that: neighbours should compare tables
   };
   Heard on_message(TimePoint now, PeerName from, ByteView message, const Known& known);
+  // The same for a message that was fetched. Neighbors are asked to compare if it had news.
+  Heard on_page(TimePoint now, PeerName from, ByteView message, const Known& known);
   // Hosts may have become known.
   Heard on_topology(TimePoint now, const Known& known);
   void on_peer_gone(TimePoint now, PeerName peer);
 
-  void on_deadline(TimePoint now);
+  struct Due {
+    std::optional<Bytes> broadcast;
+    bool compare = false;  // with the neighbors that can fetch
+  };
+  Due on_deadline(TimePoint now);
   std::optional<TimePoint> next_deadline() const;
 
   Bytes message(TimePoint now, Entries entries) const;
-  // All there is; nothing if that is nothing.
+  // For hosts that cannot fetch: as many hosts' names as fit a message. Nothing if there are none.
   std::optional<Bytes> state(TimePoint now) const;
   std::optional<std::uint64_t> hash() const;
   const dns::Table& table() const { return table_; }
@@ -86,6 +101,8 @@ class NameNews {
 
  private:
   Heard merge(TimePoint now, const Entries& told, const Known& known);
+  std::optional<Bytes> take_batch(TimePoint now);
+  void compare_soon(TimePoint now);
   void schedule_sweep(TimePoint now);
   dns::UnixTime unix_time(TimePoint now) const { return wall_.unix_seconds(now); }
 
@@ -97,6 +114,28 @@ class NameNews {
   std::map<PeerName, TimePoint> lingering_until_;
   std::optional<TimePoint> sweep_at_;
   std::optional<ClockSkew> skew_;
+  // Unsent changes by name, container and address: a message must not have an entry twice.
+  std::map<std::tuple<std::string, std::string, IpAddr>, dns::Entry> batch_;
+  TimePoint batch_not_before_{};
+  std::optional<TimePoint> compare_at_;
+  TimePoint compare_not_before_{};
+};
+
+// The names as parts for set reconciliation: one part for each host.
+class NameReplica final : public Replica {
+ public:
+  // `news` outlives this.
+  NameReplica(const NameNews& news, NameNews::Known known)
+      : news_(news), known_(std::move(known)) {}
+
+  std::optional<std::uint64_t> hash() const override { return news_.hash(); }
+  std::vector<PartDigest> digests() const override;
+  Need need(const PartDigest& theirs) const override;
+  PartsPage page(TimePoint now, std::span<const std::uint64_t> keys) const override;
+
+ private:
+  const NameNews& news_;
+  NameNews::Known known_;
 };
 
 }  // namespace weft::peer

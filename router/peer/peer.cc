@@ -34,6 +34,7 @@ ipam::effect::Refused untold() {
 
 Peer::Peer(PeerConfig config, Rng& rng)
     : pairs_(config.node.pairs),
+      reconciliation_(config.reconciliation),
       node_(with_signed_config(std::move(config.node)), rng, *this),
       config_news_({.topology = node_.topology(),
                     .members = node_.members(),
@@ -42,8 +43,11 @@ Peer::Peer(PeerConfig config, Rng& rng)
       nicknames_(std::move(config.nicknames)),
       address_book_(std::move(config.address_book)) {
   const ipam::MeshView& view = *this;
+  reconcilers_.try_emplace(gossip::Channel::config, node_.name(), config_news_);
   if (config.names) {
     name_news_.emplace(node_.name(), config.names->wall);
+    name_replica_.emplace(*name_news_, known_peers());
+    reconcilers_.try_emplace(gossip::Channel::nameserver, node_.name(), *name_replica_);
     stored_names_ = std::move(config.names->stored);
   }
   if (!config.allocator) return;
@@ -131,33 +135,6 @@ PodNews::News Peer::pod_news(TimePoint now, std::uint64_t since) const {
   return pod_news_ ? pod_news_->news(now, since, range_owner()) : PodNews::News{};
 }
 
-Result<> Peer::add_name(TimePoint now, const std::string& container, const IpAddr& address,
-                        const std::string& name, PeerEffects& out) {
-  ensure(name_news_.has_value(), "a name while names are off");
-  auto changed = name_news_->add(container, address, name, holder());
-  if (!changed) return changed.error();
-  gossip::Effects raised;
-  tell_own_names(now, std::move(*changed), raised, out);
-  settle(now, raised, out);
-  return {};
-}
-
-void Peer::remove_names(TimePoint now, const dns::Selection& which, PeerEffects& out) {
-  ensure(name_news_.has_value(), "a name while names are off");
-  gossip::Effects raised;
-  tell_own_names(now, name_news_->remove(now, which), raised, out);
-  settle(now, raised, out);
-}
-
-void Peer::set_clock(TimePoint now, WallOffset wall, PeerEffects& out) {
-  auto names = name_news_ ? name_news_->set_clock(now, wall) : std::nullopt;
-  if (!names) return;
-  gossip::Effects raised;
-  node_.broadcast_message(now, gossip::Channel::nameserver, node_.name(), std::move(*names),
-                          raised);
-  settle(now, raised, out);
-}
-
 void Peer::mute_ipam(TimePoint now, bool muted, PeerEffects& out) {
   if (std::exchange(muted_, muted) == muted || muted || !allocator_) return;
   on_mesh(now, out, &gossip::Node::broadcast, gossip::Channel::ipam);
@@ -187,7 +164,8 @@ void Peer::forget_settled_conflicts(TimePoint now) {
 void Peer::on_deadline(TimePoint now, PeerEffects& out) {
   on_mesh(now, out, &gossip::Node::on_deadline);
   on_config_deadline(now, out);
-  if (name_news_) name_news_->on_deadline(now);
+  if (name_news_) on_names_deadline(now, out);
+  on_reconcile_deadline(now, out);
   if (!allocator_) return;
   pod_news_->drop_old(now);
   ipam::Effects asked;
@@ -198,6 +176,8 @@ void Peer::on_deadline(TimePoint now, PeerEffects& out) {
 std::optional<TimePoint> Peer::next_deadline() const {
   auto next = earliest(node_.next_deadline(), config_news_.next_deadline());
   if (name_news_) next = earliest(next, name_news_->next_deadline());
+  for (const auto& [channel, reconciler] : reconcilers_)
+    next = earliest(next, reconciler.next_deadline());
   return allocator_ ? earliest(next, allocator_->next_deadline()) : next;
 }
 
@@ -281,6 +261,10 @@ void Peer::settle(TimePoint now, gossip::Effects& raised, PeerEffects& out) {
     }
     if (name_news_ && std::holds_alternative<gossip::RoutesChanged>(effect)) {
       pass_on_names(now, node_.name(), name_news_->on_topology(now, known_peers()), raised, out);
+      review_postponed(now, gossip::Channel::nameserver, raised);
+    }
+    if (const auto* gone = std::get_if<gossip::LinkGone>(&effect)) {
+      stop_reconciling_with(now, gone->peer, raised);
     }
     out.mesh.push_back(std::move(effect));
   }
@@ -296,6 +280,10 @@ void Peer::settle(TimePoint now, ipam::Effects& asked, PeerEffects& out) {
 void Peer::deliver(TimePoint now, gossip::ChannelMessage& message, gossip::Effects& raised,
                    PeerEffects& out) {
   ensure(owns(message.channel), "the node hands up messages of owned channels only");
+  const bool reconciling = message.delivery == gossip::Delivery::comparison ||
+                           message.delivery == gossip::Delivery::older_comparison ||
+                           message.delivery == gossip::Delivery::neighbour;
+  if (reconciling && reconciles(message.channel)) return reconcile(now, message, raised, out);
   if (message.channel == gossip::Channel::config) return hear_of_config(now, message, raised, out);
   if (message.channel == gossip::Channel::pods) {
     hear_of_pods(now, message, raised);
@@ -324,6 +312,8 @@ void Peer::deliver(TimePoint now, gossip::ChannelMessage& message, gossip::Effec
     case gossip::Delivery::neighbour:
       refused = allocator_->on_neighbour(now, message.source, message.payload, asked);
       break;
+    case gossip::Delivery::older_comparison:
+      break;
   }
   carry(now, asked, raised, out);
   if (refused) node_.on_channel_error(now, message.link, *refused, raised);
@@ -341,35 +331,6 @@ void Peer::hear_of_pods(TimePoint now, gossip::ChannelMessage& message, gossip::
 
 void Peer::confirm_pods(TimePoint now, PeerEffects& out) {
   if (pod_news_->confirm(now, range_owner())) out.pod_news = true;
-}
-
-void Peer::hear_of_names(TimePoint now, const gossip::ChannelMessage& message,
-                         gossip::Effects& raised, PeerEffects& out) {
-  const bool broadcast = message.delivery == gossip::Delivery::broadcast;
-  if (!broadcast && message.delivery != gossip::Delivery::gossip) return;
-  // What gossip has brought is news to everybody: it goes along our own tree.
-  pass_on_names(now, broadcast ? message.source : node_.name(),
-                name_news_->on_message(now, message.source, message.payload, known_peers()), raised,
-                out);
-}
-
-void Peer::pass_on_names(TimePoint now, PeerName origin, NameNews::Heard heard,
-                         gossip::Effects& raised, PeerEffects& out) {
-  if (!heard.foreign.empty()) {
-    node_.broadcast_message(now, gossip::Channel::nameserver, origin,
-                            name_news_->message(now, std::move(heard.foreign)), raised);
-  }
-  if (heard.compare) node_.compare(now, gossip::Channel::nameserver, raised);
-  tell_own_names(now, std::move(heard.own), raised, out);
-}
-
-void Peer::tell_own_names(TimePoint now, NameNews::Entries changed, gossip::Effects& raised,
-                          PeerEffects& out) {
-  if (changed.empty()) return;
-  for (const dns::Entry& entry : changed)
-    out.store.emplace_back(StoreName{entry, holder()(entry.address.last_32_bits())});
-  node_.broadcast_message(now, gossip::Channel::nameserver, node_.name(),
-                          name_news_->message(now, std::move(changed)), raised);
 }
 
 void Peer::carry(TimePoint now, ipam::Effects& asked, gossip::Effects& raised, PeerEffects& out) {

@@ -7,6 +7,7 @@
 #pragma once
 
 #include <functional>
+#include <map>
 #include <optional>
 #include <string>
 #include <utility>
@@ -19,6 +20,7 @@
 #include "router/peer/config_news.h"
 #include "router/peer/name_news.h"
 #include "router/peer/pod_news.h"
+#include "router/peer/reconciler.h"
 
 namespace weft::peer {
 
@@ -75,6 +77,8 @@ struct PeerConfig {
   std::optional<Names> names{};
   gossip::PeerAddresses address_book{};  // as StoreAddressBook had it last
   std::vector<StoreConfig> documents{};  // the last of each kind
+  // False: names and signed configuration travel as in versions without `names1` and `config1`.
+  bool reconciliation = true;
 };
 
 // Whether two rings that had met (ipam::SeedConflictStatus) are apart by now, or of one seed: the
@@ -127,6 +131,9 @@ class Peer final : private gossip::ChannelStates, private ipam::MeshView {
   Result<> set_report_field(TimePoint now, std::uint8_t tag, std::optional<Bytes> value);
   const ConfigNews& config_news() const { return config_news_; }
 
+  // Whether a neighbor cannot fetch the channel's state, and so gets at most one message of it.
+  bool has_older_neighbor(gossip::Channel channel) const;
+
   // Mutes IPAM while the state cannot be stored: other peers get neither messages about addresses
   // nor addresses from us, since after a crash we would know less than they. Their messages are
   // merged all the same. Requests that change who owns addresses are refused meanwhile.
@@ -170,6 +177,7 @@ class Peer final : private gossip::ChannelStates, private ipam::MeshView {
   std::optional<std::uint64_t> hash(TimePoint now, gossip::Channel channel) const override;
   std::uint64_t ring_id() const override;
   bool finds_differences(gossip::Channel channel) const override;
+  bool reconciles(gossip::Channel channel) const override;
   std::optional<Bytes> last_change(gossip::Channel channel, PeerName origin) const override;
 
   bool known(PeerName peer) const override { return node_.knows(peer); }
@@ -184,15 +192,29 @@ class Peer final : private gossip::ChannelStates, private ipam::MeshView {
                PeerEffects& out);
   void hear_of_pods(TimePoint now, gossip::ChannelMessage& message, gossip::Effects& raised);
   void confirm_pods(TimePoint now, PeerEffects& out);
+  // peer_names.cc
   void hear_of_names(TimePoint now, const gossip::ChannelMessage& message, gossip::Effects& raised,
                      PeerEffects& out);
+  void take_names_page(TimePoint now, PeerName from, ByteView page, gossip::Effects& raised,
+                       PeerEffects& out);
   void pass_on_names(TimePoint now, PeerName origin, NameNews::Heard heard, gossip::Effects& raised,
                      PeerEffects& out);
-  void tell_own_names(TimePoint now, NameNews::Entries changed, gossip::Effects& raised,
+  void tell_own_names(TimePoint now, const NameNews::Entries& changed, gossip::Effects& raised,
                       PeerEffects& out);
+  void on_names_deadline(TimePoint now, PeerEffects& out);
+  // peer_reconcile.cc
+  void reconcile(TimePoint now, const gossip::ChannelMessage& message, gossip::Effects& raised,
+                 PeerEffects& out);
+  void review_postponed(TimePoint now, gossip::Channel channel, gossip::Effects& raised);
+  void stop_reconciling_with(TimePoint now, PeerName neighbor, gossip::Effects& raised);
+  void on_reconcile_deadline(TimePoint now, PeerEffects& out);
+  void compare_with_all(TimePoint now, gossip::Channel channel, gossip::Effects& raised);
+  void carry_reconciliation(TimePoint now, gossip::Channel channel, Reconciler::Effects effects,
+                            gossip::Effects& raised);
   // peer_config.cc
   void hear_of_config(TimePoint now, const gossip::ChannelMessage& message, gossip::Effects& raised,
                       PeerEffects& out);
+  void take_config_page(TimePoint now, ByteView page, gossip::Effects& raised, PeerEffects& out);
   void review_config(TimePoint now, gossip::Effects& raised, PeerEffects& out);
   void on_config_deadline(TimePoint now, PeerEffects& out);
   void carry_config(TimePoint now, PeerName origin, ConfigNews::Effects news,
@@ -214,7 +236,8 @@ class Peer final : private gossip::ChannelStates, private ipam::MeshView {
   }
   void carry(TimePoint now, ipam::Effects& asked, gossip::Effects& raised, PeerEffects& out);
 
-  bool pairs_;  // see gossip::NodeConfig
+  bool pairs_;           // see gossip::NodeConfig
+  bool reconciliation_;  // see PeerConfig
   gossip::Node node_;
   ConfigNews config_news_;
   std::uint64_t config_revision_ = 0;  // of the topology that it has seen
@@ -224,6 +247,8 @@ class Peer final : private gossip::ChannelStates, private ipam::MeshView {
   gossip::PeerAddresses address_book_;          // as it is stored
   std::optional<std::uint64_t> book_revision_;  // of the last comparison; none before start()
   std::optional<NameNews> name_news_;
+  std::optional<NameReplica> name_replica_;
+  std::map<gossip::Channel, Reconciler> reconcilers_;
   std::vector<StoreName> stored_names_;  // until start()
   bool muted_ = false;                   // we say nothing of addresses
   // The allocator's state that was last hashed: the hash is needed far more often than it changes.

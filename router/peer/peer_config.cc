@@ -30,11 +30,19 @@ void Peer::hear_of_config(TimePoint now, const gossip::ChannelMessage& message,
   carry_config(now, message.source, std::move(news), raised, out);
 }
 
+void Peer::take_config_page(TimePoint now, ByteView page, gossip::Effects& raised,
+                            PeerEffects& out) {
+  ConfigNews::Effects news;
+  config_news_.on_page(now, page, news);
+  carry_config(now, node_.name(), std::move(news), raised, out);
+}
+
 void Peer::review_config(TimePoint now, gossip::Effects& raised, PeerEffects& out) {
   config_revision_ = node_.topology().revision();
   ConfigNews::Effects news;
   config_news_.on_mesh_change(now, news);
   carry_config(now, node_.name(), std::move(news), raised, out);
+  review_postponed(now, gossip::Channel::config, raised);
 }
 
 void Peer::on_config_deadline(TimePoint now, PeerEffects& out) {
@@ -56,7 +64,9 @@ void Peer::carry_config(TimePoint now, PeerName origin, ConfigNews::Effects news
   if (!news.broadcast.empty()) {
     node_.broadcast_message(now, kChannel, node_.name(), std::move(news.broadcast), raised);
   }
-  if (news.compare) node_.compare(now, kChannel, raised);
+  for (const PeerName relay : news.state_through)
+    node_.broadcast_through(now, kChannel, relay, {.everything = true}, raised);
+  if (news.compare) compare_with_all(now, kChannel, raised);
 }
 
 }  // namespace weft::peer

@@ -14,7 +14,7 @@ using namespace weft::dns;
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
   const auto message = parse_table(fuzz::view(data, size));
   if (!message) return 0;
-  ensure(message->entries.size() <= kEntriesMax, "too many entries");
+  ensure(message->entries.size() <= kMessageEntriesMax, "too many entries");
   ensure(std::all_of(message->entries.begin(), message->entries.end(),
                      [](const Entry& e) { return is_domain_name(e.name); }),
          "an entry without a name");

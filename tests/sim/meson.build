@@ -8,7 +8,8 @@ executable('weft-sim', 'sim_main.cc', link_with: sim_world, dependencies: [peer_
 executable('weft-members', 'members_main.cc', dependencies: [trust_dep], build_by_default: false)
 if get_option('tests')
   test('sim', executable('test_sim',
-    ['go_reader_test.cc', 'histories_test.cc', 'ledger_test.cc', 'names_test.cc', 'pods_test.cc'],
+    ['go_reader_test.cc', 'histories_test.cc', 'ledger_test.cc', 'names_test.cc', 'pods_test.cc',
+     'reconciliation_test.cc'],
     link_with: sim_world, dependencies: [peer_dep, test_dep]), suite: 'sim', timeout: 600)
 endif
 

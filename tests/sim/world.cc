@@ -90,6 +90,8 @@ peer::PeerConfig World::config_of(HostId id) {
                                                              .init = std::move(init),
                                                              .wall = wall_of(id)}};
   config.address_book = host.disk.address_book;
+  config.documents = host.disk.documents;
+  config.reconciliation = id >= options_.whole_states;
   if (options_.names) {
     config.names.emplace();
     config.names->wall = wall_of(0);
@@ -97,7 +99,7 @@ peer::PeerConfig World::config_of(HostId id) {
       config.names->stored.push_back(stored);
   }
   if (options_.password) {
-    config.node.secrets.emplace_back("simulated");
+    config.node.secrets.emplace_back(options_.secret);
     config.node.host_key = crypto::HostKeyPair::generate(rng_);
   }
   return config;
@@ -260,6 +262,8 @@ void World::store(HostId id, const std::vector<peer::StoreOp>& ops) {
       disk.targets = targets->targets;
     } else if (const auto* book = std::get_if<peer::StoreAddressBook>(&op)) {
       disk.address_book = book->addresses;
+    } else if (const auto* document = std::get_if<peer::StoreConfig>(&op)) {
+      disk.documents.push_back(*document);
     } else if (const auto* name = std::get_if<peer::StoreName>(&op)) {
       disk.names.erase(name->entry.name);
       if (name->entry.alive()) disk.names.emplace(name->entry.name, *name);
@@ -284,6 +288,7 @@ void World::carry_out(HostId id, const gossip::Effect& effect) {
     network_.dial({id, dial->link, hosts_[id].runs}, dial->to);
   } else if (const auto* send = std::get_if<gossip::Send>(&effect)) {
     read_as_weave(id, *send);
+    bytes_sent_ += send->bytes.size();
     network_.send(id, send->link, send->bytes);
   } else if (const auto* close = std::get_if<gossip::Close>(&effect)) {
     readers_.erase({id, close->link});

@@ -36,7 +36,9 @@ struct WorldOptions {
   std::size_t late = 0;          // the last hosts are not started
   std::size_t plain_gossip = 0;  // so many of the first hosts tell whole topologies, as Weave does
   std::size_t conn_limit = 200;
-  bool names = false;  // hosts have names of containers, and one clock
+  bool names = false;            // hosts have names of containers, and one clock
+  std::size_t whole_states = 0;  // so many of the first hosts lack `names1` and `config1`
+  std::string secret = "simulated";
   std::ostream* story = nullptr;
 };
 
@@ -49,6 +51,7 @@ class World final : private Endpoints {
   void run_for(Duration span);
   TimePoint now() const { return timeline_.now(); }
   std::uint64_t events() const { return events_; }
+  std::uint64_t bytes_sent() const { return bytes_sent_; }  // by all hosts, on all streams
   const std::string& breach() const { return breach_.empty() ? ledger_.breach() : breach_; }
 
   // Hosts.
@@ -83,6 +86,8 @@ class World final : private Endpoints {
   void connect(HostId id, const std::vector<HostId>& to, bool replace);
   void forget(HostId id, HostId which);
   void remove_peer(HostId id, PeerName gone);
+  void offer_document(HostId id, const trust::ConfigDocument& document);
+  void set_report(HostId id, const Bytes& field);
   void reset(HostId id);  // hands over, forgets, goes down
 
   // Views.
@@ -107,6 +112,7 @@ class World final : private Endpoints {
     std::vector<std::string> targets;
     std::map<std::string, peer::StoreName> names{};
     gossip::PeerAddresses address_book{};
+    std::vector<peer::StoreConfig> documents{};
   };
   struct Request {
     std::string ident;
@@ -173,6 +179,7 @@ class World final : private Endpoints {
   std::set<PeerName> gone_;
   std::vector<PeerName> first_names_;
   std::uint64_t events_ = 0;
+  std::uint64_t bytes_sent_ = 0;
   std::uint64_t last_id_ = 0;
   // Requests that are answered at once have numbers of their own: those of clients name them.
   std::uint64_t last_order_ = std::uint64_t{1} << 32;

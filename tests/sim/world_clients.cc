@@ -2,6 +2,7 @@
 // Clients and operators of simulated hosts, and the promises made to them.
 #include <algorithm>
 
+#include "gossip/trust/report_fields.h"
 #include "tests/sim/world.h"
 
 namespace weft::sim {
@@ -76,6 +77,18 @@ void World::add_name(HostId id, const std::string& name, Ipv4Addr address) {
 
 void World::remove_names(HostId id, const dns::Selection& which) {
   call(id, [&](peer::Peer& peer, auto& out) { peer.remove_names(now(), which, out); });
+}
+
+void World::offer_document(HostId id, const trust::ConfigDocument& document) {
+  call(id, [&](peer::Peer& peer, auto& out) {
+    if (!peer.offer_document(now(), document, out)) breach("a document was refused");
+  });
+}
+
+void World::set_report(HostId id, const Bytes& field) {
+  call(id, [&](peer::Peer& peer, auto&) {
+    if (!peer.set_report_field(now(), trust::kInventoryTag, field)) breach("a report was refused");
+  });
 }
 
 void World::wait_for_ring(HostId id) {

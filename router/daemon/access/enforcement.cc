@@ -17,6 +17,8 @@ namespace {
 
 constexpr std::chrono::milliseconds kUpdatePause{20};
 constexpr std::chrono::milliseconds kUpdateInterval{500};
+// In a large mesh, rebuilding the view takes at most a fifth of the control thread's time.
+constexpr int kRebuildPauseFactor = 5;
 // After a start, other hosts' reports have this long to arrive before connections are cut.
 constexpr std::chrono::seconds kReportsSettle{10};
 // The previous rules stay in force this long while the next are compiled.
@@ -117,19 +119,23 @@ void Enforcement::on_containers_change() {
 }
 
 void Enforcement::on_reports_change() {
+  // Most changes of reports only say what a host has applied, which is not part of the view.
+  const std::uint64_t revision = parts_.config.news().revision(trust::kInventoryTag);
+  if (std::exchange(inventory_revision_, revision) == revision) return;
   view_stale_ = true;
   update_soon();
 }
 
 void Enforcement::update_soon() {
   if (std::exchange(due_, true)) return;
-  timer_.arm(std::max<TimePoint>(parts_.loop.now(), updated_at_ + kUpdatePause));
+  timer_.arm(std::max<TimePoint>(parts_.loop.now(), updated_at_ + pause_));
 }
 
 void Enforcement::update() {
   due_ = false;
   updated_at_ = parts_.loop.now();
   timer_.arm(updated_at_ + kUpdateInterval);
+  pause_ = kUpdatePause;
   auto nft = linux_net::Nft::open();
   const auto stamp = nft ? linux_net::read_rules_stamp(*nft) : Result<std::string>(nft.error());
   kernel_stamp_ = stamp ? *stamp : "";
@@ -151,8 +157,11 @@ void Enforcement::update() {
   std::vector<rules::RoutedPrefix> routed = routed_prefixes();
   const bool settling = updated_at_ < started_ + kReportsSettle;
   if (std::exchange(view_stale_, false) || routed != view_.routes || settling != view_.settling) {
+    const TimePoint began = parts_.loop.now();
     rebuild_view(std::move(routed), settling);
     set_source_check();
+    pause_ = std::max<Duration>(kUpdatePause, kRebuildPauseFactor * (parts_.loop.now() - began));
+    timer_.arm(updated_at_ + std::max<Duration>(kUpdateInterval, pause_));
   } else if (closed_ != was_closed) {
     set_source_check();
   }

@@ -65,10 +65,12 @@ class Enforcement {
   const AccessParts& parts_;
   std::function<void()> on_open_;
   std::uint64_t number_ = 0;
+  std::uint64_t inventory_revision_ = 0;  // of the reports, when the view was last marked stale
   bool enforces_ = false;
   std::string wanted_stamp_, kernel_stamp_;
   std::string wrong_line_, kernel_problem_, report_problem_;
   TimePoint started_, changed_at_, updated_at_{};
+  Duration pause_{};  // from the last update to the next
   rules::MeshView view_;
   std::vector<rules::Conflict> conflicts_;
   bool closed_ = false;

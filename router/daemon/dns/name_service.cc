@@ -399,6 +399,14 @@ std::vector<std::string> NameService::problems() const {
                   std::to_string(dns::kEntriesOfOnePeerMax) +
                   " per host); remove names or containers");
   }
+  if (!peer_.names()->table().fits_message() &&
+      peer_.has_older_neighbor(gossip::Channel::nameserver)) {
+    out.push_back("a neighbor runs Weave, an older Weft or --no-dns, so it carries only " +
+                  std::to_string(dns::kMessageEntriesMax) + " DNS names or " +
+                  std::to_string(dns::kMessageTextMax >> 20U) +
+                  " MiB of them, and some may not resolve there and behind it; upgrade it, or "
+                  "enable DNS there");
+  }
   out.insert(out.end(), options_.problems.begin(), options_.problems.end());
   if (!serves()) return out;
   out.insert(out.end(), options_.server_problems.begin(), options_.server_problems.end());

@@ -5,6 +5,7 @@
 #include <map>
 
 #include "base/text.h"
+#include "router/peer/config_news.h"
 
 namespace weft::daemon {
 namespace {
@@ -45,6 +46,21 @@ void add_host_problems(const AccessRulesStatus& status, std::vector<std::string>
     }
     out.push_back("the access rules are not fully in force on " + some_hosts(status, names) + ": " +
                   problem);
+  }
+}
+
+void add_report_limits(const AccessRulesStatus& status, std::vector<std::string>& out) {
+  if (status.dropped_reports != 0) {
+    out.push_back("the newest reports of " + std::to_string(status.dropped_reports) +
+                  " hosts were dropped, because all hosts' reports exceed " +
+                  std::to_string(peer::kReportBytesMax >> 20U) +
+                  " MiB, so access rules deny their new containers; remove containers or names");
+  }
+  if (status.too_large_for_older) {
+    out.push_back("a neighbor runs Weave or an older Weft, which carries only " +
+                  std::to_string(peer::kMessageReportBytesMax >> 20U) +
+                  " MiB of the hosts' reports, so access rules may deny some containers there and "
+                  "behind it; upgrade it");
   }
 }
 
@@ -93,6 +109,7 @@ void add_access_rules_findings(Snapshot& snapshot) {
         "other hosts have access rules that this host lacks, so its containers are unprotected; "
         "if that lasts, repeat weave policy apply on the host with the admin key");
   }
+  add_report_limits(status, snapshot.degraded);
   if (!status.count) return;
   add_host_problems(status, snapshot.degraded);
   add_unproven_hosts(snapshot);

@@ -72,6 +72,8 @@ struct AccessRulesStatus {
   std::vector<Host> hosts;    // those that are online
   std::vector<std::pair<IpAddr, std::vector<PeerName>>> conflicts;  // and who reports the address
   std::vector<std::string> unmatched_names;                         // that no container has now
+  std::size_t dropped_reports = 0;   // hosts whose newest report found no room here
+  bool too_large_for_older = false;  // a neighbor that cannot fetch reports gets only some
 };
 
 struct DnsStatus {

@@ -77,17 +77,10 @@ Result<std::optional<Entry>> Table::add(const std::string& container, const IpAd
 
 std::vector<Entry> Table::remove(UnixTime now, const Selection& which) {
   std::vector<Entry> out;
-  auto at = entries_.begin();
-  auto end = entries_.end();
-  if (which.name) {
-    const std::string name = lower_case(*which.name);
-    at = entries_.lower_bound({.name = name, .origin = {}, .container = {}, .address = {}});
-    // No name holds this character, and no other name lies before it.
-    end = entries_.lower_bound({.name = name + '\0', .origin = {}, .container = {}, .address = {}});
-  }
-  for (; at != end; ++at) {
+  const std::string name = lower_case(which.name.value_or(""));
+  for (const auto at : index_of(self_)) {
     const auto& [key, held] = *at;
-    const bool chosen = key.origin == self_ && held.tombstone == 0 &&
+    const bool chosen = held.tombstone == 0 && (!which.name || key.name == name) &&
                         (!which.address || key.address.last_32_bits() == which.address) &&
                         (!which.container || key.container == which.container ||
                          without_marks(key.container) == which.container);
@@ -101,18 +94,42 @@ std::vector<Entry> Table::remove(UnixTime now, const Selection& which) {
   return out;
 }
 
-std::vector<Entry> Table::own_entries() const {
+const std::vector<Table::Entries::iterator>& Table::index_of(PeerName origin) const {
+  static const std::vector<Entries::iterator> kNone;
+  const auto found = by_origin_.find(origin);
+  return found == by_origin_.end() ? kNone : found->second.entries;
+}
+
+std::vector<Entry> Table::entries_of(PeerName origin) const {
   std::vector<Entry> out;
-  for (const auto& [key, state] : entries_) {
-    if (key.origin == self_ && state.tombstone == 0) out.push_back(entry_of(key, state));
-  }
+  for (const auto at : index_of(origin))
+    out.push_back(entry_of(at->first, at->second));
+  return out;
+}
+
+std::vector<Entry> Table::own_entries() const {
+  std::vector<Entry> out = entries_of(self_);
+  std::erase_if(out, [](const Entry& entry) { return !entry.alive(); });
   return out;
 }
 
 std::set<std::string> Table::containers_here() const {
   std::set<std::string> out;
-  for (const auto& [key, state] : entries_)
-    if (key.origin == self_ && state.tombstone == 0) out.insert(without_marks(key.container));
+  for (const auto at : index_of(self_))
+    if (at->second.tombstone == 0) out.insert(without_marks(at->first.container));
+  return out;
+}
+
+std::uint64_t Table::hash_of(PeerName origin) const {
+  const auto found = by_origin_.find(origin);
+  return found == by_origin_.end() ? 0 : found->second.hash;
+}
+
+std::vector<std::pair<PeerName, std::uint64_t>> Table::origin_hashes() const {
+  std::vector<std::pair<PeerName, std::uint64_t>> out;
+  out.reserve(by_origin_.size());
+  for (const auto& [name, origin] : by_origin_)
+    out.emplace_back(name, origin.hash);
   return out;
 }
 
@@ -183,30 +200,28 @@ std::optional<Entry> Table::correct(UnixTime now, const Entry& told) {
 }
 
 void Table::forget(PeerName origin) {
-  if (!by_origin_.contains(origin)) return;
-  for (auto at = entries_.begin(); at != entries_.end();)
-    at = at->first.origin == origin ? erase(at) : std::next(at);
+  erase_if(origin, [](const State&) { return true; });
 }
 
 void Table::forget_but_linger(PeerName origin) {
-  if (!by_origin_.contains(origin)) return;
-  for (const auto& [key, state] : entries_) {
-    if (key.origin != origin || state.tombstone != 0 || !lingering_.insert(key).second) continue;
+  for (const auto at : index_of(origin)) {
+    const auto& [key, state] = *at;
+    if (state.tombstone != 0 || !lingering_[origin].insert(key).second) continue;
     living_.add(key.name, key.address, marks_of(key.container));
   }
   forget(origin);
 }
 
 void Table::end_lingering(PeerName origin) {
-  std::erase_if(lingering_, [&](const Key& key) {
-    if (key.origin == origin) living_.remove(key.name, key.address, marks_of(key.container));
-    return key.origin == origin;
-  });
+  const auto ended = lingering_.extract(origin);
+  if (ended.empty()) return;
+  for (const Key& key : ended.mapped())
+    living_.remove(key.name, key.address, marks_of(key.container));
 }
 
 bool Table::full() const {
   const auto at_limit = [](const auto& origin) {
-    return origin.second >= kEntriesOfOnePeerMax;
+    return origin.second.entries.size() >= kEntriesOfOnePeerMax;
   };
   return entries_.size() >= kEntriesMax || text_ + kNameMax + kContainerIdMax > kTextMax ||
          std::ranges::any_of(by_origin_, at_limit);
@@ -214,10 +229,10 @@ bool Table::full() const {
 
 void Table::sweep(UnixTime now) {
   if (living_count_ == entries_.size()) return;
-  for (auto at = entries_.begin(); at != entries_.end();) {
-    const UnixTime tombstone = at->second.tombstone;
-    const bool old = tombstone != 0 && tombstone + kTombstoneSeconds <= now;
-    at = old ? erase(at) : std::next(at);
+  for (const auto& [origin, hash] : origin_hashes()) {
+    erase_if(origin, [now](const State& state) {
+      return state.tombstone != 0 && state.tombstone + kTombstoneSeconds <= now;
+    });
   }
 }
 
@@ -230,27 +245,35 @@ std::vector<Entry> Table::entries() const {
 }
 
 bool Table::has_room(const Key& key) const {
-  const auto of_one = by_origin_.find(key.origin);
-  return entries_.size() < kEntriesMax &&
-         (of_one == by_origin_.end() || of_one->second < kEntriesOfOnePeerMax) &&
+  return entries_.size() < kEntriesMax && index_of(key.origin).size() < kEntriesOfOnePeerMax &&
          text_ + key.name.size() + key.container.size() <= kTextMax;
 }
 
 bool Table::make_room(const Key& key) {
-  const bool full = entries_.size() >= kEntriesMax;
-  for (auto at = entries_.begin(); at != entries_.end();) {
-    const bool goes = at->second.tombstone != 0 && (full || at->first.origin == key.origin);
-    at = goes ? erase(at) : std::next(at);
+  if (living_count_ == entries_.size()) return false;
+  const auto is_removed = [](const State& state) {
+    return state.tombstone != 0;
+  };
+  if (entries_.size() < kEntriesMax) {
+    erase_if(key.origin, is_removed);
+  } else {
+    for (const auto& [origin, hash] : origin_hashes())
+      erase_if(origin, is_removed);
   }
   return has_room(key);
 }
 
 void Table::insert(const Key& key, State state) {
-  if (lingering_.erase(key) != 0) living_.remove(key.name, key.address, marks_of(key.container));
-  ++by_origin_[key.origin];
+  const auto lingering = lingering_.find(key.origin);
+  if (lingering != lingering_.end() && lingering->second.erase(key) != 0) {
+    living_.remove(key.name, key.address, marks_of(key.container));
+  }
   text_ += key.name.size() + key.container.size();
   count_in(key, state);
-  entries_.emplace(key, std::move(state));
+  std::vector<Entries::iterator>& index = by_origin_[key.origin].entries;
+  const auto place =
+      std::ranges::partition_point(index, [&](const auto& at) { return at->first < key; });
+  index.insert(place, entries_.emplace(key, std::move(state)).first);
 }
 
 void Table::change(Entries::iterator at, State state) {
@@ -259,12 +282,22 @@ void Table::change(Entries::iterator at, State state) {
   count_in(at->first, at->second);
 }
 
-Table::Entries::iterator Table::erase(Entries::iterator at) {
-  const auto& [key, state] = *at;
-  count_out(key, state);
-  text_ -= key.name.size() + key.container.size();
-  count_down(by_origin_, key.origin);
-  return entries_.erase(at);
+void Table::erase_if(PeerName origin, const std::function<bool(const State&)>& goes) {
+  const auto found = by_origin_.find(origin);
+  if (found == by_origin_.end()) return;
+  std::vector<Entries::iterator> kept;
+  for (const auto at : found->second.entries) {
+    const auto& [key, state] = *at;
+    if (!goes(state)) {
+      kept.push_back(at);
+      continue;
+    }
+    count_out(key, state);
+    text_ -= key.name.size() + key.container.size();
+    entries_.erase(at);
+  }
+  found->second.entries = std::move(kept);
+  if (found->second.entries.empty()) by_origin_.erase(found);
 }
 
 // The sum of the entries' hashes does not depend on their order.
@@ -278,7 +311,9 @@ std::uint64_t Table::hash_of(const Key& key, const State& state) {
 
 void Table::count_in(const Key& key, const State& state) {
   if (state.tombstone != 0) return;
-  hash_ += hash_of(key, state);
+  const std::uint64_t hash = hash_of(key, state);
+  hash_ += hash;
+  by_origin_[key.origin].hash += hash;
   ++living_count_;
   living_.add(key.name, key.address, marks_of(key.container));
   if (key.origin == self_) ++own_addresses_[key.address.last_32_bits()];
@@ -286,7 +321,9 @@ void Table::count_in(const Key& key, const State& state) {
 
 void Table::count_out(const Key& key, const State& state) {
   if (state.tombstone != 0) return;
-  hash_ -= hash_of(key, state);
+  const std::uint64_t hash = hash_of(key, state);
+  hash_ -= hash;
+  by_origin_[key.origin].hash -= hash;
   --living_count_;
   living_.remove(key.name, key.address, marks_of(key.container));
   if (key.origin == self_) count_down(own_addresses_, key.address.last_32_bits());

@@ -22,11 +22,14 @@
 namespace weft::dns {
 
 // What is beyond these is ignored, and counted.
-inline constexpr std::size_t kEntriesMax = 65'536;
+inline constexpr std::size_t kEntriesMax = 524'288;  // 100 for each of 5,000 hosts
 inline constexpr std::size_t kEntriesOfOnePeerMax = 4096;
 inline constexpr std::size_t kContainerIdMax = 128;
-// Bytes of all names and ids together: with it the whole table fits a message of gossip.
-inline constexpr std::size_t kTextMax = std::size_t{5} << 20;
+// Bytes of all names and ids together.
+inline constexpr std::size_t kTextMax = std::size_t{64} << 20;
+// The same limits for one message of gossip, and for the whole table of a host without `names1`.
+inline constexpr std::size_t kMessageEntriesMax = 65'536;
+inline constexpr std::size_t kMessageTextMax = std::size_t{5} << 20;
 // How long others are told that an entry was removed.
 inline constexpr std::int64_t kTombstoneSeconds = 30 * 60L;
 
@@ -55,6 +58,12 @@ struct Selection {
 class Table {
  public:
   explicit Table(PeerName self) : self_(self) {}
+  // A copy's index would refer to the original's entries.
+  Table(const Table&) = delete;
+  Table& operator=(const Table&) = delete;
+  Table(Table&&) = default;
+  Table& operator=(Table&&) = default;
+  ~Table() = default;
 
   // Registers a name of this host; `name` is a domain name. Returns the entry to be told and
   // stored; nothing: it was there. too_large: a limit is reached.
@@ -83,6 +92,8 @@ class Table {
 
   // In Weave's order: by name without case, origin, container and address.
   std::vector<Entry> entries() const;
+  // Those of one host, with its tombstones.
+  std::vector<Entry> entries_of(PeerName origin) const;
   // The living ones of this host.
   std::vector<Entry> own_entries() const;
   // Those for which this host has registered a living name.
@@ -99,6 +110,12 @@ class Table {
   bool full() const;
   // Equal for tables with the same living names: who lacks a tombstone alone lacks nothing.
   std::uint64_t hash() const { return hash_; }
+  // One host's share of hash(); 0 if it has no living names.
+  std::uint64_t hash_of(PeerName origin) const;
+  // The hosts that have entries, in ascending order, each with its share.
+  std::vector<std::pair<PeerName, std::uint64_t>> origin_hashes() const;
+  // Whether the table is within the limits of one message.
+  bool fits_message() const { return size() <= kMessageEntriesMax && text_ <= kMessageTextMax; }
 
  private:
   struct Key {
@@ -114,6 +131,10 @@ class Table {
     UnixTime tombstone = 0;
   };
   using Entries = std::map<Key, State>;
+  struct Origin {
+    std::vector<Entries::iterator> entries;  // in the order of their keys; never empty
+    std::uint64_t hash = 0;
+  };
 
   static Key key_of(const Entry& entry);
   static State state_of(const Entry& entry);
@@ -122,13 +143,14 @@ class Table {
   static std::uint64_t hash_of(const Key& key, const State& state);
 
   std::optional<Entry> correct(UnixTime now, const Entry& told);
+  const std::vector<Entries::iterator>& index_of(PeerName origin) const;
   bool has_room(const Key& key) const;
-  // Drops the tombstones that take its room. Walks over all entries: no message does it twice.
+  // Drops the tombstones that take its room. May walk over all entries: no message does it twice.
   bool make_room(const Key& key);
   // All changes of the map, so that the views below follow.
   void insert(const Key& key, State state);
   void change(Entries::iterator at, State state);
-  Entries::iterator erase(Entries::iterator at);
+  void erase_if(PeerName origin, const std::function<bool(const State&)>& goes);
   void count_in(const Key& key, const State& state);
   void count_out(const Key& key, const State& state);
 
@@ -136,8 +158,8 @@ class Table {
   std::int64_t first_version_ = 0;
   Entries entries_;
   Directory living_;
-  std::set<Key> lingering_;
-  std::map<PeerName, std::size_t> by_origin_;      // how many entries
+  std::map<PeerName, std::set<Key>> lingering_;  // by origin
+  std::map<PeerName, Origin> by_origin_;
   std::map<Ipv4Addr, std::size_t> own_addresses_;  // how many living names of this host
   std::size_t text_ = 0;
   std::size_t living_count_ = 0;

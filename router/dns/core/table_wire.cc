@@ -123,7 +123,7 @@ Result<TableMessage> parse_table(ByteView in) {
       continue;
     }
     const Family family = *field == 1 ? Family::ipv4 : Family::ipv6;
-    if (d.enter() > kEntriesMax - out.entries.size()) {
+    if (d.enter() > kMessageEntriesMax - out.entries.size()) {
       d.fail({Errc::too_large, 0, "names: too many entries"});
     }
     while (d.next_element()) {

@@ -20,7 +20,7 @@ struct TableMessage {
 };
 
 // Leaves out entries beyond our limits, and names that nobody can ask for. Refuses more than
-// kEntriesMax entries.
+// kMessageEntriesMax entries.
 Result<TableMessage> parse_table(ByteView in);
 // Sorts the entries, and writes one of those that differ in case alone: a Weave host ends at the
 // second.

@@ -49,6 +49,16 @@ TEST_CASE("access rules: a host that lacks the rules of the others is degraded")
   CHECK(snapshot.degraded.size() == 1);
 }
 
+TEST_CASE("access rules: reports beyond a size limit make the status degraded") {
+  Snapshot snapshot = with_rules();
+  snapshot.access_rules.dropped_reports = 2;
+  snapshot.access_rules.too_large_for_older = true;
+  add_access_rules_findings(snapshot);
+  REQUIRE(snapshot.degraded.size() == 2);
+  CHECK(snapshot.degraded[0].starts_with("the newest reports of 2 hosts were dropped"));
+  CHECK(snapshot.degraded[1].find("only 6 MiB") != std::string::npos);
+}
+
 TEST_CASE("access rules: traffic that relays can read is reported as dropped") {
   for (const bool audit : {false, true}) {
     Snapshot snapshot = with_rules();

@@ -104,3 +104,88 @@ TEST_CASE("config news: reports: one waits for its run, and outlives it by a min
   world.news.on_deadline(TimePoint() + kReportGrace, out);
   CHECK(world.news.reports().empty());
 }
+
+TEST_CASE("config news: reports: a field's revision ignores changes of other fields") {
+  ConfigWorld world;
+  world.sign_members();
+  world.meet(7);
+  std::uint64_t version = 0;
+  const auto changes_field_2 = [&](trust::ReportFields fields) {
+    trust::HostReport report{
+        .name = name_of(2), .uid = {7}, .version = ++version, .fields = std::move(fields)};
+    trust::sign(report, acceptor());
+    const std::uint64_t before = world.news.revision(2);
+    REQUIRE(world.hear(report).changed);
+    return world.news.revision(2) != before;
+  };
+  CHECK(changes_field_2({{2, Bytes(1)}}));
+  CHECK_FALSE(changes_field_2({{2, Bytes(1)}, {130, Bytes(1)}}));
+  CHECK(changes_field_2({{2, Bytes(2)}}));
+  CHECK(changes_field_2({}));
+  CHECK(changes_field_2({{2, Bytes(2)}}));
+  const std::uint64_t current = world.news.revision(2);
+  world.meet(8);
+  CHECK(world.news.revision(2) != current);
+}
+
+TEST_CASE("config news: limits: a report without room is counted until it has been fetched") {
+  gossip::Topology topology{{.name = name_of(1), .uid = {1}}};
+  const trust::Members members{{.name = name_of(1)}};
+  ConfigNews news{{.topology = topology, .members = members}};
+  const auto hear = [&](unsigned host, std::uint64_t version, std::size_t size) {
+    topology.apply({{.name = name_of(host), .uid = {1}, .version = 1}});
+    Bytes message;
+    trust::append_entry(
+        message,
+        trust::HostReport{
+            .name = name_of(host), .uid = {1}, .version = version, .fields = {{2, Bytes(size)}}});
+    ConfigNews::Effects out;
+    news.on_page({}, message, out);
+    return out.changed;
+  };
+  constexpr std::size_t kLarge = 250'000;
+  REQUIRE(hear(2, 1, 0));
+  REQUIRE(hear(2, 2, kLarge));
+  const PartDigest large = news.digests().front();
+  REQUIRE(hear(2, 3, 0));
+  CHECK(news.need(large) == Replica::Need::no);
+  unsigned host = 3;
+  while (host < 1000 && hear(host, 1, kLarge))
+    ++host;
+  CHECK(host - 3 == kReportBytesMax / kLarge);
+  CHECK(news.dropped_report_count() == 1);
+  CHECK_FALSE(hear(2, 4, kLarge));
+  CHECK(news.dropped_report_count() == 2);
+  CHECK_FALSE(news.fits_message());
+  CHECK(news.state()->size() <= kMessageReportBytesMax);
+
+  REQUIRE(hear(3, 2, 0));
+  CHECK(hear(2, 4, kLarge));
+  CHECK(news.dropped_report_count() == 1);
+  topology.apply({{.name = name_of(host), .uid = {2}, .version = 2}});
+  ConfigNews::Effects out;
+  news.on_mesh_change({}, out);
+  CHECK(news.dropped_report_count() == 0);
+}
+
+TEST_CASE("config news: a neighbor that relays unread gets the state only for hosts behind it") {
+  ConfigWorld world;
+  world.sign_members();
+  world.hear(config_by(admin(), 1));
+  for (const unsigned host : {2U, 3U})
+    world.topology.add_connection({.peer = name_of(host)});
+  std::uint64_t version = 0;
+  const auto relays_if_2_links_to = [&](unsigned host) {
+    world.topology.apply({{.name = name_of(2),
+                           .uid = {2},
+                           .version = ++version,
+                           .connections = {{.peer = name_of(1)}, {.peer = name_of(host)}}}});
+    world.change({});
+    ConfigNews::Effects out;
+    world.news.on_deadline(TimePoint() + kConfigQuiet, out);
+    CHECK(out.compare);
+    return out.state_through;
+  };
+  CHECK(relays_if_2_links_to(3).empty());
+  CHECK(relays_if_2_links_to(4) == std::vector{name_of(2)});
+}

@@ -211,3 +211,45 @@ TEST_CASE("name news: bad input: an unreadable message changes nothing") {
   CHECK(b.on_message(kStart, kA, as_bytes("what is this"), kAll).foreign.empty());
   CHECK_FALSE(b.skew().has_value());
 }
+
+TEST_CASE("name news: changes soon after a broadcast wait, and each entry is sent once") {
+  NameNews a(kA, kWall);
+  CHECK(a.publish(kStart, a.add("c1", kWeb, "web.x.", kFree).value()).has_value());
+  CHECK_FALSE(a.publish(kStart, a.add("c1", kDb, "db.x.", kFree).value()).has_value());
+  CHECK_FALSE(a.publish(kStart, a.remove(kStart, {})).has_value());
+  REQUIRE(a.next_deadline() == kStart + kNamesPause);
+  const auto sent = dns::parse_table(a.on_deadline(kStart + kNamesPause).broadcast.value());
+  CHECK(sent->entries == a.table().entries());
+}
+
+TEST_CASE(
+    "name news: neighbors are asked to compare when a host whose names were dropped is back") {
+  NameNews b(kB, kWall);
+  b.on_message(kStart, kA, told(), kAll);
+  b.on_peer_gone(kStart, kA);
+  b.on_topology(kStart, kNobody);
+  CHECK_FALSE(b.on_deadline(kStart + 1s).compare);
+  b.on_topology(kStart + 1s, kAll);
+  CHECK(b.on_deadline(kStart + 2s).compare);
+}
+
+TEST_CASE("name news: limits: the state for older hosts stays within their limits") {
+  NameNews b(kB, kWall);
+  REQUIRE(b.add("c1", kWeb, "own.x.", kFree).has_value());
+  const std::string label(60, 'n');
+  for (std::uint64_t origin = 3; origin < 7; ++origin) {
+    NameNews::Entries entries(dns::kEntriesOfOnePeerMax,
+                              {.container = std::string(dns::kContainerIdMax, 'c'),
+                               .origin = PeerName::from_u48(origin),
+                               .name = label + "." + label + "." + label + "." + label + "."});
+    for (std::uint32_t i = 0; i < entries.size(); ++i)
+      entries[i].address = Ipv4Addr{i + 1};
+    CHECK(b.table().fits_message());
+    b.on_message(kStart, kA, b.message(kStart, entries), kAll);
+  }
+  CHECK(living(b) == 1 + 4 * dns::kEntriesOfOnePeerMax);
+  CHECK_FALSE(b.table().fits_message());
+  const auto state = dns::parse_table(b.state(kStart).value());
+  CHECK(state->entries.size() == 1 + 3 * dns::kEntriesOfOnePeerMax);
+  CHECK(state->entries.back().name == "own.x.");
+}

@@ -1,0 +1,34 @@
+// SPDX-License-Identifier: Apache-2.0
+// A message of set reconciliation has one encoding, and a host in the middle of a fetch answers any
+// of them with readable messages.
+#include <algorithm>
+
+#include "base/ensure.h"
+#include "router/peer/name_news.h"
+#include "router/peer/reconciler.h"
+#include "tests/fuzz/input.h"
+
+using namespace weft;
+using namespace weft::peer;
+
+extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
+  const ByteView in = fuzz::view(data, size);
+  const auto message = parse_reconcile_message(in);
+  if (!message) return 0;
+  ensure(std::ranges::equal(write(*message), in), "a message changes when written");
+
+  const PeerName self = PeerName::from_u48(1);
+  const PeerName neighbor = PeerName::from_u48(2);
+  NameNews names(self, {});
+  (void)names.add("c1", Ipv4Addr{1}, "web.x.", [](Ipv4Addr) { return std::string(); });
+  const NameReplica replica(names, [](PeerName peer) { return peer.value() % 4 != 0; });
+  Reconciler reconciler(self, replica);
+  Reconciler::Effects out;
+  reconciler.on_difference({}, neighbor, 0, out);
+  reconciler.on_message({}, neighbor, {.request = 1, .body = message->body}, out);
+  reconciler.on_message({}, neighbor, {.request = 2, .body = message->body}, out);
+  reconciler.on_mesh_change({}, out);
+  for (const auto& [to, sent] : out.messages)
+    ensure(parse_reconcile_message(sent).has_value(), "what was written cannot be read");
+  return 0;
+}
