@@ -161,6 +161,8 @@ AccessRulesStatus AccessRules::status() const {
   out.missing = document == nullptr && std::ranges::any_of(news.reports(), [](const auto& entry) {
                   return entry.second.report.fields.contains(trust::kInventoryTag);
                 });
+  out.report_bytes_max = peer::kReportBytesMax;
+  out.older_report_bytes_max = peer::kMessageReportBytesMax;
   out.dropped_reports = news.dropped_report_count();
   out.too_large_for_older =
       !news.fits_message() && parts_.peer.has_older_neighbor(gossip::Channel::config);

@@ -5,7 +5,6 @@
 #include <map>
 
 #include "base/text.h"
-#include "router/peer/config_news.h"
 
 namespace weft::daemon {
 namespace {
@@ -53,12 +52,12 @@ void add_report_limits(const AccessRulesStatus& status, std::vector<std::string>
   if (status.dropped_reports != 0) {
     out.push_back("the newest reports of " + std::to_string(status.dropped_reports) +
                   " hosts were dropped, because all hosts' reports exceed " +
-                  std::to_string(peer::kReportBytesMax >> 20U) +
+                  std::to_string(status.report_bytes_max >> 20U) +
                   " MiB, so access rules deny their new containers; remove containers or names");
   }
   if (status.too_large_for_older) {
     out.push_back("a neighbor runs Weave or an older Weft, which carries only " +
-                  std::to_string(peer::kMessageReportBytesMax >> 20U) +
+                  std::to_string(status.older_report_bytes_max >> 20U) +
                   " MiB of the hosts' reports, so access rules may deny some containers there and "
                   "behind it; upgrade it");
   }

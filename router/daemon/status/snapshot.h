@@ -74,6 +74,7 @@ struct AccessRulesStatus {
   std::vector<std::string> unmatched_names;                         // that no container has now
   std::size_t dropped_reports = 0;   // hosts whose newest report found no room here
   bool too_large_for_older = false;  // a neighbor that cannot fetch reports gets only some
+  std::size_t report_bytes_max = 0, older_report_bytes_max = 0;  // the limits behind these two
 };
 
 struct DnsStatus {

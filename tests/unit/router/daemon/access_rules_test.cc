@@ -53,6 +53,7 @@ TEST_CASE("access rules: reports beyond a size limit make the status degraded") 
   Snapshot snapshot = with_rules();
   snapshot.access_rules.dropped_reports = 2;
   snapshot.access_rules.too_large_for_older = true;
+  snapshot.access_rules.older_report_bytes_max = 6U << 20U;
   add_access_rules_findings(snapshot);
   REQUIRE(snapshot.degraded.size() == 2);
   CHECK(snapshot.degraded[0].starts_with("the newest reports of 2 hosts were dropped"));
