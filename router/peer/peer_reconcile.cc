@@ -40,20 +40,20 @@ void Peer::reconcile(TimePoint now, const gossip::ChannelMessage& message, gossi
     }
     reconciler.on_message(now, message.source, *parsed, effects);
   }
-  carry_reconciliation(now, message.channel, std::move(effects), raised);
+  carry_reconciliation(now, message.channel, effects, raised);
 }
 
 void Peer::review_postponed(TimePoint now, gossip::Channel channel, gossip::Effects& raised) {
   Reconciler::Effects effects;
   reconcilers_.at(channel).on_mesh_change(now, effects);
-  carry_reconciliation(now, channel, std::move(effects), raised);
+  carry_reconciliation(now, channel, effects, raised);
 }
 
 void Peer::stop_reconciling_with(TimePoint now, PeerName neighbor, gossip::Effects& raised) {
   for (auto& [channel, reconciler] : reconcilers_) {
     Reconciler::Effects effects;
     reconciler.on_neighbor_gone(now, neighbor, effects);
-    carry_reconciliation(now, channel, std::move(effects), raised);
+    carry_reconciliation(now, channel, effects, raised);
   }
 }
 
@@ -62,7 +62,7 @@ void Peer::on_reconcile_deadline(TimePoint now, PeerEffects& out) {
   for (auto& [channel, reconciler] : reconcilers_) {
     Reconciler::Effects effects;
     reconciler.on_deadline(now, effects);
-    carry_reconciliation(now, channel, std::move(effects), turn.raised);
+    carry_reconciliation(now, channel, effects, turn.raised);
   }
 }
 
@@ -77,8 +77,8 @@ void Peer::compare_with_all(TimePoint now, gossip::Channel channel, gossip::Effe
   }
 }
 
-void Peer::carry_reconciliation(TimePoint now, gossip::Channel channel, Reconciler::Effects effects,
-                                gossip::Effects& raised) {
+void Peer::carry_reconciliation(TimePoint now, gossip::Channel channel,
+                                Reconciler::Effects& effects, gossip::Effects& raised) {
   for (auto& [neighbor, message] : effects.messages)
     node_.tell_owner(now, channel, neighbor, std::move(message), raised);
   for (const PeerName neighbor : effects.compare)
