@@ -48,6 +48,21 @@ void add_host_problems(const AccessRulesStatus& status, std::vector<std::string>
   }
 }
 
+void add_report_limits(const AccessRulesStatus& status, std::vector<std::string>& out) {
+  if (status.dropped_reports != 0) {
+    out.push_back("the newest reports of " + std::to_string(status.dropped_reports) +
+                  " hosts were dropped, because all hosts' reports exceed " +
+                  std::to_string(status.report_bytes_max >> 20U) +
+                  " MiB, so access rules deny their new containers; remove containers or names");
+  }
+  if (status.too_large_for_older) {
+    out.push_back("a neighbor runs Weave or an older Weft, which carries only " +
+                  std::to_string(status.older_report_bytes_max >> 20U) +
+                  " MiB of the hosts' reports, so access rules may deny some containers there and "
+                  "behind it; upgrade it");
+  }
+}
+
 // Only end-to-end encryption proves who has sent a relayed packet.
 void add_unproven_hosts(Snapshot& snapshot) {
   const AccessRulesStatus& status = snapshot.access_rules;
@@ -93,6 +108,7 @@ void add_access_rules_findings(Snapshot& snapshot) {
         "other hosts have access rules that this host lacks, so its containers are unprotected; "
         "if that lasts, repeat weave policy apply on the host with the admin key");
   }
+  add_report_limits(status, snapshot.degraded);
   if (!status.count) return;
   add_host_problems(status, snapshot.degraded);
   add_unproven_hosts(snapshot);
