@@ -21,6 +21,8 @@ constexpr std::int64_t kTimeMax = std::int64_t{1} << 40;  // far beyond any cloc
 // own fetches of the same names. Under constant change they are asked at most once per interval.
 constexpr std::chrono::milliseconds kNamesCompareDelay{50};
 constexpr std::chrono::milliseconds kNamesCompareInterval{500};
+// A broadcast may miss hosts while their routes differ, so neighbors compare after a change.
+constexpr std::chrono::seconds kNamesCompareAfterRoutes{2};
 // About the size of an entry in a message, without its name and container ID.
 constexpr std::size_t kNameEntryOverhead = 32;
 
@@ -117,8 +119,8 @@ NameNews::Heard NameNews::on_page(TimePoint now, PeerName from, ByteView message
 }
 
 void NameNews::compare_soon(TimePoint now) {
-  if (compare_at_) return;
-  compare_at_ = std::max<TimePoint>(now + kNamesCompareDelay, compare_not_before_);
+  compare_at_ =
+      earliest(compare_at_, std::max<TimePoint>(now + kNamesCompareDelay, compare_not_before_));
 }
 
 NameNews::Heard NameNews::on_message(TimePoint now, PeerName from, ByteView message,
@@ -151,6 +153,7 @@ NameNews::Heard NameNews::on_topology(TimePoint now, const Known& known) {
     return known(entry.first) && table_.hash_of(entry.first) == 0;
   };
   if (std::ranges::any_of(lingering_until_, is_back)) compare_soon(now);
+  if (table_.size() != 0) compare_at_ = earliest(compare_at_, now + kNamesCompareAfterRoutes);
   Entries arrived;
   std::erase_if(strangers_, [&](const auto& stranger) {
     const auto& [until, entry] = stranger;

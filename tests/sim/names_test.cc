@@ -79,6 +79,25 @@ TEST_CASE("names: crash: a host's names go with it and come back with it") {
   CHECK(agree_on(world, 1) == 4);
 }
 
+TEST_CASE("names: reboot: a name that is added while routes change is everywhere within 6 s") {
+  for (std::uint64_t seed = 1; seed <= 12; ++seed) {
+    CAPTURE(seed);
+    World world({.seed = seed, .hosts = 4, .names = true});
+    world.run_for(5s);
+    world.add_name(1, "old.weave.local.", address(1));
+    world.crash(0, false);
+    world.run_for(3s);
+    // The others still list their connections with its previous run, and the tree uses them.
+    world.network().cut(0, 2, true);
+    world.network().cut(0, 3, true);
+    world.restart(0);
+    world.run_for(static_cast<int>(seed) * 40ms);
+    world.add_name(0, "new.weave.local.", address(2));
+    world.run_for(6s);
+    CHECK(agree_on(world, 2) == 4);
+  }
+}
+
 TEST_CASE("names: lease: a name ends with the address that was allocated for its container") {
   World world({.seed = 8, .hosts = 3, .names = true});
   world.run_for(5s);
