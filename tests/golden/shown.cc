@@ -79,7 +79,7 @@ json shown_of(const peer::Peer& peer, const json& sources) {
   for (const auto& p : peer.node().status({}).peers) {
     std::vector<json> ends;
     for (const auto& c : p.connections)
-      ends.push_back({c.peer.text(), c.address, c.outbound, c.established});
+      ends.push_back({c.peer.text(), c.remote_address.text(), c.outbound, c.established});
     std::sort(ends.begin(), ends.end());
     out["peers"][p.name.text()] = {
         {"nickname", p.nickname}, {"uid", p.uid.value}, {"connections", ends}};
