@@ -52,10 +52,22 @@ class Admin:
                               *[f'ipalloc-range6 = "{RANGE6}"'] * world.ipv6)
         if host.kind == "public" and any(one.kind == "proxy" for one in world.hosts.values()):
             machine.configure(f"extra-port = {EXTRA_PORT}")
+        if world.conn_limit:
+            machine.configure(f"conn-limit = {world.conn_limit}")
         return machine
 
     def _join(self, one: Line, world: World) -> None:
         host = world.hosts[one.words[0]]
+        self._enroll(world, host)
+        self._finish_installation(world, host)
+
+    def _crowd(self, _: Line, world: World) -> None:
+        network.check_neighbor_table(len(world.hosts) + world.crowd_size)
+        for host in world.hosts_of_the_crowd():
+            self._mesh.add_idle_machine(world, host)
+            self._enroll(world, host)
+
+    def _enroll(self, world: World, host: Host) -> None:
         machine = self._configure(world, host)
         address = network.uplink_address(world, world.hosts[host.hub])
         proxy = ""
@@ -72,7 +84,6 @@ class Admin:
             with self._signer(host.hub).start("weave", "invite", "--address", address,
                                               ADMIN_KEY) as invite:
                 self._accept(invite, machine, ["--http-proxy", proxy] * bool(proxy))
-        self._finish_installation(world, host)
 
     @staticmethod
     def _accept(invite: "subprocess.Popen[str]", guest: Machine, options: list[str]) -> None:

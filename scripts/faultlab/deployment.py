@@ -30,6 +30,8 @@ _PLACEHOLDERS = {
     "HOST": (_HOST, "h1 to h7"),
     "SLOT": (r"c[1-9]", "c1 to c9"),
     "N": (r"[1-3]", "1 to 3"),
+    "COUNT": (r"[1-9]|[1-7]\d|80", "1 to 80"),
+    "LIMIT": _one_of("2", "3"),
     "SECONDS": (r"\d{1,3}", "a whole number from 0 to 999"),
     "NAME": (_NAME, "2 to 21 lowercase letters or hyphens, starts with a letter, and is not the "
                     "name of a protocol"),
@@ -51,10 +53,12 @@ LAYOUT = {
     "lan": "N HOST... [via=HOST] [drops-icmp]",
     "software": "HOST SOFTWARE",
     "release": "HOST",
+    "conn-limit": "LIMIT",
 }
 ADMIN = {
     "init": "h1 [password-file] [ipv6]",
     "join": "HOST HOST",
+    "crowd": "COUNT",
     "join-policy": "POLICY",
     "password": "",
     "revoke": "HOST",
@@ -85,6 +89,7 @@ INSTANT = {
 # These last until "repair" is followed by the same words.
 FAULTS = {
     "kill": "HOST...",
+    "pause": "HOST...",
     "power-off": "HOST...",
     "stalled-disk": "HOST",
     "full-disk": "HOST",

@@ -46,6 +46,8 @@ def _on_host(mesh: Mesh, one: Line, world: World, host: Host) -> None:
             threading.Thread(target=_write_something, args=(machine,), daemon=True).start()
     elif kind == "kill":
         machine.kill_weaver() if begins else machine.weave("launch")
+    elif kind == "pause":
+        machine.signal_weaver("STOP" if begins else "CONT")
     elif kind == "power-off":
         mesh.power_off(world, host) if begins else mesh.boot(world, host)
     elif kind == "reboot":

@@ -17,6 +17,7 @@ PORTS = ("", "", "", "tcp", "udp", f"tcp/{PORT}", f"tcp/{PORT} udp/{PORT}", f"ud
 # Short pauses make faults overlap; only long ones give the mesh its full time to heal.
 PAUSES = (1, 3, 7, 14, 14, 18)
 FIRST_PAUSE = 4
+RESTING_MESH_MIN = 6  # scale.md: a host with more than four links lets idle ones rest
 # Relative frequencies. Those that need a feature are often impossible, so they are proposed more.
 STEPS = {
     "restart": 5, "reboot": 3, "kill": 2, "power-off": 2, "stalled-disk": 1, "full-disk": 1,
@@ -25,7 +26,7 @@ STEPS = {
     "unplug": 7, "deleted-ip-rules": 3, "stalled-proxy": 8, "docker-restart": 6, "docker-prune": 6,
     "vpn": 3, "upgrade": 8, "join": 8, "password": 2, "revoke": 2, "reinstall": 3, "container": 1,
     "remove": 1, "reuse": 4, "rules": 7, "unrules": 1, "route": 4, "unroute": 1, "exit": 1,
-    "unexit": 1,
+    "unexit": 1, "pause": 4,
 }
 
 
@@ -102,8 +103,11 @@ class _Generator:
             yield f"software {host} docker"
             if self._chance(0.6):
                 yield f"software {host} docker-first"
-        if self._chance(0.15):
+        line, = dice.choices(("release", "", "conn-limit 2", "conn-limit 3"), (15, 60, 15, 10))
+        if line == "release":
             yield f"release {dice.choice([*every])}"
+        elif line and len(every) > int(line[-1]) + 1:
+            yield line
 
     def _installation(self) -> Iterator[str]:
         dice, hosts = self._dice, [*self._world.hosts]
@@ -129,6 +133,8 @@ class _Generator:
             yield f"rules enforce {self._random_rules()}"
         elif self._has_rules and self._chance(0.5):
             yield self._rules()
+        if self._chance(0.3):
+            yield f"crowd {max(0, RESTING_MESH_MIN - len(members)) + dice.randint(1, 2)}"
 
     def _container(self, host: str, subnet: bool = False) -> str:
         slot = next(f"c{n}" for n in range(1, 99) if f"c{n}" not in self._world.containers)
@@ -190,7 +196,7 @@ class _Generator:
         slot = dice.choice([*world.containers, "c1"])
         if kind == "rules":
             return self._rules(by) if self._has_rules else "none"
-        if kind in ("kill", "power-off", "reboot", "restart", "partition"):
+        if kind in ("kill", "pause", "power-off", "reboot", "restart", "partition"):
             return f"{kind} {' '.join(sorted(self._some(members, dice.choice((1, 2, 4)))))}"
         proposals = {
             "route": lambda: f"{self._route(prefix)} {by}" if world.lans else "none",

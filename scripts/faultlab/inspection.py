@@ -12,7 +12,7 @@ from .judge import Judge
 from .machine import Machine, Process
 from .mesh import Mesh
 from .timeline import Timeline
-from .world import World, nickname
+from .world import Host, World, nickname
 
 # Above what a daemon had soon after its start. Links, routes and rules need less than this.
 DESCRIPTORS_MORE_MAX = 32
@@ -36,6 +36,10 @@ class Inspector:
 
     def _look_at_processes(self) -> None:
         timeline, begin = self._timeline, time.monotonic()
+        if any(step.line.kind == "crowd" and step.end >= self._sampled_at
+               for step in timeline.steps):
+            for samples in self._samples.values():
+                del samples[:-1]  # each new link has a descriptor, so growth counts from here
         for host in timeline.world.members():
             running = self._mesh.machines[host].processes()
             may_end = any(step.line.kind in RESTARTS and host in step.line.hosts
@@ -115,15 +119,14 @@ class Inspector:
         signers = {one.value("by", "h1") for one in world.done if one.kind in _SIGNED}
         first = world.hosts["h1"]
         excused = signers if len(first.rules) > 1 or len(first.routes) > 1 else set()
-        found = {host: self._mesh.machines[host].problems() for host in world.members()
-                 if host not in excused}
+        found = {host.name: self._mesh.machines[host.name].problems() for host in _everybody(world)
+                 if host.name not in excused}
         return {host: text for host, text in found.items() if text}
 
     def check_changes(self) -> None:
         """Each host has what was signed last."""
-        world = self._timeline.world
-        for name in world.members():
-            machine, host = self._mesh.machines[name], world.hosts[name]
+        for host in _everybody(self._timeline.world):
+            name, machine = host.name, self._mesh.machines[host.name]
             self._check_document(name, "rules", _rules_of(machine), [
                 ((one.content.mode, one.content.lines), one.history) for one in host.rules])
             self._check_document(name, "routes", _routes_of(machine), [
@@ -193,6 +196,10 @@ class _Problems(dict[str, str]):
 
     def __missing__(self, host: str) -> str:
         return self.setdefault(host, self._machines[host].problems())
+
+
+def _everybody(world: World) -> list[Host]:
+    return [*(world.hosts[name] for name in world.members()), *world.hosts_of_the_crowd()]
 
 
 def _causes(world: World, host: str, other: str) -> list[str]:

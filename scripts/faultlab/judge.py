@@ -187,6 +187,8 @@ class Judge:
             return []
         return sorted({(probe.source, probe.target) for probe, since in list(self.failing.items())
                        if {probe.source, probe.target} <= {*self._timeline.world.members()}
+                       # A flow that is no longer probed has never had the chance to recover.
+                       and now - self._latest[probe].end < PATIENCE_SECONDS
                        and now - since > HEAL_SECONDS and self._timeline.verdict(probe).cut_off})
 
     def _violate(self, invariant: str, probe: Probe, text: str, verdicts: list[Verdict],

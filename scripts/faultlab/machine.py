@@ -109,6 +109,10 @@ class Machine:
             self.run("sh", "-c", f"kill -KILL {weaver.pid}; "
                                  f"while kill -0 {weaver.pid}; do sleep 0.02; done")
 
+    def signal_weaver(self, name: str) -> None:
+        if weaver := self.processes().get("weaver"):
+            self.must("sh", "-c", f"kill -{name} {weaver.pid}")
+
     def proc(self) -> str:
         """The host's own /proc."""
         return f"/proc/{self.host.record['holder']}/root/proc"

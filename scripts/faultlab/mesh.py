@@ -60,6 +60,14 @@ class Mesh:
             self.install(host)
             self.power_on(world, host)
 
+    def add_idle_machine(self, world: World, host: Host) -> None:
+        """Of the crowd: it has no other software and no containers, and is not probed."""
+        machine = self.machines[host.name] = Machine(host.name, self.prefix, self.directory)
+        self.install(host)
+        machine.power_on()
+        self.network.plug(world, host, machine.ns)
+        software.boot(self.network, host, machine.ns)
+
     def close(self) -> None:
         if hasattr(self, "network"):
             self.network.close()

@@ -215,12 +215,14 @@ class _Walk:
         return Verdict(False, "the mesh has no path", hosts=hosts, cut_off=next(iter(members), ""))
 
     def _on_the_way(self, candidates: Sequence[str]) -> frozenset[str]:
-        """Any host may relay, unless the two can connect and their network has always worked."""
+        """Any host may relay, unless the two are sure to connect and their network has always
+        worked."""
         world, ends = self._world, {self._entry, *candidates}
         kinds = sorted(world.hosts[name].kind for name in ends if not world.is_public(name))
         troubled = any(one.kind.startswith("udp-") or one.kind in ("no-udp", "black-hole")
                        for one in world.done if ends & {*one.hosts})
-        is_direct = len(ends) == 1 or (kinds in ([], ["nat"], ["symmetric-nat"]) and not troubled)
+        is_direct = len(ends) == 1 or (kinds in ([], ["nat"], ["symmetric-nat"]) and not troubled
+                                       and not world.is_partial_mesh())
         return frozenset(ends if is_direct else world.hosts)
 
     def _denied(self, hosts: Sequence[str]) -> Verdict:

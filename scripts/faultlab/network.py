@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """The network around a deployment's hosts, in namespaces: the internet, sites' routers and proxies,
 and LANs; and the faults that happen there, where no host notices them."""
+import contextlib
 import json
 import subprocess
 
@@ -38,14 +39,24 @@ def site_address(host: Host, last: int) -> str:
 
 def uplink_address(world: World, host: Host) -> str:
     if host.kind != "public":
-        return site_address(host, 10 + int(host.name[1]))
-    return underlay.address(int(host.name[1]) + 100 * world.has(host.name, "new-address"))
+        return site_address(host, 10 + host.number)
+    return underlay.address(host.number + 100 * world.has(host.name, "new-address"))
 
 
 def public_address(world: World, host: Host) -> str:
     """From which the internet sees it."""
     is_public = host.kind == "public"
     return uplink_address(world, host) if is_public else underlay.address(200 + host.site)
+
+
+def check_neighbor_table(hosts: int) -> None:
+    """All namespaces share the kernel's ARP table, and a full one would look like lost packets."""
+    setting = "/proc/sys/net/ipv4/neigh/default/gc_thresh3"
+    # Only the machine's first network namespace has the setting.
+    with contextlib.suppress(FileNotFoundError), open(setting, encoding="utf-8") as file:
+        if int(file.read()) < hosts * hosts:
+            raise netns.LabError(f"the ARP table is too small for {hosts} hosts; set {setting} to "
+                                 f"at least {hosts * hosts}")
 
 
 class Network:
@@ -79,11 +90,11 @@ class Network:
 
     def plug(self, world: World, host: Host, ns: str) -> None:
         """Connects a host that has just been switched on."""
-        self._cable(self._bridge_of(host), host.name, ns, "eth0", int(host.name[1]))
+        self._cable(self._bridge_of(host), host.name, ns, "eth0", host.number)
         self.configure_uplink(world, host, ns)
         for name, one in world.lans.items():
             if host.name in one.hosts:
-                self._cable(self.lan_namespace(name), host.name, ns, name, int(host.name[1]))
+                self._cable(self.lan_namespace(name), host.name, ns, name, host.number)
                 netns.ip(ns, f"addr add 192.168.{one.number}.{host.name[1]}/24 dev {name}",
                          f"link set {name} {'up' if world.is_plugged(host.name, one) else 'down'}")
 

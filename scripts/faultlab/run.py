@@ -203,7 +203,7 @@ class _Run:
         kept = f"{self._job.logs}/chaos-{self._job.name}"
         shutil.rmtree(kept, ignore_errors=True)
         os.makedirs(kept)
-        for path in glob.glob(f"{self._directory}/h?/weaver.log"):
+        for path in glob.glob(f"{self._directory}/h*/weaver.log"):
             shutil.copy(path, f"{kept}/{os.path.basename(os.path.dirname(path))}.log")
         for path in glob.glob(f"{self._directory}/steps.log"):
             shutil.copy(path, kept)

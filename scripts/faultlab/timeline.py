@@ -9,7 +9,7 @@ import math
 from . import deployment, model
 from .deployment import Line
 from .model import Answer, Probe, Verdict
-from .world import World
+from .world import NO_DAEMON, NO_UPLINK, World
 
 HEAL_SECONDS = 12  # restricted-networks.md: the longest change of a path
 ROUTE_SECONDS = 8  # routes.md: after that, a gateway is chosen
@@ -18,11 +18,12 @@ FLUSH_SECONDS = 1  # access-rules.md: flushed tables return
 # These change what is allowed or where it goes, but no path.
 CHANGES = ("rules", "unrules", "route", "unroute", "exit", "unexit", "container", "remove", "reuse",
            "vpn", "flushed-rules", "deleted-ip-rules")
+JOINS = ("init", "join", "crowd")
 STARTS = ("restart", "reboot", "upgrade", "reinstall")
 HARMLESS = ("wait", "password", "join-policy", *deployment.LAYOUT)
 # A connection that stays allowed, and keeps its addresses, must outlive these.
 KEEP_FLOWS = (*HARMLESS, "rules", "unrules", "container", "remove", "reuse", "restart", "upgrade",
-              "join", "revoke", "clock-jump")
+              "join", "crowd", "revoke", "clock-jump")
 
 
 @dataclasses.dataclass(eq=False)
@@ -48,8 +49,8 @@ class Step:
         """Until what it forbids or moves must have stopped. A cut wire carries nothing, and
         `weave policy apply` returns when all hosts judge new connections by the new rules."""
         kind = self.line.kind
-        is_cut = kind in ("kill", "power-off", "lost-uplink", "dead-uplink", "partition")
-        if kind in ("init", "join", "container") or probe.kind != "dns" and (
+        is_cut = kind in (*NO_DAEMON, *NO_UPLINK, "partition")
+        if kind in (*JOINS, "container") or probe.kind != "dns" and (
                 is_cut or kind == "rules" and not probe.lasts):
             return 0
         return self.delay
@@ -106,7 +107,7 @@ class Timeline:
     def paths_settled_at(self) -> float:
         """When all hosts have noticed the latest fault or repair."""
         return max((step.end + step.delay for step in self.steps if step.delay == HEAL_SECONDS
-                    and step.line.kind not in ("init", "join")), default=0)
+                    and step.line.kind not in JOINS), default=0)
 
     def enforcing_since(self, hosts: frozenset[str]) -> float:
         """When the last of these hosts got its first rules, or started with rules."""

@@ -6,13 +6,14 @@ from collections.abc import Callable, Iterable
 
 from . import deployment
 from .deployment import Invalid, Line, line
-from .world import (BAD_DISK, NO_DAEMON, NO_UPLINK, Container, Document, Host, Lan, Route, Routes,
-                    Rules, World, newest, nickname)
+from .world import (BAD_DISK, CROWD, NO_DAEMON, NO_UPLINK, Container, Document, Host, Lan, Route,
+                    Routes, Rules, World, newest, nickname)
 
 FAULTS_MAX = 3
 # A host has one of each group at a time: weaver cannot start on a disk that stalls.
 OF_THE_MACHINE = (*NO_DAEMON, *BAD_DISK, "clock-jump")
 OF_AN_UPLINK = (*NO_UPLINK, "new-address", "black-hole", "no-udp")
+RELEASE_AT_A_LIMIT = "a host of the release is not healthy at a connection limit"
 
 
 def apply(before: World, one: Line) -> World:
@@ -35,8 +36,9 @@ def apply(before: World, one: Line) -> World:
 def gossip(before: World) -> World:
     """The world once connected hosts have exchanged what they know."""
     world = before.copy()
-    for name, host in world.hosts.items():
-        group = [before.hosts[other] for other in before.component(name) or [name]]
+    for name in (*world.hosts, CROWD):
+        host = world.node(name)
+        group = [before.node(other) for other in before.component(name) or [name]]
         host.rules = newest(one for other in group for one in other.rules)
         host.routes = newest(one for other in group for one in other.routes)
         host.passwords = max(other.passwords for other in group)
@@ -119,7 +121,14 @@ def _software(world: World, one: Line) -> None:
 
 
 def _release(world: World, one: Line) -> None:
+    _need(not world.conn_limit, RELEASE_AT_A_LIMIT)
     world.hosts[one.words[0]].released = True
+
+
+def _conn_limit(world: World, one: Line) -> None:
+    _need(not world.conn_limit, "there is one already")
+    _need(not any(host.released for host in world.hosts.values()), RELEASE_AT_A_LIMIT)
+    world.conn_limit = int(one.words[0])
 
 
 def _init(world: World, one: Line) -> None:
@@ -141,6 +150,15 @@ def _join(world: World, one: Line) -> None:
     _need(hub.member and hub.kind == "public", f"{hub.name} must be a public member")
     _need_able_to_join(world, host)
     host.member, host.hub = True, hub.name
+
+
+def _crowd(world: World, one: Line) -> None:
+    _need_calm(world)
+    _need(not world.crowd_size, "there is one already")
+    # gossip.md: a host exceeds its limit by up to four links for hosts that nobody else reaches.
+    _need(not world.conn_limit, "with a connection limit, at most seven hosts are sure to connect")
+    world.crowd_size = int(one.words[0])
+    world.crowd.member, world.crowd.hub = True, "h1"
 
 
 def _join_policy(world: World, one: Line) -> None:
@@ -311,5 +329,6 @@ _HANDLERS: dict[str, Callable[[World, Line], None]] = {
     "reinstall": _reinstall, "route": _route, "exit": _exit, "rules": _rules, "unrules": _rules,
     "unroute": lambda world, one: _sign_routes(world, one, one.words[0], None),
     "unexit": lambda world, one: _sign_routes(world, one, "default", None),
+    "conn-limit": _conn_limit, "crowd": _crowd,
     "container": _container, "remove": _remove, "reuse": _remove, "repair": _repair,
 }

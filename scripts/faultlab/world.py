@@ -6,7 +6,10 @@ from typing import Generic, TypeVar
 
 from .deployment import Line
 
-NO_DAEMON = ("kill", "power-off")
+FULL_MESH_MAX = 64  # scale.md: more hosts form a partial mesh
+CROWD = "crowd"
+FIRST_OF_THE_CROWD = 11
+NO_DAEMON = ("kill", "pause", "power-off")
 NO_UPLINK = ("lost-uplink", "dead-uplink")
 BAD_DISK = ("stalled-disk", "full-disk")
 Content = TypeVar("Content")
@@ -54,6 +57,10 @@ class Host:
     routes: frozenset[Document[Routes]] = frozenset({Document(frozenset(), ())})
 
     @property
+    def number(self) -> int:
+        return int(self.name[1:])
+
+    @property
     def identity(self) -> str:
         """A reinstalled host is a new host, with the old nickname."""
         return f"{self.name}#{self.installation}"
@@ -88,6 +95,10 @@ class World:
     done: list[Line] = dataclasses.field(default_factory=list)
     ipv6: bool = False
     password_file: bool = False
+    conn_limit: int = 0
+    crowd_size: int = 0
+    # No fault separates the hosts of the crowd, so one host stands for them all.
+    crowd: Host = dataclasses.field(default_factory=lambda: Host(CROWD, 0, "public"))
     # Each name that a container has had, with the hosts on which it had it.
     names: dict[str, set[str]] = dataclasses.field(default_factory=dict)
 
@@ -95,8 +106,20 @@ class World:
         return dataclasses.replace(
             self, lans={**self.lans}, containers={**self.containers}, faults=[*self.faults],
             done=[*self.done], names={name: {*hosts} for name, hosts in self.names.items()},
+            crowd=dataclasses.replace(self.crowd),
             hosts={name: dataclasses.replace(host, software={*host.software})
                    for name, host in self.hosts.items()})
+
+    def node(self, name: str) -> Host:
+        """A host, or the crowd."""
+        return self.crowd if name == CROWD else self.hosts[name]
+
+    def hosts_of_the_crowd(self) -> list[Host]:
+        return [dataclasses.replace(self.crowd, name=f"h{FIRST_OF_THE_CROWD + index}")
+                for index in range(self.crowd_size)]
+
+    def is_partial_mesh(self) -> bool:
+        return bool(self.conn_limit) or len(self.members()) + self.crowd_size > FULL_MESH_MAX
 
     def has(self, host: str, *kinds: str) -> bool:
         return any(fault.kind in kinds and host in fault.hosts for fault in self.faults)
@@ -105,10 +128,10 @@ class World:
         return [name for name, host in self.hosts.items() if host.member]
 
     def runs(self, host: str) -> bool:
-        return self.hosts[host].member and not self.has(host, *NO_DAEMON)
+        return self.node(host).member and not self.has(host, *NO_DAEMON)
 
     def is_public(self, host: str) -> bool:
-        return self.hosts[host].kind == "public"
+        return self.node(host).kind == "public"
 
     def is_plugged(self, host: str, lan: Lan) -> bool:
         return (host in lan.hosts and not self.has(host, "power-off")
@@ -130,7 +153,7 @@ class World:
     def component(self, host: str, with_direct_paths: bool = False) -> list[str]:
         found = [host] if self.runs(host) else []
         for at in found:
-            found += [other for other in self.hosts if other not in found
+            found += [other for other in (*self.hosts, CROWD) if other not in found
                       and self._has_wire(at, other)
                       and (with_direct_paths or self._dials(at, other) or self._dials(other, at))]
         return found
@@ -143,7 +166,7 @@ class World:
         """Hosts remember and discover addresses, but a proxy leads only to the named peer."""
         if not self.is_public(target) or self.has(target, "new-address"):
             return False
-        return self.hosts[source].kind != "proxy" or self.hosts[source].hub == target
+        return self.node(source).kind != "proxy" or self.node(source).hub == target
 
 
 def nickname(identity: str) -> str:

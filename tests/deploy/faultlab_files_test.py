@@ -38,6 +38,8 @@ class Deployments(unittest.TestCase):
                                     "symmetric-nat, no-udp or proxy. HOST is h1 to h7"),
                 ("wait 1.5", "SECONDS is a whole number"),
                 ("wait", "'wait' is incomplete. Write 'wait SECONDS'"),
+                ("crowd 81", "COUNT is 1 to 80"),
+                ("conn-limit 1", "LIMIT is 2 or 3"),
                 ("unexit h1", "Write 'unexit'."),
                 ("container c1 web1 h1 cni", "NAME is 2 to 21 lowercase letters or hyphens"),
                 ("container c1 udp h1 cni", "is not the name of a protocol"),
@@ -53,6 +55,9 @@ class Deployments(unittest.TestCase):
                 ("site public h1\nsoftware h1 docker-first", "add the line 'software h1 docker'"),
                 (MESH + "container c5 web h2 docker", "add the line 'software h2 docker'"),
                 (MESH + "docker-prune h3", "add the line 'software h3 docker'"),
+                (f"conn-limit 2\n{MESH}crowd 1", "crowd 1: with a connection limit"),
+                ("site public h1\nrelease h1\nconn-limit 3", "a host of the release"),
+                ("site public h1\nconn-limit 3\nrelease h1", "a host of the release"),
                 (MESH + "unexit", "unexit: there is no exit host")):
             self.assert_refused(text, message)
 

@@ -120,6 +120,29 @@ class Model(unittest.TestCase):
         self.assertIs(verdict(split, "c4", "c2").passes, False)
         self.assertTrue(verdict(split + "rules enforce web -> db", "c1", "c2").passes)
 
+    def test_a_paused_host_carries_nothing_until_its_repair(self):
+        self.assertEqual(verdict("pause h2", "c1", "c2").cut_off, "h2")
+        self.assertTrue(verdict("pause h2", "c1", "c4").passes)
+        self.assertTrue(verdict("pause h2\nrepair pause h2", "c1", "c2").passes)
+
+    def test_a_crowd_relays_and_keeps_changes_for_offline_hosts(self):
+        steps = "kill h2 h3 h4\nrules enforce db -> web\nkill h1\nrepair kill h2 h3 h4\n"
+        self.assertTrue(verdict(steps, "c2", "c4").passes)
+        self.assertIs(verdict("crowd 1\n" + steps, "c2", "c4").passes, False)
+        behind_nats = ("site public h1\nsite nat h2\nsite nat h3\ninit h1\njoin h2 h1\n"
+                       "join h3 h1\n")
+        for more, expected in (("kill h1", None), ("crowd 1\nkill h1", True),
+                               ("crowd 1\npartition h2 h3", None)):
+            world = transitions.check(deployment.parse(behind_nats + more))
+            self.assertIs(world.connected("h2", "h3"), expected, more)
+
+    def test_any_host_may_relay_only_in_a_partial_mesh(self):
+        self.assertEqual(verdict("crowd 60", "c1", "c2").hosts, {"h1", "h2"})
+        self.assertEqual(len(verdict("crowd 61", "c1", "c2").hosts), 4)
+        world = transitions.check(deployment.parse("conn-limit 2\n" + MESH))
+        found = model.verdict(world, Probe("tcp", "c1", "c2", 8000))
+        self.assertEqual((found.passes, len(found.hosts)), (True, 4))
+
 
 class Judging(unittest.TestCase):
     """The mesh is set up at second 0, and one more step takes place at second 100."""
@@ -161,6 +184,14 @@ class Judging(unittest.TestCase):
                     judge.on_attempt(Attempt(Probe("udp-flow", "c1", "c2", 8000), at, at + 2,
                                              "no answer"))
                 self.assertEqual(self.found(judge), expected)
+
+    def test_a_pause_must_be_reported_after_12_s_of_failures_that_still_go_on(self):
+        judge = self.judge("pause h1")
+        judge.on_attempt(Attempt(Probe("stream", "h2", "h1", 8000), 90, 92, "no answer"))
+        for at in range(100, 112, 2):
+            judge.on_attempt(Attempt(Probe("udp", "h3", "h1", 8000), at, at + 2, "no answer"))
+        self.assertEqual(judge.cut_off_pairs(112), [])
+        self.assertEqual(judge.cut_off_pairs(112.1), [("h3", "h1")])
 
     def test_a_forbidden_flow_has_5_s_and_a_new_connection_none(self):
         for kind, at, expected in (("tcp-flow", 104.9, []), ("tcp-flow", 105.1, ["cut"]),
