@@ -306,7 +306,17 @@ def answer(world: World, probe: Probe) -> Answer:
     live = frozenset(slot for slot, one in world.containers.items()
                      if one.name == probe.target and one.host in online)
     offline = [name for name in world.names.get(probe.target, ()) if name not in online]
-    return Answer(live, None if offline else live)
+    sure = frozenset(slot for slot in live
+                     if not _may_ignore_names(world, host, world.containers[slot].host))
+    return Answer(sure, None if offline else live)
+
+
+def _may_ignore_names(world: World, first: str, second: str) -> bool:
+    """troubleshooting.md: hosts whose clocks differ ignore each other's names. Those from before
+    the jump stay, but after another step they may have to be learned again."""
+    latest = next(one for one in reversed(world.done) if one.kind != "wait")
+    return (world.has(first, "clock-jump") != world.has(second, "clock-jump")
+            and latest.kind != "clock-jump")
 
 
 def must_be_degraded(world: World) -> dict[str, str]:

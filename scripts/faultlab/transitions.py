@@ -118,6 +118,8 @@ def _software(world: World, one: Line) -> None:
     if one.words[1] == "docker-first":
         _need_docker(host)
     host.software.add(one.words[1])
+    _need(not {"connmark", "tproxy"} <= host.software,
+          "restoring packet marks would itself break the transparent proxy")
 
 
 def _release(world: World, one: Line) -> None:

@@ -58,6 +58,7 @@ class Deployments(unittest.TestCase):
                 (f"conn-limit 2\n{MESH}crowd 1", "crowd 1: with a connection limit"),
                 ("site public h1\nrelease h1\nconn-limit 3", "a host of the release"),
                 ("site public h1\nconn-limit 3\nrelease h1", "a host of the release"),
+                ("site public h1\nsoftware h1 tproxy\nsoftware h1 connmark", "packet marks"),
                 (MESH + "unexit", "unexit: there is no exit host")):
             self.assert_refused(text, message)
 

@@ -136,6 +136,15 @@ class Model(unittest.TestCase):
             world = transitions.check(deployment.parse(behind_nats + more))
             self.assertIs(world.connected("h2", "h3"), expected, more)
 
+    def test_names_need_not_cross_a_clock_jump_after_another_step(self):
+        def must(more, asker):
+            world = transitions.check(deployment.parse(MESH + more))
+            return model.answer(world, Probe("dns", asker, "db")).must
+
+        self.assertEqual(must("clock-jump h1\nwait 9", "c1"), {"c2"})
+        self.assertEqual(must("clock-jump h1\nnew-address h1", "c1"), set())
+        self.assertEqual(must("clock-jump h1\nnew-address h1", "c4"), {"c2"})
+
     def test_any_host_may_relay_only_in_a_partial_mesh(self):
         self.assertEqual(verdict("crowd 60", "c1", "c2").hosts, {"h1", "h2"})
         self.assertEqual(len(verdict("crowd 61", "c1", "c2").hosts), 4)
