@@ -107,9 +107,9 @@ class Mesh:
     def power_off(self, world: World, host: Host) -> None:
         self.network.unplug(world, host)
         self.disappear(world, host.name, f"{host.name}:client", *self.containers[host.name].running)
+        software.shut_down(self.network, host)  # first, or its tunnel may go with the namespace
         self.machines[host.name].power_off()
         self.containers[host.name].forget()
-        software.shut_down(self.network, host)
 
     def expose(self, host: Host, address: str) -> None:
         self._appear(Place(host.name, self.machines[host.name].ns, (address,), mtu=1280))

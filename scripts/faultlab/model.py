@@ -15,6 +15,7 @@ from .world import NO_UPLINK, Lan, Route, Routes, Rules, World, nickname
 OUTSIDE_NAME = "www.example.org"
 NO_RULE = "no rule allows it"
 DIRECT_PATH = "direct-paths.md: without a relay, a direct path lasts some minutes"
+FEW_LINKS = "gossip.md promises no second relay at a connection limit"
 ROUTE_BACK = "routes.md: the route back must lead to the gateway in use"
 NEEDS_ROUTE = "access-rules.md: another host's LAN needs a subnet route"
 TWO_CHANGES = "secrets.md: of changes on both sides of a partition, only one wins"
@@ -210,7 +211,8 @@ class _Walk:
         if any(paths):
             return Verdict(True, sources=frozenset(sources), hosts=hosts)
         if None in paths:
-            return Verdict(None, DIRECT_PATH, frozenset(sources), hosts)
+            return Verdict(None, FEW_LINKS if self._world.conn_limit else DIRECT_PATH,
+                           frozenset(sources), hosts)
         members = [name for name in candidates if self._world.hosts[name].member]
         return Verdict(False, "the mesh has no path", hosts=hosts, cut_off=next(iter(members), ""))
 

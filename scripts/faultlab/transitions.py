@@ -28,6 +28,9 @@ def apply(before: World, one: Line) -> World:
             _need(name in world.hosts, f"no site has {name}")
             _need(world.hosts[name].member or one.kind in (*deployment.LAYOUT, "init", "join"),
                   f"{name} is not a member")
+    if world.conn_limit and one.kind in deployment.ADMIN:
+        _need(one.kind not in ("revoke", "reinstall") and world.is_whole(),
+              "at a connection limit, the mesh may be split while a host is missing")
     _HANDLERS.get(one.kind, _fault)(world, one)
     world.done.append(one)
     return world

@@ -145,7 +145,7 @@ class World:
         return all(self.connected("h1", host) for host in self.members())
 
     def connected(self, first: str, second: str) -> bool | None:
-        """Whether the mesh has a path. None: only a direct path may remain."""
+        """Whether the mesh has a path. None: only a direct path may remain, or too few links."""
         if second in self.component(first):
             return True
         return None if second in self.component(first, with_direct_paths=True) else False
@@ -156,7 +156,9 @@ class World:
             found += [other for other in (*self.hosts, CROWD) if other not in found
                       and self._has_wire(at, other)
                       and (with_direct_paths or self._dials(at, other) or self._dials(other, at))]
-        return found
+        # With so few links, the host that is missing may have been the only relay between others.
+        may_split = self.conn_limit and len(found) < len(self.members())
+        return found[:1] if may_split and not with_direct_paths else found
 
     def _has_wire(self, *pair: str) -> bool:
         return (all(self.runs(host) and not self.has(host, *NO_UPLINK) for host in pair)

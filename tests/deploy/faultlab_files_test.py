@@ -59,6 +59,7 @@ class Deployments(unittest.TestCase):
                 ("site public h1\nrelease h1\nconn-limit 3", "a host of the release"),
                 ("site public h1\nconn-limit 3\nrelease h1", "a host of the release"),
                 ("site public h1\nsoftware h1 tproxy\nsoftware h1 connmark", "packet marks"),
+                (f"conn-limit 2\n{MESH}kill h2\nrules audit", "the mesh may be split"),
                 (MESH + "unexit", "unexit: there is no exit host")):
             self.assert_refused(text, message)
 

@@ -152,6 +152,12 @@ class Model(unittest.TestCase):
         found = model.verdict(world, Probe("tcp", "c1", "c2", 8000))
         self.assertEqual((found.passes, len(found.hosts)), (True, 4))
 
+    def test_at_a_connection_limit_a_missing_host_may_split_the_others(self):
+        for more, expected in (("pause h3", None), ("pause h2", False), ("no-udp h3", True),
+                               ("pause h3\nrepair pause h3", True)):
+            world = transitions.check(deployment.parse(f"conn-limit 2\n{MESH}{more}"))
+            self.assertIs(world.connected("h1", "h2"), expected, more)
+
 
 class Judging(unittest.TestCase):
     """The mesh is set up at second 0, and one more step takes place at second 100."""
