@@ -60,6 +60,14 @@ class Mesh:
             self.install(host)
             self.power_on(world, host)
 
+    def add_idle_machine(self, world: World, host: Host) -> None:
+        """Of the crowd: it has no other software and no containers, and is not probed."""
+        machine = self.machines[host.name] = Machine(host.name, self.prefix, self.directory)
+        self.install(host)
+        machine.power_on()
+        self.network.plug(world, host, machine.ns)
+        software.boot(self.network, host, machine.ns)
+
     def close(self) -> None:
         if hasattr(self, "network"):
             self.network.close()
@@ -99,9 +107,9 @@ class Mesh:
     def power_off(self, world: World, host: Host) -> None:
         self.network.unplug(world, host)
         self.disappear(world, host.name, f"{host.name}:client", *self.containers[host.name].running)
+        software.shut_down(self.network, host)  # first, or its tunnel may go with the namespace
         self.machines[host.name].power_off()
         self.containers[host.name].forget()
-        software.shut_down(self.network, host)
 
     def expose(self, host: Host, address: str) -> None:
         self._appear(Place(host.name, self.machines[host.name].ns, (address,), mtu=1280))

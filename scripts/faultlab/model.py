@@ -15,6 +15,7 @@ from .world import NO_UPLINK, Lan, Route, Routes, Rules, World, nickname
 OUTSIDE_NAME = "www.example.org"
 NO_RULE = "no rule allows it"
 DIRECT_PATH = "direct-paths.md: without a relay, a direct path lasts some minutes"
+FEW_LINKS = "gossip.md promises no second relay at a connection limit"
 ROUTE_BACK = "routes.md: the route back must lead to the gateway in use"
 NEEDS_ROUTE = "access-rules.md: another host's LAN needs a subnet route"
 TWO_CHANGES = "secrets.md: of changes on both sides of a partition, only one wins"
@@ -210,17 +211,20 @@ class _Walk:
         if any(paths):
             return Verdict(True, sources=frozenset(sources), hosts=hosts)
         if None in paths:
-            return Verdict(None, DIRECT_PATH, frozenset(sources), hosts)
+            return Verdict(None, FEW_LINKS if self._world.conn_limit else DIRECT_PATH,
+                           frozenset(sources), hosts)
         members = [name for name in candidates if self._world.hosts[name].member]
         return Verdict(False, "the mesh has no path", hosts=hosts, cut_off=next(iter(members), ""))
 
     def _on_the_way(self, candidates: Sequence[str]) -> frozenset[str]:
-        """Any host may relay, unless the two can connect and their network has always worked."""
+        """Any host may relay, unless the two are sure to connect and their network has always
+        worked."""
         world, ends = self._world, {self._entry, *candidates}
         kinds = sorted(world.hosts[name].kind for name in ends if not world.is_public(name))
         troubled = any(one.kind.startswith("udp-") or one.kind in ("no-udp", "black-hole")
                        for one in world.done if ends & {*one.hosts})
-        is_direct = len(ends) == 1 or (kinds in ([], ["nat"], ["symmetric-nat"]) and not troubled)
+        is_direct = len(ends) == 1 or (kinds in ([], ["nat"], ["symmetric-nat"]) and not troubled
+                                       and not world.is_partial_mesh())
         return frozenset(ends if is_direct else world.hosts)
 
     def _denied(self, hosts: Sequence[str]) -> Verdict:
@@ -304,7 +308,17 @@ def answer(world: World, probe: Probe) -> Answer:
     live = frozenset(slot for slot, one in world.containers.items()
                      if one.name == probe.target and one.host in online)
     offline = [name for name in world.names.get(probe.target, ()) if name not in online]
-    return Answer(live, None if offline else live)
+    sure = frozenset(slot for slot in live
+                     if not _may_ignore_names(world, host, world.containers[slot].host))
+    return Answer(sure, None if offline else live)
+
+
+def _may_ignore_names(world: World, first: str, second: str) -> bool:
+    """troubleshooting.md: hosts whose clocks differ ignore each other's names. Those from before
+    the jump stay, but after another step they may have to be learned again."""
+    latest = next(one for one in reversed(world.done) if one.kind != "wait")
+    return (world.has(first, "clock-jump") != world.has(second, "clock-jump")
+            and latest.kind != "clock-jump")
 
 
 def must_be_degraded(world: World) -> dict[str, str]:
