@@ -50,6 +50,14 @@ Drop FloodFilter::on_off_tree(TimePoint now, PeerName source, ByteView frame) {
                                                                      : Drop::flood_limit;
 }
 
+// Only the new parent's first copy is dropped, so a stream of identical datagrams goes on.
+Drop FloodFilter::on_parent(TimePoint now, PeerName source, ByteView frame, PeerName parent) {
+  const std::uint64_t hash = hash_frame(source, frame);
+  const Relayed before = std::exchange(relayed_[hash % kFrames], {hash, now + kWindow, parent});
+  const bool again = before.hash == hash && now < before.until && before.parent != parent;
+  return again ? Drop::flood_duplicate : Drop::none;
+}
+
 Drop FloodFilter::on_unmarked(TimePoint now, PeerName source, ByteView frame) {
   Seen& seen = find(now, source, frame);
   seen.until = now + kWindow;

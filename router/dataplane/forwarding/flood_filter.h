@@ -29,6 +29,9 @@ class FloodFilter {
   // A copy from a neighbor that is not our parent in the tree of `source`. The first one passes,
   // because the parent may not know that it is ours.
   Drop on_off_tree(TimePoint now, PeerName source, ByteView frame);
+  // Any copy from the parent. If the parent has changed while the frame was in flight, the new one
+  // brings it again, and relaying that would double the copies for all hosts further down.
+  Drop on_parent(TimePoint now, PeerName source, ByteView frame, PeerName parent);
   // A copy from a parent that may not check reverse paths, and so may be part of a loop.
   Drop on_unmarked(TimePoint now, PeerName source, ByteView frame);
 
@@ -43,6 +46,11 @@ class FloodFilter {
     TimePoint off_tree_until;  // the same for off-tree copies alone
     bool from_parent = false;
   };
+  struct Relayed {
+    std::uint64_t hash = 0;
+    TimePoint until;
+    PeerName parent;
+  };
   // The times at which each limit has its full burst again (the generic cell rate algorithm).
   struct Budget {
     TimePoint off_tree;
@@ -54,6 +62,7 @@ class FloodFilter {
   Budget& budget_of(PeerName source);
 
   std::vector<Seen> seen_ = std::vector<Seen>(kFrames);
+  std::vector<Relayed> relayed_ = std::vector<Relayed>(kFrames);
   std::vector<Budget> budgets_ = std::vector<Budget>(kSources);
 };
 

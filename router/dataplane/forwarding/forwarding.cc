@@ -113,7 +113,10 @@ Verdict Forwarding::check_flood(TimePoint now, const Names& names, ByteView fram
     verdict.ends_here =
         from_source && names.mark == FloodMark::complete(routes_.peer_digest(config_.us));
     verdict.mark = names.mark.next();
-    if (!from_source && !names.mark.present()) {
+    if (names.mark.present() || packet::destination_mac(frame).multicast()) {
+      verdict.drop = floods_.on_parent(now, names.source, frame, names.sender);
+    }
+    if (verdict.drop == Drop::none && !from_source && !names.mark.present()) {
       verdict.drop = floods_.on_unmarked(now, names.source, frame);
     }
   }

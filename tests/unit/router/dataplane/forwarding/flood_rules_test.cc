@@ -39,6 +39,19 @@ Bytes request(int number) {
 
 }  // namespace
 
+TEST_CASE("flood: reverse path: a new parent's copy of a frame in flight is dropped, once") {
+  Receiver host;
+  const FloodMark mark = FloodMark::first_hop();
+  CHECK(host.receive(kParent, request(1), mark).goes_on());
+  host.forwarding.routes().assign(
+      {{kSelf, {}}, {kParent, kParent}, {kSibling, kSibling}, {kSource, kSibling}}, {});
+  const Verdict again = host.receive(kSibling, request(1), mark);
+  CHECK_FALSE(again.inject);
+  CHECK_FALSE(again.goes_on());
+  CHECK(host.receive(kSibling, request(1), mark).goes_on());
+  CHECK(host.receive(kSibling, request(2), mark).goes_on());
+}
+
 TEST_CASE("flood: reverse path: the parent's copy goes on, and of the others one is delivered") {
   Receiver host;
   const Verdict first = host.receive(kSibling, request(1));
