@@ -384,7 +384,14 @@ void Connector::refresh_candidates(TimePoint now, const Surroundings& around) {
     auto& [to, candidate] = *it;
     bool idle = candidate.state == State::waiting || candidate.state == State::suspended;
     if (!idle || valid.contains(to)) {
-      if (candidate.state == State::suspended) candidate.state = State::waiting;
+      if (candidate.state == State::suspended) {
+        candidate.state = State::waiting;
+        // In a partial mesh, the last dial to a target may be days old.
+        if (around.is_unneeded && !candidate.at_limit && !candidate.error.empty()) {
+          candidate.error = "dialing it again";
+          candidate.retry = {.due = now, .quick = std::size(kQuickRetries)};
+        }
+      }
       ++it;
     } else if (candidate.direct) {
       candidate.state = State::suspended;

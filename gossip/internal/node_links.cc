@@ -157,15 +157,16 @@ void Node::close_link(LinkId id, LinkEnding ending) {
                               .refused_secret = refused});
   } else if (!ending.duplicate && !ending.ourselves && !went_away && !link.remote.ip.any()) {
     // A connection that was reset while it waited to be accepted has no address.
-    failed_inbound_.add(now_, {.address = link.remote,
-                               .state = LinkState::failed,
-                               .peer = link.theirs ? link.theirs->name : PeerName(),
-                               .nickname = link.theirs ? link.theirs->nickname : std::string(),
-                               .error = ending.reason,
-                               .answered = link.theirs.has_value(),
-                               .at_limit = ending.at_limit,
-                               .hung_up = ending.by_peer && !link.theirs && !unproved,
-                               .refused_secret = refused});
+    failed_inbound_.add(
+        now_, {.address = link.remote,
+               .state = LinkState::failed,
+               .peer = link.theirs ? link.theirs->name : PeerName(),
+               .nickname = link.theirs ? link.theirs->nickname : std::string(),
+               .error = ending.reason,
+               .answered = link.theirs.has_value(),
+               .at_limit = ending.at_limit && (link.ready || reachable(link.theirs->name)),
+               .hung_up = ending.by_peer && !link.theirs && !unproved,
+               .refused_secret = refused});
     if (unproved) call_back(link);
   }
   connector_due_ = true;

@@ -120,7 +120,7 @@ MeshStatus Node::status(TimePoint now) const {
     return (discovery_.is_partial() || link.hung_up) && within_reach(link.address, link.peer);
   });
   for (LinkStatus& link : status.links) {
-    if (!link.at_limit) continue;
+    if (!link.at_limit || !link.outbound) continue;
     const PeerName peer = link.peer.known() ? link.peer : discovery_.peer_at(link.address);
     link.at_limit = routes_.unicast().contains(peer);
   }

@@ -95,6 +95,9 @@ class Dataplane {
   // The hosts that gossip::Node::pairing_hosts names.
   void on_pairing_hosts(std::map<PeerName, gossip::Signer> hosts,
                         const swift::Pairs::Membership& is_member = {});
+  void on_peer_restarted(TimePoint now, PeerName peer) {
+    if (pairs_) spec_changed_ |= pairs_->on_restarted(now, peer);
+  }
   // False: there is a direct path to it, and Output::forgotten will tell when that has ended, too.
   bool on_peer_gone(PeerName peer);
 

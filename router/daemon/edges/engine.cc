@@ -269,6 +269,7 @@ void Engine::carry_out(gossip::Effect& effect) {
     if (joined_) joined_(*joined);
   } else if (std::holds_alternative<gossip::RoutesChanged>(effect)) {
     copy_routes();
+    note_restarts();
     // A ring that was restored from the disk may never change.
     copy_address_owners();
   } else if (auto* suspected = std::get_if<gossip::Suspected>(&effect)) {
@@ -341,6 +342,19 @@ void Engine::copy_routes() {
                  (!by_key || trust::recognises(known, key));
         });
   });
+}
+
+// A peer that was removed from the topology keeps its entry, since a direct path may outlive that.
+void Engine::note_restarts() {
+  if (uids_.size() > gossip::kPeersMax) uids_.clear();
+  for (const auto& [name, record] : parts_.peer.node().topology().peers()) {
+    if (record.uid == PeerUid{}) continue;
+    PeerUid& known = uids_.try_emplace(name, record.uid).first->second;
+    if (std::exchange(known, record.uid) == record.uid) continue;
+    with_packets([this, peer = name](TimePoint now, auto&) {
+      parts_.dataplane.on_peer_restarted(now, peer);
+    });
+  }
 }
 
 void Engine::copy_address_owners() {

@@ -105,11 +105,13 @@ class Engine {
   void answer(const ipam::effect::Reply& reply);
   void pass_on_events();
   void copy_routes();
+  void note_restarts();
   void copy_address_owners();
   void on_timer();
   void arm();
 
   Parts parts_;
+  std::map<PeerName, PeerUid> uids_;
   MeshDriver* mesh_ = nullptr;
   PacketDriver* packets_ = nullptr;
   peer::PeerEffects pending_;

@@ -212,10 +212,11 @@ void declare_mesh(CLI::App& app, Options& options, GivenTexts& given) {
       })
       ->type_name("NAME");
   declare_secrets(app, given);
-  add_number(app, "--conn-limit", "COUNT",
-             "Maximum number of connections; 0 means no limit. If it is not set, a mesh of more "
-             "than 64 hosts has about 32 per host, plus those to busy peers",
-             options.conn_limit, {0, std::numeric_limits<int>::max()})
+  add_number(
+      app, "--conn-limit", "COUNT",
+      "Maximum number of connections; 0 means no limit. Unless it is set, even to 200, a mesh "
+      "of more than 64 hosts has about 32 per host, plus those to busy peers",
+      options.conn_limit, {0, std::numeric_limits<int>::max()})
       ->each([&options](const std::string&) { options.conn_limit_given = true; });
   app.add_flag("--no-discovery", given.no_discovery,
                "Connect only to the given peers, and disable NAT traversal");

@@ -84,6 +84,26 @@ TEST_CASE("direct paths: a path that dies: relays go on within two seconds") {
   CHECK_FALSE(far(line, 0).direct.has_value());
 }
 
+TEST_CASE("direct paths: restart: the old path is given up at once, and new keys are kept") {
+  Line line({kDrops, kOpen, kDrops});
+  line.greet();
+  for (int i = 0; i < 50; ++i)
+    line.say(0, mac(3));
+  line.world.run_for(10s);
+  REQUIRE(far(line, 0).direct.has_value());
+  const auto restart = [&] {
+    line.world.host(0).plane.on_peer_restarted(line.world.now, line.world.host(2).name);
+    line.world.host(2).plane.on_peer_restarted(line.world.now, line.world.host(0).name);
+    line.world.settle(0);
+    line.world.settle(2);
+  };
+  restart();
+  CHECK_FALSE(far(line, 0).direct.has_value());
+  CHECK(line.say(0, mac(3)) == Hosts{2});
+  restart();
+  CHECK(far(line, 0).epoch.has_value());
+}
+
 TEST_CASE("direct paths: hosts that say nothing to each other: end it, and find it again") {
   Line line({kDrops, kOpen, kAnswers});
   line.greet();

@@ -89,6 +89,8 @@ class Pair {
   std::optional<std::uint32_t> epoch() const;
   // Why the latest attempt failed; empty: it did not, or that is a while ago.
   const std::string& trouble() const { return trouble_; }
+  // No key exchange has begun since then.
+  bool is_older_than(TimePoint time) const { return current_ && !next_ && current_->since < time; }
   // There is nothing to keep.
   bool idle(TimePoint now) const {
     return !current_ && !next_ && !replaced_ && trouble_.empty() &&

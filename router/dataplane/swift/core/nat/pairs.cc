@@ -157,6 +157,15 @@ bool Pairs::set_hosts(std::map<PeerName, gossip::Signer> hosts, const Membership
   return true;
 }
 
+bool Pairs::on_restarted(TimePoint now, PeerName peer) {
+  // The topology takes up to this long to show a restart, so younger keys may be the new run's.
+  constexpr std::chrono::seconds kNewsDelay{3};
+  const auto at = pairs_.find(peer);
+  if (at == pairs_.end() || !at->second.pair->is_older_than(now - kNewsDelay)) return false;
+  erase(at);
+  return true;
+}
+
 std::size_t Pairs::hold(TimePoint now, PeerName to, ByteView frame, Effects& out) {
   auto& waiting = held_[to];
   std::size_t dropped = 0;

@@ -96,6 +96,8 @@ class Pairs {
   // whether anything has changed.
   using Membership = std::function<bool(PeerName, const crypto::HostKey&)>;
   bool set_hosts(std::map<PeerName, gossip::Signer> hosts, const Membership& is_member = {});
+  // The host has lost its keys and its port for direct paths. Returns whether anything has changed.
+  bool on_restarted(TimePoint now, PeerName peer);
   bool can_pair(PeerName peer) const { return hosts_.contains(peer); }
   const std::map<PeerName, gossip::Signer>& hosts() const { return hosts_; }
 
