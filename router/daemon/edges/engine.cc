@@ -359,7 +359,7 @@ void Engine::note_restarts() {
 
 void Engine::copy_address_owners() {
   const ipam::Allocator* allocator = parts_.peer.allocator();
-  if (allocator == nullptr) return;
+  if (allocator == nullptr || packets_ == nullptr) return;
   const ipam::RingData& ring = allocator->ring_data();
   overlay::AddressOwners owners{.mapping = parts_.mapping};
   for (const auto& [range, entry] : ipam::ranges(ring))
