@@ -139,11 +139,13 @@ std::vector<PeerName> wrap_collect(gossip::Topology* self, const Reached& reache
   return real_collect(self, reached);
 }
 
-#define WEFT_ESTABLISH "_ZN4weft6gossip8Topology20establish_connectionENS_8PeerNameE"
-void real_establish(gossip::Topology* self, PeerName peer) asm("__real_" WEFT_ESTABLISH);
-void wrap_establish(gossip::Topology* self, PeerName peer) asm("__wrap_" WEFT_ESTABLISH);
-void wrap_establish(gossip::Topology* self, PeerName peer) {
-  if (!mutant("established_untold")) real_establish(self, peer);
+#define WEFT_ESTABLISH "_ZN4weft6gossip8Topology20establish_connectionENS_8PeerNameEb"
+void real_establish(gossip::Topology* self, PeerName peer,
+                    bool established) asm("__real_" WEFT_ESTABLISH);
+void wrap_establish(gossip::Topology* self, PeerName peer,
+                    bool established) asm("__wrap_" WEFT_ESTABLISH);
+void wrap_establish(gossip::Topology* self, PeerName peer, bool established) {
+  if (!mutant("established_untold")) real_establish(self, peer, established);
 }
 
 #define WEFT_HAS_DETOUR "_ZNK4weft6gossip6Routes10has_detourENS_8PeerNameENS1_5LinksE"
