@@ -151,7 +151,7 @@ void Node::close_link(LinkId id, LinkEnding ending) {
                              {.error = ending.spare ? std::string() : ending.reason,
                               .never_retry = ending.ourselves,
                               .peer = link.theirs ? link.theirs->name : PeerName(),
-                              .at_once = ending.no_overlay,
+                              .at_once = ending.no_overlay || link.silent,
                               .at_limit = ending.at_limit,
                               .greeted = greeted,
                               .refused_secret = refused});
