@@ -95,6 +95,7 @@ void Dataplane::on_pairs_deadline(TimePoint now, Output& out) {
   const auto due = pairs_->next_deadline();
   if (!due || now < *due) return;
   with_pairs(out, [&](auto& pairs, auto& effects) {
+    pairs.set_stretch(health_.stretch(now));
     counters_.dropped_no_pair += pairs.on_deadline(now, effects);
   });
 }

@@ -267,6 +267,13 @@ TEST_CASE("direct paths: an unused one rests, keeps its NAT mappings, and wakes 
     CHECK(line.say(2, mac(1)) == Hosts{0});
     CHECK(relayed_frames(line) == before);
   }
+  SUBCASE("it outlasts a short silence, and is given up within 12 s if that lasts") {
+    line.world.keep = std::not_fn(is_for_host_2);
+    line.world.run_for(5s);
+    CHECK(far(line, 0).direct.has_value());
+    line.world.run_for(7s);
+    CHECK_FALSE(far(line, 0).direct.has_value());
+  }
   SUBCASE("if it has died meanwhile, relays take over within two seconds") {
     line.world.keep = std::not_fn(is_for_host_2);
     CHECK(line.say(0, mac(3)).empty());

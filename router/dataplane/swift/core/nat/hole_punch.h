@@ -55,7 +55,7 @@ class HolePunch {
   // A path that was up for this long is sought again at once when it is lost.
   static constexpr std::chrono::seconds kSettled{60};
   // A path rests after this time without a report of frames. The workers report every 5 s.
-  static constexpr std::chrono::seconds kBusyFor{15};
+  static constexpr std::chrono::seconds kBusyFor{7};
   // Addresses that one attempt tries: those that were named, and one from which something came.
   static constexpr std::size_t kAddressesMax = Candidates::kMax + 1;
 
@@ -75,6 +75,10 @@ class HolePunch {
   void on_path_mtu(TimePoint now, int mtu, HolePunchEffects& out);
   // There is no room for one more path.
   void refuse(TimePoint now, std::string why, HolePunchEffects& out);
+  // See overlay::LocalHealth.
+  void set_stretch(int factor) {
+    if (path_) path_->set_stretch(factor);
+  }
   void on_deadline(TimePoint now, HolePunchEffects& out);
   std::optional<TimePoint> next_deadline() const;
 

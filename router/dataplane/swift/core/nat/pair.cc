@@ -311,13 +311,14 @@ void Pair::on_counter_high(TimePoint now, std::uint32_t index, std::uint32_t epo
              [&](auto& keys, auto& effects) { keys.on_counter_high(now, epoch, effects); });
 }
 
-void Pair::on_deadline(TimePoint now, PairEffects& out) {
+void Pair::on_deadline(TimePoint now, PairEffects& out, int stretch) {
   for (auto* run : {&current_, &next_}) {
     if (!*run) continue;
     with(now, *run, out, [now](auto& keys, auto& effects) { keys.on_deadline(now, effects); });
   }
   settle(now, out);
-  with_hole_punch(index(), out, [now](HolePunch& hole_punch, auto& effects) {
+  with_hole_punch(index(), out, [now, stretch](HolePunch& hole_punch, auto& effects) {
+    hole_punch.set_stretch(stretch);
     hole_punch.on_deadline(now, effects);
   });
 }

@@ -62,7 +62,8 @@ class Pair {
   void on_first_of_epoch(TimePoint now, std::uint32_t index, std::uint32_t epoch, PairEffects& out);
   void on_used(TimePoint now, std::uint32_t index, std::uint32_t epoch, PairEffects& out);
   void on_counter_high(TimePoint now, std::uint32_t index, std::uint32_t epoch, PairEffects& out);
-  void on_deadline(TimePoint now, PairEffects& out);
+  // `stretch`: see overlay::LocalHealth.
+  void on_deadline(TimePoint now, PairEffects& out, int stretch = 1);
   std::optional<TimePoint> next_deadline() const;
 
   // The direct path: see HolePunch. `index` is that of the keys by which something came.

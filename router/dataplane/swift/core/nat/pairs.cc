@@ -293,7 +293,7 @@ void Pairs::run_due(TimePoint now, Effects& out) {
   }
   if (due.size() == kDuePerTurn) next_turn_ = now + kTurnEvery;
   for (const PeerName peer : due)
-    with(now, peer, out, [now](Pair& p, auto& effects) { p.on_deadline(now, effects); });
+    with(now, peer, out, [&](Pair& p, auto& effects) { p.on_deadline(now, effects, stretch_); });
 }
 
 std::optional<TimePoint> Pairs::next_deadline() const {

@@ -120,6 +120,8 @@ class Pairs {
   void on_path_mtu(TimePoint now, std::uint32_t index, int mtu, Effects& out);
   // Returns how many frames have waited too long.
   std::size_t on_deadline(TimePoint now, Effects& out);
+  // See overlay::LocalHealth.
+  void set_stretch(int factor) { stretch_ = factor; }
   std::optional<TimePoint> next_deadline() const;
 
   std::vector<TunnelSpec> spec() const;
@@ -185,6 +187,7 @@ class Pairs {
   Index<std::uint64_t> unapplied_;  // by the version of the Spec that has their changes
   std::optional<TimePoint> publish_at_;
   TimePoint next_turn_;
+  int stretch_ = 1;
   std::map<PeerName, std::deque<Held>> held_;  // none is empty
   std::size_t held_bytes_ = 0;
   gossip::TokenBucket heard_{kMessagesMax, kMessageEvery};

@@ -19,6 +19,8 @@ constexpr unsigned kBeatsMax = 64;
 constexpr unsigned kBeatsMin = 10;
 // A direct path may be one of a hundred, each used by few pods.
 constexpr std::chrono::seconds kCheckDirect{30};
+// No frame waits for a resting direct path, and replacing it would add to an overload.
+constexpr int kRestingDirectStretch = 8;
 
 std::string seconds_text(Duration d) {
   return std::to_string(std::chrono::duration_cast<std::chrono::seconds>(d).count()) + " s";
@@ -143,7 +145,9 @@ void Path::send(TimePoint now, Sent what, bool main_port, TunnelEffects& out) {
 void Path::send_heartbeat(TimePoint now, TunnelEffects& out) {
   // Heartbeats take turns over all streams, so that no worker can fail unnoticed.
   send(now, {.stream = next_stream()}, true, out);
-  heartbeat_at_ = now + stretch_ * (up() ? kHeartbeatAgain : kHeartbeatProbing);
+  const bool unhurried = config_.direct && up() && pace_ == Pace::resting;
+  const int stretch = unhurried ? kRestingDirectStretch : stretch_;
+  heartbeat_at_ = now + stretch * (up() ? kHeartbeatAgain : kHeartbeatProbing);
   if (up() && unanswered_ == 0 && now - answered_at_ > 3 * heartbeat_interval() / 2) {
     // After a rest or a stall, the answer gets as much time as it has on a busy path.
     silent_from_ = now - heartbeat_interval() + round_trip_.value_or(Duration());
@@ -154,8 +158,9 @@ void Path::send_heartbeat(TimePoint now, TunnelEffects& out) {
 
 void Path::set_pace(TimePoint now, Pace pace) {
   const Pace before = std::exchange(pace_, pace);
-  if (before != Pace::resting || pace == Pace::resting || !up() || unanswered_ != 0) return;
-  heartbeat_at_ = std::max(now, next_heartbeat());
+  if (before != Pace::resting || pace == Pace::resting || !up()) return;
+  heartbeat_at_ = unanswered_ == 0 ? std::max(now, next_heartbeat())
+                                   : earliest(heartbeat_at_, now + stretch_ * kHeartbeatAgain);
 }
 
 void Path::probe_now(TimePoint now) {
