@@ -52,6 +52,7 @@ struct LinkReady {
   bool is_weave = false;              // the peer is Weave's daemon, or supports no more than that
   bool stream_encrypted = false;      // the TCP connection, even if both ends trust the network
   bool has_udp_address = true;        // false: we reach the peer only through a proxy
+  bool proxied = false;               // we dialed through an HTTP proxy
   bool marks_floods = false;          // the peer advertises `flood1`
 };
 struct LinkGone {

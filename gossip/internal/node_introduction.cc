@@ -69,6 +69,7 @@ LinkReady Node::link_ready(const PeerLink& link) {
                   .is_weave = !theirs.delta,
                   .stream_encrypted = link.stream->key().has_value(),
                   .has_udp_address = !is_unresolved(link) && !other_family,
+                  .proxied = !link.proxy_target.empty(),
                   .marks_floods = theirs.flood_marks};
   // Overlay traffic goes in the clear only where both ends trust the network between them.
   if (!(link.we_trust && theirs.trusted)) ready.overlay_key = link.stream->key();

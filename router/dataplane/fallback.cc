@@ -68,6 +68,8 @@ bool Dataplane::is_stalled(const Link& link) const {
 }
 
 bool Dataplane::has_alternative(const Link& link) const {
+  // A proxy can keep a dead tunnel open for minutes, while a new one would work.
+  if (link.on_tcp() && link.tcp->proxied()) return true;
   if (link.tcp && !link.on_tcp()) {
     if (link.tcp->answers(now_)) return true;
     // UDP arrives and TCP does not: after an outage TCP backs off for seconds, and holds back the

@@ -26,6 +26,7 @@ void Dataplane::start_tcp(TimePoint now, Link& link, const gossip::LinkReady& re
   link.tcp.emplace(
       tcp::TunnelConfig{.conn_uid = ready.conn_uid,
                         .outbound = ready.outbound,
+                        .proxied = ready.proxied,
                         .encrypted = ready.stream_encrypted,
                         .mtu = static_cast<int>(config_.bridge_mtu),
                         .request_at = now + (doubtful ? tcp::kUdpWaitAfterLoss : tcp::kUdpWait)},

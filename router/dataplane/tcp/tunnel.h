@@ -40,6 +40,7 @@ inline constexpr std::chrono::seconds kUnneededMax{60};
 struct TunnelConfig {
   std::uint64_t conn_uid = 0;
   bool outbound = false;  // we dialed, so we request and close
+  bool proxied = false;   // through an HTTP proxy
   bool encrypted = false;
   int mtu = 0;
   TimePoint request_at;  // the earliest
@@ -88,6 +89,7 @@ class Tunnel {
     return granted_ ? overlay::Condition::established : overlay::Condition::on_hold;
   }
   bool encrypted() const { return config_.encrypted; }
+  bool proxied() const { return config_.proxied; }
   int mtu() const { return config_.mtu; }
   std::string waiting_for() const;
 
