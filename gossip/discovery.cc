@@ -98,22 +98,27 @@ void Discovery::find_planned(TimePoint now, const Mesh& mesh, std::size_t hosts)
 }
 
 // For a mesh larger than the operator's limit. A peer dials as many others as it has free places,
-// and skips those that seem full. It stops a little below the limit and waits for others, so that
-// all find somebody. If it has few connections, it also dials full peers, which make room for it.
+// but stops a little below the limit, and skips peers that have reached that mark. The rest is for
+// hosts with few connections, which also dial such peers. A full peer makes room for them.
 void Discovery::find_some(const Mesh& mesh) {
   const std::size_t limit = config_.conn_limit;
+  const std::size_t enough = limit - (limit >= kSharingLimitMin ? limit / kDialReserve : 0);
   std::size_t expected = mesh.table.size();
   const auto ranked = LinkPlan::ranked(mesh.topology);
   const auto fill = [&](std::size_t goal, bool full) {
     for (const PeerRecord* record : ranked) {
       if (expected >= goal) return;
-      if (mesh.table.contains(record->name) || (record->connections.size() >= limit) != full)
+      if (mesh.table.contains(record->name) || (record->connections.size() >= enough) != full)
         continue;
       if (find(mesh, *record) == Outlook::untried) ++expected;
     }
   };
-  fill(limit - limit / kDialReserve, false);
-  if (limit >= kSharingLimitMin) fill(limit / 2, true);
+  // Others are dialing us at the same time, so only half of the free places are filled at once.
+  const auto halfway_to = [have = expected](std::size_t goal) {
+    return (have + goal + 1) / 2;
+  };
+  fill(halfway_to(enough), false);
+  if (limit >= kSharingLimitMin) fill(halfway_to(limit / 2), true);
 }
 
 bool Discovery::needs_target(PeerName peer, std::size_t connections, bool refused_at_limit) const {

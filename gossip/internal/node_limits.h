@@ -47,7 +47,7 @@ inline constexpr std::chrono::milliseconds kDiscoveryDelay{300};
 inline constexpr std::chrono::milliseconds kConnectorPause{50};
 // In a mesh larger than the connection limit a peer dials this share of the limit less, so that
 // there is room for others; newcomers may exceed the limit by a quarter, and by four at least.
-inline constexpr std::size_t kDialReserve = 8;
+inline constexpr std::size_t kDialReserve = 4;
 inline constexpr std::size_t kNewcomerReserve = 4;
 // From this limit on, a full host makes room for a peer that has less than half as many
 // connections.
