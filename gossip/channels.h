@@ -39,6 +39,9 @@ class ChannelStates {
   // Whether the owner runs set reconciliation (docs/wire/reconciliation.md). It then also chooses
   // when to compare with neighbors that do not.
   virtual bool reconciles(Channel) const { return false; }
+  // Whether a neighbor whose owner does not find differences, or that has no owner, has any use for
+  // our state.
+  virtual bool needs_state(Channel, PeerName /*neighbor*/) const { return true; }
   // What a broadcast tells their owner in place of the state; nothing if it must be that.
   virtual std::optional<Bytes> last_change(Channel, PeerName /*origin*/) const {
     return std::nullopt;

@@ -31,7 +31,13 @@ void Outbox::send_delta(PeerLink& link, const DeltaMessage& message) {
   send(link, Tag::delta, write_delta(message));
 }
 
+bool Outbox::needs_state(const PeerLink& link, Channel channel) const {
+  return comparison_on(link, channels_, channel) == Comparison::parts ||
+         channels_.needs_state(channel, link.theirs->name);
+}
+
 void Outbox::send_state(PeerLink& link, Channel channel) {
+  if (!needs_state(link, channel)) return;
   const auto state = channels_.state(now_, channel);
   if (state) send(link, Tag::gossip, write_envelope(to_string(channel), self_, *state));
 }
@@ -114,6 +120,7 @@ void Outbox::send_pending(PeerLink& link, const Sender::Pending& pending) {
     return;
   }
   const auto channel = find_owned(channels_, pending.channel);
+  if (channel && !pending.origin && !needs_state(link, *channel)) return;
   if (link.delta && channel && !pending.origin) {
     // Complete states are compared before they are sent.
     if (const auto hash = channels_.hash(now_, *channel)) {

@@ -49,6 +49,7 @@ class Outbox {
   std::optional<LinkId> take_overfull();
 
  private:
+  bool needs_state(const PeerLink& link, Channel channel) const;
   void drain(PeerLink& link);
   void send_frames(PeerLink& link);
   void send_pending(PeerLink& link, const Sender::Pending& pending);

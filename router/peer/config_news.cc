@@ -337,25 +337,6 @@ void ConfigNews::on_deadline(TimePoint now, Effects& out) {
   if (key_ != nullptr) out.state_through = unread_relays();
 }
 
-// A neighbor that relays the channel unread cannot compare for the hosts behind it. Those that are
-// also our neighbors compare with us.
-std::vector<PeerName> ConfigNews::unread_relays() const {
-  const gossip::PeerRecord& self = topology_.self();
-  std::set<PeerName> near{self.name};
-  for (const gossip::ConnectionRecord& connection : self.connections)
-    near.insert(connection.peer);
-  const auto leads_further = [&](const gossip::ConnectionRecord& connection) {
-    return !near.contains(connection.peer);
-  };
-  std::vector<PeerName> out;
-  for (const gossip::ConnectionRecord& connection : self.connections) {
-    const gossip::PeerRecord* record = topology_.find(connection.peer);
-    if (record == nullptr || announces_config(*record)) continue;
-    if (std::ranges::any_of(record->connections, leads_further)) out.push_back(connection.peer);
-  }
-  return out;
-}
-
 std::optional<TimePoint> ConfigNews::next_deadline() const {
   return earliest(publish_at_, earliest(expire_at_, compare_at_));
 }

@@ -11,6 +11,7 @@
 #include <functional>
 #include <map>
 #include <optional>
+#include <set>
 #include <vector>
 
 #include "base/time_point.h"
@@ -101,7 +102,12 @@ class ConfigNews final : public Replica {
 
   // For hosts that cannot fetch: the documents, and as many reports as fit a message. Nothing if
   // there is nothing.
-  std::optional<Bytes> state() const;
+  std::optional<Bytes> state() const { return state_without({}); }
+  // For the hosts behind a neighbor that relays the channel unread. Its other neighbors send their
+  // reports themselves.
+  std::optional<Bytes> state_behind(PeerName relay) const;
+  // Whether a neighbor that cannot fetch reads the state, or leads to hosts that lack another path.
+  bool is_needed_by(PeerName neighbor) const;
   bool fits_message() const { return report_bytes_ <= kMessageReportBytesMax; }
 
   // Each document and each report is a part.
@@ -133,6 +139,9 @@ class ConfigNews final : public Replica {
   bool erase_reports(const std::function<bool(const Held&)>& goes);
   void count_changes(const trust::ReportFields& before, const trust::ReportFields& after);
   void promote_early_reports(Effects& out);
+  std::optional<Bytes> state_without(const std::set<PeerName>& hosts) const;
+  bool readers_reach_all() const;
+  bool leads_further(PeerName neighbor) const;
   std::vector<PeerName> unread_relays() const;
   Need need_document(trust::ConfigKind kind, const PartDigest& theirs) const;
   Need need_report(PeerName name, const PartDigest& theirs) const;

@@ -26,7 +26,17 @@ std::uint64_t report_hash(PeerName name, PeerUid uid, std::uint64_t version) {
 
 }  // namespace
 
-std::optional<Bytes> ConfigNews::state() const {
+std::optional<Bytes> ConfigNews::state_behind(PeerName relay) const {
+  std::set<PeerName> neighbors;
+  if (const gossip::PeerRecord* record = topology_.find(relay)) {
+    for (const gossip::ConnectionRecord& connection : record->connections)
+      neighbors.insert(connection.peer);
+  }
+  neighbors.erase(topology_.self().name);
+  return state_without(neighbors);
+}
+
+std::optional<Bytes> ConfigNews::state_without(const std::set<PeerName>& hosts) const {
   Bytes message;
   for (const auto& [kind, document] : documents_) {
     if (is_admin(document.admin)) trust::append_entry(message, document);
@@ -35,7 +45,7 @@ std::optional<Bytes> ConfigNews::state() const {
   const auto own = reports_.find(topology_.self().name);
   std::size_t size = own == reports_.end() ? 0 : entry_size(own->second.report);
   for (const auto& [name, held] : reports_) {
-    if (held.stale_since) continue;
+    if (held.stale_since || hosts.contains(name)) continue;
     const std::size_t more = name == topology_.self().name ? 0 : entry_size(held.report);
     if (size + more > kMessageReportBytesMax) continue;
     size += more;

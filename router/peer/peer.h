@@ -178,6 +178,9 @@ class Peer final : private gossip::ChannelStates, private ipam::MeshView {
   std::uint64_t ring_id() const override;
   bool finds_differences(gossip::Channel channel) const override;
   bool reconciles(gossip::Channel channel) const override;
+  bool needs_state(gossip::Channel channel, PeerName neighbor) const override {
+    return channel != gossip::Channel::config || config_news_.is_needed_by(neighbor);
+  }
   std::optional<Bytes> last_change(gossip::Channel channel, PeerName origin) const override;
 
   bool known(PeerName peer) const override { return node_.knows(peer); }

@@ -64,8 +64,13 @@ void Peer::carry_config(TimePoint now, PeerName origin, ConfigNews::Effects news
   if (!news.broadcast.empty()) {
     node_.broadcast_message(now, kChannel, node_.name(), std::move(news.broadcast), raised);
   }
-  for (const PeerName relay : news.state_through)
-    node_.broadcast_through(now, kChannel, relay, {.everything = true}, raised);
+  for (const PeerName relay : news.state_through) {
+    auto state = config_news_.state_behind(relay);
+    if (!state) continue;
+    gossip::Datum datum;
+    datum.messages.push_back(std::move(*state));
+    node_.broadcast_through(now, kChannel, relay, datum, raised);
+  }
   if (news.compare) compare_with_all(now, kChannel, raised);
 }
 

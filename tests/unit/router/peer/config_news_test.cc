@@ -187,5 +187,16 @@ TEST_CASE("config news: a neighbor that relays unread gets the state only for ho
     return out.state_through;
   };
   CHECK(relays_if_2_links_to(3).empty());
+  CHECK_FALSE(world.news.is_needed_by(name_of(2)));
   CHECK(relays_if_2_links_to(4) == std::vector{name_of(2)});
+  CHECK(world.news.is_needed_by(name_of(2)));
+  // Once a host that reads the channel leads there too, the relay is not needed.
+  world.topology.apply({{.name = name_of(3),
+                         .uid = {3},
+                         .version = 100,
+                         .connections = {{.peer = name_of(1)}, {.peer = name_of(4)}},
+                         .signer = gossip::Signer{.abilities = gossip::Signer::kConfig}}});
+  CHECK(relays_if_2_links_to(4).empty());
+  CHECK_FALSE(world.news.is_needed_by(name_of(2)));
+  CHECK(world.news.is_needed_by(name_of(3)));
 }
