@@ -2,19 +2,19 @@
 // Text of other hosts and users, made safe for a terminal or a log.
 #pragma once
 
+#include <cstddef>
 #include <string>
 #include <string_view>
 
 namespace weft {
 
-// Replaces control characters by '?', so that nobody can forge a line or steer a terminal.
-inline std::string printable(std::string_view text) {
-  std::string out(text);
-  for (char& c : out) {
-    const auto code = static_cast<unsigned char>(c);
-    if (code < 0x20 || code == 0x7f) c = '?';
-  }
-  return out;
-}
+// Replaces by '?' whatever could forge a line or steer a terminal: C0 and C1 control characters,
+// line separators, bidirectional overrides, and each byte that is not valid UTF-8.
+std::string printable(std::string_view text);
+// The same for a whole file: tabs and line endings stay.
+std::string printable_lines(std::string_view text);
+
+// Cuts UTF-8 text between characters, so that with a final " …" it has at most this many bytes.
+std::string shortened(std::string text, std::size_t bytes_max);
 
 }  // namespace weft

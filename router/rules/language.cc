@@ -268,7 +268,8 @@ std::string normalized(std::string_view text) {
     const auto* known = std::ranges::find_if(
         kReplaced, [&](const auto& pair) { return text.starts_with(pair.first); });
     const bool plain = known == kReplaced.end();
-    out += plain ? printable(text.substr(0, 1)) : std::string(known->second);
+    const bool control = static_cast<unsigned char>(text.front()) < ' ' || text.front() == '\x7f';
+    out += !plain ? known->second : control ? "?" : text.substr(0, 1);
     text.remove_prefix(plain ? 1 : known->first.size());
   }
   if (!out.empty() && !out.ends_with('\n')) out += '\n';
