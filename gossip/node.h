@@ -186,7 +186,7 @@ class Node {
   const Routes& routes() const { return routes_; }
   const std::map<PeerName, Signer>& pairing_hosts() const { return signing_.pairing_hosts(); }
   bool reachable(PeerName peer) const;  // by gossip: a route over any links
-  MeshStatus status(TimePoint now) const;
+  MeshStatus status(TimePoint now, Detail detail = Detail::full) const;
   SecretStatus secret_status() const { return trust_.status(); }
   const trust::Members& members() const { return trust_.members(); }
   // The options of the host whose invitation we have followed, until we restart.
@@ -361,7 +361,7 @@ class Node {
   AcceptLimit accepts_;
   GuessLimit guesses_;
   std::set<LinkId> asking_;  // peers that wait for an answer to their secrets
-  std::uint64_t terminations_ = 0;
+  std::uint64_t terminations_ = 0, stray_connections_ = 0;
   FailedInbound failed_inbound_;
   std::optional<Collision> collision_;
 

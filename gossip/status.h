@@ -121,6 +121,9 @@ struct SecretStatus {
   std::uint64_t undone = 0;  // the last document signed here, if another undid it
 };
 
+// A brief status leaves out what grows with the square of the mesh: other peers' connections.
+enum class Detail : std::uint8_t { brief, full };
+
 struct MeshStatus {
   PeerName name;
   std::string nickname;
@@ -132,6 +135,7 @@ struct MeshStatus {
   std::vector<PeerStatus> peers;  // ourselves first
   std::vector<LinkStatus> links;
   std::uint64_t termination_count = 0;
+  std::uint64_t stray_connections = 0;  // inbound ones that did not speak the protocol
   std::vector<std::string> targets;
   std::vector<IpNet> trusted_subnets;
   // Two hosts share a name, ours or another peer's: their names and addresses, and the fix.

@@ -126,6 +126,13 @@ void Node::close_link(LinkId id, LinkEnding ending) {
     if (!ending.by_peer) out_->emplace_back(Close{id});
     return end_call_back(link);
   }
+  // A web client or a port scan says nothing about this host's health.
+  if (!link.outbound && link.stream && !link.stream->greeted()) {
+    log(LogLevel::debug, link, "stray connection closed: " + ending.reason);
+    if (!ending.by_peer) out_->emplace_back(Close{id});
+    ++stray_connections_;
+    return;
+  }
   // Who was revoked is turned away before anybody could say so again.
   if (trust_.revoked() && ending.reason == kNoCommonSecret) ending.reason = kRevoked;
   const bool unproved = link.stream && link.stream->unproved();

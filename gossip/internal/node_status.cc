@@ -79,7 +79,7 @@ bool Node::reachable(PeerName peer) const {
          peer == config_.name;
 }
 
-MeshStatus Node::status(TimePoint now) const {
+MeshStatus Node::status(TimePoint now, Detail detail) const {
   MeshStatus status{.name = config_.name,
                     .nickname = config_.nickname,
                     .port = config_.port,
@@ -88,6 +88,7 @@ MeshStatus Node::status(TimePoint now) const {
                     .conn_limit = config_.conn_limit,
                     .partial = discovery_.is_partial(),
                     .termination_count = terminations_,
+                    .stray_connections = stray_connections_,
                     .targets = connector_.texts(),
                     .trusted_subnets = config_.trusted_subnets};
   auto add_peer = [&](const PeerRecord& record) {
@@ -96,8 +97,9 @@ MeshStatus Node::status(TimePoint now) const {
                     .uid = record.uid,
                     .version = record.version,
                     .short_id = record.short_id,
-                    .connections = record.connections,
+                    .connections = {},
                     .answers_ping = answers_ping(record, links_)};
+    if (detail == Detail::full) peer.connections = record.connections;
     status.peers.push_back(std::move(peer));
   };
   add_peer(topology_.self());

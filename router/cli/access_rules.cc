@@ -7,6 +7,7 @@
 #include "base/json/dump.h"
 #include "base/json/parse.h"
 #include "base/os/file.h"
+#include "base/printable.h"
 #include "base/text.h"
 #include "router/cli/config_client.h"
 #include "router/config/text_file.h"
@@ -191,7 +192,7 @@ ExitCode show_access_rules(const Context& context) {
     context.err << "No access rules. Add some with: weave policy apply FILE\n";
   } else {
     const rules::RuleSet set = rules::parse_rule_set(state->document.text);
-    context.out << set.text << std::flush;
+    context.out << printable_lines(set.text) << std::flush;
     context.err << rules_summary(*state, set);
     print_stragglers(context, *state, "access rules");
     print_unmatched_names(context);

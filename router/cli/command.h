@@ -18,7 +18,7 @@ inline constexpr std::string_view kStatusGroup = "Inspect";
 inline constexpr std::string_view kMeshGroup = "Mesh";
 inline constexpr std::string_view kContainerGroup = "Containers";
 inline constexpr std::string_view kDnsGroup = "DNS";
-inline constexpr std::string_view kPolicyGroup = "Kubernetes";
+inline constexpr std::string_view kPolicyGroup = "Access control";
 inline constexpr std::string_view kDaemonGroup = "Daemon";
 
 using Action = std::function<ExitCode(const Context&)>;
@@ -32,6 +32,7 @@ struct Command {
 };
 
 std::vector<Command> status_commands();
+std::vector<Command> hosts_commands();
 std::vector<Command> ping_commands();
 std::vector<Command> map_commands();
 std::vector<Command> support_commands();

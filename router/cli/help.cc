@@ -106,6 +106,15 @@ void add_container_argument(CLI::App& app, std::vector<std::string>& words) {
       ->required();
 }
 
+CLI::Option* add_duration_option(CLI::App& app, const std::string& name,
+                                 std::optional<std::size_t>& seconds,
+                                 const std::string& description) {
+  const std::map<std::string, std::size_t> units{{"s", 1}, {"m", 60}, {"h", 3600}};
+  return app.add_option(name, seconds, description)
+      ->option_text("DURATION")
+      ->transform(CLI::AsNumberWithUnit(units));
+}
+
 void add_admin_key_option(CLI::App& app, std::string& key_file) {
   app.add_option("--admin-key", key_file,
                  "File with the admin key, which signs changes (default /etc/weave/admin.key)")

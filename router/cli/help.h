@@ -3,13 +3,16 @@
 // examples.
 #pragma once
 
+#include <cstddef>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
 
 namespace CLI {  // NOLINT(readability-identifier-naming): CLI11's
 class App;
-}
+class Option;
+}  // namespace CLI
 
 namespace weft::cli {
 
@@ -29,6 +32,10 @@ CLI::App* add_subcommand(CLI::App& parent, std::string_view name, std::string_vi
 // Shared by the commands that act on a container.
 void add_container_argument(CLI::App& app, std::vector<std::string>& words);
 void add_bridge_option(CLI::App& app, std::string& bridge);
+// A number of seconds, or a number with the unit s, m or h.
+CLI::Option* add_duration_option(CLI::App& app, const std::string& name,
+                                 std::optional<std::size_t>& seconds,
+                                 const std::string& description);
 // Shared by the commands that sign something.
 void add_admin_key_option(CLI::App& app, std::string& key_file);
 

@@ -7,14 +7,12 @@
 #include <vector>
 
 #include "base/json/parse.h"
+#include "router/cli/text_table.h"
 
 namespace weft::cli {
 namespace {
 
 using MapJson = nlohmann::json;
-using Row = std::vector<std::string>;
-
-constexpr std::string_view kColumnGap = "   ";
 
 std::string number(double value, int decimals) {
   std::array<char, 32> text{};
@@ -31,29 +29,8 @@ std::string speed(const MapJson& bits) {
   return "";
 }
 
-// Characters, not bytes.
-std::size_t width(const std::string& text) {
-  return static_cast<std::size_t>(std::ranges::count_if(
-      text, [](char c) { return (static_cast<unsigned char>(c) & 0xc0) != 0x80; }));
-}
-
-// Each column is as wide as its widest cell, but for those that end a row: they may be sentences.
 std::string table(const std::vector<Row>& rows) {
-  std::vector<std::size_t> widths;
-  for (const Row& row : rows) {
-    widths.resize(std::max(widths.size(), row.size()));
-    for (std::size_t i = 0; i + 1 < row.size(); ++i)
-      widths[i] = std::max(widths[i], width(row[i]));
-  }
-  std::string out;
-  for (const Row& row : rows) {
-    std::string line = "  ";
-    for (std::size_t i = 0; i + 1 < row.size(); ++i)
-      line += row[i] + std::string(widths[i] - width(row[i]), ' ') + std::string(kColumnGap);
-    line += row.back();
-    out += line.substr(0, line.find_last_not_of(' ') + 1) + "\n";
-  }
-  return out;
+  return text_table(rows, "  ");
 }
 
 std::string with_reason(std::string text, const std::string& why) {
@@ -70,6 +47,8 @@ class MapText {
     for (const MapJson& sentence : map_.at("degraded"))
       out += "problem: " + sentence.get<std::string>() + "\n";
     const MapJson& self = host(map_.at("self"));
+    for (const MapJson& other : map_.at("hosts"))
+      if (&other != &self) out += problems_of(other);
     out += label(self) + " " + self.at("address").get<std::string>() + std::string(kColumnGap);
     if (const MapJson& held = self.at("containers"); held.is_array()) {
       out += std::to_string(held.size()) + (held.size() == 1 ? " container, " : " containers, ");
@@ -99,6 +78,17 @@ class MapText {
   static std::string label(const MapJson& host) {
     const std::string nickname = host.at("nickname");
     return nickname.empty() ? host.at("name").get<std::string>() : nickname;
+  }
+
+  // An older weaver sends no conditions.
+  static std::string problems_of(const MapJson& other) {
+    std::string out;
+    if (other.value("health", "") != "degraded") return out;
+    for (const MapJson& condition : other.at("conditions")) {
+      if (condition.at("severity") != "problem") continue;
+      out += "problem on " + label(other) + ": " + condition.at("text").get<std::string>() + "\n";
+    }
+    return out;
   }
 
   Row path_row(const MapJson& other) const {

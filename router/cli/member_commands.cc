@@ -31,7 +31,7 @@ constexpr std::chrono::seconds kLeaveTime{10};
 constexpr unsigned kStillAlive = 409;
 
 struct InviteOptions {
-  std::size_t seconds = kInvitationTime.count();
+  std::optional<std::size_t> seconds;
   std::string address;
   std::string key_file{kAdminKeyFile};
 };
@@ -82,10 +82,11 @@ ExitCode invite(const Context& context, const InviteOptions& options) {
   if (!draft) return context.fail(draft.error());
   crypto::SodiumRng rng;
   const std::string secret = trust::make_secret(draft->admin, rng);
-  auto open = client.invite(secret, std::chrono::seconds(options.seconds));
+  const std::size_t seconds = options.seconds.value_or(kInvitationTime.count());
+  auto open = client.invite(secret, std::chrono::seconds(seconds));
   if (!open) return context.fail(open.error());
   context.out << "weave join " << secret << "@" << address << std::endl;
-  context.err << "Run this on the new host, as root, within " << options.seconds
+  context.err << "Run this on the new host, as root, within " << seconds
               << " seconds. It works once. Waiting; press Ctrl-C to cancel the invitation.\n";
   auto came = client.await_guest();
   if (!came) return context.fail(came.error());
@@ -104,10 +105,8 @@ ExitCode invite(const Context& context, const InviteOptions& options) {
 
 Action declare_invite(CLI::App& app) {
   auto options = std::make_shared<InviteOptions>();
-  const std::map<std::string, std::size_t> units{{"s", 1}, {"m", 60}, {"h", 3600}};
-  app.add_option("--for", options->seconds, "How long it is valid, such as 30s or 2h (default 10m)")
-      ->option_text("DURATION")
-      ->transform(CLI::AsNumberWithUnit(units))
+  add_duration_option(app, "--for", options->seconds,
+                      "How long it is valid, such as 30s or 2h (default 10m)")
       ->check(CLI::PositiveNumber);
   app.add_option("--address", options->address, "Address at which the new host can reach this one")
       ->option_text("HOST[:PORT]");

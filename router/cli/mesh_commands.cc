@@ -13,6 +13,7 @@
 #include "router/cli/api.h"
 #include "router/cli/command.h"
 #include "router/cli/completion.h"
+#include "router/cli/host_list.h"
 #include "router/cli/shared_nickname.h"
 #include "router/client/daemon_client.h"
 
@@ -161,6 +162,15 @@ Result<void, Failure> check_owner(const Api& api, const std::string& peer) {
                  (labels.empty() ? "none" : join(labels, ", "))};
 }
 
+// Whether `weave hosts` lists exactly one such host, and it is not online. Removing it succeeds
+// even if it owns no addresses.
+bool is_listed_as_absent(const Api& api, const std::string& peer) {
+  const auto body = api.read({.target = "/hosts", .wants_json = true});
+  auto hosts = parse_host_list(body ? *body : "").value_or(std::vector<ListedHost>());
+  std::erase_if(hosts, [&](const ListedHost& host) { return !host.is_called(peer); });
+  return hosts.size() == 1 && hosts.front().is_absent();
+}
+
 // The daemon's advice for those who speak HTTP.
 std::string without_parameter(const std::string& text) {
   return text.substr(0, text.rfind(", or insist with force=true"));
@@ -177,6 +187,7 @@ ExitCode remove_peers(const Context& context, const RmpeerOptions& options) {
       code = context.fail(unique.error());
       continue;
     }
+    const bool listed = is_listed_as_absent(api, peer);
     auto answer = api.send(daemon_client::take_over(peer, options.force));
     if (!answer) {
       const bool can_insist = answer.error().status == kConflict && !options.force;
@@ -185,7 +196,7 @@ ExitCode remove_peers(const Context& context, const RmpeerOptions& options) {
                                      : answer.error().text);
       continue;
     }
-    if (daemon_client::parse_taken_over(*answer) == 0) {
+    if (daemon_client::parse_taken_over(*answer) == 0 && !listed) {
       if (auto known = check_owner(api, peer); !known) {
         code = context.fail(known.error());
         continue;
@@ -238,7 +249,7 @@ std::vector<Command> mesh_commands() {
        {"PEER...", "", {"forget 192.0.2.1"}}},
       {"rmpeer",
        kMeshGroup,
-       "Reclaim the IP addresses of a peer that is permanently gone",
+       "Remove a peer that is permanently gone, and reclaim its IP addresses",
        declare_rmpeer,
        {"[OPTIONS] PEER...",
         "Run this on one host only, and only for a peer that will not return.",

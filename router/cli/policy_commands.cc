@@ -2,10 +2,12 @@
 // `weave policy`, for access rules and for a cluster's network policies. weave-npc answers
 // questions about both, on its unix socket.
 #include <memory>
+#include <sstream>
 
 #include <CLI/CLI.hpp>
 
 #include "base/http/http_text.h"
+#include "base/json/parse.h"
 #include "base/text.h"
 #include "router/cli/access_rules.h"
 #include "router/cli/api.h"
@@ -73,8 +75,27 @@ ExitCode switch_policies_off(const Context& context) {
 
 struct PolicyWords {
   std::string pod, from, to, port;
+  bool check = false;
   RulesChange change;
 };
+
+ExitCode test_policy(const Context& context, const PolicyWords& words) {
+  const Parameters query{{"from", words.from}, {"to", words.to}, {"port", words.port}};
+  const ExitCode printed = ask_npc(context, "/verdict", query);
+  if (printed != ExitCode::done || !words.check) return printed;
+  std::ostringstream answer;
+  const Context as_json{.out = answer,
+                        .err = context.err,
+                        .variable = context.variable,
+                        .http_addr = context.http_addr,
+                        .status_addr = "",
+                        .json = true};
+  if (const ExitCode code = ask_npc(as_json, "/verdict", query); code != ExitCode::done)
+    return code;
+  const nlohmann::json verdict = parse_json(answer.str());
+  const auto allowed = verdict.find("allowed");
+  return allowed != verdict.end() && *allowed == true ? ExitCode::done : ExitCode::degraded;
+}
 
 ExitCode show_policy(const Context& context, const std::string& pod) {
   if (!pod.empty()) return ask_npc(context, "/pod", {{"pod", pod}});
@@ -112,12 +133,13 @@ Action declare_policy(CLI::App& app) {
   show->add_option("NAME", words->pod, "NAME, NAME@HOST or @HOST; on Kubernetes NAMESPACE/POD");
   CLI::App* test =
       add_subcommand(app, "test", "Show whether a connection is allowed, and which rule decides",
-                     {"FROM TO PORT",
-                      "Exits with status 0 for both answers.",
+                     {"[OPTIONS] FROM TO PORT",
+                      "Without --check, it exits with status 0 for both answers.",
                       {"policy test web db tcp/5432", "policy test 192.0.2.7 shop/web icmp"}});
   for (const auto& [name, word] : {std::pair("FROM", &words->from), std::pair("TO", &words->to)})
     test->add_option(name, *word, "A name as for show, or an IP address")->required();
   test->add_option("PORT", words->port, "tcp/80, udp/53, sctp/9003 or icmp")->required();
+  test->add_flag("--check", words->check, "Exit with status 3 if the connection is denied");
   CLI::App* off = add_subcommand(
       app, "off", "Stop enforcing policies on this host until weave-npc restarts",
       {"", "Also removes the rules that a stopped weave-npc left behind.", {"policy off"}});
@@ -128,8 +150,7 @@ Action declare_policy(CLI::App& app) {
     if (suggest->parsed()) return ask_npc(context, "/suggestions", {});
     if (off->parsed()) return switch_policies_off(context);
     if (show->parsed()) return show_policy(context, words->pod);
-    return ask_npc(context, "/verdict",
-                   {{"from", words->from}, {"to", words->to}, {"port", words->port}});
+    return test_policy(context, *words);
   };
 }
 

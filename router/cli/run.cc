@@ -20,16 +20,17 @@ namespace {
 constexpr std::string_view kFooter =
     "\nEnvironment: WEAVE_HTTP_ADDR (127.0.0.1:6784, or the path of a Unix socket), "
     "WEAVE_STATUS_ADDR.\n"
-    "Exit codes: 0 success, 1 failure, 2 usage error, 3 degraded (status --check, ipam check).\n"
+    "Exit codes: 0 success, 1 failure, 2 usage error, 3 a check has failed (--check, ipam check)\n"
+    "or a change is not in force on all hosts (route add, policy apply).\n"
     "Run `weave help COMMAND` for the options and examples of a command.\n";
 
 // In the order of the help; commands of one group must be adjacent.
 std::vector<Command> all_commands() {
   std::vector<Command> out;
-  for (auto group : {status_commands, ping_commands, map_commands, support_commands, ipam_commands,
-                     init_commands, member_commands, mesh_commands, secret_commands, route_commands,
-                     setup_commands, pod_commands, address_commands, name_commands, proxy_commands,
-                     policy_commands, host_commands}) {
+  for (auto group : {status_commands, hosts_commands, ping_commands, map_commands, support_commands,
+                     ipam_commands, init_commands, member_commands, mesh_commands, secret_commands,
+                     route_commands, setup_commands, pod_commands, address_commands, name_commands,
+                     proxy_commands, policy_commands, host_commands}) {
     const std::vector<Command> more = group();
     out.insert(out.end(), more.begin(), more.end());
   }

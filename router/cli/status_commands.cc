@@ -7,10 +7,12 @@
 #include <CLI/CLI.hpp>
 
 #include "base/http/http_text.h"
+#include "base/json/conditions.h"
 #include "base/json/parse.h"
 #include "base/text.h"
 #include "router/cli/api.h"
 #include "router/cli/command.h"
+#include "router/cli/health_check.h"
 
 namespace weft::cli {
 
@@ -20,28 +22,20 @@ constexpr std::string_view kNotReady = "weaver is not ready yet";
 
 struct StatusOptions {
   std::string view;
-  bool check = false;
+  CheckOptions check;
   bool names = false;
 };
 
-// Prints the problems, one sentence a line, to stderr, where scripts that parse the text do not see
-// them.
-ExitCode check_health(const Context& context, const Api& api) {
+Result<Verdict, Failure> judge_status(const Api& api, const CheckOptions& options) {
   bool ready = true;  // the report says it as well
   auto answer = api.read({.target = "/report", .wants_json = true}, &ready);
-  if (!answer) return context.fail(answer.error());
+  if (!answer) return answer.error();
   const auto report = parse_json(*answer);
-  if (!report.is_object()) return context.fail("the daemon's report is not valid JSON");
-  std::vector<std::string> problems;
-  if (!report.value("Ready", true)) problems.emplace_back(kNotReady);
-  if (auto list = report.find("Degraded"); list != report.end() && list->is_array()) {
-    for (const auto& sentence : *list) {
-      if (sentence.is_string()) problems.push_back(sentence.get<std::string>());
-    }
-  }
-  for (const std::string& sentence : problems)
-    context.err << "degraded: " << sentence << "\n";
-  return problems.empty() ? ExitCode::done : ExitCode::degraded;
+  if (!report.is_object()) return Failure{"the daemon's report is not valid JSON"};
+  Verdict out;
+  if (!report.value("Ready", true)) out.problems.emplace_back(kNotReady);
+  out.add(options, conditions_in(report), "");
+  return out;
 }
 
 // Empty output is easily mistaken for an error.
@@ -70,6 +64,10 @@ ExitCode show_status(const Context& context, const StatusOptions& options) {
     return ExitCode::usage;
   }
   target += context.json ? "?format=json" : options.names ? "?names=true" : "";
+  Result<Verdict, Failure> verdict = Verdict{};
+  if (options.check.check) {
+    verdict = await_health(options.check, [&] { return judge_status(api, options.check); });
+  }
   bool ready = true;
   auto body = api.read({.target = target, .wants_json = context.json}, &ready);
   if (!body) return context.fail(body.error());
@@ -78,7 +76,8 @@ ExitCode show_status(const Context& context, const StatusOptions& options) {
   context.out << (framed ? "\n" : "") << *body << (framed ? "\n" : "");
   if (context.json && !body->ends_with("\n")) context.out << "\n";
   if (!context.json && trim(*body).empty()) explain_nothing(context, options.view);
-  if (options.check) return check_health(context, api);
+  if (!verdict) return context.fail(verdict.error());
+  if (options.check.check) return report_verdict(context, *verdict);
   if (!ready) context.err << "weave: " << kNotReady << "\n";
   return ExitCode::done;
 }
@@ -88,8 +87,7 @@ Action declare_status(CLI::App& app) {
   app.add_option("VIEW", options->view,
                  "connections, paths, peers, targets, ipam or dns (default: an overview)")
       ->check(CLI::IsMember({"connections", "paths", "peers", "targets", "ipam", "dns"}));
-  app.add_flag("--check", options->check,
-               "List problems on stderr and exit with status 3 if there are any");
+  add_check_options(app, options->check);
   app.add_flag("--names", options->names, "With the dns view, add each host's nickname");
   return [options](const Context& context) {
     return show_status(context, *options);
@@ -150,7 +148,9 @@ std::vector<Command> status_commands() {
        kStatusGroup,
        "Show the state of the daemon, its connections, IPAM and DNS",
        declare_status,
-       {"[OPTIONS] [VIEW]", "", {"status connections", "status --check"}}},
+       {"[OPTIONS] [VIEW]",
+        "",
+        {"status connections", "status --check", "status --check --wait 30s"}}},
       {"report",
        kStatusGroup,
        "Print the full state as JSON",

@@ -37,6 +37,7 @@ class Bundle {
                {.target = view.empty() ? "/status" : "/status/" + view});
     }
     add_page("report.json", {.target = "/report", .wants_json = true});
+    add_page("hosts.json", {.target = "/hosts", .wants_json = true});
     add_page("metrics.txt", {.target = "/metrics"});
     const auto policy =
         io::fetch(policy_socket(context_), {.target = "/status", .timeout = kPartPatience});

@@ -6,26 +6,20 @@
 #include <utility>
 #include <vector>
 
+#include "base/json/conditions.h"
 #include "base/json/parse.h"
 #include "base/text.h"
 
 namespace weft::cli {
 
 std::string awaited(std::string_view report) {
-  // Phrases of the `Degraded` sentences that explain why a request for an address waits. Those
-  // with "given" come from an older weaver.
-  constexpr std::array<std::string_view, 6> kAboutWaiting{
-      "no address can be allocated", "no new address is allocated", "no address can be given",
-      "no new address is given",     " waits for an address in ",   " waits to claim "};
-  const auto json = parse_json(report);
-  if (!json.is_object() || !json.contains("Degraded")) return "";
+  constexpr std::array kAboutWaiting{"ipam-no-consensus"_code, "state-not-stored"_code,
+                                     "address-request-waiting"_code};
   std::vector<std::string> out;
-  for (const auto& item : json["Degraded"]) {
-    const std::string sentence = item.is_string() ? item.get<std::string>() : "";
-    const bool about_waiting = std::any_of(
-        kAboutWaiting.begin(), kAboutWaiting.end(),
-        [&](std::string_view words) { return sentence.find(words) != std::string::npos; });
-    if (about_waiting) out.push_back(sentence);
+  for (const Condition& condition : conditions_in(parse_json(report))) {
+    const bool about_waiting = std::ranges::find(kAboutWaiting, condition.code,
+                                                 &ConditionCode::text) != kAboutWaiting.end();
+    if (about_waiting) out.push_back(condition.text);
   }
   return join(out, "\n");
 }

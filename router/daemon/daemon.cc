@@ -81,10 +81,7 @@ Result<void, Failure> Daemon::start() {
                                                    .dataplane = *dataplane_,
                                                    .state = state_,
                                                    .mapping = mapping_of(options_)});
-  config_ = std::make_unique<MeshConfig>(
-      MeshConfig::Parts{.engine = *engine_, .peer = *peer_, .nickname = [this](PeerName p) {
-                          return nickname(p);
-                        }});
+  start_reports();
   if (auto done = start_packets(); !done) return done;
   if (auto done = open_mesh(); !done) return done;
   engine_->attach(*mesh_, *packets_);
@@ -183,6 +180,7 @@ Daemon::End Daemon::run() {
   const io::HangUp hang_up(loop_,
                            [](const std::string& what) { log(LogLevel::info, "main", what); });
   loop_.run();
+  health_->on_stop();
   return end_;
 }
 
@@ -413,15 +411,17 @@ Result<void, Failure> Daemon::listen_http(const std::string& at, std::string_vie
 // later, and the secret cannot be changed on this host.
 void Daemon::open_local_api() {
   const std::string trust = trust_socket_path(options_.db_prefix);
-  membership_ = std::make_unique<Membership>(
-      Membership::Parts{.loop = loop_,
-                        .engine = *engine_,
-                        .state = state_,
-                        .peer = *peer_,
-                        .nickname = [this](PeerName peer) { return nickname(peer); },
-                        .restart = [this] { restart(); },
-                        .options = options_,
-                        .families = families()});
+  membership_ = std::make_unique<Membership>(Membership::Parts{
+      .loop = loop_,
+      .engine = *engine_,
+      .state = state_,
+      .peer = *peer_,
+      .nickname = [this](PeerName peer) { return nickname(peer); },
+      .has_departed = [this](PeerName peer) { return health_->table().has_departed(peer); },
+      .on_signed = [this](const auto& admin) { health_->on_signed(admin); },
+      .restart = [this] { restart(); },
+      .options = options_,
+      .families = families()});
   trust_api_ = std::make_unique<TrustApi>(*membership_);
   auto secrets = io::HttpServer::listen(loop_, io::HttpAddress{io::UnixPath{trust}},
                                         config_handler(*config_, trust_api_->handler()));

@@ -26,6 +26,7 @@
 #include "router/daemon/edges/packet_edges.h"
 #include "router/daemon/edges/pinger.h"
 #include "router/daemon/edges/route_table.h"
+#include "router/daemon/health_monitor.h"
 #include "router/daemon/map/traffic_watch.h"
 #include "router/daemon/membership/local_api.h"
 #include "router/daemon/membership/membership.h"
@@ -56,10 +57,12 @@ class Daemon final : public Control {
   // Those to restart with: the cluster may have changed them since this process began.
   AcceptedPasswords passwords() const;
 
-  Snapshot snapshot() const override;
+  Snapshot snapshot(gossip::Detail detail) const override;
   bool ready() const override { return ready_; }
   Result<void, Failure> connect(const std::vector<std::string>& targets, bool replace) override;
   void forget(const std::vector<std::string>& targets) override;
+  void on_host_removed(const std::string& host) override { health_->on_removed(host); }
+  void on_leaving() override { health_->on_leaving(); }
   void set_notices(std::vector<Notice> notices) override {
     notices_.set(loop_.now(), std::move(notices));
   }
@@ -76,6 +79,10 @@ class Daemon final : public Control {
   DockerControl& docker() override { return *docker_; }
 
  private:
+  Snapshot diagnosed(gossip::Detail detail) const;
+  void add_own_conditions(Conditions& out) const;
+  std::optional<std::uint32_t> count_containers() const;
+  void start_reports();
   peer::PeerConfig peer_config();
   crypto::HostKeyPair host_key();
   Result<void, Failure> open_packets();
@@ -116,6 +123,7 @@ class Daemon final : public Control {
   StoredState stored_;
   crypto::SodiumRng rng_;
   io::EventLoop loop_;
+  TimePoint started_ = loop_.now();
   StateWriter state_;
   io::ServiceManager service_;
   io::SocketStore& sockets_;
@@ -131,6 +139,7 @@ class Daemon final : public Control {
   std::unique_ptr<dataplane::Dataplane> dataplane_;
   std::unique_ptr<Engine> engine_;
   std::unique_ptr<MeshConfig> config_;
+  std::unique_ptr<HealthMonitor> health_;
   std::unique_ptr<MeshDriver> mesh_;
   std::unique_ptr<PacketDriver> packets_;
   std::unique_ptr<Pinger> pinger_;

@@ -123,6 +123,29 @@ Result<void, Failure> Daemon::hide(Cidr address) {
   return done;
 }
 
+void Daemon::start_reports() {
+  config_ = std::make_unique<MeshConfig>(MeshConfig::Parts{
+      .engine = *engine_,
+      .peer = *peer_,
+      .nickname = [this](PeerName peer) { return nickname(peer); },
+      .has_departed = [this](PeerName peer) { return health_->table().has_departed(peer); },
+      .on_signed =
+          [this](const crypto::HostKey& admin) {
+            health_->on_signed(admin);
+          }});
+  health_ = std::make_unique<HealthMonitor>(
+      HealthMonitor::Parts{.loop = loop_,
+                           .state = state_,
+                           .node = peer_->node(),
+                           .config = *config_,
+                           .diagnose = [this] { return diagnosed(gossip::Detail::brief); },
+                           .count_containers =
+                               [this] {
+                                 return count_containers();
+                               }},
+      stored_);
+}
+
 void Daemon::start_names() {
   names_ = std::make_unique<NameService>(NameService::Parts{.options = options_,
                                                             .stored = stored_,
@@ -241,14 +264,12 @@ Result<> Daemon::announce_pod(const peer::AnnouncedPod& pod) {
   return done;
 }
 
-// An offline host may still be named in the ring.
 std::string Daemon::nickname(PeerName peer) const {
   if (const auto* known = peer_->node().topology().find(peer)) return known->nickname;
-  if (peer_->allocator() == nullptr) return "";
-  for (const ipam::RingEntryStatus& entry : peer_->allocator()->status().entries) {
-    if (entry.peer == peer) return entry.nickname;
-  }
-  return "";
+  const auto& hosts = health_->table().hosts();
+  if (const auto host = hosts.find(peer); host != hosts.end()) return host->second.nickname;
+  const auto stored = stored_.nicknames.find(peer);  // the table is empty right after an upgrade
+  return stored == stored_.nicknames.end() ? "" : stored->second;
 }
 
 const ipam::OwnedMap& Daemon::owned() const {

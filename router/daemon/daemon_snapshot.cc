@@ -7,43 +7,87 @@
 #include "router/daemon/status/degraded.h"
 #include "router/daemon/status/ipam_format.h"
 #include "router/daemon/status/kernel_format.h"
-#include "router/daemon/status/routes_format.h"
-#include "router/daemon/status/rules_format.h"
 #include "router/daemon/status/worker_format.h"
 
 namespace weft::daemon {
-namespace {
 
-// For a host that encrypts although it was given no password.
-void add_invitation_findings(const trust::Members& members, const std::string& marker,
-                             Snapshot& out) {
-  out.awaits_membership = members.document().number == 0;
-  if (out.awaits_membership || marker.empty() || ::access(marker.c_str(), F_OK) == 0) return;
-  out.advice.push_back(
-      "this host would start unencrypted if its state directory were lost; run: touch " + marker);
-}
-
-}  // namespace
-
-Snapshot Daemon::snapshot() const {
+// Has only what the conditions depend on, since it is also taken every few seconds.
+Snapshot Daemon::diagnosed(gossip::Detail detail) const {
   Snapshot s;
-  s.version = version();
-  s.ready = ready_;
   s.now = loop_.now();
+  s.uptime = s.now - started_;
   s.wall = loop_.wall_offset();
-  s.mesh = peer_->node().status(s.now);
+  s.mesh = peer_->node().status(s.now, detail);
   for (const gossip::LinkStatus& link : s.mesh.links) {
     if (link.link) s.overlays[*link.link] = dataplane_->link_status(*link.link);
   }
-  s.last_addresses = peer_->node().address_book().entries();
   s.unicast_routes = peer_->node().routes().unicast();
-  s.broadcast_routes = peer_->node().routes().broadcast_of_all();
   s.relayed = dataplane_->relayed();
+  s.capture = packets_->capture_status();
+  s.capture.why_no_tap = why_no_tap_;
+  s.no_kernel_path = kernel_.why_not;
+  if (peer_->allocator() != nullptr) {
+    s.ipam = peer_->allocator()->status();
+    add_nicknames(s.mesh.peers, *s.ipam);
+  }
+  s.dns = names_->status(detail);
+  s.docker = docker_->status();
+  s.forwarding_problems = network_.forwarding().problems;
+  s.forwarding_off = network_.forwarding_off();
+  s.mapping = mapping_of(options_);
+  s.state_problem = state_.trouble();
+  s.awaits_membership =
+      options_.passwords.empty() && encrypts() && peer_->node().members().document().number == 0;
+  if (routes_) s.routes = routes_->status();
+  if (access_) s.access_rules = access_->status(detail);
+  health_->add_hosts(s);
+  s.conditions = diagnose(s);
+  add_own_conditions(s.conditions);
+  return s;
+}
+
+void Daemon::add_own_conditions(Conditions& out) const {
+  if (watcher_) append(out, watcher_->problems());
+  if (peer_->allocator() != nullptr) append(out, old_prefixes_.problems(owned()));
+  network_.add_ipv6_conditions(out);
+  for (const std::string& overlap : range_overlaps_)
+    out.push_back(Condition::problem("range-overlap"_code, overlap));
+  if (options_.overlays_given && !kernel_.why_not.empty()) {
+    out.push_back(Condition::problem("no-kernel-path"_code, "no kernel path: " + kernel_.why_not));
+  }
+  append(out, notices_.conditions(loop_.now()));
+  for (std::string& text : open_secrets(options_))
+    out.push_back(Condition::advice("password-readable"_code, std::move(text)));
+  const std::string& marker = options_.joined_marker;
+  const bool invited =
+      options_.passwords.empty() && encrypts() && peer_->node().members().document().number != 0;
+  if (invited && !marker.empty() && ::access(marker.c_str(), F_OK) != 0) {
+    out.push_back(Condition::advice(
+        "joined-marker-missing"_code,
+        "this host would start unencrypted if its state directory were lost; run: touch " +
+            marker));
+  }
+  // A unix socket is root's already.
+  if (!options_.api_access_given && options_.http_addr.find(':') != std::string::npos) {
+    out.push_back(Condition::advice(
+        "api-open"_code,
+        "every user of this host can change the mesh through the API; to allow only root, set "
+        "api-access = \"root\" (--api-access=root)"));
+  }
+}
+
+Snapshot Daemon::snapshot(gossip::Detail detail) const {
+  Snapshot s = diagnosed(detail);
+  health_->add_own_health(s);
+  s.version = version();
+  s.ready = ready_;
+  s.last_addresses = peer_->node().address_book().entries();
+  if (detail == gossip::Detail::full) {
+    s.broadcast_routes = peer_->node().routes().broadcast_of_all();
+  }
   s.direct_paths = dataplane_->path_counters();
   s.macs = dataplane_->macs(s.now);
   s.counters = dataplane_->counters();
-  s.capture = packets_->capture_status();
-  s.capture.why_no_tap = why_no_tap_;
   s.lost = packets_->lost_datagrams();
   if (const swift::WorkerPool* pool = packets_->workers()) {
     s.workers = pool->counters();
@@ -55,46 +99,23 @@ Snapshot Daemon::snapshot() const {
     s.kernel = {.counters = kernel->path().counters(), .flows = kernel->path().flows()};
     add_kernel(s.kernel->counters, s.counters);
   }
-  if (peer_->allocator() != nullptr) {
-    s.ipam = peer_->allocator()->status();
-    add_nicknames(s.mesh.peers, *s.ipam);
-  }
-  s.dns = names_->status();
-  s.docker = docker_->status();
   s.bridge_mtu = network_.mtu();
   s.forwarding_accepted_in = network_.forwarding().accepted_in;
-  s.forwarding_problems = network_.forwarding().problems;
-  s.forwarding_off = network_.forwarding_off();
-  if (s.ipam) s.ipv6_problems = old_prefixes_.problems(owned());
-  s.mapping = mapping_of(options_);
-  s.range_overlaps = range_overlaps_;
   s.route_table = route_table_.status();
-  if (watcher_) s.host_problems = watcher_->problems();
-  s.state_problem = state_.trouble();
-  s.notices = notices_.texts(s.now);
-  s.advice = open_secrets(options_);
-  if (options_.passwords.empty() && encrypts())
-    add_invitation_findings(peer_->node().members(), options_.joined_marker, s);
-  network_.add_ipv6_findings(s.ipv6_problems, s.advice);
-  // A unix socket is root's already.
-  if (!options_.api_access_given && options_.http_addr.find(':') != std::string::npos) {
-    s.advice.emplace_back(
-        "every user of this host can change the mesh through the API; to allow only root, set "
-        "api-access = \"root\" (--api-access=root)");
-  }
-  if (s.dns) s.advice.insert(s.advice.end(), s.dns->advice.begin(), s.dns->advice.end());
-  if (s.docker) s.advice.insert(s.advice.end(), s.docker->advice.begin(), s.docker->advice.end());
-  add_tcp_advice(s, s.advice);
-  s.degraded = degraded(s);
-  if (routes_) s.routes = routes_->status();
-  add_route_findings(s.routes, s.degraded, s.advice);
-  if (access_) s.access_rules = access_->status();
-  add_access_rules_findings(s);
-  s.no_kernel_path = kernel_.why_not;
-  if (options_.overlays_given && !kernel_.why_not.empty()) {
-    s.degraded.push_back("no kernel path: " + kernel_.why_not);
-  }
   return s;
+}
+
+std::optional<std::uint32_t> Daemon::count_containers() const {
+  if (peer_->allocator() == nullptr) return std::nullopt;
+  // Docker's containers hold their fixed addresses also while they are stopped.
+  auto count = std::ranges::count_if(owned(), [](const auto& entry) {
+    return !entry.first.starts_with("weave:") && !entry.first.ends_with(dns::kOfDocker);
+  });
+  if (const auto* containers = docker_->containers()) {
+    count += std::ranges::count_if(
+        *containers, [](const auto& entry) { return !entry.second.running_addresses.empty(); });
+  }
+  return static_cast<std::uint32_t>(count);
 }
 
 }  // namespace weft::daemon

@@ -22,7 +22,7 @@ EXACT_TOOLS = {"format": ["clang-format-14"], "bytecode": ["clang-14"],
 CODE = (".h", ".cc", ".c", ".py")
 # Web pages are small, and their text is never taken for HTML: a peer chooses its name.
 PAGE = (".html", ".css", ".js")
-PAGE_BYTES_MAX = 30_000
+PAGE_BYTES_MAX = 50_000
 UNSAFE = re.compile(r"innerHTML|outerHTML|insertAdjacentHTML|document\.write|eval\("
                     r"|\bstyle=|\son\w+=")
 # Words of the workshop, not of the product.

@@ -234,7 +234,7 @@ class Words(unittest.TestCase):
         sources = " ".join(re.sub(r'"\s*"', "", read(path)) for path in (
             "router/host/watch/core/reconciler.cc", "router/daemon/edges/host_upkeep.cc",
             "router/daemon/edges/host_network.cc",
-            "plugin/kube/core/troubles.h"))
+            "plugin/kube/agent/notices.cc"))
         page = read("docs/troubleshooting.md")
         for words in ("another program changed the ",
                       "restored the ACCEPT rules for ", "overlaps the host's route",
@@ -244,6 +244,20 @@ class Words(unittest.TestCase):
 
 
 class Codes(unittest.TestCase):
+    def test_each_condition_has_an_entry_in_the_troubleshooting_page(self):
+        codes = {code for top in ("base", "router", "plugin") for end in ("h", "cc")
+                 for file in glob.glob(f"{top}/**/*.{end}", root_dir=ROOT, recursive=True)
+                 for code in named(file, r'"([^"]*)"_code\b')} - {""}
+        self.assertGreater(len(codes), 60)
+        self.assertEqual({code for code in codes if not re.fullmatch("[a-z][a-z0-9-]{0,39}", code)},
+                         set())
+        self.assertEqual(codes, set(spans(section("docs/troubleshooting.md", "Conditions"))))
+
+    def test_the_metrics_service_keeps_pods_that_are_not_ready(self):
+        service, = (part for part in yaml.safe_load_all(read(os.path.relpath(MANIFEST, ROOT)))
+                    if part and part["kind"] == "Service")
+        self.assertIs(service["spec"]["publishNotReadyAddresses"], True)
+
     def test_the_plugins_error_codes_are_on_its_page(self):
         enum = re.search(r"enum class FaultCode : unsigned \{(.*?)\};",
                          read("plugin/cni/core/fault.h"), re.DOTALL)[1]

@@ -2,6 +2,7 @@
 // Documents, reports, their fields and lists of routes are read again after being written.
 #include "base/ensure.h"
 #include "gossip/trust/report_fields.h"
+#include "router/health/health_wire.h"
 #include "router/routes/route_list.h"
 #include "tests/fuzz/input.h"
 
@@ -21,6 +22,13 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   if (const auto applied = applied_in(fields, ConfigKind::routes)) {
     ensure(write(*applied).size() <= size, "a field grows when written");
   }
+  if (const auto read = health::parse_health(in)) {
+    ensure(write(*read).size() <= health::kHealthBytesMax, "health exceeds its limit");
+    ensure(health::parse_health(write(*read)) == read, "health changes when written");
+  }
+  const auto departed = health::parse_departures(in);
+  ensure(health::parse_departures(health::write_departures(departed)) == departed,
+         "departures change when written");
   const auto message = parse_config_message(in);
   if (!message) return 0;
   Bytes written;

@@ -19,10 +19,15 @@ import roots  # after harness, which sets the path
 
 ALERTS = f"{ROOT}/scripts/deploy/monitoring/alerts.yaml"
 WEAVER = "weft_build_info"
-# Series by the minute: for which an alert fires, and for which it does not.
+PROBLEM = 'weft_condition{code="route-down",severity="problem"}'
+ADVICE = 'weft_condition{code="api-open",severity="advice"}'
+OLDER_WEAVER = ({"weft_degraded": "1x70"}, {"weft_degraded": "0x64 1x5"})
+# Series by the minute: for which an alert fires, and for which it does not; and its further labels.
 CASES = {
     "WeftDown": ({"up": "1 0x70", WEAVER: "1 stale"}, {"up": "1 0x70"}),
-    "WeftDegraded": ({"weft_degraded": "1x70"}, {"weft_degraded": "0x64 1x5"}),
+    "WeftDegraded": ({"weft_degraded": "1x70", PROBLEM: "1x70", ADVICE: "1x70"},
+                     {"weft_degraded": "0x64 1x5", PROBLEM: "_x65 1x5", ADVICE: "1x70"},
+                     {"code": "route-down"}),
     "WeftRestarting": ({"process_start_time_seconds": "0+60x70", WEAVER: "1x70"},
                        {"process_start_time_seconds": "0x60 9x9", WEAVER: "1x70"}),
     "WeftConnectionsFailing": ({'weave_connections{state="failed"}': "1x70"},
@@ -65,8 +70,11 @@ def rule_tests():
     for rule in rules():
         name = rule["alert"]
         check(f"{name} links to its section", rule["annotations"]["runbook"] in sections)
-        fired = [{"exp_labels": rule["labels"], "exp_annotations": rule["annotations"]}]
-        for series, expected in zip(CASES[name], (fired, [])):
+        runs = []
+        for firing, quiet, *labels in [CASES[name], *[OLDER_WEAVER] * (name == "WeftDegraded")]:
+            runs += [(firing, [{"exp_labels": dict(*labels) | rule["labels"],
+                                "exp_annotations": rule["annotations"]}]), (quiet, [])]
+        for series, expected in runs:
             tests.append({
                 "interval": "1m",
                 "input_series": [{"series": key, "values": text} for key, text in series.items()],

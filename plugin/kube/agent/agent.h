@@ -52,7 +52,7 @@ class Agent {
   std::vector<Problem> problems() const;
   // Sentences for weaver's status: the problems, and why weaver is not started or pods are not
   // served. Unenforced policies are left out if the operator has allowed them.
-  std::vector<std::string> notices() const;
+  Conditions notices() const;
   // Why new pods cannot be served; empty: they can.
   std::string not_ready() const;
 

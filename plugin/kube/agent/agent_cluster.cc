@@ -47,7 +47,7 @@ void Agent::on_report(const std::optional<std::string>& text) {
                      "cannot read weaver's report: " + to_string(report.error())));
   }
   for (const std::string& sentence :
-       troubles_.on_report(loop_.now(), report->degraded, mesh_.starting()))
+       troubles_.on_report(loop_.now(), report->conditions, mesh_.starting()))
     status_.event({true, "WeaverDegraded", sentence});
   if (report->ring_known()) {
     AgentState state = state_;
@@ -117,17 +117,18 @@ std::vector<Problem> Agent::problems() const {
   return out;
 }
 
-std::vector<std::string> Agent::notices() const {
-  std::vector<std::string> out;
+Conditions Agent::notices() const {
+  Conditions out;
   if (const std::string waiting = waiting_for(); !waiting.empty()) {
-    out.push_back("weaver is not started: " + waiting);
+    out.push_back(Condition::problem("kube-not-serving"_code, "weaver is not started: " + waiting));
   } else if (!not_served_.why.empty() && !not_served_.is_problem) {
-    out.push_back("pods are not served: " + not_served_.why);
+    out.push_back(
+        Condition::problem("kube-not-serving"_code, "pods are not served: " + not_served_.why));
   }
   for (const Problem& problem : problems()) {
     const bool allowed =
         problem.source == Problem::Source::unenforced_policies && options_.launch.allow_unenforced;
-    if (!allowed) out.push_back(sentence(problem));
+    if (!allowed) out.push_back(condition_of(problem));
   }
   return out;
 }

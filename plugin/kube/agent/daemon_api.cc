@@ -108,12 +108,14 @@ void DaemonApi::forget(const std::vector<std::string>& peers, std::function<void
   change(daemon_client::forget(peers), std::move(done));
 }
 
-void DaemonApi::tell(const std::vector<std::string>& notices, std::function<void(bool)> done) {
+void DaemonApi::tell(const Conditions& notices, std::function<void(bool)> done) {
   HttpCall call;
   call.method = "POST";
   call.target = "/notices";
-  for (const std::string& notice : notices)
-    call.form.emplace_back("notice", notice);
+  for (const Condition& notice : notices) {
+    call.form.emplace_back("code", notice.code);
+    call.form.emplace_back("notice", notice.text);
+  }
   change(std::move(call), std::move(done));
 }
 

@@ -7,6 +7,7 @@
 #include <string>
 #include <vector>
 
+#include "base/condition.h"
 #include "base/ip.h"
 #include "base/peer_name.h"
 #include "base/result.h"
@@ -36,7 +37,7 @@ class DaemonApi {
   void connect(const std::vector<std::string>& peers, bool replace, std::function<void(bool)> done);
   void forget(const std::vector<std::string>& peers, std::function<void(bool)> done);
   // Replaces the notices that weaver's status shows beside its own.
-  void tell(const std::vector<std::string>& notices, std::function<void(bool)> done);
+  void tell(const Conditions& notices, std::function<void(bool)> done);
   // Passes the number of addresses taken over; none: refused, or no answer.
   void remove_peer(PeerName peer, std::function<void(std::optional<std::uint64_t>)> done);
   // Passes the whole report as JSON text; none: no answer.

@@ -1,30 +1,18 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "plugin/kube/agent/notices.h"
 
-#include "base/json/json.h"
+#include "base/json/conditions.h"
+#include "base/printable.h"
 #include "base/text.h"
 #include "base/version.h"
 #include "plugin/kube/core/http.h"
-#include "plugin/kube/core/troubles.h"
 
 namespace weft::kube {
 namespace {
 
 using OrderedJson = nlohmann::ordered_json;
 
-constexpr std::string_view kMore = " …";
-
-// Limits the text to this many bytes, without cutting a character in two.
-std::string cut(std::string text, std::size_t bytes_max) {
-  if (text.size() <= bytes_max) return text;
-  std::size_t end = bytes_max - kMore.size();
-  const auto continues = [&](std::size_t at) {
-    return (static_cast<unsigned char>(text[at]) & 0xc0) == 0x80;
-  };
-  while (end > 0 && continues(end))
-    --end;
-  return text.substr(0, end).append(kMore);
-}
+constexpr const char* kOwnPrefix = "weave-kube: ";
 
 // Some of the text comes from servers: it must not forge lines or control a terminal.
 std::string on_one_line(std::string text) {
@@ -36,17 +24,20 @@ std::string on_one_line(std::string text) {
 }
 
 // The overview in weaver's layout, in which all labels end in the same column.
-std::string overview(const std::string& node, const std::vector<std::string>& notices) {
+std::string overview(const std::string& node, const Conditions& notices) {
   std::string out = "        Version: " + version() +
                     "\n\n        Service: kube\n           Node: " + node +
                     "\n         Status: weaver is not started\n\n";
-  for (const std::string& notice : notices)
-    out += "       Degraded: " + notice + "\n";
+  for (const Condition& notice : notices)
+    out += "       Degraded: " + notice.text + "\n";
   return out;
 }
 
-std::string json_overview(const std::vector<std::string>& notices) {
-  const OrderedJson out = {{"Ready", false}, {"Version", version()}, {"Degraded", notices}};
+std::string json_overview(const Conditions& notices) {
+  const OrderedJson out = {{"Ready", false},
+                           {"Version", version()},
+                           {"Degraded", texts_of(notices, Severity::problem)},
+                           {"Conditions", conditions_json(notices)}};
   return out.dump(4, ' ', false, OrderedJson::error_handler_t::replace) + "\n";
 }
 
@@ -60,38 +51,36 @@ bool wants_json(const HttpRequest& request) {
 
 }  // namespace
 
-std::vector<std::string> as_notices(const std::vector<std::string>& sentences) {
-  std::vector<std::string> out;
-  for (const std::string& sentence : sentences) {
-    if (out.size() + 1 == kNoticesMax && sentences.size() > kNoticesMax) {
-      const std::size_t rest = sentences.size() - out.size();
-      out.push_back(std::string(kOwnPrefix) + "and " + std::to_string(rest) +
-                    " more, in its /status");
-      return out;
-    }
-    out.push_back(cut(on_one_line(std::string(kOwnPrefix) + sentence), kNoticeBytesMax));
+Conditions as_notices(Conditions problems) {
+  if (problems.size() > kNoticesMax) {
+    const std::size_t rest = problems.size() - (kNoticesMax - 1);
+    problems.resize(kNoticesMax);
+    problems.back().text = "and " + std::to_string(rest) + " more, in its /status";
   }
-  return out;
+  for (Condition& problem : problems)
+    problem.text = shortened(printable(on_one_line(kOwnPrefix + problem.text)), kNoticeBytesMax);
+  return problems;
 }
 
 HttpResponse stand_in_answer(const HttpRequest& request, const std::string& node,
-                             const std::vector<std::string>& notices) {
+                             const Conditions& notices) {
   HttpResponse response;
   response.status = kUnavailable;
   if (wants_json(request)) {
     response.content_type = "application/json";
     response.body = json_overview(notices);
   } else {
-    response.body =
-        request.path == "/status" ? overview(node, notices) : join(notices, "\n") + "\n";
+    response.body = request.path == "/status"
+                        ? overview(node, notices)
+                        : join(texts_of(notices, Severity::problem), "\n") + "\n";
   }
   return response;
 }
 
-Notifier::Notifier(io::EventLoop& loop, DaemonApi& daemon, Sentences sentences)
+Notifier::Notifier(io::EventLoop& loop, DaemonApi& daemon, CurrentProblems problems)
     : loop_(loop),
       daemon_(daemon),
-      sentences_(std::move(sentences)),
+      problems_(std::move(problems)),
       timer_(loop, [this] { look(); }) {}
 
 void Notifier::on_daemon_up() {
@@ -101,7 +90,7 @@ void Notifier::on_daemon_up() {
 
 void Notifier::look() {
   timer_.arm(loop_.now() + kLook);
-  std::vector<std::string> notices = as_notices(sentences_());
+  Conditions notices = as_notices(problems_());
   if (known_ && notices == told_ && loop_.now() < told_at_ + kRepeat) return;
   told_ = std::move(notices);
   told_at_ = loop_.now();
@@ -110,11 +99,11 @@ void Notifier::look() {
 }
 
 std::unique_ptr<io::HttpServer> stand_in_for_weaver(io::EventLoop& loop, const io::HttpAddress& at,
-                                                    const std::string& node, Sentences sentences,
-                                                    const Log& log) {
+                                                    const std::string& node,
+                                                    CurrentProblems problems, const Log& log) {
   auto server = io::HttpServer::listen(
       loop, at,
-      [node, say = std::move(sentences)](const std::shared_ptr<io::HttpExchange>& exchange) {
+      [node, say = std::move(problems)](const std::shared_ptr<io::HttpExchange>& exchange) {
         exchange->reply(stand_in_answer(exchange->request(), node, as_notices(say())));
       });
   if (server) return std::move(*server);

@@ -20,14 +20,14 @@ inline constexpr std::size_t kNoticeBytesMax = 1024;
 
 // Makes one line of each, with our name in front, within weaver's limits; the last one gives the
 // number of those left out.
-std::vector<std::string> as_notices(const std::vector<std::string>& sentences);
+Conditions as_notices(Conditions problems);
 
 // The answer in weaver's place: 503 to everything. `notices` are as above; requests for status or
 // report get them in their own form.
 HttpResponse stand_in_answer(const HttpRequest& request, const std::string& node,
-                             const std::vector<std::string>& notices);
+                             const Conditions& notices);
 
-using Sentences = std::function<std::vector<std::string>()>;
+using CurrentProblems = std::function<Conditions()>;
 
 class Notifier {
  public:
@@ -37,7 +37,7 @@ class Notifier {
   static constexpr Duration kRepeat = std::chrono::seconds(30);
 
   // `loop` and `daemon` outlive this.
-  Notifier(io::EventLoop& loop, DaemonApi& daemon, Sentences sentences);
+  Notifier(io::EventLoop& loop, DaemonApi& daemon, CurrentProblems problems);
   void on_daemon_up();  // weaver's first answer since it was started: it has no notices yet
 
  private:
@@ -45,9 +45,9 @@ class Notifier {
 
   io::EventLoop& loop_;
   DaemonApi& daemon_;
-  Sentences sentences_;
+  CurrentProblems problems_;
   io::Timer timer_;
-  std::vector<std::string> told_;
+  Conditions told_;
   TimePoint told_at_;
   bool known_ = false;  // weaver has the notices in told_
 };
@@ -55,7 +55,7 @@ class Notifier {
 // Listens at weaver's address for as long as it lives, so that `weave status` has an answer. If
 // somebody else listens there, the log says so.
 std::unique_ptr<io::HttpServer> stand_in_for_weaver(io::EventLoop& loop, const io::HttpAddress& at,
-                                                    const std::string& node, Sentences sentences,
-                                                    const Log& log);
+                                                    const std::string& node,
+                                                    CurrentProblems problems, const Log& log);
 
 }  // namespace weft::kube

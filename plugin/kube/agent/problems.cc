@@ -6,46 +6,48 @@
 namespace weft::kube {
 namespace {
 
-const char* label(Problem::Source source) {
+// The code, and what the text begins with.
+std::pair<ConditionCode, const char*> kind_of(Problem::Source source) {
   using enum Problem::Source;
   switch (source) {
     case api_server:
-      return "API server: ";
+      return {"kube-api-server"_code, "API server: "};
     case nodes:
-      return "nodes: ";
+      return {"kube-api-server"_code, "nodes: "};
     case node_status:
-      return "this node's status: ";
+      return {"kube-api-server"_code, "this node's status: "};
     case network_policies:
-      return "NetworkPolicies: ";
+      return {"kube-api-server"_code, "NetworkPolicies: "};
     case seed:
-      return "seed: ";
+      return {"kube-seed"_code, "seed: "};
     case plugin:
     case portmap:
-      return "plugin: ";
+      return {"kube-cni"_code, "plugin: "};
     case cni_config:
     case shadowed_config:
-      return "CNI configuration: ";
+      return {"kube-cni"_code, "CNI configuration: "};
     case kernel_options:
     case bridge_filter:
     case ip_forward:
-      return "kernel: ";
+      return {"kube-kernel"_code, "kernel: "};
     case services:
-      return "Services: ";
+      return {"kube-services"_code, "Services: "};
     case standby:
-      return "";
+      return {"kube-standby"_code, ""};
     case reclaim:
-      return "reclaim: ";
+      return {"kube-reclaim"_code, "reclaim: "};
     case policy_agent:
     case unenforced_policies:
-      return "NetworkPolicy: ";
+      return {"kube-policies"_code, "NetworkPolicy: "};
   }
-  return "";
+  return {};
 }
 
 }  // namespace
 
-std::string sentence(const Problem& problem) {
-  return label(problem.source) + problem.text;
+Condition condition_of(const Problem& problem) {
+  const auto [code, label] = kind_of(problem.source);
+  return Condition::problem(code, label + problem.text);
 }
 
 bool Findings::update(Problem::Source source, std::string text) {

@@ -6,6 +6,8 @@
 #include <map>
 #include <string>
 
+#include "base/condition.h"
+
 namespace weft::kube {
 
 struct Problem {
@@ -33,7 +35,7 @@ struct Problem {
   std::string text;
 };
 // "kernel: net.ipv4.ip_forward is 0, …"
-std::string sentence(const Problem& problem);
+Condition condition_of(const Problem& problem);
 
 // The latest results of the host's checks; empty: all is well.
 class Findings {

@@ -78,7 +78,7 @@ std::string status_text(const Agent& agent) {
     append_line(out, "To reclaim", std::to_string(reclaim->waiting_count) + " peers");
   }
   for (const Problem& problem : agent.problems())
-    append_line(out, "Problem", sentence(problem));
+    append_line(out, "Problem", condition_of(problem).text);
   return out;
 }
 

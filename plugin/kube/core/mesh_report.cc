@@ -3,6 +3,8 @@
 
 #include <algorithm>
 
+#include "base/json/conditions.h"
+
 namespace weft::kube {
 
 namespace {
@@ -21,17 +23,6 @@ Result<> read_peers(const Json& object, const char* list, const char* name_field
     if (nickname.empty()) nickname = text_of(entry, nickname_field);
   }
   return {};
-}
-
-std::vector<std::string> read_sentences(const Json& report) {
-  std::vector<std::string> out;
-  const Json* list = member(report, "Degraded");
-  if (list == nullptr || !list->is_array()) return out;  // Weave's report has none
-  for (const Json& sentence : *list) {
-    if (out.size() == kReportSentencesMax) break;
-    if (sentence.is_string()) out.push_back(sentence.get<std::string>());
-  }
-  return out;
 }
 
 std::string host_of(PeerName peer, const std::string& nickname, const PeerList& list) {
@@ -58,7 +49,7 @@ Result<MeshReport> parse_report(std::string_view text) {
       return ok.error();
     }
   }
-  report.degraded = read_sentences(*json);
+  report.conditions = conditions_in(*json);
   return report;
 }
 

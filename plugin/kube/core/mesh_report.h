@@ -8,6 +8,7 @@
 #include <string>
 #include <vector>
 
+#include "base/condition.h"
 #include "base/peer_name.h"
 #include "plugin/kube/core/peer_list.h"
 
@@ -17,14 +18,12 @@ namespace weft::kube {
 // connections.
 inline constexpr std::size_t kReportTextMax = std::size_t{64} * 1024 * 1024;
 inline constexpr std::size_t kReportPeersMax = 100'000;
-// Limit of sentences; weaver sends a few of each kind.
-inline constexpr std::size_t kReportSentencesMax = 200;
 
 struct MeshReport {
   PeerName own;
   std::map<PeerName, std::string> alive;   // peers of the mesh, with us, and their nicknames
   std::map<PeerName, std::string> owners;  // owners of parts of the ring, and their nicknames
-  std::vector<std::string> degraded;       // problems, in sentences
+  Conditions conditions;
 
   bool ring_known() const { return !owners.empty(); }
 };

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// Selects sentences of weaver's `Degraded` list that become Events: those that have stood for a
+// Selects the problems of weaver's report that become Events: those that have stood for a
 // while, once for each time they appear, and rate limited.
 #pragma once
 
@@ -9,13 +9,14 @@
 #include <string_view>
 #include <vector>
 
+#include "base/condition.h"
 #include "base/ip_addr.h"
 #include "base/time_point.h"
 
 namespace weft::kube {
 
-// Prefix of the notices that we sent to weaver ourselves, and for which Events exist already.
-inline constexpr std::string_view kOwnPrefix = "weave-kube: ";
+// Begins the codes of the notices that we sent to weaver ourselves. Events exist for them already.
+inline constexpr std::string_view kOwnCodePrefix = "kube-";
 // Shorter troubles end by themselves, as with peers that are just starting.
 inline constexpr Duration kTroublePatience = std::chrono::seconds(30);
 // At most this many an hour, to leave room for other Events.
@@ -24,9 +25,9 @@ inline constexpr Duration kTroublesPeriod = std::chrono::hours(1);
 
 class Troubles {
  public:
-  // Takes all sentences of a report, and returns those to report now. `starting` has nodes whose
-  // network has never been up: sentences about their addresses do not count yet.
-  std::vector<std::string> on_report(TimePoint now, const std::vector<std::string>& sentences,
+  // Takes all conditions of a report, and returns the texts to report now. `starting` has nodes
+  // whose network has never been up: conditions about their addresses do not count yet.
+  std::vector<std::string> on_report(TimePoint now, const Conditions& conditions,
                                      const std::set<IpAddr>& starting = {});
 
  private:
@@ -35,7 +36,7 @@ class Troubles {
     bool told = false;
   };
 
-  std::map<std::string, Standing> standing_;  // by the sentence without its numbers
+  std::map<std::string, Standing> standing_;  // by code and subject
   std::vector<TimePoint> told_at_;            // within the last hour
 };
 

@@ -154,7 +154,7 @@ std::vector<std::string> AccessRules::unmatched_names() const {
   return {names.begin(), names.end()};
 }
 
-AccessRulesStatus AccessRules::status() const {
+AccessRulesStatus AccessRules::status(gossip::Detail detail) const {
   const peer::ConfigNews& news = parts_.config.news();
   const auto* document = news.document(trust::ConfigKind::rules);
   AccessRulesStatus out;
@@ -171,7 +171,7 @@ AccessRulesStatus AccessRules::status() const {
   out.audit = rules_->mode == rules::Mode::audit;
   out.closed = closed();
   out.key_replaced = !news.is_admin(document->admin);
-  out.unmatched_names = unmatched_names();
+  if (detail == gossip::Detail::full) out.unmatched_names = unmatched_names();
   for (const ConfigHost& host : parts_.config.hosts(trust::ConfigKind::rules)) {
     if (!host.online) continue;
     std::string problem = "the newest rules have not arrived there";

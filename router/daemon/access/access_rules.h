@@ -29,7 +29,7 @@ class AccessRules {
   using Opened = std::function<void(const Result<void, Failure>&)>;
   void when_open(Opened then);
 
-  AccessRulesStatus status() const;
+  AccessRulesStatus status(gossip::Detail detail) const;
 
  private:
   void follow_document();

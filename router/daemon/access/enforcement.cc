@@ -165,6 +165,10 @@ void Enforcement::update() {
   } else if (closed_ != was_closed) {
     set_source_check();
   }
+  // Whether the rules are stored is part of the report, and the write ends within milliseconds.
+  if (parts_.state.holds<peer::StoreConfig>(has_rules) && parts_.state.trouble().empty()) {
+    update_soon();
+  }
   // Its size is bounded, and the inventory leaves room for it.
   static_cast<void>(parts_.config.set_applied(trust::ConfigKind::rules,
                                               {.number = number_, .problem = problem()}));
@@ -187,8 +191,9 @@ std::string Enforcement::problem() const {
   }
   if (closed_) return "traffic from other hosts is dropped until the rules are loaded: " + cause;
   if (!cause.empty()) return cause;
-  if (const std::string disk = parts_.state.trouble();
-      !disk.empty() && parts_.state.holds<peer::StoreConfig>(has_rules)) {
+  if (parts_.state.holds<peer::StoreConfig>(has_rules)) {
+    const std::string disk = parts_.state.trouble();
+    if (disk.empty()) return "they are loaded, but not stored yet";
     return "they are loaded, but a restart would lose them: " + disk;
   }
   if (!wrong_line_.empty()) return wrong_line_ + ". It allows nothing; upgrade Weft there";

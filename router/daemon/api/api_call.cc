@@ -15,13 +15,15 @@ std::string unsaved_change(const std::string& problem) {
          problem + ". It is stored as soon as the disk accepts it; weave status shows when";
 }
 
-void ApiCall::render(const std::string& variant, const PrepareRender& prepare) const {
-  if (options.renderer == nullptr) return reply(prepare()(control.snapshot()));
-  options.renderer->submit(exchange, request().path + "?" + variant, prepare);
+void ApiCall::render(const std::string& variant, const PrepareRender& prepare,
+                     gossip::Detail detail) const {
+  if (options.renderer == nullptr) return reply(prepare()(control.snapshot(detail)));
+  options.renderer->submit(exchange, request().path + "?" + variant, prepare, detail);
 }
 
-void ApiCall::render(const std::string& variant, const Render& of_snapshot) const {
-  render(variant, PrepareRender([of_snapshot] { return of_snapshot; }));
+void ApiCall::render(const std::string& variant, const Render& of_snapshot,
+                     gossip::Detail detail) const {
+  render(variant, PrepareRender([of_snapshot] { return of_snapshot; }), detail);
 }
 
 HttpResponse text_reply(unsigned status, std::string text) {

@@ -66,8 +66,10 @@ struct ApiCall {
   // Replies once the change is on disk; with 507 if the disk has refused it.
   void reply_when_saved(Saved what, HttpResponse response) const;
   // Replies with a function of the snapshot. `variant` is all that it depends on beside the path.
-  void render(const std::string& variant, const PrepareRender& prepare) const;
-  void render(const std::string& variant, const Render& of_snapshot) const;
+  void render(const std::string& variant, const PrepareRender& prepare,
+              gossip::Detail detail = gossip::Detail::full) const;
+  void render(const std::string& variant, const Render& of_snapshot,
+              gossip::Detail detail = gossip::Detail::full) const;
 };
 
 enum class RouteGroup : unsigned char {

@@ -139,17 +139,21 @@ void serve_tracker(const ApiCall& call) {
 // addresses: the copy would give away what the original's containers use.
 void give_space_away(const ApiCall& call) {
   if (!call.control.ipam_enabled()) {
+    call.control.on_leaving();
     call.reply(empty_reply(204));
     return;
   }
-  const gossip::MeshStatus mesh = call.control.snapshot().mesh;
+  const gossip::MeshStatus mesh = call.control.snapshot(gossip::Detail::brief).mesh;
   if (mesh.name_collision && mesh.colliding_name == mesh.name) {
     call.reply(error_reply(409,
                            "another host used this host's peer name, and so its addresses, within "
                            "the last ten minutes: on the cloned host, run weave reset --copy"));
     return;
   }
-  ask_allocator(call, ipam::GiveAllAway{}, answer(204));
+  ask_allocator(call, ipam::GiveAllAway{}, [&control = call.control](const ipam::Outcome& outcome) {
+    if (!std::holds_alternative<ipam::effect::Refused>(outcome)) control.on_leaving();
+    return answer(204)(outcome);
+  });
 }
 
 // Answers when everything that can be mended is. A check without `fix` needs no permission to
@@ -174,12 +178,13 @@ void take_over(const ApiCall& call) {
     call.reply(error_reply(400, "unable to parse force option: must be true or false"));
     return;
   }
-  const auto word = [peer](const ipam::Outcome& outcome) {
+  const auto word = [peer, &control = call.control](const ipam::Outcome& outcome) {
     if (const auto* refused = std::get_if<ipam::effect::Refused>(&outcome)) {
       // Nothing that one may insist on.
       if (refused->ambiguous || refused->unstored) return error_reply(400, refused->reason);
       return error_reply(409, refused->reason + "; stop it first, or insist with force=true");
     }
+    control.on_host_removed(peer);
     const auto* taken = std::get_if<ipam::effect::TakenOver>(&outcome);
     const std::uint64_t gained = taken == nullptr ? 0 : taken->addresses;
     return text_reply(200, std::to_string(gained) + " IPs taken over from " + peer + "\n");

@@ -127,7 +127,8 @@ Result<std::vector<HostReach>, Failure> hosts_to_ping(const Snapshot& snapshot,
 
 void serve_ping(const ApiCall& call) {
   // The hosts point into the snapshot.
-  const auto snapshot = std::make_shared<const Snapshot>(call.control.snapshot());
+  const auto snapshot =
+      std::make_shared<const Snapshot>(call.control.snapshot(gossip::Detail::full));
   const auto hosts = hosts_to_ping(*snapshot, call.request().parameter("host").value_or(""));
   if (!hosts) return call.reply(error_reply(hosts.error().status, hosts.error().text));
   PingRequest request{.full_size = call.request().parameter("size") == "full"};

@@ -7,6 +7,7 @@
 #include "base/metrics_text.h"
 #include "router/daemon/api/report_query.h"
 #include "router/daemon/status/format.h"
+#include "router/daemon/status/hosts_format.h"
 #include "router/daemon/status/metrics.h"
 #include "router/daemon/status/paths_format.h"
 #include "router/daemon/status/report_json.h"
@@ -126,10 +127,20 @@ void serve_report(const ApiCall& call) {
 }
 
 void serve_metrics(const ApiCall& call) {
-  call.render("", [stats = call.options.process_stats](const Snapshot& snapshot) {
-    return HttpResponse{.content_type = kMetricsContentType,
-                        .body = metrics_text(snapshot, stats())};
-  });
+  call.render(
+      "",
+      [stats = call.options.process_stats](const Snapshot& snapshot) {
+        return HttpResponse{.content_type = kMetricsContentType,
+                            .body = metrics_text(snapshot, stats())};
+      },
+      gossip::Detail::brief);
+}
+
+void serve_hosts(const ApiCall& call) {
+  const Render render = [](const Snapshot& snapshot) {
+    return json_reply(json_text(hosts_report(snapshot)) + "\n");
+  };
+  call.render("", render, gossip::Detail::brief);
 }
 
 // An answer of any kind proves that the control loop runs.
@@ -162,6 +173,7 @@ constexpr std::array kStatusRoutes{
     read("/status/paths", serve_paths),
     read("/status/routes", serve_subnet_routes),
     read("/report", serve_report),
+    read("/hosts", serve_hosts),
 };
 
 }  // namespace

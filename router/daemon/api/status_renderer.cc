@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "router/daemon/api/status_renderer.h"
 
+#include <algorithm>
 #include <exception>
 #include <utility>
 
@@ -27,11 +28,12 @@ HttpResponse render_or_fail(const Render& render, const Snapshot& snapshot) {
 }  // namespace
 
 void StatusRenderer::submit(std::shared_ptr<io::HttpExchange> exchange, const std::string& kind,
-                            PrepareRender prepare) {
+                            PrepareRender prepare, gossip::Detail detail) {
   if (waiting_.size() >= kKindsMax && !waiting_.contains(kind)) {
     return exchange->reply(busy_reply("too many different status requests are waiting"));
   }
   if (waiting_.empty()) helper_.follow([this] { start(); });
+  detail_ = std::max(detail_, detail);
   Group& group = waiting_[kind];
   group.prepare = std::move(prepare);
   group.exchanges.push_back(std::move(exchange));
@@ -40,7 +42,8 @@ void StatusRenderer::submit(std::shared_ptr<io::HttpExchange> exchange, const st
 void StatusRenderer::start() {
   if (waiting_.empty() || !rendering_.empty()) return;
   rendering_ = std::exchange(waiting_, {});
-  const auto snapshot = std::make_shared<const Snapshot>(control_.snapshot());
+  const auto snapshot = std::make_shared<const Snapshot>(
+      control_.snapshot(std::exchange(detail_, gossip::Detail::brief)));
   for (const auto& [kind, group] : rendering_) {
     const bool queued = helper_.run(
         [this, snapshot, kind = kind, render = group.prepare()]() -> io::HelperThread::Then {

@@ -35,7 +35,7 @@ class StatusRenderer {
 
   // Requests with the same `kind` get the same response. Past a limit it is 503.
   void submit(std::shared_ptr<io::HttpExchange> exchange, const std::string& kind,
-              PrepareRender prepare);
+              PrepareRender prepare, gossip::Detail detail = gossip::Detail::full);
 
  private:
   struct Group {
@@ -50,6 +50,7 @@ class StatusRenderer {
 
   const Control& control_;
   Groups waiting_;
+  gossip::Detail detail_ = gossip::Detail::brief;  // that those need
   Groups rendering_;
   std::vector<std::weak_ptr<const HttpResponse>> unsent_;
   io::HelperThread helper_;

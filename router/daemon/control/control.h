@@ -28,12 +28,16 @@ class Control {
   Control& operator=(const Control&) = delete;
   virtual ~Control() = default;
 
-  virtual Snapshot snapshot() const = 0;
+  // A brief one lacks other peers' connections, the broadcast routes and the DNS entries.
+  virtual Snapshot snapshot(gossip::Detail detail) const = 0;
   virtual bool ready() const = 0;  // Snapshot::ready, without the cost of a snapshot
 
   // Mesh. The error text names every target that was refused.
   virtual Result<void, Failure> connect(const std::vector<std::string>& targets, bool replace) = 0;
   virtual void forget(const std::vector<std::string>& targets) = 0;
+  // An operator has removed the host with this peer name or nickname; this host is being reset.
+  virtual void on_host_removed(const std::string& host) = 0;
+  virtual void on_leaving() = 0;
 
   // Replaces all notices of the program that runs us.
   virtual void set_notices(std::vector<Notice> notices) = 0;

@@ -10,7 +10,6 @@
 #include "base/text.h"
 #include "router/client/guard_records.h"
 #include "router/daemon/control/log.h"
-#include "router/daemon/dns/compose_names.h"
 #include "router/daemon/dns/host_resolver.h"
 #include "router/daemon/status/format.h"
 #include "router/dns/core/domain_name.h"
@@ -32,7 +31,6 @@ constexpr Duration kResolverInterval = std::chrono::seconds(60);
 constexpr Duration kNamesAwaitedFor = std::chrono::seconds(2);
 constexpr Duration kNamesFollowWithin = std::chrono::milliseconds(300);
 constexpr Duration kNamesLookInterval = std::chrono::milliseconds(50);
-constexpr Duration kSkewLasts = std::chrono::minutes(2);
 
 }  // namespace
 
@@ -238,7 +236,7 @@ std::string NameService::why_not_open(Endpoint at, const Error& error) const {
 
 Result<Endpoint, Failure> NameService::working_server(bool for_host) const {
   const auto at = server();
-  if (!at) return Failure{join(server_problems(), "; ")};
+  if (!at) return Failure{join(texts_of(server_problems(), Severity::problem), "; ")};
   if (for_host && !resolver_problem_.empty()) return Failure{resolver_problem_};
   return *at;
 }
@@ -369,105 +367,6 @@ void NameService::tend_host_resolver() {
         tell();
     };
   });
-}
-
-// Once a minute, however many messages come.
-void NameService::log_skew() {
-  const auto& skew = peer_.names()->skew();
-  const TimePoint now = loop_.now();
-  if (!skew || now > skew->heard + kSkewLasts) return;
-  if (skew_logged_ && now < *skew_logged_ + std::chrono::minutes(1)) return;
-  skew_logged_ = now;
-  log(LogLevel::warning, "dns", problems().front());
-}
-
-std::vector<std::string> NameService::problems() const {
-  std::vector<std::string> out;
-  const auto& skew = peer_.names()->skew();
-  if (skew && loop_.now() <= skew->heard + kSkewLasts) {
-    const std::string ahead = std::to_string(std::abs(skew->seconds)) + " s " +
-                              (skew->seconds > 0 ? "ahead of" : "behind");
-    const auto* known = peer_.node().topology().find(skew->peer);
-    const std::string nickname = known == nullptr ? "" : known->nickname;
-    out.push_back("names from " + peer_label(skew->peer, nickname) +
-                  " are ignored, because its clock is " + ahead +
-                  " ours; synchronize both clocks, preferably with NTP");
-  }
-  if (refused_ != 0 && peer_.names()->table().full()) {
-    out.push_back(std::to_string(refused_) +
-                  " DNS names of this host were refused, because there are too many names (" +
-                  std::to_string(dns::kEntriesOfOnePeerMax) +
-                  " per host); remove names or containers");
-  }
-  if (!peer_.names()->table().fits_message() &&
-      peer_.has_older_neighbor(gossip::Channel::nameserver)) {
-    out.push_back("a neighbor runs Weave, an older Weft or --no-dns, so it carries only " +
-                  std::to_string(dns::kMessageEntriesMax) + " DNS names or " +
-                  std::to_string(dns::kMessageTextMax >> 20U) +
-                  " MiB of them, and some may not resolve there and behind it; upgrade it, or "
-                  "enable DNS there");
-  }
-  out.insert(out.end(), options_.problems.begin(), options_.problems.end());
-  if (!serves()) return out;
-  out.insert(out.end(), options_.server_problems.begin(), options_.server_problems.end());
-  const std::vector<std::string> of_server = server_problems();
-  out.insert(out.end(), of_server.begin(), of_server.end());
-  return out;
-}
-
-std::vector<std::string> NameService::server_problems() const {
-  std::vector<std::string> out;
-  for (const auto& [at, why] : closed_)
-    out.push_back(why);
-  if (sockets_ && sockets_->server().endpoints().empty() && closed_.empty() && !awaits_address_) {
-    out.emplace_back(
-        "containers cannot resolve names, because the bridge has no address: run weave expose");
-  }
-  if (sockets_ && sockets_->resolv_conf().trouble() != 0) {
-    out.push_back("names outside " + options_.domain +
-                  " cannot be resolved: " + sockets_->resolv_conf().path() + ": " +
-                  std::strerror(sockets_->resolv_conf().trouble()) + "; see --resolv-conf");
-  } else if (sockets_ && sockets_->host_servers().empty() &&
-             sockets_->resolv_conf().names_servers()) {
-    out.push_back("names outside " + options_.domain +
-                  " cannot be resolved: " + sockets_->resolv_conf().path() +
-                  " has no usable DNS server other than weaver; see --resolv-conf");
-  }
-  if (!resolver_problem_.empty()) out.push_back(resolver_problem_);
-  return out;
-}
-
-std::optional<DnsStatus> NameService::status() const {
-  if (!options_.names) return std::nullopt;
-  const dns::Table& table = peer_.names()->table();
-  DnsStatus out{.domain = options_.domain,
-                .server = {},
-                .serves = serves(),
-                .upstream = {},
-                .ttl = options_.ttl,
-                .entries = table.entries(),
-                .ignored = table.ignored(),
-                .queries = {},
-                .problems = problems(),
-                .full = table.full(),
-                .advice = {}};
-  if (std::string shared = shared_service_names(out.entries, out.domain); !shared.empty()) {
-    out.advice.push_back(std::move(shared));
-  }
-  if (!out.serves && table.size() == 0 && out.problems.empty()) return std::nullopt;
-  if (const auto at = server()) out.server = at->text();
-  if (!sockets_) return out;
-  out.queries = sockets_->server().counters();
-  for (const io::StreamAddress& other : sockets_->host_servers()) {
-    const std::string text = other.text();
-    out.upstream.push_back(text.substr(0, text.rfind(':')));
-  }
-  if (out.upstream.empty() && !sockets_->resolv_conf().names_servers() &&
-      sockets_->resolv_conf().trouble() == 0) {
-    out.advice.push_back(sockets_->resolv_conf().path() +
-                         " lists no DNS server, so containers can resolve only mesh names");
-  }
-  return out;
 }
 
 }  // namespace weft::daemon

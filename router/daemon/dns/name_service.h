@@ -15,6 +15,7 @@
 #include "router/daemon/control/name_control.h"
 #include "router/daemon/dns/attached_containers.h"
 #include "router/daemon/dns/dns_sockets.h"
+#include "router/daemon/dns/name_audit.h"
 #include "router/daemon/edges/engine.h"
 #include "router/daemon/edges/host_network.h"
 #include "router/daemon/options/options.h"
@@ -53,8 +54,8 @@ class NameService final : public NameControl {
   // there is none to have, and may come only when there are addresses.
   void need_address(std::function<void()> then);
   void set_docker_clients(DockerClients clients) { docker_ = std::move(clients); }
-  // Nothing while names are off, or nobody uses them.
-  std::optional<DnsStatus> status() const;
+  // Nothing while names are off, or nobody uses them. A brief status has no entries.
+  std::optional<DnsStatus> status(gossip::Detail detail) const;
 
   std::string domain() const override { return options_.domain; }
   std::optional<Endpoint> server() const override;
@@ -75,8 +76,8 @@ class NameService final : public NameControl {
   void try_open(Endpoint at, std::optional<IpNet> clients);
   std::string why_not_open(Endpoint at, const Error& error) const;
   Result<Endpoint, Failure> working_server(bool for_host) const;
-  std::vector<std::string> problems() const;
-  std::vector<std::string> server_problems() const;
+  Conditions problems() const;
+  Conditions server_problems() const;
   host_watch::Finding look_at_containers();
   void remove_names_of_lost_containers(const std::set<std::string>& interfaces);
   void on_ended(const std::string& holder);
@@ -114,6 +115,7 @@ class NameService final : public NameControl {
   std::string resolver_problem_;
   std::vector<std::function<void()>> when_resolver_told_;
   std::optional<TimePoint> skew_logged_;
+  mutable NameAudit audit_;  // a cache
 };
 
 }  // namespace weft::daemon

@@ -21,55 +21,63 @@ bool lists(const std::vector<std::string>& all, const std::string& one) {
   return std::ranges::find(all, one) != all.end();
 }
 
-void compare_network(const DockerFacts& facts, DockerFindings& out) {
+void compare_network(const DockerFacts& facts, Conditions& out) {
   if (!facts.docker.networks) {
     if (facts.block) return;
-    out.problems.emplace_back(
+    out.push_back(Condition::problem(
+        "docker-unresponsive"_code,
         "Docker was set up on this host, but weaver's state has no record of its address block, "
-        "and Docker is not responding; start Docker");
+        "and Docker is not responding; start Docker"));
     return;
   }
   const DockerNet* network = network_on(facts.docker, facts.bridge);
   if (network == nullptr) {
-    out.problems.emplace_back(
+    out.push_back(Condition::problem(
+        "docker-network-missing"_code,
         facts.settings.default_bridge
             ? "Docker's containers do not join the mesh, because Docker has not applied its new "
               "settings; restart Docker, and with live-restore stop all containers first"
             : "Docker has no network weave, perhaps after docker system prune; run: weave setup "
-              "docker (or, if you no longer need it, weave setup docker --remove)");
+              "docker (or, if you no longer need it, weave setup docker --remove)"));
     return;
   }
   const std::string name = "Docker's network " + printable(network->name);
   const std::string recreate =
       "; remove its containers, then run: weave setup docker --remove && weave setup docker";
   if (!network->block || network->block != facts.block) {
-    out.problems.push_back(name + " assigns addresses that are not reserved for it (" +
-                           (network->block ? network->block->text() : "its whole subnet") +
-                           "), so other containers may get the same addresses" + recreate);
+    out.push_back(
+        Condition::problem("docker-address-conflict"_code,
+                           name + " assigns addresses that are not reserved for it (" +
+                               (network->block ? network->block->text() : "its whole subnet") +
+                               "), so other containers may get the same addresses" + recreate));
   }
   const auto is_gateway = [network](const Cidr& own) {
     return own.addr() == network->gateway;
   };
   if (network->gateway && std::ranges::none_of(facts.exposed, is_gateway)) {
-    out.problems.push_back(name + " has the gateway " + network->gateway->text() +
-                           ", which this host cannot claim, so another container may be using it" +
-                           recreate);
+    out.push_back(Condition::problem(
+        "docker-address-conflict"_code,
+        name + " has the gateway " + network->gateway->text() +
+            ", which this host cannot claim, so another container may be using it" + recreate));
   }
   for (const IpNet& subnet : network->subnets) {
     if (subnet.family() != Family::ipv6 || subnet == facts.subnet6) continue;
-    out.problems.push_back(std::string(name)
-                               .append(" has the IPv6 subnet ")
-                               .append(subnet.text())
-                               .append(", which is not the mesh's")
-                               .append(recreate));
+    out.push_back(
+        Condition::problem("docker-ipv6-differs"_code, std::string(name)
+                                                           .append(" has the IPv6 subnet ")
+                                                           .append(subnet.text())
+                                                           .append(", which is not the mesh's")
+                                                           .append(recreate)));
   }
   if (facts.docker.api_minor >= kDropsRoutedSince && !network->routable) {
-    out.advice.push_back("this version of Docker drops packets that are routed to " + name +
-                         ", as by BGP; see docs/docker.md, \"Docker 28 and newer\"");
+    out.push_back(
+        Condition::advice("docker-drops-routed"_code,
+                          "this version of Docker drops packets that are routed to " + name +
+                              ", as by BGP; see docs/docker.md, \"Docker 28 and newer\""));
   }
 }
 
-void compare_addresses(const DockerFacts& facts, DockerFindings& out) {
+void compare_addresses(const DockerFacts& facts, Conditions& out) {
   std::map<Ipv4Addr, std::string_view> holders;
   for (const auto& [holder, addresses] : facts.owned) {
     for (const Cidr address : addresses)
@@ -81,11 +89,13 @@ void compare_addresses(const DockerFacts& facts, DockerFindings& out) {
       return all.contains(held.first) && held.second == ipam::kReservedOwner;
     });
     if (const auto missing = all.size() - static_cast<std::uint32_t>(reserved); missing != 0) {
-      out.problems.push_back("Docker assigns the addresses of " + facts.block->text() + ", but " +
-                             std::to_string(missing) +
-                             " of them are not reserved for it, so other containers may get the "
-                             "same addresses; if this host has lost its state, run weave rmpeer "
-                             "with its old name; otherwise see weave status ipam");
+      out.push_back(Condition::problem(
+          "docker-address-conflict"_code,
+          "Docker assigns the addresses of " + facts.block->text() + ", but " +
+              std::to_string(missing) +
+              " of them are not reserved for it, so other containers may get the "
+              "same addresses; if this host has lost its state, run weave rmpeer "
+              "with its old name; otherwise see weave status ipam"));
     }
   }
   std::vector<std::string> listed;
@@ -99,46 +109,52 @@ void compare_addresses(const DockerFacts& facts, DockerFindings& out) {
     }
   }
   if (listed.empty()) return;
-  out.problems.push_back(
+  out.push_back(Condition::problem(
+      "docker-address-conflict"_code,
       "these Docker containers have an address that is not reserved for them, and another "
       "container may be using it: " +
-      join(listed, ", ") + "; recreate them with another --ip, or without one");
+          join(listed, ", ") + "; recreate them with another --ip, or without one"));
 }
 
-void compare_search(const DockerFacts& facts, DockerFindings& out) {
+void compare_search(const DockerFacts& facts, Conditions& out) {
   const DockerSettings& settings = facts.settings;
   const auto& host_options = facts.host_search.options;
   const bool ndots = sets_ndots(settings.options.empty() ? host_options : settings.options);
   if (!facts.added_options.empty() && facts.added_options == settings.options &&
       settings.options != docker_files::pinned_options(host_options)) {
-    out.advice.push_back(
+    out.push_back(Condition::advice(
+        "docker-dns-outdated"_code,
         std::string("Docker's containers do not have this host's current resolver options; ") +
-        kSetUpAgain);
+            kSetUpAgain));
   }
   const auto& search = settings.search.empty() ? facts.host_search.domains : settings.search;
   if (ndots && !settings.default_bridge && !lists(search, facts.domain)) {
-    out.problems.push_back(
+    out.push_back(Condition::problem(
+        "docker-dns-outdated"_code,
         std::string("Docker's containers cannot resolve short names of containers on other hosts, "
                     "because the resolver option ndots is set; ") +
-        kSetUpAgain);
+            kSetUpAgain));
   }
   std::vector<std::string> current = facts.host_search.domains;
   current.push_back(facts.domain);
   // If the list is the operator's, the host's domains do not count.
   if (!facts.added_search.empty() && facts.added_search == settings.search &&
       settings.search != current) {
-    out.problems.push_back(
+    out.push_back(Condition::problem(
+        "docker-dns-outdated"_code,
         std::string("Docker's containers do not have this host's current search domains; ") +
-        kSetUpAgain);
+            kSetUpAgain));
   }
 }
 
-void compare_dns(const DockerFacts& facts, DockerFindings& out) {
+void compare_dns(const DockerFacts& facts, Conditions& out) {
   if (facts.server.empty()) return;
   if (facts.queries_dropped) {
-    out.problems.push_back(
-        "a firewall drops DNS queries from Docker's containers to " + facts.server +
-        " port 53, so their lookups are slow or fail; weave setup docker prints the rule to add");
+    out.push_back(Condition::problem("docker-dns-blocked"_code,
+                                     "a firewall drops DNS queries from Docker's containers to " +
+                                         facts.server +
+                                         " port 53, so their lookups are slow or fail; weave setup "
+                                         "docker prints the rule to add"));
   }
   compare_search(facts, out);
   const auto is_fallback = [&](const std::string& server) {
@@ -146,15 +162,19 @@ void compare_dns(const DockerFacts& facts, DockerFindings& out) {
   };
   if (facts.added_servers.size() > 1 && !facts.host_servers.empty() &&
       std::ranges::none_of(facts.host_servers, is_fallback)) {
-    out.advice.push_back(std::string("while weaver is stopped, Docker's containers ask DNS servers "
-                                     "that this host no longer uses; ") +
-                         kSetUpAgain);
+    out.push_back(Condition::advice(
+        "docker-dns-outdated"_code,
+        std::string("while weaver is stopped, Docker's containers ask DNS servers "
+                    "that this host no longer uses; ") +
+            kSetUpAgain));
   }
   for (const DockerNet& network : facts.docker.networks.value_or(std::vector<DockerNet>())) {
     if (network.driver != "macvlan" && network.driver != "ipvlan") continue;
-    out.advice.push_back("containers on Docker's network " + printable(network.name) +
-                         " cannot reach this host, so their DNS lookups are slow; start them with "
-                         "--dns, or see --keep-dns in docs/docker.md");
+    out.push_back(Condition::advice(
+        "docker-dns-unreachable"_code,
+        "containers on Docker's network " + printable(network.name) +
+            " cannot reach this host, so their DNS lookups are slow; start them with "
+            "--dns, or see --keep-dns in docs/docker.md"));
     break;
   }
 }
@@ -167,8 +187,8 @@ const DockerNet* network_on(const DockerState& docker, const std::string& bridge
   return found == docker.networks->end() ? nullptr : &*found;
 }
 
-DockerFindings docker_findings(const DockerFacts& facts) {
-  DockerFindings out;
+Conditions docker_findings(const DockerFacts& facts) {
+  Conditions out;
   compare_network(facts, out);
   compare_addresses(facts, out);
   compare_dns(facts, out);

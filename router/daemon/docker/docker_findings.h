@@ -6,6 +6,7 @@
 #include <string>
 #include <vector>
 
+#include "base/condition.h"
 #include "base/resolv_conf.h"
 #include "ipam-crdt/allocator.h"
 #include "router/daemon/docker/docker_host.h"
@@ -31,11 +32,7 @@ struct DockerFacts {
   bool queries_dropped = false;
 };
 
-struct DockerFindings {
-  std::vector<std::string> problems, advice;
-};
-
-DockerFindings docker_findings(const DockerFacts& facts);
+Conditions docker_findings(const DockerFacts& facts);
 
 // Docker's network on that bridge; null: it has none.
 const DockerNet* network_on(const DockerState& docker, const std::string& bridge);

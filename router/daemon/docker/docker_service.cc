@@ -249,9 +249,7 @@ std::optional<DockerStatus> DockerService::status() const {
     facts.exposed.push_back(own.address);
   const IpamOptions& ipam = *options_.ipam;
   if (ipam.mapping.prefix()) facts.subnet6 = ipam.mapping.in(Family::ipv6, ipam.default_subnet);
-  DockerFindings findings = docker_findings(facts);
-  out.problems = std::move(findings.problems);
-  out.advice = std::move(findings.advice);
+  out.conditions = docker_findings(facts);
   return out;
 }
 

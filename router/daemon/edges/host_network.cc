@@ -243,21 +243,23 @@ bool HostNetwork::forwarding_off() const {
   return value && *value == "0";
 }
 
-void HostNetwork::add_ipv6_findings(std::vector<std::string>& problems,
-                                    std::vector<std::string>& advice) const {
+void HostNetwork::add_ipv6_conditions(Conditions& out) const {
   if (!mapping_.has(Family::ipv6)) return;
   const auto forwards = net::read_sysctl("net/ipv6/conf/all/forwarding");
   if (!forwards) {
-    problems.emplace_back("--ipalloc-range6 is set, but this kernel has no IPv6: no pod can start");
+    out.push_back(Condition::problem(
+        "ipv6-unavailable"_code,
+        "--ipalloc-range6 is set, but this kernel has no IPv6: no pod can start"));
   }
   if (!forwards || *forwards != "0" || exposed_.empty()) return;
   const auto routes = default_routes6();
+  out.push_back(Condition::problem(
+      "ipv6-forward-off"_code,
+      "IPv6 is not forwarded, so pods cannot reach IPv6 addresses outside the mesh; run: " +
+          how_to_forward_ipv6(routes) + ", and make it permanent in /etc/sysctl.d"));
   // Without a route out, forwarding would bring pods nowhere.
   const bool needed = !routes.empty() || options_.route_table != 0 || has_subnet_route6();
-  (needed ? problems : advice)
-      .push_back(
-          "IPv6 is not forwarded, so pods cannot reach IPv6 addresses outside the mesh; run: " +
-          how_to_forward_ipv6(routes) + ", and make it permanent in /etc/sysctl.d");
+  if (!needed) out.back().severity = Severity::advice;
 }
 
 Result<void, Failure> HostNetwork::expose(Cidr address, bool skip_nat) {

@@ -11,6 +11,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/condition.h"
 #include "base/result.h"
 #include "router/daemon/edges/bridge_addresses.h"
 #include "router/daemon/edges/bridge_drift.h"
@@ -85,8 +86,7 @@ class HostNetwork {
   // True if the host is no router: packets that pods send to the exposed bridge go no further.
   bool forwarding_off() const;
   // Appends what keeps pods' IPv6 from working, and what would if this host had an IPv6 uplink.
-  void add_ipv6_findings(std::vector<std::string>& problems,
-                         std::vector<std::string>& advice) const;
+  void add_ipv6_conditions(Conditions& out) const;
   // The result of the last look at other owners' filters.
   const netfilter::Forwarding& forwarding() const { return forwarding_; }
 

@@ -24,8 +24,9 @@ std::vector<ConfigHost> MeshConfig::hosts(trust::ConfigKind kind) const {
   std::set<PeerName> names;
   for (const auto& [name, record] : node.topology().peers())
     names.insert(name);
-  for (const auto& [name, key] : node.members().document().member_list)
-    names.insert(name);
+  for (const auto& [name, key] : node.members().document().member_list) {
+    if (!parts_.has_departed(name)) names.insert(name);
+  }
   std::vector<ConfigHost> out;
   for (const PeerName name : names) {
     const gossip::PeerRecord* record = node.topology().find(name);
@@ -49,6 +50,7 @@ Result<> MeshConfig::offer(const trust::ConfigDocument& document,
   parts_.engine.with_peer(
       [&](TimePoint now, auto& out) { taken = parts_.peer.offer_document(now, document, out); });
   if (!taken) return taken;
+  parts_.on_signed(document.admin);
   parts_.engine.after_commit(
       [&engine = parts_.engine, stored = std::move(stored)] { stored(engine.stored()); });
   return {};

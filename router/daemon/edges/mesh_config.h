@@ -14,7 +14,7 @@
 
 namespace weft::daemon {
 
-// A host of the topology or of the member list.
+// A host of the topology, or one of the member list that has not left.
 struct ConfigHost {
   PeerName name;
   std::string nickname;  // printable; empty: unknown
@@ -31,6 +31,8 @@ class MeshConfig {
     Engine& engine;
     peer::Peer& peer;
     std::function<std::string(PeerName)> nickname;  // empty: unknown
+    std::function<bool(PeerName)> has_departed;     // although it is on the member list
+    std::function<void(const crypto::HostKey& admin)> on_signed;
   };
   explicit MeshConfig(Parts parts);
   MeshConfig(const MeshConfig&) = delete;

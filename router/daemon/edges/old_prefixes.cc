@@ -49,7 +49,7 @@ std::vector<IpNet> OldPrefixes::outdated_in(const std::string& netns) const {
   return out;
 }
 
-std::vector<std::string> OldPrefixes::problems(const ipam::OwnedMap& owned) const {
+Conditions OldPrefixes::problems(const ipam::OwnedMap& owned) const {
   std::vector<std::string> listed;
   for (const auto& [netns, addresses] : outdated_) {
     for (const IpNet& address : addresses) {
@@ -64,10 +64,11 @@ std::vector<std::string> OldPrefixes::problems(const ipam::OwnedMap& owned) cons
     listed.resize(kOutdatedListedMax);
     listed.push_back("and " + std::to_string(count - kOutdatedListedMax) + " more");
   }
-  return {
+  return {Condition::problem(
+      "ipv6-prefix-outdated"_code,
       "these containers have IPv6 addresses of an earlier --ipalloc-range6, so they have no "
       "IPv6 gateway and new containers cannot reach them by IPv6; recreate them: " +
-      join(listed, ", ")};
+          join(listed, ", "))};
 }
 
 }  // namespace weft::daemon

@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "base/address_mapping.h"
+#include "base/condition.h"
 #include "ipam-crdt/allocator.h"
 
 namespace weft::daemon {
@@ -19,7 +20,7 @@ class OldPrefixes {
   // The first call visits all network namespaces. The prefix changes only with a restart, so later
   // calls visit only those that had such an address.
   void refresh();
-  std::vector<std::string> problems(const ipam::OwnedMap& owned) const;
+  Conditions problems(const ipam::OwnedMap& owned) const;
 
  private:
   std::vector<IpNet> outdated_in(const std::string& netns) const;

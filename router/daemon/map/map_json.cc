@@ -9,7 +9,9 @@
 #include "base/json/json.h"
 #include "router/daemon/map/reach.h"
 #include "router/daemon/status/format.h"
+#include "router/daemon/status/hosts_format.h"
 #include "router/daemon/status/link_format.h"
+#include "router/daemon/status/mesh_conditions.h"
 #include "router/daemon/status/report_json.h"
 #include "router/daemon/status/routes_format.h"
 #include "router/dns/core/domain_name.h"
@@ -36,6 +38,34 @@ MapObject milliseconds(const std::optional<Duration>& trip) {
   return rounded(std::chrono::duration<double, std::milli>(*trip).count(), 100);
 }
 
+MapObject conditions(const Conditions& all) {
+  MapObject out = MapObject::array();
+  for (const Condition& one : all) {
+    out.push_back({{"code", one.code},
+                   {"severity", std::string(to_string(one.severity))},
+                   {"subject", one.subject},
+                   {"text", one.text}});
+  }
+  return out;
+}
+
+MapObject health_of(const Snapshot& snapshot, const HostReach& reached) {
+  const health::Host target;
+  const health::Host& host = reached.member != nullptr ? *reached.member : target;
+  const health::HostHealth none;
+  const health::HostHealth& report = host.health ? *host.health : none;
+  return {{"health", std::string(host_state(host))},
+          {"conditions", conditions(report.conditions)},
+          {"conditionsOmitted", report.omitted_problems + report.omitted_advice},
+          {"reportAgeSeconds", seconds_since(snapshot, host.stale_since)},
+          {"version", printable(host.version)},
+          {"lastSeenSeconds", seconds_since(snapshot, host.last_seen)},
+          {"containerCount", report.containers ? MapObject(*report.containers) : MapObject()},
+          {"roles",
+           reached.member != nullptr ? host_roles(snapshot, host) : std::vector<std::string>()},
+          {"removable", reached.member != nullptr && may_be_gone(snapshot, host)}};
+}
+
 class Map {
  public:
   Map(const Snapshot& snapshot, const MapDetails& details)
@@ -60,10 +90,15 @@ class Map {
   }
 
   MapObject json() const {
-    return {{"version", 1},         {"self", snapshot_.mesh.name.text()},
-            {"hosts", hosts()},     {"links", links()},
-            {"relayed", relayed()}, {"routes", subnet_routes()},
-            {"flows", flows()},     {"degraded", snapshot_.degraded}};
+    return {{"version", 1},
+            {"self", snapshot_.mesh.name.text()},
+            {"hosts", hosts()},
+            {"links", links()},
+            {"relayed", relayed()},
+            {"routes", subnet_routes()},
+            {"flows", flows()},
+            {"degraded", texts_of(snapshot_.conditions, Severity::problem)},
+            {"conditions", conditions(snapshot_.conditions)}};
   }
 
  private:
@@ -90,7 +125,7 @@ class Map {
       }
     }
     if (!snapshot_.dns) return;
-    const bool tell_others = living_names(*snapshot_.dns) <= kNamesToldMax;
+    const bool tell_others = snapshot_.dns->living <= kNamesToldMax;
     for (const dns::Entry& entry : snapshot_.dns->entries) {
       if (!entry.alive()) continue;
       const std::string name = dns::without_domain(entry.name, snapshot_.dns->domain);
@@ -117,9 +152,25 @@ class Map {
                      {"reachable", host.reachable},
                      {"share", rounded(share, 10)},
                      {"connections", host.connections},
-                     {"containers", containers(host)}});
+                     {"containers", containers(host)},
+                     {"neighbors", MapObject::array()}});
+      out.back().update(health_of(snapshot_, host));
     }
+    add_neighbors(out);
     return out;
+  }
+
+  void add_neighbors(MapObject& hosts) const {
+    std::map<PeerName, std::size_t> indexes;
+    for (std::size_t i = 0; i < hosts_.size(); ++i)
+      indexes.emplace(hosts_[i].peer, i);
+    for (const gossip::PeerStatus& peer : snapshot_.mesh.peers) {
+      MapObject& neighbors = hosts[indexes.at(peer.name)]["neighbors"];
+      for (const gossip::ConnectionRecord& connection : peer.connections) {
+        const auto other = indexes.find(connection.peer);
+        if (connection.established && other != indexes.end()) neighbors.push_back(other->second);
+      }
+    }
   }
 
   MapObject containers(const HostReach& host) const {
@@ -211,6 +262,7 @@ class Map {
       }
       out.push_back({{"to", route_label(route)},
                      {"state", std::string(to_string(route.state))},
+                     {"exit", route.is_default()},
                      {"gateways", gateways},
                      {"by", route.chosen ? host_text(route.wanted.via[*route.chosen].name) : ""},
                      {"why", route_text(route)}});

@@ -51,6 +51,11 @@ class Hosts {
       for (const Share& share : shares(*snapshot.ipam, snapshot.mesh.name))
         named(share.peer, share.nickname).owns = share.size;
     }
+    for (const health::Host& member : snapshot.hosts) {
+      HostReach& host = named(member.name, member.nickname);
+      host.member = &member;
+      if (host.address.empty()) host.address = printable(member.address);
+    }
     // A failed dial has no peer name: its address shows which offline host it was meant for.
     for (const auto& [peer, endpoint] : snapshot.last_addresses) {
       const auto at = indexes_.find(peer);

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-// All hosts as this one sees them: those of the mesh, those that own addresses and are offline, and
-// targets that never answered; and how each is reached.
+// All hosts as this one sees them: those of the mesh, online or not, and targets that
+// never answered; and how each is reached.
 #pragma once
 
 #include <string>
@@ -16,8 +16,9 @@ struct HostReach {
   std::string nickname;  // foreign text
   std::string address;   // where its neighbours see it; may be empty
   bool reachable = false;
-  std::size_t connections = 0;  // of that host, established
-  std::uint64_t owns = 0;       // addresses
+  std::size_t connections = 0;           // of that host, established
+  std::uint64_t owns = 0;                // addresses
+  const health::Host* member = nullptr;  // null: a target that never answered
   // The best of our connections and attempts; null: there is none.
   const gossip::LinkStatus* link = nullptr;
   PeerName relay;         // the neighbour that gets what we send to it; unknown: it needs none

@@ -36,6 +36,12 @@ Membership::Membership(Parts parts)
   parts_.engine.on_joined([this](const gossip::Joined& guest) { on_guest(guest); });
 }
 
+gossip::SecretStatus Membership::status() const {
+  gossip::SecretStatus out = node().secret_status();
+  std::erase_if(out.away, parts_.has_departed);
+  return out;
+}
+
 // Those that have dialled us know best.
 std::string Membership::address() const {
   const gossip::MeshStatus mesh = node().status(parts_.loop.now());
@@ -77,9 +83,12 @@ Result<trust::MembershipDocument> Membership::draft() const {
 }
 
 Result<> Membership::take(trust::MembershipDocument document, Done stored) {
+  const crypto::HostKey admin = document.admin;
   auto taken = parts_.engine.on_mesh(&gossip::Node::take_document, std::move(document));
-  if (taken) after_commit(std::move(stored));
-  return taken;
+  if (!taken) return taken;
+  parts_.on_signed(admin);
+  after_commit(std::move(stored));
+  return {};
 }
 
 Result<> Membership::revoke(const trust::Revocations& revocations, Done stored) {

@@ -24,13 +24,15 @@ class Membership {
     StateWriter& state;
     const peer::Peer& peer;
     std::function<std::string(PeerName)> nickname;  // empty: unknown
-    std::function<void()> restart;                  // what is stored then counts
+    std::function<bool(PeerName)> has_departed;     // although it is on the member list
+    std::function<void(const crypto::HostKey& admin)> on_signed;
+    std::function<void()> restart;  // what is stored then counts
     const Options& options;
     SocketFamilies families{};  // by which this host is reached
   };
   explicit Membership(Parts parts);
 
-  gossip::SecretStatus status() const { return node().secret_status(); }
+  gossip::SecretStatus status() const;
   std::string nickname(PeerName peer) const { return parts_.nickname(peer); }
   // Where others reach this host, "address[:port]"; empty: nobody has told, and it has none.
   std::string address() const;

@@ -40,10 +40,12 @@ class StateWriter {
     exposed,
     given,
     host_key,
+    hosts,
     http_proxy,
     living_claims,
     name_server,
     revoked,
+    signed_with,
     weave_seen
   };
   // Runs on the helper thread, so it owns what it writes.

@@ -16,6 +16,7 @@
 #include "router/daemon/state/address_table.h"
 #include "router/daemon/state/config_table.h"
 #include "router/daemon/state/file_lock.h"
+#include "router/daemon/state/hosts_table.h"
 #include "router/daemon/state/name_tables.h"
 #include "router/daemon/state/nickname_table.h"
 #include "router/daemon/state/sqlite.h"
@@ -166,6 +167,7 @@ class Store::Core {
     if (!documents) return documents.error();
     state.documents = std::move(*documents);
     if (auto done = read_names(handle(), state); !done) return done.error();
+    if (auto done = read_hosts(handle(), state); !done) return done.error();
     return state;
   }
 
@@ -456,6 +458,14 @@ Result<> Store::set_docker(const DockerSetup& setup) {
 
 Result<> Store::set_attached(const std::set<std::string>& idents) {
   return core_->transaction([&] { return put_attached(core_->handle(), idents); });
+}
+
+Result<> Store::set_hosts(const std::vector<health::StoredHost>& hosts) {
+  return core_->transaction([&] { return put_hosts(core_->handle(), hosts); });
+}
+
+Result<> Store::set_signed_with(const crypto::HostKey& admin) {
+  return core_->transaction([&] { return core_->put_meta("signed-with", admin.bytes); });
 }
 
 Result<> Store::set_exposed(const std::vector<Exposed>& exposed) {

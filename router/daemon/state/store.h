@@ -15,6 +15,7 @@
 #include "base/ip.h"
 #include "base/result.h"
 #include "crypto/host_key.h"
+#include "router/health/host_table.h"
 #include "router/peer/peer.h"
 
 namespace weft::daemon {
@@ -60,6 +61,8 @@ struct StoredState {
   NameServerSwitch name_server;
   DockerSetup docker;
   std::set<std::string> attached;  // holders of addresses that `weave attach` has joined
+  std::vector<health::StoredHost> hosts;
+  std::optional<crypto::HostKey> signed_with;  // the admin key that was last used on this host
 };
 
 class Store {
@@ -95,6 +98,8 @@ class Store {
   Result<> set_name_server(const NameServerSwitch& wanted);
   Result<> set_docker(const DockerSetup& setup);
   Result<> set_attached(const std::set<std::string>& idents);
+  Result<> set_hosts(const std::vector<health::StoredHost>& hosts);
+  Result<> set_signed_with(const crypto::HostKey& admin);
 
   // The key by which other hosts know this one; nothing before it was first stored.
   Result<std::optional<crypto::HostKeyPair>> host_key() const;

@@ -1,18 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
-// Health problems, as sentences that name the fix.
+// The health conditions that follow from a snapshot's facts. Their number is bounded.
 #pragma once
 
-#include <string>
-#include <vector>
-
+#include "base/condition.h"
 #include "router/daemon/status/snapshot.h"
 
 namespace weft::daemon {
 
-// Checks everything in the snapshot but its own `degraded`. The number of sentences is bounded.
-std::vector<std::string> degraded(const Snapshot& snapshot);
-
-// Appends advice on links that use the TCP fallback. They work, so they are not problems.
-void add_tcp_advice(const Snapshot& snapshot, std::vector<std::string>& out);
+// Does not read the snapshot's own `conditions`.
+Conditions diagnose(const Snapshot& snapshot);
 
 }  // namespace weft::daemon

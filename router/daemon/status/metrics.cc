@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "base/metrics_text.h"
+#include "router/daemon/status/hosts_format.h"
 #include "router/daemon/status/ipam_format.h"
 #include "router/daemon/status/kernel_format.h"
 #include "router/daemon/status/link_format.h"
@@ -90,7 +91,7 @@ void add_ipam(const Snapshot& snapshot, MetricsText& out) {
 // A host where nobody asks for names has no queries to count.
 void add_dns(const Snapshot& snapshot, MetricsText& out) {
   if (!snapshot.dns) return;
-  out.gauge("weave_dns_entries", "Number of DNS entries.", living_names(*snapshot.dns));
+  out.gauge("weave_dns_entries", "Number of DNS entries.", snapshot.dns->living);
   if (!snapshot.dns->serves) return;
   const dns::Counters& queries = snapshot.dns->queries;
   out.family("weft_dns_queries_total", "counter", "DNS queries, by result.");
@@ -205,12 +206,26 @@ void add_kernel_path(const Snapshot& snapshot, MetricsText& out) {
   add_counts(out, "action", kernel_actions(snapshot.kernel->counters));
 }
 
+void add_conditions(const Conditions& conditions, MetricsText& out) {
+  std::map<std::pair<std::string, Severity>, std::size_t> counts;
+  for (const Condition& condition : conditions)
+    ++counts[{condition.code, condition.severity}];
+  out.family("weft_condition", "gauge", "Current problems and advice of this host, by code.");
+  for (const auto& [kind, count] : counts)
+    out.value(count, {{"code", kind.first}, {"severity", std::string(to_string(kind.second))}});
+}
+
 void add_daemon(const Snapshot& snapshot, MetricsText& out) {
   out.family("weft_build_info", "gauge", "Always 1; the label holds the version.");
   out.value(1, {{"version", snapshot.version}});
   out.gauge("weft_ready", "1 when the daemon is ready.", snapshot.ready ? 1 : 0);
   out.gauge("weft_degraded", "Number of current problems; weave status lists them.",
-            snapshot.degraded.size());
+            texts_of(snapshot.conditions, Severity::problem).size());
+  add_conditions(snapshot.conditions, out);
+  add_host_metrics(snapshot, out);
+  out.counter("weft_stray_connections_total",
+              "Inbound TCP connections that did not speak the mesh protocol.",
+              snapshot.mesh.stray_connections);
   out.gauge("weft_peers", "Peers known to the mesh, this one included.",
             snapshot.mesh.peers.size());
   out.gauge("weft_bridge_mtu_bytes", "MTU of the bridge.", snapshot.bridge_mtu);

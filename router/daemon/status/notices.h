@@ -9,6 +9,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/condition.h"
 #include "base/result.h"
 #include "base/time_point.h"
 
@@ -18,12 +19,12 @@ namespace weft::daemon {
 class Notice {
  public:
   static constexpr std::size_t kBytesMax = 1024;
-  static std::optional<Notice> make(std::string_view text);
-  const std::string& text() const { return text_; }
+  static std::optional<Notice> make(ConditionCode code, std::string_view text);
+  const Condition& condition() const { return condition_; }
 
  private:
-  explicit Notice(std::string text) : text_(std::move(text)) {}
-  std::string text_;
+  explicit Notice(Condition condition) : condition_(std::move(condition)) {}
+  Condition condition_;
 };
 
 class Notices {
@@ -35,14 +36,14 @@ class Notices {
 
   // Replaces all earlier notices.
   void set(TimePoint now, std::vector<Notice> notices);
-  std::vector<std::string> texts(TimePoint now) const;
+  Conditions conditions(TimePoint now) const;
 
  private:
   std::vector<Notice> notices_;
   TimePoint set_at_;
 };
 
-// Returns the values of all parameters `notice`.
+// Returns the values of all parameters `notice`. A parameter `code` applies to those after it.
 Result<std::vector<Notice>, Failure> parse_notices(
     const std::vector<std::pair<std::string, std::string>>& parameters);
 

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "router/daemon/status/report_json.h"
 
+#include "base/json/conditions.h"
 #include "base/json/dump.h"
 #include "base/json/json.h"
 #include "router/daemon/status/format.h"
@@ -275,7 +276,8 @@ Json report(const Snapshot& snapshot) {
   }
   if (!snapshot.routes.decisions.empty()) out["Routes"] = subnet_routes_report(snapshot);
   if (snapshot.access_rules.count) out["AccessRules"] = access_rules_report(snapshot.access_rules);
-  out["Degraded"] = strings(snapshot.degraded);
+  out["Degraded"] = strings(texts_of(snapshot.conditions, Severity::problem));
+  out["Conditions"] = conditions_json(snapshot.conditions);
   return out;
 }
 
@@ -304,11 +306,12 @@ Json overview(const Snapshot& snapshot) {
   if (snapshot.dns) {
     out["DNS"] = {{"Domain", snapshot.dns->domain},
                   {"Address", snapshot.dns->server},
-                  {"Entries", living_names(*snapshot.dns)}};
+                  {"Entries", snapshot.dns->living}};
   }
   if (!snapshot.routes.decisions.empty()) out["Routes"] = subnet_routes_report(snapshot);
   if (snapshot.access_rules.count) out["AccessRules"] = access_rules_report(snapshot.access_rules);
-  out["Degraded"] = strings(snapshot.degraded);
+  out["Degraded"] = strings(texts_of(snapshot.conditions, Severity::problem));
+  out["Conditions"] = conditions_json(snapshot.conditions);
   return out;
 }
 

@@ -15,8 +15,6 @@ using RouteState = routes::State;
 constexpr std::array kRouteStates{RouteState::active, RouteState::gateway, RouteState::local,
                                   RouteState::unused, RouteState::unreachable};
 constexpr std::size_t kRouteLabelWidth = 18;
-// Routes that get a sentence each; the rest are counted.
-constexpr std::size_t kRouteFindingsMax = 8;
 
 std::size_t count_routes(const RoutesStatus& status, RouteState state) {
   return static_cast<std::size_t>(
@@ -50,13 +48,18 @@ bool is_spare_family(const RoutesStatus& status, const routes::Decision& decisio
          std::ranges::any_of(status.decisions, is_ipv4_default);
 }
 
-void add_some_findings(std::vector<std::string> sentences, std::vector<std::string>& out) {
-  if (sentences.size() > kRouteFindingsMax) {
-    const std::size_t rest = sentences.size() - kRouteFindingsMax;
-    sentences.resize(kRouteFindingsMax);
-    sentences.push_back("and " + std::to_string(rest) + " more routes; see weave route");
+// Empty if the route works.
+std::string route_failure(const routes::Decision& decision) {
+  if (decision.state == RouteState::unreachable) {
+    return "has no working gateway: " + gateway_problems(decision);
   }
-  out.insert(out.end(), sentences.begin(), sentences.end());
+  if (const std::string own = own_gateway_problem(decision); !own.empty()) {
+    return "does not work through this host: " + own;
+  }
+  if (!decision.chosen) return "";
+  const routes::Gateway& gateway = decision.wanted.via[*decision.chosen];
+  if (gateway.reach == routes::Reach::silent) return "has no gateway that answers";
+  return gateway.firewalled() ? "may not work: " + firewall_problem(gateway) : "";
 }
 
 }  // namespace
@@ -142,37 +145,34 @@ nlohmann::ordered_json subnet_routes_report(const Snapshot& snapshot) {
   return out;
 }
 
-void add_route_findings(const RoutesStatus& status, std::vector<std::string>& degraded,
-                        std::vector<std::string>& advice) {
-  std::vector<std::string> broken;
-  std::vector<std::string> weak;
+void add_route_conditions(const RoutesStatus& status, Conditions& out) {
+  Conditions broken;
+  Conditions weak;
   for (const routes::Decision& decision : status.decisions) {
-    const std::string route = "the route to " + route_label(decision);
-    const std::string problems = gateway_problems(decision);
-    const std::string own = own_gateway_problem(decision);
-    auto& failed = is_spare_family(status, decision) ? weak : broken;
-    if (decision.state == RouteState::unreachable) {
-      failed.push_back(join({route, "has no working gateway:", problems}, " "));
-    } else if (!own.empty()) {
-      failed.push_back(join({route, "does not work through this host:", own}, " "));
-    } else if (decision.chosen &&
-               decision.wanted.via[*decision.chosen].reach == routes::Reach::silent) {
-      failed.push_back(route + " has no gateway that answers");
-    } else if (decision.chosen && decision.wanted.via[*decision.chosen].firewalled()) {
-      failed.push_back(route +
-                       " may not work: " + firewall_problem(decision.wanted.via[*decision.chosen]));
-    } else if (decision.chosen && !problems.empty()) {
-      weak.push_back(join({route, "works, but", problems}, " "));
+    const std::string route = "the route to " + route_label(decision) + " ";
+    const std::string prefix = decision.wanted.prefix.text();
+    const std::string failure = route_failure(decision);
+    if (!failure.empty() && is_spare_family(status, decision)) {
+      weak.push_back(Condition::advice("exit-without-ipv6"_code, route + failure, prefix));
+    } else if (!failure.empty()) {
+      broken.push_back(Condition::problem("route-down"_code, route + failure, prefix));
+    } else if (decision.chosen && !gateway_problems(decision).empty()) {
+      weak.push_back(Condition::advice("route-standby-down"_code,
+                                       route + "works, but " + gateway_problems(decision), prefix));
     }
   }
-  add_some_findings(std::move(broken), degraded);
-  add_some_findings(std::move(weak), advice);
-  for (const std::string& error : status.errors)
-    degraded.push_back("a route of the mesh is ignored: " + error + "; upgrade Weft on this host");
+  append_some(out, std::move(broken), "routes; see weave route");
+  append_some(out, std::move(weak), "routes; see weave route");
+  for (const std::string& error : status.errors) {
+    out.push_back(Condition::problem(
+        "route-ignored"_code,
+        "a route of the mesh is ignored: " + error + "; upgrade Weft on this host"));
+  }
   if (status.key_replaced) {
-    advice.emplace_back(
+    out.push_back(Condition::advice(
+        "routes-old-key"_code,
         "the routes were signed by a previous admin key, so new hosts do not get them; repeat one "
-        "weave route add to sign them again");
+        "weave route add to sign them again"));
   }
 }
 

@@ -11,7 +11,7 @@ namespace {
 
 using RulesHost = AccessRulesStatus::Host;
 
-// Hosts in a sentence, and sentences of a kind; the rest are counted.
+// Hosts in a sentence; the rest are counted.
 constexpr std::size_t kRulesNamedMax = 8;
 
 std::size_t hosts_in_force(const AccessRulesStatus& status) {
@@ -32,51 +32,66 @@ std::string some_hosts(const AccessRulesStatus& status, const std::vector<PeerNa
   return join(labels, ", ") + (rest == 0 ? "" : " and " + std::to_string(rest) + " more");
 }
 
-void add_host_problems(const AccessRulesStatus& status, std::vector<std::string>& out) {
+// Such a host reports its own problems.
+bool reports_health(const Snapshot& snapshot, PeerName name) {
+  const auto host = std::ranges::lower_bound(snapshot.hosts, name, {}, &health::Host::name);
+  return host != snapshot.hosts.end() && host->name == name && host->health != nullptr;
+}
+
+void add_host_problems(const Snapshot& snapshot, Conditions& out) {
+  const AccessRulesStatus& status = snapshot.access_rules;
   std::map<std::string, std::vector<PeerName>> by_problem;
   for (const RulesHost& host : status.hosts) {
     if (!host.problem.empty()) by_problem[host.problem].push_back(host.name);
   }
-  std::size_t told = 0;
+  Conditions found;
   for (const auto& [problem, names] : by_problem) {
-    if (++told > kRulesNamedMax) {
-      out.emplace_back("more hosts have problems with the access rules; see weave policy show");
-      return;
-    }
-    out.push_back("the access rules are not fully in force on " + some_hosts(status, names) + ": " +
-                  problem);
+    found.push_back(Condition::problem(
+        "rules-not-enforced"_code,
+        "the access rules are not fully in force on " + some_hosts(status, names) + ": " + problem,
+        names.size() == 1 ? names.front().text() : ""));
+    found.back().secondhand = std::ranges::all_of(names, [&](PeerName name) {
+      return name != snapshot.mesh.name && reports_health(snapshot, name);
+    });
   }
+  append_some(out, std::move(found), "problems with the access rules; see weave policy show");
 }
 
-void add_report_limits(const AccessRulesStatus& status, std::vector<std::string>& out) {
+void add_report_limits(const AccessRulesStatus& status, Conditions& out) {
   if (status.dropped_reports != 0) {
-    out.push_back("the newest reports of " + std::to_string(status.dropped_reports) +
-                  " hosts were dropped, because all hosts' reports exceed " +
-                  std::to_string(status.report_bytes_max >> 20U) +
-                  " MiB, so access rules deny their new containers; remove containers or names");
+    out.push_back(Condition::problem(
+        "reports-dropped"_code,
+        "the newest reports of " + std::to_string(status.dropped_reports) +
+            " hosts were dropped, because all hosts' reports exceed " +
+            std::to_string(status.report_bytes_max >> 20U) +
+            " MiB, so access rules deny their new containers; remove containers or names"));
   }
   if (status.too_large_for_older) {
-    out.push_back("a neighbor runs Weave or an older Weft, which carries only " +
-                  std::to_string(status.older_report_bytes_max >> 20U) +
-                  " MiB of the hosts' reports, so access rules may deny some containers there and "
-                  "behind it; upgrade it");
+    out.push_back(Condition::problem(
+        "reports-older-neighbor"_code,
+        "a neighbor runs Weave or an older Weft, which carries only " +
+            std::to_string(status.older_report_bytes_max >> 20U) +
+            " MiB of the hosts' reports, so access rules may deny some containers there and "
+            "behind it; upgrade it"));
   }
 }
 
 // Only end-to-end encryption proves who has sent a relayed packet.
-void add_unproven_hosts(Snapshot& snapshot) {
+void add_unproven_hosts(const Snapshot& snapshot, Conditions& out) {
   const AccessRulesStatus& status = snapshot.access_rules;
   std::vector<PeerName> names;
   for (const dataplane::RelayedPeer& relayed : snapshot.relayed) {
+    if (!relayed.readable) continue;
     const auto host = std::ranges::find(status.hosts, relayed.peer, &RulesHost::name);
-    if (relayed.readable && host != status.hosts.end() && host->reports)
-      names.push_back(host->name);
+    if (host != status.hosts.end() && host->reports) names.push_back(host->name);
   }
   if (names.empty()) return;
-  (status.audit ? snapshot.advice : snapshot.degraded)
-      .push_back("enforced access rules drop all traffic from " + some_hosts(status, names) +
-                 ", because it is relayed without end-to-end encryption; connect the hosts "
-                 "directly, or give both a TAP device");
+  out.push_back(Condition::problem(
+      "rules-drop-relayed"_code,
+      "enforced access rules drop all traffic from " + some_hosts(status, names) +
+          ", because it is relayed without end-to-end encryption; connect the hosts directly, or "
+          "give both a TAP device"));
+  if (status.audit) out.back().severity = Severity::advice;
 }
 
 }  // namespace
@@ -101,30 +116,33 @@ nlohmann::ordered_json access_rules_report(const AccessRulesStatus& status) {
           {"UnmatchedNames", status.unmatched_names}};
 }
 
-void add_access_rules_findings(Snapshot& snapshot) {
+void add_access_rules_conditions(const Snapshot& snapshot, Conditions& out) {
   const AccessRulesStatus& status = snapshot.access_rules;
   if (status.missing) {
-    snapshot.degraded.emplace_back(
+    out.push_back(Condition::problem(
+        "rules-missing"_code,
         "other hosts have access rules that this host lacks, so its containers are unprotected; "
-        "if that lasts, repeat weave policy apply on the host with the admin key");
+        "if that lasts, repeat weave policy apply on the host with the admin key"));
   }
-  add_report_limits(status, snapshot.degraded);
+  add_report_limits(status, out);
   if (!status.count) return;
-  add_host_problems(status, snapshot.degraded);
-  add_unproven_hosts(snapshot);
+  add_host_problems(snapshot, out);
+  add_unproven_hosts(snapshot, out);
   if (!status.conflicts.empty()) {
     const auto& [address, names] = status.conflicts.front();
     const std::size_t more = status.conflicts.size() - 1;
-    snapshot.degraded.push_back(
+    out.push_back(Condition::problem(
+        "rules-address-conflict"_code,
         some_hosts(status, names) + " each report the address " + address.text() +
-        ", so the access rules grant it nothing; find it there with weave ps" +
-        (more == 0 ? "" : ". Further such addresses: " + std::to_string(more)));
+            ", so the access rules grant it nothing; find it there with weave ps" +
+            (more == 0 ? "" : ". Further such addresses: " + std::to_string(more)),
+        address.text()));
   }
   if (status.key_replaced) {
-    snapshot.advice.emplace_back(
+    out.push_back(Condition::advice(
+        "rules-old-key"_code,
         "the access rules were signed by a previous admin key, so new hosts do not get them; "
-        "repeat "
-        "weave policy apply to sign them again");
+        "repeat weave policy apply to sign them again"));
   }
 }
 

@@ -14,8 +14,7 @@ namespace weft::daemon {
 // "4 (enforced on 5 of 5 hosts)"
 std::string access_rules_summary(const AccessRulesStatus& status);
 nlohmann::ordered_json access_rules_report(const AccessRulesStatus& status);
-// Appends to the snapshot's `degraded` and `advice`.
-void add_access_rules_findings(Snapshot& snapshot);
+void add_access_rules_conditions(const Snapshot& snapshot, Conditions& out);
 void add_access_rules_metrics(const AccessRulesStatus& status, MetricsText& out);
 
 }  // namespace weft::daemon

@@ -3,13 +3,13 @@
 // metrics are functions of this value alone.
 #pragma once
 
-#include <algorithm>
 #include <map>
 #include <optional>
 #include <string>
 #include <vector>
 
 #include "base/address_mapping.h"
+#include "base/condition.h"
 #include "gossip/address_book.h"
 #include "gossip/status.h"
 #include "ipam-crdt/status.h"
@@ -18,6 +18,8 @@
 #include "router/dataplane/swift/worker_link.h"
 #include "router/dns/core/table.h"
 #include "router/dns/server.h"
+#include "router/health/cut_vertices.h"
+#include "router/health/host_table.h"
 #include "router/routes/decision.h"
 
 namespace weft::daemon {
@@ -83,29 +85,27 @@ struct DnsStatus {
   bool serves = false;  // a server is wanted here
   std::vector<std::string> upstream;
   std::uint32_t ttl = 0;
-  std::vector<dns::Entry> entries;
-  std::uint64_t ignored = 0;  // others' entries beyond our limits
+  std::vector<dns::Entry> entries;  // none in a brief snapshot
+  std::size_t living = 0;           // entries that are not tombstones
+  std::uint64_t ignored = 0;        // others' entries beyond our limits
   dns::Counters queries;
-  std::vector<std::string> problems;  // sentences with the fix
-  bool full = false;                  // the table of names is at a limit
-  std::vector<std::string> advice{};
+  bool full = false;  // the table of names is at a limit
+  Conditions conditions{};
+  std::map<PeerName, std::string> other_domains{};  // one such name of each host that has any
 };
 
 struct DockerStatus {
   std::string api;            // path of its socket
   std::optional<Cidr> block;  // whose addresses it gives out; none: Docker has not told it yet
   bool follows = false;       // its containers get their names
-  std::vector<std::string> problems{}, advice{};
+  Conditions conditions{};
 };
-
-inline std::size_t living_names(const DnsStatus& dns) {
-  return static_cast<std::size_t>(std::ranges::count_if(dns.entries, &dns::Entry::alive));
-}
 
 struct Snapshot {
   std::string version;
   bool ready = true;
   TimePoint now;
+  Duration uptime = Duration::max();
   WallOffset wall;
   gossip::MeshStatus mesh;
   gossip::PeerAddresses last_addresses;  // also of hosts that are offline
@@ -135,15 +135,11 @@ struct Snapshot {
   std::vector<std::string> forwarding_problems;  // filters where we could not add them
   bool forwarding_off = false;                   // the bridge is exposed, and the host is no router
   AddressMapping mapping;                        // of the numbers of `ipam`
-  std::vector<std::string> ipv6_problems;        // this host's settings that pods' IPv6 lacks
-  std::vector<std::string> range_overlaps;       // the host's routes that overlap the range
-  std::vector<std::string> host_problems;        // parts of our setup that are wrong now
   std::string state_problem;                     // why the state is not stored; empty: it is
-  bool awaits_membership = false;    // it encrypts without a password, and is no member yet
-  std::vector<std::string> notices;  // of the program that runs us
-  std::vector<std::string> advice;   // what works, and should be otherwise: sentences with the fix
-  // Health problems, as sentences that name the fix; empty when all is well.
-  std::vector<std::string> degraded;
+  bool awaits_membership = false;   // it encrypts without a password, and is no member yet
+  std::vector<health::Host> hosts;  // of the whole mesh, ordered by name
+  std::vector<health::CutVertex> cut_vertices;
+  Conditions conditions;  // of this host
 };
 
 }  // namespace weft::daemon

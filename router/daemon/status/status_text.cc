@@ -150,7 +150,7 @@ std::string dns_section(const Snapshot& snapshot) {
   return "\n" + labelled("Service", "dns") + labelled("Domain", dns.domain) +
          labelled("Upstream", dns.upstream.empty() ? "none" : join(dns.upstream, ", ")) +
          labelled("TTL", std::to_string(dns.ttl)) +
-         labelled("Entries", std::to_string(living_names(dns))) + docker_line(snapshot);
+         labelled("Entries", std::to_string(dns.living)) + docker_line(snapshot);
 }
 
 std::string link_attributes(const LinkText& words) {
@@ -193,11 +193,12 @@ std::string status_overview(const Snapshot& snapshot) {
     out += route_table_line(snapshot);
   }
   out += dns_section(snapshot);
-  if (!snapshot.degraded.empty() || !snapshot.advice.empty()) out += "\n";
-  for (const std::string& sentence : snapshot.advice)
+  if (snapshot.conditions.empty()) return out;
+  out += "\n" + labelled("Conditions", join(codes_of(snapshot.conditions), ", "));
+  for (const std::string& sentence : texts_of(snapshot.conditions, Severity::advice))
     out += labelled("Advice", printable(sentence));
-  for (const std::string& sentence : snapshot.degraded)
-    out += labelled("Degraded", sentence);
+  for (const std::string& sentence : texts_of(snapshot.conditions, Severity::problem))
+    out += labelled("Degraded", printable(sentence));
   return out;
 }
 

@@ -38,7 +38,7 @@ class HostWatcher {
   // Reports changes of which the kernel sends no notification.
   void on_changes(const linux_net::HostChanges& changes);
 
-  std::vector<std::string> problems() const { return upkeep_.problems(loop_.now()); }
+  Conditions problems() const { return upkeep_.problems(loop_.now()); }
 
  private:
   struct Entry {

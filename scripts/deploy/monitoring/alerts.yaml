@@ -12,12 +12,12 @@ groups:
           summary: weaver is down. Containers on this host may be unable to reach other hosts.
           runbook: docs/troubleshooting.md#the-daemon
       - alert: WeftDegraded
-        expr: weft_degraded > 0
+        expr: weft_condition{severity="problem"} or (weft_degraded > 0 unless on (job, instance) weft_condition)
         for: 10m
         labels:
           severity: warning
         annotations:
-          summary: Weft is degraded. Run weave status on this host to see the problem and how to fix it.
+          summary: Weft is degraded. Run weave status on this host, or weave hosts on any, to see the problem and how to fix it.
           runbook: docs/troubleshooting.md#alerts
       - alert: WeftRestarting
         expr: changes(process_start_time_seconds[30m]) > 3 and on (job, instance) weft_build_info

@@ -91,23 +91,29 @@ std::optional<TimePoint> Reconciler::next_deadline() const {
   return next;
 }
 
-std::vector<std::string> Reconciler::problems(TimePoint now) const {
-  std::vector<std::string> out;
+Conditions Reconciler::problems(TimePoint now) const {
+  Conditions out;
   for (const State& state : parts_) {
     for (const std::string& wrong : state.wrong)
-      out.push_back(state.part.name + ": " + wrong);
+      out.push_back(Condition::problem("host-setup-wrong"_code, state.part.name + ": " + wrong,
+                                       state.part.name));
     const auto recent = static_cast<std::size_t>(
         std::count_if(state.repairs.begin(), state.repairs.end(),
                       [&](TimePoint at) { return now < at + kFightWithin; }));
     if (recent >= kFightFrom) {
-      out.push_back("another program changes the " + state.part.name + " repeatedly (" +
-                    std::to_string(recent) + " times in the last minute; restored " +
-                    state.last_put_back + "): configure that program to stop changing it");
+      out.push_back(Condition::problem(
+          "host-setup-contested"_code,
+          "another program changes the " + state.part.name + " repeatedly (" +
+              std::to_string(recent) + " times in the last minute; restored " +
+              state.last_put_back + "): configure that program to stop changing it",
+          state.part.name));
     }
     if (!state.due && now > state.begun + kLookMax) {
-      out.push_back(
+      out.push_back(Condition::problem(
+          "host-check-slow"_code,
           "checking the " + state.part.name +
-          " is taking too long: does another program hold a lock, such as /run/xtables.lock?");
+              " is taking too long: does another program hold a lock, such as /run/xtables.lock?",
+          state.part.name));
     }
   }
   return out;

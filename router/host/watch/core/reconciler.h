@@ -9,6 +9,7 @@
 #include <string>
 #include <vector>
 
+#include "base/condition.h"
 #include "base/log.h"
 #include "base/time_point.h"
 
@@ -42,7 +43,7 @@ class Reconciler {
   std::optional<TimePoint> next_deadline() const;
 
   // Parts that could not be restored, or that somebody changes again and again.
-  std::vector<std::string> problems(TimePoint now) const;
+  Conditions problems(TimePoint now) const;
   // True if every part has been checked.
   bool settled() const;
 

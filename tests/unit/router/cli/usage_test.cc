@@ -119,16 +119,10 @@ TEST_CASE("cli help: each heading appears once") {
 }
 
 TEST_CASE("cli waiting: what requests for addresses wait for is in the report") {
-  const char* report = R"({"Degraded": ["net.ipv4.ip_forward is 0", 7,
-    "no address can be given before the peers agree on the ring: awaiting consensus",
-    "c1 waits for an address in 10.32.0.0/12: all are taken"]})";
-  CHECK(awaited(report) ==
-        "no address can be given before the peers agree on the ring: awaiting consensus\n"
-        "c1 waits for an address in 10.32.0.0/12: all are taken");
-  for (const std::string sentence :
-       {"no address can be allocated until the peers agree on the ring",
-        "no new address is allocated, because it could not be stored"})
-    CHECK(awaited(R"({"Degraded": [")" + sentence + R"("]})") == sentence);
+  const char* report = R"({"Conditions": [{"Code": "ip-forward-off", "Text": "is 0"}, 7,
+    {"Code": "ipam-no-consensus", "Text": "a"}, {"Code": "state-not-stored", "Text": "b"},
+    {"Code": "address-request-waiting", "Text": "c"}]})";
+  CHECK(awaited(report) == "a\nb\nc");
   for (const char* other :
        {"", "[]", "{}", R"({"Degraded": null})", R"({"Degraded": ["disk full"]})"})
     CHECK(awaited(other).empty());

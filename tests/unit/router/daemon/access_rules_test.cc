@@ -20,6 +20,13 @@ Snapshot with_rules() {
   return out;
 }
 
+std::vector<std::string> rules_texts(const Snapshot& snapshot,
+                                     Severity severity = Severity::problem) {
+  Conditions out;
+  add_access_rules_conditions(snapshot, out);
+  return texts_of(out, severity);
+}
+
 TEST_CASE("own inventory: names count only for addresses of this host's containers") {
   const rules::Inventory made = own_inventory({.bridge = {ip("10.32.0.1"), ip("fe80::1")},
                                                .addresses = {ip("10.32.0.1"), ip("10.32.0.2")},
@@ -33,20 +40,17 @@ TEST_CASE("own inventory: names count only for addresses of this host's containe
 
 TEST_CASE("access rules: the status is degraded unless every online host enforces them") {
   Snapshot snapshot = with_rules();
-  add_access_rules_findings(snapshot);
-  CHECK(snapshot.degraded.empty());
+  CHECK(rules_texts(snapshot).empty());
   snapshot.access_rules.hosts[1].problem = "weave-npc is missing";
-  add_access_rules_findings(snapshot);
   CHECK(access_rules_summary(snapshot.access_rules) == "3 (enforced on 1 of 2 hosts)");
-  REQUIRE(snapshot.degraded.size() == 1);
-  CHECK(snapshot.degraded[0].ends_with("on h2: weave-npc is missing"));
+  REQUIRE(rules_texts(snapshot).size() == 1);
+  CHECK(rules_texts(snapshot)[0].ends_with("on h2: weave-npc is missing"));
 }
 
 TEST_CASE("access rules: a host that lacks the rules of the others is degraded") {
   Snapshot snapshot;
   snapshot.access_rules.missing = true;
-  add_access_rules_findings(snapshot);
-  CHECK(snapshot.degraded.size() == 1);
+  CHECK(rules_texts(snapshot).size() == 1);
 }
 
 TEST_CASE("access rules: reports beyond a size limit make the status degraded") {
@@ -54,10 +58,9 @@ TEST_CASE("access rules: reports beyond a size limit make the status degraded") 
   snapshot.access_rules.dropped_reports = 2;
   snapshot.access_rules.too_large_for_older = true;
   snapshot.access_rules.older_report_bytes_max = 6U << 20U;
-  add_access_rules_findings(snapshot);
-  REQUIRE(snapshot.degraded.size() == 2);
-  CHECK(snapshot.degraded[0].starts_with("the newest reports of 2 hosts were dropped"));
-  CHECK(snapshot.degraded[1].find("only 6 MiB") != std::string::npos);
+  REQUIRE(rules_texts(snapshot).size() == 2);
+  CHECK(rules_texts(snapshot)[0].starts_with("the newest reports of 2 hosts were dropped"));
+  CHECK(rules_texts(snapshot)[1].find("only 6 MiB") != std::string::npos);
 }
 
 TEST_CASE("access rules: traffic that relays can read is reported as dropped") {
@@ -66,9 +69,8 @@ TEST_CASE("access rules: traffic that relays can read is reported as dropped") {
     snapshot.access_rules.audit = audit;
     snapshot.relayed.emplace_back().peer = kSecond;
     snapshot.relayed.back().readable = true;
-    add_access_rules_findings(snapshot);
-    CHECK(snapshot.degraded.size() == (audit ? 0 : 1));
-    CHECK(snapshot.advice.size() == (audit ? 1 : 0));
+    CHECK(rules_texts(snapshot).size() == (audit ? 0 : 1));
+    CHECK(rules_texts(snapshot, Severity::advice).size() == (audit ? 1 : 0));
   }
 }
 

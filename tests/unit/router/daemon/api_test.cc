@@ -200,12 +200,16 @@ TEST_CASE("api: attached: the daemon is told whose end to watch for") {
 TEST_CASE("api: notices: those told last are kept for two minutes, on one line each") {
   World w;
   const auto texts = [&](Duration later) {
-    return w.control.told.texts(w.control.seen.now + later);
+    return texts_of(w.control.told.conditions(w.control.seen.now + later), Severity::problem);
   };
   CHECK(w.ask("POST", "/notices", "notice=old").status == 204);
   CHECK(w.ask("POST", "/notices", "notice=one%0Aline&other=x&notice=two").status == 204);
   CHECK(texts(std::chrono::seconds(119)) == std::vector<std::string>{"one?line", "two"});
   CHECK(texts(std::chrono::seconds(120)).empty());
+  CHECK(w.ask("POST", "/notices", "code=%22&notice=x").status == 400);
+  CHECK(w.ask("POST", "/notices", "notice=a&code=kube-cni&notice=b").status == 204);
+  CHECK(codes_of(w.control.told.conditions(w.control.seen.now)) ==
+        std::vector<std::string>{"notice", "kube-cni"});
   CHECK(w.ask("POST", "/notices").status == 204);
   CHECK(texts(std::chrono::seconds(0)).empty());
 }
@@ -222,7 +226,8 @@ TEST_CASE("api: notices: too many, too long and empty ones are refused, and what
   CHECK(refused(1, ""));
   CHECK(refused(1, std::string(Notice::kBytesMax + 1, 'x')));
   CHECK(refused(Notices::kCountMax + 1, "x"));
-  CHECK(w.control.told.texts(w.control.seen.now) == std::vector<std::string>{"kept"});
+  CHECK(w.control.told.conditions(w.control.seen.now) ==
+        Conditions{Condition::problem("notice"_code, "kept")});
   CHECK_FALSE(refused(Notices::kCountMax, std::string(Notice::kBytesMax, 'x')));
 }
 

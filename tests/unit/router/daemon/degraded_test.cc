@@ -4,11 +4,26 @@
 #include <doctest/doctest.h>
 
 #include "gossip/handshake.h"
+#include "router/daemon/dns/name_audit.h"
+#include "router/daemon/status/mesh_conditions.h"
 #include "tests/unit/router/daemon/fake_control.h"
 #include "tests/unit/router/daemon/recorded.h"
 
 namespace weft::daemon {
 namespace {
+
+std::vector<std::string> degraded(const Snapshot& snapshot) {
+  return texts_of(diagnose(snapshot), Severity::problem);
+}
+
+// weaver has missed the hosts for this long.
+void add_offline(Snapshot& snapshot, std::initializer_list<PeerName> names,
+                 Duration time = kGoneAfter) {
+  snapshot.hosts.clear();
+  for (const PeerName name : names)
+    snapshot.hosts.push_back(
+        {.name = name, .address = "10.0.0.2", .missed_since = snapshot.now - time, .owner = true});
+}
 
 bool any_has(const std::vector<std::string>& sentences, std::string_view words) {
   for (const std::string& sentence : sentences) {
@@ -27,7 +42,9 @@ TEST_CASE("degraded: a healthy mesh has nothing to say") {
 TEST_CASE("degraded: a host that stopped is named twice: as target and as owner of addresses") {
   const auto report = recorded::report("plain/03-host3-stopped-host1");
   if (!report) return;
-  const auto sentences = degraded(recorded::snapshot_of(*report));
+  Snapshot snapshot = recorded::snapshot_of(*report);
+  add_offline(snapshot, {PeerName::from_u48(0x7a0000000003)});
+  const auto sentences = degraded(snapshot);
   REQUIRE(sentences.size() == 2);
   CHECK(
       sentences[0].starts_with("direct peer 192.168.77.13 (192.168.77.13:6783) is not connected"));
@@ -42,6 +59,7 @@ TEST_CASE("degraded: addresses of a peer that lives are never to be reclaimed") 
   Snapshot& s = control.seen;
   const PeerName refusing = PeerName::from_u48(2);
   const PeerName behind = PeerName::from_u48(3);
+  add_offline(s, {refusing, behind});
   s.ipam.emplace();
   s.ipam->universe_size = 8;
   s.ipam->entries = {{.token = {1}, .size = 4, .peer = refusing},
@@ -65,16 +83,38 @@ TEST_CASE("degraded: addresses of a peer that lives are never to be reclaimed") 
   CHECK_FALSE(any_has(degraded(s), "rmpeer 00:00:00:00:00:02"));
 }
 
+TEST_CASE(
+    "degraded: known peers get time after a start, and rmpeer is advised only after minutes") {
+  fake::FakeControl control;
+  Snapshot& s = control.seen;
+  s.ipam.emplace();
+  s.ipam->universe_size = 8;
+  s.ipam->entries = {{.token = {1}, .size = 4, .peer = PeerName::from_u48(2), .free = 4}};
+  s.mesh.links = {{.outbound = true,
+                   .address = *Endpoint::parse("10.0.0.2:6783"),
+                   .state = gossip::LinkState::failed,
+                   .error = "Connection refused",
+                   .target = "10.0.0.2"}};
+  add_offline(s, {PeerName::from_u48(2)}, kGoneAfter - std::chrono::seconds(1));
+  using Codes = std::vector<std::string>;
+  s.uptime = kStartGrace - std::chrono::seconds(1);
+  CHECK(codes_of(diagnose(s)) == Codes{"starting"});
+  CHECK(degraded(s).empty());
+  s.uptime = kStartGrace;
+  CHECK(codes_of(diagnose(s)) == Codes{"target-unreachable", "peer-unreachable"});
+  for (const Condition& condition : diagnose(s))
+    CHECK(condition.secondhand);
+  CHECK_FALSE(any_has(degraded(s), "rmpeer"));
+  // Waiting does not cure a rejection.
+  s.uptime = {};
+  s.mesh.links[0].greeted = true;
+  CHECK(codes_of(diagnose(s)) == Codes{"target-unreachable", "starting"});
+}
+
 TEST_CASE("degraded: another owner's filter that could not be changed is told") {
   fake::FakeControl control;
   control.seen.forwarding_problems = {"iptables-nft FORWARD: denied"};
   CHECK(any_has(degraded(control.seen), "iptables-nft FORWARD: denied"));
-}
-
-TEST_CASE("degraded: what the program that runs us has to tell stands with our own sentences") {
-  fake::FakeControl control;
-  control.seen.notices = {"weave-kube: API server: connection refused"};
-  CHECK(degraded(control.seen) == control.seen.notices);
 }
 
 TEST_CASE("degraded: names: hosts of another domain are named once each") {
@@ -82,23 +122,22 @@ TEST_CASE("degraded: names: hosts of another domain are named once each") {
   DnsStatus& dns = control.seen.dns.emplace();
   dns.domain = "weave.local.";
   dns.serves = true;
-  dns.problems = {"cannot serve DNS on 10.32.0.1:53: dnsmasq (pid 9) is using that port"};
-  const PeerName other = PeerName::from_u48(2);
-  dns.entries = {{.origin = other, .name = "web.example."},
-                 {.origin = other, .name = "db.example."},
-                 {.origin = PeerName::from_u48(3), .name = "Web.Weave.Local."},
-                 {.origin = PeerName::from_u48(4), .name = "gone.example.", .tombstone = 1}};
+  dns.conditions = {Condition::problem("dns-server-down"_code, "dnsmasq is using that port")};
+  dns::Table table(PeerName::from_u48(2));
+  for (const char* name : {"web.example.", "db.example.", "Web.Weave.Local."})
+    REQUIRE(table.add("c1", *IpAddr::parse("10.32.0.1"), name).has_value());
+  NameAudit audit;
+  audit.refresh(control.seen.now, table, dns.domain);
+  dns.other_domains = audit.other_domains();
   const auto sentences = degraded(control.seen);
   REQUIRE(sentences.size() == 2);
-  CHECK(sentences[0] == dns.problems[0]);
+  CHECK(sentences[0] == dns.conditions[0].text);
   CHECK(any_has(sentences, "00:00:00:00:00:02"));
   CHECK(any_has(sentences, "--dns-domain"));
-}
-
-TEST_CASE("degraded: routes of the host's in the way of the range are named") {
-  fake::FakeControl control;
-  control.seen.range_overlaps = {"--ipalloc-range 10.32.0.0/12 overlaps the host's route"};
-  CHECK(degraded(control.seen) == control.seen.range_overlaps);
+  for (const char* name : {"web.example.", "db.example."})
+    table.remove(1, {.container = {}, .address = {}, .name = name});
+  audit.refresh(control.seen.now + std::chrono::seconds(1), table, dns.domain);
+  CHECK(audit.other_domains().empty());
 }
 
 TEST_CASE("degraded: a host whose bridge is exposed and that does not forward is told the cure") {
@@ -234,6 +273,7 @@ TEST_CASE("degraded: who forgot the password is not told to take living hosts' a
                    .state = gossip::LinkState::failed,
                    .error = "we have no password, but the peer requires one",
                    .target = "10.0.0.2"}};
+  add_offline(s, {PeerName::from_u48(2)});
   CHECK(any_has(degraded(s), "rmpeer"));
   s.mesh.links[0].greeted = true;
   CHECK_FALSE(any_has(degraded(s), "rmpeer"));

@@ -40,9 +40,7 @@ bool has_one_with(const std::vector<std::string>& findings, std::string_view par
 }  // namespace
 
 TEST_CASE("docker: findings: none if both agree") {
-  const DockerFindings findings = docker_findings(healthy_docker());
-  CHECK(findings.problems.empty());
-  CHECK(findings.advice.empty());
+  CHECK(docker_findings(healthy_docker()).empty());
 }
 
 TEST_CASE("docker: findings: each way to a duplicate address or a lost name is a problem") {
@@ -82,23 +80,23 @@ TEST_CASE("docker: findings: each way to a duplicate address or a lost name is a
     facts.queries_dropped = true;
     expected = "port 53";
   }
-  CHECK(has_one_with(docker_findings(facts).problems, expected));
+  CHECK(has_one_with(texts_of(docker_findings(facts), Severity::problem), expected));
 }
 
 TEST_CASE("docker: findings: outdated fallback servers are advice") {
   DockerFacts facts = healthy_docker();
   facts.host_servers = {"192.0.2.2"};
-  CHECK(docker_findings(facts).problems.empty());
-  CHECK(has_one_with(docker_findings(facts).advice, "no longer uses"));
+  CHECK(texts_of(docker_findings(facts), Severity::problem).empty());
+  CHECK(has_one_with(texts_of(docker_findings(facts), Severity::advice), "no longer uses"));
 }
 
 TEST_CASE("docker: findings: resolver options that the host got after setup are advice") {
   DockerFacts facts = healthy_docker();
   facts.added_options = facts.settings.options = {"attempts:2"};
-  CHECK(docker_findings(facts).advice.empty());
+  CHECK(texts_of(docker_findings(facts), Severity::advice).empty());
   facts.host_search.options = {"ndots:2"};
-  CHECK(docker_findings(facts).problems.empty());
-  CHECK(has_one_with(docker_findings(facts).advice, "resolver options"));
+  CHECK(texts_of(docker_findings(facts), Severity::problem).empty());
+  CHECK(has_one_with(texts_of(docker_findings(facts), Severity::advice), "resolver options"));
 }
 
 TEST_CASE("docker: compose: advice only if different projects share a service name") {

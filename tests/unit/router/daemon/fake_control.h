@@ -23,10 +23,12 @@ class FakeControl final : public Control {
  public:
   FakeControl();
 
-  Snapshot snapshot() const override { return seen; }
+  Snapshot snapshot(gossip::Detail) const override { return seen; }
   bool ready() const override { return seen.ready; }
   Result<void, Failure> connect(const std::vector<std::string>& wanted, bool replace) override;
   void forget(const std::vector<std::string>& unwanted) override;
+  void on_host_removed(const std::string& host) override { removed.push_back(host); }
+  void on_leaving() override { leaving = true; }
   void set_notices(std::vector<Notice> notices) override { told.set(seen.now, std::move(notices)); }
   Result<void, Failure> expose(Cidr address, bool skip_nat) override;
   Result<void, Failure> hide(Cidr address) override;
@@ -56,7 +58,8 @@ class FakeControl final : public Control {
   ipam::OwnedMap addresses;
   std::map<ipam::RequestId, IpamCallback> waiting;
   std::vector<ipam::RequestId> cancelled;
-  std::vector<std::string> targets, attached;
+  std::vector<std::string> targets, attached, removed;
+  bool leaving = false;
   std::map<Cidr, bool> exposed;  // → skip NAT
   std::optional<std::string> bridge_failure;
   std::map<std::string, std::uint64_t> dead_peers;  // → addresses they own

@@ -61,7 +61,7 @@ TEST_CASE("metrics: names: are counted where there are some, questions where the
   fake::FakeControl control;
   CHECK(!samples(metrics_text(control.seen, {})).contains("weave_dns_entries"));
   DnsStatus& dns = control.seen.dns.emplace();
-  dns.entries = {{.name = "web.weave.local."}, {.name = "db.weave.local.", .tombstone = 1}};
+  dns.living = 1;
   auto all = samples(metrics_text(control.seen, {}));
   CHECK(all.at("weave_dns_entries") == 1);
   CHECK(!all.contains("weft_dns_queries_total{result=\"local\"}"));
@@ -109,7 +109,10 @@ TEST_CASE("metrics: data plane: counters come out under their names and reasons"
   control.seen.counters.dropped_replayed = 4;
   control.seen.counters.unlearnt_macs = 6;
   control.seen.capture.packets_dropped = 5;
-  control.seen.degraded = {"a", "b"};
+  control.seen.conditions = {Condition::problem("route-down"_code, "a"),
+                             Condition::problem("route-down"_code, "b"),
+                             Condition::advice("api-open"_code, "c")};
+  control.seen.hosts = {{.name = PeerName::from_u48(2)}};
   const auto all = samples(metrics_text(control.seen, {.resident_bytes = 7, .open_fds = 8}));
   CHECK(all.at("weft_frames_total{action=\"captured\"}") == 1);
   CHECK(all.at("weft_frame_bytes_total{action=\"injected\"}") == 2);
@@ -118,6 +121,9 @@ TEST_CASE("metrics: data plane: counters come out under their names and reasons"
   CHECK(all.at("weft_mac_cache_full_total") == 6);
   CHECK(all.at("weft_dropped_total{reason=\"capture_buffer\"}") == 5);
   CHECK(all.at("weft_degraded") == 2);
+  CHECK(all.at(R"(weft_condition{code="route-down",severity="problem"})") == 2);
+  CHECK(all.at(R"(weft_condition{code="api-open",severity="advice"})") == 1);
+  CHECK(all.at(R"(weft_hosts{state="offline"})") == 1);
   CHECK(all.at("process_resident_memory_bytes") == 7);
   CHECK(all.at("process_open_fds") == 8);
 }

@@ -167,8 +167,7 @@ DnsStatus parse_dns(const Json& json) {
                 .upstream = {},
                 .ttl = json["TTL"],
                 .entries = {},
-                .queries = {},
-                .problems = {}};
+                .queries = {}};
   REQUIRE(json["Upstream"].is_null());
   for (const Json& e : json["Entries"]) {
     out.entries.push_back({.container = e["ContainerID"],
@@ -177,6 +176,7 @@ DnsStatus parse_dns(const Json& json) {
                            .name = e["Hostname"],
                            .version = e["Version"],
                            .tombstone = e["Tombstone"]});
+    if (out.entries.back().alive()) ++out.living;
   }
   return out;
 }

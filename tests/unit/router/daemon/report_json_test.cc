@@ -148,7 +148,7 @@ TEST_CASE("report: hostile nickname: bytes that are not UTF-8 still give valid J
 TEST_CASE("overview: counts and words of the text are there for programs") {
   fake::FakeControl control;
   control.seen.ipam.emplace();
-  control.seen.degraded = {"x"};
+  control.seen.conditions = {Condition::problem("notice"_code, "x")};
   using enum gossip::LinkState;
   for (auto state : {failed, failed, established}) {
     control.seen.mesh.links.push_back({.state = state});

@@ -168,12 +168,15 @@ TEST_CASE(
 
 TEST_CASE("status text: overview: what is wrong stands at the end, one line each") {
   fake::FakeControl control;
-  control.seen.advice = {"close the file"};
-  CHECK(status_overview(control.seen).ends_with("\n\n         Advice: close the file\n"));
-  control.seen.advice.clear();
-  control.seen.degraded = {"host3 is gone", "the disk is full"};
+  control.seen.conditions = {Condition::advice("password-readable"_code, "close the file")};
+  CHECK(
+      status_overview(control.seen)
+          .ends_with("\n\n     Conditions: password-readable\n         Advice: close the file\n"));
+  control.seen.conditions = {Condition::problem("peer-unreachable"_code, "host3 is gone"),
+                             Condition::problem("state-not-stored"_code, "the disk is full")};
   CHECK(status_overview(control.seen)
-            .ends_with("\n\n       Degraded: host3 is gone\n       Degraded: the disk is full\n"));
+            .ends_with("\n\n     Conditions: peer-unreachable, state-not-stored\n       Degraded: "
+                       "host3 is gone\n       Degraded: the disk is full\n"));
 }
 
 TEST_CASE("status text: overview: connections and peers are counted by state in Weave's order") {

@@ -79,6 +79,26 @@ TEST_CASE("store: nicknames: the last ones are there again, and a file without t
   CHECK(opened(path)->load()->nicknames == ipam::Nicknames{{other, "it's \"h4\""}});
 }
 
+TEST_CASE("store: known hosts and the admin key that was used here are read again") {
+  TempDir dir;
+  const std::string path = dir.path + "/weft.db";
+  const std::vector<health::StoredHost> hosts{
+      {.name = PeerName::from_u48(2), .departed = 9, .announced = true},
+      {PeerName::from_u48(4), "it's \"h4\"", "192.0.2.4", "1.0", 8, 0, true, true}};
+  crypto::HostKey admin;
+  admin.bytes.back() = Byte{7};
+  {
+    auto store = opened(path);
+    CHECK(store->load()->hosts.empty());
+    CHECK_FALSE(store->load()->signed_with.has_value());
+    REQUIRE(store->set_hosts({{.name = PeerName::from_u48(6)}}).has_value());
+    REQUIRE(store->set_hosts(hosts).has_value());
+    REQUIRE(store->set_signed_with(admin).has_value());
+  }
+  CHECK(opened(path)->load()->hosts == hosts);
+  CHECK(opened(path)->load()->signed_with == admin);
+}
+
 TEST_CASE("store: given peers: are remembered, and were none before the first time") {
   TempDir dir;
   std::string path = dir.path + "/weft.db";

@@ -89,9 +89,9 @@ TEST_CASE("packet edges: overlays: swift is offered only with a TAP device and a
 
 TEST_CASE("packet edges: degraded: falling back to libpcap is told with its reason") {
   Snapshot snapshot;
-  CHECK(degraded(snapshot).empty());
+  CHECK(diagnose(snapshot).empty());
   snapshot.capture.why_no_tap = "not found: cannot open /dev/net/tun";
-  const auto sentences = degraded(snapshot);
+  const auto sentences = texts_of(diagnose(snapshot), Severity::problem);
   REQUIRE(sentences.size() == 1);
   CHECK(contains(sentences[0], "/dev/net/tun"));
   CHECK(contains(sentences[0], "swift"));

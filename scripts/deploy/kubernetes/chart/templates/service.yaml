@@ -8,6 +8,8 @@ metadata:
     name: weave-net
 spec:
   clusterIP: None
+  # Prometheus must keep a target whose pod is not ready, or the "down" alerts cannot fire.
+  publishNotReadyAddresses: true
   selector:
     name: weave-net
   ports:

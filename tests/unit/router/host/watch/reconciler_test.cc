@@ -61,7 +61,8 @@ TEST_CASE("upkeep: wrong: what cannot be put right is told until it is, and trie
   Bench bench;
   CHECK(bench.looks(0s));
   CHECK(bench.finds({.put_back = {}, .wrong = {"it is gone"}}) == 1);
-  CHECK(bench.upkeep.problems(bench.now) == std::vector<std::string>{"bridge: it is gone"});
+  CHECK(bench.upkeep.problems(bench.now) ==
+        Conditions{Condition::problem("host-setup-wrong"_code, "bridge: it is gone", "bridge")});
   CHECK(bench.looks(2s));
   CHECK(bench.finds({.put_back = {}, .wrong = {"it is gone"}}) == 0);  // logged once
   CHECK(bench.looks(2s));
@@ -87,7 +88,7 @@ TEST_CASE("upkeep: fight: a program that takes it again and again is told of for
     CHECK(bench.looks(i == 0 ? 0s : 10s));
     bench.finds({.put_back = {"10.32.0.1/12"}, .wrong = {}});
   }
-  const auto problems = bench.upkeep.problems(bench.now);
+  const auto problems = texts_of(bench.upkeep.problems(bench.now), Severity::problem);
   REQUIRE(problems.size() == 1);
   CHECK(problems[0].find("10.32.0.1/12") != std::string::npos);
   CHECK(bench.upkeep.problems(bench.now + 30s).empty());

@@ -1,0 +1,179 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "router/daemon/health_monitor.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "base/version.h"
+#include "router/daemon/status/hosts_format.h"
+
+namespace weft::daemon {
+namespace {
+
+// While hosts join, the first one is a cut vertex for a moment.
+constexpr std::chrono::seconds kCutVertexShownAfter{10};
+constexpr std::chrono::seconds kChangesStoredEvery{10};
+// After a crash, "last seen" is at most this much too early.
+constexpr std::chrono::minutes kSightingsStoredEvery{10};
+
+// As a neighbor sees it: this host, if it is one.
+std::string address_in(const gossip::Topology& topology, const gossip::PeerRecord& host) {
+  const auto seen_by = [&host](const gossip::PeerRecord* neighbor) -> std::string {
+    if (neighbor == nullptr) return "";
+    const auto found =
+        std::ranges::find(neighbor->connections, host.name, &gossip::ConnectionRecord::peer);
+    if (found == neighbor->connections.end()) return "";
+    const auto at = Endpoint::parse(found->remote_address.text());
+    return at && !at->ip.any() ? at->ip.text() : "";
+  };
+  std::string address = seen_by(&topology.self());
+  for (const gossip::ConnectionRecord& connection : host.connections) {
+    if (!address.empty()) break;
+    address = seen_by(topology.find(connection.peer));
+  }
+  return address;
+}
+
+}  // namespace
+
+HealthMonitor::HealthMonitor(Parts parts, const StoredState& stored)
+    : parts_(std::move(parts)),
+      table_(parts_.node.name(), parts_.loop.now(), parts_.loop.wall_offset(), stored.hosts),
+      pacer_(parts_.node.name().value()),
+      signed_with_(stored.signed_with),
+      stored_at_(parts_.loop.now()),
+      timer_(parts_.loop, [this] { check(); }) {
+  timer_.arm(parts_.loop.now() + health::check_interval(stored.hosts.size()));
+}
+
+void HealthMonitor::check() {
+  const Snapshot snapshot = parts_.diagnose();
+  const std::size_t host_count = snapshot.mesh.peers.size();
+  timer_.arm(snapshot.now + health::check_interval(host_count));
+  // Both fields are bounded, and the inventory leaves room for them.
+  const health::HostHealth own = own_health(snapshot.conditions);
+  if (!leaving_ && pacer_.on_check(snapshot.now, own, host_count)) {
+    static_cast<void>(parts_.config.set_field(trust::kHealthTag, health::write(own)));
+  }
+  const std::vector<PeerName> departed = table_.announced();
+  static_cast<void>(parts_.config.set_field(
+      trust::kDeparturesTag,
+      departed.empty() ? std::nullopt : std::optional(health::write_departures(departed))));
+  const bool changed = table_.revision() != stored_revision_;
+  if (snapshot.now >= stored_at_ + (changed ? kChangesStoredEvery : kSightingsStoredEvery)) store();
+}
+
+void HealthMonitor::store() {
+  stored_revision_ = table_.revision();
+  stored_at_ = parts_.loop.now();
+  parts_.state.set(StateWriter::Setting::hosts,
+                   [hosts = table_.stored(parts_.loop.wall_offset())](Store& store) {
+                     return store.set_hosts(hosts);
+                   });
+}
+
+health::HostHealth HealthMonitor::own_health(const Conditions& conditions) const {
+  health::HostHealth out{.version = version(),
+                         .containers = parts_.count_containers(),
+                         .admin = signed_with_ && parts_.config.news().is_admin(*signed_with_),
+                         .leaving = leaving_};
+  health::set_conditions(out, conditions);
+  return out;
+}
+
+void HealthMonitor::add_hosts(Snapshot& snapshot) {
+  read_topology(snapshot.now);
+  read_reports();
+  read_snapshot(snapshot);
+  table_.update(snapshot.now, view_);
+  snapshot.hosts.reserve(table_.hosts().size());
+  for (const auto& [name, host] : table_.hosts())
+    snapshot.hosts.push_back(host);
+  for (const auto& [name, found] : cut_vertices_) {
+    if (snapshot.now >= found.second + kCutVertexShownAfter) {
+      snapshot.cut_vertices.push_back(found.first);
+    }
+  }
+}
+
+void HealthMonitor::add_own_health(Snapshot& snapshot) const {
+  const auto self = std::ranges::find(snapshot.hosts, snapshot.mesh.name, &health::Host::name);
+  if (self == snapshot.hosts.end()) return;
+  self->health = std::make_shared<const health::HostHealth>(own_health(snapshot.conditions));
+  self->version = self->health->version;
+}
+
+// Pending connections count: they carry frames over TCP if nothing else is left.
+void HealthMonitor::read_topology(TimePoint now) {
+  const gossip::Topology& topology = parts_.node.topology();
+  if (std::exchange(topology_revision_, topology.revision()) == topology.revision()) return;
+  view_.present.clear();
+  std::vector<health::Edge> edges;
+  for (const auto& [name, record] : topology.peers()) {
+    view_.present[name] = {.nickname = record.nickname, .address = address_in(topology, record)};
+    for (const gossip::ConnectionRecord& connection : record.connections) {
+      if (name < connection.peer) edges.emplace_back(name, connection.peer);
+    }
+  }
+  const auto before = std::exchange(cut_vertices_, {});
+  for (const health::CutVertex& vertex : health::cut_vertices(parts_.node.name(), edges)) {
+    const auto known = before.find(vertex.host);
+    cut_vertices_[vertex.host] = {vertex, known == before.end() ? now : known->second.second};
+  }
+}
+
+void HealthMonitor::read_reports() {
+  const peer::ConfigNews& news = parts_.config.news();
+  const std::uint64_t revision =
+      news.revision(trust::kHealthTag) + news.revision(trust::kDeparturesTag);
+  if (std::exchange(reports_revision_, revision) == revision) return;
+  view_.reports.clear();
+  for (const auto& [name, held] : news.reports()) {
+    const trust::ReportFields& fields = held.report.fields;
+    const auto field = fields.find(trust::kHealthTag);
+    auto parsed = field == fields.end() ? std::nullopt : health::parse_health(field->second);
+    if (!parsed) continue;
+    health::MeshView::Report& report = view_.reports[name];
+    report.health = std::make_shared<const health::HostHealth>(std::move(*parsed));
+    report.current = !held.stale_since;
+    if (const auto departed = fields.find(trust::kDeparturesTag); departed != fields.end()) {
+      report.departures = health::parse_departures(departed->second);
+    }
+  }
+}
+
+void HealthMonitor::read_snapshot(const Snapshot& snapshot) {
+  const std::map<PeerName, HostPath> paths = host_paths(snapshot);
+  for (auto& [name, present] : view_.present)
+    present.reachable = paths.contains(name);
+  view_.listed.clear();
+  for (const auto& [name, key] : parts_.node.members().document().member_list)
+    view_.listed.insert(view_.listed.end(), name);
+  view_.owners.reset();
+  if (!snapshot.ipam || snapshot.ipam->entries.empty()) return;
+  auto& owners = view_.owners.emplace();
+  for (const ipam::RingEntryStatus& entry : snapshot.ipam->entries)
+    owners.try_emplace(entry.peer, entry.nickname);
+}
+
+void HealthMonitor::on_signed(const crypto::HostKey& admin) {
+  if (std::exchange(signed_with_, admin) == admin) return;
+  parts_.state.set(StateWriter::Setting::signed_with,
+                   [admin](Store& store) { return store.set_signed_with(admin); });
+}
+
+void HealthMonitor::on_removed(const std::string& host) {
+  // The table may not know yet that the host is offline.
+  static_cast<void>(parts_.diagnose());
+  table_.remove(parts_.loop.now(), host);
+  check();
+  store();
+}
+
+void HealthMonitor::on_leaving() {
+  leaving_ = true;
+  static_cast<void>(parts_.config.set_field(
+      trust::kHealthTag, health::write(own_health(parts_.diagnose().conditions))));
+}
+
+}  // namespace weft::daemon

@@ -1,0 +1,64 @@
+// SPDX-License-Identifier: Apache-2.0
+// Drives router/health: sends this host's conditions to the mesh, and keeps and stores the table of
+// all hosts.
+#pragma once
+
+#include <functional>
+#include <optional>
+#include <string>
+
+#include "router/daemon/edges/mesh_config.h"
+#include "router/daemon/status/snapshot.h"
+#include "router/health/report_pacer.h"
+
+namespace weft::daemon {
+
+class HealthMonitor {
+ public:
+  struct Parts {  // all of them outlive this
+    io::EventLoop& loop;
+    StateWriter& state;
+    const gossip::Node& node;
+    MeshConfig& config;
+    std::function<Snapshot()> diagnose;  // a brief snapshot with conditions; it calls add_hosts()
+    std::function<std::optional<std::uint32_t>()> count_containers;
+  };
+  HealthMonitor(Parts parts, const StoredState& stored);
+  HealthMonitor(const HealthMonitor&) = delete;
+  HealthMonitor& operator=(const HealthMonitor&) = delete;
+
+  // Updates the table from the snapshot's mesh and ring, and enters hosts and cut vertices there.
+  void add_hosts(Snapshot& snapshot);
+  // Makes this host's own entry show the snapshot's conditions, which may not have been sent yet.
+  void add_own_health(Snapshot& snapshot) const;
+  const health::HostTable& table() const { return table_; }
+
+  void on_signed(const crypto::HostKey& admin);
+  // `host` is a peer name or nickname.
+  void on_removed(const std::string& host);
+  void on_leaving();
+  // Stores when the hosts were last seen.
+  void on_stop() { store(); }
+
+ private:
+  void check();
+  void store();
+  health::HostHealth own_health(const Conditions& conditions) const;
+  void read_topology(TimePoint now);
+  void read_reports();
+  void read_snapshot(const Snapshot& snapshot);
+
+  Parts parts_;
+  health::HostTable table_;
+  health::ReportPacer pacer_;
+  health::MeshView view_;
+  std::optional<std::uint64_t> topology_revision_, reports_revision_;
+  std::map<PeerName, std::pair<health::CutVertex, TimePoint>> cut_vertices_;  // and since when
+  std::optional<crypto::HostKey> signed_with_;
+  bool leaving_ = false;
+  std::uint64_t stored_revision_ = 0;
+  TimePoint stored_at_;
+  io::Timer timer_;
+};
+
+}  // namespace weft::daemon

@@ -1,0 +1,303 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "router/daemon/status/mesh_conditions.h"
+
+#include <algorithm>
+#include <set>
+
+#include "gossip/handshake.h"
+#include "router/daemon/status/format.h"
+#include "router/daemon/status/ipam_format.h"
+#include "router/daemon/status/link_format.h"
+
+namespace weft::daemon {
+namespace {
+
+using gossip::LinkState;
+
+// A new connection is pending until its first heartbeats are answered.
+constexpr std::chrono::seconds kFirstHeartbeats{3};
+
+// A connection to ourselves is refused at both ends, which is no fault. But while another host has
+// our name too, a refused link of that name may be that host's.
+bool is_self(const Snapshot& snapshot, const gossip::LinkStatus& link) {
+  return link.peer == snapshot.mesh.name && snapshot.mesh.colliding_name != snapshot.mesh.name;
+}
+
+// What helps a host that has no secret in common with us: with an earlier one, or with another
+// mesh's. Which of the two it is only we are told, never the host.
+std::string advice_on(gossip::RefusedSecret secret) {
+  switch (secret) {
+    case gossip::RefusedSecret::none:
+      return "";
+    case gossip::RefusedSecret::unsure:
+      return "; if the mesh's password was changed, put the newest into the password file: weave "
+             "secret show prints it on a connected host";
+    case gossip::RefusedSecret::earlier:
+      return "; that host has an earlier password of this mesh: give it the newest, which weave "
+             "secret show prints here";
+    case gossip::RefusedSecret::foreign:
+      return "; this mesh has never had the password of that host: it belongs to another mesh, or "
+             "its password file is wrong";
+  }
+  return "";
+}
+
+void add_membership(const Snapshot& snapshot, Conditions& out) {
+  const gossip::MeshStatus& mesh = snapshot.mesh;
+  // The text is complete: it names the hosts, which may be two others, and says what to do.
+  if (mesh.name_collision) {
+    out.push_back(Condition::problem("name-collision"_code, printable(*mesh.name_collision),
+                                     mesh.colliding_name.text()));
+  }
+  for (const PeerName name : mesh.struck_on_roll) {
+    out.push_back(Condition::problem(
+        "revoked-host-has-password"_code,
+        name.text() +
+            " was revoked, but a conflicting membership change may have given it the current "
+            "secret; run: weave secret change",
+        name.text()));
+  }
+  if (mesh.undone) {
+    out.push_back(Condition::problem(
+        "change-undone"_code,
+        "the last change that was signed on this host (weave secret, invite or revoke) is undone: "
+        "it was overridden by a change signed at the same time or during a network partition; "
+        "check weave secret, and repeat the change if you still need it"));
+  }
+  if (mesh.revoked) {
+    out.push_back(Condition::problem(
+        "host-revoked"_code,
+        "this host was revoked, and other hosts reject it; to rejoin, run weave reset --force "
+        "here, then weave invite on a host of the mesh"));
+  }
+  // With a target, a join is under way, and the target's condition says what fails.
+  if (snapshot.awaits_membership &&
+      std::ranges::none_of(mesh.links, &gossip::LinkStatus::outbound)) {
+    out.push_back(Condition::problem(
+        "password-lost"_code,
+        "this host had joined an encrypted mesh by invitation, but has lost the password with its "
+        "state, so it stays disconnected; run weave reset --force here, then weave invite on a "
+        "host of the mesh"));
+  }
+}
+
+// Whether the sentence on another thing says it all.
+bool is_told(const gossip::MeshStatus& mesh, const gossip::LinkStatus& link) {
+  if (mesh.revoked && link.error == gossip::kRevoked) return true;
+  return mesh.name_collision && mentions(link.error, "peer names collision");
+}
+
+// The host that we dial may also dial us.
+bool is_target(const gossip::MeshStatus& mesh, const gossip::LinkStatus& refused) {
+  return std::ranges::any_of(mesh.links, [&](const gossip::LinkStatus& link) {
+    return link.outbound && !link.target.empty() && !link.retry_never &&
+           link.address.ip == refused.address.ip && link.error == refused.error;
+  });
+}
+
+// Nothing answers at the target, and it is the address of a host that is known to be offline.
+bool leads_to_offline_host(const Snapshot& snapshot, const gossip::LinkStatus& link) {
+  if (link.greeted) return false;
+  const std::string address = link.address.ip.text();
+  return std::ranges::any_of(snapshot.hosts, [&](const health::Host& host) {
+    return host.presence == health::Presence::offline && host.permanent() &&
+           host.address == address;
+  });
+}
+
+// Returns whether a problem was left out, because weaver has just started.
+bool add_links(const Snapshot& snapshot, Conditions& out) {
+  const gossip::MeshStatus& mesh = snapshot.mesh;
+  Conditions targets, pending, refused;
+  bool waits = false;
+  for (const gossip::LinkStatus& link : mesh.links) {
+    if (link.state == LinkState::established || link.at_limit) continue;
+    const LinkText words = describe(snapshot, link);
+    if (words.reason.empty() || words.spare || is_told(mesh, link)) continue;
+    const std::string address = address_text(link);
+    const std::string subject = link.address.ip.any() ? address : link.address.ip.text();
+    if (link.state == LinkState::pending && snapshot.uptime < kFirstHeartbeats) {
+      waits = true;
+    } else if (link.state == LinkState::pending) {
+      pending.push_back(Condition::problem("connection-pending"_code,
+                                           "the connection with " +
+                                               peer_label(link.peer, link.nickname) + " at " +
+                                               address + " carries no data yet: " + words.reason,
+                                           subject));
+    } else if (!link.target.empty() && !link.retry_never) {
+      const bool offline = leads_to_offline_host(snapshot, link);
+      if (offline && snapshot.uptime < kStartGrace) {
+        waits = true;
+        continue;
+      }
+      std::string target = printable(link.target);
+      if (target != address) target += " (" + address + ")";
+      targets.push_back(Condition::problem("target-unreachable"_code,
+                                           "direct peer " + target + " is not connected: " +
+                                               words.reason + advice_on(link.refused_secret),
+                                           subject));
+      targets.back().secondhand = offline;
+    } else if (!link.outbound && !is_self(snapshot, link) && !is_target(mesh, link)) {
+      refused.push_back(Condition::problem("connection-refused"_code,
+                                           "a connection from " + subject + " was refused: " +
+                                               words.reason + advice_on(link.refused_secret),
+                                           subject));
+    }
+  }
+  append_some(out, std::move(pending), "connections carry no data yet");
+  append_some(out, std::move(targets), "direct peers cannot be reached");
+  append_some(out, std::move(refused), "hosts tried to connect and were refused");
+  return waits;
+}
+
+bool has_direct_path(const Snapshot& snapshot, PeerName peer) {
+  const auto path = std::ranges::find(snapshot.relayed, peer, &dataplane::RelayedPeer::peer);
+  return path != snapshot.relayed.end() && path->direct.has_value();
+}
+
+// In a partial mesh, a host may have no connection of its own that would show the problem.
+void add_unrouted(const Snapshot& snapshot, Conditions& out) {
+  Conditions found;
+  for (const PeerName peer : snapshot.mesh.unrouted) {
+    if (has_direct_path(snapshot, peer)) continue;
+    found.push_back(Condition::problem(
+        "peer-unrouted"_code,
+        "container traffic cannot reach " + peer_label(peer, nickname_of(snapshot, peer)) +
+            ": it is in the mesh, but no chain of established connections leads to it; run weave "
+            "status there, and check that its weaver responds",
+        peer.text()));
+    found.back().secondhand = true;
+  }
+  append_some(out, std::move(found), "peers cannot be reached by container traffic");
+}
+
+// Hosts behind others with which no keys can be agreed on: nothing is sent to them readable.
+void add_relayed(const Snapshot& snapshot, Conditions& out) {
+  Conditions found;
+  for (const dataplane::RelayedPeer& relayed : snapshot.relayed) {
+    if (relayed.trouble.empty()) continue;
+    found.push_back(Condition::problem(
+        "relay-keys-missing"_code,
+        "pod traffic to " + peer_label(relayed.peer, nickname_of(snapshot, relayed.peer)) +
+            " is dropped, because relays could read it: " + relayed.trouble +
+            "; open the ports so that it connects with this host, give both the same --ciphers, or "
+            "restart weaver there",
+        relayed.peer.text()));
+  }
+  append_some(out, std::move(found), "relayed peers receive no traffic");
+}
+
+// It introduced itself at the last attempt to connect, or a direct path still leads there.
+bool is_alive(const Snapshot& snapshot, PeerName peer) {
+  return has_direct_path(snapshot, peer) ||
+         std::ranges::any_of(snapshot.mesh.links, [peer](const gossip::LinkStatus& link) {
+           return link.answered && link.peer == peer;
+         });
+}
+
+// All hosts that answer reject us, so the others may well be alive. A host that rejects our
+// password does not tell its name.
+bool is_cut_off(const gossip::MeshStatus& mesh) {
+  const auto rejects = [](const gossip::LinkStatus& link) {
+    return link.answered || link.greeted;
+  };
+  const auto is_connection = [](const gossip::LinkStatus& link) {
+    return link.state == LinkState::established || link.state == LinkState::pending;
+  };
+  return std::ranges::any_of(mesh.links, rejects) &&
+         std::ranges::none_of(mesh.links, is_connection);
+}
+
+std::string fix_for_unreachable(const Snapshot& snapshot, PeerName peer) {
+  if (is_alive(snapshot, peer)) {
+    return "it is alive: check why its connections with this host are closed";
+  }
+  if (is_cut_off(snapshot.mesh)) {
+    return "it may well be alive: check why others close their connections with this host";
+  }
+  const auto host = std::ranges::lower_bound(snapshot.hosts, peer, {}, &health::Host::name);
+  if (host != snapshot.hosts.end() && host->name == peer && may_be_gone(snapshot, *host)) {
+    return "if it is gone for good, run: weave rmpeer " + peer.text();
+  }
+  return "check that it is up, and that its weaver is running";
+}
+
+// Returns whether a problem was left out, because weaver has just started.
+bool add_unreachable(const Snapshot& snapshot, const ipam::AllocatorStatus& ipam, Conditions& out) {
+  Conditions found;
+  for (const Share& share : shares(ipam, snapshot.mesh.name)) {
+    if (share.known) continue;
+    if (snapshot.uptime < kStartGrace) return true;
+    // The nickname is unknown after a restart, until a peer tells us.
+    const std::string label =
+        share.nickname.empty() ? share.peer.text() : peer_label(share.peer, share.nickname);
+    // Only the first few texts are shown.
+    const bool shown = found.size() < kSimilarConditionsMax;
+    found.push_back(Condition::problem(
+        "peer-unreachable"_code,
+        label + " is unreachable and owns " + std::to_string(share.size) + " addresses (" +
+            percent(share.size, ipam.universe_size) + " of the range); " +
+            (shown ? fix_for_unreachable(snapshot, share.peer) : ""),
+        share.peer.text()));
+    found.back().secondhand = true;
+  }
+  append_some(out, std::move(found), "peers that own addresses are unreachable");
+  return false;
+}
+
+void add_tcp_fallbacks(const Snapshot& snapshot, Conditions& out) {
+  Conditions found;
+  for (const gossip::LinkStatus& link : snapshot.mesh.links) {
+    if (link.state != LinkState::established || !link.link) continue;
+    const auto overlay = snapshot.overlays.find(*link.link);
+    if (overlay == snapshot.overlays.end() || overlay->second.overlay != "tcp") continue;
+    found.push_back(Condition::advice(
+        "tcp-fallback"_code,
+        "frames to " + peer_label(link.peer, link.nickname) +
+            " go over TCP, which is slower; open UDP " + std::to_string(snapshot.mesh.port) +
+            " between the two hosts" + (link.proxied ? ", and connect without the proxy" : ""),
+        link.peer.text()));
+  }
+  append_some(out, std::move(found), "connections carry frames over TCP");
+}
+
+void add_cut_vertices(const Snapshot& snapshot, Conditions& out) {
+  Conditions found;
+  for (const auto& [host, cut_off] : snapshot.cut_vertices) {
+    found.push_back(Condition::advice(
+        "single-point-of-failure"_code,
+        "the loss of " + peer_label(host, nickname_of(snapshot, host)) +
+            " would split the mesh and cut off " + std::to_string(cut_off) +
+            (cut_off == 1 ? " host" : " hosts") +
+            "; run weave connect on its neighbors, so that each also reaches a second host",
+        host.text()));
+    found.back().secondhand = host != snapshot.mesh.name;
+  }
+  // This host's own must not be among those that are only counted.
+  std::ranges::stable_sort(found, {}, &Condition::secondhand);
+  append_some(out, std::move(found), "hosts are single points of failure");
+}
+
+}  // namespace
+
+bool may_be_gone(const Snapshot& snapshot, const health::Host& host) {
+  return host.presence == health::Presence::offline &&
+         snapshot.now >= host.missed_since + kGoneAfter && !is_alive(snapshot, host.name) &&
+         !is_cut_off(snapshot.mesh);
+}
+
+void add_mesh_conditions(const Snapshot& snapshot, Conditions& out) {
+  add_membership(snapshot, out);
+  const bool waits_for_links = add_links(snapshot, out);
+  add_unrouted(snapshot, out);
+  add_relayed(snapshot, out);
+  const bool waits_for_owners = snapshot.ipam && add_unreachable(snapshot, *snapshot.ipam, out);
+  if (waits_for_links || waits_for_owners) {
+    out.push_back(Condition::advice(
+        kStartingCode, "weaver has just started, and is still connecting to its peers"));
+  }
+  add_tcp_fallbacks(snapshot, out);
+  add_cut_vertices(snapshot, out);
+}
+
+}  // namespace weft::daemon
