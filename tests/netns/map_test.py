@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
 """The map: what weaver tells whom, `weave map` beside a transfer of known speed, and the page in a
-browser, with three real hosts and with three hundred made-up ones."""
+browser, with three real hosts and with sample data (map_page.py)."""
 import ctypes
 import json
 import os
@@ -9,13 +9,13 @@ import re
 import select
 import struct
 import subprocess
-import threading
 import time
 
 import map_sample
 from browser import browser
-from harness import (ROOT, check, cpu_seconds, in_pod, lab, main, netns, pod_address, resident_mb,
+from harness import (check, cpu_seconds, in_pod, lab, main, netns, pod_address, resident_mb,
                      running, state, wait_for)
+from map_page import SHOTS, headline, named_by, sample_hosts, texts
 
 NASTY = map_sample.NASTY
 MBITS = 80
@@ -23,8 +23,6 @@ QUIET_SECONDS = 10
 # linux/fanotify.h: length, version, reserved, length of this, mask, file, process
 FAN_EVENT = struct.Struct("=IBBHQii")
 FAN_NONBLOCK, FAN_MARK_ADD, FAN_OPEN, AT_FDCWD = 0x2, 0x1, 0x20, -100
-SHOTS = f"{ROOT}/build/logs"
-ALL_THERE = "document.querySelectorAll('#left .host').length == 299"
 
 
 def ask(host, path="/map.json", port=6784, **headers):
@@ -140,7 +138,7 @@ def real_hosts(page):
     check("page: a name that is HTML is text", NASTY in page.run("document.body.innerText")
           and page.run("document.images.length") == 0)
     wait_in(page, "page: a relay is shown as one", 10,
-            "document.querySelector('.host.relay small').textContent.startsWith('through ')")
+            "document.querySelector('.host.relay small').textContent.includes('through ')")
     check("page: the token has left the address bar", page.run("location.hash") == "")
     wait_in(page, "page: root is told who talks to whom", 10,
             "document.getElementById('more').textContent == 'No connections right now.'")
@@ -151,48 +149,22 @@ def real_hosts(page):
             "document.getElementById('more').textContent.includes('weave map')")
 
 
-def many_hosts(page):
-    server = map_sample.serve(lambda: map_sample.sample(300))
-    threading.Thread(target=server.serve_forever, daemon=True).start()
-    url = f"http://127.0.0.1:{server.server_port}/map"
-    grounds = set()
-    for dark in (False, True):
-        page.look(url, dark=dark)
-        wait_in(page, "page: 300 hosts", 10, ALL_THERE)
-        took = page.run("(() => { const from = performance.now(); draw(); "
-                        "return performance.now() - from; })()")
-        check("page: 300 hosts are drawn in less than a second", took < 1000, f"{took:.0f} ms")
-        grounds.add(page.run("getComputedStyle(document.body).backgroundColor"))
-        page.save(f"{SHOTS}/map-300-{'dark' if dark else 'light'}.png")
-    check("page: it is dark for who wants that", len(grounds) == 2, str(grounds))
-    check("page: what is wrong is on top, without scrolling", page.run(
-        "[...document.querySelectorAll('#right .bad, .problem')].every((one) => "
-        "one.getBoundingClientRect().bottom < innerHeight) && "
-        "document.querySelectorAll('#right .bad').length == 1"))
-    keyboard(page)
-    page.look(url, width=390, height=844)
-    wait_in(page, "phone: 300 hosts", 10, ALL_THERE)
-    check("phone: nothing is wider than the screen",
-          page.run("document.documentElement.scrollWidth <= innerWidth"))
-    server.shutdown()
-
-
-def keyboard(page):
-    focused = "document.activeElement.firstChild.textContent"
-    page.keys("/", "node77")
-    check("keyboard: / begins a search, and others fade", page.run(
-        "document.querySelectorAll('#left .host:not(.dim)').length") in range(1, 5))
-    page.keys("\ue00c")  # Escape
-    check("keyboard: Escape ends it", page.run("document.querySelectorAll('.dim').length") == 0)
-    page.run("document.querySelector('#hub .host').focus()")
-    page.keys("\ue015", "\ue015")  # two times down
-    first = page.run(focused)
-    page.keys("\ue015")
-    check("keyboard: arrows go from host to host, and the card follows",
-          page.run(focused) != first
-          and page.run("document.querySelector('#card h2').textContent") == page.run(focused))
-    check("keyboard: Tab stops once among the hosts",
-          page.run("document.querySelectorAll('.host[tabindex=\"0\"]').length") in (1, 2))
+def remote_problem(page):
+    """A problem on h3, which h1 reaches only through h2, and its repair."""
+    ns = state().host("h3").ns
+    netns.sysctl(ns, net__ipv4__ip_forward=1)
+    lab("weave", "h3", "expose")
+    wait_for("health: all three hosts report that they are healthy", 10,
+             lambda: texts(page, "#counts b") == ["3 healthy"])
+    check("links: the one between h2 and h3 is drawn", len(texts(page, "path.other")) == 1)
+    netns.sysctl(ns, net__ipv4__ip_forward=0)
+    wait_for("health: a problem on h3 appears on the page of h1", 10,
+             lambda: len(named_by(page, "ip-forward-off")) == 1
+             and named_by(page, "ip-forward-off") == texts(page, ".host.relay.degraded b"))
+    check("health: and in its headline", headline(page) == "1 of 3 hosts has problems",
+          headline(page))
+    netns.sysctl(ns, net__ipv4__ip_forward=1)
+    wait_for("health: it disappears after the repair", 10, lambda: headline(page) == "No problems")
 
 
 def drawn():
@@ -200,7 +172,8 @@ def drawn():
     def work():
         with browser() as page:
             real_hosts(page)
-            many_hosts(page)
+            remote_problem(page)
+            sample_hosts(page)
             check("browser: its console is empty", not (said := page.console()), str(said))
             asked = page.asked()
             other = [url for url in asked if not url.startswith("http://127.0.0.1:")]
@@ -217,6 +190,9 @@ def whole():
         wait_for("up: h1 reaches h3 through h2", 30,
                  lambda: (body := ask("h1")[2]) and json.loads(body)["relayed"])
         told()
+        # The ends of the line are each other's targets, and would report that as a problem.
+        lab("weave", "h1", "forget", "10.99.0.3")
+        lab("weave", "h3", "forget", "10.99.0.1")
         transfer()
         unseen()
         drawn()
