@@ -109,6 +109,9 @@ BREAKAGES = (
              f"ip daddr {SERVER} snat to ip saddr; }}; }}'"),
     Breakage("status-is-always-healthy", "truth", "fault", "weave",
              _on("status --check", 'exec "$real" status')),
+    Breakage("offline-host-is-ok", "truth", "fault", "weave",
+             _on("hosts", """ "$real" "$@" | sed 's/"offline"/"ok"/'; exit""")),
+    Breakage("hosts-are-missing", "hosts", "plain", "weave", _on("hosts", "echo []; exit")),
     Breakage("status-is-never-healthy", "healthy", "routes", "weave",
              _on("status --check", "exit 3")),
 )

@@ -19,6 +19,7 @@ INVARIANTS = {
     "policy-test": "weave policy test agrees with the model",
     "truth": f"after {HEAL_SECONDS} s without traffic, a running host reports it, with the cause",
     "healthy": f"every host is healthy {HEALTHY_SECONDS} s after the last repair",
+    "hosts": "weave hosts lists exactly the members, and in the end as healthy",
     "command": "commands succeed, and take effect or their host reports the loss",
     "host": "other software keeps working, and weave reset leaves the host as it was",
     "addresses": "no address is on two live containers",

@@ -89,6 +89,7 @@ class Inspector:
             ends = [(host, other) for host, other in (pair, pair[::-1]) if world.runs(host)]
             if not ends or self._truthful.get(pair) == len(world.done):
                 continue
+            self._look_at_host_lists(world, ends)
             if any(self._names(problems[host], cause) for host, other in ends
                    for cause in _causes(world, host, other)):
                 self._truthful[pair] = len(world.done)
@@ -106,6 +107,36 @@ class Inspector:
                                     ["status:exit"])
             self._truthful[host,] = len(world.done)
 
+    def _look_at_host_lists(self, world: World, ends: list[tuple[str, str]]) -> None:
+        """A host that no traffic reaches is not listed as if it were online."""
+        for host, other in ends:
+            if world.connected(host, other) is not False:
+                continue
+            states = self._mesh.machines[host].host_states() or {}
+            state = states.get(self._mesh.machines[other].peer_name, "offline")
+            if state not in ("offline", "unreachable") and self._timeline.world is world:
+                self._judge.violate("truth", f"{host} and {other}", "no traffic passes, and weave "
+                                    f"hosts on {host} says that {other} is {state}", (host, other),
+                                    ["status:unreachable"])
+
+    def wrong_host_lists(self) -> dict[str, str]:
+        """Once all hosts are healthy, each lists them so, and lists no other."""
+        world, excused = self._timeline.world, self._excused()
+        everybody = {self._mesh.machines[host.name].peer_name: host for host in _everybody(world)}
+        found = {}
+        for viewer in world.members():
+            states = self._mesh.machines[viewer].host_states()
+            if states is None:
+                continue
+            wrong = [f"it lists {name}, which is no member" for name in states.keys() - everybody]
+            for name, host in everybody.items():
+                right = {"ok", *["unknown"] * host.released, *["degraded"] * (host.name in excused)}
+                if states.get(name) not in right:
+                    wrong.append(f"{host.name} is {states.get(name, 'missing')}")
+            if wrong:
+                found[viewer] = ", ".join(wrong)
+        return found
+
     def _names(self, text: str, host: str) -> bool:
         """By its nickname, its peer name or an address that it has had."""
         names = [host, self._mesh.machines[host].peer_name,
@@ -113,12 +144,15 @@ class Inspector:
                    if f"{host}:wan" in owners)]
         return bool(re.search(rf"\b({'|'.join(map(re.escape, names))})\b", text))
 
-    def unhealthy(self) -> dict[str, str]:
+    def _excused(self) -> set[str]:
         """A host whose change has lost may say so."""
         world = self._timeline.world
         signers = {one.value("by", "h1") for one in world.done if one.kind in _SIGNED}
         first = world.hosts["h1"]
-        excused = signers if len(first.rules) > 1 or len(first.routes) > 1 else set()
+        return signers if len(first.rules) > 1 or len(first.routes) > 1 else set()
+
+    def unhealthy(self) -> dict[str, str]:
+        world, excused = self._timeline.world, self._excused()
         found = {host.name: self._mesh.machines[host.name].problems() for host in _everybody(world)
                  if host.name not in excused}
         return {host: text for host, text in found.items() if text}

@@ -2,6 +2,7 @@
 """One standalone host without systemd: its power, its programs, and the commands run on it."""
 import contextlib
 import dataclasses
+import json
 import os
 import shlex
 import shutil
@@ -101,8 +102,15 @@ class Machine:
 
     def problems(self) -> str:
         """What a failing `weave status --check` prints; empty if it succeeds."""
-        done = self.run("weave", "status", "--check", seconds=10)
+        done = self.run("weave", "status", "--check", seconds=20)
         return (done.stderr or done.stdout or "failed").strip() if done.returncode else ""
+
+    def host_states(self) -> dict[str, str] | None:
+        """By peer name, from `weave hosts`; None for a version without that command."""
+        done = self.run("weave", "hosts", "-o", "json", seconds=10)
+        if done.returncode == 2:
+            return None
+        return {host["Name"]: host["State"] for host in json.loads(done.stdout or "[]")}
 
     def kill_weaver(self) -> None:
         if weaver := self.processes().get("weaver"):

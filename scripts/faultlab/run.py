@@ -26,6 +26,7 @@ from .timeline import CHANGE_SECONDS, Step, Timeline
 from .world import World
 
 LOOK_SECONDS = 1.0
+HOST_LIST_SECONDS = 22  # for a host whose reports are rate limited to be shown as healthy
 VERDICTS_SECONDS = 35  # after the last step, every deadline has passed
 
 
@@ -157,6 +158,15 @@ class _Run:
         for host, text in unhealthy.items():
             self._judge.violate("healthy", host, text, (),
                                 ["status:refused"] * ("was refused" in text))
+        if not unhealthy:
+            self._await_host_lists()
+
+    def _await_host_lists(self) -> None:
+        end = time.monotonic() + HOST_LIST_SECONDS * (2 if self._timeline.world.crowd_size > 40 else 1)
+        while (wrong := self._inspector.wrong_host_lists()) and time.monotonic() < end:
+            self._sleep_until(time.monotonic() + 1)
+        for host, text in wrong.items():
+            self._judge.violate("hosts", f"weave hosts on {host}", text)
 
     def _sleep_until(self, end: float) -> None:
         while True:
