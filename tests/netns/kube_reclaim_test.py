@@ -56,6 +56,9 @@ def five_nodes_gone():
         check("resumed: what was taken over is counted", total > 0, f"{total} in {took:.0f} s")
         wait_for("the list of peers has those that are left", 20,
                  lambda: listed_count(api) == NODES - GONE)
+        wait_for("weave hosts has only those, and its check passes", 20, lambda: all(
+            (said := h.operator("hosts", "--check"))[0] == 0
+            and len(said[1].splitlines()) == 1 + len(stay) for h in stay))
         listed = annotations(api)
         check("no lock is left", not [k for k in listed if re.search(r"(\w\w_){5}", k)], listed)
         check("RBAC: nothing was asked that the manifest does not grant", not api.rights.refused,

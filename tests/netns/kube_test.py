@@ -91,6 +91,8 @@ def comes_up(cluster, hosts):
         plugins = json.loads(read(host.conflist))["plugins"]
         check(f"CNI: {host.name} has weave-net and portmap",
               [p["type"] for p in plugins] == ["weave-net", "portmap"])
+    wait_for("weave hosts: one node lists all three as ok", 20, lambda: re.findall(
+        r"^(\S+) +ok ", hosts[0].operator("hosts")[1], re.MULTILINE) == [h.name for h in hosts])
     check("log: the range is in it", hosts[0].logged("ipalloc-range=10.32.0.0/12"))
 
 

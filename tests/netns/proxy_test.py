@@ -12,11 +12,9 @@ import threading
 import harness
 import released
 from harness import check, lab, netns, running, state, status, wait_for, weave
-from restricted import block, lines, overlays, talk
+from restricted import PASSWORD, PROXY, block, lines, overlays, talk, tinyproxy
 from restricted import start_host as start
 
-PASSWORD = "s3cret-of-the-proxy"
-PROXY = f"http://weft:{PASSWORD}@10.99.0.2:3128"
 NO_UDP = ('iifname "h3" meta l4proto udp', 'oifname "h3" meta l4proto udp')
 NO_6783 = ('iifname "h3" tcp dport 6783', 'oifname "h3" tcp dport 6783')
 
@@ -51,24 +49,6 @@ def old_dialer():
         start("h3", ["10.99.0.1:443"], "--no-discovery", program=old)
         wait_for("port 443: a released version is refused, with the reason", 10,
                  lambda: "cannot use the extra port" in weave("h1", "status", "--check").stderr)
-
-
-@contextlib.contextmanager
-def tinyproxy(directory):
-    """On h2. Only it can resolve hub.example.org."""
-    with open(f"{directory}/hosts", "w") as file:
-        file.write("10.99.0.1 hub.example.org\n")
-    with open(f"{directory}/tinyproxy.conf", "w") as file:
-        file.write(f"Port 3128\nListen 10.99.0.2\nConnectPort 443\nBasicAuth weft {PASSWORD}\n")
-    script = 'mount --bind "$0/hosts" /etc/hosts && exec tinyproxy -d -c "$0/tinyproxy.conf"'
-    process = subprocess.Popen(
-        netns.command(state().host("h2").ns, "unshare", "-m", "sh", "-c", script, directory),
-        stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
-    try:
-        yield
-    finally:
-        process.kill()
-        process.wait()
 
 
 def join(directory, line, proxy):
