@@ -162,7 +162,8 @@ class _Run:
             self._await_host_lists()
 
     def _await_host_lists(self) -> None:
-        end = time.monotonic() + HOST_LIST_SECONDS * (2 if self._timeline.world.crowd_size > 40 else 1)
+        is_large = self._timeline.world.crowd_size > 40
+        end = time.monotonic() + HOST_LIST_SECONDS * (2 if is_large else 1)
         while (wrong := self._inspector.wrong_host_lists()) and time.monotonic() < end:
             self._sleep_until(time.monotonic() + 1)
         for host, text in wrong.items():
