@@ -31,8 +31,9 @@ std::string unreachable(const std::string& where, const Error& error) {
     return "the daemon at " + where + " did not answer in time. See weave status and its log.";
   }
   return "the daemon (weaver) does not answer at " + where + ": " + to_string(error) +
-         ".\nStart it with `weave launch`. If it listens elsewhere, set WEAVE_HTTP_ADDR or pass "
-         "--http-addr.";
+         ".\nStart it with `weave launch`, or on a new host with `weave init` or `weave join`. If "
+         "it "
+         "listens elsewhere, set WEAVE_HTTP_ADDR or pass --http-addr.";
 }
 
 Result<HttpResponse, Failure> fetch(const std::string& where, const Api::Request& request) {

@@ -178,14 +178,11 @@ void print_added(const Context& context, const ConfigState& state, const RouteLi
   for (const auto& [index, count] : users) {
     if (index >= route.via.size()) continue;
     const auto gateway = state.find_host(route.via[index]);
-    ways.push_back("via " + (gateway ? gateway->label : route.via[index]) + " on " +
-                   std::to_string(count));
+    ways.push_back(std::to_string(count) + (count == 1 ? " host goes via " : " hosts go via ") +
+                   (gateway ? gateway->label : route.via[index]));
   }
-  context.out << "Added " << route.destination();
-  if (!ways.empty()) {
-    context.out << ": " << join(ways, ", ") << " of " << state.hosts.size() << " hosts";
-  }
-  context.out << ".";
+  context.out << "Added " << route.destination() << ".";
+  if (!ways.empty()) context.out << " " << join(ways, ", ") << ".";
   for (const auto& [what, use] : {std::pair(" Gateways: ", routes::State::gateway),
                                   std::pair(" On that network already: ", routes::State::local)}) {
     const std::string labels = state.labels(in_state(use));

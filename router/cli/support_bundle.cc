@@ -17,6 +17,7 @@
 #include "base/version.h"
 #include "router/cli/api.h"
 #include "router/cli/command.h"
+#include "router/cli/config_client.h"
 #include "router/cli/tar.h"
 #include "router/host/process/child.h"
 
@@ -41,7 +42,9 @@ class Bundle {
     add_page("metrics.txt", {.target = "/metrics"});
     const auto policy =
         io::fetch(policy_socket(context_), {.target = "/status", .timeout = kPartPatience});
-    if (policy) add("policy.txt", policy->body);  // only nodes of Kubernetes have it
+    if (policy) add("policy.txt", policy->body);  // only hosts that enforce policies have it
+    add_document("access-rules.txt", trust::ConfigKind::rules);
+    add_document("subnet-routes.txt", trust::ConfigKind::routes);
   }
 
   void add_host() {
@@ -50,8 +53,7 @@ class Bundle {
     add("versions.txt",
         "weave " + version() + "\nLinux " + host.release + " " + host.machine + "\n");
     add_file("os-release.txt", "/etc/os-release");
-    add_file("weaver.log", weaver_log_file(context_));
-    add_output("journal.txt", {"journalctl", "-u", "weaver", "-n", "10000", "--no-pager"});
+    add_logs();
     add_output("nftables.txt", {"nft", "list", "ruleset"});
     add_output("iptables.txt", {"iptables-save"});
     add_output("links.txt", {"ip", "-d", "-s", "address"});
@@ -84,6 +86,23 @@ class Bundle {
     if (answer) return add(name, std::move(*answer));
     hangs_ = answer.error().cause.sys_errno == ETIMEDOUT;
     lack(name, answer.error().text);
+  }
+
+  // A mesh without a password has no documents, so none is reported as missing.
+  void add_document(const std::string& name, trust::ConfigKind kind) {
+    if (hangs_) return;
+    const auto state = ConfigClient(context_, kind).state();
+    if (state && !state->document.text.empty()) add(name, state->document.text);
+  }
+
+  // weaver logs to the journal under systemd, and otherwise to a file. Either is enough.
+  void add_logs() {
+    const std::size_t missing_before = missing_.size();
+    add_file("weaver.log", weaver_log_file(context_));
+    add_output("journal.txt", {"journalctl", "-u", "weaver", "-n", "10000", "--no-pager"});
+    const auto journal = files_.find("weft-support/journal.txt");
+    const bool has_journal = journal != files_.end() && !journal->second.starts_with("-- No ");
+    if (has_journal || files_.contains("weft-support/weaver.log")) missing_.resize(missing_before);
   }
 
   // Of a long file its end.

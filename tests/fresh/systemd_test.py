@@ -171,6 +171,7 @@ class Package(unittest.TestCase):
         self.host.sh(f"{APT} install ./weft.deb; systemctl start weaver")
         self.serving()
         self.host.sh("weave reset")
+        self.host.sh("mkdir -p /var/lib/weave; touch /var/lib/weave/npc.lock")  # of access rules
         self.assertNotIn("stay", self.host.sh(f"{APT} purge weft"))
         left = self.host.sh("find / -xdev \\( -name '*weave*' -o -name '*weft*' \\) "
                             "-not -path '/proc/*' -not -path '/root/*' -not -path '/sys/*' "

@@ -113,6 +113,7 @@ def enforce(ends):
           "AccessRules: 2 (enforced on 3 of 3 hosts)" in status("h2")
           and json.loads(weave("h2", "-o", "json", "report").stdout)["AccessRules"]["Rules"] == 2
           and metric("h2", 'weft_access_rules{mode="enforce"}') == 2)
+    check("the support bundle has their text", RULES in weave("h2", "support-bundle", "-").stdout)
     wait_for("the map shows a denied connection by name", 10, lambda: re.search(
         r"other \S+ -> db \S+ on h2 +refused", weave("h3", "map").stdout))
     done = weave("h2", "map")

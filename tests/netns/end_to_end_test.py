@@ -99,7 +99,7 @@ def sealed():
         last = relayed("h1")["h4"]["Epoch"]
         check("they changed three times", last >= first + 3, f"{first} to {last}")
         line = next((one for one in status("h1").splitlines() if "Relayed" in one), "")
-        check("the status says so", line.strip() == "Relayed: 2 peers, encrypted end to end",
+        check("the status says so", "Relayed: 2 peers, encrypted end to end" in line,
               line)
         lab("kill", "h4")
         lab("start", "h4")

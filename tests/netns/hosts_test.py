@@ -88,6 +88,8 @@ def single_point_of_failure():
     wait_for("advice: the hub is a single point of failure, and no other host is", 30,
              lambda: [name for name in listed("h5")
                       if "single-point-of-failure" in codes("h5", name)] == ["h1"])
+    check("advice: neither end of a proxied connection asks for UDP",
+          "tcp-fallback" not in codes("h5", "h1") + codes("h5", "h14"))
     check("advice: it does not fail the check", weave("h5", "hosts", "--check").returncode == 0)
 
 

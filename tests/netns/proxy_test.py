@@ -37,6 +37,11 @@ def extra_port():
         block(*NO_6783)
         start("h3", ["10.99.0.1:443"], "--no-discovery")
         wait_for("port 443: UDP goes to the real port", 10, lambda: overlays("h3") == ["swift"])
+        lab("stop", "h1")
+        wait_for("port 443: ping names that port once the host is down", 20,
+                 lambda: "TCP 443 is open" in (done := weave("h3", "ping", "h1")).stdout
+                 + done.stderr)
+        start("h1", ["10.99.0.77"], "--extra-port=443")
         old_dialer()
 
 

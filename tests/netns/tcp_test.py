@@ -41,9 +41,9 @@ def without_udp():
         near = "h1" if "tcp" in overlays("h1") else "h2"
         far = "h2" if near == "h1" else "h1"
         wait_for("the spare link is no problem at either end", 5, lambda: healthy("h1", "h2", "h3"))
-        check("the status advises opening UDP, and the metric has the overlay",
-              "go over TCP" in status("h3") and harness.metric(
-                  "h3", r'weave_connections\{.*"established".*type="tcp"') == 1, status("h3"))
+        wait_for("the status advises opening UDP, and the metric has the overlay", 10,
+                 lambda: "go over TCP" in status("h3") and harness.metric(
+                     "h3", r'weave_connections\{.*"established".*type="tcp"') == 1)
         code, hosts = ping("h3", "--all")
         check("ping: names the TCP link, and the relay behind it",
               code == 0 and hosts[near]["path"] == "tcp" and hosts[far].get("relay") == near

@@ -4,11 +4,13 @@
 #include <algorithm>
 #include <array>
 #include <chrono>
+#include <set>
 
 #include "base/http/http_text.h"
 #include "base/json/dump.h"
 #include "base/json/json.h"
 #include "base/namesakes.h"
+#include "base/text.h"
 #include "router/daemon/map/reach.h"
 #include "router/daemon/status/format.h"
 #include "router/daemon/status/link_format.h"
@@ -34,6 +36,19 @@ std::optional<bool> can_reply(const Snapshot& snapshot, PeerName peer) {
   return found == peers.end() ? std::nullopt : found->answers_ping;
 }
 
+// A configured peer may be dialed on its extra port.
+std::string dialed_ports(const Snapshot& snapshot, const HostReach& host) {
+  std::set<std::string> ports;
+  for (const gossip::LinkStatus& link : snapshot.mesh.links) {
+    const bool may_lead_there = host.link == nullptr ? !link.target.empty() : &link == host.link;
+    if (may_lead_there && link.outbound && link.address.port != 0) {
+      ports.insert(std::to_string(link.address.port));
+    }
+  }
+  if (ports.empty()) return std::to_string(snapshot.mesh.port);
+  return join(std::vector(ports.begin(), ports.end()), " or ");
+}
+
 FailedStep why_no_path(const Snapshot& snapshot, const HostReach& host) {
   const std::string port = std::to_string(snapshot.mesh.port);
   const std::string reason = host.link == nullptr ? "" : describe(snapshot, *host.link).reason;
@@ -41,7 +56,8 @@ FailedStep why_no_path(const Snapshot& snapshot, const HostReach& host) {
   // The topology keeps a host for some seconds after its last connection.
   if (!host.reachable || (host.link != nullptr && !host.link->link)) {
     return {"connect", "no connection leads to it" + cause +
-                           "; check that weaver runs there, and that TCP " + port + " is open"};
+                           "; check that weaver runs there, and that TCP " +
+                           dialed_ports(snapshot, host) + " is open"};
   }
   return {"route", "it is connected to the mesh, but no path carries frames" + cause +
                        "; open UDP " + port + " in both directions"};

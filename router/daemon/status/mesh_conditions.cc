@@ -245,18 +245,30 @@ bool add_unreachable(const Snapshot& snapshot, const ipam::AllocatorStatus& ipam
   return false;
 }
 
+constexpr ConditionCode kTcpFallback = "tcp-fallback"_code;
+
+// A proxy is used on purpose. Only the dialer knows of it, so the other end follows its report.
+bool is_tcp_intended(const Snapshot& snapshot, const gossip::LinkStatus& link) {
+  if (link.outbound) return link.proxied;
+  const auto host = std::ranges::lower_bound(snapshot.hosts, link.peer, {}, &health::Host::name);
+  if (host == snapshot.hosts.end() || host->name != link.peer || !host->health) return false;
+  return std::ranges::none_of(host->health->conditions,
+                              [](const Condition& one) { return one.code == kTcpFallback.text; });
+}
+
 void add_tcp_fallbacks(const Snapshot& snapshot, Conditions& out) {
   Conditions found;
   for (const gossip::LinkStatus& link : snapshot.mesh.links) {
     if (link.state != LinkState::established || !link.link) continue;
     const auto overlay = snapshot.overlays.find(*link.link);
     if (overlay == snapshot.overlays.end() || overlay->second.overlay != "tcp") continue;
-    found.push_back(Condition::advice(
-        "tcp-fallback"_code,
-        "frames to " + peer_label(link.peer, link.nickname) +
-            " go over TCP, which is slower; open UDP " + std::to_string(snapshot.mesh.port) +
-            " between the two hosts" + (link.proxied ? ", and connect without the proxy" : ""),
-        link.peer.text()));
+    if (is_tcp_intended(snapshot, link)) continue;
+    found.push_back(Condition::advice(kTcpFallback,
+                                      "frames to " + peer_label(link.peer, link.nickname) +
+                                          " go over TCP, which is slower; open UDP " +
+                                          std::to_string(snapshot.mesh.port) +
+                                          " between the two hosts",
+                                      link.peer.text()));
   }
   append_some(out, std::move(found), "connections carry frames over TCP");
 }

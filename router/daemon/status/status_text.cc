@@ -117,9 +117,14 @@ std::string relayed_line(const Snapshot& snapshot) {
     readable.emplace_back("…");
   }
   const std::string peers = std::to_string(relays) + (relays == 1 ? " peer, " : " peers, ");
-  return labelled("Relayed", peers + (count == 0 ? "encrypted end to end"
-                                                 : std::to_string(count) + " readable by relays: " +
-                                                       join(readable, ", ")));
+  const std::string privacy =
+      count == 0 ? "encrypted end to end"
+                 : std::to_string(count) + " readable by relays: " + join(readable, ", ");
+  const bool dials_fail = std::ranges::any_of(snapshot.mesh.links, [](const auto& link) {
+    return link.outbound && link.target.empty() && link.state == gossip::LinkState::failed;
+  });
+  return labelled(
+      "Relayed", peers + privacy + (dials_fail ? "; failed connections to them are harmless" : ""));
 }
 
 std::string direct_line(const Snapshot& snapshot) {
