@@ -76,7 +76,7 @@ def argument_parser() -> argparse.ArgumentParser:
     parser.add_argument("--without", type=option_names, action="extend", default=[],
                         metavar="OPTIONS", help="generate none of these, as in route,exit,rules")
     parser.add_argument("--jobs", type=positive, default=4, metavar="N",
-                        help="deployments that run at once (4)")
+                        help="most deployments that run at once; fewer on a busy machine (4)")
     parser.add_argument("--reduce", type=int, default=600, metavar="SECONDS",
                         help="time for reducing the first failure; 0 skips that (600)")
     parser.add_argument("--strict", action="store_true", help="fail on known failures too")

@@ -1,11 +1,14 @@
 # SPDX-License-Identifier: Apache-2.0
 """Runs several deployments at once, each in a process and a lab of its own."""
+import collections
 import glob
 import multiprocessing
 import os
 import signal
 import sys
+import time
 from collections.abc import Iterable, Iterator
+from multiprocessing.pool import AsyncResult
 
 from netlab import netns
 
@@ -17,6 +20,11 @@ from .run import Job
 # The bounds are the product's, so a failure while the machine stood still this long proves nothing.
 STALL_SECONDS = 1.5
 REPEATS_MAX = 2
+# A third or later deployment starts only while this share of the machine is idle. On a slow
+# machine, a fixed number of them would stall each other.
+IDLE_SHARE_MIN = 0.4
+ALWAYS_AT_ONCE = 2
+SAMPLE_SECONDS = 1.0
 
 
 def results(jobs: Iterable[Job], at_once: int) -> Iterator[Result]:
@@ -24,9 +32,32 @@ def results(jobs: Iterable[Job], at_once: int) -> Iterator[Result]:
     _remove_abandoned_labs()
     # Leaving the block terminates the workers, which then remove their labs.
     with multiprocessing.get_context("spawn").Pool(at_once, _leave_signals_to_the_parent) as pool:
-        yield from pool.imap(_work, jobs)
+        started: collections.deque[AsyncResult[Result]] = collections.deque()
+        for job in jobs:
+            while not _has_room(sum(not one.ready() for one in started), at_once):
+                while started and started[0].ready():
+                    yield started.popleft().get()
+            started.append(pool.apply_async(_work, (job,)))
+        yield from (one.get() for one in started)
         pool.close()
         pool.join()
+
+
+def _has_room(running: int, at_once: int) -> bool:
+    """Takes SAMPLE_SECONDS before it says no."""
+    if running < min(ALWAYS_AT_ONCE, at_once):
+        return True
+    idle, total = _cpu_ticks()
+    time.sleep(SAMPLE_SECONDS)
+    idle_now, total_now = _cpu_ticks()
+    return running < at_once and idle_now - idle >= IDLE_SHARE_MIN * (total_now - total)
+
+
+def _cpu_ticks() -> tuple[int, int]:
+    """Idle and all, since the boot."""
+    with open("/proc/stat", encoding="ascii") as file:
+        ticks = [int(word) for word in file.readline().split()[1:9]]
+    return ticks[3] + ticks[4], sum(ticks)
 
 
 def _leave_signals_to_the_parent() -> None:

@@ -152,7 +152,7 @@ TEST_CASE("api: changes: a client that is not local is refused and nothing happe
     CHECK(ask(w.api.control_handler(), page).status == 403);
   }
   CHECK(w.control.targets.empty());
-  CHECK(w.control.told.texts(w.control.seen.now).empty());
+  CHECK(w.control.told.conditions(w.control.seen.now).empty());
   CHECK(w.control.exposed.empty());
   CHECK(w.control.addresses.empty());
   CHECK(!w.control.shut_down);
