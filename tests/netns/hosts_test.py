@@ -3,14 +3,16 @@
 """`weave hosts` and the health checks, with real daemons: a problem behind a proxy, hosts that
 stop and leave, strangers on the ports, and an upgrade from a released version."""
 import json
+import re
 import socket
+import subprocess
 import tempfile
 import time
 
 import harness
 import released
 from harness import check, lab, metric, netns, require, running, state, wait_for, weave
-from restricted import PROXY, block, start_host, tinyproxy
+from restricted import PROXY, block, overlays, start_host, tinyproxy
 
 HOSTS = 14
 OBSERVER = "--ipalloc-init=observer"
@@ -196,4 +198,56 @@ def rolling_upgrade():
             check("rollback: the check passes", done.returncode == 0, done.stderr)
 
 
-harness.main(fourteen, come_and_go, rolling_upgrade)
+def gossip_bytes(change):
+    """TCP bytes at the switch while `change` runs."""
+    switch = f"{harness.PREFIX}sw"
+    netns.sh(*netns.command(switch, "nft", "-f", "-"), stdin=(
+        "table bridge count\ndelete table bridge count\ntable bridge count {\nchain crossing {\n"
+        "type filter hook forward priority 0\nmeta l4proto tcp counter\n}\n}\n"))
+    change()
+    time.sleep(2)
+    listing = subprocess.check_output(
+        netns.command(switch, "nft", "list", "table", "bridge", "count"), text=True)
+    return int(re.search(r"bytes (\d+)", listing)[1])
+
+
+def report_traffic(last_program):
+    """Bytes for a problem that comes and goes on four of twelve hosts, and for a restart."""
+    def problems():
+        for value, wanted in ((0, "degraded"), (1, "ok")):
+            for name in faulty:
+                forward(name, value)
+            wait_for(f"four hosts are {wanted}", 30,
+                     lambda w=wanted: {states("h1")[name] for name in faulty} == {w})
+
+    def restart():
+        replace_weaver("h6")
+        wait_for("h6 has all reports again", 30,
+                 lambda: list(states("h6").values()).count("ok") >= 11)
+
+    faulty = ("h2", "h3", "h4", "h5")
+    with harness.empty_lab():
+        state().prepare(12, "x", "full", [])
+        for number in range(1, 13):
+            start_host(f"h{number}", [1] * (number > 1), program=last_program * (number == 12))
+        for name in faulty:
+            forward(name, 1)
+            lab("weave", name, "expose")
+        wait_for("all hosts are connected", 60, lambda: all(
+            len(overlays(f"h{number}")) == 11 for number in range(1, 13)))
+        time.sleep(10)
+        return gossip_bytes(problems), gossip_bytes(restart)
+
+
+def older_host():
+    with tempfile.TemporaryDirectory() as directory:
+        old = released.program("weaver", directory)
+        if not old:
+            return print("SKIP: older host: WEFT_RELEASED names no released version")
+        for what, plain, mixed in zip(("problems", "a restart"), report_traffic(""),
+                                      report_traffic(old)):
+            check(f"an older host does not double the gossip for {what}", mixed < 2 * plain,
+                  f"{mixed} bytes against {plain}")
+
+
+harness.main(fourteen, come_and_go, rolling_upgrade, older_host)

@@ -42,8 +42,10 @@ void adapt(Json& theirs) {
 }
 
 void remove_additions(Json& ours) {
-  REQUIRE(ours.contains("Degraded"));
-  ours.erase("Degraded");
+  for (const char* ours_alone : {"Degraded", "Conditions"}) {
+    REQUIRE(ours.contains(ours_alone));
+    ours.erase(ours_alone);
+  }
   REQUIRE(ours["Router"].contains("ForwardingAcceptedIn"));
   ours["Router"].erase("ForwardingAcceptedIn");
   for (Json& connection : ours["Router"]["Connections"]) {
