@@ -268,13 +268,21 @@ def resident_mb(host):
         return int(re.search(r"VmRSS:\s+(\d+)", file.read())[1]) / 1024
 
 
-def cpu_seconds(host):
+def _schedstat(host, column):
+    """For each of weaver's threads."""
     pid = state().host(host).record["weaver"]
-    total = 0
     for task in os.listdir(f"/proc/{pid}/task"):
         with open(f"/proc/{pid}/task/{task}/schedstat") as file:
-            total += int(file.read().split()[0])
-    return total / 1e9
+            yield int(file.read().split()[column])
+
+
+def cpu_seconds(host):
+    return sum(_schedstat(host, 0)) / 1e9
+
+
+def wakeups_per_thread(host):
+    counts = list(_schedstat(host, 2))
+    return sum(counts) / len(counts)
 
 
 def ring_total(text):

@@ -74,6 +74,13 @@ class Store:
         with self.lock:
             return [obj for _, obj in sorted(self.objects[kind].items())]
 
+    def page(self, kind, begin, limit):
+        """Up to `limit` objects in order, and whether more follow."""
+        with self.lock:
+            keys = sorted(self.objects[kind])
+            return ([self.objects[kind][key] for key in keys[begin:begin + limit]],
+                    len(keys) > begin + limit)
+
     def _tell(self, kind, change, obj):
         self.changes[kind].append((self.version, change, json.dumps(obj)))
         self.lock.notify_all()
@@ -263,10 +270,9 @@ class _Handler(http.server.BaseHTTPRequestHandler):
         if found["name"]:
             obj = store.get(kind, found["name"], found["ns"] or "")
             return self._answer(200, obj) if obj else self._refuse(404, "NotFound")
-        objects = store.all(kind)
         begin = int(query.get("continue") or 0)
         limit = min(int(query.get("limit") or 500), self.server.api.page_max)
-        page, more = objects[begin:begin + limit], len(objects) > begin + limit
+        page, more = store.page(kind, begin, limit)
         version, name = KINDS[kind]
         self._answer(200, {
             "apiVersion": version, "kind": f"{name}List", "items": page,

@@ -8,7 +8,8 @@ import tempfile
 import time
 
 from harness import (PREFIX, Transfer, capture, check, cpu_seconds, lab, main, netns, ping,
-                     pod_address, resident_mb, running, send_datagrams, state, status, wait_for)
+                     pod_address, resident_mb, running, send_datagrams, state, status, wait_for,
+                     wakeups_per_thread)
 
 os.environ["WEFT_BENCH_PREFIX"], os.environ["WEFT_BENCH_DIR"] = PREFIX, os.environ["WEFT_LAB_DIR"]
 from benchmark import daemon  # noqa: E402  (it reads where its labs are to be)
@@ -35,11 +36,14 @@ def canary_on_the_wire():
 
 
 def idle(hosts, seconds):
-    before = {host: cpu_seconds(host) for host in hosts}
+    """The cost of a wakeup differs between machines by a factor of two or more; their number does not."""
+    before = {host: (cpu_seconds(host), wakeups_per_thread(host)) for host in hosts}
     time.sleep(seconds)
     for host in hosts:
-        percent = (cpu_seconds(host) - before[host]) / seconds * 100
-        check(f"idle: {host} uses at most 0.2 % of a core", percent <= 0.2, f"{percent:.3f} %")
+        percent = (cpu_seconds(host) - before[host][0]) / seconds * 100
+        rate = (wakeups_per_thread(host) - before[host][1]) / seconds
+        check(f"idle: {host} wakes a thread at most 13 times a second", rate <= 13, f"{rate:.1f}")
+        check(f"idle: {host} uses at most 0.6 % of a core", percent <= 0.6, f"{percent:.3f} %")
         check(f"idle: {host} is under 20 MB", resident_mb(host) < 20, f"{resident_mb(host):.1f} MB")
 
 
