@@ -176,6 +176,7 @@ std::string usage_error(const CLI::App& root, const CLI::ParseError& error,
   if (dynamic_cast<const CLI::ArgumentMismatch*>(&error) != nullptr) {
     return prefix + what.substr(0, what.find(':')) + " needs a value";
   }
+  if (dynamic_cast<const CLI::RequiresError*>(&error) != nullptr) return prefix + what;
   const CLI::Option* about = named_in(what, root, *at.app);
   return prefix + (about == nullptr ? what : wrong_value(*about, arguments));
 }

@@ -112,8 +112,11 @@ std::optional<std::uint32_t> Daemon::count_containers() const {
     return !entry.first.starts_with("weave:") && !entry.first.ends_with(dns::kOfDocker);
   });
   if (const auto* containers = docker_->containers()) {
-    count += std::ranges::count_if(
+    const auto running = std::ranges::count_if(
         *containers, [](const auto& entry) { return !entry.second.running_addresses.empty(); });
+    // They may have stopped with Docker, or run on under its live-restore.
+    if (running > 0 && !docker_->follows()) return std::nullopt;
+    count += running;
   }
   return static_cast<std::uint32_t>(count);
 }

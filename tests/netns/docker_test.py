@@ -138,6 +138,11 @@ def compose(one, two):
     check("compose: up and down", up[0] == down[0] == 0, up[2] + down[2])
 
 
+def listed_containers(host):
+    hosts = json.loads(state().host(host).http("GET", "/hosts")[1])
+    return next(one["Containers"] for one in hosts if one["NickName"] == host)
+
+
 def restarts(one, two):
     one.serve("kept", "--network", "weave", "--restart", "always")
     address = one.address("kept")
@@ -146,6 +151,13 @@ def restarts(one, two):
         one.wait_up(f"{signal}: its container, too", "kept", 5)
         wait_for(f"{signal}: with address and name", 5, lambda: one.address("kept") == address
                  and found(two, "kept") == [address])
+    running_before = listed_containers("h1")
+    one.stop()
+    wait_for("without Docker, weave hosts does not count its containers", 10,
+             lambda: running_before and not listed_containers("h1"))
+    one.start("Docker starts again")
+    one.wait_up("its container, too", "kept", 20)
+    wait_for("weave hosts counts it again", 10, lambda: listed_containers("h1"))
 
 
 def weaver_away(one):

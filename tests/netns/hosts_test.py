@@ -164,6 +164,14 @@ def come_and_go():
         departures()
 
 
+def small_mtu():
+    with running("--hosts", "2", "--password", "x"):
+        block("udp length >= 600")
+        wait_for("small MTU: both hosts report it", 60, lambda: all(
+            "path-mtu-too-small" in codes("h1", name) for name in ("h1", "h2")))
+        check("small MTU: the check fails", weave("h1", "status", "--check").returncode == 3)
+
+
 def replace_weaver(name, program=None):
     lab("stop", name)
     start_host(name, [] if name == "h1" else [1], program=program)
@@ -250,4 +258,4 @@ def older_host():
                   f"{mixed} bytes against {plain}")
 
 
-harness.main(fourteen, come_and_go, rolling_upgrade, older_host)
+harness.main(fourteen, come_and_go, small_mtu, rolling_upgrade, older_host)

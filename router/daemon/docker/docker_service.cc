@@ -227,8 +227,7 @@ bool DockerService::has_gateway(Ipv4Addr address) const {
 
 std::optional<DockerStatus> DockerService::status() const {
   if (!setup_.block && !watch_) return std::nullopt;
-  DockerStatus out{
-      .api = options_.docker_api, .block = setup_.block, .follows = watch_ && watch_->follows()};
+  DockerStatus out{.api = options_.docker_api, .block = setup_.block, .follows = follows()};
   if (!watch_ || changing_) return out;
   DockerFacts facts{.bridge = options_.bridge,
                     .block = setup_.block,

@@ -49,6 +49,7 @@ class DockerService final : public DockerControl {
   const std::map<std::string, DockerContainer>* containers() const {
     return watch_ ? &watch_->state().containers : nullptr;
   }
+  bool follows() const { return watch_ && watch_->follows(); }
   void on_containers_change(std::function<void()> handler) { changed_ = std::move(handler); }
 
   DockerInfo info() const override;

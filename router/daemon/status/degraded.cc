@@ -158,8 +158,8 @@ void add_host(const Snapshot& snapshot, Conditions& out) {
   if (snapshot.forwarding_off) {
     out.push_back(Condition::problem(
         "ip-forward-off"_code,
-        "net.ipv4.ip_forward is 0, so pods cannot reach anything outside the mesh; run: sysctl -w "
-        "net.ipv4.ip_forward=1, and make it permanent in /etc/sysctl.d"));
+        "net.ipv4.ip_forward is 0, so containers cannot reach anything outside the mesh; run: "
+        "sysctl -w net.ipv4.ip_forward=1, and make it permanent in /etc/sysctl.d"));
   }
   if (!snapshot.capture.why_no_tap.empty()) {
     out.push_back(Condition::problem(

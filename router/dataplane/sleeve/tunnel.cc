@@ -267,7 +267,7 @@ std::string Tunnel::waiting_for() const {
   if (heard_ && acknowledged_) return {};
   if (heard_) {
     return "heartbeats of " + them + " arrive, but ours are not acknowledged: UDP " + theirs +
-           " from us to it is blocked";
+           " from us to it is blocked, or its weaver has stopped responding";
   }
   if (acknowledged_) {
     return "no heartbeat from " + them + ", which hears ours: UDP " + ours +

@@ -44,6 +44,8 @@ TEST_CASE("cli usage: a mistyped line is answered with what was probably meant")
       {{"invite", "--for=5x"},
        "weave invite: --for cannot be 5x. How long it is valid, such as 30s or 2h (default 10m)"},
       {{"status", "--check=maybe"}, "weave status: --check takes no value"},
+      {{"status", "--ignore", "starting"}, "weave status: --ignore requires --check"},
+      {{"hosts", "--wait", "3s"}, "weave hosts: --wait requires --check"},
       {{"expose", "--without-masq"},
        "weave expose: unknown option --without-masq; did you mean --without-masquerade?"},
       {{""}, "weave: unknown command \"\"; see weave help"}};

@@ -197,7 +197,7 @@ TEST_CASE("dataplane: two hosts: the status names the port and direction to look
       {{{1, 0}},
        "no heartbeat from 10.99.0.2, which hears ours: UDP 6783 from it to us is blocked",
        "heartbeats of 10.99.0.1 arrive, but ours are not acknowledged: UDP 6783 from us to it is "
-       "blocked"},
+       "blocked, or its weaver has stopped responding"},
   };
   for (const Case& c : cases) {
     Pair pair("secret");
