@@ -66,6 +66,7 @@ class Admin:
         for host in world.hosts_of_the_crowd():
             self._mesh.add_idle_machine(world, host)
             self._enroll(world, host)
+            self._mesh.machines[host.name].learn_peer_name()
 
     def _enroll(self, world: World, host: Host) -> None:
         machine = self._configure(world, host)
@@ -101,7 +102,7 @@ class Admin:
     def _finish_installation(self, world: World, host: Host) -> None:
         machine = self._mesh.machines[host.name]
         machine.weave("setup")
-        machine.peer_name = machine.weave("report", "-f", "/Router/Name")
+        machine.learn_peer_name()
         if docker := self._mesh.dockers.get(host.name):
             docker.boot()
             docker.set_up()

@@ -105,6 +105,9 @@ class Machine:
         done = self.run("weave", "status", "--check", seconds=20)
         return (done.stderr or done.stdout or "failed").strip() if done.returncode else ""
 
+    def learn_peer_name(self) -> None:
+        self.peer_name = self.weave("report", "-f", "/Router/Name")
+
     def host_states(self) -> dict[str, str] | None:
         """By peer name, from `weave hosts`; None for a version without that command."""
         done = self.run("weave", "hosts", "-o", "json", seconds=10)

@@ -273,7 +273,8 @@ void add_tcp_fallbacks(const Snapshot& snapshot, Conditions& out) {
   append_some(out, std::move(found), "connections carry frames over TCP");
 }
 
-// Linux does not lower a path MTU below this (net.ipv4.route.min_pmtu), so containers cannot adapt.
+// Linux does not lower a path MTU below this (net.ipv4.route.min_pmtu). No usual link is so small:
+// the likely cause is a filter on packet size, which also drops datagrams that GSO or GRO joined.
 constexpr int kPathMtuMin = 552;
 
 void add_small_mtus(const Snapshot& snapshot, Conditions& out) {
