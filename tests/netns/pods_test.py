@@ -36,7 +36,7 @@ def canary_on_the_wire():
 
 
 def idle(hosts, seconds):
-    """The cost of a wakeup differs between machines by a factor of two or more; their number does not."""
+    """The cost of a wakeup differs between machines by a factor of two; their number does not."""
     before = {host: (cpu_seconds(host), wakeups_per_thread(host)) for host in hosts}
     time.sleep(seconds)
     for host in hosts:
