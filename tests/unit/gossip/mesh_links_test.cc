@@ -410,9 +410,10 @@ TEST_CASE("links: half open: silence ends in a refusal within the limits") {
   auto id = mesh.punch(1, address_of(77, 1));
   REQUIRE(id.has_value());
   mesh.run_for(9s);
-  CHECK(mesh.error(1, 77).empty());
+  CHECK(mesh.node(1).status(mesh.now()).stray_connections == 0);
   mesh.run_for(2s);
-  CHECK(mesh.error(1, 77) == "no protocol header within 10 s");
+  CHECK(mesh.node(1).status(mesh.now()).stray_connections == 1);
+  CHECK(mesh.error(1, 77).empty());
   id = mesh.punch(1, address_of(78, 1));
   mesh.act(1, [&](Node& node, Effects& out) {
     Bytes header;

@@ -222,7 +222,12 @@ TEST_CASE("health: a member's dial that timed out is no refusal, and a stranger'
   const auto hang_up = [&](Endpoint from) {
     const auto id = mesh.punch(1, from);
     REQUIRE(id);
-    mesh.act(1, [&](Node& node, Effects& out) { node.on_closed(mesh.now(), *id, "reset", out); });
+    mesh.act(1, [&](Node& node, Effects& out) {
+      Bytes header;
+      Writer(header).bytes(as_bytes("weave")).u8(1).u8(2);
+      node.on_bytes(mesh.now(), *id, header, out);
+      node.on_closed(mesh.now(), *id, "reset", out);
+    });
   };
   hang_up(address_of(2, 40000));
   hang_up(Endpoint());
