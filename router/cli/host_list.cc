@@ -89,7 +89,7 @@ std::string codes_text(const ListedHost& host) {
     if (codes.empty()) continue;
     parts.push_back((severity == Severity::advice ? "advice: " : "") + join(codes, ", "));
   }
-  const std::string text = join(parts, "; ");
+  std::string text = join(parts, "; ");
   if (!host.report_age_seconds) return text;
   return "report " + age_text(*host.report_age_seconds) + " old" + (text.empty() ? "" : ": ") +
          text;
