@@ -50,13 +50,9 @@ void HealthMonitor::check() {
   const Snapshot snapshot = parts_.diagnose();
   const std::size_t host_count = snapshot.mesh.peers.size();
   timer_.arm(snapshot.now + health::check_interval(host_count));
-  const bool may_report =
-      gate_.on_check(snapshot.now, {.host_count = host_count,
-                                    .report_count = view_.reports.size(),
-                                    .topology_revision = parts_.node.topology().revision()});
   // Both fields are bounded, and the inventory leaves room for them.
   const health::HostHealth own = own_health(snapshot.conditions);
-  if (may_report && !leaving_ && pacer_.on_check(snapshot.now, own, host_count)) {
+  if (!leaving_ && pacer_.on_check(snapshot.now, own, host_count)) {
     static_cast<void>(parts_.config.set_field(trust::kHealthTag, health::write(own)));
   }
   const std::vector<PeerName> departed = table_.announced();

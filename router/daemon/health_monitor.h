@@ -50,7 +50,6 @@ class HealthMonitor {
 
   Parts parts_;
   health::HostTable table_;
-  health::FirstReportGate gate_;
   health::ReportPacer pacer_;
   health::MeshView view_;
   std::optional<std::uint64_t> topology_revision_, reports_revision_;

@@ -2,7 +2,6 @@
 #include "router/health/report_pacer.h"
 
 #include <algorithm>
-#include <utility>
 
 #include "base/mix.h"
 
@@ -15,7 +14,6 @@ using std::chrono::seconds;
 constexpr Duration kBucket = seconds(80);
 constexpr int kReportsForDetails = 5;
 constexpr std::uint64_t kSpreadSteps = 1000;
-constexpr Duration kFirstReportDelayMax = std::chrono::minutes(3);
 
 Duration scaled(std::size_t host_count, Duration per_host, Duration least, Duration most) {
   return std::clamp<Duration>(per_host * static_cast<Duration::rep>(host_count), least, most);
@@ -58,15 +56,6 @@ int reports_needed(const HostHealth& health, const HostHealth& sent) {
 
 Duration check_interval(std::size_t host_count) {
   return scaled(host_count, milliseconds(20), seconds(1), seconds(30));
-}
-
-bool FirstReportGate::on_check(TimePoint now, const Mesh& mesh) {
-  if (open_ || mesh.host_count <= 1) return open_;
-  if (!joined_at_) joined_at_ = now;
-  const bool quiet = std::exchange(revision_, mesh.topology_revision) == mesh.topology_revision;
-  const bool formed = 2 * mesh.report_count >= mesh.host_count;
-  open_ = quiet || formed || now >= *joined_at_ + kFirstReportDelayMax;
-  return open_;
 }
 
 bool ReportPacer::on_check(TimePoint now, const HostHealth& health, std::size_t host_count) {

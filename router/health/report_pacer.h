@@ -15,25 +15,6 @@ namespace weft::health {
 // How often a host in a mesh of this size evaluates its conditions.
 Duration check_interval(std::size_t host_count);
 
-// Holds a host's first report back while the mesh forms. Hosts that start together would otherwise
-// verify and relay reports of each other's passing problems when they can least afford it.
-class FirstReportGate {
- public:
-  struct Mesh {
-    std::size_t host_count = 0;
-    std::size_t report_count = 0;
-    std::uint64_t topology_revision = 0;
-  };
-
-  // Returns whether reports may be sent.
-  bool on_check(TimePoint now, const Mesh& mesh);
-
- private:
-  std::optional<std::uint64_t> revision_;  // at the last check
-  std::optional<TimePoint> joined_at_;
-  bool open_ = false;
-};
-
 class ReportPacer {
  public:
   // `seed` differs between hosts, so that they do not report a change of all of them at once.

@@ -41,30 +41,6 @@ struct PacedHost {
 
 }  // namespace
 
-TEST_CASE("first report: in a new mesh, it waits until the topology is quiet") {
-  const TimePoint start{1h};
-  FirstReportGate gate;
-  CHECK_FALSE(gate.on_check(start, {.host_count = 1}));
-  CHECK_FALSE(gate.on_check(start + 600s, {.host_count = 1}));
-  CHECK_FALSE(gate.on_check(start + 601s, {.host_count = 40, .topology_revision = 7}));
-  CHECK_FALSE(gate.on_check(start + 602s, {.host_count = 40, .topology_revision = 8}));
-  CHECK(gate.on_check(start + 603s, {.host_count = 40, .topology_revision = 8}));
-  CHECK(gate.on_check(start + 604s, {.host_count = 90, .topology_revision = 9}));
-}
-
-TEST_CASE("first report: it does not wait once half of the hosts have reported") {
-  CHECK_FALSE(FirstReportGate().on_check(TimePoint{1h}, {.host_count = 14, .report_count = 6}));
-  CHECK(FirstReportGate().on_check(TimePoint{1h}, {.host_count = 14, .report_count = 7}));
-}
-
-TEST_CASE("first report: in a mesh that never rests, it waits three minutes") {
-  const TimePoint start{1h};
-  FirstReportGate gate;
-  CHECK_FALSE(gate.on_check(start, {.host_count = 9, .topology_revision = 1}));
-  CHECK_FALSE(gate.on_check(start + 179s, {.host_count = 9, .topology_revision = 2}));
-  CHECK(gate.on_check(start + 180s, {.host_count = 9, .topology_revision = 3}));
-}
-
 TEST_CASE("report pacer: a change is sent within four seconds, and nothing else is") {
   PacedHost host(14);
   CHECK(host.run(1s, false) == 1);
