@@ -86,8 +86,7 @@ class Inspector:
         world = self._timeline.world
         problems = _Problems(self._mesh.machines)
         for pair in {tuple(sorted(pair)) for pair in self._judge.cut_off_pairs(time.monotonic())}:
-            ends = [(host, other) for host, other in (pair, pair[::-1])
-                    if _must_notice(world, host, other)]
+            ends = [(host, other) for host, other in (pair, pair[::-1]) if world.runs(host)]
             if not ends or self._truthful.get(pair) == len(world.done):
                 continue
             self._look_at_host_lists(world, ends)
@@ -235,11 +234,6 @@ class _Problems(dict[str, str]):
 
 def _everybody(world: World) -> list[Host]:
     return [*(world.hosts[name] for name in world.members()), *world.hosts_of_the_crowd()]
-
-
-def _must_notice(world: World, host: str, other: str) -> bool:
-    """A release takes a paused peer for reachable while newer hosts keep their links to it."""
-    return world.runs(host) and not (world.node(host).released and world.has(other, "pause"))
 
 
 def _causes(world: World, host: str, other: str) -> list[str]:

@@ -4,9 +4,8 @@
 import random
 import time
 
-from access_lab import (FAMILIES, FLAGS, PORTS, Ends, agent_pid, apply, both, peak_mb, policy,
-                        rules_file)
-from harness import check, main, require, running, state, wait_for, weave
+from access_lab import FAMILIES, FLAGS, PORTS, Ends, agent_pid, apply, both, peak_mb
+from harness import check, main, running, state, wait_for, weave
 
 HOSTS = ("h1", "h2")
 PODS = {"p1": "h1", "p2": "h2", "p3": "h1", "p4": "h2"}
@@ -65,13 +64,8 @@ def scale():
             host = state().host(HOSTS[number % 2])
             for address in both(host.http("POST", f"/ip/c{number}")[1].split("/")[0]):
                 host.http("PUT", f"/name/c{number}/{address}?fqdn=c{number // 2}.weave.local")
-        rules = [f"c{n} -> c{(n * 7 + 1) % 1000} tcp/{1000 + n}" for n in range(999)]
-        path = rules_file("\n".join([*rules, "web -> new tcp/80"]))
-        # A busy machine needs longer than the command waits, and then it exits with 3.
-        done = policy("apply", path)
-        require(f"the rules were signed: {done.stderr[-200:]}", done.returncode in (0, 3))
-        wait_for("both hosts enforce them", 60,
-                 lambda: "enforced on 2 of 2" in weave("h1", "policy", "show").stderr)
+        apply("\n".join(f"c{n} -> c{(n * 7 + 1) % 1000} tcp/{1000 + n}" for n in range(999))
+              + "\nweb -> new tcp/80")
         said = weave("h1", "policy", "show", "c999").stdout.split("\n")[0]
         check("the last of 2,000 containers are known", said.count(",") == 3, said)
         start = time.monotonic()

@@ -122,7 +122,7 @@ def unseen():
     time.sleep(QUIET_SECONDS)
     share, size = 100 * (cpu_seconds("h1") - before) / QUIET_SECONDS, resident_mb("h1")
     check("nobody looks: it enters none, though hosts were asked for", not openings.by(weaver))
-    check("nobody looks: weaver takes less than 0.6 % of a core", share < 0.6, f"{share:.2f} %")
+    check("nobody looks: weaver takes less than 0.2 % of a core", share < 0.2, f"{share:.2f} %")
     check("nobody looks: and less than 20 MB", size < 20, f"{size:.1f} MB")
     os.close(openings.fd)
 

@@ -43,7 +43,7 @@ def idle(hosts, seconds):
         percent = (cpu_seconds(host) - before[host][0]) / seconds * 100
         rate = (wakeups_per_thread(host) - before[host][1]) / seconds
         check(f"idle: {host} wakes a thread at most 13 times a second", rate <= 13, f"{rate:.1f}")
-        check(f"idle: {host} uses at most 0.6 % of a core", percent <= 0.6, f"{percent:.3f} %")
+        check(f"idle: {host} uses at most 0.2 % of a core", percent <= 0.2, f"{percent:.3f} %")
         check(f"idle: {host} is under 20 MB", resident_mb(host) < 20, f"{resident_mb(host):.1f} MB")
 
 
