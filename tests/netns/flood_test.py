@@ -73,8 +73,9 @@ def link_ends(hosts):
     return [status(f"h{host}", "peers").count("established") for host in hosts]
 
 
-def host_returns(name, *options):
+def host_returns(name, *options, prepare=lambda: None):
     with running("--hosts", str(HOSTS), *options):
+        prepare()
         lab("stop", f"h{RETURNING}")
         # The stopped host's own record still lists its links.
         wait_for(f"{name}: the others see the host go", 30,
@@ -104,4 +105,20 @@ def unencrypted():
     host_returns("fastdp", "--no-password")
 
 
-main(encrypted, unencrypted)
+def partly_in_the_kernel():
+    """The returning weaver adopts a broadcast tree that the kernel and the workers share."""
+    def prepare():
+        lab("stop", "h2")
+        state().start_host("h2", ["--no-fastdp"])
+
+        def overlays():
+            lines = status(f"h{RETURNING}", "connections").splitlines()
+            return sorted("fastdp" in line for line in lines if "established" in line)
+        wait_for("mixed: the kernel carries all links but one", 30,
+                 lambda: overlays() == [False, True, True, True]
+                 and min(link_ends(range(1, HOSTS + 1))) == HOSTS * (HOSTS - 1))
+        time.sleep(0.5)
+    host_returns("mixed", "--no-password", prepare=prepare)
+
+
+main(encrypted, unencrypted, partly_in_the_kernel)

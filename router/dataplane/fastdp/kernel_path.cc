@@ -179,7 +179,8 @@ Result<> KernelPath::make_or_adopt_maps(linux_net::Netlink& nl, linux_net::IfInd
     held_ = Maps::Held{.own = *own,
                        .link = link_.copy(WEFT_SHORT_IDS),
                        .route = route_.copy(WEFT_SHORT_IDS),
-                       .tree = tree_.copy(WEFT_SHORT_IDS)};
+                       .tree = tree_.copy(WEFT_SHORT_IDS),
+                       .hop = hop_.copy(WEFT_HOPS)};
   }
   return {};
 }

@@ -26,6 +26,9 @@ void Maps::adopt(TimePoint now, Held held) {
     if (const std::uint32_t count = weft_tree_count(tree_values_[id]); count > 0) {
       next_hop_ = (weft_tree_first(tree_values_[id]) + count) % WEFT_HOPS;
       hops += count;
+      Tree& tree = trees_[id] = {.hops = {}, .user = weft_tree_user(tree_values_[id]) != 0};
+      for (std::uint32_t i = 0; i < count; ++i)
+        tree.hops.push_back(held.hop[(weft_tree_first(tree_values_[id]) + i) % WEFT_HOPS]);
     }
     if (links_[id] == 0) continue;
     awaited_.insert(id);
@@ -72,7 +75,7 @@ bool Maps::floods(PeerName origin, PeerName hop) const {
   const auto from = id_of(origin);
   const auto to = id_of(hop);
   const auto tree = from ? trees_.find(from->value()) : trees_.end();
-  return to && tree != trees_.end() &&
+  return to && links_[to->value()] != 0 && tree != trees_.end() &&
          std::ranges::find(tree->second.hops, std::uint64_t{to->value()}) !=
              tree->second.hops.end();
 }
@@ -192,7 +195,7 @@ void Maps::settle(TimePoint now, std::vector<Store>& out) {
   settle_near(true, out);
   expire_held(now);
   settle_macs(out);
-  if (frozen_until_) return;
+  if (frozen_until_) return note_adopted_floods();
   const Values links = wanted_links();
   store(Table::link, links_, links, false, out);
   store(Table::route, routes_, wanted_routes(), true, out);
@@ -200,6 +203,14 @@ void Maps::settle(TimePoint now, std::vector<Store>& out) {
   if (settle_trees(now, out)) {
     store(Table::link, links_, links, true, out);
     settle_near(false, out);
+  }
+}
+
+// An adopted tree may also hand floods to user space, which must not repeat the kernel's copies.
+void Maps::note_adopted_floods() {
+  flooded_.clear();
+  for (const auto& [peer, id] : ids_) {
+    if (floods(config_.us, peer)) flooded_.push_back(peer);
   }
 }
 

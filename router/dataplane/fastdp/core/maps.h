@@ -66,7 +66,7 @@ class Maps {
   // kReturnMax once their neighbour is back.
   struct Held {
     ShortId own;
-    std::vector<std::uint64_t> link, route, tree;
+    std::vector<std::uint64_t> link, route, tree, hop;
   };
   void adopt(TimePoint now, Held held);
 
@@ -124,6 +124,7 @@ class Maps {
   void expire_held(TimePoint now);
   void give_up_unproved(TimePoint now);
   void settle_own_id(std::vector<Store>& out);
+  void note_adopted_floods();
   void settle_released(std::vector<Store>& out);
   void settle_macs(std::vector<Store>& out);
   void settle_near(bool only_add, std::vector<Store>& out);

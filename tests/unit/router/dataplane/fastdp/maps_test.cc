@@ -63,6 +63,9 @@ struct Kernel {
         return;
     }
   }
+  Maps::Held held() const {
+    return {.own = id(own), .link = link, .route = route, .tree = tree, .hop = hop};
+  }
   // Returns 0 if there is no route.
   std::uint64_t next_hop(std::uint64_t destination) const {
     return (route[destination] & WEFT_ROUTE) != 0 ? route[destination] % WEFT_SHORT_IDS : 0;
@@ -218,6 +221,23 @@ TEST_CASE("fastdp: maps: the kernel goes on with a neighbour while its weaver re
   }
 }
 
+TEST_CASE("fastdp: maps: user space does not repeat the floods of an adopted tree") {
+  Scene before(4);
+  for (const std::uint64_t n : {2U, 3U})
+    before.maps.carry(peer(n), 1410);
+  before.settle();
+  REQUIRE(weft_tree_user(before.kernel.tree[1]) != 0);
+  Maps maps({.us = peer(1)});
+  maps.adopt(before.now, before.kernel.held());
+  maps.set_ids({{peer(1), id(1)}, {peer(2), id(2)}, {peer(3), id(3)}, {peer(4), id(4)}});
+  std::vector<Store> stores;
+  maps.settle(before.now, stores);
+  CHECK(maps.flooded() == std::vector{peer(2), peer(3)});
+  maps.release(peer(3));
+  maps.settle(before.now, stores);
+  CHECK(maps.flooded() == std::vector{peer(2)});
+}
+
 TEST_CASE("fastdp: maps: what an earlier run left stays until all are back") {
   Scene before(3);
   for (const std::uint64_t n : {2U, 3U})
@@ -229,7 +249,7 @@ TEST_CASE("fastdp: maps: what an earlier run left stays until all are back") {
   before.settle();
   const Kernel& old = before.kernel;
   Maps maps({.us = peer(1)});
-  maps.adopt(before.now, {.own = id(1), .link = old.link, .route = old.route, .tree = old.tree});
+  maps.adopt(before.now, old.held());
   Kernel kernel = old;
   const auto settle = [&](TimePoint now) {
     std::vector<Store> stores;
