@@ -28,19 +28,32 @@ std::vector<IpNet> outside_default(Family family, const std::vector<IpNet>& rang
   return out;
 }
 
-Verdict Judge::decide(const Attempt& attempt) const {
+bool block_means(const IpNet& block, const IpAddr& address, const std::vector<IpNet>& range) {
+  if (!block.contains(address)) return false;
+  return block.prefix_len() != 0 ||
+         std::ranges::none_of(outside_default(address.family(), range),
+                              [&](const IpNet& net) { return net.contains(address); });
+}
+
+std::optional<Verdict> verdict_without_lines(const Attempt& attempt, bool multicast) {
   using Why = Verdict::Why;
   const End& from = attempt.from;
   const End& to = attempt.to;
-  if (from.address == to.address) return {true, Why::itself};
+  if (from.address == to.address) return Verdict{true, Why::itself};
   if (from.host.known() && from.host == to.host && (from.is_host || to.is_host)) {
-    return {true, Why::own_host};
+    return Verdict{true, Why::own_host};
   }
-  if (to.address.multicast()) return {rules_.file.multicast, Why::multicast};
-  if (is_of_link(from.address) || is_of_link(to.address)) return {false, Why::link_local};
+  if (to.address.multicast()) return Verdict{multicast, Why::multicast};
+  if (is_of_link(from.address) || is_of_link(to.address)) return Verdict{false, Why::link_local};
+  return std::nullopt;
+}
+
+Verdict Judge::decide(const Attempt& attempt) const {
+  if (const auto verdict = verdict_without_lines(attempt, rules_.file.multicast)) return *verdict;
   for (const Rule& rule : rules_.file.rules) {
-    if (allows_port(rule, attempt) && matches(rule.targets, to) && matches(rule.sources, from)) {
-      return {true, Why::line, rule.line};
+    if (allows_port(rule, attempt) && matches(rule.targets, attempt.to) &&
+        matches(rule.sources, attempt.from)) {
+      return {true, Verdict::Why::line, rule.line};
     }
   }
   return {};
@@ -63,10 +76,7 @@ bool Judge::matches(const Party& party, const End& end) const {
     case Party::Kind::block:
       break;
   }
-  if (!party.block.contains(end.address)) return false;
-  return party.block.prefix_len() != 0 ||
-         std::ranges::none_of(outside_default(end.address.family(), directory_.range()),
-                              [&](const IpNet& net) { return net.contains(end.address); });
+  return block_means(party.block, end.address, directory_.range());
 }
 
 }  // namespace weft::rules

@@ -33,6 +33,10 @@ struct Verdict {
 // What a block of length 0 leaves out. It means the internet, or a rule for the way out would open
 // every container.
 std::vector<IpNet> outside_default(Family family, const std::vector<IpNet>& range);
+bool block_means(const IpNet& block, const IpAddr& address, const std::vector<IpNet>& range);
+
+// The cases in which no `SOURCES -> TARGETS` line matters. `multicast`: the file has that line.
+std::optional<Verdict> verdict_without_lines(const Attempt& attempt, bool multicast);
 
 // Both arguments of the constructor outlive it.
 class Judge {

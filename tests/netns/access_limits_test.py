@@ -2,16 +2,17 @@
 # SPDX-License-Identifier: Apache-2.0
 """Access rules at their documented limits, in the shapes that cost most.
 
-Loading such rules can stall all network namespaces of the machine. A case that grows its file
-therefore stops at the first size that fails."""
+A slow load stalls all network namespaces of the machine. A case that grows its file therefore stops
+at the first size that fails."""
 import contextlib
 import random
 import socket
 import time
 
 from access_lab import FLAGS, Ends, agent_pid, apply, check_cut, peak_mb, policy, problems
-from access_lab import rules_file
-from harness import check, main, netns, require, running
+from access_lab import both, rules_file
+from harness import check, main, netns, require, running, state, wait_for
+from benchmark.daemon import cpu_seconds  # found by the path that harness has set
 from route_lab import sh
 from stream import Stream
 
@@ -20,6 +21,7 @@ HOSTS = ("h1", "h2")
 PORT = 65_000
 ALLOWED = f"web -> db udp/{PORT}"
 CONNECTIONS = 100_000
+CONTAINERS = 1000
 TARGETS = [f"b{100 + n}" for n in range(2 * WORDS_MAX)]
 
 
@@ -38,12 +40,17 @@ def allowed_stream():
 def applies_without_loss(stream, lines):
     text = "\n".join([ALLOWED, *lines])
     require("the file is within the limits", len(lines) < RULES_MAX and len(text) < BYTES_MAX)
+    used = {pid: cpu_seconds(pid) for pid in map(agent_pid, HOSTS)}
     start = time.monotonic()
     done = policy("apply", rules_file(text))
     end = time.monotonic()
     require(f"the file is valid: {done.stderr[-200:]}", "Nothing was changed" not in done.stderr)
     resumed = stream.passes_after(end, seconds=5)
     lost = stream.lost(start, end)
+    cpu = max(cpu_seconds(pid) - before for pid, before in used.items())
+    peak = max(map(peak_mb, used))
+    check("weave-npc loads them in 2 s of CPU and under 100 MB", cpu <= 2 and peak < 100,
+          f"{cpu:.2f} s, {peak:.0f} MB")
     return check(f"{len(lines) + 1} rules of {len(text)} bytes apply, and allowed traffic goes on",
                  done.returncode == 0 and resumed and not lost,
                  f"exit status {done.returncode} after {end - start:.1f} s, {len(lost)} packets "
@@ -57,8 +64,53 @@ def many_lines_for_one_container():
                 return
 
 
+def add_names(count):
+    """Containers c0, c1, … without interfaces, on both hosts in turn."""
+    for number in range(count):
+        host = state().host(HOSTS[number % 2])
+        for address in both(host.http("POST", f"/ip/c{number}")[1].split("/")[0]):
+            host.http("PUT", f"/name/c{number}/{address}?fqdn=c{number}.weave.local")
+
+
+def largest_file(line):
+    lines, size = [], 1024
+    while len(lines) < RULES_MAX - 2 and (size := size + len(line(len(lines))) + 1) < BYTES_MAX:
+        lines.append(line(len(lines)))
+    return lines
+
+
+def names(seed, count):
+    return ",".join(f"c{n}" for n in random.Random(seed).sample(range(CONTAINERS), count))
+
+
+def between_names(sources, targets):
+    return largest_file(
+        lambda n: f"{names(n, sources)} -> {names(n + RULES_MAX, targets)} tcp/{n + 1}")
+
+
+def names_that_exist():
+    """Lines about absent containers cost nothing, so all of these exist."""
+    to_blocks = largest_file(lambda n: f"{names(n, 1)} -> 10.1.{n // 250}.{n % 250} tcp/{n + 1}")
+    with allowed_stream() as (ends, stream):
+        add_names(CONTAINERS)
+        for lines in (to_blocks, between_names(1, 1)):
+            if not applies_without_loss(stream, [*lines, "new -> db tcp/80"]):
+                return
+        ends.add_pod("new", "h1", "new")
+        wait_for("a new container gets its rights", 5, lambda: ends.reaches("new", "db"))
+
+
+def many_lists_of_names():
+    """Lists of 12 names cost the most kernel rules, and lists of 13 the most sets."""
+    with allowed_stream() as (_, stream):
+        add_names(CONTAINERS)
+        for sources, targets in ((WORDS_MAX, WORDS_MAX), (12, 1), (13, 1)):
+            if not applies_without_loss(stream, between_names(sources, targets)):
+                return
+
+
 def widest_line(number):
-    """Lines differ in their targets, and ports are not adjacent, so that nothing can be merged.
+    """Lines differ in their targets, and ports are not adjacent, so that little can be merged.
     16 ports of a protocol cost most: each is a kernel rule, while 17 become one set."""
     sources = ["web", *(f"a{n}" for n in range(WORDS_MAX - 1))]
     targets = random.Random(number).sample(TARGETS, WORDS_MAX)
@@ -107,4 +159,5 @@ def cut_on_a_busy_host():
             check_cut(f"with {RULES_MAX} rules and {CONNECTIONS} connections", rules, stream, kept)
 
 
-main(many_lines_for_one_container, widest_lines, cut_on_a_busy_host)
+main(many_lines_for_one_container, names_that_exist, many_lists_of_names, widest_lines,
+     cut_on_a_busy_host)

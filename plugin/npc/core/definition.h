@@ -54,6 +54,8 @@ inline constexpr char kPods = 's', kPodPorts = 'n', kBlocks = 'c', kPorts = 't';
 inline constexpr char kPolicy = 'p', kAdmin = 'a', kBaseline = 'b', kDeny = 'd';
 inline constexpr char kIngress = 'i', kEgress = 'e', kOwnNode = 'o', kBase = 'v';
 inline constexpr char kItself = 'h';
+// Access rules reuse letters, so that an older version can delete their chains after a rollback.
+inline constexpr char kMeshGroup = kItself, kMeshPorts = kDeny;
 inline constexpr std::string_view kSets = "snctv";
 // Prefixes in an order in which chains can be deleted: none is used by one behind it.
 inline constexpr std::string_view kChains = "ieohabpd";

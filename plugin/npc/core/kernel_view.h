@@ -19,6 +19,8 @@ struct Wanted {
   Definitions definitions;
   LocalElements local;
   std::uint64_t edition = 0;  // changes whenever the others do
+  // Rules have the addresses of names, so a change on any host makes them stale.
+  bool has_resolved_names = false;
 };
 
 class KernelView {

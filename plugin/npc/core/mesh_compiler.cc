@@ -1,32 +1,19 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "plugin/npc/core/mesh_compiler.h"
 
-#include <algorithm>
-#include <set>
+#include <map>
+#include <utility>
 
-#include "plugin/npc/core/internal/rule_writer.h"
 #include "plugin/npc/core/mesh_base.h"
-#include "router/rules/verdict.h"
+#include "plugin/npc/core/mesh_labels.h"
+#include "plugin/npc/core/mesh_matches.h"
 
 namespace weft::npc {
 
 namespace {
 
-using rules::Party;
-
-constexpr const char* kMeshNamespace = "mesh";
-// No container's name has an '@', so these labels are never one.
-constexpr const char* kOnHost = "@on";
-constexpr const char* kIsHost = "@is";
-
-Requirement label_is(std::string key, std::string value) {
-  return {.key = std::move(key), .op = Requirement::Operator::in, .values = {std::move(value)}};
-}
-
-PodSelection mesh_selection(std::vector<Requirement> requirements) {
-  return {
-      .name_space = kMeshNamespace, .namespaces = {}, .pods = Selector(std::move(requirements))};
-}
+using rules::RuleIndex;
+using PartyIds = RuleIndex::PartyIds;
 
 std::string port_key(std::string_view name) {
   std::string out(name.substr(0, 15));
@@ -34,87 +21,74 @@ std::string port_key(std::string_view name) {
   return out;
 }
 
-std::optional<std::vector<PortMatch>> port_matches(const rules::Rule& rule) {
-  if (rule.ports.empty()) return std::nullopt;
-  std::vector<PortMatch> out;
-  for (const rules::Ports& ports : rule.ports)
-    out.push_back({static_cast<Protocol>(ports.protocol), ports.first, ports.last, ""});
-  return out;
-}
-
-bool is_named(const Party& party) {
-  return party.kind == Party::Kind::containers || party.kind == Party::Kind::host;
-}
-
-// Those that can match an address that no host reports.
-std::vector<Party> unreported(std::vector<Party> parties) {
-  std::erase_if(parties, is_named);
-  return parties;
-}
-
-std::vector<Party> named(std::vector<Party> parties) {
-  std::erase_if(parties, [](const Party& party) { return !is_named(party); });
-  return parties;
-}
-
-// Writes the chains of one family.
+// Writes the chains of one family. A line is written once for each direction, however many of this
+// host's addresses it names.
 class MeshWriter {
  public:
-  MeshWriter(const Cluster& cluster, const MeshRules& mesh, Family family, Wanted& out)
-      : cluster_(cluster), mesh_(mesh), family_(family), out_(out) {}
+  MeshWriter(const Cluster& cluster, const MeshRules& mesh, const RuleIndex& index, Family family,
+             Wanted& out)
+      : mesh_(mesh),
+        index_(index),
+        family_(family),
+        out_(out),
+        matches_(cluster, index, mesh.directory, family, out.definitions) {
+    group_own_addresses();
+  }
 
-  // Each address here gets a chain that jumps to one for each word that means it.
+  // The chain of an address jumps to those of its groups, and these to the chains of their lines.
   void own_addresses(Direction direction) {
     const bool ingress = direction == Direction::ingress;
-    const std::map<std::string, std::vector<const rules::Rule*>> lines = lines_by_word(ingress);
-    const std::string map = std::string(ingress ? "ingress_of" : "egress_of") + (ipv4() ? "" : "6");
-    std::map<std::string, std::string> chains;  // by word
-    for (const auto& [address, end] : mesh_.directory.ends()) {
-      if (end.host != mesh_.directory.self() || address.family() != family_) continue;
-      std::vector<std::string> words = end.names;
-      words.emplace_back(end.is_host ? "@" : "");
-      Chain chain;
-      for (const std::string& word : words) {
-        const auto found = lines.find(word);
-        if (found == lines.end()) continue;
-        std::string& name = chains[word];
-        if (name.empty()) name = chain_of(direction, found->second);
-        chain.rules.push_back("jump " + name);
-      }
+    std::map<PartyIds, std::vector<Grant>> by_groups;
+    for (const RuleIndex::Line& line : index_.lines()) {
+      PartyIds groups = groups_among(ingress ? line.targets : line.sources);
+      if (groups.empty()) continue;
+      // rest() has the other targets.
+      by_groups[std::move(groups)].push_back(
+          {ingress ? line.sources : named(line.targets), &line.ports});
+    }
+    std::map<RuleIndex::PartyId, std::vector<std::string>> of_group;
+    for (const auto& [groups, grants] : by_groups) {
+      Chain chain = matches_.accepting(direction, grants);
       if (chain.rules.empty()) continue;
+      const std::string name = define(out_.definitions, prefix::kPolicy, std::move(chain));
+      for (const auto group : groups)
+        of_group[group].push_back(name);
+    }
+    std::map<IpAddr, std::vector<std::string>> of_address;
+    for (const auto& [group, chains] : of_group) {
+      const std::string name = jumping_to(prefix::kMeshGroup, chains);
+      for (const IpAddr& address : own_.at(group))
+        of_address[address].push_back(name);
+    }
+    const std::string map = std::string(ingress ? "ingress_of" : "egress_of") + (ipv4() ? "" : "6");
+    for (const auto& [address, chains] : of_address) {
       out_.local[map][std::string(as_text(address.wire()))] =
-          define(out_.definitions, ingress ? prefix::kIngress : prefix::kEgress, std::move(chain));
+          jumping_to(ingress ? prefix::kIngress : prefix::kEgress, chains);
     }
   }
 
   // What no chain of an address here has allowed.
   void rest(Mode mode) {
     Chain chain{.rules = {multicast()}};
-    const std::string self = mesh_.directory.self().text();
-    Peers others;
-    for (const char* label : {kOnHost, kIsHost}) {
-      others.pods.push_back(
-          mesh_selection({{.key = label, .op = Requirement::Operator::exists, .values = {}},
-                          {.key = label, .op = Requirement::Operator::not_in, .values = {self}}}));
-    }
+    const Rule others{.peers = reported_by_others(mesh_.directory.self())};
     // Only a flooded frame comes from the overlay for another host's address.
-    write(Direction::egress, {.peers = others},
-          lacks_mark(kLocalMark) + (mode == Mode::enforce ? "drop" : "accept"), chain);
+    matches_.write(Direction::egress, others,
+                   lacks_mark(kLocalMark) + (mode == Mode::enforce ? "drop" : "accept"), chain);
     // The target's host judges too. But if a denied packet left this one, conntrack would let
     // packets of the opposite direction in as its replies, as in UDP hole punching.
-    write(Direction::egress, {.peers = others}, "jump by_source", chain);
-    for (const rules::Rule& rule : mesh_.set.file.rules)
-      write_pairs(rule, rule.sources, unreported(rule.targets), chain);
+    matches_.write(Direction::egress, others, "jump by_source", chain);
+    write_unreported(Direction::egress, chain);
     hang("rest_of", prefix::kOwnNode, std::move(chain));
   }
 
   // What enters the mesh from this host's other networks, where no name can be believed.
   void entry() {
     Chain chain{.rules = {multicast()}};
-    for (const rules::Rule& rule : mesh_.set.file.rules)
-      write_pairs(rule, unreported(rule.sources), rule.targets, chain);
+    write_unreported(Direction::ingress, chain);
     hang("entry_of", prefix::kEgress, std::move(chain));
   }
+
+  bool has_resolved_names() const { return matches_.has_resolved_names(); }
 
  private:
   bool ipv4() const { return family_ == Family::ipv4; }
@@ -132,81 +106,77 @@ class MeshWriter {
         define(out_.definitions, kind, std::move(chain));
   }
 
-  // By a container's name; "" for all containers here, "@" for the host.
-  std::map<std::string, std::vector<const rules::Rule*>> lines_by_word(bool as_target) const {
-    std::map<std::string, std::vector<const rules::Rule*>> out;
-    for (const rules::Rule& rule : mesh_.set.file.rules) {
-      for (const Party& party : as_target ? rule.targets : rule.sources) {
-        if (!party.host.empty() && mesh_.set.host(party.host) != mesh_.directory.self()) continue;
-        if (party.kind == Party::Kind::containers) out[party.name].push_back(&rule);
-        if (party.kind == Party::Kind::host) out["@"].push_back(&rule);
-      }
+  // Parties that mean the same addresses here are a group, which has the ID of the first.
+  void group_own_addresses() {
+    for (const auto& [address, end] : mesh_.directory.ends()) {
+      if (end.host != mesh_.directory.self() || address.family() != family_) continue;
+      for (const auto id : index_.naming(end))
+        own_[id].push_back(address);
     }
-    return out;
+    std::map<std::vector<IpAddr>, RuleIndex::PartyId> first;
+    for (const auto& [id, addresses] : own_)
+      group_of_[id] = first.try_emplace(addresses, id).first->second;
   }
 
-  std::string chain_of(Direction direction, const std::vector<const rules::Rule*>& lines) {
+  PartyIds groups_among(const PartyIds& parties) const {
+    PartyIds out;
+    for (const auto id : parties) {
+      if (const auto at = group_of_.find(id); at != group_of_.end()) out.push_back(at->second);
+    }
+    return rules::distinct(std::move(out));
+  }
+
+  PartyIds named(PartyIds parties) const {
+    std::erase_if(parties, [this](auto id) { return !is_named(index_.parties()[id]); });
+    return parties;
+  }
+
+  // Those that can match an address of this family that no host reports.
+  PartyIds unreported(PartyIds parties) const {
+    std::erase_if(parties, [this](auto id) {
+      const rules::Party& party = index_.parties()[id];
+      return is_named(party) ||
+             (party.kind == rules::Party::Kind::block && party.block.family() != family_);
+    });
+    return parties;
+  }
+
+  std::string jumping_to(char kind, const std::vector<std::string>& chains) {
+    if (chains.size() == 1) return chains.front();
     Chain chain;
-    for (const rules::Rule* rule : lines) {
-      // rest() has the other targets.
-      const std::vector<Party> peers =
-          direction == Direction::ingress ? rule->sources : named(rule->targets);
-      if (peers.empty()) continue;
-      write(direction, {.peers = peers_of(peers), .ports = port_matches(*rule)}, "accept", chain);
+    for (const std::string& name : chains)
+      chain.rules.push_back("jump " + name);
+    return define(out_.definitions, kind, std::move(chain));
+  }
+
+  // The lines that have `*` or an IP block as a source (ingress) or as a target (egress).
+  void write_unreported(Direction direction, Chain& into) {
+    const bool ingress = direction == Direction::ingress;
+    std::map<PartyIds, std::vector<Grant>> by_parties;
+    for (const RuleIndex::Line& line : index_.lines()) {
+      PartyIds parties = unreported(ingress ? line.sources : line.targets);
+      if (parties.empty()) continue;
+      by_parties[std::move(parties)].push_back(
+          {ingress ? line.targets : line.sources, &line.ports});
     }
-    return define(out_.definitions, prefix::kPolicy, std::move(chain));
-  }
-
-  void write_pairs(const rules::Rule& rule, const std::vector<Party>& sources,
-                   const std::vector<Party>& targets, Chain& into) {
-    if (sources.empty() || targets.empty()) return;
-    Chain from;
-    write(Direction::ingress, {.peers = peers_of(sources), .ports = port_matches(rule)}, "accept",
-          from);
-    if (from.rules.empty()) return;
-    write(Direction::egress, {.peers = peers_of(targets)},
-          "jump " + define(out_.definitions, prefix::kPolicy, std::move(from)), into);
-  }
-
-  // Its peers are sources for ingress, and targets for egress.
-  void write(Direction direction, const Rule& rule, const std::string& verdict, Chain& into) {
-    RuleWriter(cluster_, policy_, direction, family_, into.rules, out_.definitions)
-        .write(rule, verdict);
-  }
-
-  std::optional<Peers> peers_of(const std::vector<Party>& parties) const {
-    Peers out;
-    for (const Party& party : parties) {
-      if (party.kind == Party::Kind::anything) return std::nullopt;
-      if (party.kind == Party::Kind::block) {
-        out.blocks.push_back(block_of(party.block));
-      } else {
-        out.pods.push_back(selection_of(party));
-      }
+    std::map<std::string, PartyIds> by_chain;
+    for (const auto& [parties, grants] : by_parties) {
+      Chain chain = matches_.accepting(ingress ? Direction::egress : Direction::ingress, grants);
+      if (chain.rules.empty()) continue;
+      PartyIds& all = by_chain[define(out_.definitions, prefix::kPolicy, std::move(chain))];
+      all.insert(all.end(), parties.begin(), parties.end());
     }
-    return out;
+    for (auto& [name, parties] : by_chain)
+      matches_.write(direction, rules::distinct(std::move(parties)), "jump " + name, into);
   }
 
-  IpBlock block_of(const IpNet& block) const {
-    if (block.prefix_len() != 0) return {block, {}};
-    return {block, rules::outside_default(block.family(), mesh_.directory.range())};
-  }
-
-  PodSelection selection_of(const Party& party) const {
-    std::vector<Requirement> all;
-    if (!party.name.empty()) all.push_back(label_is(party.name, ""));
-    if (!party.host.empty()) {
-      all.push_back(label_is(party.kind == Party::Kind::host ? kIsHost : kOnHost,
-                             mesh_.set.host(party.host).text()));
-    }
-    return mesh_selection(std::move(all));
-  }
-
-  const Cluster& cluster_;
   const MeshRules& mesh_;
+  const RuleIndex& index_;
   const Family family_;
   Wanted& out_;
-  const Policy policy_;  // RuleWriter reads it for named ports alone
+  MeshMatches matches_;
+  std::map<RuleIndex::PartyId, std::vector<IpAddr>> own_;  // the addresses here that a party means
+  std::map<RuleIndex::PartyId, RuleIndex::PartyId> group_of_;
 };
 
 // The inet table believes such a source address, and the bridge table keeps others from using it.
@@ -217,31 +187,16 @@ void reserve_address(const IpAddr& address, Wanted& out) {
 
 }  // namespace
 
-std::string mesh_pod_key(const IpAddr& address) {
-  return std::string(kMeshNamespace) + "/" + address.text();
-}
-
-Pod mesh_pod(const rules::End& end) {
-  std::vector<std::pair<std::string, std::string>> labels{
-      {end.is_host ? kIsHost : kOnHost, end.host.text()}};
-  for (const std::string& name : end.names)
-    labels.emplace_back(name, "");
-  return {.name_space = kMeshNamespace,
-          .name = end.address.text(),
-          .node = end.host.text(),
-          .labels = Labels(std::move(labels)),
-          .addresses = {end.address}};
-}
-
-Wanted compile_mesh(const Cluster& cluster, const MeshRules& mesh, Mode mode,
-                    const std::vector<PodPort>& ports) {
+Wanted compile_mesh(const Cluster& cluster, const MeshRules& mesh, const rules::RuleIndex& index,
+                    Mode mode, const std::vector<PodPort>& ports) {
   Wanted out;
   for (const Family family : kFamilies) {
-    MeshWriter writer(cluster, mesh, family, out);
+    MeshWriter writer(cluster, mesh, index, family, out);
     writer.own_addresses(Direction::ingress);
     writer.own_addresses(Direction::egress);
     writer.rest(mode);
     writer.entry();
+    out.has_resolved_names = out.has_resolved_names || writer.has_resolved_names();
   }
   for (const std::string_view port : kOverlayPorts)
     out.local["closed_in"][port_key(port)];

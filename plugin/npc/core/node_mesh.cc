@@ -3,7 +3,7 @@
 #include <algorithm>
 
 #include "plugin/npc/core/internal/node_state.h"
-#include "router/rules/verdict.h"
+#include "plugin/npc/core/mesh_labels.h"
 
 namespace weft::npc {
 
@@ -35,7 +35,10 @@ void NodePolicy::on_mesh(TimePoint now, std::shared_ptr<const MeshRules> next) {
     s.change_pod(now, mesh_pod_key(address), &pod);
   }
   s.kind_synced.fill(true);
-  if (!before || before->stamp != s.mesh->stamp || old.range() != directory.range()) s.stale = true;
+  const bool new_rules = !before || before->stamp != s.mesh->stamp;
+  if (new_rules) s.rule_index = rules::RuleIndex(s.mesh->set);
+  s.stale = s.stale || new_rules || old.range() != directory.range() ||
+            (s.wanted.has_resolved_names && old.ends() != directory.ends());
   s.hurry(now);
 }
 
@@ -48,7 +51,7 @@ void NodePolicy::on_bridge_ports(TimePoint now, std::vector<PodPort> ports) {
 }
 
 void NodePolicy::State::recompile_mesh() {
-  Wanted next = compile_mesh(cluster, *mesh, options.mode, bridge_ports);
+  Wanted next = compile_mesh(cluster, *mesh, rule_index, options.mode, bridge_ports);
   members.keep(next.definitions, cluster);
   next.edition = wanted.edition + 1;
   wanted = std::move(next);
@@ -81,7 +84,7 @@ bool NodePolicy::State::mesh_forbids(const Connection& connection) const {
   }
   const rules::Attempt attempt{
       from, to, rules::protocol_of(connection.protocol, to.address.family()), connection.port};
-  return judged && !rules::Judge(mesh->set, directory).decide(attempt).allowed;
+  return judged && !rule_index.allows(attempt, directory.range());
 }
 
 }  // namespace weft::npc

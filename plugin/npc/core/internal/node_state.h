@@ -111,6 +111,7 @@ struct NodePolicy::State {
   Wanted wanted;
 
   std::shared_ptr<const MeshRules> mesh;
+  rules::RuleIndex rule_index;  // of mesh->set
   std::vector<PodPort> bridge_ports;
   std::map<IpAddr, TimePoint> departed;  // since when no host reports them
 
