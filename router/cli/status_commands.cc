@@ -28,7 +28,8 @@ struct StatusOptions {
 
 Result<Verdict, Failure> judge_status(const Api& api, const CheckOptions& options) {
   bool ready = true;  // the report says it as well
-  auto answer = api.read({.target = "/report", .wants_json = true}, &ready);
+  // An older weaver ignores the parameter, and sends the whole report.
+  auto answer = api.read({.target = "/report?only=health", .wants_json = true}, &ready);
   if (!answer) return answer.error();
   const auto report = parse_json(*answer);
   if (!report.is_object()) return Failure{"the daemon's report is not valid JSON"};

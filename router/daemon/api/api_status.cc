@@ -97,8 +97,20 @@ void serve_subnet_routes(const ApiCall& call) {
   reply_status(call, status_subnet_routes, subnet_routes_report);
 }
 
+// The whole report has every connection of the mesh, which is too much for a check that polls.
+HttpResponse health_reply(const Snapshot& snapshot) {
+  const Json whole = report(snapshot);
+  Json out = Json::object();
+  for (const char* key : {"Ready", "Degraded", "Conditions"})
+    out[key] = whole.value(key, Json());
+  return json_reply(json_text(out));
+}
+
 void serve_report(const ApiCall& call) {
   const HttpRequest& request = call.request();
+  if (request.parameter("only") == "health") {
+    return call.render("health", health_reply, gossip::Detail::brief);
+  }
   std::vector<std::string> formats;
   for (const auto& [name, value] : request.parameters) {
     if (name == "format") formats.push_back(value);
