@@ -110,9 +110,16 @@ CLI::Option* add_duration_option(CLI::App& app, const std::string& name,
                                  std::optional<std::size_t>& seconds,
                                  const std::string& description) {
   const std::map<std::string, std::size_t> units{{"s", 1}, {"m", 60}, {"h", 3600}};
+  // CLI11 would read "-1s" as the largest duration. The transform that is added last runs first.
+  const CLI::Validator not_negative(
+      [](const std::string& text) -> std::string {
+        return text.starts_with('-') ? "a duration cannot be negative" : "";
+      },
+      "");
   return app.add_option(name, seconds, description)
       ->option_text("DURATION")
-      ->transform(CLI::AsNumberWithUnit(units));
+      ->transform(CLI::AsNumberWithUnit(units))
+      ->transform(not_negative);
 }
 
 void add_admin_key_option(CLI::App& app, std::string& key_file) {

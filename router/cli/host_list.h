@@ -25,8 +25,9 @@ struct ListedHost {
 
   const std::string& label() const { return nickname.empty() ? name : nickname; }
   bool is_absent() const { return state == "offline" || state == "unreachable"; }
-  // By peer name or nickname.
-  bool is_called(const std::string& host) const { return host == name || host == nickname; }
+  bool is_called(const std::string& host) const {
+    return host == name || host == nickname || host == address;
+  }
 };
 
 // Ordered by nickname, with numbers by their value. Nothing if the text is not such a reply.

@@ -68,7 +68,12 @@ ExitCode show_hosts(const Context& context, const HostsOptions& options) {
 
 Action declare_hosts(CLI::App& app) {
   auto options = std::make_shared<HostsOptions>();
-  app.add_option("HOST", options->host, "Show the details of this host: a nickname or peer name")
+  // A script with an unset variable would otherwise check all hosts instead of one.
+  const auto is_given = [](const std::string& text) -> std::string {
+    return text.empty() ? "the name is empty" : "";
+  };
+  app.add_option("HOST", options->host, "Show only this host: a nickname, peer name or address")
+      ->check(is_given)
       ->type_name(kHostArgument);
   add_check_options(app, options->check);
   return [options](const Context& context) {

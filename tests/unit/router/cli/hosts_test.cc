@@ -70,6 +70,16 @@ TEST_CASE("cli hosts: --check fails for a problem or an absent member, and not f
   CHECK(api.run({"hosts"}).code == 0);
 }
 
+TEST_CASE("cli hosts: an address selects a host, and an empty name is an error") {
+  FakeApi api;
+  nlohmann::json host = host_entry(2, "degraded", "ip-forward-off");
+  host["Address"] = "198.51.100.7";
+  serve_hosts(api, {host_entry(1, "ok"), host});
+  CHECK(api.run({"hosts", "--check", "198.51.100.7"}).code == 3);
+  CHECK(api.run({"hosts", "--check", "198.51.100.8"}).code == 1);
+  CHECK(api.run({"hosts", "--check", ""}).code == 2);
+}
+
 TEST_CASE("cli status: --ignore skips a code, and a weaver that is starting is not healthy yet") {
   FakeApi api;
   api.on("GET /status", 200, "text\n");
@@ -81,6 +91,7 @@ TEST_CASE("cli status: --ignore skips a code, and a weaver that is starting is n
   CHECK(api.run({"status", "--check", "--ignore", "range-full"}).code == 0);
   CHECK(api.run({"status", "--ignore", "range-full"}).code == 2);
   CHECK(api.run({"status", "--check", "--wait", "soon"}).code == 2);
+  CHECK(api.run({"status", "--check", "--ignore", "range-full", "--wait=-1s"}).code == 2);
   api.on("GET /report", 200, R"({"Conditions": [{"Code": "starting", "Severity": "advice"}]})");
   CHECK(api.run({"status", "--check", "--wait", "0"}).code == 3);
 }
