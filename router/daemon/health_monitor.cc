@@ -6,6 +6,7 @@
 
 #include "base/version.h"
 #include "router/daemon/status/hosts_format.h"
+#include "router/dataplane/forwarding/heartbeat.h"
 
 namespace weft::daemon {
 namespace {
@@ -49,16 +50,20 @@ HealthMonitor::HealthMonitor(Parts parts, const StoredState& stored)
 void HealthMonitor::check() {
   const Snapshot snapshot = parts_.diagnose();
   const std::size_t host_count = snapshot.mesh.peers.size();
-  timer_.arm(snapshot.now + health::check_interval(host_count));
+  // Together with the heartbeats: on an idle host, a wakeup costs as much as the check.
+  constexpr Duration kBeat = std::chrono::seconds(1);
+  timer_.arm(overlay::next_beat(snapshot.now + health::check_interval(host_count) - kBeat, kBeat));
   // Both fields are bounded, and the inventory leaves room for them.
   const health::HostHealth own = own_health(snapshot.conditions);
   if (!leaving_ && pacer_.on_check(snapshot.now, own, host_count)) {
     static_cast<void>(parts_.config.set_field(trust::kHealthTag, health::write(own)));
   }
   const std::vector<PeerName> departed = table_.announced();
-  static_cast<void>(parts_.config.set_field(
-      trust::kDeparturesTag,
-      departed.empty() ? std::nullopt : std::optional(health::write_departures(departed))));
+  if (std::exchange(announced_, departed) != departed) {
+    static_cast<void>(parts_.config.set_field(
+        trust::kDeparturesTag,
+        departed.empty() ? std::nullopt : std::optional(health::write_departures(departed))));
+  }
   const bool changed = table_.revision() != stored_revision_;
   if (snapshot.now >= stored_at_ + (changed ? kChangesStoredEvery : kSightingsStoredEvery)) store();
 }
@@ -128,13 +133,21 @@ void HealthMonitor::read_reports() {
       news.revision(trust::kHealthTag) + news.revision(trust::kDeparturesTag);
   if (std::exchange(reports_revision_, revision) == revision) return;
   view_.reports.clear();
+  auto before = std::exchange(parsed_, {});
   for (const auto& [name, held] : news.reports()) {
     const trust::ReportFields& fields = held.report.fields;
     const auto field = fields.find(trust::kHealthTag);
-    auto parsed = field == fields.end() ? std::nullopt : health::parse_health(field->second);
-    if (!parsed) continue;
+    if (field == fields.end()) continue;
+    Parsed& parsed = parsed_[name] = std::move(before[name]);
+    if (parsed.field != field->second) {
+      parsed = {.field = field->second};
+      if (auto read = health::parse_health(parsed.field)) {
+        parsed.health = std::make_shared<const health::HostHealth>(std::move(*read));
+      }
+    }
+    if (!parsed.health) continue;
     health::MeshView::Report& report = view_.reports[name];
-    report.health = std::make_shared<const health::HostHealth>(std::move(*parsed));
+    report.health = parsed.health;
     report.current = !held.stale_since;
     if (const auto departed = fields.find(trust::kDeparturesTag); departed != fields.end()) {
       report.departures = health::parse_departures(departed->second);

@@ -41,6 +41,11 @@ class HealthMonitor {
   void on_stop() { store(); }
 
  private:
+  struct Parsed {
+    Bytes field;
+    std::shared_ptr<const health::HostHealth> health{};  // null: it is invalid
+  };
+
   void check();
   void store();
   health::HostHealth own_health(const Conditions& conditions) const;
@@ -52,9 +57,11 @@ class HealthMonitor {
   health::HostTable table_;
   health::ReportPacer pacer_;
   health::MeshView view_;
+  std::map<PeerName, Parsed> parsed_;  // so that one host's new report is the only one parsed
   std::optional<std::uint64_t> topology_revision_, reports_revision_;
   std::map<PeerName, std::pair<health::CutVertex, TimePoint>> cut_vertices_;  // and since when
   std::optional<crypto::HostKey> signed_with_;
+  std::vector<PeerName> announced_;  // the departures in our report
   bool leaving_ = false;
   std::uint64_t stored_revision_ = 0;
   TimePoint stored_at_;
