@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // The node's part in failure detection: neighbors that are silent or stalled, suspicions that make
 // other hosts probe a resting link (`watch1`), and peers that no frame can reach.
+#include <algorithm>
 #include <array>
 #include <utility>
 
@@ -26,7 +27,13 @@ void Node::on_overlay_stalled(TimePoint now, LinkId id, Effects& out) {
   auto* link = links_.find(id);
   if (link == nullptr || !link->established || std::exchange(link->stalled, true)) return;
   // With so few connections, the stalled ones may be all that holds the mesh together.
-  if (discovery_.is_partial() && !config_.partial_mesh && config_.conn_limit < kSharingLimitMin) {
+  const bool scarce =
+      discovery_.is_partial() && !config_.partial_mesh && config_.conn_limit < kSharingLimitMin;
+  // An older host would stay healthy: it reports a peer only when no connection leads there.
+  const bool misleads = std::ranges::any_of(links_.connections(), [link](const PeerLink* other) {
+    return other != link && !other->theirs->watch;
+  });
+  if (scarce || misleads) {
     return close_link(id, {.reason = "the peer's weaver does not respond", .no_overlay = true});
   }
   log(LogLevel::warning, *link,
