@@ -296,6 +296,7 @@ def _instant(world: World, one: Line) -> None:
             host.software.add("vpn")
         elif one.kind == "stalled-proxy":
             _need(host.kind == "proxy", "it has no proxy")
+            _need(not host.released, "a host of the release waits a minute for a stalled tunnel")
         elif one.kind.startswith("docker-"):
             _need_docker(host)
 
