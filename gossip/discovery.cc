@@ -48,7 +48,8 @@ void Discovery::refresh(TimePoint now, const Mesh& mesh) {
   const std::size_t targets = mesh.connector.texts().size();
   const bool changed = revision_ != mesh.topology.revision() ||
                        book_revision_ != mesh.book.revision() || targets_ != targets;
-  if (!config_.enabled || (!changed && !again)) return;
+  const bool due = wave_.until() && *wave_.until() <= now;
+  if (!config_.enabled || (!changed && !again && !due)) return;
   book_revision_ = mesh.book.revision();
   revision_ = mesh.topology.revision();
   is_stale_ = false;
@@ -72,6 +73,8 @@ void Discovery::refresh(TimePoint now, const Mesh& mesh) {
       if (name != self && !mesh.table.contains(name)) find(mesh, record);
     }
   }
+  if (config_.partial_mesh) wave_.update(now, mesh.topology);
+  if (wave_.until()) found_.clear();
   find_lost(now, mesh);
   find_in_book(mesh);
   if (avoided_) std::erase_if(found_, [this](const auto& one) { return avoided_(one.first.ip); });
@@ -118,7 +121,11 @@ void Discovery::find_some(const Mesh& mesh) {
     return (have + goal + 1) / 2;
   };
   fill(halfway_to(enough), false);
-  if (limit >= kSharingLimitMin) fill(halfway_to(limit / 2), true);
+  // Peers that have enough connections dial nobody.
+  const auto dialing = std::ranges::count_if(
+      ranked, [&](const PeerRecord* record) { return record->connections.size() < enough; });
+  const bool settled = static_cast<std::size_t>(dialing) < limit / kDialReserve;
+  if (limit >= kSharingLimitMin) fill(settled ? limit / 2 : halfway_to(limit / 2), true);
 }
 
 bool Discovery::needs_target(PeerName peer, std::size_t connections, bool refused_at_limit) const {

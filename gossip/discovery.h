@@ -17,6 +17,7 @@
 #include "base/time_point.h"
 #include "gossip/address_book.h"
 #include "gossip/connector.h"
+#include "gossip/join_wave.h"
 #include "gossip/link_id.h"
 #include "gossip/link_plan.h"
 #include "gossip/topology.h"
@@ -55,6 +56,8 @@ class Discovery {
   void avoid(Avoided avoided);
   // Brings found() up to date, if something has changed.
   void refresh(TimePoint now, const Mesh& mesh);
+  // When refresh() is due although nothing has changed.
+  std::optional<TimePoint> next_deadline() const { return wave_.until(); }
 
   const std::map<Endpoint, PeerName>& found() const { return found_; }
   // Whether only the address book leads to this address.
@@ -90,6 +93,7 @@ class Discovery {
 
   Config config_;
   Avoided avoided_;
+  JoinWave wave_;
   std::map<Endpoint, PeerName> found_;
   std::uint64_t revision_ = 0;  // of the topology that found_ was made of
   std::uint64_t book_revision_ = 0;

@@ -271,6 +271,8 @@ class Node {
   void shed(std::size_t keep, std::string_view why);
   bool may_close_spare_links() const;
   void close_spare_links();
+  bool is_unneeded_target(Endpoint at, PeerName peer, bool refused) const;
+  void cancel_unneeded_handshakes();
 
   // node_health.cc
   void on_suspicion(const PeerLink& from, ByteView body);
@@ -368,6 +370,7 @@ class Node {
   TimePoint now_{};         // of the event
   Effects* out_ = nullptr;  // output of the current event; null between events
   Timers<Timer> timers_;
+  TokenBucket prompt_routes_{10, std::chrono::seconds(1)};  // see kRoutesDelayBusy
   bool started_ = false;
   TimePoint ring_awaited_until_{};  // we have none, and have asked a neighbour
   std::optional<TimePoint> collect_latest_;

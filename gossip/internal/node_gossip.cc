@@ -254,7 +254,12 @@ void Node::gossip_to_some(std::string_view channel, PeerName except, const Datum
 }
 
 void Node::broadcast_from(std::string_view channel, PeerName origin, const Datum& datum) {
-  settle_routes();
+  // Each host's report would cost every relay a route calculation. Neighbors compare reports after
+  // the topology has changed, which repairs a broadcast that followed outdated routes.
+  const bool may_be_outdated = topology_.peers().size() > LinkPlan::kFullMeshMax &&
+                               channel == to_string(Channel::config) && origin != config_.name &&
+                               routes_.unicast_all().contains(origin);
+  if (!may_be_outdated) settle_routes();
   for (auto peer : routes_.broadcast_all(origin)) {
     auto* link = links_.neighbour(peer);
     // These learn the topology by delta gossip.

@@ -19,6 +19,8 @@ inline constexpr std::chrono::seconds kCollectDelay{3};
 // Under steady news the collection still happens this long after it was first due.
 inline constexpr std::chrono::seconds kCollectDelayMax{10};
 inline constexpr std::chrono::milliseconds kRoutesDelay{100};
+// SPF back-off, as in RFC 8405: the delay while a large mesh keeps changing.
+inline constexpr std::chrono::milliseconds kRoutesDelayBusy{500};
 // How long a host without a ring waits for one neighbour's before it asks another.
 inline constexpr std::chrono::seconds kRingAwaitedFor{1};
 // A peer that closes a link this soon after the introduction has refused it.

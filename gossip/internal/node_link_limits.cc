@@ -111,4 +111,26 @@ void Node::close_spare_links() {
   run_connector_now();
 }
 
+bool Node::is_unneeded_target(Endpoint at, PeerName peer, bool refused) const {
+  if (!peer.known()) peer = discovery_.peer_at(at);
+  return routes_.unicast_all().contains(peer) &&
+         !discovery_.needs_target(peer, links_.table().size(), refused);
+}
+
+// A seed answers few handshakes at a time. A host that has joined meanwhile leaves its place in
+// the queue to those that have not.
+void Node::cancel_unneeded_handshakes() {
+  if (!discovery_.is_partial()) return;
+  std::vector<LinkId> unneeded;
+  for (const auto& [id, link] : links_.all()) {
+    if (link.outbound && link.stream && !link.ready && link.proxy_target.empty() &&
+        connector_.is_direct(link.remote) && !discovery_.found().contains(link.remote) &&
+        is_unneeded_target(link.remote, PeerName(), false)) {
+      unneeded.push_back(id);
+    }
+  }
+  for (const LinkId id : unneeded)
+    close_link(id, {.reason = "not needed: other hosts lead there", .spare = true});
+}
+
 }  // namespace weft::gossip

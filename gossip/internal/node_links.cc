@@ -247,7 +247,12 @@ void Node::pump(LinkId id) {
 
 void Node::answer_strangers() {
   timers_.cancel(Timer::answers);
-  for (auto id : std::exchange(asking_, {})) {
+  // Hosts that start together wait at all seeds in the same order, and each needs only one answer.
+  std::vector<LinkId> waiting(asking_.begin(), asking_.end());
+  asking_.clear();
+  for (std::size_t left = waiting.size(); waiting.size() > kUnprovedMax && left > 1; --left)
+    std::swap(waiting[left - 1], waiting[rng_.below(left)]);
+  for (const LinkId id : waiting) {
     auto* link = links_.find(id);
     if (link == nullptr) continue;
     if (!guesses_.allows(now_, link->remote.ip)) {

@@ -95,7 +95,9 @@ void Node::run_connector_now() {
 }
 
 void Node::request_routes() {
-  timers_.arm_unless_armed(Timer::routes, now_ + kRoutesDelay);
+  if (timers_.armed(Timer::routes)) return;
+  const bool busy = topology_.peers().size() > LinkPlan::kFullMeshMax && !prompt_routes_.take(now_);
+  timers_.arm(Timer::routes, now_ + (busy ? kRoutesDelayBusy : kRoutesDelay));
 }
 
 void Node::settle_routes() {
@@ -141,12 +143,22 @@ void Node::collect_peers() {
 
 void Node::gossip_periodically() {
   timers_.arm(Timer::gossip, now_ + kGossipInterval);
+  // A comparison repairs both ends, so a few suffice. All channels then share one packet.
+  constexpr std::size_t kPartnersMax = 4;
+  const bool large = topology_.peers().size() > LinkPlan::kFullMeshMax;
+  settle_routes();
+  auto partners = large ? exchange_.some_neighbours(PeerName(), true) : std::vector<PeerName>();
+  partners.resize(std::min(partners.size(), kPartnersMax));
   for (auto channel : own_channels(channels_)) {
     // Most meshes have no signed configuration.
     if (channel == to_string(Channel::config) && !channels_.hash(now_, Channel::config)) continue;
     // All would find the same difference, which is under way, and send it to us.
     const bool compared = exchange_.amid_changes() && channel == to_string(Channel::topology);
-    gossip_to_some(channel, PeerName(), Datum{.everything = true}, compared);
+    gossip_to_some(channel, PeerName(), Datum{.everything = true}, compared || large);
+    for (const PeerName peer : partners) {
+      PeerLink* link = links_.neighbour(peer);
+      if (link != nullptr && !compared) outbox_.gossip(*link, channel, Datum{.everything = true});
+    }
   }
   trust_.on_gossip_round();
   carry_out_trust();
@@ -185,10 +197,11 @@ void Node::run_connector() {
                               .connector = connector_,
                               .book = book_,
                               .plan = plan_});
+    cancel_unneeded_handshakes();
   }
   auto plan = connector_.plan(now_, surroundings());
   timers_.cancel(Timer::connector);
-  if (const auto next = connector_.next_deadline())
+  if (const auto next = earliest(connector_.next_deadline(), discovery_.next_deadline()))
     timers_.arm(Timer::connector, std::max(*next, now_ + kConnectorPause));
   for (auto& host : plan.resolve)
     out_->emplace_back(Resolve{std::move(host)});
@@ -209,9 +222,7 @@ Connector::Surroundings Node::surroundings() const {
       .order = config_.name.value()};
   if (discovery_.is_partial()) {
     around.is_unneeded = [this](Endpoint at, PeerName peer, bool refused) {
-      if (!peer.known()) peer = discovery_.peer_at(at);
-      return routes_.unicast_all().contains(peer) &&
-             !discovery_.needs_target(peer, links_.table().size(), refused);
+      return is_unneeded_target(at, peer, refused);
     };
   }
   for (const auto* link : links_.connections()) {

@@ -212,7 +212,7 @@ class Peer final : private gossip::ChannelStates, private ipam::MeshView {
   void review_postponed(TimePoint now, gossip::Channel channel, gossip::Effects& raised);
   void stop_reconciling_with(TimePoint now, PeerName neighbor, gossip::Effects& raised);
   void on_reconcile_deadline(TimePoint now, PeerEffects& out);
-  void compare_with_all(TimePoint now, gossip::Channel channel, gossip::Effects& raised);
+  void compare_with_neighbors(TimePoint now, gossip::Channel channel, gossip::Effects& raised);
   void carry_reconciliation(TimePoint now, gossip::Channel channel, Reconciler::Effects& effects,
                             gossip::Effects& raised);
   // peer_config.cc

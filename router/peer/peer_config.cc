@@ -71,7 +71,7 @@ void Peer::carry_config(TimePoint now, PeerName origin, ConfigNews::Effects news
     datum.messages.push_back(std::move(*state));
     node_.broadcast_through(now, kChannel, relay, datum, raised);
   }
-  if (news.compare) compare_with_all(now, kChannel, raised);
+  if (news.compare) compare_with_neighbors(now, kChannel, raised);
 }
 
 }  // namespace weft::peer

@@ -66,7 +66,7 @@ void Peer::pass_on_names(TimePoint now, PeerName origin, NameNews::Heard heard,
     node_.broadcast_message(now, kNames, origin, name_news_->message(now, std::move(heard.foreign)),
                             raised);
   }
-  if (heard.compare) compare_with_all(now, kNames, raised);
+  if (heard.compare) compare_with_neighbors(now, kNames, raised);
   tell_own_names(now, heard.own, raised, out);
 }
 

@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/mix.h"
 #include "router/peer/peer.h"
 
 namespace weft::peer {
@@ -66,9 +67,19 @@ void Peer::on_reconcile_deadline(TimePoint now, PeerEffects& out) {
   }
 }
 
-void Peer::compare_with_all(TimePoint now, gossip::Channel channel, gossip::Effects& raised) {
+void Peer::compare_with_neighbors(TimePoint now, gossip::Channel channel, gossip::Effects& raised) {
   const auto comparisons = node_.comparisons(channel);
+  // Each change of the topology makes every host compare. The spanning tree reaches all of them,
+  // and about one more neighbor bypasses a host in the tree that is stalled or too old.
+  constexpr std::size_t kAllComparedMax = 32;  // hosts
+  const auto is_skipped = [&](PeerName neighbor) {
+    const auto draw =
+        mix(mix(node_.topology().revision() ^ node_.name().value()) ^ neighbor.value());
+    return node_.topology().peers().size() > kAllComparedMax && draw % comparisons.size() != 0 &&
+           !std::ranges::binary_search(node_.routes().tree_neighbours(), neighbor);
+  };
   for (const auto& [neighbor, comparison] : comparisons) {
+    if (comparison == gossip::Comparison::parts && is_skipped(neighbor)) continue;
     if (comparison == gossip::Comparison::hash && reconciles(channel)) {
       reconcilers_.at(channel).compare_with_older(now, neighbor, comparisons.size());
     } else {

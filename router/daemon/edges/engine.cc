@@ -5,6 +5,7 @@
 #include <iterator>
 #include <utility>
 
+#include "gossip/coalesce.h"
 #include "router/daemon/control/log.h"
 
 namespace weft::daemon {
@@ -15,12 +16,19 @@ namespace {
 constexpr int kPathMtuRoundsMax = 8;
 
 constexpr std::chrono::milliseconds kWorthMoving{50};
+// The probes and frames of one batch must fit into the workers' queues.
+constexpr std::size_t kTunnelBatchMax = 16;
 
 // Messages and the end of their stream keep their order, and wait for the disk.
 bool awaits_commit(const gossip::Effect& effect) {
   return std::holds_alternative<gossip::Send>(effect) ||
          std::holds_alternative<gossip::Close>(effect) ||
          std::holds_alternative<gossip::Joined>(effect);
+}
+
+bool is_for_tunnels(const gossip::Effect& effect) {
+  return std::holds_alternative<gossip::LinkReady>(effect) ||
+         std::holds_alternative<gossip::OverlayControl>(effect);
 }
 
 // Nobody is told of these, and losing them in a crash breaks no promise.
@@ -141,13 +149,10 @@ void Engine::flush() {
   });
   if (effects.pod_news && pod_news_) pod_news_();
   if (effects.config_news && config_news_) config_news_();
-  for (gossip::Effect& effect : std::exchange(effects.mesh, {})) {
-    if (waits && awaits_commit(effect)) {
-      effects.mesh.push_back(std::move(effect));
-    } else {
-      carry_out(effect);
-    }
-  }
+  gossip::Effects at_once;
+  for (gossip::Effect& effect : std::exchange(effects.mesh, {}))
+    (waits && awaits_commit(effect) ? effects.mesh : at_once).push_back(std::move(effect));
+  carry_out(std::move(at_once));
   arm();
   if (!waits) return finish(std::move(turn));
   if (disk_stalls_) send_unstored({&effects});
@@ -212,8 +217,7 @@ void Engine::send_unstored(const std::vector<peer::PeerEffects*>& turns) {
     move_to_end(turn->mesh, messages.mesh);
   }
   withhold_from(messages);
-  for (gossip::Effect& effect : messages.mesh)
-    carry_out(effect);
+  carry_out(std::move(messages.mesh));
 }
 
 void Engine::withhold_from(peer::PeerEffects& turn) {
@@ -241,26 +245,50 @@ void Engine::finish(Turn turn) {
     copy_address_owners();
     if (ring_changed_) ring_changed_();
   }
-  for (gossip::Effect& effect : turn.effects.mesh)
-    carry_out(effect);
+  carry_out(std::move(turn.effects.mesh));
   for (const ipam::effect::Reply& reply : turn.effects.replies)
     answer(reply);
   for (const std::function<void()>& call : turn.done)
     call();
 }
 
-void Engine::carry_out(gossip::Effect& effect) {
+// Each batch for the data plane may end in a new configuration snapshot for the workers, whose cost
+// grows with the mesh. So new links and control messages share a batch.
+void Engine::carry_out(gossip::Effects effects) {
+  gossip::coalesce(effects);
+  std::vector<const gossip::Effect*> batch;
+  for (const gossip::Effect& effect : effects) {
+    if (is_for_tunnels(effect)) {
+      batch.push_back(&effect);
+      if (batch.size() == kTunnelBatchMax) pass_to_tunnels(std::exchange(batch, {}));
+      continue;
+    }
+    if (!std::holds_alternative<gossip::Send>(effect) && !std::holds_alternative<LogLine>(effect)) {
+      pass_to_tunnels(std::exchange(batch, {}));
+    }
+    carry_out_one(effect);
+  }
+  pass_to_tunnels(batch);
+}
+
+void Engine::pass_to_tunnels(const std::vector<const gossip::Effect*>& steps) {
+  if (steps.empty()) return;
+  with_packets([&](TimePoint now, auto& out) {
+    for (const gossip::Effect* step : steps) {
+      if (const auto* control = std::get_if<gossip::OverlayControl>(step)) {
+        parts_.dataplane.on_control(now, control->link, control->payload, out);
+      } else {
+        parts_.dataplane.on_link_ready(now, std::get<gossip::LinkReady>(*step), out);
+      }
+    }
+  });
+}
+
+void Engine::carry_out_one(const gossip::Effect& effect) {
   if (auto* line = std::get_if<LogLine>(&effect)) {
     log(*line);
-  } else if (auto* ready = std::get_if<gossip::LinkReady>(&effect)) {
-    with_packets(
-        [&](TimePoint now, auto& out) { parts_.dataplane.on_link_ready(now, *ready, out); });
   } else if (auto* gone = std::get_if<gossip::LinkGone>(&effect)) {
     with_packets([&](TimePoint now, auto&) { parts_.dataplane.on_link_gone(now, gone->link); });
-  } else if (auto* control = std::get_if<gossip::OverlayControl>(&effect)) {
-    with_packets([&](TimePoint now, auto& out) {
-      parts_.dataplane.on_control(now, control->link, control->payload, out);
-    });
   } else if (auto* message = std::get_if<gossip::ChannelMessage>(&effect)) {
     with_packets([&](TimePoint now, auto& out) {
       parts_.dataplane.on_pair_message(now, message->source, message->payload, out);

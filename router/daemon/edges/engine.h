@@ -101,7 +101,9 @@ class Engine {
   void send_unstored(const std::vector<peer::PeerEffects*>& turns);
   void set_muted();
   void finish(Turn turn);
-  void carry_out(gossip::Effect& effect);
+  void carry_out(gossip::Effects effects);
+  void pass_to_tunnels(const std::vector<const gossip::Effect*>& steps);
+  void carry_out_one(const gossip::Effect& effect);
   void answer(const ipam::effect::Reply& reply);
   void pass_on_events();
   void copy_routes();

@@ -25,6 +25,8 @@ PAIRS = 20
 PADDED_ARP_SIZES = range(150, 300)
 # A daemon floods a request that repeats one of the last 3 s.
 REPEAT_SECONDS = 3
+# So many new hosts dial each other only once the mesh has not grown for this long.
+WAVE_HOSTS, WAVE_QUIET_SECONDS = 16, 3
 
 
 @dataclasses.dataclass(frozen=True)
@@ -36,8 +38,14 @@ class Figure:
 
 def start(mesh: Mesh) -> Iterator[Figure]:
     mesh.hosts.launch(mesh.members)
+    since = time.monotonic()
+    if len(mesh.members) >= WAVE_HOSTS:
+        # At first, all hosts are healthy with links to the seeds alone.
+        mesh.wait_healthy([mesh.witness], since)
+        mesh.sleep(WAVE_QUIET_SECONDS)
+        mesh.settle()
     yield Figure("healthy_s", "all hosts started together are healthy, s",
-                 mesh.wait_healthy(mesh.members, time.monotonic()))
+                 mesh.wait_healthy(mesh.members, since))
 
 
 def idle(mesh: Mesh) -> Iterator[Figure]:

@@ -142,6 +142,33 @@ TEST_CASE("size: default: 64 hosts form a full mesh, and a larger one thins out 
   check_suspicion(mesh, 81);
 }
 
+TEST_CASE(
+    "size: default: hosts that start together wait for the size before they dial each other") {
+  constexpr unsigned kHosts = 80;
+  Mesh mesh;
+  for (unsigned i = 1; i <= kHosts; ++i) {
+    mesh.start(i, by_default(), addresses(1));
+    if (i % 20 == 0) mesh.run_for(2s);
+  }
+  CHECK(mesh.host(1).ready.size() == kHosts - 1);
+  CHECK(totals(mesh, kHosts).links == 2 * (kHosts - 1));
+  mesh.run_for(JoinWave::kQuiet + 3s);
+  CHECK(totals(mesh, kHosts).fewest >= 14);
+}
+
+TEST_CASE("size: default: a wave of joins that never ends delays discovery for a bounded time") {
+  Mesh mesh;
+  unsigned hosts = 20;
+  for (unsigned i = 1; i <= hosts; ++i)
+    mesh.start(i, by_default(), addresses(1));
+  for (Duration waited{}; waited < JoinWave::kWaitMax + 2s; waited += 2s) {
+    if (waited < JoinWave::kWaitMax) CHECK_FALSE(mesh.linked(2, 3));
+    mesh.run_for(2s);
+    mesh.start(++hosts, by_default(), addresses(1));
+  }
+  CHECK(mesh.linked(2, 3));
+}
+
 TEST_CASE("size: default: with all hosts as targets, few are dialed and a dead one is reported") {
   constexpr unsigned kHosts = 80;
   Mesh mesh;
@@ -274,4 +301,16 @@ TEST_CASE("health: stall: the link stays without routes, and distant hosts repor
   CHECK(mesh.run_until([&] { return mesh.converged(); }, 2s));
   CHECK(mesh.node(1).status(mesh.now()).unrouted.empty());
   CHECK(mesh.host(2).gone.empty());
+}
+
+TEST_CASE("health: stall: beside an older host the link is closed, so that it loses the peer") {
+  Mesh mesh;
+  mesh.start(1, {.discovery = false, .delta = false});
+  mesh.start(2, {.discovery = false}, {"10.99.0.1"});
+  mesh.start(3, {.discovery = false}, {"10.99.0.2"});
+  REQUIRE(mesh.run_until([&] { return mesh.converged(); }, 10s));
+  const LinkId link = link_to(mesh, 2, 3);
+  mesh.cut(2, 3);
+  mesh.act(2, [&](Node& node, Effects& out) { node.on_overlay_stalled(mesh.now(), link, out); });
+  CHECK(mesh.run_until([&] { return !mesh.node(1).reachable(name_of(3)); }, 2s));
 }

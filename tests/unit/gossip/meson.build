@@ -1,5 +1,6 @@
 test('gossip', executable('test_gossip',
   ['address_book_test.cc',
+   'coalesce_test.cc',
    'connector_test.cc',
    'delta_wire_test.cc',
    'envelope_wire_test.cc',
