@@ -24,6 +24,13 @@ std::string_view log_text(RefusedSecret secret) {
   return "";
 }
 
+bool is_revoked(const trust::Members& members, const PeerLink& link) {
+  if (!link.stream) return false;
+  const auto unproved = link.stream->unproved();
+  const auto key = unproved ? unproved->peer : link.stream->peer();
+  return key && members.knowledge().struck.contains(*key);
+}
+
 // The peer of an introduced link, as the trust exchange knows it.
 TrustExchange::Peer as_trusted(const PeerLink& link) {
   const auto secret = link.stream->secret();
@@ -136,8 +143,13 @@ void Node::close_link(LinkId id, LinkEnding ending) {
   // Who was revoked is turned away before anybody could say so again.
   if (trust_.revoked() && ending.reason == kNoCommonSecret) ending.reason = kRevoked;
   const bool unproved = link.stream && link.stream->unproved();
-  const RefusedSecret refused =
-      unproved ? trust_.on_unproved(now_, *link.stream->unproved()) : RefusedSecret::none;
+  // Refusing it is no problem of this host, and nobody must be advised to give it the password.
+  const bool revoked = is_revoked(members(), link);
+  if (revoked && unproved) ending.reason = "that host was revoked";
+  if (revoked && connector_.is_direct(link.remote)) ending.reason += "; run weave forget for it";
+  const RefusedSecret refused = unproved && !revoked
+                                    ? trust_.on_unproved(now_, *link.stream->unproved())
+                                    : RefusedSecret::none;
   log(ending.duplicate ? LogLevel::debug : LogLevel::info, link,
       "connection closed: " + ending.reason + std::string(log_text(refused)));
   if (!ending.by_peer) out_->emplace_back(Close{id});
@@ -162,7 +174,8 @@ void Node::close_link(LinkId id, LinkEnding ending) {
                               .at_limit = ending.at_limit,
                               .greeted = greeted,
                               .refused_secret = refused});
-  } else if (!ending.duplicate && !ending.ourselves && !went_away && !link.remote.ip.any()) {
+  } else if (!ending.duplicate && !ending.ourselves && !went_away && !revoked &&
+             !link.remote.ip.any()) {
     // A connection that was reset while it waited to be accepted has no address.
     failed_inbound_.add(
         now_, {.address = link.remote,

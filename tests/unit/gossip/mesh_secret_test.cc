@@ -196,6 +196,17 @@ TEST_CASE("secret: revoked: its links end on both sides, and it reads why") {
   CHECK(mesh.error(3, 2) == "this host was revoked");
   mesh.run_for(60s);
   CHECK_FALSE(mesh.linked(3, 2));
+  for (const LinkStatus& link : mesh.node(2).status(mesh.now()).links)
+    CHECK((link.outbound || link.error.empty()));
+
+  // A member that still dials it must not advise handing the password over.
+  mesh.act(2, [&](Node& node, Effects& out) {
+    CHECK(node.connect(mesh.now(), {"10.99.0.3"}, false, out));
+  });
+  mesh.run_for(60s);
+  CHECK(mesh.error(2, 3).ends_with("was revoked; run weave forget for it"));
+  for (const LinkStatus& link : mesh.node(2).status(mesh.now()).links)
+    CHECK(link.refused_secret == RefusedSecret::none);
 }
 
 TEST_CASE("secret: a cluster's password that counts in two forms is one secret") {
