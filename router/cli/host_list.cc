@@ -180,6 +180,7 @@ Verdict judge_hosts(const std::vector<ListedHost>& hosts, const CheckOptions& op
   for (const ListedHost& host : hosts) {
     const std::string prefix = host.label() + ": ";
     if (host.is_absent()) {
+      if (options.ignores({.code = "peer-unreachable"})) continue;
       if (host.permanent || host.state != "offline")
         out.problems.push_back(prefix + state_reason(host));
     } else if (host.state == "unknown") {

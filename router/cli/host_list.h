@@ -25,9 +25,8 @@ struct ListedHost {
 
   const std::string& label() const { return nickname.empty() ? name : nickname; }
   bool is_absent() const { return state == "offline" || state == "unreachable"; }
-  bool is_called(const std::string& host) const {
-    return host == name || host == nickname || host == address;
-  }
+  // By peer name or nickname.
+  bool is_called(const std::string& host) const { return host == name || host == nickname; }
 };
 
 // Ordered by nickname, with numbers by their value. Nothing if the text is not such a reply.

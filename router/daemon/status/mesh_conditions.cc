@@ -95,14 +95,19 @@ bool is_target(const gossip::MeshStatus& mesh, const gossip::LinkStatus& refused
   });
 }
 
-// Nothing answers at the target, and it is the address of a host that is known to be offline.
-bool leads_to_offline_host(const Snapshot& snapshot, const gossip::LinkStatus& link) {
+// Nothing answers at the target, and it is the address of a host that is known to be absent.
+bool leads_to_absent_host(const Snapshot& snapshot, const gossip::LinkStatus& link) {
   if (link.greeted) return false;
   const std::string address = link.address.ip.text();
   return std::ranges::any_of(snapshot.hosts, [&](const health::Host& host) {
-    return host.presence == health::Presence::offline && host.permanent() &&
-           host.address == address;
+    return host.presence != health::Presence::online && host.permanent() && host.address == address;
   });
+}
+
+bool is_listed_unreachable(const Snapshot& snapshot, PeerName peer) {
+  const auto host = std::ranges::lower_bound(snapshot.hosts, peer, {}, &health::Host::name);
+  return host != snapshot.hosts.end() && host->name == peer &&
+         host->presence == health::Presence::unreachable;
 }
 
 // Returns whether a problem was left out, because weaver has just started.
@@ -124,9 +129,10 @@ bool add_links(const Snapshot& snapshot, Conditions& out) {
                                                peer_label(link.peer, link.nickname) + " at " +
                                                address + " carries no data yet: " + words.reason,
                                            subject));
+      pending.back().secondhand = is_listed_unreachable(snapshot, link.peer);
     } else if (!link.target.empty() && !link.retry_never) {
-      const bool offline = leads_to_offline_host(snapshot, link);
-      if (offline && snapshot.uptime < kStartGrace) {
+      const bool absent = leads_to_absent_host(snapshot, link);
+      if (absent && snapshot.uptime < kStartGrace) {
         waits = true;
         continue;
       }
@@ -136,7 +142,7 @@ bool add_links(const Snapshot& snapshot, Conditions& out) {
                                            "direct peer " + target + " is not connected: " +
                                                words.reason + advice_on(link.refused_secret),
                                            subject));
-      targets.back().secondhand = offline;
+      targets.back().secondhand = absent;
     } else if (!link.outbound && !is_self(snapshot, link) && !is_target(mesh, link)) {
       refused.push_back(Condition::problem("connection-refused"_code,
                                            "a connection from " + subject + " was refused: " +

@@ -61,6 +61,7 @@ TEST_CASE("cli hosts: --check fails for a problem or an absent member, and not f
   CHECK(check(host_entry(2, "unreachable")) == 3);
   nlohmann::json host = host_entry(2, "offline");
   CHECK(check(host) == 3);
+  CHECK(api.run({"hosts", "--check", "--ignore", "peer-unreachable"}).code == 0);
   host["Permanent"] = false;
   CHECK(check(host) == 0);
   host.update({{"State", "unknown"}, {"Version", ""}});
@@ -102,6 +103,9 @@ TEST_CASE("cli rmpeer: an offline host without addresses can be removed") {
   api.on("GET /report", 200, "{}");
   serve_hosts(api, {host_entry(2, "offline")});
   CHECK(api.run({"rmpeer", "h2"}).code == 0);
+  const std::string address = host_entry(2, "offline").at("Address");
+  api.on("DELETE /peer/" + address, 200, "0 IPs taken over from " + address + "\n");
+  CHECK(api.run({"rmpeer", address}).code == 1);
   serve_hosts(api, {host_entry(2, "ok")});
   CHECK(api.run({"rmpeer", "h2"}).code == 1);
 }

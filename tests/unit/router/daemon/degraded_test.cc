@@ -111,6 +111,24 @@ TEST_CASE(
   CHECK(codes_of(diagnose(s)) == Codes{"target-unreachable", "starting"});
 }
 
+TEST_CASE("degraded: a pending connection is this host's problem only if its peer is reachable") {
+  Snapshot s;
+  s.uptime = kStartGrace;
+  const PeerName peer = PeerName::from_u48(2);
+  s.mesh.links = {{.link = gossip::LinkId{1},
+                   .address = *Endpoint::parse("10.0.0.2:6783"),
+                   .state = gossip::LinkState::pending,
+                   .peer = peer}};
+  s.overlays[gossip::LinkId{1}].waiting_for = "no answer over UDP";
+  for (const auto presence : {health::Presence::online, health::Presence::unreachable}) {
+    s.hosts = {{.name = peer, .presence = presence}};
+    const Conditions found = diagnose(s);
+    const auto pending = std::ranges::find(found, "connection-pending", &Condition::code);
+    REQUIRE(pending != found.end());
+    CHECK(pending->secondhand == (presence == health::Presence::unreachable));
+  }
+}
+
 TEST_CASE("degraded: another owner's filter that could not be changed is told") {
   fake::FakeControl control;
   control.seen.forwarding_problems = {"iptables-nft FORWARD: denied"};
