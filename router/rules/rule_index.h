@@ -6,7 +6,6 @@
 #include <cstdint>
 #include <map>
 #include <set>
-#include <unordered_map>
 #include <vector>
 
 #include "router/rules/verdict.h"
@@ -66,7 +65,7 @@ class RuleIndex {
   std::set<unsigned> prefix_lengths_;  // of all IP blocks
   std::vector<Line> lines_;
   std::vector<LineNumbers> as_source_, as_target_;  // by party
-  mutable std::unordered_map<std::uint64_t, PortSet> cache_;
+  mutable std::map<std::uint64_t, PortSet> cache_;
   mutable std::size_t cached_bytes_ = 0;
 };
 
