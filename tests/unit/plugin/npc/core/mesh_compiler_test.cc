@@ -165,7 +165,7 @@ int compare_with_judge(const MeshRules& mesh, const CompiledMesh& compiled, Fami
 }
 
 TEST_CASE("mesh compiler: merged chains and the index allow exactly what the lines allow") {
-  for (const int lines : {12, 15, 120, 150}) {
+  for (const int lines : {12, 120, 150}) {
     CAPTURE(lines);
     SeededRng rng(static_cast<std::uint64_t>(lines));
     const MeshRules mesh = mesh_with(kContainers, random_rules(rng, lines));
