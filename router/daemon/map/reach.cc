@@ -54,6 +54,8 @@ class Hosts {
     for (const health::Host& member : snapshot.hosts) {
       HostReach& host = named(member.name, member.nickname);
       host.member = &member;
+      // After a restart, the ring may have an owner without its nickname.
+      if (host.nickname.empty()) host.nickname = member.nickname;
       if (host.address.empty()) host.address = printable(member.address);
     }
     // A failed dial has no peer name: its address shows which offline host it was meant for.

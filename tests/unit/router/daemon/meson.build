@@ -10,6 +10,7 @@ test('daemon', executable('test_daemon', [
   'config_forms_test.cc',
   'conversations_test.cc',
   'degraded_test.cc',
+  'reach_test.cc',
   'dns_options_test.cc',
   'docker_findings_test.cc',
   'docker_names_test.cc',
