@@ -41,9 +41,9 @@ bool carries_udp(ByteView frame) {
 
 }  // namespace
 
-Drop FloodFilter::on_off_tree(TimePoint now, PeerName source, ByteView frame) {
+Drop FloodFilter::on_off_tree(TimePoint now, PeerName source, ByteView frame, PeerName sender) {
   Seen& seen = find(now, source, frame);
-  const bool repeat = now < seen.until;
+  const bool repeat = is_late_copy(now, seen.hash, sender) || now < seen.until;
   seen.until = seen.off_tree_until = now + kWindow;
   if (repeat) return Drop::flood_duplicate;
   return spend_budget(now, budget_of(source).off_tree, kOffTreeCost) ? Drop::none
@@ -53,7 +53,8 @@ Drop FloodFilter::on_off_tree(TimePoint now, PeerName source, ByteView frame) {
 // Only the new parent's first copy is dropped, so a stream of identical datagrams goes on.
 Drop FloodFilter::on_parent(TimePoint now, PeerName source, ByteView frame, PeerName parent) {
   const std::uint64_t hash = hash_frame(source, frame);
-  const Relayed before = std::exchange(relayed_[hash % kFrames], {hash, now + kWindow, parent});
+  const Relayed before =
+      std::exchange(relayed_[hash % kFrames], {hash, now + kDetourWindow, parent});
   const bool again = before.hash == hash && now < before.until && before.parent != parent;
   return again ? Drop::flood_duplicate : Drop::none;
 }
@@ -74,6 +75,19 @@ FloodFilter::Seen& FloodFilter::find(TimePoint now, PeerName source, ByteView fr
   Seen& seen = seen_[hash % kFrames];
   if (seen.hash != hash || now >= seen.until) seen = {.hash = hash};
   return seen;
+}
+
+bool FloodFilter::is_late_copy(TimePoint now, std::uint64_t hash, PeerName sender) {
+  if (!sender.known()) return false;
+  const std::uint64_t mixed = mix_word(hash, sender.value());
+  std::uint64_t bits = 0;
+  for (const unsigned shift : {40U, 46U, 52U, 58U})
+    bits |= std::uint64_t{1} << (mixed >> shift & 63U);
+  Detours& known = detours_[hash % kFrames];
+  const bool late = known.hash == hash && now < known.until && (known.senders & bits) != bits;
+  if (!late) known = {.hash = hash, .until = now + kDetourWindow};
+  known.senders |= bits;
+  return late;
 }
 
 FloodFilter::Budget& FloodFilter::budget_of(PeerName source) {

@@ -21,14 +21,17 @@ class FloodFilter {
   // How long a frame is remembered after its last copy. It is shorter than the second after which
   // ARP and neighbor discovery send the same request again.
   static constexpr std::chrono::milliseconds kWindow{500};
+  // The same for the first copy that another neighbor brings. An overloaded relay delays its copy
+  // by seconds, whereas a frame that the source sends again comes the same way.
+  static constexpr std::chrono::seconds kDetourWindow{5};
   // The limits per source, as the time that one frame costs; a burst may use up kWindow. Off-tree
   // frames share the control thread's queue with heartbeats, and must not fill it.
   static constexpr std::chrono::milliseconds kOffTreeCost{1};
   static constexpr std::chrono::milliseconds kRepeatCost{20};
 
   // A copy from a neighbor that is not our parent in the tree of `source`. The first one passes,
-  // because the parent may not know that it is ours.
-  Drop on_off_tree(TimePoint now, PeerName source, ByteView frame);
+  // because the parent may not know that it is ours. `sender` may be unknown.
+  Drop on_off_tree(TimePoint now, PeerName source, ByteView frame, PeerName sender = {});
   // Any copy from the parent. If the parent has changed while the frame was in flight, the new one
   // brings it again, and relaying that would double the copies for all hosts further down.
   Drop on_parent(TimePoint now, PeerName source, ByteView frame, PeerName parent);
@@ -51,6 +54,11 @@ class FloodFilter {
     TimePoint until;
     PeerName parent;
   };
+  struct Detours {
+    std::uint64_t hash = 0;
+    TimePoint until;
+    std::uint64_t senders = 0;  // a Bloom filter of those that have brought the frame
+  };
   // The times at which each limit has its full burst again (the generic cell rate algorithm).
   struct Budget {
     TimePoint off_tree;
@@ -59,10 +67,12 @@ class FloodFilter {
 
   // Returns the frame's entry, which is a new one if the frame is not remembered.
   Seen& find(TimePoint now, PeerName source, ByteView frame);
+  bool is_late_copy(TimePoint now, std::uint64_t hash, PeerName sender);
   Budget& budget_of(PeerName source);
 
   std::vector<Seen> seen_ = std::vector<Seen>(kFrames);
   std::vector<Relayed> relayed_ = std::vector<Relayed>(kFrames);
+  std::vector<Detours> detours_ = std::vector<Detours>(kFrames);
   std::vector<Budget> budgets_ = std::vector<Budget>(kSources);
 };
 

@@ -107,7 +107,8 @@ Verdict Forwarding::check_flood(TimePoint now, const Names& names, ByteView fram
     verdict.ends_here = true;
     // An unmarked frame for a unicast address may have been routed here, from any direction.
     verdict.off_tree = names.mark.present() || packet::destination_mac(frame).multicast();
-    if (verdict.off_tree) verdict.drop = floods_.on_off_tree(now, names.source, frame);
+    if (verdict.off_tree)
+      verdict.drop = floods_.on_off_tree(now, names.source, frame, names.sender);
   } else {
     // If the digests differ, we may know a peer that the source has missed.
     verdict.ends_here =

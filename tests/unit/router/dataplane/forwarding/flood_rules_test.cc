@@ -70,6 +70,21 @@ TEST_CASE("flood: reverse path: the parent's copy goes on, and of the others one
   CHECK(host.receive(kSibling, request(1)).inject);
 }
 
+TEST_CASE("flood: reverse path: copies that overloaded relays have delayed are dropped") {
+  Receiver host;
+  const FloodMark mark = FloodMark::first_hop();
+  CHECK(host.receive(kParent, request(1), mark).inject);
+  CHECK(host.receive(kSibling, request(1), mark).inject);
+  host.now += 2s;
+  CHECK_FALSE(host.receive(kSource, request(1), mark).inject);
+  host.now += 2s;
+  host.forwarding.routes().assign({{kSelf, {}}, {kSibling, kSibling}, {kSource, kSibling}}, {});
+  CHECK_FALSE(host.receive(kSibling, request(1), mark).inject);
+  // The source sends it again.
+  CHECK(host.receive(kSibling, request(1), mark).inject);
+  CHECK(host.receive(kSource, request(1), mark).inject);
+}
+
 TEST_CASE("flood: reverse path: routed frames for an unknown address are all delivered") {
   Receiver host;
   const Bytes frame = test::opaque_frame(test::mac(9), test::mac(4), "for a silent container");
