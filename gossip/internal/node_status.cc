@@ -29,7 +29,8 @@ LinkStatus status_of(const PeerLink& link, const TrustExchange& trust) {
           .older_secret = link.stream->key() && !trust.has_newest(link.theirs->name),
           .target = link.remote.ip.any() ? link.proxy_target : "",
           .pods6 = link.theirs->pods6,
-          .proxied = !link.proxy_target.empty()};
+          .proxied = !link.proxy_target.empty(),
+          .opened_at = link.established ? std::nullopt : std::optional(link.ready_since)};
 }
 
 std::optional<bool> answers_ping(const PeerRecord& record, const Links& links) {

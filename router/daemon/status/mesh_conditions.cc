@@ -110,6 +110,12 @@ bool is_listed_unreachable(const Snapshot& snapshot, PeerName peer) {
          host->presence == health::Presence::unreachable;
 }
 
+// Relays carry the traffic until the first heartbeats are answered, so nothing is broken.
+bool is_new_shortcut(const Snapshot& snapshot, const gossip::LinkStatus& link) {
+  return link.opened_at && snapshot.now - *link.opened_at < kFirstHeartbeats &&
+         snapshot.unicast_routes.contains(link.peer);
+}
+
 // Returns whether a problem was left out, because weaver has just started.
 bool add_links(const Snapshot& snapshot, Conditions& out) {
   const gossip::MeshStatus& mesh = snapshot.mesh;
@@ -124,6 +130,7 @@ bool add_links(const Snapshot& snapshot, Conditions& out) {
     if (link.state == LinkState::pending && snapshot.uptime < kFirstHeartbeats) {
       waits = true;
     } else if (link.state == LinkState::pending) {
+      if (is_new_shortcut(snapshot, link)) continue;
       pending.push_back(Condition::problem("connection-pending"_code,
                                            "the connection with " +
                                                peer_label(link.peer, link.nickname) + " at " +

@@ -129,6 +129,22 @@ TEST_CASE("degraded: a pending connection is this host's problem only if its pee
   }
 }
 
+TEST_CASE("degraded: a new connection is no problem for 3 s, if relays reach its peer") {
+  Snapshot s;
+  s.uptime = kStartGrace;
+  const PeerName peer = PeerName::from_u48(2);
+  s.mesh.links = {{.link = gossip::LinkId{1}, .peer = peer, .opened_at = s.now}};
+  s.overlays[gossip::LinkId{1}].waiting_for = "no answer over UDP";
+  const auto is_reported = [&s] {
+    return std::ranges::count(diagnose(s), "connection-pending", &Condition::code) != 0;
+  };
+  CHECK(is_reported());
+  s.unicast_routes[peer] = PeerName::from_u48(3);
+  CHECK_FALSE(is_reported());
+  s.now += std::chrono::seconds(3);
+  CHECK(is_reported());
+}
+
 TEST_CASE("degraded: another owner's filter that could not be changed is told") {
   fake::FakeControl control;
   control.seen.forwarding_problems = {"iptables-nft FORWARD: denied"};
