@@ -116,9 +116,7 @@ void Dataplane::publish_spec(Output& out) {
   if (!swift_ || !std::exchange(spec_changed_, false)) return;
   auto spec = std::make_shared<swift::Spec>();
   spec->version = ++spec_version_;
-  spec->unicast = routes_.unicast;
-  spec->broadcast_hops = routes_.broadcast_hops;
-  spec->broadcast_parents = routes_.broadcast_parents;
+  spec->routes = forwarding_.routes();
   if (kernel_) spec->kernel_hops = kernel_->flooded();
   spec->sources = forwarding_.sources();
   // The kernel floods every request before a worker sees it, and receives the replies.

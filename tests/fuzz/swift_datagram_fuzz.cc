@@ -34,9 +34,9 @@ swift::Spec make_spec() {
                           .epochs = {keys},
                           .send_epoch = 1,
                           .carries_frames = true});
-  spec.unicast = {{kPlain, kPlain}, {kSealed, kSealed}};
-  spec.broadcast_hops = {
-      {kUs, {kPlain, kSealed}}, {kPlain, {kSealed, PeerName::from_u48(9)}}, {kSealed, {kPlain}}};
+  spec.routes.assign(
+      {{kPlain, kPlain}, {kSealed, kSealed}},
+      {{kUs, {kPlain, kSealed}}, {kPlain, {kSealed, PeerName::from_u48(9)}}, {kSealed, {kPlain}}});
   return spec;
 }
 

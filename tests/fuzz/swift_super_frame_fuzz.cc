@@ -28,8 +28,7 @@ swift::Spec make_spec(PeerName us, PeerName peer, int path_mtu) {
                           .path_mtu = path_mtu,
                           .encrypted = false,
                           .carries_frames = true});
-  spec.unicast = {{peer, peer}};
-  spec.broadcast_hops = {{us, {peer, PeerName::from_u48(9)}}, {peer, {}}};
+  spec.routes.assign({{peer, peer}}, {{us, {peer, PeerName::from_u48(9)}}, {peer, {}}});
   return spec;
 }
 

@@ -6,7 +6,6 @@
 
 #include <array>
 #include <cstdint>
-#include <map>
 #include <memory>
 #include <optional>
 #include <vector>
@@ -17,6 +16,7 @@
 #include "crypto/secret.h"
 #include "gossip/link_id.h"
 #include "router/dataplane/forwarding/address_owners.h"
+#include "router/dataplane/forwarding/forward_table.h"
 #include "router/dataplane/forwarding/source_check.h"
 
 namespace weft::swift {
@@ -59,10 +59,7 @@ struct Spec {
   // Grows with every Spec, so that a worker can report which one it uses.
   std::uint64_t version = 0;
   std::vector<TunnelSpec> tunnels;
-  // The arguments of overlay::ForwardTable::assign: strict routes.
-  std::map<PeerName, PeerName> unicast;                      // destination → neighbour
-  std::map<PeerName, std::vector<PeerName>> broadcast_hops;  // origin → neighbours
-  std::map<PeerName, PeerName> broadcast_parents;            // origin → neighbor
+  overlay::ForwardTable routes;
   // Keys with hosts behind relays; of each, `carries_frames` marks those to seal with. If there is
   // a direct path, `remote` is its other end.
   std::vector<TunnelSpec> pairs;

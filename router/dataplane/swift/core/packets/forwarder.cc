@@ -33,7 +33,7 @@ void Forwarder::apply(const Spec& spec) {
     for (const std::uint32_t index : *gone)
       reassembly_.forget(index);
   }
-  forwarding_.routes().assign(spec.unicast, spec.broadcast_hops, spec.broadcast_parents);
+  forwarding_.routes() = spec.routes;
   forwarding_.check_sources(spec.sources);
   forwarding_.requests().set_owners(spec.owners);
   kernel_hops_ = spec.kernel_hops;

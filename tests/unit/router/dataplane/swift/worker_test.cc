@@ -62,8 +62,8 @@ class EdgeHost {
   }
   ~EdgeHost() { workers.clear(); }
 
-  void apply(const Spec& wanted) {
-    const auto shared = std::make_shared<const Spec>(wanted);
+  void apply(const test::DraftSpec& wanted) {
+    const auto shared = std::make_shared<const Spec>(wanted.finished());
     for (WorkerLink& link : links) {
       link.specs().post(shared);
       link.ring();
@@ -105,7 +105,7 @@ class EdgeHost {
   std::list<WorkerLink> links;
   std::vector<std::unique_ptr<Worker>> workers;
   Reports reports;
-  Spec spec;
+  test::DraftSpec spec;
 };
 
 // A tunnel between two hosts, as yet without keys.

@@ -50,7 +50,7 @@ TEST_CASE("swift: epochs: no stream, counter and epoch is ever used twice, whate
       if (!tunnel.epochs.empty() && rng.below(5) != 0) {
         tunnel.send_epoch = tunnel.epochs[rng.below(tunnel.epochs.size())]->epoch;
       }
-      swift::Spec spec = host.spec;
+      swift::Spec spec = host.spec.finished();
       if (rng.below(4) == 0) spec.tunnels.clear();
       host.forwarder.apply(spec);
     }

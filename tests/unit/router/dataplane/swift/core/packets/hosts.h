@@ -4,6 +4,7 @@
 #pragma once
 
 #include <list>
+#include <map>
 #include <memory>
 #include <string>
 #include <utility>
@@ -19,6 +20,17 @@ inline PeerName peer_name(std::uint64_t n) {
   return PeerName::from_u48(0x7a0000000000 + n);
 }
 inline constexpr TimePoint kStart{std::chrono::hours{1}};
+
+// A Spec whose routes a test can edit.
+struct DraftSpec : swift::Spec {
+  swift::Spec finished() const {
+    swift::Spec out = static_cast<const swift::Spec&>(*this);
+    out.routes.assign(unicast, broadcast_hops);
+    return out;
+  }
+  std::map<PeerName, PeerName> unicast;
+  std::map<PeerName, std::vector<PeerName>> broadcast_hops;
+};
 
 struct Datagram {
   Endpoint from;
@@ -65,7 +77,7 @@ class Host {
     }
     return spec.tunnels.emplace_back();
   }
-  void apply() { forwarder.apply(spec); }
+  void apply() { forwarder.apply(spec.finished()); }
 
   // A frame from the TAP device; the batch stays open.
   void capture(ByteView frame, const swift::VnetHeader& header = {}, TimePoint now = kStart) {
@@ -126,7 +138,7 @@ class Host {
 
   PeerName name;
   Endpoint address;
-  swift::Spec spec;
+  DraftSpec spec;
   swift::Forwarder forwarder;
   swift::Output out;
   // Of the last batch:
