@@ -11,6 +11,10 @@ namespace weft::gossip {
 
 namespace {
 
+constexpr std::size_t kSizeHysteresis = 16;
+constexpr std::size_t kUnreplacedShare = 8;
+constexpr std::chrono::seconds kAddressIndexKept{10};
+
 // Excludes 0.0.0.0/8, multicast and reserved addresses. A link-local one of IPv6 is of the
 // reporter's link, and we do not know which of ours that is.
 bool is_dialable(const IpAddr& address) {
@@ -56,15 +60,23 @@ void Discovery::refresh(TimePoint now, const Mesh& mesh) {
   refreshed_at_ = now;
   found_.clear();
   wanted_.clear();
-  reported_.clear();
   targets_ = targets;
   // On Kubernetes all nodes are targets, so the size is known before any of them has answered.
   const std::size_t hosts = std::max(mesh.topology.peers().size(), targets + 1);
   partial_ = config_.partial_mesh ? hosts > LinkPlan::kFullMeshMax
                                   : config_.conn_limit != 0 && hosts > config_.conn_limit + 1;
-  if (partial_ && targets != 0) index_addresses(mesh);
+  if (partial_ && targets != 0) {
+    index_addresses(now, mesh);
+  } else {
+    reported_.clear();
+    indexed_until_ = {};
+  }
+  // A smaller size selects more pairs, so each restart would open connections all over the mesh.
+  if (hosts > planned_hosts_ || hosts < planned_hosts_ - planned_hosts_ / kSizeHysteresis) {
+    planned_hosts_ = hosts;
+  }
   if (partial_ && config_.partial_mesh) {
-    find_planned(now, mesh, hosts);
+    find_planned(now, mesh, planned_hosts_);
   } else if (partial_) {
     find_some(mesh);
   } else {
@@ -80,8 +92,9 @@ void Discovery::refresh(TimePoint now, const Mesh& mesh) {
   if (avoided_) std::erase_if(found_, [this](const auto& one) { return avoided_(one.first.ip); });
 }
 
-// Each selected peer that cannot be dialed is replaced by the next in the order, so a host that can
-// reach only a few others tries all of them.
+// Selected peers that cannot be dialed are replaced by the next in the order, so a host that can
+// reach only a few others tries all of them. The first few are not, because a host that stops would
+// make all its neighbors dial.
 void Discovery::find_planned(TimePoint now, const Mesh& mesh, std::size_t hosts) {
   const PeerName self = mesh.topology.self().name;
   std::size_t selected = 0;
@@ -89,7 +102,7 @@ void Discovery::find_planned(TimePoint now, const Mesh& mesh, std::size_t hosts)
   std::size_t replaced = 0;
   for (const PeerRecord* record : LinkPlan::ranked(mesh.topology)) {
     const bool is_selected = LinkPlan::selects(self, record->name, LinkPlan::kDialed, hosts);
-    const bool replaces = !is_selected && replaced < failed;
+    const bool replaces = !is_selected && replaced + selected / kUnreplacedShare < failed;
     if (!is_selected && !replaces && !mesh.plan.is_busy(now, record->name)) continue;
     if (is_selected || replaces) wanted_.insert(record->name);
     const bool fails = !mesh.table.contains(record->name) && find(mesh, *record) == Outlook::failed;
@@ -139,10 +152,16 @@ PeerName Discovery::peer_at(Endpoint at) const {
 }
 
 // One report for each peer is enough: a target at another address is dialed once, and then known.
-void Discovery::index_addresses(const Mesh& mesh) {
+void Discovery::index_addresses(TimePoint now, const Mesh& mesh) {
+  const std::uint64_t revision = mesh.topology.identity_revision();
+  if (std::exchange(indexed_revision_, revision) == revision && now < indexed_until_) return;
+  indexed_until_ = now + kAddressIndexKept;
+  reported_.clear();
   for (const auto& [name, record] : mesh.topology.peers()) {
-    for (const auto& [address, votes] : reported_addresses(mesh, record, 1))
+    const Votes addresses = reported_addresses(mesh, record, 1);
+    for (const auto& [address, votes] : addresses)
       reported_.emplace(address, name);
+    if (addresses.empty()) indexed_until_ = now;  // its neighbors' records may still come
   }
 }
 

@@ -87,7 +87,7 @@ class Discovery {
   void find_some(const Mesh& mesh);
   Outlook find(const Mesh& mesh, const PeerRecord& record);
   Votes reported_addresses(const Mesh& mesh, const PeerRecord& record, std::size_t reports) const;
-  void index_addresses(const Mesh& mesh);
+  void index_addresses(TimePoint now, const Mesh& mesh);
   void find_lost(TimePoint now, const Mesh& mesh);
   void find_in_book(const Mesh& mesh);
 
@@ -103,6 +103,9 @@ class Discovery {
   bool restricted_ = false;  // many of the peers that LinkPlan selects cannot be dialed
   std::map<Endpoint, PeerName> reported_;  // of a partial mesh
   std::size_t targets_ = 0;                // the operator's, at the last refresh
+  std::uint64_t indexed_revision_ = 0;     // of the identities in `reported_`
+  TimePoint indexed_until_{};
+  std::size_t planned_hosts_ = 0;
   bool is_stale_ = false;
   std::optional<TimePoint> refreshed_at_;
   std::deque<Lost> lost_;  // oldest first

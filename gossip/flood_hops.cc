@@ -133,14 +133,21 @@ bool Routes::Floods::update(const Routes& routes, const std::vector<Change>& cha
       if (end != self_) children.insert(end);
     }
   }
-  std::size_t searches = 0;
+  std::vector<Index> stale;
+  for (Index origin = 0; origin < size_; ++origin) {
+    const bool affected = std::any_of(pairs.begin(), pairs.end(), [&](auto pair) {
+      return differs(routes, pair.first, pair.second, levels_of(origin));
+    });
+    if (affected) stale.push_back(origin);
+    if (stale.size() > kSearchesMax) return false;
+  }
+  const Edges& ours = routes.edges_[self_];
+  std::erase_if(children, [&](Index end) {
+    return edge_to(ours, end) == ours.end() && !pairs.contains(std::minmax(self_, end));
+  });
   for (Index origin = 0; origin < size_; ++origin) {
     Level* levels = levels_of(origin);
-    bool stale = std::any_of(pairs.begin(), pairs.end(), [&](auto pair) {
-      return differs(routes, pair.first, pair.second, levels);
-    });
-    if (stale && ++searches > kSearchesMax) return false;
-    if (stale) {
+    if (std::ranges::binary_search(stale, origin)) {
       search(routes, origin, levels, size_);
       choose(routes, origin, levels);
     } else {

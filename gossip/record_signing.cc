@@ -91,6 +91,8 @@ bool RecordSigning::vouched_for(PeerName from, const PeerRecord& record) const {
 
 bool RecordSigning::find_pairing_hosts() {
   if (!options_.pairs || !active()) return false;
+  const std::uint64_t revision = topology_.identity_revision();
+  if (std::exchange(identity_revision_, revision) == revision) return false;
   const PeerName self = topology_.self().name;
   std::map<PeerName, Signer> hosts;
   for (const auto& [name, record] : topology_.peers()) {

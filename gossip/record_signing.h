@@ -57,6 +57,7 @@ class RecordSigning {
   const TrustExchange& trust_;
   Topology& topology_;
   std::map<PeerName, Signer> pairing_hosts_;
+  std::uint64_t identity_revision_ = 0;  // of the topology that they are from
   std::uint64_t forged_count_ = 0;
   std::optional<TimePoint> complained_at_;
   std::optional<TimePoint> claim_passed_at_;

@@ -361,6 +361,7 @@ Routes::Search Routes::search(Index start, Index stop_at, Links links) const {
         result.next_hop[edge.to] = current == start ? edge.to : result.next_hop[current];
         next.push_back(edge.to);
       }
+      if (reached + next.size() == names_.size()) break;
     }
     reached += next.size();
     work.swap(next);

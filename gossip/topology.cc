@@ -94,7 +94,7 @@ std::vector<PeerName> Topology::collect(const std::map<PeerName, PeerName>& reac
     histories_.erase(it->first);
     it = peers_.erase(it);
   }
-  if (!gone.empty()) ++revision_;
+  if (!gone.empty()) identity_revision_ = ++revision_;
   return gone;
 }
 
@@ -218,7 +218,7 @@ void Topology::insert(PeerRecord record) {
     history.check += fingerprint(connection);
   histories_.emplace(name, std::move(history));
   peers_.emplace(name, std::move(record));
-  ++revision_;
+  identity_revision_ = ++revision_;
 }
 
 void Topology::apply_own(const PeerRecord& update, Applied& applied) {
@@ -249,6 +249,8 @@ void Topology::replace(PeerRecord& stored, PeerRecord update, Applied& applied) 
   // Whoever lacks the signature lacks the signer's key, too, which only whole records have.
   const bool whole = !same_run || (update.signature && !stored.signer);
   applied.changed.try_emplace(update.name, whole ? 0 : stored.version);
+  const bool same_identity = same_run && stored.nickname == update.nickname &&
+                             (!update.signature || stored.signer == update.signer);
   record_changes(stored, update);
   connections_ = others + update.connections.size();
   stored.connections = std::move(update.connections);
@@ -259,6 +261,7 @@ void Topology::replace(PeerRecord& stored, PeerRecord update, Applied& applied) 
   stored.signature = update.signature;
   set_short_id(stored, update.short_id);
   ++revision_;
+  if (!same_identity) identity_revision_ = revision_;
 }
 
 void Topology::resolve(const PeerRecord& stored, PeerRecord& update, Applied& applied) const {

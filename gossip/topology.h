@@ -75,6 +75,9 @@ class Topology {
   const ShortIds& short_ids() const { return short_ids_; }
   // Grows with every change: a result computed at one revision holds until the next.
   std::uint64_t revision() const { return revision_; }
+  // The same for which peers there are, and their UIDs, nicknames and keys. Most changes concern
+  // only connections.
+  std::uint64_t identity_revision() const { return identity_revision_; }
 
  private:
   PeerRecord& mutable_self();
@@ -114,6 +117,7 @@ class Topology {
   ShortIds short_ids_;
   std::size_t connections_ = 0;  // over all records
   std::uint64_t revision_ = 1;
+  std::uint64_t identity_revision_ = 1;
   PeerUid foreign_uid_;  // the last foreign claimant of our name
   unsigned foreign_bumps_ = 0;
 };

@@ -13,6 +13,7 @@ namespace {
 
 // While hosts join, the first one is a cut vertex for a moment.
 constexpr std::chrono::seconds kCutVertexShownAfter{10};
+constexpr std::chrono::seconds kConnectionsReadEvery{30};
 constexpr std::chrono::seconds kChangesStoredEvery{10};
 // After a crash, "last seen" is at most this much too early.
 constexpr std::chrono::minutes kSightingsStoredEvery{10};
@@ -33,6 +34,19 @@ std::string address_in(const gossip::Topology& topology, const gossip::PeerRecor
     address = seen_by(topology.find(connection.peer));
   }
   return address;
+}
+
+std::optional<health::MeshView::Report> parse_report(const trust::ReportFields& fields) {
+  const auto field = fields.find(trust::kHealthTag);
+  if (field == fields.end()) return std::nullopt;
+  auto read = health::parse_health(field->second);
+  if (!read) return std::nullopt;
+  health::MeshView::Report report{.health =
+                                      std::make_shared<const health::HostHealth>(std::move(*read))};
+  if (const auto departed = fields.find(trust::kDeparturesTag); departed != fields.end()) {
+    report.departures = health::parse_departures(departed->second);
+  }
+  return report;
 }
 
 }  // namespace
@@ -108,14 +122,32 @@ void HealthMonitor::add_own_health(Snapshot& snapshot) const {
   self->version = self->health->version;
 }
 
-// Pending connections count: they carry frames over TCP if nothing else is left.
+// A large mesh's connections change often, and hardly ever change an address or a cut vertex.
 void HealthMonitor::read_topology(TimePoint now) {
   const gossip::Topology& topology = parts_.node.topology();
-  if (std::exchange(topology_revision_, topology.revision()) == topology.revision()) return;
-  view_.present.clear();
-  std::vector<health::Edge> edges;
+  const std::size_t hosts = topology.peers().size();
+  const bool due = topology_revision_ != topology.revision() &&
+                   (hosts <= gossip::LinkPlan::kFullMeshMax || !cut_vertices_.empty() ||
+                    now >= connections_read_at_ + kConnectionsReadEvery);
+  const std::uint64_t identities = topology.identity_revision();
+  if (std::exchange(identity_revision_, identities) == identities && !due) return;
+  std::erase_if(view_.present,
+                [&](const auto& entry) { return topology.find(entry.first) == nullptr; });
   for (const auto& [name, record] : topology.peers()) {
-    view_.present[name] = {.nickname = record.nickname, .address = address_in(topology, record)};
+    health::MeshView::Present& present = view_.present[name];
+    present.nickname = record.nickname;
+    if (due || present.address.empty()) present.address = address_in(topology, record);
+  }
+  if (!due) return;
+  topology_revision_ = topology.revision();
+  connections_read_at_ = now;
+  find_cut_vertices(now);
+}
+
+// Pending connections count: they carry frames over TCP if nothing else is left.
+void HealthMonitor::find_cut_vertices(TimePoint now) {
+  std::vector<health::Edge> edges;
+  for (const auto& [name, record] : parts_.node.topology().peers()) {
     for (const gossip::ConnectionRecord& connection : record.connections) {
       if (name < connection.peer) edges.emplace_back(name, connection.peer);
     }
@@ -132,27 +164,21 @@ void HealthMonitor::read_reports() {
   const std::uint64_t revision =
       news.revision(trust::kHealthTag) + news.revision(trust::kDeparturesTag);
   if (std::exchange(reports_revision_, revision) == revision) return;
-  view_.reports.clear();
-  auto before = std::exchange(parsed_, {});
   for (const auto& [name, held] : news.reports()) {
-    const trust::ReportFields& fields = held.report.fields;
-    const auto field = fields.find(trust::kHealthTag);
-    if (field == fields.end()) continue;
-    Parsed& parsed = parsed_[name] = std::move(before[name]);
-    if (parsed.field != field->second) {
-      parsed = {.field = field->second};
-      if (auto read = health::parse_health(parsed.field)) {
-        parsed.health = std::make_shared<const health::HostHealth>(std::move(*read));
-      }
-    }
-    if (!parsed.health) continue;
-    health::MeshView::Report& report = view_.reports[name];
-    report.health = parsed.health;
-    report.current = !held.stale_since;
-    if (const auto departed = fields.find(trust::kDeparturesTag); departed != fields.end()) {
-      report.departures = health::parse_departures(departed->second);
+    const ReportStamp stamp{held.report.uid, held.report.version, !held.stale_since};
+    if (std::exchange(report_stamps_[name], stamp) == stamp) continue;
+    view_.reports.erase(name);
+    if (auto report = parse_report(held.report.fields)) {
+      report->current = !held.stale_since;
+      view_.reports.emplace(name, std::move(*report));
     }
   }
+  if (report_stamps_.size() == news.reports().size()) return;
+  const auto is_gone = [&news](const auto& entry) {
+    return !news.reports().contains(entry.first);
+  };
+  std::erase_if(report_stamps_, is_gone);
+  std::erase_if(view_.reports, is_gone);
 }
 
 void HealthMonitor::read_snapshot(const Snapshot& snapshot) {

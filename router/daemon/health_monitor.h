@@ -6,6 +6,7 @@
 #include <functional>
 #include <optional>
 #include <string>
+#include <tuple>
 
 #include "router/daemon/edges/mesh_config.h"
 #include "router/daemon/status/snapshot.h"
@@ -41,15 +42,13 @@ class HealthMonitor {
   void on_stop() { store(); }
 
  private:
-  struct Parsed {
-    Bytes field;
-    std::shared_ptr<const health::HostHealth> health{};  // null: it is invalid
-  };
+  using ReportStamp = std::tuple<PeerUid, std::uint64_t, bool>;  // run, version, and if current
 
   void check();
   void store();
   health::HostHealth own_health(const Conditions& conditions) const;
   void read_topology(TimePoint now);
+  void find_cut_vertices(TimePoint now);
   void read_reports();
   void read_snapshot(const Snapshot& snapshot);
 
@@ -57,8 +56,9 @@ class HealthMonitor {
   health::HostTable table_;
   health::ReportPacer pacer_;
   health::MeshView view_;
-  std::map<PeerName, Parsed> parsed_;  // so that one host's new report is the only one parsed
-  std::optional<std::uint64_t> topology_revision_, reports_revision_;
+  std::map<PeerName, ReportStamp> report_stamps_;  // so that only new reports are parsed
+  std::optional<std::uint64_t> topology_revision_, identity_revision_, reports_revision_;
+  TimePoint connections_read_at_{};
   std::map<PeerName, std::pair<health::CutVertex, TimePoint>> cut_vertices_;  // and since when
   std::optional<crypto::HostKey> signed_with_;
   std::vector<PeerName> announced_;  // the departures in our report

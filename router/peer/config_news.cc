@@ -261,6 +261,10 @@ void ConfigNews::on_mesh_change(TimePoint now, Effects& out) {
     return record == nullptr || record->uid != entry.second.uid;
   });
   promote_early_reports(out);
+  on_connections_change(now);
+}
+
+void ConfigNews::on_connections_change(TimePoint now) {
   if (!documents_.empty() || !reports_.empty()) compare_soon(now);
 }
 

@@ -85,6 +85,8 @@ class ConfigNews final : public Replica {
   void on_page(TimePoint now, ByteView message, Effects& out);
   // The topology or the membership has changed.
   void on_mesh_change(TimePoint now, Effects& out);
+  // In its place, if only connections have changed. It does not look at every report.
+  void on_connections_change(TimePoint now);
   void on_deadline(TimePoint now, Effects& out);
   std::optional<TimePoint> next_deadline() const;
 

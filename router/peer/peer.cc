@@ -252,6 +252,7 @@ void Peer::settle(TimePoint now, gossip::Effects& raised, PeerEffects& out) {
     }
     if (auto* trust = std::get_if<gossip::TrustChanged>(&effect)) {
       std::visit([&](auto& change) { out.store.emplace_back(std::move(change)); }, trust->change);
+      config_identity_revision_ = 0;
       review_config(now, raised, out);
       continue;
     }

@@ -245,6 +245,7 @@ class Peer final : private gossip::ChannelStates, private ipam::MeshView {
   gossip::Node node_;
   ConfigNews config_news_;
   std::uint64_t config_revision_ = 0;  // of the topology that it has seen
+  std::uint64_t config_identity_revision_ = 0;
   std::optional<ipam::Allocator> allocator_;
   std::optional<PodNews> pod_news_;             // without a ring nobody could be believed
   ipam::Nicknames nicknames_;                   // as they are stored

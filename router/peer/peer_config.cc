@@ -40,7 +40,12 @@ void Peer::take_config_page(TimePoint now, ByteView page, gossip::Effects& raise
 void Peer::review_config(TimePoint now, gossip::Effects& raised, PeerEffects& out) {
   config_revision_ = node_.topology().revision();
   ConfigNews::Effects news;
-  config_news_.on_mesh_change(now, news);
+  const std::uint64_t identities = node_.topology().identity_revision();
+  if (std::exchange(config_identity_revision_, identities) == identities) {
+    config_news_.on_connections_change(now);
+  } else {
+    config_news_.on_mesh_change(now, news);
+  }
   carry_config(now, node_.name(), std::move(news), raised, out);
   review_postponed(now, gossip::Channel::config, raised);
 }

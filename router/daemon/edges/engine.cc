@@ -297,6 +297,8 @@ void Engine::carry_out_one(const gossip::Effect& effect) {
     if (joined_) joined_(*joined);
   } else if (std::holds_alternative<gossip::RoutesChanged>(effect)) {
     copy_routes();
+    const std::uint64_t identities = parts_.peer.node().topology().identity_revision();
+    if (std::exchange(identity_revision_, identities) == identities) return;
     note_restarts();
     // A ring that was restored from the disk may never change.
     copy_address_owners();

@@ -114,6 +114,7 @@ class Engine {
 
   Parts parts_;
   std::map<PeerName, PeerUid> uids_;
+  std::uint64_t identity_revision_ = 0;  // of the topology that they are from
   MeshDriver* mesh_ = nullptr;
   PacketDriver* packets_ = nullptr;
   peer::PeerEffects pending_;

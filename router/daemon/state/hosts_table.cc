@@ -41,15 +41,17 @@ bool put_hosts(sqlite3* db, const std::vector<health::StoredHost>& hosts) {
                    "address TEXT, version TEXT, last_seen INTEGER, departed INTEGER, "
                    "listed INTEGER, owner INTEGER, announced INTEGER) WITHOUT ROWID",
                    "DELETE FROM known_hosts"});
-  const auto put = [db](const health::StoredHost& host) {
+  if (!ready) return false;
+  Statement insert(db, "INSERT INTO known_hosts VALUES(?1, ?2, ?3, ?4, ?5, ?6, ?7, ?8, ?9)");
+  const auto put = [&insert](const health::StoredHost& host) {
     const std::string name = host.name.text();
-    Statement insert(db, "INSERT INTO known_hosts VALUES(?1, ?2, ?3, ?4, ?5, ?6, ?7, ?8, ?9)");
+    insert.reset();
     insert.bind(1, name).bind(2, host.nickname).bind(3, host.address).bind(4, host.version);
     insert.bind(5, host.last_seen).bind(6, host.departed).bind(7, std::int64_t{host.listed});
     insert.bind(8, std::int64_t{host.owner}).bind(9, std::int64_t{host.announced}).step();
     return !insert.failed();
   };
-  return ready && std::ranges::all_of(hosts, put);
+  return std::ranges::all_of(hosts, put);
 }
 
 }  // namespace weft::daemon

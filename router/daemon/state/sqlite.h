@@ -22,6 +22,8 @@ class Statement {
   Statement& bind(int column, std::int64_t number);
   // True while there is a row; false at the end or on an error (see failed()).
   bool step();
+  // Makes it ready for new parameters. Preparing a statement costs more than running it.
+  void reset() { sqlite3_reset(statement_.get()); }
   bool failed() const { return code_ != SQLITE_OK && code_ != SQLITE_ROW && code_ != SQLITE_DONE; }
   // The last error, for people: a damaged file (bad_value), or a disk that refused to read or
   // write.

@@ -140,6 +140,14 @@ TEST_CASE("size: default: 64 hosts form a full mesh, and a larger one thins out 
   CHECK(mesh.run_until([&] { return mesh.converged() && mesh.host(81).ready.size() >= 14; }, 5s));
   check_busy_pair(mesh);
   check_suspicion(mesh, 81);
+
+  // A host that stops causes no other connection to open or close.
+  const Totals before = totals(mesh, 80);
+  const std::size_t lost = mesh.host(81).ready.size();
+  mesh.kill(81);
+  mesh.run_for(30s);
+  CHECK(totals(mesh, 80).links == before.links - lost);
+  CHECK(totals(mesh, 80).closed == before.closed + lost);
 }
 
 TEST_CASE(

@@ -2,6 +2,7 @@
 #include "gossip/topology.h"
 
 #include <limits>
+#include <utility>
 
 #include <doctest/doctest.h>
 
@@ -44,6 +45,24 @@ TEST_CASE("topology: update: new peers, and placeholders for whom they are conne
   // The placeholder becomes a record as soon as one comes.
   CHECK(topology.apply({record(3, 0)}).changed.count(name(3)) == 1);
   CHECK(topology.find(name(3))->nickname == "host3");
+}
+
+TEST_CASE("topology: identity revision: it follows peers and their runs, but not connections") {
+  auto topology = us();
+  std::uint64_t seen = topology.identity_revision();
+  const auto changed_by = [&](PeerRecord update) {
+    topology.apply({std::move(update)});
+    return std::exchange(seen, topology.identity_revision()) != topology.identity_revision();
+  };
+  CHECK(changed_by(record(2, 1)));
+  CHECK_FALSE(changed_by(record(2, 2, {1})));
+  CHECK(changed_by(record(2, 3, {1, 3})));
+  CHECK(changed_by(record(3, 1)));
+  auto renamed = record(3, 2);
+  renamed.nickname = "other";
+  CHECK(changed_by(renamed));
+  CHECK(topology.collect().size() == 2);
+  CHECK(topology.identity_revision() != seen);
 }
 
 TEST_CASE("topology: versions: only newer records are taken, then newer UIDs, then a short ID") {
