@@ -43,6 +43,7 @@ Dataplane::Dataplane(Config config)
 
 void Dataplane::on_routes(Routes routes) {
   forwarding_.routes().assign(routes.unicast, routes.broadcast_hops, routes.broadcast_parents);
+  request_fallback_.set_mesh_size(routes.unicast.size());
   if (kernel_) {
     kernel_->on_routes(routes);
     for (const auto& link : links_) {

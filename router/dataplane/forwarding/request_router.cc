@@ -21,7 +21,8 @@ std::optional<RequestRouter::Route> RequestRouter::route(TimePoint now, ByteView
   const auto request = parse_address_request(frame);
   if (!request) return std::nullopt;
   const auto owner = owner_for(*request, routes);
-  if (!owner || is_repeat(now, request->query)) {
+  const std::uint64_t directed_repeats = routes.reachable_count() < kSmallMeshMax ? 0 : 1;
+  if (!owner || count_repeats(now, request->query) > directed_repeats) {
     ++counts_.flooded;
     return std::nullopt;
   }
@@ -43,12 +44,12 @@ std::optional<PeerName> RequestRouter::owner_for(const AddressRequest& request,
   return owner && (*owner == us_ || routes.next_hop(*owner)) ? owner : std::nullopt;
 }
 
-bool RequestRouter::is_repeat(TimePoint now, const AddressQuery& query) {
+std::uint64_t RequestRouter::count_repeats(TimePoint now, const AddressQuery& query) {
   const std::uint64_t hash = query_hash(query);
   Asked& asked = asked_[hash >> (64 - kSlotBits)];
   const bool repeat = asked.hash == hash && now < asked.until;
-  asked = {.hash = hash, .until = now + kRepeatWindow};
-  return repeat;
+  asked = {.hash = hash, .until = now + kRepeatWindow, .repeats = repeat ? asked.repeats + 1 : 0};
+  return asked.repeats;
 }
 
 }  // namespace weft::overlay

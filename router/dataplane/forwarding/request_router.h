@@ -28,6 +28,9 @@ class RequestRouter {
  public:
   // The same request within this time is a repeat. Linux repeats one after a second.
   static constexpr std::chrono::seconds kRepeatWindow{3};
+  // Among more hosts, floods of requests are rationed. Replies are late when the mesh is
+  // overloaded, and each flood then adds a packet for every host.
+  static constexpr std::size_t kSmallMeshMax = 64;
   // The limit on requests, and separately on replies, that are reported to RequestFallback. They
   // share the control thread's queue with heartbeats, and must not fill it.
   static constexpr std::uint32_t kReportBurst = 256;
@@ -57,12 +60,13 @@ class RequestRouter {
   struct Asked {
     std::uint64_t hash = 0;
     TimePoint until;
+    std::uint64_t repeats = 0;
   };
 
   std::optional<PeerName> owner_for(const AddressRequest& request,
                                     const ForwardTable& routes) const;
   // Also remembers the request.
-  bool is_repeat(TimePoint now, const AddressQuery& query);
+  std::uint64_t count_repeats(TimePoint now, const AddressQuery& query);
 
   PeerName us_;
   std::shared_ptr<const AddressOwners> owners_;

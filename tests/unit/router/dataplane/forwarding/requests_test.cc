@@ -159,4 +159,25 @@ TEST_CASE("request fallback: answered floods are not limited, and those of a sca
   CHECK_FALSE(f.fallback.next_deadline());
 }
 
+TEST_CASE("address requests: a large mesh rations floods, but floods the third request") {
+  Fallback f;
+  f.fallback.set_mesh_size(100);
+  std::size_t floods = 0;
+  for (std::uint32_t number = 0; number < 250; ++number) {
+    f.ask(number);
+    floods += f.pass(100ms, true).size();
+  }
+  CHECK(floods == 4 + 2);
+
+  Requester r;
+  std::map<PeerName, PeerName> routes;
+  for (std::uint64_t number = 2; number <= 100; ++number)
+    routes[host(number)] = host(2);
+  r.forwarding.routes().assign(routes, {});
+  for (const bool flooded : {false, false, true, true}) {
+    CHECK(r.ask(ipv4_on(3)).flood == flooded);
+    r.now += 1s;
+  }
+}
+
 }  // namespace weft::overlay
