@@ -34,6 +34,24 @@ bool is_link_control(ByteView ipv6) {
   return type == Byte{2} || type == Byte{135} || type == Byte{136};
 }
 
+// The destination of the packet that an ICMP "unreachable" or "time exceeded" quotes.
+std::optional<IpAddr> quoted_destination(ByteView ip) {
+  constexpr std::size_t kIcmpHeaderSize = 8;
+  constexpr std::uint16_t kFragmentBits = 0x3fff;
+  const bool ipv4 = ip[0] == Byte{0x45};
+  const std::size_t header = ipv4 ? packet::kIpv4HeaderSizeMin : packet::kIpv6HeaderSize;
+  if (ip.size() < 2 * header + kIcmpHeaderSize) return std::nullopt;
+  const Byte type = ip[header];
+  const bool is_error = ipv4 ? ip[9] == Byte{packet::ip_protocol::kIcmp} &&
+                                   (load_u16(ip.subspan(6)) & kFragmentBits) == 0 &&
+                                   (type == Byte{3} || type == Byte{11})
+                             : ip[0] >> 4 == Byte{6} &&
+                                   ip[6] == Byte{packet::ip_protocol::kIcmpV6} &&
+                                   (type == Byte{1} || type == Byte{3});
+  if (!is_error) return std::nullopt;
+  return IpAddr::from_wire(ip.first(2 * header + kIcmpHeaderSize).last(ipv4 ? 4 : IpAddr::kSize));
+}
+
 }  // namespace
 
 SourceCheck::SourceCheck(Config config) : config_(std::move(config)) {
@@ -70,7 +88,8 @@ bool SourceCheck::admits_ipv4(ByteView packet, PeerName host, bool proven) const
   const PeerName* owner = owner_in(owners4_, source);
   if (owner != nullptr && *owner == host && proven) return true;
   if ((packet[16] & Byte{0xf0}) == Byte{0xe0} || is_fragmentation_needed(packet)) return true;
-  return owner == nullptr && admits_unreported(Ipv4Addr{source}, host, proven);
+  return owner == nullptr && (admits_unreported(Ipv4Addr{source}, host, proven) ||
+                              (proven && is_error_from_beyond(packet, host)));
 }
 
 bool SourceCheck::admits_ipv6(ByteView packet, PeerName host, bool proven) const {
@@ -81,7 +100,16 @@ bool SourceCheck::admits_ipv6(ByteView packet, PeerName host, bool proven) const
   if (packet[24] == Byte{0xff} || is_link_control(packet)) return true;
   const IpAddr source = *IpAddr::from_wire(packet.subspan(8, IpAddr::kSize));
   // A program with one socket for both families would take ::ffff:a.b.c.d for that IPv4 address.
-  return owner == nullptr && !source.is_ipv4() && admits_unreported(source, host, proven);
+  return owner == nullptr && !source.is_ipv4() &&
+         (admits_unreported(source, host, proven) ||
+          (proven && is_error_from_beyond(packet, host)));
+}
+
+// A router between a gateway and its prefix may have any address.
+bool SourceCheck::is_error_from_beyond(ByteView packet, PeerName host) const {
+  const auto quoted = quoted_destination(packet);
+  return quoted && std::ranges::binary_search(config_.reporting, host) &&
+         admits_unreported(*quoted, host, true);
 }
 
 bool SourceCheck::admits_unreported(const IpAddr& source, PeerName host, bool proven) const {

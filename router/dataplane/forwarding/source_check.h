@@ -36,6 +36,7 @@ class SourceCheck {
   using Key6 = std::pair<std::uint64_t, std::uint64_t>;
   bool admits_ipv4(ByteView packet, PeerName host, bool proven) const;
   bool admits_ipv6(ByteView packet, PeerName host, bool proven) const;
+  bool is_error_from_beyond(ByteView packet, PeerName host) const;
   bool admits_unreported(const IpAddr& source, PeerName host, bool proven) const;
 
   Config config_;  // without owners; the most specific route first

@@ -49,6 +49,21 @@ TEST_CASE("source check: a reported address passes only under its own host's key
   CHECK_FALSE(check.admits(ip_frame("10.32.0.9", "10.32.0.3"), kOlder, true));
 }
 
+TEST_CASE("source check: a gateway may pass on any router's error about its own prefix") {
+  const SourceCheck check(checked_mesh());
+  const auto icmp_about = [](const char* quoted, std::uint16_t type_and_code) {
+    Bytes frame = ip_frame("172.16.0.1", "10.32.0.3", 1, type_and_code);
+    Writer(frame).zeros(4).bytes(IpAddr::parse(quoted).value_or(IpAddr()).wire());
+    return frame;
+  };
+  const Bytes error = icmp_about("192.168.2.50", 0x0b00);
+  CHECK(check.admits(error, kGateway, true));
+  CHECK_FALSE(check.admits(error, kGateway, false));
+  CHECK_FALSE(check.admits(ByteView(error).first(error.size() - 1), kGateway, true));
+  CHECK_FALSE(check.admits(icmp_about("192.168.2.50", 0x0800), kGateway, true));
+  CHECK_FALSE(check.admits(icmp_about("10.32.0.2", 0x0301), kGateway, true));
+}
+
 TEST_CASE("source check: other addresses pass from their gateway, or a host without a report") {
   const SourceCheck check(checked_mesh());
   const Bytes lan = ip_frame("192.168.2.50", "10.32.0.3");
