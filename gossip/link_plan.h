@@ -29,7 +29,7 @@ class LinkPlan {
   static constexpr std::size_t kKept = 36;
   // Traffic must last this long to get a connection. One exchange and its ARP refresh do not.
   static constexpr std::chrono::seconds kBusyAfter{8};
-  // A longer pause between reports interrupts that time. Steady traffic is reported every 5 s.
+  // A longer pause between reports interrupts that time. Traffic is reported every second.
   static constexpr std::chrono::seconds kPauseMax{12};
   // A connection stays open for this long after its last traffic.
   static constexpr std::chrono::minutes kKeptAfterUse{5};

@@ -117,7 +117,7 @@ class Node {
   void on_overlay_stalled(TimePoint now, LinkId id, Effects& out);
   // Heartbeats are missing: the peer's other neighbors are asked to probe it.
   void on_overlay_overdue(TimePoint now, LinkId id, Effects& out);
-  // Unicast frames go to the peer, or over the link to it. Steady traffic is reported every 5 s.
+  // Unicast frames go to the peer, or over the link to it. Traffic is reported every second.
   void on_traffic(TimePoint now, PeerName peer, Effects& out);
   void send_overlay_control(TimePoint now, LinkId id, ByteView payload, Effects& out);
   // The same for a message of frames, which yields to gossip. Returns false if it is dropped.

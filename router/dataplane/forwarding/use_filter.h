@@ -23,7 +23,7 @@ struct InUse {
 
 class UseFilter {
  public:
-  static constexpr std::chrono::seconds kInterval{5};
+  static constexpr std::chrono::seconds kInterval{1};
 
   // True if `use` has not been seen in the current interval.
   bool admit(TimePoint now, InUse use) {

@@ -99,7 +99,7 @@ void HolePunch::on_ask(TimePoint now, const Candidates& theirs, HolePunchEffects
 
 void HolePunch::on_answer(TimePoint now, const Candidates& theirs, const OwnAddresses& own,
                           HolePunchEffects& out) {
-  if (state_ != State::asked || theirs.number != ours_.number) return;
+  if (!awaits(now, State::asked) || theirs.number != ours_.number) return;
   their_port_kept_ = keeps_port(theirs);
   for (const Endpoint address : own.worth_trying(theirs)) {
     if (std::ranges::find(theirs_, address) == theirs_.end()) theirs_.push_back(address);
@@ -141,9 +141,10 @@ void HolePunch::on_probe(TimePoint now, std::uint8_t stream, Endpoint from, cons
     path_->on_probe(now, stream, from, probe, effects);
   };
   if (path_) return with_path(now, from, out, on_path);
-  if (state_ == State::probing && probe.kind == ProbeKind::echo) return open_path(now, from, out);
+  if (awaits(now, State::probing) && probe.kind == ProbeKind::echo)
+    return open_path(now, from, out);
   if (probe.kind != ProbeKind::heartbeat) return;
-  if (state_ == State::punching && probe.main_port && probe.number != 0) {
+  if (awaits(now, State::punching) && probe.main_port && probe.number != 0) {
     open_path(now, {}, out);
     return with_path(now, from, out, on_path);
   }
@@ -170,6 +171,7 @@ void HolePunch::open_path(TimePoint now, Endpoint remote, HolePunchEffects& out)
   config.last_number = number_;
   path_.emplace(std::move(config));
   state_ = State::path;
+  late_until_ = {};
   deadline_.reset();
   up_since_.reset();
   busy_until_ = now + kBusyFor;
@@ -179,7 +181,8 @@ void HolePunch::open_path(TimePoint now, Endpoint remote, HolePunchEffects& out)
 
 template <class Input>
 void HolePunch::with_path(TimePoint now, Endpoint from, HolePunchEffects& out, Input input) {
-  if (now >= busy_until_) path_->set_pace(now, Pace::resting);
+  // The last frame may have been lost, so the heartbeat after it must be answered first.
+  if (now >= busy_until_ && path_->answered()) path_->set_pace(now, Pace::resting);
   TunnelEffects effects;
   input(effects);
   for (ProbeOut& probe : effects.probes) {
@@ -238,7 +241,18 @@ void HolePunch::fail(TimePoint now, std::string why, HolePunchEffects& out) {
   rest(now, std::move(why));
 }
 
+void HolePunch::time_out(TimePoint now, std::string why, HolePunchEffects& out) {
+  timed_out_in_ = state_;
+  fail(now, std::move(why), out);
+  late_until_ = now + kLateRepliesFor;
+}
+
+bool HolePunch::awaits(TimePoint now, State state) const {
+  return state_ == state || (!under_way() && timed_out_in_ == state && now < late_until_);
+}
+
 void HolePunch::rest(TimePoint now, std::string why) {
+  late_until_ = {};
   trouble_ = std::move(why);
   theirs_.clear();
   state_ = asks_ ? State::waits : State::idle;
@@ -270,14 +284,14 @@ void HolePunch::on_deadline(TimePoint now, HolePunchEffects& out) {
   switch (state_) {
     case State::asked:
       if (tries_ < kAsks) return ask(now, out);
-      return fail(now, "it does not answer through the relays", out);
+      return time_out(now, "it does not answer through the relays", out);
     case State::probing:
       if (now < until_) return probe_all(now, out);
-      return fail(now, why_nothing_came(), out);
+      return time_out(now, why_nothing_came(), out);
     case State::punching:
       if (now >= until_) {
         punch_choice_ = (punch_choice_ + 1) % kPunchTimesToLive.size();
-        return fail(now, why_nothing_came(), out);
+        return time_out(now, why_nothing_came(), out);
       }
       punch(0, out);
       deadline_ = std::min(now + kPunchEvery, until_);

@@ -54,8 +54,10 @@ class HolePunch {
   static constexpr std::chrono::seconds kBackOffAfterLoss{20};
   // A path that was up for this long is sought again at once when it is lost.
   static constexpr std::chrono::seconds kSettled{60};
-  // A path rests after this time without a report of frames. The workers report every 5 s.
-  static constexpr std::chrono::seconds kBusyFor{7};
+  // A path rests after this time without a report of frames. The workers report every second.
+  static constexpr std::chrono::milliseconds kBusyFor{1200};
+  // After an attempt has timed out, the reply of an overloaded host still counts for this long.
+  static constexpr std::chrono::seconds kLateRepliesFor{20};
   // Addresses that one attempt tries: those that were named, and one from which something came.
   static constexpr std::size_t kAddressesMax = Candidates::kMax + 1;
 
@@ -112,12 +114,17 @@ class HolePunch {
   void end_path(TimePoint now, HolePunchEffects& out);
   void drop_path(HolePunchEffects& out);
   void fail(TimePoint now, std::string why, HolePunchEffects& out);
+  void time_out(TimePoint now, std::string why, HolePunchEffects& out);
+  // Whether the attempt is in that state, or has just timed out in it.
+  bool awaits(TimePoint now, State state) const;
   void rest(TimePoint now, std::string why);
   std::string why_nothing_came() const;
 
   bool asks_;
   PathConfig path_config_;
   State state_ = State::idle;
+  State timed_out_in_ = State::idle;
+  TimePoint late_until_;
   bool in_use_ = false;
   Candidates ours_;   // of this attempt
   Candidates asked_;  // by the other host, the latest

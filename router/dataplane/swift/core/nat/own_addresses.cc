@@ -59,8 +59,8 @@ void OwnAddresses::on_seen(Endpoint seen) {
 bool OwnAddresses::take_complete(TimePoint now) {
   if (!until_ || (missing_ > 0 && now < *until_)) return false;
   until_.reset();
-  missing_ = 0;
-  seen_ = std::exchange(fresh_, {});
+  // If all neighbors are late, what they saw before is the best guess.
+  if (std::exchange(missing_, 0) == 0 || !fresh_.empty()) seen_ = std::exchange(fresh_, {});
   return true;
 }
 

@@ -3,6 +3,7 @@
 
 #include <algorithm>
 #include <array>
+#include <utility>
 
 namespace weft::swift {
 namespace {
@@ -24,6 +25,11 @@ void MtuSearch::search_above(TimePoint now, int good, int bad) {
 
 void MtuSearch::start(TimePoint now) {
   search_above(now, 0, ceiling_ + 1);
+}
+
+void MtuSearch::start_at_ceiling(TimePoint now, Duration round_trip) {
+  start(now);
+  ceiling_awaited_for_ = kRound + 2 * round_trip;
 }
 
 void MtuSearch::stop() {
@@ -82,6 +88,10 @@ void MtuSearch::hasten(TimePoint now, Duration by) {
 
 void MtuSearch::on_deadline(TimePoint now, std::vector<int>& probes) {
   if (!deadline_ || now < *deadline_) return;
+  if (const auto patience = std::exchange(ceiling_awaited_for_, std::nullopt)) {
+    deadline_ = now + *patience;
+    return probes.push_back(ceiling_);
+  }
   if (std::holds_alternative<Searching>(phase_)) return next_round(now, probes);
   check(now, probes);
 }

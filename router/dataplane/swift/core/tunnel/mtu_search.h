@@ -40,6 +40,9 @@ class MtuSearch {
 
   // Searches from the beginning; the known MTU stays in force until the search finds a better one.
   void start(TimePoint now);
+  // The same, but the ceiling is first tried alone. That saves a dozen probes on most paths, and
+  // delays the result on the others.
+  void start_at_ceiling(TimePoint now, Duration round_trip);
   // Stops sending probes and ignores late answers.
   void stop();
   // The path carries `size`: a probe of that size was echoed.
@@ -82,7 +85,8 @@ class MtuSearch {
   int ceiling_;
   Duration check_interval_;
   int mtu_ = 0;
-  bool first_round_ = true;  // of the first search
+  std::optional<Duration> ceiling_awaited_for_;  // if it is still to be tried alone
+  bool first_round_ = true;                      // of the first search
   std::variant<Idle, Searching, Settled> phase_;
   std::optional<TimePoint> deadline_;  // none while idle
 };

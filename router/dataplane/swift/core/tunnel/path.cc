@@ -158,6 +158,9 @@ void Path::send_heartbeat(TimePoint now, TunnelEffects& out) {
 
 void Path::set_pace(TimePoint now, Pace pace) {
   const Pace before = std::exchange(pace_, pace);
+  if (config_.direct && pace == Pace::resting && before != pace && up() && answered()) {
+    heartbeat_at_ = next_heartbeat();
+  }
   if (before != Pace::resting || pace == Pace::resting || !up()) return;
   heartbeat_at_ = unanswered_ == 0 ? std::max(now, next_heartbeat())
                                    : earliest(heartbeat_at_, now + stretch_ * kHeartbeatAgain);
@@ -273,7 +276,10 @@ void Path::on_good(TimePoint now, const Sent& sent, Endpoint seen) {
   translated_ = seen.port != config_.port;
   if (state_ == State::up && now - up_since_ >= kSettled) back_off_ = kBackOffMin;
   // The MTU search starts once the path carries anything.
-  if (state_ == State::probing && ++echoes_ == 1) mtu_.start(now);
+  if (state_ != State::probing || ++echoes_ != 1) return;
+  // Relays carry the frames until a direct path is up.
+  if (config_.direct) return mtu_.start_at_ceiling(now, now - sent.at);
+  mtu_.start(now);
 }
 
 // A direct path counts as lost sooner, so its heartbeats are twice as many.

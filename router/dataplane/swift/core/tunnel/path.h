@@ -94,6 +94,7 @@ class Path {
   void on_deadline(TimePoint now, TunnelEffects& out);
   std::optional<TimePoint> next_deadline() const;
 
+  bool answered() const { return unanswered_ == 0; }  // the last heartbeat
   bool up() const { return state_ == State::up; }
   TimePoint answered_at() const { return answered_at_; }  // while it is up
   Endpoint remote() const { return remote_; }

@@ -300,3 +300,31 @@ TEST_CASE("own addresses: IPv6: those of hosts are tried, and only by sockets th
         std::vector{at("[2001:db8:2::2]:45000")});
   CHECK(OwnAddresses(kPort, pods).worth_trying(theirs).empty());
 }
+
+TEST_CASE("hole punch: overload: a late answer or echo resumes the attempt, for 20 s") {
+  for (const Duration delay : {10s, 30s}) {
+    Host host(true);
+    host.hole_punch.set_in_use(true, host.out);
+    host.tell_addresses();
+    CHECK(host.pass(delay).failed == 1);
+    host.hear(named({"198.51.100.1:45000"}), true, 1);
+    CHECK(host.hole_punch.under_way() == (delay == 10s));
+    host.pass(delay);
+    CHECK_FALSE(host.hole_punch.under_way());
+    host.echo(at("198.51.100.1:45000"), {.number = 1});
+    CHECK(host.hole_punch.under_way() == (delay == 10s));
+  }
+}
+
+TEST_CASE("hole punch: overload: a late heartbeat opens the path, unless there is no room") {
+  for (const bool room : {true, false}) {
+    Host host(false);
+    host.hear(named({"198.51.100.1:45000"}), false, 1);
+    host.tell_addresses();
+    CHECK(host.pass(10s).failed == 1);
+    if (!room) host.hole_punch.refuse(host.now, "no room", host.out);
+    host.hole_punch.on_probe(host.now, 0, at("198.51.100.1:45000"),
+                             {.main_port = true, .number = 1}, host.out);
+    CHECK(host.hole_punch.under_way() == room);
+  }
+}
