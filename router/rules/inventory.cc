@@ -47,15 +47,26 @@ std::size_t fit_inventory(Inventory& inventory, std::size_t bytes_max) {
   Bytes written;
   write_inventory({.bridge = inventory.bridge, .containers = {}}, written);
   Writer writer(written);
-  std::size_t addresses = inventory.bridge.size();
+  std::size_t room =
+      kInventoryAddressesMax - std::min(inventory.bridge.size(), kInventoryAddressesMax);
   std::size_t dropped = 0;
-  std::erase_if(inventory.containers, [&](const Container& container) {
-    write_container(container, writer);
-    addresses += container.addresses.size();
-    const bool fits = written.size() <= bytes_max && addresses <= kInventoryAddressesMax;
-    if (!fits) dropped += container.addresses.size();
-    return !fits;
-  });
+  // Rules name containers, so unnamed addresses are left out first.
+  for (const bool named : {true, false}) {
+    for (Container& container : inventory.containers) {
+      if (container.names.empty() == named) continue;
+      const std::size_t count = container.addresses.size();
+      const std::size_t before = written.size();
+      container.addresses.resize(std::min(count, room));
+      write_container(container, writer);
+      if (written.size() > bytes_max || room == 0) {
+        container.addresses.clear();
+        written.resize(before);
+      }
+      room -= container.addresses.size();
+      dropped += count - container.addresses.size();
+    }
+  }
+  std::erase_if(inventory.containers, [](const Container& one) { return one.addresses.empty(); });
   return dropped;
 }
 

@@ -27,6 +27,15 @@ std::vector<std::string> rules_texts(const Snapshot& snapshot,
   return texts_of(out, severity);
 }
 
+TEST_CASE("own inventory: beyond the limit, only the excess of unnamed addresses is left out") {
+  rules::Inventory inventory{.containers = {{}, {.addresses = {Ipv4Addr{1}}, .names = {"db"}}}};
+  for (std::uint32_t i = 0; i < rules::kInventoryAddressesMax + 2; ++i)
+    inventory.containers[0].addresses.emplace_back(Ipv4Addr{0x0a200000 + i});
+  CHECK(rules::fit_inventory(inventory, 200'000) == 3);
+  REQUIRE(inventory.containers.size() == 2);
+  CHECK(inventory.containers[1].addresses.size() == 1);
+}
+
 TEST_CASE("own inventory: names count only for addresses of this host's containers") {
   const rules::Inventory made = own_inventory({.bridge = {ip("10.32.0.1"), ip("fe80::1")},
                                                .addresses = {ip("10.32.0.1"), ip("10.32.0.2")},
