@@ -129,8 +129,11 @@ Result<trust::ConfigDocument, Failure> ConfigClient::publish(const ConfigState& 
   if (now->document != before.document) {
     return Failure{"another change was made at the same moment, so this one was not: try again"};
   }
+  // A thief of the previous key may have used up the numbers. Otherwise they go on, because hosts
+  // confirm a document by its number.
+  const bool used_up = before.key_replaced && before.document.number > UINT32_MAX;
   trust::ConfigDocument document{
-      .kind = kind_, .number = before.document.number + 1, .text = std::move(text)};
+      .kind = kind_, .number = used_up ? 1 : before.document.number + 1, .text = std::move(text)};
   trust::sign(document, signer.admin());
   const auto taken = client_.ask({.method = "PUT",
                                   .target = "/trust/config",
@@ -140,12 +143,12 @@ Result<trust::ConfigDocument, Failure> ConfigClient::publish(const ConfigState& 
 }
 
 Result<ConfigState, Failure> ConfigClient::await(const trust::ConfigDocument& document,
-                                                 std::chrono::seconds limit,
-                                                 const HostDone& done) const {
+                                                 std::chrono::seconds limit, const HostDone& done,
+                                                 const Includes& includes) const {
   const auto end = std::chrono::steady_clock::now() + limit;
   while (true) {
     auto now = state();
-    if (now && now->document != document) {
+    if (now && now->document != document && !(includes && includes(now->document.text))) {
       return Failure{
           "another change was signed at the same moment and replaced this one: check "
           "the result, and retry if needed"};

@@ -59,10 +59,13 @@ class ConfigClient {
 
   // Waits until `done` holds for each online host that supports documents, or `limit` is over, and
   // returns the last state. By default a host is done when it has applied the document without a
-  // problem. Fails if another document has replaced this one.
+  // problem. Fails if another document has replaced this one, unless its text `includes` the
+  // change.
+  using Includes = std::function<bool(const std::string&)>;
   using HostDone = std::function<bool(const HostProgress&)>;
   Result<ConfigState, Failure> await(const trust::ConfigDocument& document,
-                                     std::chrono::seconds limit, const HostDone& done = {}) const;
+                                     std::chrono::seconds limit, const HostDone& done = {},
+                                     const Includes& includes = {}) const;
 
  private:
   const Context& context_;

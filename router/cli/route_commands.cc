@@ -59,6 +59,15 @@ Result<ConfigState, Failure> routes_state(const Context& context, const ConfigCl
   }
   auto state = client.state();
   if (!state) return state;
+  // Hosts do not pass on what a previous admin key has signed.
+  const std::string holders =
+      state->labels([](const HostProgress& host) { return !host.applied.detail.empty(); });
+  if (state->document.number == 0 && !holders.empty()) {
+    return Failure{
+        "this host lacks the mesh's routes, so a change here would delete them; if the admin key "
+        "was replaced, run this command with the new key on one of: " +
+        holders};
+  }
   const auto errors = routes::parse_route_list(state->document.text).errors;
   if (errors.empty()) return state;
   return Failure{"a newer Weft has written the routes, so change them there: " + errors.front()};
@@ -203,12 +212,18 @@ ExitCode add_route(const Context& context, const RouteOptions& options) {
   if (const auto fits = check_routes(lines); !fits) return context.fail(fits.error());
   const auto document = client.publish(*before, routes::write_route_list(lines), options.key_file);
   if (!document) return context.fail(document.error());
-  const std::size_t line = lines.size() - 1;
-  const auto after = client.await(*document, kRouteSpreadTime, [line](const HostProgress& host) {
+  std::size_t line = lines.size() - 1;
+  const auto is_done = [&line](const HostProgress& host) {
     const RouteUse use = use_of(host, line);
     return use.state == routes::State::active ? use.gateway == 0
                                               : use.state != routes::State::unreachable;
-  });
+  };
+  const auto after =
+      client.await(*document, kRouteSpreadTime, is_done, [&](const std::string& text) {
+        const RouteLines newer = routes::parse_route_list(text).lines;
+        line = static_cast<std::size_t>(std::ranges::find(newer, *route) - newer.begin());
+        return line < newer.size();
+      });
   if (!after) return context.fail(after.error());
   context.json ? print_hosts_json(context, *after, line)
                : print_added(context, *after, *route, line);
@@ -242,7 +257,12 @@ ExitCode remove_route(const Context& context, const RouteOptions& options) {
   }
   const auto document = client.publish(*before, routes::write_route_list(lines), options.key_file);
   if (!document) return context.fail(document.error());
-  const auto after = client.await(*document, kRouteSpreadTime);
+  const auto after = client.await(*document, kRouteSpreadTime, {}, [&](const std::string& text) {
+    const RouteLines newer = routes::parse_route_list(text).lines;
+    RouteLines without = newer;
+    erase_route(without, *prefix, *clients);
+    return without == newer;
+  });
   if (!after) return context.fail(after.error());
   if (context.json) {
     print_hosts_json(context, *after, std::nullopt);
