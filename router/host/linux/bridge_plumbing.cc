@@ -10,6 +10,7 @@
 #include "router/host/linux/internal/find_optional.h"
 #include "router/host/linux/internal/settings.h"
 #include "router/host/linux/neighbour.h"
+#include "router/host/linux/sysctl.h"
 #include "router/host/linux/tap.h"
 
 namespace weft::linux_net {
@@ -69,6 +70,10 @@ Result<> adopt_or_create_bridge(Netlink& nl, const BridgeSpec& spec, BridgeState
 Result<> settle_bridge(Netlink& nl, const BridgeSpec& spec, const Link& bridge) {
   // A MAC that is set no longer follows the lowest one of the ports.
   if (spec.name.value() != 0 && bridge.mac != MacAddr::of(spec.name)) {
+    // Containers that Docker has started earlier must learn the new one. Without these settings
+    // they do so only when their neighbor entries expire.
+    static_cast<void>(write_sysctl("net/ipv4/conf/" + spec.bridge + "/arp_notify", "1"));
+    static_cast<void>(write_sysctl("net/ipv6/conf/" + spec.bridge + "/ndisc_notify", "1"));
     if (auto done = set_link_mac(nl, bridge.index, MacAddr::of(spec.name)); !done) return done;
   }
   if (auto done = refuse_router_advertisements(spec.bridge); !done) return done;
