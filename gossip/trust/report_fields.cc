@@ -11,6 +11,7 @@ namespace {
 constexpr std::uint8_t kForwardsIpv4 = 1;
 constexpr std::uint8_t kForwardsIpv6 = 2;
 constexpr std::uint8_t kFirewalled = 4;
+constexpr std::uint8_t kBlocked = 8;
 constexpr std::size_t kUnreachedMax = 1024;
 
 template <class Range>
@@ -76,9 +77,9 @@ std::optional<Applied> applied_in(const ReportFields& fields, ConfigKind kind) {
 Bytes write(const GatewayFacts& facts) {
   Bytes out;
   Writer writer(out);
-  writer.u8(static_cast<std::uint8_t>((facts.forwards_ipv4 ? kForwardsIpv4 : 0) |
-                                      (facts.forwards_ipv6 ? kForwardsIpv6 : 0) |
-                                      (facts.firewalled ? kFirewalled : 0)));
+  writer.u8(static_cast<std::uint8_t>(
+      (facts.forwards_ipv4 ? kForwardsIpv4 : 0) | (facts.forwards_ipv6 ? kForwardsIpv6 : 0) |
+      (facts.firewalled ? kFirewalled : 0) | (facts.blocked ? kBlocked : 0)));
   write_address_list(writer, facts.addresses);
   const auto unreached = at_most(facts.unreached, kUnreachedMax);
   writer.u16(static_cast<std::uint16_t>(unreached.size()));
@@ -95,6 +96,7 @@ std::optional<GatewayFacts> gateway_in(const ReportFields& fields) {
   GatewayFacts facts{.forwards_ipv4 = (forwards & kForwardsIpv4) != 0,
                      .forwards_ipv6 = (forwards & kForwardsIpv6) != 0,
                      .firewalled = (forwards & kFirewalled) != 0,
+                     .blocked = (forwards & kBlocked) != 0,
                      .addresses = read_address_list(reader)};
   const std::size_t count = reader.u16();
   if (count > kUnreachedMax) return std::nullopt;

@@ -43,13 +43,14 @@ struct GatewayFacts {
   bool forwards_ipv4 = false;
   bool forwards_ipv6 = false;
   bool firewalled = false;        // a firewall that weaver cannot open may drop what it forwards
+  bool blocked = false;           // it does not forward, but not because of the global setting
   std::vector<IpAddr> addresses;  // of the bridge
   // Routed prefixes that this host is a gateway of, but has no route to.
   std::vector<IpNet> unreached;
   friend bool operator==(const GatewayFacts&, const GatewayFacts&) = default;
 };
 // | flags 1 | n 1 | n × address | n 2 | n × (address, prefix length 1) |
-// The flags are 1, 2 and 4, in the order above. An address is | size 1 (4 or 16) | bytes |.
+// The flags are 1, 2, 4 and 8, in the order above. An address is | size 1 (4 or 16) | bytes |.
 Bytes write(const GatewayFacts& facts);
 std::optional<GatewayFacts> gateway_in(const ReportFields& fields);
 

@@ -7,36 +7,15 @@
 #include <utility>
 
 #include "base/text.h"
+#include "router/routes/prefixes.h"
 
 namespace weft::routes {
 namespace {
 
-bool covers(const IpNet& outer, const IpNet& inner) {
-  return outer.prefix_len() <= inner.prefix_len() && outer.contains(inner.addr());
-}
-
-// `prefix` without the holes, as the fewest prefixes.
-std::vector<IpNet> subtract(const IpNet& prefix, const std::vector<IpNet>& holes) {
-  std::vector<IpNet> pieces;
-  std::vector<IpNet> open{prefix};
-  while (!open.empty()) {
-    const IpNet net = open.back();
-    open.pop_back();
-    if (std::ranges::any_of(holes, [&](const IpNet& hole) { return covers(hole, net); })) continue;
-    if (std::ranges::none_of(holes, [&](const IpNet& hole) { return net.overlaps(hole); })) {
-      pieces.push_back(net);
-      continue;
-    }
-    for (const IpAddr& end : {net.last(), net.first()}) {
-      if (const auto half = IpNet::make(end, net.prefix_len() + 1U)) open.push_back(half->subnet());
-    }
-  }
-  return pieces;
-}
-
+// A wider route that rejects is there to catch what has no better route, as for private ranges.
 bool has_specific_route(const Host& host, const IpNet& prefix) {
   const OwnRoute* route = covering_route(host.routes, prefix);
-  return route != nullptr && !is_catch_all(route->to);
+  return route != nullptr && !is_catch_all(route->to) && !(route->rejects && route->to != prefix);
 }
 
 bool is_gateway(const Wanted& wanted) {
@@ -66,11 +45,14 @@ std::string problem_of(const Gateway& gateway, const IpNet& prefix, const Host& 
     return label + " has not reported that it is a gateway; check weave status there";
   }
   if (std::ranges::count(gateway.facts->unreached, prefix) != 0) {
-    return label + " has no working route to " + prefix.text() + "; check ip route there";
+    return label + " has no working route to " + prefix.text() +
+           "; check ip route and weave status there";
   }
+  if (gateway.facts->blocked) return label + " does not forward; check weave status there";
   if (!(ipv4 ? gateway.facts->forwards_ipv4 : gateway.facts->forwards_ipv6)) {
-    return label + " does not forward; there, run: sysctl -w " +
-           (ipv4 ? "net.ipv4.ip_forward=1" : "net.ipv6.conf.all.forwarding=1");
+    // Turning on IPv6 forwarding alone can remove that host's default route.
+    return label + (ipv4 ? " does not forward; there, run: sysctl -w net.ipv4.ip_forward=1"
+                         : " does not forward IPv6; weave status there prints the command");
   }
   if (gateway.facts->addresses.empty()) return label + " has no address on its bridge yet";
   if (gateway.self || address_of(gateway, prefix.family(), host)) return "";
@@ -147,14 +129,43 @@ std::string plan_prefix(Decision& out, const std::vector<Wanted>& all, const Hos
                             : "it is this host's " + std::string(to_string(out.spared[0].role));
 }
 
+// A gateway that has lost its network uses another gateway, as a client would.
+void plan_detour(Decision& out, const std::vector<Wanted>& all, Host host) {
+  const IpNet& prefix = out.wanted.prefix;
+  const bool shadowed = std::ranges::any_of(
+      host.routes, [&](const OwnRoute& route) { return route.to == prefix && !route.rejects; });
+  std::erase_if(host.routes, [](const OwnRoute& route) { return !route.usable && !route.rejects; });
+  // Its connections over that network have not timed out yet.
+  for (Protected& one : host.protect) {
+    if (one.role == Role::connected_peer) one.role = Role::peer;
+  }
+  if (!plan_prefix(out, all, host).empty()) return;
+  // The kernel goes on using a route whose interface has no carrier, unless another is longer.
+  const auto half = IpNet::make(prefix.first(), prefix.prefix_len() + 1U);
+  if (shadowed && half && out.pieces.front() == prefix) {
+    out.pieces = {*half, subtract(prefix, {*half}).front()};
+  }
+  if (host.accepts) choose_gateway(out, host);
+}
+
+bool has_lost_network(const Wanted& wanted) {
+  return std::ranges::any_of(wanted.via, [&](const Gateway& gateway) {
+    return gateway.self && gateway.facts &&
+           std::ranges::count(gateway.facts->unreached, wanted.prefix) != 0;
+  });
+}
+
 Decision decide_one(const Wanted& wanted, const std::vector<Wanted>& all, const Host& host) {
   Decision out{.wanted = wanted};
   for (const Gateway& gateway : wanted.via)
     out.problems.push_back(problem_of(gateway, wanted.prefix, host));
   const Family family = wanted.prefix.family();
   if (is_gateway(wanted)) {
+    if (!out.is_default() && has_lost_network(wanted)) plan_detour(out, all, host);
     out.state = State::gateway;
-  } else if (!wanted.for_us) {
+    return out;
+  }
+  if (!wanted.for_us) {
     out.reason = "it is for other hosts";
   } else if (!host.accepts) {
     out.reason = "accept-routes is off";

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // Decides what one host does with the mesh's subnet routes: whether it uses each, through which
-// gateway, and which addresses stay outside it. router/daemon/edges/mesh_routes.h carries it out.
+// gateway, and which addresses stay outside it. router/daemon/routes/mesh_routes.h carries it out.
 #pragma once
 
 #include <cstdint>
@@ -38,7 +38,8 @@ struct Wanted {
   bool masquerade = true;
   // The gateway in use. It stays while it works, because a change breaks masqueraded connections.
   std::optional<IpAddr> next_hop{};
-  bool hold = false;  // it stays in any case: weaver has just started, and knows no gateway yet
+  bool hold = false;  // it stays in any case, because a weaver is restarting: see Failover
+  std::vector<std::string> clients{};  // of a default route, for people
   friend bool operator==(const Wanted&, const Wanted&) = default;
 };
 
@@ -47,6 +48,9 @@ struct OwnRoute {
   IpNet to;
   std::string device;
   bool usable = true;  // false: it rejects, or its device has no carrier
+  bool rejects = false;
+  bool forwards = true;  // what arrives on its device
+  int link = 0;          // its device's index; 0: it has none, or several
   friend bool operator==(const OwnRoute&, const OwnRoute&) = default;
 };
 
@@ -87,7 +91,8 @@ struct Decision {
   std::optional<std::size_t> chosen;  // among the gateways
   std::optional<IpAddr> next_hop;
   // The prefix without what must stay outside it; these are installed. A default route is in a
-  // table of its own, where `bypass` leads back to the main table.
+  // table of its own, where `bypass` leads back to the main table. A gateway has pieces only while
+  // it has lost the network.
   std::vector<IpNet> pieces, bypass;
   std::vector<Protected> spared;  // inside the prefix, and not routed
 

@@ -31,6 +31,8 @@ PROGRAMS = (
     Program("policy", ("test_constructs",)),
     Program("ipv6", ("both_families",)),
     Program("policy_ipv6", ("test_both_families",)),
+    Program("routes", ("exit_host", "ipv6")),
+    Program("routes_faults", ("no_leaks", "changes")),
     Program("real_fastdp"),
 )
 

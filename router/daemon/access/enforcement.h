@@ -13,7 +13,7 @@
 #include "router/daemon/access/own_inventory.h"
 #include "router/daemon/access/rules_agent.h"
 #include "router/daemon/docker/docker_service.h"
-#include "router/daemon/edges/mesh_routes.h"
+#include "router/daemon/routes/mesh_routes.h"
 #include "router/host/linux/nft_watch.h"
 #include "router/io/readable_fd.h"
 #include "router/rules/mesh_view.h"

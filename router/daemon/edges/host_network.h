@@ -54,8 +54,6 @@ class HostNetwork {
   void set_published(std::optional<Cidr> block);
   // Routed networks whose traffic keeps its addresses in both directions.
   void set_unmasqueraded(std::vector<IpNet> networks);
-  // Those, and the destinations of --no-masquerade.
-  std::vector<IpNet> unmasqueraded(Family family) const;
   // Whose packets are not masqueraded into the mesh.
   enum class KeptSources : std::uint8_t { none, containers, all };
   // Returns whether that is a change.
@@ -91,6 +89,8 @@ class HostNetwork {
   const netfilter::Forwarding& forwarding() const { return forwarding_; }
 
  private:
+  // The routed networks, and the destinations of --no-masquerade.
+  std::vector<IpNet> unmasqueraded(Family family) const;
   void store_exposed();
   Result<void, Failure> settle_addresses(const linux_net::BridgeState& bridge,
                                          const StoredState& stored);

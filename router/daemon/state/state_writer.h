@@ -45,6 +45,7 @@ class StateWriter {
     living_claims,
     name_server,
     revoked,
+    routes,
     signed_with,
     weave_seen
   };

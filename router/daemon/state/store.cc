@@ -139,6 +139,7 @@ class Store::Core {
     auto given = meta("given");
     if (!given) return given.error();
     if (*given) state.given = std::string(as_text(**given));
+    if (auto done = read_route_memory(handle(), state.routes); !done) return done.error();
     auto proxy = meta("http-proxy");
     if (!proxy) return proxy.error();
     if (*proxy) state.http_proxy = as_text(**proxy);
@@ -462,6 +463,10 @@ Result<> Store::set_attached(const std::set<std::string>& idents) {
 
 Result<> Store::set_hosts(const std::vector<health::StoredHost>& hosts) {
   return core_->transaction([&] { return put_hosts(core_->handle(), hosts); });
+}
+
+Result<> Store::set_route_memory(const RouteMemory& memory) {
+  return core_->transaction([&] { return put_route_memory(core_->handle(), memory); });
 }
 
 Result<> Store::set_signed_with(const crypto::HostKey& admin) {

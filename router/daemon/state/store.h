@@ -15,6 +15,7 @@
 #include "base/ip.h"
 #include "base/result.h"
 #include "crypto/host_key.h"
+#include "router/daemon/state/route_memory.h"
 #include "router/health/host_table.h"
 #include "router/peer/peer.h"
 
@@ -63,6 +64,7 @@ struct StoredState {
   std::set<std::string> attached;  // holders of addresses that `weave attach` has joined
   std::vector<health::StoredHost> hosts;
   std::optional<crypto::HostKey> signed_with;  // the admin key that was last used on this host
+  RouteMemory routes;
 };
 
 class Store {
@@ -99,6 +101,7 @@ class Store {
   Result<> set_docker(const DockerSetup& setup);
   Result<> set_attached(const std::set<std::string>& idents);
   Result<> set_hosts(const std::vector<health::StoredHost>& hosts);
+  Result<> set_route_memory(const RouteMemory& memory);
   Result<> set_signed_with(const crypto::HostKey& admin);
 
   // The key by which other hosts know this one; nothing before it was first stored.

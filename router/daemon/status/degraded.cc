@@ -179,7 +179,7 @@ Conditions diagnose(const Snapshot& snapshot) {
   if (snapshot.dns) add_dns(snapshot, out);
   if (snapshot.docker) append(out, snapshot.docker->conditions);
   add_host(snapshot, out);
-  add_route_conditions(snapshot.routes, out);
+  add_route_conditions(snapshot, out);
   add_access_rules_conditions(snapshot, out);
   return out;
 }

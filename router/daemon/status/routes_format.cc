@@ -48,8 +48,53 @@ bool is_spare_family(const RoutesStatus& status, const routes::Decision& decisio
          std::ranges::any_of(status.decisions, is_ipv4_default);
 }
 
+// What this host has found in its kernel; empty: nothing.
+std::string local_cause(const RoutesStatus& status, const routes::Decision& decision) {
+  if (decision.state == RouteState::unused) return "";
+  for (const auto* causes : {&status.obstacles, &status.hints}) {
+    const auto found = causes->find(decision.wanted.prefix);
+    if (found != causes->end()) return found->second;
+  }
+  return "";
+}
+
+// Only the exit host remembers the old host's nickname, so the new one follows its report.
+void add_replaced_clients(const Snapshot& snapshot, Conditions& out) {
+  constexpr ConditionCode kReplaced = "exit-client-replaced"_code;
+  const auto text = [](const std::string& client, const std::string& exit) {
+    return "the containers of " + client +
+           " do not use the exit host, because the route names an earlier host of that name; run: "
+           "weave route add default via " +
+           printable(exit) + " --for ";
+  };
+  Conditions found;
+  for (const auto& [name, nickname] : snapshot.routes.replaced_clients) {
+    found.push_back(Condition::problem(
+        kReplaced, text(nickname, snapshot.mesh.nickname) + name.text(), name.text()));
+  }
+  append_some(out, std::move(found), "reinstalled hosts do not use this exit host");
+  const auto uses_exit = [](const routes::Decision& route) {
+    return route.is_default() && route.wanted.for_us;
+  };
+  if (snapshot.routes.decisions.empty() ||
+      std::ranges::any_of(snapshot.routes.decisions, uses_exit))
+    return;
+  const std::string self = snapshot.mesh.name.text();
+  const auto is_about_us = [&](const Condition& one) {
+    return one.code == kReplaced.text && one.subject == self;
+  };
+  for (const health::Host& host : snapshot.hosts) {
+    if (!host.health || std::ranges::none_of(host.health->conditions, is_about_us)) continue;
+    return out.push_back(
+        Condition::problem("exit-route-lost"_code, text("this host", host.nickname) + self));
+  }
+}
+
 // Empty if the route works.
-std::string route_failure(const routes::Decision& decision) {
+std::string route_failure(const RoutesStatus& status, const routes::Decision& decision) {
+  if (const std::string cause = local_cause(status, decision); !cause.empty()) {
+    return "does not work on this host: " + cause;
+  }
   if (decision.state == RouteState::unreachable) {
     return "has no working gateway: " + gateway_problems(decision);
   }
@@ -77,11 +122,12 @@ std::string route_text(const routes::Decision& decision) {
   } else if (decision.state == RouteState::gateway) {
     const std::string problem = own_gateway_problem(decision);
     parts.push_back("this host is a gateway" + (problem.empty() ? "" : ", but " + problem));
+    if (decision.chosen) parts.push_back("meanwhile via " + via[*decision.chosen].label);
   } else if (decision.state != RouteState::active) {
     return "not used here: " + decision.reason;
   } else if (!decision.chosen) {
     parts.push_back("via " + decision.next_hop.value_or(IpAddr()).text() +
-                    ", as before the restart");
+                    ", while a weaver restarts");
   } else {
     parts.push_back("via " + via[*decision.chosen].label);
     for (std::size_t i = 0; i < via.size(); ++i) {
@@ -114,8 +160,12 @@ std::string routes_summary(const RoutesStatus& status) {
 
 std::string status_subnet_routes(const Snapshot& snapshot) {
   std::string out;
-  for (const routes::Decision& decision : snapshot.routes.decisions)
-    out += pad_right(route_label(decision), kRouteLabelWidth) + " " + route_text(decision) + "\n";
+  for (const routes::Decision& decision : snapshot.routes.decisions) {
+    out += pad_right(route_label(decision), kRouteLabelWidth) + " " + route_text(decision);
+    if (!decision.wanted.clients.empty()) out += "; for " + join(decision.wanted.clients, ", ");
+    const std::string cause = local_cause(snapshot.routes, decision);
+    out += cause.empty() ? "\n" : "; not working here: " + cause + "\n";
+  }
   return out;
 }
 
@@ -140,18 +190,21 @@ nlohmann::ordered_json subnet_routes_report(const Snapshot& snapshot) {
                    {"NextHop", decision.next_hop ? decision.next_hop->text() : ""},
                    {"Masquerade", decision.wanted.masquerade},
                    {"Gateways", std::move(gateways)},
-                   {"Except", std::move(excepted)}});
+                   {"Except", std::move(excepted)},
+                   {"For", decision.wanted.clients},
+                   {"Problem", local_cause(snapshot.routes, decision)}});
   }
   return out;
 }
 
-void add_route_conditions(const RoutesStatus& status, Conditions& out) {
+void add_route_conditions(const Snapshot& snapshot, Conditions& out) {
+  const RoutesStatus& status = snapshot.routes;
   Conditions broken;
   Conditions weak;
   for (const routes::Decision& decision : status.decisions) {
     const std::string route = "the route to " + route_label(decision) + " ";
     const std::string prefix = decision.wanted.prefix.text();
-    const std::string failure = route_failure(decision);
+    const std::string failure = route_failure(status, decision);
     if (!failure.empty() && is_spare_family(status, decision)) {
       weak.push_back(Condition::advice("exit-without-ipv6"_code, route + failure, prefix));
     } else if (!failure.empty()) {
@@ -163,6 +216,13 @@ void add_route_conditions(const RoutesStatus& status, Conditions& out) {
   }
   append_some(out, std::move(broken), "routes; see weave route");
   append_some(out, std::move(weak), "routes; see weave route");
+  add_replaced_clients(snapshot, out);
+  if (status.unguarded) {
+    out.push_back(Condition::advice(
+        "route-unguarded"_code,
+        "this host has too many kernel routes for the guard against leaks, so containers' packets "
+        "can leave another way if a program changes the routing"));
+  }
   for (const std::string& error : status.errors) {
     out.push_back(Condition::problem(
         "route-ignored"_code,
@@ -172,7 +232,7 @@ void add_route_conditions(const RoutesStatus& status, Conditions& out) {
     out.push_back(Condition::advice(
         "routes-old-key"_code,
         "the routes were signed by a previous admin key, so new hosts do not get them; repeat one "
-        "weave route add to sign them again"));
+        "weave route add on this host to sign them again"));
   }
 }
 

@@ -20,7 +20,7 @@ std::string route_text(const routes::Decision& decision);
 std::string routes_summary(const RoutesStatus& status);
 std::string status_subnet_routes(const Snapshot& snapshot);
 nlohmann::ordered_json subnet_routes_report(const Snapshot& snapshot);
-void add_route_conditions(const RoutesStatus& status, Conditions& out);
+void add_route_conditions(const Snapshot& snapshot, Conditions& out);
 void add_route_metrics(const RoutesStatus& status, MetricsText& out);
 
 }  // namespace weft::daemon

@@ -57,6 +57,15 @@ struct RoutesStatus {  // of subnet routes and exit hosts
   std::vector<std::string> errors;  // lines of the signed list that are not understood
   bool key_replaced = false;        // a previous admin key has signed it
   std::uint64_t rejected = 0;       // documents and reports
+  // By prefix: what keeps the kernel from following the route, and why this gateway does not serve
+  // it.
+  std::map<IpNet, std::string> obstacles{}, hints{};
+  struct ReplacedClient {  // it has the nickname of an absent host that uses this exit host
+    PeerName name;
+    std::string nickname;
+  };
+  std::vector<ReplacedClient> replaced_clients{};
+  bool unguarded = false;  // see RoutePlan
 };
 
 struct AccessRulesStatus {

@@ -61,6 +61,12 @@ void note(nlmsghdr* message, Reading& out) {
     case RTM_DELADDR:
       out.changes.addresses = true;
       return;
+    case RTM_NEWROUTE:
+    case RTM_DELROUTE:
+    case RTM_NEWRULE:
+    case RTM_DELRULE:
+      out.changes.routes = true;
+      return;
     case RTM_NEWQDISC:
     case RTM_DELQDISC:
     case RTM_NEWTFILTER:
@@ -122,6 +128,16 @@ Result<ChangeMonitor> ChangeMonitor::of_rules(std::string own_comment) {
   }
   // Best effort: a chain that is not known counts as new.
   static_cast<void>(state->filters.learn());
+  return ChangeMonitor(std::move(state));
+}
+
+Result<ChangeMonitor> ChangeMonitor::of_routes() {
+  auto state =
+      std::make_unique<State>(HostChanges{.links = true, .addresses = true, .routes = true});
+  const auto heard =
+      state->listen(NETLINK_ROUTE, {RTNLGRP_LINK, RTNLGRP_IPV4_IFADDR, RTNLGRP_IPV4_ROUTE,
+                                    RTNLGRP_IPV6_ROUTE, RTNLGRP_IPV4_RULE, RTNLGRP_IPV6_RULE});
+  if (!heard) return heard.error();
   return ChangeMonitor(std::move(state));
 }
 

@@ -17,12 +17,15 @@ struct HostChanges {
   bool own_rules = false;        // of a table named kNftTable, in any family
   // Another table was deleted, or a rule of ours in one, or its filter may drop what is forwarded.
   bool other_rules = false;
+  bool routes = false;  // and routing rules
 
-  bool any() const { return links || addresses || traffic_control || own_rules || other_rules; }
+  bool any() const {
+    return links || addresses || traffic_control || own_rules || other_rules || routes;
+  }
   bool overlap(const HostChanges& o) const {
     return (links && o.links) || (addresses && o.addresses) ||
            (traffic_control && o.traffic_control) || (own_rules && o.own_rules) ||
-           (other_rules && o.other_rules);
+           (other_rules && o.other_rules) || (routes && o.routes);
   }
 };
 
@@ -32,6 +35,8 @@ class ChangeMonitor {
   // traffic control, the second rules; our rules in others' tables are recognised by their comment.
   static Result<ChangeMonitor> of_interfaces();
   static Result<ChangeMonitor> of_rules(std::string own_comment);
+  // Also gets links and addresses, since the IPv4 routes that depend on them go without notice.
+  static Result<ChangeMonitor> of_routes();
   ChangeMonitor(ChangeMonitor&&) noexcept;
   ChangeMonitor& operator=(ChangeMonitor&&) noexcept;
   ~ChangeMonitor();

@@ -40,6 +40,14 @@ nfgenmsg flow_header(Family family) {
   return netfilter_header(family == Family::ipv4 ? NFPROTO_IPV4 : NFPROTO_IPV6);
 }
 
+void identify_flow(Request& request, const Flow& flow) {
+  request.fixed(flow_header(flow.family)).bytes(CTA_TUPLE_ORIG | NLA_F_NESTED, flow.tuple);
+  if (flow.zone != 0) {
+    const std::uint16_t zone = htons(flow.zone);
+    request.bytes(CTA_ZONE, std::as_bytes(std::span(&zone, 1)));
+  }
+}
+
 bool closed(nlattr* protocol_info) {
   const Attributes<CTA_PROTOINFO_MAX> info(protocol_info);
   const Attributes<CTA_PROTOINFO_TCP_MAX> tcp(info.find(CTA_PROTOINFO_TCP));
@@ -65,7 +73,8 @@ std::optional<Flow> parse_flow(ByteView message) {
               .mark = static_cast<std::uint32_t>(attributes.be(CTA_MARK, 4)),
               .ended = closed(attributes.find(CTA_PROTOINFO)),
               .tuple = to_bytes(attribute_bytes(attributes.find(CTA_TUPLE_ORIG))),
-              .zone = static_cast<std::uint16_t>(attributes.be(CTA_ZONE, 2))};
+              .zone = static_cast<std::uint16_t>(attributes.be(CTA_ZONE, 2)),
+              .client = reply->to.ip};
 }
 
 Result<FlowTable> FlowTable::open() {
@@ -115,16 +124,19 @@ Result<Endpoint> FlowTable::tcp_server(Endpoint from, Endpoint to) {
 
 Result<bool> FlowTable::set_mark(const Flow& flow, std::uint32_t bits, std::uint32_t mask) {
   Request request(kFlowMessage, NLM_F_REQUEST);
-  request.fixed(flow_header(flow.family)).bytes(CTA_TUPLE_ORIG | NLA_F_NESTED, flow.tuple);
-  if (flow.zone != 0) {
-    const std::uint16_t zone = htons(flow.zone);
-    request.bytes(CTA_ZONE, std::as_bytes(std::span(&zone, 1)));
-  }
+  identify_flow(request, flow);
   request.be32(CTA_MARK, bits).be32(CTA_MARK_MASK, mask);
   const auto done = netlink_.call(request, "cannot mark a connection");
   if (done) return true;
   if (done.error().code == Errc::not_found) return false;
   return done.error();
+}
+
+Result<> FlowTable::remove(const Flow& flow) {
+  Request request(netfilter_message(NFNL_SUBSYS_CTNETLINK, IPCTNL_MSG_CT_DELETE), NLM_F_REQUEST);
+  identify_flow(request, flow);
+  const auto done = netlink_.call(request, "cannot delete a connection");
+  return !done && done.error().code == Errc::not_found ? Result<>() : done;
 }
 
 }  // namespace weft::linux_net

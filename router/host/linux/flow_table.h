@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // The kernel's connection tracking table (linux/netfilter/nfnetlink_conntrack.h): lists
-// connections, and sets marks that rules can match.
+// and deletes connections, and sets marks that rules can match.
 #pragma once
 
 #include <cstdint>
@@ -23,6 +23,7 @@ struct Flow {
       false;    // a TCP connection that both ends have closed; the kernel remembers it a while
   Bytes tuple;  // identifies it to the kernel
   std::uint16_t zone = 0;
+  IpAddr client{};  // as the responder sees it: differs from `from` if it is masqueraded
 };
 
 // Parses one connection; nothing if the message has none of IPv4 or IPv6. Pure.
@@ -40,6 +41,8 @@ class FlowTable {
   Result<Endpoint> tcp_server(Endpoint from, Endpoint to);
   // Replaces the bits of `mask` in its mark. False: the connection is gone.
   Result<bool> set_mark(const Flow& flow, std::uint32_t bits, std::uint32_t mask);
+  // Absent is a success.
+  Result<> remove(const Flow& flow);
 
  private:
   explicit FlowTable(Netlink netlink) : netlink_(std::move(netlink)) {}

@@ -29,6 +29,19 @@ std::vector<IpRange> merged(std::vector<IpRange> ranges) {
   return out;
 }
 
+// Docker masquerades the whole range in a table of its own, and the first translation counts.
+std::string preempt_docker(const HostRules& rules, const std::string& ip,
+                           const std::string& table) {
+  if (!rules.published || rules.unmasqueraded_to.empty()) return "";
+  std::string out = "add chain" + table +
+                    " unmasqueraded { type nat hook postrouting priority 99; policy accept; }\n";
+  const std::string rule =
+      "add rule" + table + " unmasqueraded iifname \"" + rules.bridge + "\" " + ip + " daddr ";
+  for (const IpNet& net : rules.unmasqueraded_to)
+    out.append(rule).append(net.text()).append(" snat to ").append(ip).append(" saddr\n");
+  return out;
+}
+
 }  // namespace
 
 NftFamily nft_family(Family family) {
@@ -83,7 +96,7 @@ std::string render_host_rules(const HostRules& rules) {
   };
   for (const ExposedCidr& exposed : rules.exposed)
     if (exposed.nat) out += rules_of(spelt(exposed.address).subnet().text());
-  return out;
+  return out + preempt_docker(rules, ip, table);
 }
 
 Result<void, Failure> apply_host_rules(Nft& nft, const HostRules& rules) {

@@ -10,15 +10,15 @@
 #include <linux/rtnetlink.h>
 
 #include "router/host/linux/internal/request.h"
+#include "router/host/linux/link.h"
 #include "router/host/linux/masquerade.h"
+#include "router/host/linux/sysctl.h"
 
 namespace weft::linux_net {
 namespace {
 
-// Before the main table's rule (32766), and before wg-quick's.
+// Before the main table's rule (32766).
 constexpr std::uint32_t kExitRulePriority = 32'000;
-// On connections that came to a container from outside the mesh: replies leave the way they came.
-constexpr std::uint32_t kInboundMark = 0x1000;
 
 bool leads_same_way(const Route& a, const Route& b) {
   return a.kind == b.kind && a.gateway == b.gateway &&
@@ -30,117 +30,40 @@ bool lacks_family(const Error& error) {
 }
 
 Result<bool> change_exit_rule(Netlink& nl, Family family, const std::string& bridge, bool add,
-                              std::uint32_t table) {
+                              const RoutingRule& rule) {
   Request request(add ? RTM_NEWRULE : RTM_DELRULE,
                   add ? NLM_F_REQUEST | NLM_F_CREATE | NLM_F_EXCL : NLM_F_REQUEST);
   request.fixed(fib_rule_hdr{.family = address_family(family), .action = FR_ACT_TO_TBL});
-  request.text(FRA_IIFNAME, bridge).u32(FRA_TABLE, table).u8(FRA_PROTOCOL, kMeshProtocol);
-  if (table == kMainTable) {
+  request.text(FRA_IIFNAME, bridge).u32(FRA_TABLE, rule.table).u8(FRA_PROTOCOL, kMeshProtocol);
+  request.u32(FRA_PRIORITY, rule.priority);
+  if (rule.table == kMainTable) {
     // VPN clients override the default route by two routes of length 1.
-    request.u32(FRA_PRIORITY, kExitRulePriority).u32(FRA_SUPPRESS_PREFIXLEN, 1);
+    request.u32(FRA_SUPPRESS_PREFIXLEN, 1);
   } else {
-    request.u32(FRA_PRIORITY, kExitRulePriority + 1).u32(FRA_FWMARK, 0);
-    request.u32(FRA_FWMASK, kInboundMark);
+    request.u32(FRA_FWMARK, 0).u32(FRA_FWMASK, kInboundMark);
   }
   const auto done = nl.call(request, "cannot change the routing rule");
   if (done) return true;
   if (done.error().sys_errno == (add ? EEXIST : ENOENT)) return false;
-  if (!add && lacks_family(done.error())) return false;
   return done.error();
 }
 
-class RouteRulesText {
- public:
-  explicit RouteRulesText(const RouteRules& rules)
-      : rules_(rules),
-        ip_(to_string(nft_family(rules.range.family()))),
-        table_(" " + ip_ + " " + std::string(kRoutesNftTable)),
-        bridge_("\"" + rules.bridge + "\" "),
-        text_("add table" + table_ + "\ndelete table" + table_ + "\nadd table" + table_ + "\n") {
-    masquerade();
-    if (!rules.routed.empty() || rules.exit) guard_output();
-    if (!rules.untracked.empty()) skip_tracking();
-    if (rules.exit) mark_inbound();
-  }
-  const std::string& text() const { return text_; }
-
- private:
-  void chain(const std::string& name, const std::string& hook) {
-    chain_ = name;
-    text_ += "add chain" + table_ + " " + name + " { type " + hook + "; policy accept; }\n";
-  }
-  void rule(const std::string& text) {
-    text_ += "add rule" + table_ + " " + chain_ + " " + text + "\n";
-  }
-  std::string to(const IpNet& net) const {
-    return net.prefix_len() == 0 ? "" : ip_ + " daddr " + net.text() + " ";
-  }
-  std::string from_range() const { return ip_ + " saddr " + rules_.range.text() + " "; }
-  std::string beyond_range() const { return ip_ + " daddr != " + rules_.range.text() + " "; }
-
-  void masquerade() {
-    chain("postrouting", "nat hook postrouting priority 101");
-    rule(to(rules_.range) + "return");
-    rule(ip_ + " daddr " + (ip_ == "ip" ? "224.0.0.0/3" : "fe00::/7") + " return");
-    for (const IpNet& net : rules_.unmasqueraded)
-      rule(to(net) + "return");
-    if (rules_.kept_into_mesh) keep_sources(*rules_.kept_into_mesh);
-    // Whatever the source: the far side knows no route back to this host's other networks.
-    for (const IpNet& net : rules_.routed)
-      rule("oifname " + bridge_ + to(net) + "masquerade");
-    if (rules_.exit) rule("oifname " + bridge_ + from_range() + "masquerade");
-    for (const IpNet& net : rules_.served)
-      rule("oifname != " + bridge_ + from_range() + to(net) + "masquerade");
-  }
-
-  // Other sites' packets then arrive with their own addresses, to which the LAN has no route back.
-  void keep_sources(const IpNet& sources) {
-    rule(keep_sources_rule(rules_.bridge, sources));
-    if (rules_.served.empty()) return;
-    for (const IpNet& net : rules_.routed) {
-      if (std::ranges::count(rules_.unmasqueraded, net) != 0) continue;
-      rule("oifname != " + bridge_ + ip_ + " saddr " + net.text() + " masquerade");
-    }
-  }
-
-  void guard_output() {
-    chain("output", "filter hook output priority 0");
-    // NAT traversal would find a "direct" path to a private address through the overlay itself.
-    for (const std::uint16_t port : rules_.udp_ports)
-      rule("oifname " + bridge_ + beyond_range() + "udp sport " + std::to_string(port) + " drop");
-    // A redirected container would stay with a failed gateway. ICMP's type 5 lies where a port
-    // does.
-    rule("oifname " + bridge_ +
-         (ip_ == "ip" ? "meta l4proto icmp th sport 1280-1535" : "icmpv6 type nd-redirect") +
-         " drop");
-  }
-
-  // Seeing one direction only, connection tracking calls packets invalid, and firewalls drop them.
-  void skip_tracking() {
-    chain("untracked", "filter hook prerouting priority -300");
-    for (const IpNet& net : rules_.untracked)
-      rule("iifname " + bridge_ + from_range() + beyond_range() + to(net) + "notrack");
-  }
-
-  // After DNAT, which gives a published port's packets the container's address.
-  void mark_inbound() {
-    const std::string bit = std::to_string(kInboundMark);
-    chain("inbound", "filter hook prerouting priority -90");
-    rule("iifname != " + bridge_ + to(rules_.range) + "ct state new ct mark set ct mark or " + bit);
-    rule("ct mark and " + bit + " == " + bit + " meta mark set meta mark or " + bit);
-  }
-
-  const RouteRules& rules_;
-  std::string ip_, table_, bridge_, text_, chain_;
-};
+// wg-quick names no priority, so the kernel puts its two rules just before ours. Its `not fwmark`
+// rule would take all traffic. A priority that somebody has chosen is respected.
+std::uint32_t exit_rule_priority(const std::vector<RoutingRule>& rules) {
+  constexpr std::uint32_t kAutomaticMin = kExitRulePriority - 100;
+  const auto tunnel = std::ranges::find_if(rules, [](const RoutingRule& rule) {
+    return rule.inverted && rule.priority >= kAutomaticMin && rule.priority < kExitRulePriority;
+  });
+  return tunnel == rules.end() ? kExitRulePriority : tunnel->priority - 3;
+}
 
 }  // namespace
 
-Result<RouteChanges> keep_mesh_routes(Netlink& nl, const std::vector<Route>& wanted) {
-  const auto present = routes_of_protocol(nl, kMeshProtocol);
-  if (!present) return present.error();
+Result<RouteChanges> keep_mesh_routes(Netlink& nl, const std::vector<Route>& present,
+                                      const std::vector<Route>& wanted) {
   std::map<std::pair<std::uint32_t, IpNet>, Route> unwanted;
-  for (const Route& route : *present)
+  for (const Route& route : present)
     unwanted.emplace(std::pair(route.table, route.to), route);
   RouteChanges out;
   for (const Route& route : wanted) {
@@ -159,20 +82,62 @@ Result<RouteChanges> keep_mesh_routes(Netlink& nl, const std::vector<Route>& wan
   return out;
 }
 
-Result<bool> keep_exit_rules(Netlink& nl, Family family, const std::string& bridge, bool wanted) {
-  bool changed = false;
-  // The exit table must never apply without the rule before it.
-  for (const std::uint32_t table :
-       {wanted ? kMainTable : kExitTable, wanted ? kExitTable : kMainTable}) {
-    const auto done = change_exit_rule(nl, family, bridge, wanted, table);
-    if (!done) return done;
-    changed = changed || *done;
-  }
-  return changed;
+Result<std::vector<RoutingRule>> list_routing_rules(Netlink& nl, Family family,
+                                                    const std::string& bridge) {
+  Request request(RTM_GETRULE, NLM_F_REQUEST | NLM_F_DUMP);
+  request.fixed(fib_rule_hdr{.family = address_family(family)});
+  const auto parse = [&](nlmsghdr* answer) -> std::optional<RoutingRule> {
+    if (answer->nlmsg_type != RTM_NEWRULE) return std::nullopt;
+    const auto* fixed = static_cast<const fib_rule_hdr*>(nlmsg_data(answer));
+    const Attributes<FRA_MAX> attributes(answer, sizeof(fib_rule_hdr));
+    return RoutingRule{.priority = attributes.u32(FRA_PRIORITY).value_or(0),
+                       .table = attributes.u32(FRA_TABLE).value_or(fixed->table),
+                       .inverted = (fixed->flags & FIB_RULE_INVERT) != 0,
+                       .ours = attributes.u8(FRA_PROTOCOL) == kMeshProtocol &&
+                               attributes.text(FRA_IIFNAME) == bridge};
+  };
+  auto rules = collect<RoutingRule>(nl, request, "cannot list routing rules", parse);
+  if (!rules && lacks_family(rules.error())) return std::vector<RoutingRule>();
+  return rules;
 }
 
-std::string render_route_rules(const RouteRules& rules) {
-  return RouteRulesText(rules).text();
+Result<bool> keep_exit_rules(Netlink& nl, Family family, const std::string& bridge, bool wanted) {
+  auto present = list_routing_rules(nl, family, bridge);
+  if (!present) return present.error();
+  const std::uint32_t priority = exit_rule_priority(*present);
+  std::erase_if(*present, [](const RoutingRule& rule) { return !rule.ours; });
+  // The exit table must never apply without the rule before it.
+  std::vector<std::pair<bool, RoutingRule>> steps;
+  for (const RoutingRule& rule :
+       {RoutingRule{priority, kMainTable}, RoutingRule{priority + 1, kExitTable}}) {
+    const auto is_same = [&rule](const RoutingRule& other) {
+      return other.priority == rule.priority && other.table == rule.table;
+    };
+    if (wanted && std::erase_if(*present, is_same) == 0) steps.emplace_back(true, rule);
+  }
+  for (auto rule = present->rbegin(); rule != present->rend(); ++rule)
+    steps.emplace_back(false, *rule);
+  for (const auto& [add, rule] : steps) {
+    if (auto done = change_exit_rule(nl, family, bridge, add, rule); !done) return done;
+  }
+  return !steps.empty();
+}
+
+// The kernel takes any number but 0 for "on". Ours lets `weave reset` and the next run of weaver
+// tell our setting from another program's.
+Result<> keep_src_valid_mark(Netlink& nl, const std::set<std::string>& interfaces) {
+  const std::string ours = std::to_string(kMeshProtocol);
+  const auto links = list_links(nl);
+  if (!links) return links.error();
+  for (const Link& link : *links) {
+    const bool wanted = interfaces.contains(link.name);
+    if (link.master && !wanted) continue;  // there may be thousands of containers
+    const std::string path = "net/ipv4/conf/" + link.name + "/src_valid_mark";
+    const auto value = read_sysctl(path);
+    if (!value || *value != (wanted ? "0" : ours)) continue;
+    if (const auto done = write_sysctl(path, wanted ? ours : "0"); !done) return done.error();
+  }
+  return {};
 }
 
 Result<> remove_route_rules(Nft& nft, Family family) {
@@ -187,8 +152,10 @@ Result<> remove_mesh_routing(Nft& nft, const std::string& bridge) {
     if (const auto gone = keep_exit_rules(*nl, family, bridge, false); !gone) return gone.error();
     if (auto gone = remove_route_rules(nft, family); !gone) return gone;
   }
-  if (const auto gone = keep_mesh_routes(*nl, {}); !gone) return gone.error();
-  return {};
+  const auto present = routes_of_protocol(*nl, kMeshProtocol);
+  if (!present) return present.error();
+  if (const auto gone = keep_mesh_routes(*nl, *present, {}); !gone) return gone.error();
+  return keep_src_valid_mark(*nl, {});
 }
 
 }  // namespace weft::linux_net

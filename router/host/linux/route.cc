@@ -68,8 +68,10 @@ Result<std::vector<Route>> routes_where(Netlink& nl, Family family, Meant meant)
   });
 }
 
-template <class Meant>
-Result<std::vector<Route>> routes_where(Netlink& nl, Meant meant) {
+}  // namespace
+
+Result<std::vector<Route>> select_routes(Netlink& nl,
+                                         const std::function<bool(const Route&)>& meant) {
   std::vector<Route> out;
   for (const Family family : kFamilies) {
     const auto found = routes_where(nl, family, meant);
@@ -79,14 +81,29 @@ Result<std::vector<Route>> routes_where(Netlink& nl, Meant meant) {
   return out;
 }
 
-}  // namespace
+Result<Route> look_up_route(Netlink& nl, IfIndex from_link, const IpAddr& from, const IpAddr& to) {
+  const std::uint8_t bits = IpNet::single(to).prefix_len();
+  Request request(RTM_GETROUTE, NLM_F_REQUEST);
+  request.fixed(rtmsg{.rtm_family = address_family(to.family()),
+                      .rtm_dst_len = bits,
+                      .rtm_src_len = bits,
+                      .rtm_flags = RTM_F_FIB_MATCH | (to.is_ipv4() ? RTM_F_LOOKUP_TABLE : 0U)});
+  request.ip(RTA_DST, to).ip(RTA_SRC, from).i32(RTA_IIF, from_link.value);
+  std::optional<Route> found;
+  const auto done = nl.query(request, "the route lookup fails", [&](nlmsghdr* answer) {
+    if (const auto route = parse_route(answer, to.family())) found = route;
+  });
+  if (!done) return done.error();
+  if (!found) return Error{Errc::not_found, 0, "there is no route"};
+  return *found;
+}
 
 Result<std::vector<Route>> list_routes(Netlink& nl, Family family) {
   return routes_where(nl, family, [](const Route& route) { return route.table == kMainTable; });
 }
 
 Result<std::vector<Route>> routes_of_protocol(Netlink& nl, std::uint8_t protocol) {
-  return routes_where(nl, [&](const Route& route) { return route.protocol == protocol; });
+  return select_routes(nl, [&](const Route& route) { return route.protocol == protocol; });
 }
 
 Result<bool> add_route(Netlink& nl, const Route& route) {
@@ -114,17 +131,15 @@ Result<bool> delete_route(Netlink& nl, const Route& route) {
 }
 
 Result<std::vector<Route>> overlapping_routes(Netlink& nl, const IpNet& range, IfIndex except) {
-  auto routes = list_routes(nl, range.family());
-  if (!routes) return routes;
-  std::erase_if(*routes, [&](const Route& r) {
-    return r.is_default() || (except && r.link == except) || !r.to.overlaps(range);
+  return routes_where(nl, range.family(), [&](const Route& r) {
+    return r.table == kMainTable && !r.is_default() && !(except && r.link == except) &&
+           r.to.overlaps(range);
   });
-  return routes;
 }
 
 Result<RouteChanges> keep_routes(Netlink& nl, IfIndex link, std::uint32_t table,
                                  const std::vector<IpNet>& wanted) {
-  auto present = routes_where(nl, [&](const Route& route) { return route.link == link; });
+  auto present = select_routes(nl, [&](const Route& route) { return route.link == link; });
   if (!present) return present.error();
   RouteChanges out;
   for (const IpNet& to : wanted) {

@@ -3,6 +3,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <optional>
 #include <string>
 #include <utility>
@@ -14,6 +15,7 @@
 namespace weft::linux_net {
 
 inline constexpr std::uint32_t kMainTable = 254;
+inline constexpr std::uint32_t kLocalTable = 255;
 // A route's protocol says whose it is: RTPROT_BOOT, as `ip route add` sets it, or ours.
 inline constexpr std::uint8_t kByHand = 3;
 inline constexpr std::uint8_t kAdvertised = 9;  // RTPROT_RA: learnt from an IPv6 router
@@ -35,7 +37,12 @@ struct Route {
 };
 
 Result<std::vector<Route>> list_routes(Netlink& nl, Family family);  // of the main table
+// The route that the kernel takes for a packet that arrives on `from_link`. Fails if it would
+// reject the packet.
+Result<Route> look_up_route(Netlink& nl, IfIndex from_link, const IpAddr& from, const IpAddr& to);
 // Of both families and all tables.
+Result<std::vector<Route>> select_routes(Netlink& nl,
+                                         const std::function<bool(const Route&)>& meant);
 Result<std::vector<Route>> routes_of_protocol(Netlink& nl, std::uint8_t protocol);
 // False: a route to the destination with this metric exists already (with any gateway).
 Result<bool> add_route(Netlink& nl, const Route& route);

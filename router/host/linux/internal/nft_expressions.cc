@@ -155,11 +155,29 @@ void NftExpressions::notrack() {
   expression("notrack", [] {});
 }
 
-void NftExpressions::dnat_to_ipv4() {
+void NftExpressions::nat(nft_nat_types type, U32 family) {
   expression("nat", [&] {
-    out_.u32(NFTA_NAT_TYPE, NFT_NAT_DNAT)
-        .u32(NFTA_NAT_FAMILY, NFPROTO_IPV4)
+    out_.u32(NFTA_NAT_TYPE, type)
+        .u32(NFTA_NAT_FAMILY, family)
         .u32(NFTA_NAT_REG_ADDR_MIN, kRegister);
+  });
+}
+
+void NftExpressions::reject(std::uint8_t icmp_code) {
+  expression("reject", [&] {
+    out_.u32(NFTA_REJECT_TYPE, NFT_REJECT_ICMP_UNREACH)
+        .bytes(NFTA_REJECT_ICMP_CODE, Bytes{Byte{icmp_code}});
+  });
+}
+
+void NftExpressions::lower_mss() {
+  constexpr Byte kMssOption{2};
+  expression("exthdr", [&] {
+    out_.u32(NFTA_EXTHDR_SREG, kRegister)
+        .bytes(NFTA_EXTHDR_TYPE, Bytes{kMssOption})
+        .u32(NFTA_EXTHDR_OFFSET, 2)
+        .u32(NFTA_EXTHDR_LEN, 2)
+        .u32(NFTA_EXTHDR_OP, NFT_EXTHDR_OP_TCPOPT);
   });
 }
 

@@ -42,7 +42,9 @@ class NftExpressions {
   void counter();
   void masquerade();
   void notrack();
-  void dnat_to_ipv4();  // the address in the register
+  void nat(nft_nat_types type, std::uint32_t family);  // to the address in the register
+  void reject(std::uint8_t icmp_code);                 // of "destination unreachable"
+  void lower_mss();                                    // to the value in the register
   void limit(std::uint64_t packets, std::uint64_t seconds, std::uint32_t burst);
   struct Log {
     std::string_view prefix;

@@ -49,6 +49,9 @@ class RuleReader {
   void masquerade() { out_.masquerade(); }
   void notrack() { out_.notrack(); }
   void dnat();
+  void snat();
+  void reject();
+  void mss();
   void comment_text();
   void limit();
   void log();
@@ -84,14 +87,18 @@ void RuleReader::statement() {
     string_view word;
     void (RuleReader::*read)();
   };
-  static constexpr std::array<Statement, 8> kStatements{{{"counter", &RuleReader::counter},
-                                                         {"masquerade", &RuleReader::masquerade},
-                                                         {"notrack", &RuleReader::notrack},
-                                                         {"dnat to", &RuleReader::dnat},
-                                                         {"comment", &RuleReader::comment_text},
-                                                         {"limit rate", &RuleReader::limit},
-                                                         {"log", &RuleReader::log},
-                                                         {"update", &RuleReader::update}}};
+  static constexpr std::array<Statement, 11> kStatements{
+      {{"counter", &RuleReader::counter},
+       {"masquerade", &RuleReader::masquerade},
+       {"notrack", &RuleReader::notrack},
+       {"dnat to", &RuleReader::dnat},
+       {"snat to", &RuleReader::snat},
+       {"reject with", &RuleReader::reject},
+       {"tcp option maxseg size set", &RuleReader::mss},
+       {"comment", &RuleReader::comment_text},
+       {"limit rate", &RuleReader::limit},
+       {"log", &RuleReader::log},
+       {"update", &RuleReader::update}}};
   struct Verdict {
     string_view word;
     int code;
@@ -115,7 +122,32 @@ void RuleReader::statement() {
 void RuleReader::dnat() {
   if (command_.family != NFPROTO_IPV4) return line_.refuse("dnat needs a table of the family ip");
   out_.load(value(*find_nft_type("ipv4_addr")));
-  out_.dnat_to_ipv4();
+  out_.nat(NFT_NAT_DNAT, NFPROTO_IPV4);
+}
+
+// Only to the packet's own source, which keeps later chains from translating it.
+void RuleReader::snat() {
+  const bool ipv4 = command_.family == NFPROTO_IPV4;
+  if (!ipv4 && command_.family != NFPROTO_IPV6) return line_.refuse("snat needs ip or ip6");
+  const string_view source = ipv4 ? "ip saddr" : "ip6 saddr";
+  line_.expect(source);
+  out_.load(*find_nft_field(source));
+  out_.nat(NFT_NAT_SNAT, command_.family);
+}
+
+void RuleReader::reject() {
+  constexpr std::uint8_t kHostUnreachable = 1, kNoRoute = 0;
+  const bool ipv4 = command_.family == NFPROTO_IPV4;
+  if (!ipv4 && command_.family != NFPROTO_IPV6) return line_.refuse("reject needs ip or ip6");
+  line_.expect(ipv4 ? "icmp host-unreachable" : "icmpv6 no-route");
+  out_.reject(ipv4 ? kHostUnreachable : kNoRoute);
+}
+
+void RuleReader::mss() {
+  Bytes size;
+  Writer(size).u16(static_cast<std::uint16_t>(line_.number(0xffff)));
+  out_.load(size);
+  out_.lower_mss();
 }
 
 void RuleReader::comment_text() {

@@ -33,6 +33,7 @@ test('daemon', executable('test_daemon', [
   'recording_vfs.cc',
   'report_json_test.cc',
   'report_query_test.cc',
+  'route_plan_test.cc',
   'status_recorded_test.cc',
   'status_renderer_test.cc',
   'status_text_test.cc',

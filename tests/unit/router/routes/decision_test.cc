@@ -6,7 +6,9 @@
 #include <doctest/doctest.h>
 
 #include "base/rng.h"
+#include "router/routes/failover.h"
 #include "router/routes/route_list.h"
+#include "router/routes/service.h"
 
 using namespace weft;
 using namespace weft::routes;
@@ -149,6 +151,67 @@ TEST_CASE("routes: gateways: one behind a dropping firewall is the last resort")
   CHECK(decide({wanted}, plain_host()).front().chosen == 1U);
   wanted.via[1].reach = Reach::unreachable;
   CHECK(decide({wanted}, plain_host()).front().chosen == 0U);
+}
+
+TEST_CASE("routes: failover: a gateway that restarts is kept for 3 s, and a silent one is not") {
+  using namespace std::chrono_literals;
+  Wanted wanted{.prefix = net("192.168.2.0/24"), .via = {gateway(2), gateway(3)}};
+  Failover failover;
+  TimePoint now{1h};
+  const auto in_use_after = [&](Duration time) {
+    now += time;
+    failover.recall(now, TimePoint(), wanted);
+    const auto decisions = decide({wanted}, plain_host());
+    failover.record(now, decisions);
+    return decisions.front().next_hop.value_or(IpAddr()).text();
+  };
+  CHECK(in_use_after(0s) == "10.32.0.2");
+  wanted.via[0].reach = Reach::unreachable;
+  CHECK(in_use_after(2s) == "10.32.0.2");
+  wanted.via[0].reach = Reach::reachable;
+  CHECK(in_use_after(2s) == "10.32.0.2");
+  wanted.via[0].reach = Reach::unreachable;
+  CHECK(in_use_after(2s) == "10.32.0.2");
+  CHECK(in_use_after(1s) == "10.32.0.3");
+  wanted.via = {gateway(2), gateway(3, Reach::silent)};
+  CHECK(in_use_after(0s) == "10.32.0.2");
+  failover.resume(now, wanted.prefix, net("10.32.0.3/32").addr());
+  CHECK(in_use_after(4s) == "10.32.0.3");
+  CHECK(in_use_after(1s) == "10.32.0.2");
+}
+
+TEST_CASE("routes: service: the default route counts only if there never was a better one") {
+  const IpNet lan = net("192.168.2.0/24");
+  std::vector<OwnRoute> routes = plain_host().routes;
+  CHECK(check_service(lan, routes, false).works);
+  CHECK_FALSE(check_service(lan, routes, true).works);
+  routes.push_back({lan, "lan2"});
+  CHECK(check_service(lan, routes, false).needs_own_route);
+  CHECK(check_service(lan, routes, true).works);
+  routes.back().forwards = false;
+  CHECK_FALSE(check_service(lan, routes, true).works);
+  CHECK(check_service(lan, routes, true).hint.ends_with("net/ipv4/conf/lan2/forwarding=1"));
+}
+
+TEST_CASE("routes: a gateway without carrier overrides its own route, and uses its partner") {
+  Wanted wanted{.prefix = net("192.168.2.0/24"), .via = {gateway(1), gateway(3)}};
+  wanted.via[0].self = true;
+  if (auto& facts = wanted.via[0].facts) facts->unreached = {wanted.prefix};
+  Host host = plain_host();
+  host.routes.push_back({.to = wanted.prefix, .device = "lan2", .usable = false});
+  const Decision decided = decide({wanted}, host).front();
+  CHECK(decided.state == State::gateway);
+  CHECK(decided.chosen == 1U);
+  CHECK(decided.pieces == std::vector{net("192.168.2.0/25"), net("192.168.2.128/25")});
+}
+
+TEST_CASE("routes: a route that rejects counts only if it is not wider than the prefix") {
+  const Wanted wanted{.prefix = net("192.168.2.0/24"), .via = {gateway(2)}};
+  Host host = plain_host();
+  host.routes.push_back({.to = net("192.168.0.0/16"), .usable = false, .rejects = true});
+  CHECK(decide({wanted}, host).front().state == State::active);
+  host.routes.back().to = wanted.prefix;
+  CHECK(decide({wanted}, host).front().state == State::local);
 }
 
 TEST_CASE("routes: a prefix around the containers' range leaves that range alone") {

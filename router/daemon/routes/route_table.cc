@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "router/daemon/edges/route_table.h"
+#include "router/daemon/routes/route_table.h"
 
 #include <utility>
 

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "router/daemon/edges/mesh_routes.h"
+#include "router/daemon/routes/mesh_routes.h"
 
 #include <algorithm>
 #include <utility>
@@ -9,21 +9,21 @@
 #include "base/text.h"
 #include "router/daemon/control/log.h"
 #include "router/daemon/options/mesh_options.h"
+#include "router/daemon/routes/route_check.h"
 #include "router/daemon/status/routes_format.h"
 #include "router/host/linux/mesh_routing.h"
+#include "router/routes/service.h"
 
 namespace weft::daemon {
 namespace {
 
-// Gateways are checked this often, without a system call.
+// Gateways and notifications of routes are checked this often.
 constexpr std::chrono::milliseconds kGatewayInterval{500};
-// The kernel sends the watcher no notice of routes or of forwarding.
+// The kernel sends the watcher no notice of sysctls.
 constexpr std::chrono::seconds kKernelInterval{3};
 constexpr std::chrono::milliseconds kKernelPause{300};
-// While the reports on a new route arrive, the order of its gateways counts, not which came first.
-constexpr std::chrono::seconds kRouteSettling{3};
-// After a start, the gateway of the earlier run has this long to be heard from.
-constexpr std::chrono::seconds kRouteHold{5};
+// Loading the access rules at a start takes less.
+constexpr std::chrono::seconds kClosedReportedAfter{3};
 // `weave join` restarts weaver with the mesh's options within this time. A bridge address taken
 // before that would stay, in a subnet to which the gateways have no route.
 constexpr std::chrono::seconds kOptionsAwaited{20};
@@ -43,20 +43,24 @@ std::optional<IpAddr> installed_hop(const std::vector<linux_net::Route>& install
 
 }  // namespace
 
-MeshRoutes::MeshRoutes(Parts parts)
+MeshRoutes::MeshRoutes(Parts parts, const RouteMemory& memory)
     : parts_(std::move(parts)),
-      installer_(parts_.options, parts_.network, parts_.udp_ports),
+      installer_(parts_.loop, parts_.options.bridge),
       proxies_(parts_.loop, parts_.options, [this] { timer_.arm(parts_.loop.now()); }),
-      started_(parts_.loop.now()),
+      memory_(memory),
+      stored_memory_(memory),
+      open_at_(parts_.loop.now()),
       // weave-kube, which passes --routes, gives the bridge an address of its own choice.
-      address_at_(parts_.options.routes.empty() ? started_ : started_ + kAddressRetry),
+      address_at_(parts_.loop.now() + (parts_.options.routes.empty() ? Duration() : kAddressRetry)),
       timer_(parts_.loop, [this] { on_timer(); }) {
   parts_.config.on_change([this] { timer_.arm(parts_.loop.now()); });
 }
 
 void MeshRoutes::watch(host_watch::HostWatcher& watcher) {
+  watcher_ = &watcher;
   watcher.keep({.name = "subnet routes", .interval = kKernelInterval, .pause = kKernelPause},
-               {.links = true, .addresses = true, .own_rules = true}, [this] { return restore(); });
+               {.links = true, .addresses = true, .own_rules = true, .routes = true},
+               [this] { return restore(); });
 }
 
 // Returns whether the list has changed.
@@ -78,6 +82,13 @@ bool MeshRoutes::read_list() {
     lines.push_back({std::move(route), old != lines_.end() ? old->since : parts_.loop.now()});
   }
   lines_ = std::move(lines);
+  std::erase_if(memory_.nicknames, [this](const auto& entry) {
+    return std::ranges::none_of(lines_, [text = entry.first.text()](const Line& line) {
+      return std::ranges::count(line.route.via, text) +
+                 std::ranges::count(line.route.clients, text) !=
+             0;
+    });
+  });
   errors_ = std::move(list.errors);
   idle_ = false;
   return true;
@@ -90,14 +101,21 @@ void MeshRoutes::on_timer() {
   } else if (!idle_ && decide()) {
     static_cast<void>(install());
   }
-  if (!idle_) timer_.arm(parts_.loop.now() + kGatewayInterval);
+  if (idle_) return;
+  timer_.arm(parts_.loop.now() + kGatewayInterval);
+  if (watcher_ != nullptr && reader_.is_due(parts_.loop.now()))
+    watcher_->on_changes({.routes = true});
 }
 
 host_watch::Finding MeshRoutes::restore() {
   const bool new_list = read_list();
   if (idle_) return {};
   timer_.arm(parts_.loop.now() + kGatewayInterval);
-  auto around = read_route_surroundings(parts_.options);
+  std::vector<IpNet> prefixes;
+  for (const Line& line : lines_) {
+    if (line.route.prefix) prefixes.push_back(*line.route.prefix);
+  }
+  auto around = reader_.read(parts_.loop.now(), parts_.options, prefixes);
   if (!around) return {.wrong = {to_string(around.error())}};
   around_ = std::move(*around);
   if (!lines_.empty()) proxies_.refresh(parts_.loop.now());
@@ -105,6 +123,7 @@ host_watch::Finding MeshRoutes::restore() {
   host_watch::Finding found = install();
   if (changed || new_list) found.put_back.clear();  // nobody removed anything
   idle_ = lines_.empty() && found.wrong.empty();
+  if (idle_) reader_ = {};
   return found;
 }
 
@@ -121,14 +140,24 @@ bool MeshRoutes::decide() {
     log_changes(decisions);
     decisions_ = std::move(decisions);
   }
+  failover_.record(parts_.loop.now(), decisions_);
+  store_memory();
   take_bridge_address();
   return changed;
+}
+
+void MeshRoutes::store_memory() {
+  if (memory_ == stored_memory_) return;
+  stored_memory_ = memory_;
+  parts_.state.set(StateWriter::Setting::routes,
+                   [memory = memory_](Store& store) { return store.set_route_memory(memory); });
 }
 
 host_watch::Finding MeshRoutes::install() {
   std::vector<IpNet> pieces;
   for (const routes::Decision& decision : decisions_) {
-    if (decision.is_default()) continue;
+    const bool only_guarded = decision.state == routes::State::gateway && !decision.next_hop;
+    if (decision.is_default() || only_guarded) continue;
     pieces.insert(pieces.end(), decision.pieces.begin(), decision.pieces.end());
   }
   const bool changed = std::exchange(avoided_, pieces) != pieces;
@@ -138,7 +167,21 @@ host_watch::Finding MeshRoutes::install() {
       return routes::captures(avoided_, avoided_beside_, address);
     });
   }
-  host_watch::Finding found = installer_.install(decisions_, host_.ranges, around_);
+  RouteSettings settings{.bridge = parts_.options.bridge,
+                         .mtu = parts_.network.mtu(),
+                         .udp_ports = parts_.udp_ports,
+                         .ranges = host_.ranges,
+                         .no_masquerade = parts_.options.no_masquerade};
+  for (const Family family : kFamilies) {
+    if (const auto kept = parts_.network.kept_into_mesh(family))
+      settings.kept_into_mesh.push_back(*kept);
+  }
+  const RoutePlan plan = plan_routes(decisions_, settings, around_);
+  parts_.network.set_unmasqueraded(plan.unmasqueraded);
+  host_watch::Finding found = installer_.install(plan, around_.mesh_routes);
+  reader_.on_installed(around_.mesh_routes);
+  obstacles_ = find_route_obstacles(decisions_, plan, around_);
+  unguarded_ = plan.unguarded;
   failures_ = found.wrong;
   report_applied();
   return found;
@@ -155,10 +198,15 @@ routes::Host MeshRoutes::this_host(Reaches& reaches) const {
   proxies_.add_to(host.protect);
   for (const IpAddr& address : parts_.node.target_addresses())
     host.protect.push_back({address, Role::peer});
+  // A peer that has connected through one of our routes shows no other way there.
+  const auto protect = [&](const IpAddr& address, Role role) {
+    if (!routes::captures(avoided_, avoided_beside_, address))
+      host.protect.push_back({address, role});
+  };
   for (const auto& [peer, at] : parts_.node.address_book().entries())
-    host.protect.push_back({at.ip, Role::peer});
+    protect(at.ip, Role::peer);
   for (const gossip::Node::Neighbor& neighbor : parts_.node.neighbors()) {
-    host.protect.push_back({neighbor.address, Role::connected_peer});
+    protect(neighbor.address, Role::connected_peer);
     if (neighbor.silent) reaches[neighbor.peer] = routes::Reach::silent;
   }
   for (const dataplane::RelayedPeer& relayed : parts_.dataplane.relayed()) {
@@ -184,6 +232,8 @@ std::vector<routes::Wanted> MeshRoutes::wanted(const routes::Host& host, const R
     routes::Wanted one{.masquerade = route.masquerade};
     for (const std::string& text : route.via)
       one.via.push_back(gateway(text, reaches));
+    for (const std::string& text : route.clients)
+      one.clients.push_back(label_of(text));
     std::vector<IpNet> prefixes{route.prefix.value_or(IpNet::all(Family::ipv4))};
     if (!route.prefix) {
       one.for_us = !has_exit && std::ranges::any_of(route.clients, [this](const std::string& text) {
@@ -197,24 +247,14 @@ std::vector<routes::Wanted> MeshRoutes::wanted(const routes::Host& host, const R
     first_of_line_.push_back(out.size());
     for (const IpNet& prefix : prefixes) {
       one.prefix = prefix;
-      recall_gateway(one, since);
+      const auto hop =
+          decisions_.empty() ? installed_hop(around_.mesh_routes, prefix) : std::nullopt;
+      if (hop) failover_.resume(parts_.loop.now(), prefix, *hop);
+      failover_.recall(parts_.loop.now(), since, one);
       out.push_back(one);
     }
   }
   return out;
-}
-
-// Enters the gateway in use: that of the last decision or, after a start, the kernel's.
-void MeshRoutes::recall_gateway(routes::Wanted& wanted, TimePoint since) const {
-  const TimePoint now = parts_.loop.now();
-  const auto before = std::ranges::find_if(decisions_, [&](const routes::Decision& decision) {
-    return decision.wanted.prefix == wanted.prefix && decision.next_hop;
-  });
-  const bool resumed = decisions_.empty() || (before != decisions_.end() && before->wanted.hold);
-  wanted.next_hop = before != decisions_.end() ? before->next_hop : std::nullopt;
-  if (decisions_.empty()) wanted.next_hop = installed_hop(around_.mesh_routes, wanted.prefix);
-  wanted.hold = resumed && wanted.next_hop && now < started_ + kRouteHold;
-  if (!wanted.hold && now < since + kRouteSettling) wanted.next_hop.reset();
 }
 
 // Unknown if no single host has that nickname.
@@ -229,14 +269,19 @@ PeerName MeshRoutes::find_host(const std::string& text) const {
   return found;
 }
 
+std::string MeshRoutes::label_of(const std::string& text) {
+  const auto name = PeerName::parse(text);
+  if (!name) return printable(text);
+  const gossip::PeerRecord* record = parts_.node.topology().find(*name);
+  std::string& label = memory_.nicknames[*name];
+  if (record != nullptr && !record->nickname.empty()) label = printable(record->nickname);
+  if (label.empty()) label = parts_.config.nickname(*name);
+  return label.empty() ? text : label;
+}
+
 routes::Gateway MeshRoutes::gateway(const std::string& text, const Reaches& reaches) {
   const PeerName name = find_host(text);
-  const gossip::PeerRecord* record = parts_.node.topology().find(name);
-  std::string& label = labels_[text];
-  if (record != nullptr && !record->nickname.empty()) label = printable(record->nickname);
-  if (label.empty() && name.known()) label = parts_.config.nickname(name);
-  if (label.empty()) label = printable(text);
-  routes::Gateway out{.name = name, .label = label, .self = name == parts_.node.name()};
+  routes::Gateway out{.name = name, .label = label_of(text), .self = name == parts_.node.name()};
   if (const auto known = reaches.find(name); known != reaches.end()) {
     out.reach = known->second;
   } else if (out.self || parts_.node.routes().unicast().contains(name)) {
@@ -249,11 +294,19 @@ routes::Gateway MeshRoutes::gateway(const std::string& text, const Reaches& reac
   return out;
 }
 
+bool MeshRoutes::is_blocked() {
+  if (!parts_.closed()) open_at_ = parts_.loop.now();
+  return !around_.bridge_forwards || parts_.loop.now() >= open_at_ + kClosedReportedAfter;
+}
+
 // Also enters the facts in `wanted`, which would otherwise lag behind our own report.
 void MeshRoutes::report_as_gateway(std::vector<routes::Wanted>& wanted) {
-  trust::GatewayFacts facts{.forwards_ipv4 = around_.forwards[Family::ipv4],
-                            .forwards_ipv6 = around_.forwards[Family::ipv6],
-                            .firewalled = !parts_.network.forwarding().problems.empty()};
+  const bool blocked = is_blocked();
+  // Older versions do not read `blocked`.
+  trust::GatewayFacts facts{.forwards_ipv4 = around_.forwards[Family::ipv4] && !blocked,
+                            .forwards_ipv6 = around_.forwards[Family::ipv6] && !blocked,
+                            .firewalled = !parts_.network.forwarding().problems.empty(),
+                            .blocked = blocked};
   for (const IpNet& address : around_.bridge_addresses) {
     // Another program's address may move to another host.
     const auto number = number_in(address);
@@ -262,24 +315,18 @@ void MeshRoutes::report_as_gateway(std::vector<routes::Wanted>& wanted) {
     }
   }
   std::vector<routes::Gateway*> own;
-  std::set<IpNet> had_route;
+  const std::set<IpNet> needed_own_route = std::exchange(memory_.needs_own_route, {});
+  hints_.clear();
   for (routes::Wanted& one : wanted) {
     const auto self = std::ranges::find_if(one.via, &routes::Gateway::self);
     if (self == one.via.end()) continue;
     own.push_back(&*self);
-    // When a LAN's interface goes down, the default route does not lead there in its place.
-    const routes::OwnRoute* route = routes::covering_route(around_.own_routes, one.prefix);
-    const bool specific = route != nullptr && !routes::is_catch_all(route->to);
-    if (specific || had_route_.contains(one.prefix)) had_route.insert(one.prefix);
-    const bool inside = std::ranges::any_of(around_.own_routes, [&](const routes::OwnRoute& part) {
-      return part.usable && !routes::is_catch_all(one.prefix) &&
-             one.prefix.contains(part.to.addr()) && part.to.prefix_len() > one.prefix.prefix_len();
-    });
-    const bool reached =
-        route != nullptr && route->usable && specific == had_route.contains(one.prefix);
-    if (!reached && !inside) facts.unreached.push_back(one.prefix);
+    const routes::Service service = routes::check_service(one.prefix, around_.own_routes,
+                                                          needed_own_route.contains(one.prefix));
+    if (service.needs_own_route) memory_.needs_own_route.insert(one.prefix);
+    if (!service.works) facts.unreached.push_back(one.prefix);
+    if (!service.hint.empty()) hints_[one.prefix] = service.hint;
   }
-  had_route_ = std::move(had_route);
   for (routes::Gateway* self : own)
     self->facts = facts;
   // The field's size is far below the limit.
@@ -337,6 +384,28 @@ void MeshRoutes::log_changes(const std::vector<routes::Decision>& next) const {
   }
 }
 
+// Routes name hosts by peer name, and a reinstalled host has a new one.
+std::vector<RoutesStatus::ReplacedClient> MeshRoutes::replaced_clients() const {
+  std::set<PeerName> clients, ours;
+  for (const Line& line : lines_) {
+    const bool via_us = std::ranges::count(line.route.via, parts_.node.name().text()) != 0;
+    for (const std::string& text : line.route.clients) {
+      clients.insert(find_host(text));
+      if (via_us) ours.insert(find_host(text));
+    }
+  }
+  std::vector<RoutesStatus::ReplacedClient> out;
+  for (const auto& [name, nickname] : memory_.nicknames) {
+    if (!ours.contains(name) || nickname.empty() || parts_.node.reachable(name)) continue;
+    for (const auto& [other, record] : parts_.node.topology().peers()) {
+      if (record.nickname == nickname && !clients.contains(other) && other != parts_.node.name()) {
+        out.push_back({other, nickname});
+      }
+    }
+  }
+  return out;
+}
+
 RoutesStatus MeshRoutes::status() const {
   const peer::ConfigNews& news = parts_.config.news();
   const auto* document = news.document(trust::ConfigKind::routes);
@@ -344,7 +413,11 @@ RoutesStatus MeshRoutes::status() const {
           .errors = errors_,
           .key_replaced =
               document != nullptr && !document->text.empty() && !news.is_admin(document->admin),
-          .rejected = news.rejected_count()};
+          .rejected = news.rejected_count(),
+          .obstacles = obstacles_,
+          .hints = hints_,
+          .replaced_clients = replaced_clients(),
+          .unguarded = unguarded_};
 }
 
 }  // namespace weft::daemon

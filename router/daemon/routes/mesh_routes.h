@@ -9,8 +9,10 @@
 #include <string>
 #include <vector>
 
+#include "router/daemon/edges/host_network.h"
 #include "router/daemon/edges/mesh_config.h"
-#include "router/daemon/edges/route_installer.h"
+#include "router/daemon/routes/route_installer.h"
+#include "router/routes/failover.h"
 #include "router/routes/route_list.h"
 
 namespace weft::daemon {
@@ -27,8 +29,10 @@ class MeshRoutes {
     HostNetwork& network;
     Control& control;
     std::vector<std::uint16_t> udp_ports;  // weaver's
+    StateWriter& state;
+    std::function<bool()> closed;  // to other hosts, until the access rules are loaded
   };
-  explicit MeshRoutes(Parts parts);
+  MeshRoutes(Parts parts, const RouteMemory& memory);
 
   // Call it after the bridge's part, which must be repaired first. Outlives `watcher`.
   void watch(host_watch::HostWatcher& watcher);
@@ -52,7 +56,10 @@ class MeshRoutes {
   host_watch::Finding install();
   routes::Host this_host(Reaches& reaches) const;
   std::vector<routes::Wanted> wanted(const routes::Host& host, const Reaches& reaches);
-  void recall_gateway(routes::Wanted& wanted, TimePoint since) const;
+  std::string label_of(const std::string& text);
+  std::vector<RoutesStatus::ReplacedClient> replaced_clients() const;
+  bool is_blocked();
+  void store_memory();
   PeerName find_host(const std::string& text) const;
   routes::Gateway gateway(const std::string& text, const Reaches& reaches);
   void report_as_gateway(std::vector<routes::Wanted>& wanted);
@@ -63,21 +70,25 @@ class MeshRoutes {
   Parts parts_;
   RouteInstaller installer_;
   ProxyAddresses proxies_;
-  TimePoint started_;
+  SurroundingsReader reader_;
+  routes::Failover failover_;
+  host_watch::HostWatcher* watcher_ = nullptr;
+  RouteMemory memory_, stored_memory_;
+  TimePoint open_at_;                           // when the host was last seen not to be closed
   std::optional<crypto::Signature> signature_;  // of the document in `lines_`; none: not read yet
   std::vector<Line> lines_;                     // the document's, then those of --routes
   std::vector<std::string> errors_;             // in the document
   RouteSurroundings around_;
-  std::set<IpNet> had_route_;  // prefixes that we serve, and once had a specific route to
+  std::map<IpNet, std::string> obstacles_, hints_;  // see RoutesStatus
+  bool unguarded_ = false;
   std::vector<routes::Wanted> wanted_;
   std::vector<std::size_t> first_of_line_;  // in `wanted_` and `decisions_`
   routes::Host host_;
   std::vector<routes::Decision> decisions_;
   std::vector<IpNet> avoided_;  // by discovery, unless one of the next is more specific
   std::vector<routes::OwnRoute> avoided_beside_;
-  std::map<std::string, std::string> labels_;  // of gateways, also while they are offline
-  std::vector<std::string> failures_;          // of the last installation
-  bool idle_ = false;  // there are no routes, and the kernel has none of ours
+  std::vector<std::string> failures_;  // of the last installation
+  bool idle_ = false;                  // there are no routes, and the kernel has none of ours
   bool awaits_address_ = false;
   bool awaited_options_ = false;
   TimePoint address_at_;  // not before

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "router/daemon/edges/route_surroundings.h"
+#include "router/daemon/routes/route_surroundings.h"
 
 #include <algorithm>
 #include <cstdlib>
@@ -63,14 +63,83 @@ void read_switches(linux_net::Netlink& nl, const std::string& bridge, RouteSurro
       {Family::ipv6, own.ipv6 || is_switched_on("net/bridge/bridge-nf-call-ip6tables")}};
 }
 
+ReversePathFilter read_rp_filter(const std::string& device) {
+  const auto value = linux_net::read_sysctl("net/ipv4/conf/" + device + "/rp_filter");
+  if (!value || *value == "0") return ReversePathFilter::off;
+  return *value == "1" ? ReversePathFilter::strict : ReversePathFilter::loose;
+}
+
+void read_interface_switches(const std::string& bridge, RouteSurroundings& out) {
+  const auto forwards = [&out](const std::string& device) {
+    const auto value = linux_net::read_sysctl("net/ipv4/conf/" + device + "/forwarding");
+    return !out.forwards[Family::ipv4] || !value || *value != "0";
+  };
+  out.bridge_forwards = forwards(bridge);
+  const ReversePathFilter of_all = read_rp_filter("all");
+  std::map<std::string, bool> forwarding;
+  for (routes::OwnRoute& route : out.own_routes) {
+    if (route.device.empty() || route.device == bridge || route.to.family() != Family::ipv4)
+      continue;
+    const auto [known, is_new] = forwarding.try_emplace(route.device);
+    if (is_new) {
+      known->second = forwards(route.device);
+      out.rp_filters[route.device] = std::max(of_all, read_rp_filter(route.device));
+    }
+    route.forwards = known->second;
+  }
+}
+
 }  // namespace
 
-Result<RouteSurroundings> read_route_surroundings(const Options& options) {
+bool SurroundingsReader::is_due(TimePoint now) {
+  constexpr int kTakesMax = 32;
+  for (int i = 0; i < kTakesMax && monitor_ && monitor_->take().any(); ++i)
+    changed_ = true;
+  return changed_ && now >= not_before_;
+}
+
+Result<> SurroundingsReader::list_routes(TimePoint now, linux_net::Netlink& nl,
+                                         const std::vector<IpNet>& prefixes) {
+  // Listing takes about a microsecond per route, so constant changes cost 0.3 % of a core.
+  constexpr std::chrono::microseconds kPausePerRoute{300};
+  if (!monitor_) {
+    auto monitor = linux_net::ChangeMonitor::of_routes();
+    if (!monitor) return monitor.error();
+    monitor_ = std::move(*monitor);
+  }
+  std::size_t count = 0;
+  const auto found = linux_net::select_routes(nl, [&](const linux_net::Route& route) {
+    if (route.protocol == linux_net::kMeshProtocol) return true;
+    // Each container's interface has a link-local route.
+    const bool link_local = route.to.family() == Family::ipv6 && route.to.addr().link_local();
+    if (route.table == linux_net::kLocalTable || link_local) return false;
+    return ++count <= kForeignRoutesMax || routes::is_catch_all(route.to) ||
+           std::ranges::any_of(prefixes, [&](const IpNet& net) { return net.overlaps(route.to); });
+  });
+  if (!found) return found.error();
+  mesh_routes_.clear();
+  foreign_routes_.clear();
+  for (const linux_net::Route& route : *found)
+    (route.protocol == linux_net::kMeshProtocol ? mesh_routes_ : foreign_routes_).push_back(route);
+  prefixes_ = prefixes;
+  incomplete_ = count > kForeignRoutesMax;
+  changed_ = false;
+  not_before_ = now + kPausePerRoute * (incomplete_ ? static_cast<std::int64_t>(count) : 0);
+  return {};
+}
+
+Result<RouteSurroundings> SurroundingsReader::read(TimePoint now, const Options& options,
+                                                   const std::vector<IpNet>& prefixes) {
   auto nl = linux_net::Netlink::open();
   if (!nl) return nl.error();
+  if (is_due(now) || prefixes != prefixes_) {
+    if (const auto done = list_routes(now, *nl, prefixes); !done) return done.error();
+  }
   const auto links = linux_net::list_links(*nl);
   if (!links) return links.error();
-  RouteSurroundings out{.dns_servers = read_dns_servers(options)};
+  RouteSurroundings out{.incomplete = incomplete_,
+                        .mesh_routes = mesh_routes_,
+                        .dns_servers = read_dns_servers(options)};
   const auto bridge = std::ranges::find(*links, options.bridge, &linux_net::Link::name);
   if (bridge != links->end() && bridge->up) {
     auto addresses = linux_net::link_addrs(*nl, bridge->index);
@@ -78,23 +147,23 @@ Result<RouteSurroundings> read_route_surroundings(const Options& options) {
     out.bridge = bridge->index;
     out.bridge_addresses = std::move(*addresses);
   }
-  for (const Family family : kFamilies) {
-    const auto found = linux_net::list_routes(*nl, family);
-    if (!found) return found.error();
-    for (const linux_net::Route& route : *found) {
-      if (route.protocol == linux_net::kMeshProtocol) continue;
-      const auto link = std::ranges::find(*links, route.link, &linux_net::Link::index);
-      const bool named = link != links->end();
-      out.own_routes.push_back(
-          {.to = route.to,
-           .device = named ? link->name : "",
-           .usable = route.kind == linux_net::RouteKind::unicast && (!named || link->running)});
+  for (const linux_net::Route& route : foreign_routes_) {
+    if (route.table != linux_net::kMainTable) {
+      if (route.kind != linux_net::RouteKind::next_table) out.policy_routes.push_back(route.to);
+      continue;
     }
+    // A multipath route has no single interface.
+    const auto link = std::ranges::find(*links, route.link, &linux_net::Link::index);
+    const bool named = link != links->end();
+    const bool rejects = route.kind != linux_net::RouteKind::unicast;
+    out.own_routes.push_back({.to = route.to,
+                              .device = named ? link->name : "",
+                              .usable = !rejects && (named ? link->running : !route.link),
+                              .rejects = rejects,
+                              .link = route.link.value});
   }
-  auto installed = linux_net::routes_of_protocol(*nl, linux_net::kMeshProtocol);
-  if (!installed) return installed.error();
-  out.mesh_routes = std::move(*installed);
   read_switches(*nl, options.bridge, out);
+  read_interface_switches(options.bridge, out);
   return out;
 }
 

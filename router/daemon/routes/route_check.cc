@@ -1,0 +1,106 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "router/daemon/routes/route_check.h"
+
+#include <algorithm>
+#include <optional>
+
+#include "router/host/linux/mesh_routing.h"
+#include "router/routes/service.h"
+
+namespace weft::daemon {
+namespace {
+
+// Its first and its last host address.
+std::vector<IpAddr> samples_of(const IpNet& net) {
+  if (net.prefix_len() + 1 >= IpNet::single(net.addr()).prefix_len()) return {net.first()};
+  std::vector<IpAddr> out;
+  for (const IpAddr& end : {net.first(), net.last()}) {
+    IpAddr::Octets octets = end.octets();
+    octets.back() ^= Byte{1};
+    out.emplace_back(octets);
+  }
+  return out;
+}
+
+std::optional<IpAddr> sample_source(Family family, const std::vector<IpNet>& bridge_addresses) {
+  for (const IpNet& own : bridge_addresses) {
+    if (own.family() != family) continue;
+    for (const IpAddr& address : samples_of(own)) {
+      if (std::ranges::count(bridge_addresses, address, &IpNet::addr) == 0) return address;
+    }
+  }
+  return std::nullopt;
+}
+
+std::vector<IpAddr> sample_targets(const routes::Decision& decision) {
+  if (!decision.is_default()) {
+    return samples_of(decision.pieces.empty() ? decision.wanted.prefix : decision.pieces.front());
+  }
+  std::vector<IpAddr> out;
+  for (const char* text : {"198.18.0.1", "203.0.113.1", "2001:2::1", "2001:db8::1"}) {
+    const auto address = IpAddr::parse(text);
+    if (address && decision.wanted.prefix.contains(*address)) out.push_back(*address);
+  }
+  return out;
+}
+
+std::string name_diversion(linux_net::Netlink& nl, const linux_net::Route& taken) {
+  if (taken.table == linux_net::kMainTable) {
+    return "this host's route to " + taken.to.text() +
+           " takes its packets; see ip route and ip rule";
+  }
+  std::string rule = "a routing rule";
+  if (const auto rules = linux_net::list_routing_rules(nl, taken.to.family(), "")) {
+    const auto found = std::ranges::find(*rules, taken.table, &linux_net::RoutingRule::table);
+    if (found != rules->end()) rule = "routing rule " + std::to_string(found->priority);
+  }
+  return rule + " sends its packets to table " + std::to_string(taken.table) +
+         ", as a VPN does; see ip rule";
+}
+
+std::string obstacle_of(linux_net::Netlink& nl, const routes::Decision& decision,
+                        const RoutePlan& plan, const RouteSurroundings& around) {
+  const auto from = sample_source(decision.wanted.prefix.family(), around.bridge_addresses);
+  if (!from) return "";
+  for (const IpAddr& to : sample_targets(decision)) {
+    const bool rejected_by_us = std::ranges::any_of(plan.routes, [&](const linux_net::Route& ours) {
+      return ours.kind == linux_net::RouteKind::unreachable && !ours.is_default() &&
+             ours.to.contains(to);
+    });
+    if (rejected_by_us || plan.enters_mesh(to) != decision.next_hop.has_value()) continue;
+    if (!decision.next_hop) {
+      const routes::OwnRoute* own = routes::covering_route(around.own_routes, IpNet::single(to));
+      if (own == nullptr || !own->usable) continue;
+    }
+    const auto taken = linux_net::look_up_route(nl, around.bridge, *from, to);
+    if (!taken)
+      return "the kernel rejects packets from the bridge to " + to.text() + "; see ip rule";
+    const bool diverted = taken->link != around.bridge && taken->table != linux_net::kLocalTable;
+    if (decision.next_hop && diverted) return name_diversion(nl, *taken);
+  }
+  return "";
+}
+
+}  // namespace
+
+std::map<IpNet, std::string> find_route_obstacles(const std::vector<routes::Decision>& decisions,
+                                                  const RoutePlan& plan,
+                                                  const RouteSurroundings& around) {
+  std::map<IpNet, std::string> out;
+  auto nl = linux_net::Netlink::open();
+  // The installer reports these two.
+  if (!nl || !around.bridge) return out;
+  for (const routes::Decision& decision : decisions) {
+    const Family family = decision.wanted.prefix.family();
+    const auto table = plan.tables.find(family);
+    const bool used = decision.next_hop || decision.state == routes::State::gateway;
+    if (!used || table == plan.tables.end() || !around.forwards.at(family)) continue;
+    std::string obstacle = family == Family::ipv4 && !around.bridge_forwards
+                               ? routes::forwarding_hint(table->second.bridge)
+                               : obstacle_of(*nl, decision, plan, around);
+    if (!obstacle.empty()) out[decision.wanted.prefix] = std::move(obstacle);
+  }
+  return out;
+}
+
+}  // namespace weft::daemon

@@ -1,0 +1,41 @@
+// SPDX-License-Identifier: Apache-2.0
+// Makes the kernel match a RoutePlan, and restores what another program removes.
+#pragma once
+
+#include <map>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "router/daemon/routes/route_plan.h"
+#include "router/host/watch/host_watcher.h"
+#include "router/io/helper_thread.h"
+
+namespace weft::daemon {
+
+class RouteInstaller {
+ public:
+  RouteInstaller(io::EventLoop& loop, std::string bridge)
+      : bridge_(std::move(bridge)), helper_(loop) {}
+
+  // `installed` has our routes in the kernel, before and after. The finding lists all that had to
+  // be changed, for whatever reason.
+  host_watch::Finding install(const RoutePlan& plan, std::vector<linux_net::Route>& installed);
+
+ private:
+  struct Table {
+    std::string text;  // empty: there is none
+    Bytes listed;
+  };
+
+  void keep_table(Family family, const std::string& text, host_watch::Finding& out);
+  void delete_stale_flows();
+
+  std::string bridge_;
+  std::map<Family, Table> tables_;  // absent: unknown, an earlier run may have left one
+  RoutePlan plan_, scanned_plan_;   // the newest, and that of the last scan of the flows
+  bool scan_due_ = false, scanning_ = false;
+  io::HelperThread helper_;
+};
+
+}  // namespace weft::daemon

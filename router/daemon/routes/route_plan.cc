@@ -1,0 +1,229 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "router/daemon/routes/route_plan.h"
+
+#include <algorithm>
+
+#include "router/dataplane/packet/headers.h"
+#include "router/host/linux/mesh_routing.h"
+#include "router/routes/prefixes.h"
+
+namespace weft::daemon {
+namespace {
+
+using routes::any_contains;
+
+// A shorter route stands in for a default route, as 2000::/3 does, and is no network of the host's.
+constexpr unsigned kOwnNetworkLengthMin = 4;
+
+std::vector<linux_net::Route> kernel_routes(const std::vector<routes::Decision>& decisions,
+                                            linux_net::IfIndex bridge) {
+  using linux_net::RouteKind;
+  std::vector<linux_net::Route> out;
+  for (const routes::Decision& decision : decisions) {
+    // The guard stops what a gateway forwards. Its own traffic may have another way there.
+    if (decision.state == routes::State::gateway && !decision.next_hop) continue;
+    linux_net::Route route{
+        .metric = linux_net::kMeshMetric,
+        .table = decision.is_default() ? linux_net::kExitTable : linux_net::kMainTable,
+        .protocol = linux_net::kMeshProtocol,
+        .kind = RouteKind::next_table};
+    for (const IpNet& to : std::set(decision.bypass.begin(), decision.bypass.end())) {
+      route.to = to;
+      out.push_back(route);
+    }
+    route.kind = RouteKind::unreachable;
+    if (decision.next_hop && bridge) {
+      route.kind = RouteKind::unicast;
+      route.gateway = decision.next_hop;
+      route.link = bridge;
+    }
+    for (const IpNet& to : decision.pieces) {
+      route.to = to;
+      out.push_back(route);
+    }
+  }
+  return out;
+}
+
+// `rules` has the destinations that are not masqueraded.
+void add_decisions(const std::vector<routes::Decision>& decisions, bool tracks_bridged,
+                   linux_net::RouteRules& rules) {
+  for (const routes::Decision& decision : decisions) {
+    const IpNet& prefix = decision.wanted.prefix;
+    if (prefix.family() != rules.range.family()) continue;
+    if (decision.state == routes::State::gateway) rules.served.push_back(prefix);
+    if (decision.pieces.empty()) continue;
+    if (decision.is_default()) {
+      rules.exit = true;
+      rules.exit_guard = {.to = decision.pieces, .except = decision.bypass};
+      continue;
+    }
+    rules.routed.push_back(prefix);
+    std::ranges::copy(decision.pieces, std::back_inserter(rules.subnet_guard.to));
+    for (const IpNet& kept : rules.unmasqueraded) {
+      if (tracks_bridged || !kept.overlaps(prefix)) continue;
+      rules.untracked.push_back(kept.prefix_len() > prefix.prefix_len() ? kept : prefix);
+    }
+  }
+}
+
+// The longest prefix decides.
+std::vector<IpNet> unmasqueraded_networks(const std::vector<routes::Decision>& decisions) {
+  std::vector<IpNet> out;
+  for (const routes::Decision& outer : decisions) {
+    if (outer.wanted.masquerade) continue;
+    std::vector<IpNet> holes;
+    for (const routes::Decision& inner : decisions) {
+      if (inner.wanted.masquerade && routes::covers(outer.wanted.prefix, inner.wanted.prefix)) {
+        holes.push_back(inner.wanted.prefix);
+      }
+    }
+    std::ranges::copy(routes::subtract(outer.wanted.prefix, holes), std::back_inserter(out));
+  }
+  return out;
+}
+
+// Returns false if a guard had to be dropped.
+bool except_own_networks(const RouteSurroundings& around, linux_net::RouteRules& rules) {
+  std::vector<IpNet> own = around.policy_routes;
+  for (const routes::OwnRoute& route : around.own_routes)
+    own.push_back(route.to);
+  for (const IpNet& net : own) {
+    if (net.family() != rules.range.family() || net.prefix_len() < kOwnNetworkLengthMin) continue;
+    if (rules.exit && !around.incomplete) rules.exit_guard.except.push_back(net);
+    const bool inside = std::ranges::any_of(rules.routed, [&](const IpNet& prefix) {
+      return prefix != net && routes::covers(prefix, net);
+    });
+    if (inside) rules.subnet_guard.except.push_back(net);
+  }
+  const bool subnets_fit = rules.subnet_guard.except.size() <= kForeignRoutesMax;
+  if (!subnets_fit) rules.subnet_guard = {};
+  if (around.incomplete) rules.exit_guard = {};
+  for (auto* nets : {&rules.subnet_guard.to, &rules.subnet_guard.except, &rules.exit_guard.except})
+    *nets = routes::outermost(std::move(*nets));
+  return subnets_fit && !(rules.exit && around.incomplete);
+}
+
+// When a gateway loses its LAN, the kernel takes the default route before weaver has noticed.
+void guard_served(const RouteSurroundings& around, linux_net::RouteRules& rules) {
+  std::set<int> uplinks;
+  for (const routes::OwnRoute& route : around.own_routes) {
+    const bool ours = route.to.family() == rules.range.family() && route.link != 0;
+    if (ours && routes::is_catch_all(route.to)) uplinks.insert(route.link);
+  }
+  for (const IpNet& prefix : rules.served) {
+    const auto leads_there = [&](const IpNet& to) {
+      return !routes::is_catch_all(to) && to.overlaps(prefix);
+    };
+    const routes::OwnRoute* own = routes::covering_route(around.own_routes, prefix);
+    if (own == nullptr || !leads_there(own->to) ||
+        std::ranges::any_of(around.policy_routes, leads_there))
+      continue;
+    for (const int uplink : uplinks) {
+      const bool behind =
+          std::ranges::any_of(around.own_routes, [&](const routes::OwnRoute& route) {
+            return (route.link == uplink || route.link == 0) && leads_there(route.to);
+          });
+      if (!behind) rules.not_behind[uplink].push_back(prefix);
+    }
+  }
+  for (auto& [uplink, nets] : rules.not_behind)
+    nets = routes::outermost(std::move(nets));
+}
+
+int mss_for(Family family, int mtu) {
+  constexpr int kRelayOverhead = 50;  // docs/direct-paths.md
+  constexpr int kHeaders4 = 40, kHeaders6 = 60;
+  return mtu - kRelayOverhead - (family == Family::ipv4 ? kHeaders4 : kHeaders6);
+}
+
+// rp_filter looks up the way back from a published port, and without the mark finds the exit host.
+// The setting breaks TPROXY, so it is made only where that lookup would fail.
+std::set<std::string> interfaces_that_need_the_mark(const std::vector<routes::Decision>& decisions,
+                                                    const RouteSurroundings& around) {
+  std::set<std::string> out;
+  for (const routes::Decision& decision : decisions) {
+    if (decision.wanted.prefix != IpNet::all(Family::ipv4) || decision.pieces.empty()) continue;
+    for (const auto& [device, filter] : around.rp_filters) {
+      if (filter == ReversePathFilter::strict ||
+          (filter == ReversePathFilter::loose && !decision.next_hop)) {
+        out.insert(device);
+      }
+    }
+  }
+  return out;
+}
+
+bool guards(const linux_net::RouteRules::Guard& guard, const IpAddr& address) {
+  return any_contains(guard.to, address) && !any_contains(guard.except, address);
+}
+
+// Nothing if the routes have no say.
+std::optional<bool> masquerades(const linux_net::RouteRules& rules, const IpAddr& from,
+                                const IpAddr& to) {
+  const bool kept = rules.kept_into_mesh && rules.kept_into_mesh->contains(from);
+  if (rules.range.contains(to)) return kept ? std::optional(false) : std::nullopt;
+  const bool wanted = !any_contains(rules.unmasqueraded, to);
+  const bool container = rules.range.contains(from);
+  if (guards(rules.subnet_guard, to) || (container && guards(rules.exit_guard, to)))
+    return wanted && !kept;
+  const bool from_mesh = container || (kept && any_contains(rules.routed, from));
+  return from_mesh && any_contains(rules.served, to) ? std::optional(wanted) : std::nullopt;
+}
+
+}  // namespace
+
+bool RoutePlan::enters_mesh(const IpAddr& to) const {
+  const auto table = tables.find(to.family());
+  return table != tables.end() &&
+         (guards(table->second.subnet_guard, to) || guards(table->second.exit_guard, to));
+}
+
+RoutePlan plan_routes(const std::vector<routes::Decision>& decisions, const RouteSettings& settings,
+                      const RouteSurroundings& around) {
+  RoutePlan plan{.routes = kernel_routes(decisions, around.bridge),
+                 .unmasqueraded = unmasqueraded_networks(decisions),
+                 .src_valid_mark = interfaces_that_need_the_mark(decisions, around),
+                 .bridge_addresses = around.bridge_addresses};
+  for (const IpNet& range : settings.ranges) {
+    const Family family = range.family();
+    linux_net::RouteRules rules{.bridge = settings.bridge,
+                                .range = range,
+                                .unmasqueraded = settings.no_masquerade,
+                                .udp_ports = settings.udp_ports,
+                                .mss = mss_for(family, settings.mtu)};
+    std::ranges::copy(plan.unmasqueraded, std::back_inserter(rules.unmasqueraded));
+    std::erase_if(rules.unmasqueraded, [&](const IpNet& net) { return net.family() != family; });
+    const auto kept = std::ranges::find(settings.kept_into_mesh, family, &IpNet::family);
+    if (kept != settings.kept_into_mesh.end()) rules.kept_into_mesh = *kept;
+    const auto tracks = around.tracks_bridged.find(family);
+    add_decisions(decisions, tracks != around.tracks_bridged.end() && tracks->second, rules);
+    if (!rules.exit && rules.routed.empty() && rules.served.empty()) continue;
+    if (!except_own_networks(around, rules)) plan.unguarded = true;
+    guard_served(around, rules);
+    plan.tables.emplace(family, std::move(rules));
+  }
+  return plan;
+}
+
+bool has_stale_nat(const linux_net::Flow& flow, const RoutePlan& before, const RoutePlan& plan) {
+  const IpAddr& from = flow.from.ip;
+  const IpAddr& to = flow.to.ip;
+  const bool lasts = flow.protocol == packet::ip_protocol::kUdp ||
+                     flow.protocol == packet::ip_protocol::kIcmp ||
+                     flow.protocol == packet::ip_protocol::kIcmpV6;
+  if (!lasts || flow.to != flow.server || to.multicast() ||
+      std::ranges::count(plan.bridge_addresses, from, &IpNet::addr) != 0) {
+    return false;
+  }
+  const bool masqueraded = flow.client != from;
+  if (const auto table = plan.tables.find(flow.family); table != plan.tables.end()) {
+    if (const auto wanted = masquerades(table->second, from, to)) return *wanted != masqueraded;
+  }
+  // Its route is gone. The kernel itself ends a masqueraded flow whose interface has changed.
+  const auto old = before.tables.find(flow.family);
+  return !masqueraded && old != before.tables.end() && old->second.range.contains(from) &&
+         before.enters_mesh(to);
+}
+
+}  // namespace weft::daemon

@@ -1,0 +1,45 @@
+// SPDX-License-Identifier: Apache-2.0
+// All that the kernel should have for subnet routes and exit hosts. Pure.
+#pragma once
+
+#include <map>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "router/daemon/routes/route_surroundings.h"
+#include "router/host/linux/flow_table.h"
+#include "router/host/linux/route_rules.h"
+
+namespace weft::daemon {
+
+struct RouteSettings {
+  std::string bridge;
+  int mtu = 0;                           // of the bridge
+  std::vector<std::uint16_t> udp_ports;  // weaver's
+  std::vector<IpNet> ranges;             // of containers, one for each family that they have
+  std::vector<IpNet> no_masquerade;      // the option's destinations
+  std::vector<IpNet> kept_into_mesh;     // sources, at most one for each family
+};
+
+struct RoutePlan {
+  std::vector<linux_net::Route> routes;
+  std::map<Family, linux_net::RouteRules> tables;  // of the families that need one
+  std::vector<IpNet> unmasqueraded;                // in both directions
+  std::set<std::string> src_valid_mark;            // interfaces
+  std::vector<IpNet> bridge_addresses;
+  bool unguarded = false;  // the host has too many routes for the guard against leaks
+
+  // Whether containers' packets for this address must enter the mesh.
+  bool enters_mesh(const IpAddr& to) const;
+};
+
+RoutePlan plan_routes(const std::vector<routes::Decision>& decisions, const RouteSettings& settings,
+                      const RouteSurroundings& around);
+
+// Whether a flow has another source address than `plan` would give it now. The kernel decides that
+// at the first packet, and a flow from a fixed port may never have another first one. Never true
+// for TCP, which cannot change its address.
+bool has_stale_nat(const linux_net::Flow& flow, const RoutePlan& before, const RoutePlan& plan);
+
+}  // namespace weft::daemon

@@ -1,0 +1,43 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "router/daemon/state/route_memory.h"
+
+#include <algorithm>
+
+#include "router/daemon/state/sqlite.h"
+
+namespace weft::daemon {
+
+Result<> read_route_memory(sqlite3* db, RouteMemory& memory) {
+  const auto exists = has_table(db, "route_memory");
+  if (!exists) return exists.error();
+  if (!*exists) return {};
+  Statement row(db, "SELECT subject, nickname FROM route_memory");
+  while (row.step()) {
+    if (const auto prefix = IpNet::parse(row.text(0))) {
+      memory.needs_own_route.insert(*prefix);
+    } else if (const auto name = PeerName::parse(row.text(0))) {
+      memory.nicknames[*name] = row.text(1);
+    }
+  }
+  if (row.failed()) return row.error();
+  return {};
+}
+
+bool put_route_memory(sqlite3* db, const RouteMemory& memory) {
+  if (!run_all(db, {"CREATE TABLE IF NOT EXISTS route_memory(subject TEXT, nickname TEXT)",
+                    "DELETE FROM route_memory"})) {
+    return false;
+  }
+  Statement insert(db, "INSERT INTO route_memory VALUES(?1, ?2)");
+  const auto put = [&insert](const std::string& subject, const std::string& nickname) {
+    insert.reset();
+    insert.bind(1, subject).bind(2, nickname).step();
+    return !insert.failed();
+  };
+  return std::ranges::all_of(memory.needs_own_route,
+                             [&](const IpNet& prefix) { return put(prefix.text(), ""); }) &&
+         std::ranges::all_of(memory.nicknames,
+                             [&](const auto& host) { return put(host.first.text(), host.second); });
+}
+
+}  // namespace weft::daemon

@@ -1,0 +1,144 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "router/host/linux/route_rules.h"
+
+#include <algorithm>
+
+#include "router/host/linux/masquerade.h"
+
+namespace weft::linux_net {
+namespace {
+
+class RouteRulesText {
+ public:
+  explicit RouteRulesText(const RouteRules& rules)
+      : rules_(rules),
+        ip_(to_string(nft_family(rules.range.family()))),
+        table_(" " + ip_ + " " + std::string(kRoutesNftTable)),
+        bridge_("\"" + rules.bridge + "\" "),
+        text_("add table" + table_ + "\ndelete table" + table_ + "\nadd table" + table_ + "\n") {
+    masquerade();
+    if (!rules.routed.empty() || rules.exit) guard_output();
+    if (!rules.untracked.empty()) skip_tracking();
+    if (rules.exit) mark_inbound();
+    clamp_mss();
+    guard_forwarding();
+  }
+  const std::string& text() const { return text_; }
+
+ private:
+  void chain(const std::string& name, const std::string& hook) {
+    chain_ = name;
+    text_ += "add chain" + table_ + " " + name + " { type " + hook + "; policy accept; }\n";
+  }
+  void rule(const std::string& text) {
+    text_ += "add rule" + table_ + " " + chain_ + " " + text + "\n";
+  }
+  std::string to(const IpNet& net) const {
+    return net.prefix_len() == 0 ? "" : ip_ + " daddr " + net.text() + " ";
+  }
+  std::string from_range() const { return ip_ + " saddr " + rules_.range.text() + " "; }
+  std::string beyond_range() const { return ip_ + " daddr != " + rules_.range.text() + " "; }
+  std::string to_multicast() const {
+    return ip_ + " daddr " + (ip_ == "ip" ? "224.0.0.0/3 " : "fe00::/7 ");
+  }
+
+  void masquerade() {
+    chain("postrouting", "nat hook postrouting priority 101");
+    rule(to(rules_.range) + "return");
+    rule(to_multicast() + "return");
+    for (const IpNet& net : rules_.unmasqueraded)
+      rule(to(net) + "return");
+    if (rules_.kept_into_mesh) keep_sources(*rules_.kept_into_mesh);
+    // Whatever the source: the far side knows no route back to this host's other networks.
+    for (const IpNet& net : rules_.routed)
+      rule("oifname " + bridge_ + to(net) + "masquerade");
+    if (rules_.exit) rule("oifname " + bridge_ + from_range() + "masquerade");
+    for (const IpNet& net : rules_.served)
+      rule("oifname != " + bridge_ + from_range() + to(net) + "masquerade");
+  }
+
+  // Other sites' packets then arrive with their own addresses, to which the LAN has no route back.
+  void keep_sources(const IpNet& sources) {
+    rule(keep_sources_rule(rules_.bridge, sources));
+    for (const IpNet& net : rules_.served)
+      rule("iifname " + bridge_ + "oifname != " + bridge_ + to(net) + "masquerade");
+  }
+
+  // Machines on a LAN may drop the ICMP errors that path MTU discovery needs.
+  void clamp_mss() {
+    chain("mss", "filter hook forward priority -150");
+    const std::string clamp =
+        "tcp flags syn tcp option maxseg size set " + std::to_string(rules_.mss);
+    const bool gateway = !rules_.served.empty();
+    rule("iifname != " + bridge_ + "oifname " + bridge_ + (gateway ? "" : beyond_range()) + clamp);
+    rule("iifname " + bridge_ + "oifname != " + bridge_ +
+         (gateway ? "" : ip_ + " saddr != " + rules_.range.text() + " ") + clamp);
+  }
+
+  // This needs neither routes nor routing rules, which other programs delete or override.
+  void guard_forwarding() {
+    const std::string reject =
+        ip_ == "ip" ? "reject with icmp host-unreachable" : "reject with icmpv6 no-route";
+    chain("guard", "filter hook forward priority -5");
+    rule("iifname != " + bridge_ + "accept");
+    rule("oifname " + bridge_ + "accept");
+    rules_to(rules_.subnet_guard.except, "accept");
+    rules_to(rules_.subnet_guard.to, reject);
+    for (const auto& [uplink, nets] : rules_.not_behind)
+      rules_to(nets, "meta oif " + std::to_string(uplink) + " " + reject);
+    if (rules_.exit_guard.to.empty()) return;
+    rule("meta mark and " + std::to_string(kInboundMark) + " != 0 accept");
+    rule(to_multicast() + "accept");
+    rules_to(rules_.exit_guard.except, "accept");
+    // Without a condition, router/host/netfilter would take this for a firewall, and open it.
+    rule(beyond_range() + reject);
+  }
+
+  void rules_to(const std::vector<IpNet>& nets, const std::string& verdict) {
+    constexpr std::size_t kPerSet = 256;  // so that its elements fit into one netlink attribute
+    for (std::size_t first = 0; first < nets.size(); first += kPerSet) {
+      std::string text = ip_ + " daddr { ";
+      for (std::size_t i = first; i < std::min(first + kPerSet, nets.size()); ++i)
+        text.append(i == first ? "" : ", ").append(nets[i].text());
+      rule(text.append(" } ").append(verdict));
+    }
+  }
+
+  void guard_output() {
+    chain("output", "filter hook output priority 0");
+    // NAT traversal would find a "direct" path to a private address through the overlay itself.
+    for (const std::uint16_t port : rules_.udp_ports)
+      rule("oifname " + bridge_ + beyond_range() + "udp sport " + std::to_string(port) + " drop");
+    // A redirected container would stay with a failed gateway. ICMP's type 5 lies where a port
+    // does.
+    rule("oifname " + bridge_ +
+         (ip_ == "ip" ? "meta l4proto icmp th sport 1280-1535" : "icmpv6 type nd-redirect") +
+         " drop");
+  }
+
+  // Seeing one direction only, connection tracking calls packets invalid, and firewalls drop them.
+  void skip_tracking() {
+    chain("untracked", "filter hook prerouting priority -300");
+    for (const IpNet& net : rules_.untracked)
+      rule("iifname " + bridge_ + from_range() + beyond_range() + to(net) + "notrack");
+  }
+
+  // After DNAT, which gives a published port's packets the container's address.
+  void mark_inbound() {
+    const std::string bit = std::to_string(kInboundMark);
+    chain("inbound", "filter hook prerouting priority -90");
+    rule("iifname != " + bridge_ + to(rules_.range) + "ct state new ct mark set ct mark or " + bit);
+    rule("ct mark and " + bit + " == " + bit + " meta mark set meta mark or " + bit);
+  }
+
+  const RouteRules& rules_;
+  std::string ip_, table_, bridge_, text_, chain_;
+};
+
+}  // namespace
+
+std::string render_route_rules(const RouteRules& rules) {
+  return RouteRulesText(rules).text();
+}
+
+}  // namespace weft::linux_net

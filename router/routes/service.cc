@@ -1,0 +1,37 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "router/routes/service.h"
+
+#include "base/printable.h"
+#include "router/routes/prefixes.h"
+
+namespace weft::routes {
+
+Service check_service(const IpNet& prefix, const std::vector<OwnRoute>& routes,
+                      bool needs_own_route) {
+  const OwnRoute* covering = covering_route(routes, prefix);
+  const bool specific = covering != nullptr && !is_catch_all(covering->to);
+  Service out{.needs_own_route = needs_own_route || (specific && !covering->rejects)};
+  for (const OwnRoute& route : routes) {
+    const bool inside = !is_catch_all(prefix) && route.to != prefix && covers(prefix, route.to);
+    if (!route.usable || (!inside && &route != covering)) continue;
+    if (!inside && !specific && needs_own_route) {
+      out.hint =
+          "its route to that network is gone; if the default route leads there now, remove the "
+          "subnet route and add it again";
+    } else if (!route.forwards) {
+      out.hint = forwarding_hint(route.device);
+    } else {
+      out.works = true;
+    }
+  }
+  if (out.works) out.hint.clear();
+  return out;
+}
+
+// With slashes, sysctl also takes a name that has a dot.
+std::string forwarding_hint(const std::string& device) {
+  return "forwarding is off on one interface; run: sysctl -w net/ipv4/conf/" + printable(device) +
+         "/forwarding=1";
+}
+
+}  // namespace weft::routes

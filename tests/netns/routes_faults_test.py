@@ -1,0 +1,136 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: Apache-2.0
+"""Routes and exit hosts fail closed, and the status names what is in their way."""
+import os
+import shutil
+import time
+from concurrent.futures import ThreadPoolExecutor
+
+from access_lab import apply
+from harness import check, lab, main, netns, pod_address, require, running, state, status
+from harness import wait_for, weave
+from route_lab import LAN, MACHINE, add, installed, listed, make_lan, ns, reaches, route, seen_as
+from route_lab import sh
+from stream import Stream
+
+SERVER = "203.0.113.9"
+EXIT = "192.168.7.2"
+
+
+def reports(what, host, text):
+    wait_for(what, 15, lambda: text in weave(host, "status", "--check").stderr)
+
+
+def use_exit_host():
+    internet = make_lan(7, 1, 2)
+    netns.ip(internet, f"addr add {SERVER}/32 dev lo")
+    for host in ("h1", "h2"):
+        sh(host, "ip route add default via 192.168.7.50")
+    add("default", "via", "h2", "--for", "h1")
+    reaches("containers use the exit host", "p1", internet, SERVER, EXIT)
+    return internet
+
+
+def no_leaks():
+    setting = "sysctl -n net.ipv4.conf.lan7.src_valid_mark"
+    with running("--hosts", "2"):
+        internet = use_exit_host()
+        check("weave route names its users", "; for h1" in status("h2", "routes"))
+        with Stream.udp(ns("p1"), internet, SERVER, 9000) as stream:
+            sh("h1", "ip route add default via 192.168.7.50 table 52;"
+                     "ip rule add pref 5270 table 52")
+            reports("the status names another VPN's rule", "h1", "routing rule 5270")
+            sh("h1", "ip rule del pref 5270; ip route add 192.0.0.0/2 via 192.168.7.50")
+            reports("and a part of a default route", "h1", "192.0.0.0/2")
+            sh("h1", "ip route del 192.0.0.0/2; ip rule add not fwmark 52 table 52;"
+                     "ip rule add table main suppress_prefixlength 0")
+            check("wg-quick's rule is overridden", stream.passes_after(time.monotonic() + 0.1))
+            lab("kill", "h1")
+            sh("h1", "ip rule flush protocol 133; ip route flush table 6783")
+            reaches("without weaver, the host's own traffic passes", "h1", internet, SERVER)
+            time.sleep(0.5)
+            lab("start", "h1")
+            check("the stream resumes", stream.passes_after(time.monotonic()))
+        sources = set(stream.arrived.values())
+        check("nothing has left by another host", sources == {EXIT}, str(sources))
+        sh("h1", "ip rule del table 52; sysctl -qw net.ipv4.conf.all.rp_filter=1"
+                 " net.ipv4.conf.lan7.rp_filter=1")
+        reaches("a new network of the host stays direct", "p1", make_lan(3, 1), "192.168.3.50")
+        wait_for("a strict rp_filter gets the mark", 10, lambda: int(sh("h1", setting)))
+        lab("kill", "h1")
+        weave("h1", "reset", "--force")
+        check("weave reset removes all of it", int(sh("h1", setting)) == 0
+              and "weave" not in sh("h1", "ip rule; nft list ruleset"))
+
+
+def many_kernel_routes():
+    def add_routes(numbers):
+        netns.ip(ns("h1"), *(f"route add 20.{n >> 7}.{n % 128 * 2}.0/24 via 192.168.7.50"
+                             for n in numbers))
+    with running("--hosts", "2"):
+        internet = use_exit_host()
+        netns.ip(internet, "addr add 20.31.0.1/32 dev lo", "addr add 20.39.0.1/32 dev lo")
+        add_routes(range(4080))
+        reaches("4,080 routes stay direct", "p1", internet, "20.31.0.1", "192.168.7.1")
+        check("under the guard", "reject" in sh("h1", "nft list table ip weft_routes"))
+        add_routes(range(4080, 5000))
+        reaches("so do 5,000", "p1", internet, "20.39.0.1", "192.168.7.1")
+        wait_for("with advice", 10, lambda: "too many kernel routes" in status("h1"))
+        reaches("the exit host is still used", "p1", internet, SERVER, EXIT)
+
+
+def restart(host):
+    lab("stop", host)
+    lab("start", host)
+
+
+def gateways():
+    with running("--hosts", "3"):
+        office = make_lan(2, 2, 3)
+        sh("h2", "ip route add default via 10.99.0.254")
+        add(LAN, "via", "h2,h3")
+        sh("h2", "sysctl -qw net.ipv4.conf.lan2.forwarding=0")
+        reports("a gateway names an interface that does not forward", "h2", "lan2/forwarding=1")
+        reaches("and is left", "p1", office, seen="192.168.2.3")
+        sh("h2", "sysctl -qw net.ipv4.conf.lan2.forwarding=1")
+        netns.ip(office, "link set h2 down")
+        reaches("without carrier, it uses its partner", "p2", office, seen="192.168.2.3")
+        sh("h2", "ip link set lan2 down")
+        restart("h2")
+        reports("a restart does not make it serve", "h2", "its route to that network is gone")
+        sh("h2", "ip link set lan2 up")
+        netns.ip(office, "link set h2 up")
+        reaches("repaired, it serves again", "p2", office, seen="192.168.2.2")
+        check("and has no route through the mesh", not installed("h2"), installed("h2"))
+        apply("* -> *")
+        alone = shutil.copy(f"{state().settings.bin}/weaver", state().settings.folder)
+        os.environ["WEFT_LAB_WEAVER_h3"] = alone
+        restart("h3")
+        del os.environ["WEFT_LAB_WEAVER_h3"]
+        wait_for("a gateway that cannot load the rules says so", 20,
+                 lambda: "h3 does not forward" in status("h1", "routes"))
+        reaches("and is left", "p1", office, seen="192.168.2.2")
+
+
+def changes():
+    with running("--hosts", "2"):
+        office = make_lan(2, 2)
+        netns.ip(office, "route add 10.32.0.0/12 via 192.168.2.2")
+        add(LAN, "via", "h2")
+        with Stream.udp(ns("p1"), office, MACHINE, 9000) as stream:
+            require("the stream arrives", stream.passes_after(time.monotonic()))
+            for flags, source in ((["--no-masquerade"], pod_address("p1")), ([], "192.168.2.2")):
+                add(LAN, "via", "h2", *flags)
+                wait_for(f"a running UDP flow gets the source {source}", 10,
+                         lambda: stream.arrived[stream.last_arrived()] == source)
+        # h2 cannot serve this prefix, so the command waits.
+        with ThreadPoolExecutor() as pool:
+            slow = pool.submit(route, "add", "172.20.0.0/24", "via", "h2")
+            wait_for("a route is signed", 10, lambda: len(listed("h1")) == 2)
+            add("192.168.2.50/32", "via", "h2")
+        check("a later change does not count as its loss", slow.result().returncode == 3,
+              slow.result().stderr)
+        check("the nested route works", seen_as(ns("p1"), office, MACHINE, seconds=5))
+
+
+main(no_leaks, many_kernel_routes, gateways, changes)
