@@ -32,11 +32,13 @@ void ConnectionCutter::look() {
   any_cut_ = false;
   const auto read = flows_.each([&](linux_net::Flow flow) {
     // For a Service, `server` is the backend that answers.
-    const Connection connection{.from = flow.from.ip,
-                                .to = flow.server.ip,
-                                .protocol = flow.protocol,
-                                .port = flow.server.port,
-                                .translated = flow.to != flow.server};
+    const Connection connection{
+        .from = flow.from.ip,
+        .to = flow.server.ip,
+        .protocol = flow.protocol,
+        .port = flow.server.port,
+        .translated = flow.to != flow.server,
+        .masqueraded_as = flow.client == flow.from.ip ? IpAddr() : flow.client};
     const bool forbidden = on_ && policy_.forbids(connection);
     const std::uint32_t marked = flow.mark & bits_;
     any_cut_ = any_cut_ || forbidden || marked != 0;

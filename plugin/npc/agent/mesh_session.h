@@ -51,7 +51,6 @@ class MeshSession {
   io::Timer ports_timer_, marks_timer_;
   LostMarks lost_marks_;
   bool soon_ = false;
-  bool settling_ = false;
   // As last seen, by interface index: deleted anti-spoofing rules must not make a port a router.
   std::map<int, std::vector<IpAddr>> guarded_;
   std::string ports_problem_;

@@ -64,6 +64,7 @@ struct Connection {
   std::uint8_t protocol = 6;  // IP protocol number
   std::uint16_t port = 0;     // of the destination; 0 if the protocol has none
   bool translated = false;    // by destination NAT, as for a published port
+  IpAddr masqueraded_as{};    // unspecified: it keeps its source address
 };
 
 // For the Events of a policy.

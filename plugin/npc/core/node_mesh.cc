@@ -82,6 +82,11 @@ bool NodePolicy::State::mesh_forbids(const Connection& connection) const {
   } else if (from.host == directory.self()) {
     judged = to.host.known();
   }
+  // It is older than the rules, and other hosts take it for this host's own.
+  if (!connection.masqueraded_as.any() && !connection.translated &&
+      directory.at(connection.masqueraded_as).host == directory.self()) {
+    judged = true;
+  }
   const rules::Attempt attempt{
       from, to, rules::protocol_of(connection.protocol, to.address.family()), connection.port};
   return judged && !rule_index.allows(attempt, directory.range());
