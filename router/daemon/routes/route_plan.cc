@@ -104,14 +104,20 @@ bool except_own_networks(const RouteSurroundings& around, linux_net::RouteRules&
   return subnets_fit && !(rules.exit && around.incomplete);
 }
 
-// When a gateway loses its LAN, the kernel takes the default route before weaver has noticed.
-void guard_served(const RouteSurroundings& around, linux_net::RouteRules& rules) {
+// When a host loses its own route to a LAN, the kernel takes the default route before weaver has
+// noticed.
+void guard_own_routes(const std::vector<routes::Decision>& decisions,
+                      const RouteSurroundings& around, linux_net::RouteRules& rules) {
   std::set<int> uplinks;
   for (const routes::OwnRoute& route : around.own_routes) {
     const bool ours = route.to.family() == rules.range.family() && route.link != 0;
     if (ours && routes::is_catch_all(route.to)) uplinks.insert(route.link);
   }
-  for (const IpNet& prefix : rules.served) {
+  for (const routes::Decision& decision : decisions) {
+    const IpNet& prefix = decision.wanted.prefix;
+    if (prefix.family() != rules.range.family() || decision.state == routes::State::unused ||
+        !decision.pieces.empty())
+      continue;
     const auto leads_there = [&](const IpNet& to) {
       return !routes::is_catch_all(to) && to.overlaps(prefix);
     };
@@ -198,9 +204,10 @@ RoutePlan plan_routes(const std::vector<routes::Decision>& decisions, const Rout
     if (kept != settings.kept_into_mesh.end()) rules.kept_into_mesh = *kept;
     const auto tracks = around.tracks_bridged.find(family);
     add_decisions(decisions, tracks != around.tracks_bridged.end() && tracks->second, rules);
-    if (!rules.exit && rules.routed.empty() && rules.served.empty()) continue;
+    if (!around.bridge_addresses.empty()) guard_own_routes(decisions, around, rules);
+    if (!rules.exit && rules.routed.empty() && rules.served.empty() && rules.not_behind.empty())
+      continue;
     if (!except_own_networks(around, rules)) plan.unguarded = true;
-    guard_served(around, rules);
     plan.tables.emplace(family, std::move(rules));
   }
   return plan;

@@ -35,7 +35,7 @@ struct RouteRules {  // all of one family
     std::vector<IpNet> to, except;
   };
   Guard subnet_guard, exit_guard;
-  // By the index of an interface with a default route: served networks that are not behind it.
+  // By the index of an interface with a default route: routed networks that are not behind it.
   std::map<int, std::vector<IpNet>> not_behind;
 };
 
