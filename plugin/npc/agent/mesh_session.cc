@@ -63,10 +63,9 @@ MeshSession::MeshSession(io::EventLoop& loop, NodePolicyOptions options, Parts p
 }
 
 void MeshSession::on_mesh(std::shared_ptr<const MeshRules> mesh) {
-  const bool settled = !mesh->settling;
   enforcer_.tell([&](NodePolicy& policy, TimePoint now) { policy.on_mesh(now, std::move(mesh)); });
   // Also if the view only adds a container: its address may have the flows of a previous owner.
-  if (settled) cutter_.on_changed(true);
+  cutter_.on_changed(true);
 }
 
 void MeshSession::look_soon() {

@@ -62,11 +62,14 @@ void NodePolicy::State::recompile_mesh() {
 // rules here judge it.
 bool NodePolicy::State::mesh_forbids(const Connection& connection) const {
   const rules::Directory& directory = mesh->directory;
-  if (mesh->settling || departed.contains(connection.from) || departed.contains(connection.to)) {
-    return false;
-  }
+  if (departed.contains(connection.from) || departed.contains(connection.to)) return false;
   const rules::End from = directory.at(connection.from);
   const rules::End to = directory.at(connection.to);
+  const auto may_be_reported_soon = [&](const rules::End& end) {
+    return mesh->settling && !end.host.known() &&
+           (directory.in_range(end.address) || directory.route_to(end.address) == nullptr);
+  };
+  if (may_be_reported_soon(from) || may_be_reported_soon(to)) return false;
   const auto gateway_is_here = [&](const IpAddr& address) -> std::optional<bool> {
     const rules::RoutedPrefix* route = directory.route_to(address);
     if (route == nullptr) return std::nullopt;
