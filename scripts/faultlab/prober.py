@@ -24,8 +24,8 @@ TIMEOUT_SECONDS = 2.0
 BULK_PER_SECOND = 10  # in all, which leaves most of a core to the daemons
 DATAGRAM_TRIES = 3
 FIRST_FIXED_PORT = 20000
-# Each address takes them in turn, across reboots and owners: a port that was used lately would make
-# a new datagram part of a flow that conntrack remembers.
+# All senders to one address take them in turn, since masquerading gives several the same source: a
+# port that was used lately would make a new datagram part of a flow that conntrack remembers.
 SOURCE_PORTS = range(10000, FIRST_FIXED_PORT)
 
 
@@ -55,7 +55,7 @@ class Prober:
         self._probes: list[Probe] = []
         self._endpoints: dict[str, Endpoint] = {}
         self._running: dict[tuple[Probe, Place, str, int], asyncio.Task[None]] = {}
-        self._ports: dict[tuple[str, ...], Iterator[int]] = collections.defaultdict(
+        self._ports: dict[str, Iterator[int]] = collections.defaultdict(
             lambda: itertools.cycle(SOURCE_PORTS))
         self._bulk_interval = INTERVAL_SECONDS
         self._loop = asyncio.new_event_loop()
@@ -101,7 +101,7 @@ class Prober:
                 self._probes.append(probe)
             sender = _Sender(probe, self._numbers[probe], self._endpoints[probe.source], key[2],
                              owner.addresses[0] if owner else "",
-                             self._ports[key[1].addresses[:1]], self.results.put)
+                             self._ports[key[2]], self.results.put)
             self._running[key] = asyncio.create_task(self._repeat(probe, sender))
 
     def _on_sighting(self, sighting: endpoint.Sighting) -> None:
