@@ -341,7 +341,10 @@ void add_mesh_conditions(const Snapshot& snapshot, Conditions& out) {
   add_relayed(snapshot, out);
   add_small_mtus(snapshot, out);
   const bool waits_for_owners = snapshot.ipam && add_unreachable(snapshot, *snapshot.ipam, out);
-  if (waits_for_links || waits_for_owners) {
+  const bool waits_for_routes = snapshot.uptime < kFirstHeartbeats &&
+                                std::ranges::count(snapshot.hosts, health::Presence::unreachable,
+                                                   &health::Host::presence) != 0;
+  if (waits_for_links || waits_for_owners || waits_for_routes) {
     out.push_back(Condition::advice(
         kStartingCode, "weaver has just started, and is still connecting to its peers"));
   }
