@@ -40,7 +40,11 @@ std::string problem_of(const Gateway& gateway, const IpNet& prefix, const Host& 
   const std::string& label = gateway.label;
   const bool ipv4 = prefix.family() == Family::ipv4;
   if (!gateway.name.known()) return "no single host of the mesh is called " + label;
-  if (gateway.reach == Reach::unreachable) return label + " is unreachable";
+  if (gateway.reach == Reach::unreachable) {
+    return gateway.replaced
+               ? "the route names an earlier host called " + label + "; repeat weave route add"
+               : label + " is unreachable";
+  }
   if (!gateway.facts) {
     return label + " has not reported that it is a gateway; check weave status there";
   }

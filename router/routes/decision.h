@@ -26,6 +26,7 @@ struct Gateway {
   bool self = false;
   Reach reach = Reach::unreachable;
   std::optional<trust::GatewayFacts> facts{};  // none: it has sent no report
+  bool replaced = false;                       // it is absent, and another host has its nickname
   // It is the last resort: its firewall may have rules of its own that let the packets pass.
   bool firewalled() const { return facts && facts->firewalled; }
   friend bool operator==(const Gateway&, const Gateway&) = default;

@@ -24,6 +24,9 @@ Service check_service(const IpNet& prefix, const std::vector<OwnRoute>& routes,
       out.works = true;
     }
   }
+  if (covering != nullptr && !covering->usable && !covering->rejects && !covering->device.empty()) {
+    out.hint = printable(covering->device) + " has no carrier";
+  }
   if (out.works) out.hint.clear();
   return out;
 }

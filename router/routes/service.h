@@ -14,7 +14,7 @@ struct Service {
   // It has, or once had, a route there other than the default route. When a LAN's interface goes
   // down, the default route does not lead there in its place.
   bool needs_own_route = false;
-  std::string hint;  // at a cause that `ip route` does not show
+  std::string hint;  // at the cause, if it is known
 };
 
 // `needs_own_route` is that of the previous result, also of an earlier run.

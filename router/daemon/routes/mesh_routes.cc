@@ -232,8 +232,11 @@ std::vector<routes::Wanted> MeshRoutes::wanted(const routes::Host& host, const R
     routes::Wanted one{.masquerade = route.masquerade};
     for (const std::string& text : route.via)
       one.via.push_back(gateway(text, reaches));
-    for (const std::string& text : route.clients)
+    for (const std::string& text : route.clients) {
       one.clients.push_back(label_of(text));
+      if (namesakes_of_absent(find_host(text)).empty()) continue;
+      one.clients.back() = text + " (an earlier " + one.clients.back() + ")";
+    }
     std::vector<IpNet> prefixes{route.prefix.value_or(IpNet::all(Family::ipv4))};
     if (!route.prefix) {
       one.for_us = !has_exit && std::ranges::any_of(route.clients, [this](const std::string& text) {
@@ -282,6 +285,7 @@ std::string MeshRoutes::label_of(const std::string& text) {
 routes::Gateway MeshRoutes::gateway(const std::string& text, const Reaches& reaches) {
   const PeerName name = find_host(text);
   routes::Gateway out{.name = name, .label = label_of(text), .self = name == parts_.node.name()};
+  out.replaced = !namesakes_of_absent(name).empty();
   if (const auto known = reaches.find(name); known != reaches.end()) {
     out.reach = known->second;
   } else if (out.self || parts_.node.routes().unicast().contains(name)) {
@@ -385,6 +389,17 @@ void MeshRoutes::log_changes(const std::vector<routes::Decision>& next) const {
 }
 
 // Routes name hosts by peer name, and a reinstalled host has a new one.
+std::vector<PeerName> MeshRoutes::namesakes_of_absent(PeerName name) const {
+  std::vector<PeerName> out;
+  const auto known = memory_.nicknames.find(name);
+  if (known == memory_.nicknames.end() || known->second.empty() || parts_.node.reachable(name))
+    return out;
+  for (const auto& [other, record] : parts_.node.topology().peers()) {
+    if (other != name && record.nickname == known->second) out.push_back(other);
+  }
+  return out;
+}
+
 std::vector<RoutesStatus::ReplacedClient> MeshRoutes::replaced_clients() const {
   std::set<PeerName> clients, ours;
   for (const Line& line : lines_) {
@@ -395,11 +410,10 @@ std::vector<RoutesStatus::ReplacedClient> MeshRoutes::replaced_clients() const {
     }
   }
   std::vector<RoutesStatus::ReplacedClient> out;
-  for (const auto& [name, nickname] : memory_.nicknames) {
-    if (!ours.contains(name) || nickname.empty() || parts_.node.reachable(name)) continue;
-    for (const auto& [other, record] : parts_.node.topology().peers()) {
-      if (record.nickname == nickname && !clients.contains(other) && other != parts_.node.name()) {
-        out.push_back({other, nickname});
+  for (const PeerName name : ours) {
+    for (const PeerName other : namesakes_of_absent(name)) {
+      if (!clients.contains(other) && other != parts_.node.name()) {
+        out.push_back({other, memory_.nicknames.at(name)});
       }
     }
   }

@@ -58,6 +58,7 @@ class MeshRoutes {
   std::vector<routes::Wanted> wanted(const routes::Host& host, const Reaches& reaches);
   std::string label_of(const std::string& text);
   std::vector<RoutesStatus::ReplacedClient> replaced_clients() const;
+  std::vector<PeerName> namesakes_of_absent(PeerName name) const;
   bool is_blocked();
   void store_memory();
   PeerName find_host(const std::string& text) const;

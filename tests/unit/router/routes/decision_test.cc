@@ -143,6 +143,8 @@ TEST_CASE("routes: gateways: the one in use stays until it falls silent and anot
   CHECK(decided().chosen == 1U);
   wanted.via[1].facts.reset();
   CHECK(decided().state == State::unreachable);
+  wanted.via[0].replaced = true;
+  CHECK(decided().problems[0].ends_with("repeat weave route add"));
 }
 
 TEST_CASE("routes: gateways: one behind a dropping firewall is the last resort") {
