@@ -131,6 +131,7 @@ TEST_CASE("degraded: a pending connection is this host's problem only if its pee
 
 TEST_CASE("degraded: weaver is starting until it has routes to the hosts that it has heard of") {
   Snapshot s;
+  s.uptime = std::chrono::seconds(1);
   for (const auto presence : {health::Presence::unreachable, health::Presence::online}) {
     s.hosts = {{.name = PeerName::from_u48(2), .presence = presence}};
     const bool starting = std::ranges::count(diagnose(s), "starting", &Condition::code) != 0;
