@@ -168,10 +168,30 @@ bool has_direct_path(const Snapshot& snapshot, PeerName peer) {
   return path != snapshot.relayed.end() && path->direct.has_value();
 }
 
+// A neighbor's outdated record can bring a dead host back into the topology for some seconds. The
+// node then takes it for a host that is joining.
+std::set<PeerName> unrouted_peers(const Snapshot& snapshot) {
+  constexpr std::chrono::seconds kMissedFor{6};
+  std::set<PeerName> out(snapshot.mesh.unrouted.begin(), snapshot.mesh.unrouted.end());
+  if (snapshot.uptime < kStartGrace) return out;
+  for (const health::Host& host : snapshot.hosts) {
+    const auto is_connection = [&host](const gossip::LinkStatus& link) {
+      return link.link && link.peer == host.name;
+    };
+    if (host.presence == health::Presence::unreachable && host.owner && host.last_seen &&
+        snapshot.now >= *host.last_seen + kMissedFor &&
+        !snapshot.unicast_routes.contains(host.name) &&
+        std::ranges::none_of(snapshot.mesh.links, is_connection)) {
+      out.insert(host.name);
+    }
+  }
+  return out;
+}
+
 // In a partial mesh, a host may have no connection of its own that would show the problem.
 void add_unrouted(const Snapshot& snapshot, Conditions& out) {
   Conditions found;
-  for (const PeerName peer : snapshot.mesh.unrouted) {
+  for (const PeerName peer : unrouted_peers(snapshot)) {
     if (has_direct_path(snapshot, peer)) continue;
     found.push_back(Condition::problem(
         "peer-unrouted"_code,

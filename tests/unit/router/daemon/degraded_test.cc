@@ -139,6 +139,17 @@ TEST_CASE("degraded: weaver is starting until it has routes to the hosts that it
   }
 }
 
+TEST_CASE("degraded: a missed host stays a problem when gossip brings it back without a route") {
+  Snapshot s;
+  s.hosts = {{.name = PeerName::from_u48(2),
+              .presence = health::Presence::unreachable,
+              .last_seen = s.now,
+              .owner = true}};
+  CHECK(std::ranges::count(diagnose(s), "peer-unrouted", &Condition::code) == 0);
+  s.now += std::chrono::seconds(10);
+  CHECK(std::ranges::count(diagnose(s), "peer-unrouted", &Condition::code) == 1);
+}
+
 TEST_CASE("degraded: a new connection is no problem for 3 s, if relays reach its peer") {
   Snapshot s;
   s.uptime = kStartGrace;
