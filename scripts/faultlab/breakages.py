@@ -103,7 +103,8 @@ BREAKAGES = (
              _after("policy apply", '(sleep 4; kill -SEGV $(pidof weave-npc)) >&- 2>&- & :')),
     Breakage("route-is-not-stored", "command", "routes", "weave", _on("route add 192", "exit")),
     Breakage("exit-host-is-bypassed", "leak", "routes", "weaver",
-             "ip rule add pref 1 iif weave lookup main"),
+             "nft 'table ip broken { chain c { type filter hook prerouting priority 0; "
+             "meta mark set 0x1000; }; }'"),
     Breakage("no-masquerading", "source", "routes", "weaver",
              "nft 'table ip broken { chain c { type nat hook postrouting priority 0; "
              f"ip daddr {SERVER} snat to ip saddr; }}; }}'"),

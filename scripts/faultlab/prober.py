@@ -4,6 +4,7 @@ import asyncio
 import collections
 import contextlib
 import dataclasses
+import errno
 import itertools
 import queue
 import random
@@ -181,10 +182,19 @@ class _Sender:
         if await endpoint.receive(client, BULK_BYTES) != body:
             raise OSError("the data came back changed")
 
+    def _bind_next_port(self, client: socket.socket) -> None:
+        """Skips the ports that this sender's probes of other targets are using."""
+        for port in itertools.islice(self._ports, len(SOURCE_PORTS)):
+            try:
+                return client.bind((self._forged, port))
+            except OSError as error:
+                if error.errno != errno.EADDRINUSE:
+                    raise
+
     async def _datagram(self, client: socket.socket) -> None:
         if self._forged:
             client.setsockopt(socket.SOL_IP, socket.IP_TRANSPARENT, 1)
-        client.bind((self._forged, next(self._ports)))
+        self._bind_next_port(client)
         size = self._source.place.mtu - (48 if self._probe.ipv6 else 28)
         message = endpoint.message_of(self._number, ECHO, size)
         if await self._exchange(client, message) != message:
