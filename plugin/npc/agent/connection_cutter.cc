@@ -43,6 +43,7 @@ void ConnectionCutter::look() {
     const std::uint32_t marked = flow.mark & bits_;
     any_cut_ = any_cut_ || forbidden || marked != 0;
     if (marked == (forbidden ? bits_ : 0)) return;
+    if (on_ && policy_.is_undecided(connection)) return;  // it stays cut
     // One of the bits on somebody else's connection is somebody else's.
     if (!forbidden && marked != bits_ && !policy_.concerns(connection)) return;
     changes.push_back({std::move(flow), forbidden});

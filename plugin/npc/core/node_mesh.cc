@@ -58,18 +58,25 @@ void NodePolicy::State::recompile_mesh() {
   stale = false;
 }
 
+bool NodePolicy::State::awaits_report(const IpAddr& address) const {
+  const rules::Directory& directory = mesh->directory;
+  if (departed.contains(address)) return true;
+  return mesh->settling && !directory.at(address).host.known() &&
+         (directory.in_range(address) || directory.route_to(address) == nullptr);
+}
+
+bool NodePolicy::is_undecided(const Connection& connection) const {
+  const State& s = *state_;
+  return s.mesh && (s.awaits_report(connection.from) || s.awaits_report(connection.to));
+}
+
 // Conntrack does not tell the interfaces of a connection, so addresses have to show whether the
 // rules here judge it.
 bool NodePolicy::State::mesh_forbids(const Connection& connection) const {
   const rules::Directory& directory = mesh->directory;
-  if (departed.contains(connection.from) || departed.contains(connection.to)) return false;
+  if (awaits_report(connection.from) || awaits_report(connection.to)) return false;
   const rules::End from = directory.at(connection.from);
   const rules::End to = directory.at(connection.to);
-  const auto may_be_reported_soon = [&](const rules::End& end) {
-    return mesh->settling && !end.host.known() &&
-           (directory.in_range(end.address) || directory.route_to(end.address) == nullptr);
-  };
-  if (may_be_reported_soon(from) || may_be_reported_soon(to)) return false;
   const auto gateway_is_here = [&](const IpAddr& address) -> std::optional<bool> {
     const rules::RoutedPrefix* route = directory.route_to(address);
     if (route == nullptr) return std::nullopt;
