@@ -232,11 +232,8 @@ std::vector<routes::Wanted> MeshRoutes::wanted(const routes::Host& host, const R
     routes::Wanted one{.masquerade = route.masquerade};
     for (const std::string& text : route.via)
       one.via.push_back(gateway(text, reaches));
-    for (const std::string& text : route.clients) {
-      one.clients.push_back(label_of(text));
-      if (namesakes_of_absent(find_host(text)).empty()) continue;
-      one.clients.back() = text + " (an earlier " + one.clients.back() + ")";
-    }
+    for (const std::string& text : route.clients)
+      one.clients.push_back(client_label(text));
     std::vector<IpNet> prefixes{route.prefix.value_or(IpNet::all(Family::ipv4))};
     if (!route.prefix) {
       one.for_us = !has_exit && std::ranges::any_of(route.clients, [this](const std::string& text) {
@@ -280,6 +277,12 @@ std::string MeshRoutes::label_of(const std::string& text) {
   if (record != nullptr && !record->nickname.empty()) label = printable(record->nickname);
   if (label.empty()) label = parts_.config.nickname(*name);
   return label.empty() ? text : label;
+}
+
+std::string MeshRoutes::client_label(const std::string& text) {
+  const std::string label = label_of(text);
+  return namesakes_of_absent(find_host(text)).empty() ? label
+                                                      : text + " (an earlier " + label + ")";
 }
 
 routes::Gateway MeshRoutes::gateway(const std::string& text, const Reaches& reaches) {

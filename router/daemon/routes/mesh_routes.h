@@ -59,6 +59,7 @@ class MeshRoutes {
   std::string label_of(const std::string& text);
   std::vector<RoutesStatus::ReplacedClient> replaced_clients() const;
   std::vector<PeerName> namesakes_of_absent(PeerName name) const;
+  std::string client_label(const std::string& text);
   bool is_blocked();
   void store_memory();
   PeerName find_host(const std::string& text) const;

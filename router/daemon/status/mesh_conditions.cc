@@ -112,7 +112,8 @@ bool is_listed_unreachable(const Snapshot& snapshot, PeerName peer) {
 
 // Relays carry the traffic until the first heartbeats are answered, so nothing is broken.
 bool is_new_shortcut(const Snapshot& snapshot, const gossip::LinkStatus& link) {
-  return link.opened_at && snapshot.now - *link.opened_at < kFirstHeartbeats &&
+  return snapshot.uptime >= kFirstHeartbeats && link.opened_at &&
+         snapshot.now - *link.opened_at < kFirstHeartbeats &&
          snapshot.unicast_routes.contains(link.peer);
 }
 
@@ -122,7 +123,9 @@ bool add_links(const Snapshot& snapshot, Conditions& out) {
   Conditions targets, pending, refused;
   bool waits = false;
   for (const gossip::LinkStatus& link : mesh.links) {
-    if (link.state == LinkState::established || link.at_limit) continue;
+    if (link.state == LinkState::established || link.at_limit || is_new_shortcut(snapshot, link)) {
+      continue;
+    }
     const LinkText words = describe(snapshot, link);
     if (words.reason.empty() || words.spare || is_told(mesh, link)) continue;
     const std::string address = address_text(link);
@@ -130,7 +133,6 @@ bool add_links(const Snapshot& snapshot, Conditions& out) {
     if (link.state == LinkState::pending && snapshot.uptime < kFirstHeartbeats) {
       waits = true;
     } else if (link.state == LinkState::pending) {
-      if (is_new_shortcut(snapshot, link)) continue;
       pending.push_back(Condition::problem("connection-pending"_code,
                                            "the connection with " +
                                                peer_label(link.peer, link.nickname) + " at " +

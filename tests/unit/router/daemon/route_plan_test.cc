@@ -56,9 +56,10 @@ TEST_CASE("route plan: the guard excepts the host's networks, but not a split de
     CHECK(plan.enters_mesh(ip_of(address)));
   for (const char* address : {"172.17.0.2", "192.168.2.9", "100.64.0.1"})
     CHECK_FALSE(plan.enters_mesh(ip_of(address)));
-  for (const Family family : kFamilies)
-    CHECK(linux_net::compile_nft(linux_net::render_route_rules(plan.tables.at(family)), 1)
-              .has_value());
+  for (const Family family : kFamilies) {
+    const std::string text = linux_net::render_route_rules(plan.tables.at(family));
+    CHECK(linux_net::compile_nft(text, 1).has_value());
+  }
   CHECK_FALSE(plan.unguarded);
   host.around.incomplete = true;
   CHECK(host.plan().unguarded);
