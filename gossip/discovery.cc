@@ -27,6 +27,11 @@ auto rank_of(const std::pair<const Endpoint, std::size_t>& votes) {
   return std::tuple(votes.second > kReportsMax, votes.first.ip.is_ipv4(), votes.second);
 }
 
+// A smaller size selects more pairs, so each restart would open connections all over the mesh.
+std::size_t size_to_plan_for(std::size_t planned, std::size_t hosts) {
+  return hosts > planned || hosts < planned - planned / kSizeHysteresis ? hosts : planned;
+}
+
 }  // namespace
 
 void Discovery::remember(TimePoint now, PeerName peer, Endpoint at) {
@@ -71,10 +76,7 @@ void Discovery::refresh(TimePoint now, const Mesh& mesh) {
     reported_.clear();
     indexed_until_ = {};
   }
-  // A smaller size selects more pairs, so each restart would open connections all over the mesh.
-  if (hosts > planned_hosts_ || hosts < planned_hosts_ - planned_hosts_ / kSizeHysteresis) {
-    planned_hosts_ = hosts;
-  }
+  planned_hosts_ = size_to_plan_for(planned_hosts_, hosts);
   if (partial_ && config_.partial_mesh) {
     find_planned(now, mesh, planned_hosts_);
   } else if (partial_) {

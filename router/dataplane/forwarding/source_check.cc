@@ -45,7 +45,7 @@ std::optional<IpAddr> quoted_destination(ByteView ip) {
   const bool is_error = ipv4 ? ip[9] == Byte{packet::ip_protocol::kIcmp} &&
                                    (load_u16(ip.subspan(6)) & kFragmentBits) == 0 &&
                                    (type == Byte{3} || type == Byte{11})
-                             : ip[0] >> 4 == Byte{6} &&
+                             : (ip[0] >> 4) == Byte{6} &&
                                    ip[6] == Byte{packet::ip_protocol::kIcmpV6} &&
                                    (type == Byte{1} || type == Byte{3});
   if (!is_error) return std::nullopt;
