@@ -310,7 +310,8 @@ class Dataplane {
                Output& out);
   static void trace(const overlay::Decision& decision, Output& out);
   void inject(const overlay::Verdict& verdict, ByteView frame, Output& out);
-  void inject_off_tree(TimePoint now, PeerName source, ByteView frame, Output& out);
+  void inject_off_tree(TimePoint now, PeerName source, ByteView frame, PeerName sender,
+                       Output& out);
   // Room for a frame to the bridge.
   ByteSpan add_injected(std::size_t size, Output& out);
   sleeve::Sent send(Link& link, const sleeve::Frame& frame, bool flood, Output& out);

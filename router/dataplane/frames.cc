@@ -135,8 +135,9 @@ void Dataplane::inject(const overlay::Verdict& verdict, ByteView frame, Output& 
                              });
 }
 
-void Dataplane::inject_off_tree(TimePoint now, PeerName source, ByteView frame, Output& out) {
-  if (!forwarding_.admits_off_tree(now, source, frame)) return;
+void Dataplane::inject_off_tree(TimePoint now, PeerName source, ByteView frame, PeerName sender,
+                                Output& out) {
+  if (!forwarding_.admits_off_tree(now, source, frame, sender)) return;
   inject({.inject = true, .flood = true, .source = source}, frame, out);
 }
 

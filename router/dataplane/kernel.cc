@@ -79,7 +79,7 @@ void Dataplane::on_kernel_frame(TimePoint now, swift::VnetHeader header, ByteSpa
   while (cutter->next(segment)) {
     segment.complete_checksum(segment.frame());
     if (off_tree) {
-      inject_off_tree(now, ends->source, segment.frame(), out);
+      inject_off_tree(now, ends->source, segment.frame(), {}, out);
     } else {
       relay_from_kernel(now, passage, segment.frame(), out);
     }

@@ -146,7 +146,7 @@ void Dataplane::on_frame_for_control(TimePoint now, const swift::FrameForControl
   if (frame.hand == swift::Hand::over) return hand_over(now, frame.source, frame.bytes, out);
   if (frame.hand == swift::Hand::directed) return on_directed_request(now, frame.bytes);
   if (frame.hand == swift::Hand::off_tree) {
-    return inject_off_tree(now, frame.source, frame.bytes, out);
+    return inject_off_tree(now, frame.source, frame.bytes, frame.from, out);
   }
   if (frame.unresolved) send_unresolved(now, frame, out);
   const auto for_each_hop = [&](auto carry) {

@@ -46,8 +46,9 @@ Drop FloodFilter::on_off_tree(TimePoint now, PeerName source, ByteView frame, Pe
   const bool repeat = is_late_copy(now, seen.hash, sender) || now < seen.until;
   seen.until = seen.off_tree_until = now + kWindow;
   if (repeat) return Drop::flood_duplicate;
-  return spend_budget(now, budget_of(source).off_tree, kOffTreeCost) ? Drop::none
-                                                                     : Drop::flood_limit;
+  if (!spend_budget(now, budget_of(source).off_tree, kOffTreeCost)) return Drop::flood_limit;
+  note_delivery(now, seen.hash, sender);
+  return Drop::none;
 }
 
 // Only the new parent's first copy is dropped, so a stream of identical datagrams goes on.
@@ -77,17 +78,28 @@ FloodFilter::Seen& FloodFilter::find(TimePoint now, PeerName source, ByteView fr
   return seen;
 }
 
+bool FloodFilter::delivers_unmarked(TimePoint now, PeerName source, ByteView frame,
+                                    PeerName parent) {
+  const std::uint64_t hash = hash_frame(source, frame);
+  if (is_late_copy(now, hash, parent)) return false;
+  note_delivery(now, hash, parent);
+  return true;
+}
+
+// A neighbor that brings a frame for the second time shows that the source has sent it again.
 bool FloodFilter::is_late_copy(TimePoint now, std::uint64_t hash, PeerName sender) {
-  if (!sender.known()) return false;
-  const std::uint64_t mixed = mix_word(hash, sender.value());
-  std::uint64_t bits = 0;
-  for (const unsigned shift : {40U, 46U, 52U, 58U})
-    bits |= std::uint64_t{1} << (mixed >> shift & 63U);
-  Detours& known = detours_[hash % kFrames];
-  const bool late = known.hash == hash && now < known.until && (known.senders & bits) != bits;
-  if (!late) known = {.hash = hash, .until = now + kDetourWindow};
-  known.senders |= bits;
-  return late;
+  const Delivery& last = deliveries_[hash % kFrames];
+  return last.hash == hash && now < last.until && sender != last.sender && add_sender(last, sender);
+}
+
+void FloodFilter::note_delivery(TimePoint now, std::uint64_t hash, PeerName sender) {
+  deliveries_[hash % kFrames] = {hash, now + kDetourWindow, sender};
+}
+
+bool FloodFilter::add_sender(const Delivery& delivery, PeerName sender) {
+  const auto time = static_cast<std::uint64_t>(delivery.until.time_since_epoch().count());
+  const std::uint64_t key = mix_word(mix_word(delivery.hash, time), sender.value());
+  return std::exchange(senders_[key % kFrames], key) != key;
 }
 
 FloodFilter::Budget& FloodFilter::budget_of(PeerName source) {

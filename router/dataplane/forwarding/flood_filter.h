@@ -31,12 +31,15 @@ class FloodFilter {
 
   // A copy from a neighbor that is not our parent in the tree of `source`. The first one passes,
   // because the parent may not know that it is ours. `sender` may be unknown.
-  Drop on_off_tree(TimePoint now, PeerName source, ByteView frame, PeerName sender = {});
+  Drop on_off_tree(TimePoint now, PeerName source, ByteView frame, PeerName sender);
   // Any copy from the parent. If the parent has changed while the frame was in flight, the new one
   // brings it again, and relaying that would double the copies for all hosts further down.
   Drop on_parent(TimePoint now, PeerName source, ByteView frame, PeerName parent);
   // A copy from a parent that may not check reverse paths, and so may be part of a loop.
   Drop on_unmarked(TimePoint now, PeerName source, ByteView frame);
+  // Whether to deliver such a copy. It counts with the off-tree copies, because a packet worker may
+  // have delivered a marked one from an earlier parent.
+  bool delivers_unmarked(TimePoint now, PeerName source, ByteView frame, PeerName parent);
 
  private:
   // A collision forgets a frame, which lets a duplicate pass, or makes two sources share a limit.
@@ -54,10 +57,10 @@ class FloodFilter {
     TimePoint until;
     PeerName parent;
   };
-  struct Detours {
+  struct Delivery {
     std::uint64_t hash = 0;
     TimePoint until;
-    std::uint64_t senders = 0;  // a Bloom filter of those that have brought the frame
+    PeerName sender;
   };
   // The times at which each limit has its full burst again (the generic cell rate algorithm).
   struct Budget {
@@ -68,11 +71,16 @@ class FloodFilter {
   // Returns the frame's entry, which is a new one if the frame is not remembered.
   Seen& find(TimePoint now, PeerName source, ByteView frame);
   bool is_late_copy(TimePoint now, std::uint64_t hash, PeerName sender);
+  void note_delivery(TimePoint now, std::uint64_t hash, PeerName sender);
+  // Returns whether the sender is new for this delivery.
+  bool add_sender(const Delivery& delivery, PeerName sender);
   Budget& budget_of(PeerName source);
 
   std::vector<Seen> seen_ = std::vector<Seen>(kFrames);
   std::vector<Relayed> relayed_ = std::vector<Relayed>(kFrames);
-  std::vector<Detours> detours_ = std::vector<Detours>(kFrames);
+  std::vector<Delivery> deliveries_ = std::vector<Delivery>(kFrames);
+  // Hashes of a delivery and another neighbor that has brought its frame since.
+  std::vector<std::uint64_t> senders_ = std::vector<std::uint64_t>(kFrames);
   std::vector<Budget> budgets_ = std::vector<Budget>(kSources);
 };
 

@@ -101,12 +101,13 @@ FloodMark Forwarding::own_mark() const {
 Verdict Forwarding::check_flood(TimePoint now, const Names& names, ByteView frame,
                                 Verdict verdict) {
   const bool from_source = names.sender == names.source;
+  const bool multicast = packet::destination_mac(frame).multicast();
   if (names.mark.hops() > FloodMark::kHopsMax) {
     verdict.drop = Drop::looped;
   } else if (names.sender != routes_.flood_parent(names.source)) {
     verdict.ends_here = true;
     // An unmarked frame for a unicast address may have been routed here, from any direction.
-    verdict.off_tree = names.mark.present() || packet::destination_mac(frame).multicast();
+    verdict.off_tree = names.mark.present() || multicast;
     if (verdict.off_tree)
       verdict.drop = floods_.on_off_tree(now, names.source, frame, names.sender);
   } else {
@@ -114,19 +115,22 @@ Verdict Forwarding::check_flood(TimePoint now, const Names& names, ByteView fram
     verdict.ends_here =
         from_source && names.mark == FloodMark::complete(routes_.peer_digest(config_.us));
     verdict.mark = names.mark.next();
-    if (names.mark.present() || packet::destination_mac(frame).multicast()) {
+    if (names.mark.present() || multicast) {
       verdict.drop = floods_.on_parent(now, names.source, frame, names.sender);
     }
     if (verdict.drop == Drop::none && !from_source && !names.mark.present()) {
       verdict.drop = floods_.on_unmarked(now, names.source, frame);
+    }
+    if (verdict.drop == Drop::none && multicast && !names.mark.present()) {
+      verdict.inject = floods_.delivers_unmarked(now, names.source, frame, names.sender);
     }
   }
   if (verdict.drop == Drop::none) return verdict;
   return drop({.drop = verdict.drop, .learnt = verdict.learnt, .source = verdict.source});
 }
 
-bool Forwarding::admits_off_tree(TimePoint now, PeerName source, ByteView frame) {
-  const Drop why = floods_.on_off_tree(now, source, frame);
+bool Forwarding::admits_off_tree(TimePoint now, PeerName source, ByteView frame, PeerName sender) {
+  const Drop why = floods_.on_off_tree(now, source, frame, sender);
   if (why != Drop::none) ++dropped_[why];
   return why == Drop::none;
 }

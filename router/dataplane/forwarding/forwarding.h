@@ -81,7 +81,7 @@ class Forwarding {
   };
   Verdict on_received(TimePoint now, const Names& names, ByteView frame);
   // A flood that a packet worker or the kernel received off its source's tree. True: inject it.
-  bool admits_off_tree(TimePoint now, PeerName source, ByteView frame);
+  bool admits_off_tree(TimePoint now, PeerName source, ByteView frame, PeerName sender);
 
   // For access rules; null: every source passes.
   void check_sources(std::shared_ptr<const SourceCheck> check) { sources_ = std::move(check); }

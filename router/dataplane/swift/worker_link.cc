@@ -25,6 +25,7 @@ struct NameOrder {
 struct FrameReport {
   PeerName source;
   PeerName destination;
+  PeerName from;
   bool flood = false;
   Hand hand = Hand::on;
   bool unresolved = false;
@@ -97,6 +98,7 @@ void hand_over_frame(Record record, ReportHandler& handler) {
                     .hand = report.hand,
                     .source = report.source,
                     .destination = report.destination,
+                    .from = report.from,
                     .flood = report.flood,
                     .unresolved = report.unresolved,
                     .first_hop = 0,
@@ -200,6 +202,7 @@ void WorkerLink::report(const FrameForControl& frame, std::span<const PeerName> 
   reported_ = true;
   const FrameReport head{.source = frame.source,
                          .destination = frame.destination,
+                         .from = frame.from,
                          .flood = frame.flood,
                          .hand = frame.hand,
                          .unresolved = frame.unresolved,

@@ -93,6 +93,7 @@ struct FrameForControl {
   Hand hand = Hand::on;
   PeerName source;
   PeerName destination;  // unknown with flood: there each hop is its own destination
+  PeerName from;         // the neighbor that brought it
   bool flood = false;
   bool unresolved = false;
   std::size_t first_hop = 0;  // in Output::hops

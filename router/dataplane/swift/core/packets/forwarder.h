@@ -182,7 +182,8 @@ class Forwarder {
   void on_sealed(TimePoint now, PeerName source, const Segment& sealed, Output& out);
   void deliver(TimePoint now, const Channel& channel, const Names& names, const Segment& segment,
                Output& out);
-  void hand_over(const Segment& segment, PeerName source, Hand hand, Output& out);
+  void hand_over(const Segment& segment, PeerName source, Hand hand, Output& out,
+                 PeerName from = {});
   void note_unknown_keys(TimePoint now, PeerName peer, Output& out);
   bool repeats_last(TimePoint now, const Channel& channel, const Names& names,
                     const Byte* macs) const;

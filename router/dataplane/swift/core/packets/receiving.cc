@@ -228,10 +228,11 @@ void Forwarder::on_sealed(TimePoint now, PeerName source, const Segment& sealed,
 }
 // NOLINTEND(misc-no-recursion)
 
-void Forwarder::hand_over(const Segment& segment, PeerName source, Hand hand, Output& out) {
+void Forwarder::hand_over(const Segment& segment, PeerName source, Hand hand, Output& out,
+                          PeerName from) {
   control_count_ = 0;
   unresolved_ = false;
-  pass_up(segment, {.source = source, .destination = config_.us}, hand, out);
+  pass_up(segment, {.source = source, .destination = config_.us, .from = from}, hand, out);
 }
 
 void Forwarder::note_unknown_keys(TimePoint now, PeerName peer, Output& out) {
@@ -256,7 +257,7 @@ void Forwarder::deliver(TimePoint now, const Channel& channel, const Names& name
   // The MAC table may have changed, so the last verdict is void.
   last_ = {};
   if (verdict.drop != overlay::Drop::none) return;
-  if (verdict.off_tree) return hand_over(segment, names.source, Hand::off_tree, out);
+  if (verdict.off_tree) return hand_over(segment, names.source, Hand::off_tree, out, names.sender);
   if (!verdict.flood && !names.end_to_end) note_use(now, {.peer = channel.peer()}, out);
   if (verdict.goes_on()) {
     if (!verdict.flood) note_use(now, {.peer = verdict.destination}, out);

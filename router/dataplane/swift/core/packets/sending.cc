@@ -202,6 +202,7 @@ void Forwarder::pass_up(const Segment& segment, const Passage& passage, Hand han
                              .hand = hand,
                              .source = passage.source,
                              .destination = passage.destination,
+                             .from = passage.from,
                              .flood = passage.flood,
                              .unresolved = unresolved_,
                              .first_hop = control_first_,

@@ -59,9 +59,9 @@ TEST_CASE("flood: reverse path: the parent's copy goes on, and of the others one
   CHECK(first.off_tree);
   CHECK_FALSE(first.goes_on());
   CHECK_FALSE(host.receive(kSource, request(1)).inject);
-  CHECK_FALSE(host.forwarding.admits_off_tree(host.now, kSource, request(1)));
+  CHECK_FALSE(host.forwarding.admits_off_tree(host.now, kSource, request(1), {}));
   CHECK(host.dropped[Drop::flood_duplicate] == 2);
-  const Verdict on_tree = host.receive(kParent, request(1));
+  const Verdict on_tree = host.receive(kParent, request(1), FloodMark::first_hop());
   CHECK(on_tree.inject);
   CHECK_FALSE(on_tree.off_tree);
   CHECK(on_tree.goes_on());
@@ -83,6 +83,20 @@ TEST_CASE("flood: reverse path: copies that overloaded relays have delayed are d
   // The source sends it again.
   CHECK(host.receive(kSibling, request(1), mark).inject);
   CHECK(host.receive(kSource, request(1), mark).inject);
+}
+
+TEST_CASE("flood: reverse path: of many neighbors' delayed copies, one is delivered") {
+  Receiver host;
+  for (int number = 0; number < 100; ++number) {
+    int delivered = 0;
+    for (std::uint64_t neighbor = 100; neighbor < 132; ++neighbor) {
+      if (neighbor % 4 == 0) host.now += 600ms;
+      const PeerName sender = PeerName::from_u48(neighbor);
+      if (host.forwarding.admits_off_tree(host.now, kSource, request(number), sender)) ++delivered;
+    }
+    const Verdict by_sleeve = host.receive(kParent, request(number));
+    REQUIRE((delivered == 1 && !by_sleeve.inject && by_sleeve.goes_on()));
+  }
 }
 
 TEST_CASE("flood: reverse path: routed frames for an unknown address are all delivered") {
@@ -134,7 +148,7 @@ TEST_CASE("flood: limit: a loop among older peers is cut when copies also come b
   int delivered = 0;
   for (int i = 0; i < 3000; ++i, host.now += 1ms)
     delivered += host.receive(i % 2 == 0 ? kSibling : kParent, datagram).inject ? 1 : 0;
-  CHECK(delivered == 2);
+  CHECK(delivered == 1);
 }
 
 TEST_CASE("flood: limit: repeats through an older parent are limited, and other requests pass") {
