@@ -42,7 +42,9 @@ Verdict Forwarding::on_captured(TimePoint now, ByteView frame) {
     verdict.drop = Drop::spanning_tree;
     return drop(verdict);
   }
-  const auto peer = macs_.find(destination);
+  auto peer = macs_.find(destination);
+  // A relayed flood fails the receiver's source check, so no reply would teach us the address.
+  if (!peer && sources_) peer = sources_->host_for(frame);
   if (peer == config_.us) {
     verdict.drop = Drop::local;
     return drop(verdict);

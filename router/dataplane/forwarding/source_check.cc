@@ -81,6 +81,23 @@ bool SourceCheck::admits(ByteView frame, PeerName host, bool proven) const {
   return ether != type::kVlan && ether != type::kServiceVlan;
 }
 
+std::optional<PeerName> SourceCheck::host_for(ByteView frame) const {
+  const MacAddr mac = packet::destination_mac(frame);
+  if (mac.multicast()) return std::nullopt;
+  // A bridge's MAC address is its host's name.
+  const PeerName gateway = PeerName::from_u48(mac.value);
+  if (std::ranges::binary_search(config_.reporting, gateway)) return gateway;
+  const ByteView ip = frame.subspan(packet::kEthernetHeaderSize);
+  const std::uint16_t ether = load_u16(frame.subspan(12));
+  const PeerName* owner = nullptr;
+  if (ether == packet::ether_type::kIpv4 && ip.size() >= packet::kIpv4HeaderSizeMin) {
+    owner = owner_in(owners4_, load_u32(ip.subspan(16)));
+  } else if (ether == packet::ether_type::kIpv6 && ip.size() >= packet::kIpv6HeaderSize) {
+    owner = owner_in(owners6_, Key6{load_u64(ip.subspan(24)), load_u64(ip.subspan(32))});
+  }
+  return owner != nullptr && owner->known() ? std::optional(*owner) : std::nullopt;
+}
+
 // Multicast is flooded, which proves no sender. The rules allow all of it or none.
 bool SourceCheck::admits_ipv4(ByteView packet, PeerName host, bool proven) const {
   if (packet.size() < packet::kIpv4HeaderSizeMin) return false;

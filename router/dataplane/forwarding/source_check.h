@@ -5,6 +5,7 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <utility>
 #include <vector>
 
@@ -31,6 +32,8 @@ class SourceCheck {
 
   // `proven`: the frame came under the keys of `host`, not merely in its name. Never allocates.
   bool admits(ByteView frame, PeerName host, bool proven) const;
+  // The host that a unicast IP frame is for, as far as the reports tell. Never allocates.
+  std::optional<PeerName> host_for(ByteView frame) const;
 
  private:
   using Key6 = std::pair<std::uint64_t, std::uint64_t>;

@@ -49,6 +49,19 @@ TEST_CASE("source check: a reported address passes only under its own host's key
   CHECK_FALSE(check.admits(ip_frame("10.32.0.9", "10.32.0.3"), kOlder, true));
 }
 
+TEST_CASE("source check: a frame for an unknown MAC address goes to its host, not to all") {
+  DropCounts dropped;
+  Forwarding forwarding({.us = kHere}, dropped);
+  forwarding.check_sources(std::make_shared<const SourceCheck>(checked_mesh()));
+  CHECK(forwarding.on_captured({}, ip_frame("10.32.0.3", "10.32.0.2")).destination == kOwner);
+  CHECK(forwarding.on_captured({}, ip_frame("fd10::3", "fd10::2")).destination == kOwner);
+  CHECK(forwarding.on_captured({}, ip_frame("10.32.0.3", "10.32.0.9")).flood);
+  Bytes routed;
+  Writer(routed).u48(kGateway.value());
+  append(routed, ByteView(ip_frame("10.32.0.3", "192.168.2.1")).subspan(6));
+  CHECK(forwarding.on_captured({}, routed).destination == kGateway);
+}
+
 TEST_CASE("source check: a gateway may pass on any router's error about its own prefix") {
   const SourceCheck check(checked_mesh());
   const auto icmp_about = [](const char* quoted, std::uint16_t type_and_code) {
