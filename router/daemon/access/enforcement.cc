@@ -21,8 +21,6 @@ constexpr std::chrono::milliseconds kUpdateInterval{500};
 constexpr int kRebuildPauseFactor = 5;
 // After a start, other hosts' reports have this long to arrive before connections are cut.
 constexpr std::chrono::seconds kReportsSettle{10};
-// The previous rules stay in force this long while the next are compiled.
-constexpr std::chrono::seconds kCompileTime{5};
 // Leaves room for the report's other fields.
 constexpr std::size_t kInventoryBytesMax = 200UL * 1024;
 constexpr std::string_view kNotAContainer = "weave:";  // begins such an owner of addresses
@@ -99,10 +97,9 @@ Enforcement::Enforcement(const AccessParts& parts, std::function<void()> on_open
 void Enforcement::set_rules(const trust::ConfigDocument& document, const rules::RuleSet& set) {
   number_ = document.number;
   enforces_ = set.mode == rules::Mode::enforce;
-  wanted_stamp_ = rules::stamp_of(document.text, set.mode);
+  gate_.set_wanted(parts_.loop.now(), rules::stamp_of(document.text, set.mode));
   wrong_line_ = set.file.wrong.empty() ? "" : set.file.wrong.front().text();
   view_.document = document.text;
-  changed_at_ = parts_.loop.now();
   containers_stale_ = view_stale_ = true;
   if (!enforces_) docker_guards_ = {parts_.options.bridge, parts_.options.cni_state_dir};
   if (auto nft = linux_net::Nft::open(); nft && !enforces_) {
@@ -138,11 +135,11 @@ void Enforcement::update() {
   pause_ = kUpdatePause;
   auto nft = linux_net::Nft::open();
   const auto stamp = nft ? linux_net::read_rules_stamp(*nft) : Result<std::string>(nft.error());
-  kernel_stamp_ = stamp ? *stamp : "";
   kernel_problem_ = stamp ? "" : "nftables: " + to_string(stamp.error());
-  const bool was_closed = std::exchange(closed_, must_close());
-  if (nft && parts_.kernel_path && (closed_ || was_closed || view_.hosts.empty())) {
-    if (closed_) {
+  const bool was_closed = closed();
+  gate_.update(updated_at_, stamp ? *stamp : "", agent_.has_followed());
+  if (nft && parts_.kernel_path && (closed() || was_closed || view_.hosts.empty())) {
+    if (closed()) {
       const auto done = linux_net::close_overlay_port(*nft);
       if (!done) kernel_problem_ = "cannot close the kernel path: " + done.error().text;
     } else if (const auto done = linux_net::open_overlay_port(*nft); !done) {
@@ -162,7 +159,7 @@ void Enforcement::update() {
     set_source_check();
     pause_ = std::max<Duration>(kUpdatePause, kRebuildPauseFactor * (parts_.loop.now() - began));
     timer_.arm(updated_at_ + std::max<Duration>(kUpdateInterval, pause_));
-  } else if (closed_ != was_closed) {
+  } else if (closed() != was_closed) {
     set_source_check();
   }
   // Whether the rules are stored is part of the report, and the write ends within milliseconds.
@@ -172,24 +169,15 @@ void Enforcement::update() {
   // Its size is bounded, and the inventory leaves room for it.
   static_cast<void>(parts_.config.set_applied(trust::ConfigKind::rules,
                                               {.number = number_, .problem = problem()}));
-  if (was_closed && !closed_) on_open_();
-}
-
-// Tables of an earlier run may still list addresses whose owners the source check does not know.
-bool Enforcement::must_close() const {
-  if (!enforces_) return false;
-  if (!agent_.has_followed()) return true;
-  if (kernel_stamp_ == wanted_stamp_) return false;
-  return closed_ || !rules::is_enforcing_stamp(kernel_stamp_) ||
-         updated_at_ >= changed_at_ + kCompileTime;
+  if (was_closed && !closed()) on_open_();
 }
 
 std::string Enforcement::problem() const {
   std::string cause = kernel_problem_.empty() ? agent_.problem() : kernel_problem_;
-  if (cause.empty() && (closed_ || kernel_stamp_ != wanted_stamp_)) {
+  if (cause.empty() && !gate_.loaded()) {
     cause = "weave-npc has not loaded them yet";
   }
-  if (closed_) return "traffic from other hosts is dropped until the rules are loaded: " + cause;
+  if (closed()) return "traffic from other hosts is dropped until the rules are loaded: " + cause;
   if (!cause.empty()) return cause;
   if (parts_.state.holds<peer::StoreConfig>(has_rules)) {
     const std::string disk = parts_.state.trouble();
@@ -281,7 +269,7 @@ void Enforcement::set_source_check() {
   std::shared_ptr<const overlay::SourceCheck> check;
   if (enforces_) {
     overlay::SourceCheck::Config config = source_owners(view_, conflicts_);
-    config.closed = closed_;
+    config.closed = closed();
     check = std::make_shared<const overlay::SourceCheck>(std::move(config));
   }
   parts_.engine.with_packets([&](TimePoint, auto&) { parts_.dataplane.on_sources(check); });

@@ -16,6 +16,7 @@
 #include "router/daemon/routes/mesh_routes.h"
 #include "router/host/linux/nft_watch.h"
 #include "router/io/readable_fd.h"
+#include "router/rules/gate.h"
 #include "router/rules/mesh_view.h"
 #include "router/rules/rule_set.h"
 
@@ -46,7 +47,7 @@ class Enforcement {
   RulesAgent& agent() { return agent_; }
 
   // No IP packet of another host is accepted.
-  bool closed() const { return closed_; }
+  bool closed() const { return gate_.closed(); }
   // Why the rules are not in force as written; empty: they are.
   std::string problem() const;
   const rules::MeshView& view() const { return view_; }
@@ -59,7 +60,6 @@ class Enforcement {
   void add_registered(OwnContainers& own) const;
   std::vector<rules::RoutedPrefix> routed_prefixes() const;
   void rebuild_view(std::vector<rules::RoutedPrefix> routed, bool settling);
-  bool must_close() const;
   void set_source_check();
 
   const AccessParts& parts_;
@@ -67,13 +67,12 @@ class Enforcement {
   std::uint64_t number_ = 0;
   std::uint64_t inventory_revision_ = 0;  // of the reports, when the view was last marked stale
   bool enforces_ = false;
-  std::string wanted_stamp_, kernel_stamp_;
+  rules::Gate gate_;
   std::string wrong_line_, kernel_problem_, report_problem_;
-  TimePoint started_, changed_at_, updated_at_{};
+  TimePoint started_, updated_at_{};
   Duration pause_{};  // from the last update to the next
   rules::MeshView view_;
   std::vector<rules::Conflict> conflicts_;
-  bool closed_ = false;
   bool containers_stale_ = true, view_stale_ = true, due_ = false;
   DockerGuards docker_guards_;
   RulesAgent agent_;
