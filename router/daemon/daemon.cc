@@ -53,7 +53,8 @@ Daemon::Daemon(Options options, Identity identity, std::unique_ptr<Store> store,
       state_(loop_, *store_),
       service_(loop_, std::move(service)),
       sockets_(sockets),
-      network_(options_, state_),
+      network_(options_, state_,
+               [this] { return routes_ ? routes_->update_nat() : Result<void, Failure>(); }),
       route_table_(options_.bridge, options_.route_table, mapping_of(options_)) {}
 
 Daemon::~Daemon() = default;
@@ -107,6 +108,7 @@ Result<void, Failure> Daemon::start() {
     if (stored_.allocator.outdated) settle_after_weave();
   }
   start_names();
+  if (auto done = start_routes(); !done) return done;
   if (auto done = open_api(); !done) return done;
   upkeep_ = std::make_unique<io::Timer>(loop_, [this] { on_upkeep(); });
   on_upkeep();
@@ -127,7 +129,7 @@ void Daemon::watch_host() {
   }
   network_.watch(*watcher_);
   route_table_.watch(*watcher_);
-  start_routes();
+  routes_->watch(*watcher_);
   start_access_rules();
   names_->watch(*watcher_);
   docker_->watch(*watcher_);
@@ -449,9 +451,9 @@ void Daemon::settle_after_weave() {
 }
 
 void Daemon::on_ring_change() {
-  if (!options_.no_masq_local && options_.route_table == 0) return;
+  if (routes_) routes_->on_ring_change();
+  if (options_.route_table == 0) return;
   const ipam::RingData ring = owners_in(peer_->allocator()->status());
-  network_.set_local_ranges(ipam::ranges_of(ring, identity_.name));
   if (!route_table_.on_ring(ring, identity_.name) && watcher_)
     watcher_->on_changes({.links = true});
 }

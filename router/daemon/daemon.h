@@ -107,7 +107,7 @@ class Daemon final : public Control {
   void settle_after_weave();
   void claim_bridge_addresses();
   void start_names();
-  void start_routes();
+  Result<void, Failure> start_routes();
   void start_access_rules();
   void submit(ipam::RequestId id, ipam::Request request, IpamCallback done);
   void on_ring_change();

@@ -169,14 +169,16 @@ void Daemon::start_names() {
   engine_->with_peer([this](TimePoint now, auto& out) { peer_->remove_names(now, {}, out); });
 }
 
-void Daemon::start_routes() {
+Result<void, Failure> Daemon::start_routes() {
   std::vector<std::uint16_t> udp_ports{options_.port};
   if (edges_.direct_port != 0) udp_ports.push_back(edges_.direct_port);
   routes_ =
       std::make_unique<MeshRoutes>(MeshRoutes::Parts{.options = options_,
                                                      .loop = loop_,
                                                      .engine = *engine_,
+                                                     .peer = *peer_,
                                                      .node = peer_->node(),
+                                                     .docker = *docker_,
                                                      .dataplane = *dataplane_,
                                                      .config = *config_,
                                                      .network = network_,
@@ -188,7 +190,11 @@ void Daemon::start_routes() {
                                                            return access_ && access_->closed();
                                                          }},
                                    stored_.routes);
-  routes_->watch(*watcher_);
+  const auto done = routes_->start();
+  if (done) return {};
+  return Failure::of({.code = Errc::system, .what = "the nftables rules were refused"},
+                     done.error().text,
+                     "is nf_tables in the kernel, and do we have CAP_NET_ADMIN?");
 }
 
 void Daemon::start_access_rules() {
@@ -200,7 +206,6 @@ void Daemon::start_access_rules() {
                                                 .peer = *peer_,
                                                 .dataplane = *dataplane_,
                                                 .config = *config_,
-                                                .network = network_,
                                                 .routes = *routes_,
                                                 .docker = *docker_,
                                                 .kernel_path = packets_->kernel() != nullptr});

@@ -206,6 +206,16 @@ std::vector<Decision> decide(const std::vector<Wanted>& wanted, const Host& host
   return out;
 }
 
+std::vector<IpNet> without_nested(const Decision& outer, const std::vector<Decision>& all) {
+  const IpNet& prefix = outer.wanted.prefix;
+  std::vector<IpNet> holes;
+  for (const Decision& inner : all) {
+    const IpNet& other = inner.wanted.prefix;
+    if (!outer.is_default() && other != prefix && covers(prefix, other)) holes.push_back(other);
+  }
+  return subtract(prefix, holes);
+}
+
 const OwnRoute* covering_route(const std::vector<OwnRoute>& routes, const IpNet& prefix) {
   const auto rank = [](const OwnRoute& route) {
     return std::pair(route.to.prefix_len(), route.usable);

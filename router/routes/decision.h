@@ -103,6 +103,9 @@ struct Decision {
 // One decision for each, in their order.
 std::vector<Decision> decide(const std::vector<Wanted>& wanted, const Host& host);
 
+// The part of a subnet route's prefix that no longer route has; all of a default route's.
+std::vector<IpNet> without_nested(const Decision& outer, const std::vector<Decision>& all);
+
 // The longest of `routes` that covers all of `prefix`; null if there is none.
 const OwnRoute* covering_route(const std::vector<OwnRoute>& routes, const IpNet& prefix);
 // A default route, or one of the two halves by which VPN clients override it.

@@ -65,6 +65,13 @@ RuleSet parse_rule_set(std::string_view document) {
   return out;
 }
 
+Mode mode_of(std::string_view document) {
+  RuleSet header;
+  const std::size_t end = document.find("\n\n");
+  if (end != std::string_view::npos) read_header(document.substr(0, end), header);
+  return header.mode;
+}
+
 std::string stamp_of(std::string_view document, Mode mode) {
   return std::string(mode == Mode::enforce ? kEnforcingStamp : "au-") +
          short_digest(document, kStampDigits);

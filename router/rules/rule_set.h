@@ -29,6 +29,8 @@ std::string write_rule_set(const RuleSet& set);
 // Never fails: what is not understood allows nothing and is among `file.wrong`, and an unknown mode
 // enforces. An empty document means that there are no rules, and is not for this function.
 RuleSet parse_rule_set(std::string_view document);
+// The same for the mode alone, which is quick.
+Mode mode_of(std::string_view document);
 
 // A short name for the rules of a document, which weave-npc leaves in the kernel with them.
 std::string stamp_of(std::string_view document, Mode mode);

@@ -17,11 +17,6 @@ constexpr std::chrono::milliseconds kRulesCheckPause{100};
 constexpr std::chrono::seconds kOpenWithin{10};
 constexpr unsigned kNoRules = 404;
 
-// Its weave-npc has the same tables.
-bool is_cluster_node(const AccessParts& parts) {
-  return parts.options.expect_npc || parts.peer.node().members().follows_cluster();
-}
-
 Result<> remove_rules_from_kernel(linux_net::Nft& nft, const std::string& bridge) {
   if (auto gone = remove_docker_guards(nft); !gone) return gone;
   if (auto gone = linux_net::remove_policy_tables(nft); !gone) return gone;
@@ -58,7 +53,6 @@ void AccessRules::watch(host_watch::HostWatcher& watcher) {
 }
 
 void AccessRules::follow_document() {
-  using Kept = HostNetwork::KeptSources;
   const auto* document = parts_.config.news().document(trust::ConfigKind::rules);
   if (document == nullptr ||
       std::exchange(signature_, document->signature) == document->signature) {
@@ -66,10 +60,7 @@ void AccessRules::follow_document() {
   }
   rules_.reset();
   if (!document->text.empty()) rules_ = rules::parse_rule_set(document->text);
-  Kept kept = Kept::none;
-  if (rules_ && !is_cluster_node(parts_)) {
-    // In audit mode a LAN without a route to the mesh must go on getting its replies.
-    kept = rules_->mode == rules::Mode::enforce ? Kept::all : Kept::containers;
+  if (rules_ && access_mode(parts_.options, parts_.peer)) {
     if (!enforcement_) {
       enforcement_ = std::make_unique<Enforcement>(parts_, [this] { answer_waiting(); });
     }
@@ -80,7 +71,6 @@ void AccessRules::follow_document() {
     static_cast<void>(parts_.config.set_applied(trust::ConfigKind::rules,
                                                 {.number = document->number, .problem = problem}));
   }
-  if (parts_.network.keep_sources(kept)) parts_.routes.reinstall();
 }
 
 void AccessRules::end_enforcement() {

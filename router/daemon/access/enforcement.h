@@ -30,8 +30,7 @@ struct AccessParts {  // all of them outlive their user
   const peer::Peer& peer;
   dataplane::Dataplane& dataplane;
   MeshConfig& config;
-  HostNetwork& network;
-  MeshRoutes& routes;
+  const MeshRoutes& routes;
   DockerService& docker;
   bool kernel_path = false;
 };

@@ -320,7 +320,7 @@ void DockerService::reserve(const DockerSetup& wanted, const Done& done) {
 
 void DockerService::change_setup(const DockerSetup& setup) {
   setup_ = setup;
-  network_.set_published(setup.block);
+  if (block_changed_) block_changed_();
   state_.set(StateWriter::Setting::docker,
              [setup](Store& store) { return store.set_docker(setup); });
 }

@@ -51,6 +51,9 @@ class DockerService final : public DockerControl {
   }
   bool follows() const { return watch_ && watch_->follows(); }
   void on_containers_change(std::function<void()> handler) { changed_ = std::move(handler); }
+  // The addresses that Docker assigns.
+  const std::optional<Cidr>& block() const { return setup_.block; }
+  void on_block_change(std::function<void()> handler) { block_changed_ = std::move(handler); }
 
   DockerInfo info() const override;
   void set_up(const DockerRequest& request, Done done) override;
@@ -77,6 +80,7 @@ class DockerService final : public DockerControl {
   NameService& names_;
   StateWriter& state_;
   DockerSetup setup_;
+  std::function<void()> block_changed_;
   DockerSettings settings_;  // of daemon.json
   std::vector<std::string> host_servers_;
   DockerLeases leases_;

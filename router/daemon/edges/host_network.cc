@@ -147,12 +147,12 @@ Result<void, Failure> HostNetwork::prepare(PeerName name, const StoredState& sto
                        "bridge " + options_.bridge,
                        "it has " + std::to_string(mtu_) + ": set --mtu=1280");
   }
-  return settle_addresses(*state, stored);
+  settle_addresses(*state, stored);
+  return {};
 }
 
 // Without IPv6 the bridge keeps what it has of that, and so do the containers of before.
-Result<void, Failure> HostNetwork::settle_addresses(const net::BridgeState& bridge,
-                                                    const StoredState& stored) {
+void HostNetwork::settle_addresses(const net::BridgeState& bridge, const StoredState& stored) {
   std::vector<IpNet> ours;
   for (const IpNet& address : bridge.addresses) {
     if (const auto ipv4 = address.ipv4()) ipv4_at_start_.push_back(*ipv4);
@@ -164,18 +164,11 @@ Result<void, Failure> HostNetwork::settle_addresses(const net::BridgeState& brid
     give_back(e, bridge.addresses);
   foreign_ = addresses.foreign;
   exposed_stored_ = stored.exposed;
-  published_ = stored.docker.block;
   const auto of_another_prefix = [this](const IpNet& address) {
     return !mapping_.number_of(address) &&
            std::ranges::count(exposed_, number_in(address), &Exposed::address) != 0;
   };
   if (mapping_.has(Family::ipv6)) static_cast<void>(remove_addresses(of_another_prefix));
-  if (const auto done = apply_rules(); !done) {
-    return Failure::of({.code = Errc::system, .what = "the nftables rules were refused"},
-                       done.error().text,
-                       "is nf_tables in the kernel, and do we have CAP_NET_ADMIN?");
-  }
-  return {};
 }
 
 // One that lacks its second family is exposed all the same: the watcher goes on, and says so.
@@ -281,7 +274,7 @@ Result<void, Failure> HostNetwork::expose(Cidr address, bool skip_nat) {
   std::erase_if(exposed_, [&](const Exposed& e) { return e.address == address; });
   std::erase(foreign_, address);
   exposed_.push_back({.address = address, .skip_nat = skip_nat});
-  if (const auto done = apply_rules(); !done)
+  if (const auto done = on_subnets_change_(); !done)
     return Failure{"cannot set the nftables rules: " + done.error().text};
   store_exposed();
   return {};
@@ -306,7 +299,7 @@ Result<void, Failure> HostNetwork::hide(Cidr address) {
   if (known != exposed_.end()) exposed_.erase(known);
   std::erase(ipv4_at_start_, address);
   std::erase(foreign_, address);
-  if (const auto done = apply_rules(); !done)
+  if (const auto done = on_subnets_change_(); !done)
     return Failure{"cannot set the nftables rules: " + done.error().text};
   store_exposed();
   return {};
@@ -319,80 +312,21 @@ void HostNetwork::store_exposed() {
              [exposed = exposed_](Store& store) { return store.set_exposed(exposed); });
 }
 
-void HostNetwork::set_local_ranges(std::vector<IpRange> ranges) {
-  if (!options_.no_masq_local || ranges == local_ranges_) return;
-  local_ranges_ = std::move(ranges);
-  if (const auto done = apply_rules(); !done) log(LogLevel::error, "nft", done.error().text);
-}
-
-void HostNetwork::set_published(std::optional<Cidr> block) {
-  if (std::exchange(published_, block) == block) return;
-  if (const auto done = apply_rules(); !done) log(LogLevel::error, "nft", done.error().text);
-}
-
-void HostNetwork::set_unmasqueraded(std::vector<IpNet> networks) {
-  if (networks == unmasqueraded_) return;
-  unmasqueraded_ = std::move(networks);
-  if (const auto done = apply_rules(); !done) log(LogLevel::error, "nft", done.error().text);
-}
-
-std::vector<IpNet> HostNetwork::unmasqueraded(Family family) const {
-  std::vector<IpNet> out = options_.no_masquerade;
-  out.insert(out.end(), unmasqueraded_.begin(), unmasqueraded_.end());
-  std::erase_if(out, [family](const IpNet& net) { return net.family() != family; });
-  return out;
-}
-
-bool HostNetwork::keep_sources(KeptSources which) {
-  if (std::exchange(kept_, which) == which) return false;
-  if (const auto done = apply_rules(); !done) log(LogLevel::error, "nft", done.error().text);
-  return true;
-}
-
-std::optional<IpNet> HostNetwork::kept_into_mesh(Family family) const {
-  if (kept_ == KeptSources::all) return IpNet::all(family);
-  if (kept_ == KeptSources::none || !options_.ipam || !mapping_.has(family)) return std::nullopt;
-  return mapping_.in(family, options_.ipam->range);
-}
-
-Result<void, Failure> HostNetwork::apply_rules() {
-  if (mapping_.has(Family::ipv6)) static_cast<void>(apply_rules(Family::ipv6));
-  return apply_rules(Family::ipv4);
-}
-
-Result<void, Failure> HostNetwork::apply_rules(Family family) {
-  rules_.erase(family);
-  auto nft = net::Nft::open();
-  if (!nft) return Failure{to_string(nft.error())};
-  net::HostRules rules{.exposed = {},
-                       .no_masq_local = options_.no_masq_local,
-                       .local_ranges = local_ranges_,
-                       .published = published_,
-                       .family = family,
-                       .mapping = mapping_};
-  rules.bridge = options_.bridge;
-  rules.kept_into_mesh = kept_into_mesh(family);
-  rules.unmasqueraded_to = unmasqueraded(family);
-  for (const IpNet& network : unmasqueraded_) {
-    if (network.family() == family) rules.unmasqueraded_from.push_back(network);
-  }
-  for (const Exposed& e : exposed_) {
-    rules.exposed.push_back({.address = e.address, .nat = !e.skip_nat});
-  }
+std::vector<net::ExposedCidr> HostNetwork::subnets(Family family) const {
+  std::vector<net::ExposedCidr> out;
+  out.reserve(exposed_.size());
+  for (const Exposed& e : exposed_)
+    out.push_back({.address = e.address, .nat = !e.skip_nat});
   for (const Cidr address : foreign_) {
     const bool covered = std::ranges::any_of(
         exposed_, [&](const Exposed& e) { return e.address.contains(address.addr()); });
-    if (!covered) rules.exposed.push_back({.address = address, .nat = true});
+    if (!covered) out.push_back({.address = address, .nat = true});
   }
   // Numbers that are no addresses may be those of the host's own networks.
-  std::erase_if(rules.exposed, [&](const net::ExposedCidr& e) {
+  std::erase_if(out, [&](const net::ExposedCidr& e) {
     return family == Family::ipv4 && !has_as_ipv4(e.address);
   });
-  if (auto applied = net::apply_host_rules(*nft, rules); !applied) return applied;
-  if (auto listed = nft->snapshot(net::nft_family(family), net::kNftTable)) {
-    rules_[family] = std::move(*listed);
-  }
-  return {};
+  return out;
 }
 
 }  // namespace weft::daemon

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-// The host's side of the overlay network: the bridge, the MTU that it and all pods get, its
-// addresses and our nftables tables. Adopts what an earlier run left, and restores what another
+// The host's side of the overlay network: the bridge, the MTU that it and all pods get, and its
+// addresses. Adopts what an earlier run left, and restores what another
 // program removes.
 #pragma once
 
@@ -31,8 +31,13 @@ inline constexpr int kWeaveMtu = 1376;
 
 class HostNetwork {
  public:
-  HostNetwork(const Options& options, StateWriter& state)
-      : options_(options), mapping_(mapping_of(options)), state_(state) {}
+  // If `on_subnets_change` fails, so do expose() and hide().
+  using OnChange = std::function<Result<void, Failure>()>;
+  HostNetwork(const Options& options, StateWriter& state, OnChange on_subnets_change)
+      : options_(options),
+        mapping_(mapping_of(options)),
+        state_(state),
+        on_subnets_change_(std::move(on_subnets_change)) {}
 
   // The bridge that exists before we start. Its MAC is the name of the peer that made it.
   static std::optional<linux_net::FoundBridge> existing_bridge(const std::string& bridge);
@@ -48,17 +53,8 @@ class HostNetwork {
 
   Result<void, Failure> expose(Cidr address, bool skip_nat);
   Result<void, Failure> hide(Cidr address);
-  // Ranges this host owns, for --no-masq-local.
-  void set_local_ranges(std::vector<IpRange> ranges);
-  // Docker's block: clients of the published ports of its containers keep their addresses.
-  void set_published(std::optional<Cidr> block);
-  // Routed networks whose traffic keeps its addresses in both directions.
-  void set_unmasqueraded(std::vector<IpNet> networks);
-  // Whose packets are not masqueraded into the mesh.
-  enum class KeptSources : std::uint8_t { none, containers, all };
-  // Returns whether that is a change.
-  bool keep_sources(KeptSources which);
-  std::optional<IpNet> kept_into_mesh(Family family) const;
+  // The exposed and the foreign ones.
+  std::vector<linux_net::ExposedCidr> subnets(Family family) const;
   // For a port that the bridge's plumbing cannot make by itself: called before the bridge is
   // repaired.
   void make_port_by(std::function<Result<>()> ensure_port) {
@@ -89,22 +85,14 @@ class HostNetwork {
   const netfilter::Forwarding& forwarding() const { return forwarding_; }
 
  private:
-  // The routed networks, and the destinations of --no-masquerade.
-  std::vector<IpNet> unmasqueraded(Family family) const;
   void store_exposed();
-  Result<void, Failure> settle_addresses(const linux_net::BridgeState& bridge,
-                                         const StoredState& stored);
+  void settle_addresses(const linux_net::BridgeState& bridge, const StoredState& stored);
   void give_back(const Exposed& exposed, const std::vector<IpNet>& present);
   Result<> remove_addresses(const std::function<bool(const IpNet&)>& unwanted) const;
-  // Fails only for IPv4. A failure for IPv6, as on kernels without NAT for it, is reported by the
-  // watcher's next check.
-  Result<void, Failure> apply_rules();
-  Result<void, Failure> apply_rules(Family family);
   linux_net::BridgeSpec bridge_spec() const;
   Result<BridgeDrift> bridge_drift(linux_net::Netlink& nl) const;
   Result<> repair_bridge(linux_net::Netlink& nl, const BridgeDrift& drift);
   host_watch::Finding restore_bridge();
-  host_watch::Finding restore_rules(Family family);
   host_watch::Finding restore_guards();
   host_watch::HostWatcher::SlowRestore look_at_other_filters();
   void on_forwarding(netfilter::Forwarding now);
@@ -112,20 +100,16 @@ class HostNetwork {
   const Options& options_;
   AddressMapping mapping_;
   StateWriter& state_;
+  OnChange on_subnets_change_;
   std::vector<Exposed> exposed_;
   std::vector<Exposed> exposed_stored_;
   std::vector<Cidr> foreign_;
   std::vector<Cidr> ipv4_at_start_;
-  std::vector<IpRange> local_ranges_;
-  std::optional<Cidr> published_;
-  std::vector<IpNet> unmasqueraded_;
-  KeptSources kept_ = KeptSources::none;
   netfilter::Forwarding forwarding_;
   PeerName name_;
   linux_net::CapturePort capture_ = linux_net::CapturePort::pair;
   int mtu_ = 0;
   std::function<Result<>()> ensure_port_;
-  std::map<Family, Bytes> rules_;  // our tables as the kernel lists them, since we set them last
   std::map<linux_net::IfIndex, bool> hairpin_;  // of containers' ends, as last seen in the bridge
   GuardDrift guard_drift_;
   std::optional<int> weave_mtu_;

@@ -50,12 +50,6 @@ void log_removal(const netfilter::WeaveRemoved& removed) {
 void HostNetwork::watch(host_watch::HostWatcher& watcher) {
   watcher.keep({.name = "bridge " + options_.bridge, .interval = kInterval, .pause = kPause},
                {.links = true, .addresses = true}, [this] { return restore_bridge(); });
-  watcher.keep({.name = "table ip weft of nftables", .interval = kInterval, .pause = kPause},
-               {.own_rules = true}, [this] { return restore_rules(Family::ipv4); });
-  if (mapping_.has(Family::ipv6)) {
-    watcher.keep({.name = "table ip6 weft of nftables", .interval = kInterval, .pause = kPause},
-                 {.own_rules = true}, [this] { return restore_rules(Family::ipv6); });
-  }
   watcher.keep({.name = "anti-spoofing rules", .interval = kInterval, .pause = kGuardPause},
                {.own_rules = true}, [this] { return restore_guards(); });
   watcher.keep_slowly(
@@ -136,16 +130,6 @@ Result<> HostNetwork::repair_bridge(net::Netlink& nl, const BridgeDrift& drift) 
     note(net::plug_in_pod_end(nl, end, bridge->index, hairpin));
   }
   return result;
-}
-
-Finding HostNetwork::restore_rules(Family family) {
-  auto nft = net::Nft::open();
-  if (!nft) return wrong(to_string(nft.error()));
-  const auto listed = nft->snapshot(net::nft_family(family), net::kNftTable);
-  if (!listed && listed.error().code != Errc::not_found) return wrong(to_string(listed.error()));
-  if (listed && *listed == rules_[family]) return {};
-  if (const auto applied = apply_rules(family); !applied) return wrong(applied.error().text);
-  return {.put_back = {listed ? "its rules" : "all of it"}, .wrong = {}};
 }
 
 // The CNI plugin makes these rules when a container comes; here they are kept as they were made.

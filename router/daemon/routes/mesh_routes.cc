@@ -22,6 +22,7 @@ constexpr std::chrono::milliseconds kGatewayInterval{500};
 // The kernel sends the watcher no notice of sysctls.
 constexpr std::chrono::seconds kKernelInterval{3};
 constexpr std::chrono::milliseconds kKernelPause{300};
+constexpr std::chrono::seconds kNatInterval{10}, kNatPause{1};
 // Loading the access rules at a start takes less.
 constexpr std::chrono::seconds kClosedReportedAfter{3};
 // `weave join` restarts weaver with the mesh's options within this time. A bridge address taken
@@ -53,11 +54,41 @@ MeshRoutes::MeshRoutes(Parts parts, const RouteMemory& memory)
       // weave-kube, which passes --routes, gives the bridge an address of its own choice.
       address_at_(parts_.loop.now() + (parts_.options.routes.empty() ? Duration() : kAddressRetry)),
       timer_(parts_.loop, [this] { on_timer(); }) {
-  parts_.config.on_change([this] { timer_.arm(parts_.loop.now()); });
+  parts_.config.on_change([this] {
+    // At once, so that masquerading has changed before the rules are in force.
+    if (access_ != access_mode(parts_.options, parts_.peer)) static_cast<void>(restore());
+    timer_.arm(parts_.loop.now());
+  });
+  parts_.docker.on_block_change([this] { static_cast<void>(update_nat()); });
+}
+
+Result<void, Failure> MeshRoutes::start() {
+  static_cast<void>(restore());
+  return update_nat();
+}
+
+Result<void, Failure> MeshRoutes::update_nat() {
+  const RoutePlan plan = make_plan();
+  static_cast<void>(installer_.install_nat(plan, Family::ipv6));
+  const host_watch::Finding found = installer_.install_nat(plan, Family::ipv4);
+  if (found.wrong.empty()) return {};
+  return Failure{found.wrong.front()};
+}
+
+void MeshRoutes::on_ring_change() {
+  if (nat_follows_ring(parts_.options, parts_.peer)) static_cast<void>(update_nat());
 }
 
 void MeshRoutes::watch(host_watch::HostWatcher& watcher) {
   watcher_ = &watcher;
+  for (const auto& entry : make_plan().nat) {
+    const Family family = entry.first;
+    const std::string ip(to_string(linux_net::nft_family(family)));
+    watcher.keep(
+        {.name = "table " + ip + " weft of nftables", .interval = kNatInterval, .pause = kNatPause},
+        {.own_rules = true},
+        [this, family] { return installer_.install_nat(make_plan(), family); });
+  }
   watcher.keep({.name = "subnet routes", .interval = kKernelInterval, .pause = kKernelPause},
                {.links = true, .addresses = true, .own_rules = true, .routes = true},
                [this] { return restore(); });
@@ -90,7 +121,6 @@ bool MeshRoutes::read_list() {
     });
   });
   errors_ = std::move(list.errors);
-  idle_ = false;
   return true;
 }
 
@@ -98,18 +128,21 @@ void MeshRoutes::on_timer() {
   const auto* document = parts_.config.news().document(trust::ConfigKind::routes);
   if (!signature_ || (document != nullptr && document->signature != signature_)) {
     static_cast<void>(restore());
-  } else if (!idle_ && decide()) {
+  } else if (!lines_.empty() && decide()) {
     static_cast<void>(install());
   }
-  if (idle_) return;
+  if (lines_.empty()) return;
   timer_.arm(parts_.loop.now() + kGatewayInterval);
   if (watcher_ != nullptr && reader_.is_due(parts_.loop.now()))
     watcher_->on_changes({.routes = true});
 }
 
 host_watch::Finding MeshRoutes::restore() {
-  const bool new_list = read_list();
-  if (idle_) return {};
+  const auto access = access_mode(parts_.options, parts_.peer);
+  const bool new_mode = std::exchange(access_, access) != access;
+  const bool new_input = read_list() || new_mode;
+  if (idle_ && !new_input) return {};
+  idle_ = false;
   timer_.arm(parts_.loop.now() + kGatewayInterval);
   std::vector<IpNet> prefixes;
   for (const Line& line : lines_) {
@@ -121,8 +154,8 @@ host_watch::Finding MeshRoutes::restore() {
   if (!lines_.empty()) proxies_.refresh(parts_.loop.now());
   const bool changed = decide();
   host_watch::Finding found = install();
-  if (changed || new_list) found.put_back.clear();  // nobody removed anything
-  idle_ = lines_.empty() && found.wrong.empty();
+  if (changed || new_input) found.put_back.clear();  // nobody removed anything
+  idle_ = lines_.empty() && !access_ && found.wrong.empty();
   if (idle_) reader_ = {};
   return found;
 }
@@ -153,6 +186,13 @@ void MeshRoutes::store_memory() {
                    [memory = memory_](Store& store) { return store.set_route_memory(memory); });
 }
 
+RoutePlan MeshRoutes::make_plan() const {
+  RouteSettings settings =
+      read_route_settings(parts_.options, parts_.peer, parts_.network, parts_.docker);
+  settings.udp_ports = parts_.udp_ports;
+  return plan_routes(decisions_, settings, around_);
+}
+
 host_watch::Finding MeshRoutes::install() {
   std::vector<IpNet> pieces;
   for (const routes::Decision& decision : decisions_) {
@@ -167,17 +207,7 @@ host_watch::Finding MeshRoutes::install() {
       return routes::captures(avoided_, avoided_beside_, address);
     });
   }
-  RouteSettings settings{.bridge = parts_.options.bridge,
-                         .mtu = parts_.network.mtu(),
-                         .udp_ports = parts_.udp_ports,
-                         .ranges = host_.ranges,
-                         .no_masquerade = parts_.options.no_masquerade};
-  for (const Family family : kFamilies) {
-    if (const auto kept = parts_.network.kept_into_mesh(family))
-      settings.kept_into_mesh.push_back(*kept);
-  }
-  const RoutePlan plan = plan_routes(decisions_, settings, around_);
-  parts_.network.set_unmasqueraded(plan.unmasqueraded);
+  const RoutePlan plan = make_plan();
   host_watch::Finding found = installer_.install(plan, around_.mesh_routes);
   reader_.on_installed(around_.mesh_routes);
   obstacles_ = find_route_obstacles(decisions_, plan, around_);
@@ -389,52 +419,6 @@ void MeshRoutes::log_changes(const std::vector<routes::Decision>& next) const {
     });
     if (!known) log(LogLevel::info, "routes", route_label(decision) + ": " + route_text(decision));
   }
-}
-
-// Routes name hosts by peer name, and a reinstalled host has a new one.
-std::vector<PeerName> MeshRoutes::namesakes_of_absent(PeerName name) const {
-  std::vector<PeerName> out;
-  const auto known = memory_.nicknames.find(name);
-  if (known == memory_.nicknames.end() || known->second.empty() || parts_.node.reachable(name))
-    return out;
-  for (const auto& [other, record] : parts_.node.topology().peers()) {
-    if (other != name && record.nickname == known->second) out.push_back(other);
-  }
-  return out;
-}
-
-std::vector<RoutesStatus::ReplacedClient> MeshRoutes::replaced_clients() const {
-  std::set<PeerName> clients, ours;
-  for (const Line& line : lines_) {
-    const bool via_us = std::ranges::count(line.route.via, parts_.node.name().text()) != 0;
-    for (const std::string& text : line.route.clients) {
-      clients.insert(find_host(text));
-      if (via_us) ours.insert(find_host(text));
-    }
-  }
-  std::vector<RoutesStatus::ReplacedClient> out;
-  for (const PeerName name : ours) {
-    for (const PeerName other : namesakes_of_absent(name)) {
-      if (!clients.contains(other) && other != parts_.node.name()) {
-        out.push_back({other, memory_.nicknames.at(name)});
-      }
-    }
-  }
-  return out;
-}
-
-RoutesStatus MeshRoutes::status() const {
-  const peer::ConfigNews& news = parts_.config.news();
-  const auto* document = news.document(trust::ConfigKind::routes);
-  return {.decisions = decisions_,
-          .errors = errors_,
-          .key_replaced =
-              document != nullptr && !document->text.empty() && !news.is_admin(document->admin),
-          .rejected = news.rejected_count(),
-          .obstacles = obstacles_,
-          .hints = hints_,
-          .replaced_clients = replaced_clients(),
-          .unguarded = unguarded_};
 }
 
 }  // namespace weft::daemon

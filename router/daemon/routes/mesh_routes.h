@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-// Subnet routes and exit hosts on this host: gathers what router/routes decides on, has the result
-// installed, and reports it to the other hosts. Does nothing while the mesh has no routes.
+// Masquerading, subnet routes and exit hosts on this host: gathers what router/routes decides on,
+// has the plan installed, and reports the result to the other hosts.
 #pragma once
 
 #include <map>
@@ -12,6 +12,7 @@
 #include "router/daemon/edges/host_network.h"
 #include "router/daemon/edges/mesh_config.h"
 #include "router/daemon/routes/route_installer.h"
+#include "router/daemon/routes/route_settings.h"
 #include "router/routes/failover.h"
 #include "router/routes/route_list.h"
 
@@ -23,10 +24,12 @@ class MeshRoutes {
     const Options& options;
     io::EventLoop& loop;
     Engine& engine;
+    const peer::Peer& peer;
     const gossip::Node& node;
+    DockerService& docker;
     const dataplane::Dataplane& dataplane;
     MeshConfig& config;
-    HostNetwork& network;
+    const HostNetwork& network;
     Control& control;
     std::vector<std::uint16_t> udp_ports;  // weaver's
     StateWriter& state;
@@ -34,12 +37,15 @@ class MeshRoutes {
   };
   MeshRoutes(Parts parts, const RouteMemory& memory);
 
+  // Installs the first plan.
+  Result<void, Failure> start();
   // Call it after the bridge's part, which must be repaired first. Outlives `watcher`.
   void watch(host_watch::HostWatcher& watcher);
   RoutesStatus status() const;
   const std::vector<routes::Decision>& decisions() const { return decisions_; }
-  // After a change of what the host masquerades.
-  void reinstall() { static_cast<void>(restore()); }
+  // Fails only for IPv4. The watcher reports a kernel without NAT for IPv6.
+  Result<void, Failure> update_nat();
+  void on_ring_change();
 
  private:
   struct Line {
@@ -53,6 +59,7 @@ class MeshRoutes {
   host_watch::Finding restore();
   // Decides again; returns whether anything that it depends on has changed.
   bool decide();
+  RoutePlan make_plan() const;
   host_watch::Finding install();
   routes::Host this_host(Reaches& reaches) const;
   std::vector<routes::Wanted> wanted(const routes::Host& host, const Reaches& reaches);
@@ -80,6 +87,7 @@ class MeshRoutes {
   std::optional<crypto::Signature> signature_;  // of the document in `lines_`; none: not read yet
   std::vector<Line> lines_;                     // the document's, then those of --routes
   std::vector<std::string> errors_;             // in the document
+  std::optional<rules::Mode> access_;
   RouteSurroundings around_;
   std::map<IpNet, std::string> obstacles_, hints_;  // see RoutesStatus
   bool unguarded_ = false;
@@ -90,7 +98,7 @@ class MeshRoutes {
   std::vector<IpNet> avoided_;  // by discovery, unless one of the next is more specific
   std::vector<routes::OwnRoute> avoided_beside_;
   std::vector<std::string> failures_;  // of the last installation
-  bool idle_ = false;                  // there are no routes, and the kernel has none of ours
+  bool idle_ = false;                  // there are no routes or rules, and nothing is left of them
   bool awaits_address_ = false;
   bool awaited_options_ = false;
   TimePoint address_at_;  // not before

@@ -11,6 +11,8 @@
 namespace weft::daemon {
 namespace {
 
+using TableChange = linux_net::OwnedTable::Change;
+
 void install_routes(linux_net::Netlink& nl, const RoutePlan& plan,
                     std::vector<linux_net::Route>& installed, host_watch::Finding& out) {
   const auto changes = linux_net::keep_mesh_routes(nl, installed, plan.routes);
@@ -48,8 +50,10 @@ host_watch::Finding RouteInstaller::install(const RoutePlan& plan,
   host_watch::Finding out;
   auto nl = linux_net::Netlink::open();
   if (!nl) return {.wrong = {"rtnetlink: " + to_string(nl.error())}};
-  const bool may_have_sysctls = tables_.empty() || !plan_.src_valid_mark.empty();
+  const bool may_have_sysctls = std::exchange(first_, false) || !plan_.src_valid_mark.empty();
   for (const Family family : kFamilies) {
+    // A failure is reported by that table's own check.
+    if (!install_nat(plan, family).put_back.empty()) out.put_back.emplace_back("masquerading");
     const auto table = plan.tables.find(family);
     keep_table(family,
                table == plan.tables.end() ? "" : linux_net::render_route_rules(table->second), out);
@@ -87,26 +91,27 @@ void RouteInstaller::delete_stale_flows() {
 }
 
 void RouteInstaller::keep_table(Family family, const std::string& text, host_watch::Finding& out) {
-  const auto known = tables_.find(family);
-  const bool same = known != tables_.end() && known->second.text == text;
-  if (same && text.empty()) return;
-  auto nft = linux_net::Nft::open();
-  if (!nft) return out.wrong.push_back(to_string(nft.error()));
-  const auto list = [&] {
-    auto listed = nft->snapshot(linux_net::nft_family(family), linux_net::kRoutesNftTable);
-    return listed ? std::move(*listed) : Bytes();
-  };
-  const Bytes before = list();
-  if (same && before == known->second.listed) return;
-  tables_.erase(family);
-  if (const auto done = nft->apply(text); !done) return out.wrong.push_back(done.error().text);
-  if (text.empty() && !before.empty()) {
-    const auto gone = linux_net::remove_route_rules(*nft, family);
-    if (!gone) return out.wrong.push_back(to_string(gone.error()));
-  }
-  tables_[family] = {.text = text, .listed = list()};
+  const auto change = tables_.at(family).keep(text);
+  if (!change) return out.wrong.push_back(change.error().text);
+  if (*change == TableChange::none) return;
   scan_due_ = true;
-  if (same) out.put_back.emplace_back("the nftables rules");
+  if (*change != TableChange::replaced) out.put_back.emplace_back("the nftables rules");
+}
+
+host_watch::Finding RouteInstaller::install_nat(const RoutePlan& plan, Family family) {
+  const auto rules = plan.nat.find(family);
+  if (rules == plan.nat.end()) return {};
+  const auto change = nat_.at(family).keep(linux_net::render_host_rules(rules->second));
+  if (!change) return {.wrong = {change.error().text}};
+  if (*change == TableChange::none) return {};
+  scan_due_ = true;
+  if (*change == TableChange::replaced) return {};
+  return {.put_back = {*change == TableChange::rules_restored ? "its rules" : "all of it"}};
+}
+
+RouteInstaller::Tables RouteInstaller::tables_named(std::string_view name) {
+  return {{Family::ipv4, {linux_net::NftFamily::ip, name}},
+          {Family::ipv6, {linux_net::NftFamily::ip6, name}}};
 }
 
 }  // namespace weft::daemon

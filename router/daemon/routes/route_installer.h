@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "router/daemon/routes/route_plan.h"
+#include "router/host/linux/owned_table.h"
 #include "router/host/watch/host_watcher.h"
 #include "router/io/helper_thread.h"
 
@@ -21,19 +22,21 @@ class RouteInstaller {
   // `installed` has our routes in the kernel, before and after. The finding lists all that had to
   // be changed, for whatever reason.
   host_watch::Finding install(const RoutePlan& plan, std::vector<linux_net::Route>& installed);
+  // The part of it that every host has, also without routes.
+  host_watch::Finding install_nat(const RoutePlan& plan, Family family);
 
  private:
-  struct Table {
-    std::string text;  // empty: there is none
-    Bytes listed;
-  };
+  using Tables = std::map<Family, linux_net::OwnedTable>;
 
+  static Tables tables_named(std::string_view name);
   void keep_table(Family family, const std::string& text, host_watch::Finding& out);
   void delete_stale_flows();
 
   std::string bridge_;
-  std::map<Family, Table> tables_;  // absent: unknown, an earlier run may have left one
-  RoutePlan plan_, scanned_plan_;   // the newest, and that of the last scan of the flows
+  Tables nat_ = tables_named(linux_net::kNftTable);
+  Tables tables_ = tables_named(linux_net::kRoutesNftTable);
+  bool first_ = true;              // an earlier run may have left settings
+  RoutePlan plan_, scanned_plan_;  // the newest, and that of the last scan of the flows
   bool scan_due_ = false, scanning_ = false;
   io::HelperThread helper_;
 };

@@ -83,6 +83,44 @@ std::vector<IpNet> unmasqueraded_networks(const std::vector<routes::Decision>& d
   return out;
 }
 
+std::vector<IpNet> of_family(Family family, std::vector<IpNet> nets,
+                             const std::vector<IpNet>& more = {}) {
+  nets.insert(nets.end(), more.begin(), more.end());
+  std::erase_if(nets, [family](const IpNet& net) { return net.family() != family; });
+  return nets;
+}
+
+// Access rules match source addresses. But other hosts accept a network's addresses only from its
+// gateways and would have no route back, so this host's other networks stay masqueraded.
+std::vector<IpNet> kept_sources(Family family, const std::vector<routes::Decision>& decisions,
+                                const RouteSettings& settings) {
+  if (!settings.access) return {};
+  if (settings.access == rules::Mode::audit) return of_family(family, settings.ranges);
+  if (settings.ranges.empty()) return {IpNet::all(family)};
+  std::vector<IpNet> served;
+  for (const routes::Decision& decision : decisions) {
+    if (decision.state != routes::State::gateway) continue;
+    std::ranges::copy(routes::without_nested(decision, decisions), std::back_inserter(served));
+  }
+  return of_family(family, settings.ranges, served);
+}
+
+linux_net::HostRules host_nat(Family family, const std::vector<routes::Decision>& decisions,
+                              const RouteSettings& settings,
+                              const std::vector<IpNet>& unmasqueraded) {
+  return {.exposed = settings.subnets.at(family),
+          .no_masq_local = settings.no_masq_local,
+          .local_ranges = settings.local_ranges,
+          .published = settings.docker_block,
+          .family = family,
+          .mapping = settings.mapping,
+          .unmasqueraded_to = of_family(family, settings.no_masquerade, unmasqueraded),
+          .unmasqueraded_from = of_family(family, unmasqueraded),
+          .bridge = settings.bridge,
+          .kept_into_mesh = kept_sources(family, decisions, settings),
+          .kept_to_local = settings.access == rules::Mode::enforce};
+}
+
 // Returns false if a guard had to be dropped.
 bool except_own_networks(const RouteSurroundings& around, linux_net::RouteRules& rules) {
   std::vector<IpNet> own = around.policy_routes;
@@ -167,13 +205,14 @@ bool guards(const linux_net::RouteRules::Guard& guard, const IpAddr& address) {
 // Nothing if the routes have no say.
 std::optional<bool> masquerades(const linux_net::RouteRules& rules, const IpAddr& from,
                                 const IpAddr& to) {
-  const bool kept = rules.kept_into_mesh && rules.kept_into_mesh->contains(from);
+  const bool kept = any_contains(rules.kept_into_mesh, from);
   if (rules.range.contains(to)) return kept ? std::optional(false) : std::nullopt;
   const bool wanted = !any_contains(rules.unmasqueraded, to);
   const bool container = rules.range.contains(from);
   if (guards(rules.subnet_guard, to) || (container && guards(rules.exit_guard, to)))
     return wanted && !kept;
-  const bool from_mesh = container || (kept && any_contains(rules.routed, from));
+  const bool from_mesh =
+      container || (!rules.kept_into_mesh.empty() && any_contains(rules.routed, from));
   return from_mesh && any_contains(rules.served, to) ? std::optional(wanted) : std::nullopt;
 }
 
@@ -191,17 +230,17 @@ RoutePlan plan_routes(const std::vector<routes::Decision>& decisions, const Rout
                  .unmasqueraded = unmasqueraded_networks(decisions),
                  .src_valid_mark = interfaces_that_need_the_mark(decisions, around),
                  .bridge_addresses = around.bridge_addresses};
+  for (const auto& [family, subnets] : settings.subnets)
+    plan.nat[family] = host_nat(family, decisions, settings, plan.unmasqueraded);
   for (const IpNet& range : settings.ranges) {
     const Family family = range.family();
-    linux_net::RouteRules rules{.bridge = settings.bridge,
-                                .range = range,
-                                .unmasqueraded = settings.no_masquerade,
-                                .udp_ports = settings.udp_ports,
-                                .mss = mss_for(family, settings.mtu)};
-    std::ranges::copy(plan.unmasqueraded, std::back_inserter(rules.unmasqueraded));
-    std::erase_if(rules.unmasqueraded, [&](const IpNet& net) { return net.family() != family; });
-    const auto kept = std::ranges::find(settings.kept_into_mesh, family, &IpNet::family);
-    if (kept != settings.kept_into_mesh.end()) rules.kept_into_mesh = *kept;
+    linux_net::RouteRules rules{
+        .bridge = settings.bridge,
+        .range = range,
+        .unmasqueraded = of_family(family, settings.no_masquerade, plan.unmasqueraded),
+        .udp_ports = settings.udp_ports,
+        .mss = mss_for(family, settings.mtu)};
+    rules.kept_into_mesh = kept_sources(family, decisions, settings);
     const auto tracks = around.tracks_bridged.find(family);
     add_decisions(decisions, tracks != around.tracks_bridged.end() && tracks->second, rules);
     if (!around.bridge_addresses.empty()) guard_own_routes(decisions, around, rules);

@@ -1,15 +1,18 @@
 // SPDX-License-Identifier: Apache-2.0
-// All that the kernel should have for subnet routes and exit hosts. Pure.
+// All that the kernel should have for masquerading, subnet routes and exit hosts. Pure.
 #pragma once
 
 #include <map>
+#include <optional>
 #include <set>
 #include <string>
 #include <vector>
 
 #include "router/daemon/routes/route_surroundings.h"
 #include "router/host/linux/flow_table.h"
+#include "router/host/linux/masquerade.h"
 #include "router/host/linux/route_rules.h"
+#include "router/rules/rule_set.h"
 
 namespace weft::daemon {
 
@@ -19,11 +22,17 @@ struct RouteSettings {
   std::vector<std::uint16_t> udp_ports;  // weaver's
   std::vector<IpNet> ranges;             // of containers, one for each family that they have
   std::vector<IpNet> no_masquerade;      // the option's destinations
-  std::vector<IpNet> kept_into_mesh;     // sources, at most one for each family
+  std::optional<rules::Mode> access;     // of the access rules; none: there are none
+  AddressMapping mapping;
+  std::map<Family, std::vector<linux_net::ExposedCidr>> subnets;  // of the bridge
+  bool no_masq_local = false;
+  std::vector<IpRange> local_ranges;  // this host's share of the ring
+  std::optional<Cidr> docker_block;
 };
 
 struct RoutePlan {
   std::vector<linux_net::Route> routes;
+  std::map<Family, linux_net::HostRules> nat;
   std::map<Family, linux_net::RouteRules> tables;  // of the families that need one
   std::vector<IpNet> unmasqueraded;                // in both directions
   std::set<std::string> src_valid_mark;            // interfaces

@@ -67,7 +67,7 @@ std::string render_host_rules(const HostRules& rules) {
   };
   const std::string rule = "add rule" + table + " postrouting ";
   const std::string from = ip + " saddr ", to = ip + " daddr ";
-  if (rules.no_masq_local) {
+  if (rules.no_masq_local || rules.kept_to_local) {
     std::string ranges;
     for (const IpRange& r : merged(rules.local_ranges)) {
       ranges += (ranges.empty() ? "" : ", ") + spelt(r.start).text() + "-" +
@@ -79,9 +79,10 @@ std::string render_host_rules(const HostRules& rules) {
   }
   out += "add chain" + table +
          " postrouting { type nat hook postrouting priority 100; policy accept; }\n";
-  if (rules.kept_into_mesh)
-    out += rule + keep_sources_rule(rules.bridge, *rules.kept_into_mesh) + "\n";
+  for (const IpNet& sources : rules.kept_into_mesh)
+    out.append(rule).append(keep_sources_rule(rules.bridge, sources)).append("\n");
   if (rules.no_masq_local) out += rule + to + "@local_ranges return\n";
+  if (rules.kept_to_local) out += rule + to + "@local_ranges ct status & dnat == 0 return\n";
   if (rules.published)
     out += rule + to + spelt(*rules.published).text() + " ct status dnat return\n";
   for (const IpNet& net : rules.unmasqueraded_to)
@@ -97,10 +98,6 @@ std::string render_host_rules(const HostRules& rules) {
   for (const ExposedCidr& exposed : rules.exposed)
     if (exposed.nat) out += rules_of(spelt(exposed.address).subnet().text());
   return out + preempt_docker(rules, ip, table);
-}
-
-Result<void, Failure> apply_host_rules(Nft& nft, const HostRules& rules) {
-  return nft.apply(render_host_rules(rules));
 }
 
 Result<> remove_host_rules(Nft& nft) {

@@ -35,7 +35,8 @@ struct HostRules {
   // Of this family: packets to the first, and packets from the second, keep their source address.
   std::vector<IpNet> unmasqueraded_to{}, unmasqueraded_from{};
   std::string bridge{};
-  std::optional<IpNet> kept_into_mesh{};  // see keep_sources_rule()
+  std::vector<IpNet> kept_into_mesh{};  // see keep_sources_rule()
+  bool kept_to_local = false;           // the same for any source, if it sends to `local_ranges`
 };
 
 // Access rules match source addresses, so packets from `sources` keep theirs when they enter the
@@ -46,7 +47,6 @@ NftFamily nft_family(Family family);
 
 // The commands that delete the table and recreate it, as one transaction. Pure.
 std::string render_host_rules(const HostRules& rules);
-Result<void, Failure> apply_host_rules(Nft& nft, const HostRules& rules);
 // Of both families, and the table of dns_rules.h. Absent is a success.
 Result<> remove_host_rules(Nft& nft);
 

@@ -48,7 +48,7 @@ class RouteRulesText {
     rule(to_multicast() + "return");
     for (const IpNet& net : rules_.unmasqueraded)
       rule(to(net) + "return");
-    if (rules_.kept_into_mesh) keep_sources(*rules_.kept_into_mesh);
+    if (!rules_.kept_into_mesh.empty()) keep_sources();
     // Whatever the source: the far side knows no route back to this host's other networks.
     for (const IpNet& net : rules_.routed)
       rule("oifname " + bridge_ + to(net) + "masquerade");
@@ -58,8 +58,9 @@ class RouteRulesText {
   }
 
   // Other sites' packets then arrive with their own addresses, to which the LAN has no route back.
-  void keep_sources(const IpNet& sources) {
-    rule(keep_sources_rule(rules_.bridge, sources));
+  void keep_sources() {
+    for (const IpNet& sources : rules_.kept_into_mesh)
+      rule(keep_sources_rule(rules_.bridge, sources));
     for (const IpNet& net : rules_.served)
       rule("iifname " + bridge_ + "oifname != " + bridge_ + to(net) + "masquerade");
   }

@@ -4,7 +4,6 @@
 
 #include <cstdint>
 #include <map>
-#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -25,7 +24,7 @@ struct RouteRules {  // all of one family
   std::vector<IpNet> unmasqueraded;      // destinations
   std::vector<IpNet> untracked;          // whose replies reach containers past connection tracking
   std::vector<std::uint16_t> udp_ports;  // weaver's
-  std::optional<IpNet> kept_into_mesh;   // see keep_sources_rule()
+  std::vector<IpNet> kept_into_mesh;     // see keep_sources_rule()
   bool exit = false;                     // containers use an exit host
   int mss = 0;                           // that fits every path through the mesh
 

@@ -96,7 +96,7 @@ TEST_CASE("route plan: only flows whose masquerading contradicts the plan are st
   RoutedHost host;
   host.use("192.168.2.0/24");
   const RoutePlan masquerading = host.plan();
-  host.settings.kept_into_mesh = {IpNet::all(Family::ipv4)};
+  host.settings.access = rules::Mode::enforce;
   const RoutePlan keeping = host.plan();
   const Endpoint from{ip_of("10.32.0.9"), 5060}, to{ip_of("192.168.2.50"), 5060};
   linux_net::Flow flow{.protocol = 17, .from = from, .to = to, .server = to, .client = from.ip};
@@ -111,6 +111,24 @@ TEST_CASE("route plan: only flows whose masquerading contradicts the plan are st
   flow.protocol = 17;
   flow.to.ip = flow.server.ip = ip_of("203.0.113.9");
   CHECK_FALSE(has_stale_nat(flow, masquerading, keeping));
+}
+
+TEST_CASE("route plan: both tables keep only the sources that other hosts accept from this one") {
+  RoutedHost host;
+  host.settings.subnets[Family::ipv4] = {};
+  host.use("192.168.3.0/24");
+  host.decisions.push_back(
+      {.wanted = {.prefix = prefix_of("192.168.2.0/23")}, .state = routes::State::gateway});
+  const auto kept = [&host] {
+    const RoutePlan plan = host.plan();
+    CHECK(plan.nat.at(Family::ipv4).kept_into_mesh == plan.tables.at(Family::ipv4).kept_into_mesh);
+    return plan.nat.at(Family::ipv4).kept_into_mesh;
+  };
+  CHECK(kept().empty());
+  host.settings.access = rules::Mode::audit;
+  CHECK(kept() == std::vector{prefix_of("10.32.0.0/12")});
+  host.settings.access = rules::Mode::enforce;
+  CHECK(kept() == std::vector{prefix_of("10.32.0.0/12"), prefix_of("192.168.2.0/24")});
 }
 
 }  // namespace

@@ -125,7 +125,8 @@ TEST_CASE("change monitor: rules: ours, deleted tables, and rules of ours in oth
   CHECK_FALSE(monitor->take().any());
   shell("nft delete rule inet other c handle 3");
   CHECK(monitor->take().other_rules);
-  REQUIRE(apply_host_rules(host.nft, {.exposed = {{.address = *Cidr::parse("10.32.0.1/12")}}}));
+  REQUIRE(
+      host.nft.apply(render_host_rules({.exposed = {{.address = *Cidr::parse("10.32.0.1/12")}}})));
   HostChanges told = monitor->take();
   CHECK(told.own_rules);
   CHECK_FALSE(told.other_rules);
@@ -267,7 +268,7 @@ TEST_CASE("host rules: kernel: rules are what was asked for, and replacing leave
                   .no_masq_local = true,
                   .local_ranges = {{*Ipv4Addr::parse("10.32.0.0"), *Ipv4Addr::parse("10.36.0.0")},
                                    {*Ipv4Addr::parse("10.36.0.0"), *Ipv4Addr::parse("10.40.0.0")}}};
-  const auto done = apply_host_rules(host.nft, rules);
+  const auto done = host.nft.apply(render_host_rules(rules));
   INFO((done ? "" : done.error().text));
   REQUIRE(done);
   CHECK(host.nft.snapshot(NftFamily::ip, kNftTable));
@@ -283,7 +284,7 @@ TEST_CASE("host rules: kernel: rules are what was asked for, and replacing leave
     CAPTURE(rule);
     CHECK(contains(shown, rule));
   }
-  REQUIRE(apply_host_rules(host.nft, {}));
+  REQUIRE(host.nft.apply(render_host_rules({})));
   const std::string less = shell("nft list table ip weft");
   CHECK_FALSE(contains(less, "masquerade"));
   REQUIRE(remove_host_rules(host.nft));
@@ -299,7 +300,7 @@ TEST_CASE("host rules: kernel: ten thousand ranges are taken in one transaction"
     const Ipv4Addr start{(10U << 24) + i * 16};
     rules.local_ranges.push_back({start, start + 7});
   }
-  const auto done = apply_host_rules(host.nft, rules);
+  const auto done = host.nft.apply(render_host_rules(rules));
   INFO((done ? "" : done.error().text));
   CHECK(done);
 }
