@@ -64,12 +64,12 @@ std::string problem_of(const Gateway& gateway, const IpNet& prefix, const Host& 
          " and this host have no addresses in a common subnet; run weave expose on both";
 }
 
-void choose_gateway(Decision& out, const Host& host) {
+void choose_gateway(Decision& out) {
   const Wanted& wanted = out.wanted;
   std::tuple best(Reach::unreachable, false, false);
   for (std::size_t i = 0; i < wanted.via.size(); ++i) {
     if (!out.problems[i].empty()) continue;
-    const auto address = address_of(wanted.via[i], wanted.prefix.family(), host);
+    const auto& address = out.addresses[i];
     const std::tuple rank(wanted.via[i].reach, !wanted.via[i].firewalled(),
                           address == wanted.next_hop);
     if (rank <= best) continue;
@@ -149,7 +149,7 @@ void plan_detour(Decision& out, const std::vector<Wanted>& all, Host host) {
   if (shadowed && half && out.pieces.front() == prefix) {
     out.pieces = {*half, subtract(prefix, {*half}).front()};
   }
-  if (host.accepts) choose_gateway(out, host);
+  if (host.accepts) choose_gateway(out);
 }
 
 bool has_lost_network(const Wanted& wanted) {
@@ -161,9 +161,12 @@ bool has_lost_network(const Wanted& wanted) {
 
 Decision decide_one(const Wanted& wanted, const std::vector<Wanted>& all, const Host& host) {
   Decision out{.wanted = wanted};
-  for (const Gateway& gateway : wanted.via)
-    out.problems.push_back(problem_of(gateway, wanted.prefix, host));
   const Family family = wanted.prefix.family();
+  for (const Gateway& gateway : wanted.via) {
+    out.problems.push_back(problem_of(gateway, wanted.prefix, host));
+    out.addresses.push_back(out.problems.back().empty() ? address_of(gateway, family, host)
+                                                        : std::nullopt);
+  }
   if (is_gateway(wanted)) {
     if (!out.is_default() && has_lost_network(wanted)) plan_detour(out, all, host);
     out.state = State::gateway;
@@ -181,7 +184,7 @@ Decision decide_one(const Wanted& wanted, const std::vector<Wanted>& all, const 
     out.reason = plan_prefix(out, all, host);
     if (!out.reason.empty()) out.state = State::local;
   }
-  if (!out.pieces.empty()) choose_gateway(out, host);
+  if (!out.pieces.empty()) choose_gateway(out);
   return out;
 }
 

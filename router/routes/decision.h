@@ -27,6 +27,7 @@ struct Gateway {
   Reach reach = Reach::unreachable;
   std::optional<trust::GatewayFacts> facts{};  // none: it has sent no report
   bool replaced = false;                       // it is absent, and another host has its nickname
+  bool awaited = false;                        // it is absent, but a weaver may only be restarting
   // It is the last resort: its firewall may have rules of its own that let the packets pass.
   bool firewalled() const { return facts && facts->firewalled; }
   friend bool operator==(const Gateway&, const Gateway&) = default;
@@ -87,9 +88,10 @@ std::string_view to_string(State state);
 struct Decision {
   Wanted wanted;
   State state = State::unused;
-  std::string reason;                 // for `unused` and `local`
-  std::vector<std::string> problems;  // by gateway: why it cannot be used; empty: it can
-  std::optional<std::size_t> chosen;  // among the gateways
+  std::string reason;                            // for `unused` and `local`
+  std::vector<std::string> problems;             // by gateway: why it cannot be used; empty: it can
+  std::vector<std::optional<IpAddr>> addresses;  // by gateway; none: it cannot be used
+  std::optional<std::size_t> chosen;             // among the gateways
   std::optional<IpAddr> next_hop;
   // The prefix without what must stay outside it; these are installed. A default route is in a
   // table of its own, where `bypass` leads back to the main table. A gateway has pieces only while

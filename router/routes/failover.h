@@ -27,7 +27,7 @@ class Failover {
 
   // The kernel has this route from an earlier run.
   void resume(TimePoint now, const IpNet& prefix, const IpAddr& next_hop);
-  // Sets `next_hop` and `hold` of a route that was added at `since`.
+  // Sets `next_hop`, `hold` and the gateways' `awaited` of a route that was added at `since`.
   void recall(TimePoint now, TimePoint since, Wanted& wanted) const;
   // To be called after each look at the gateways, also if nothing has changed.
   void record(TimePoint now, const std::vector<Decision>& decisions);
@@ -39,6 +39,7 @@ class Failover {
     TimePoint held_until;
   };
   std::map<IpNet, InUse> in_use_;
+  std::map<PeerName, TimePoint> awaited_until_;
 };
 
 }  // namespace weft::routes

@@ -62,12 +62,15 @@ host_watch::Finding RouteInstaller::install(const RoutePlan& plan,
       !linux_net::keep_src_valid_mark(*nl, plan.src_valid_mark)) {
     out.wrong.emplace_back("cannot set net.ipv4.conf.*.src_valid_mark=1; set it by hand");
   }
+  if (!linux_net::keep_loose_rp_filter(bridge_, plan.loose_rp_filter)) {
+    out.wrong.push_back("cannot set net.ipv4.conf." + bridge_ + ".rp_filter=2; set it by hand");
+  }
   install_routes(*nl, plan, installed, out);
   for (const Family family : kFamilies) {
-    const bool exit = plan.tables.contains(family) && plan.tables.at(family).exit;
-    const auto changed = linux_net::keep_exit_rules(*nl, family, bridge_, exit);
+    const auto changed =
+        linux_net::keep_routing_rules(*nl, family, bridge_, plan.routing_tables(family));
     if (!changed) out.wrong.push_back(to_string(changed.error()));
-    if (changed && *changed && exit) out.put_back.emplace_back("the routing rules");
+    if (changed && *changed) out.put_back.emplace_back("the routing rules");
   }
   plan_ = plan;
   delete_stale_flows();

@@ -3,6 +3,7 @@
 
 #include <algorithm>
 
+#include "router/daemon/routes/reply_paths.h"
 #include "router/dataplane/packet/headers.h"
 #include "router/host/linux/mesh_routing.h"
 #include "router/routes/prefixes.h"
@@ -224,6 +225,15 @@ bool RoutePlan::enters_mesh(const IpAddr& to) const {
          (guards(table->second.subnet_guard, to) || guards(table->second.exit_guard, to));
 }
 
+std::set<std::uint32_t> RoutePlan::routing_tables(Family family) const {
+  std::set<std::uint32_t> out;
+  for (const linux_net::Route& route : routes) {
+    if (route.to.family() == family && route.table != linux_net::kMainTable)
+      out.insert(route.table);
+  }
+  return out;
+}
+
 RoutePlan plan_routes(const std::vector<routes::Decision>& decisions, const RouteSettings& settings,
                       const RouteSurroundings& around) {
   RoutePlan plan{.routes = kernel_routes(decisions, around.bridge),
@@ -244,8 +254,12 @@ RoutePlan plan_routes(const std::vector<routes::Decision>& decisions, const Rout
     const auto tracks = around.tracks_bridged.find(family);
     add_decisions(decisions, tracks != around.tracks_bridged.end() && tracks->second, rules);
     if (!around.bridge_addresses.empty()) guard_own_routes(decisions, around, rules);
-    if (!rules.exit && rules.routed.empty() && rules.served.empty() && rules.not_behind.empty())
+    plan_reply_paths(decisions, settings.access.has_value(), around, rules, plan.routes);
+    if (family == Family::ipv4) plan.loose_rp_filter = rules.has_reply_paths();
+    if (!rules.exit && rules.routed.empty() && rules.served.empty() && rules.not_behind.empty() &&
+        !rules.has_reply_paths()) {
       continue;
+    }
     if (!except_own_networks(around, rules)) plan.unguarded = true;
     plan.tables.emplace(family, std::move(rules));
   }

@@ -37,10 +37,13 @@ struct RoutePlan {
   std::vector<IpNet> unmasqueraded;                // in both directions
   std::set<std::string> src_valid_mark;            // interfaces
   std::vector<IpNet> bridge_addresses;
-  bool unguarded = false;  // the host has too many routes for the guard against leaks
+  bool loose_rp_filter = false;  // of the bridge
+  bool unguarded = false;        // the host has too many routes for the guard against leaks
 
   // Whether containers' packets for this address must enter the mesh.
   bool enters_mesh(const IpAddr& to) const;
+  // Those that need a routing rule.
+  std::set<std::uint32_t> routing_tables(Family family) const;
 };
 
 RoutePlan plan_routes(const std::vector<routes::Decision>& decisions, const RouteSettings& settings,

@@ -9,6 +9,7 @@
 #include <linux/fib_rules.h>
 #include <linux/rtnetlink.h>
 
+#include "base/text.h"
 #include "router/host/linux/internal/request.h"
 #include "router/host/linux/link.h"
 #include "router/host/linux/masquerade.h"
@@ -29,16 +30,19 @@ bool lacks_family(const Error& error) {
   return error.sys_errno == EOPNOTSUPP || error.sys_errno == EAFNOSUPPORT;
 }
 
-Result<bool> change_exit_rule(Netlink& nl, Family family, const std::string& bridge, bool add,
-                              const RoutingRule& rule) {
+Result<bool> change_routing_rule(Netlink& nl, Family family, const std::string& bridge, bool add,
+                                 const RoutingRule& rule) {
   Request request(add ? RTM_NEWRULE : RTM_DELRULE,
                   add ? NLM_F_REQUEST | NLM_F_CREATE | NLM_F_EXCL : NLM_F_REQUEST);
   request.fixed(fib_rule_hdr{.family = address_family(family), .action = FR_ACT_TO_TBL});
-  request.text(FRA_IIFNAME, bridge).u32(FRA_TABLE, rule.table).u8(FRA_PROTOCOL, kMeshProtocol);
+  if (rule.table <= kExitTable) request.text(FRA_IIFNAME, bridge);
+  request.u32(FRA_TABLE, rule.table).u8(FRA_PROTOCOL, kMeshProtocol);
   request.u32(FRA_PRIORITY, rule.priority);
   if (rule.table == kMainTable) {
     // VPN clients override the default route by two routes of length 1.
     request.u32(FRA_SUPPRESS_PREFIXLEN, 1);
+  } else if (rule.table > kExitTable) {
+    request.u32(FRA_FWMARK, path_mark(rule.table - kExitTable)).u32(FRA_FWMASK, kPathMarkMask);
   } else {
     request.u32(FRA_FWMARK, 0).u32(FRA_FWMASK, kInboundMark);
   }
@@ -94,33 +98,55 @@ Result<std::vector<RoutingRule>> list_routing_rules(Netlink& nl, Family family,
                        .table = attributes.u32(FRA_TABLE).value_or(fixed->table),
                        .inverted = (fixed->flags & FIB_RULE_INVERT) != 0,
                        .ours = attributes.u8(FRA_PROTOCOL) == kMeshProtocol &&
-                               attributes.text(FRA_IIFNAME) == bridge};
+                               (attributes.text(FRA_IIFNAME) == bridge ||
+                                attributes.u32(FRA_FWMASK) == kPathMarkMask)};
   };
   auto rules = collect<RoutingRule>(nl, request, "cannot list routing rules", parse);
   if (!rules && lacks_family(rules.error())) return std::vector<RoutingRule>();
   return rules;
 }
 
-Result<bool> keep_exit_rules(Netlink& nl, Family family, const std::string& bridge, bool wanted) {
+Result<bool> keep_routing_rules(Netlink& nl, Family family, const std::string& bridge,
+                                const std::set<std::uint32_t>& tables) {
   auto present = list_routing_rules(nl, family, bridge);
   if (!present) return present.error();
   const std::uint32_t priority = exit_rule_priority(*present);
   std::erase_if(*present, [](const RoutingRule& rule) { return !rule.ours; });
-  // The exit table must never apply without the rule before it.
+  std::vector<RoutingRule> wanted;
+  for (const std::uint32_t table : tables) {
+    // The exit table must never apply without the rule before it.
+    if (table == kExitTable) wanted.push_back({priority, kMainTable});
+    wanted.push_back({table == kExitTable ? priority + 1 : priority - 1, table});
+  }
   std::vector<std::pair<bool, RoutingRule>> steps;
-  for (const RoutingRule& rule :
-       {RoutingRule{priority, kMainTable}, RoutingRule{priority + 1, kExitTable}}) {
+  for (const RoutingRule& rule : wanted) {
     const auto is_same = [&rule](const RoutingRule& other) {
       return other.priority == rule.priority && other.table == rule.table;
     };
-    if (wanted && std::erase_if(*present, is_same) == 0) steps.emplace_back(true, rule);
+    if (std::erase_if(*present, is_same) == 0) steps.emplace_back(true, rule);
   }
   for (auto rule = present->rbegin(); rule != present->rend(); ++rule)
     steps.emplace_back(false, *rule);
   for (const auto& [add, rule] : steps) {
-    if (auto done = change_exit_rule(nl, family, bridge, add, rule); !done) return done;
+    if (auto done = change_routing_rule(nl, family, bridge, add, rule); !done) return done;
   }
-  return !steps.empty();
+  return !steps.empty() && steps.front().first;
+}
+
+// The greater of the interface's and the global value counts, and any above 1 means loose. Ours
+// also records the previous value.
+Result<> keep_loose_rp_filter(const std::string& bridge, bool wanted) {
+  const auto number_at = [](const std::string& path) {
+    const auto text = read_sysctl(path);
+    return text ? parse_u64(*text).value_or(0) : 0;
+  };
+  const std::string path = "net/ipv4/conf/" + bridge + "/rp_filter";
+  const std::uint64_t own = number_at(path);
+  const bool strict = std::max(own, number_at("net/ipv4/conf/all/rp_filter")) == 1;
+  if (wanted ? !strict : own < kMeshProtocol) return {};
+  const auto done =
+      write_sysctl(path, std::to_string(wanted ? own + kMeshProtocol : own - kMeshProtocol));
+  return done ? Result<>() : done.error();
 }
 
 // The kernel takes any number but 0 for "on". Ours lets `weave reset` and the next run of weaver
@@ -149,7 +175,7 @@ Result<> remove_mesh_routing(Nft& nft, const std::string& bridge) {
   auto nl = Netlink::open();
   if (!nl) return nl.error();
   for (const Family family : kFamilies) {
-    if (const auto gone = keep_exit_rules(*nl, family, bridge, false); !gone) return gone.error();
+    if (const auto gone = keep_routing_rules(*nl, family, bridge, {}); !gone) return gone.error();
     if (auto gone = remove_route_rules(nft, family); !gone) return gone;
   }
   const auto present = routes_of_protocol(*nl, kMeshProtocol);

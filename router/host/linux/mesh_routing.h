@@ -19,6 +19,9 @@ inline constexpr std::uint8_t kMeshProtocol = 133;
 inline constexpr std::uint32_t kMeshMetric = 32'000;
 // Beyond the tables that --route-table can name.
 inline constexpr std::uint32_t kExitTable = 6783;
+constexpr std::uint32_t path_table(std::uint32_t path) {
+  return kExitTable + path;
+}
 
 // Turns `present`, the routes of kMeshProtocol, into `wanted`. A changed route is replaced in one
 // step, and new ones come before old ones go, so that no packet takes the default route meanwhile.
@@ -35,9 +38,13 @@ struct RoutingRule {
 Result<std::vector<RoutingRule>> list_routing_rules(Netlink& nl, Family family,
                                                     const std::string& bridge);
 
-// Adds or removes the rules that apply kExitTable to packets from the bridge, after the specific
-// routes of the main table. Returns whether anything changed.
-Result<bool> keep_exit_rules(Netlink& nl, Family family, const std::string& bridge, bool wanted);
+// Makes our routing rules those of these tables. kExitTable applies to packets from the bridge,
+// after the specific routes of the main table. Returns whether a rule was added.
+Result<bool> keep_routing_rules(Netlink& nl, Family family, const std::string& bridge,
+                                const std::set<std::uint32_t>& tables);
+
+// Makes the bridge's rp_filter loose if it is strict, or undoes that.
+Result<> keep_loose_rp_filter(const std::string& bridge, bool wanted);
 
 // Sets src_valid_mark on these interfaces, and clears it on the others where we have set it.
 Result<> keep_src_valid_mark(Netlink& nl, const std::set<std::string>& interfaces);

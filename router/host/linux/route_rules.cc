@@ -8,6 +8,18 @@
 namespace weft::linux_net {
 namespace {
 
+// `mark` is "ct mark" or "meta mark".
+std::string clear_path(const std::string& mark) {
+  return mark + " set " + mark + " and " + std::to_string(~kPathMarkMask);
+}
+std::string set_path(const std::string& mark, std::uint32_t path) {
+  return clear_path(mark) + " " + mark + " set " + mark + " or " + std::to_string(path_mark(path));
+}
+std::string connection_path(const std::string& comparison, std::uint32_t path) {
+  return "ct mark and " + std::to_string(kPathMarkMask) + " " + comparison + " " +
+         std::to_string(path_mark(path)) + " ";
+}
+
 class RouteRulesText {
  public:
   explicit RouteRulesText(const RouteRules& rules)
@@ -17,9 +29,12 @@ class RouteRulesText {
         bridge_("\"" + rules.bridge + "\" "),
         text_("add table" + table_ + "\ndelete table" + table_ + "\nadd table" + table_ + "\n") {
     masquerade();
-    if (!rules.routed.empty() || rules.exit) guard_output();
+    if (!rules.routed.empty() || rules.exit || rules.has_reply_paths()) guard_output();
     if (!rules.untracked.empty()) skip_tracking();
     if (rules.exit) mark_inbound();
+    if (!rules.entries.empty()) note_gateways();
+    if (rules.has_reply_paths()) mark_replies();
+    if (ip_ == "ip6" && (rules.exit || rules.has_reply_paths())) pass_reverse_path_filter();
     clamp_mss();
     guard_forwarding();
   }
@@ -28,7 +43,8 @@ class RouteRulesText {
  private:
   void chain(const std::string& name, const std::string& hook) {
     chain_ = name;
-    text_ += "add chain" + table_ + " " + name + " { type " + hook + "; policy accept; }\n";
+    text_ += "add chain" + table_ + " " + name +
+             (hook.empty() ? "\n" : " { type " + hook + "; policy accept; }\n");
   }
   void rule(const std::string& text) {
     text_ += "add rule" + table_ + " " + chain_ + " " + text + "\n";
@@ -38,6 +54,7 @@ class RouteRulesText {
   }
   std::string from_range() const { return ip_ + " saddr " + rules_.range.text() + " "; }
   std::string beyond_range() const { return ip_ + " daddr != " + rules_.range.text() + " "; }
+  std::string from_beyond_range() const { return ip_ + " saddr != " + rules_.range.text() + " "; }
   std::string to_multicast() const {
     return ip_ + " daddr " + (ip_ == "ip" ? "224.0.0.0/3 " : "fe00::/7 ");
   }
@@ -72,8 +89,8 @@ class RouteRulesText {
         "tcp flags syn tcp option maxseg size set " + std::to_string(rules_.mss);
     const bool gateway = !rules_.served.empty();
     rule("iifname != " + bridge_ + "oifname " + bridge_ + (gateway ? "" : beyond_range()) + clamp);
-    rule("iifname " + bridge_ + "oifname != " + bridge_ +
-         (gateway ? "" : ip_ + " saddr != " + rules_.range.text() + " ") + clamp);
+    rule("iifname " + bridge_ + "oifname != " + bridge_ + (gateway ? "" : from_beyond_range()) +
+         clamp);
   }
 
   // This needs neither routes nor routing rules, which other programs delete or override.
@@ -96,9 +113,12 @@ class RouteRulesText {
   }
 
   void rules_to(const std::vector<IpNet>& nets, const std::string& verdict) {
+    rules_for("daddr", nets, verdict);
+  }
+  void rules_for(const char* field, const std::vector<IpNet>& nets, const std::string& verdict) {
     constexpr std::size_t kPerSet = 256;  // so that its elements fit into one netlink attribute
     for (std::size_t first = 0; first < nets.size(); first += kPerSet) {
-      std::string text = ip_ + " daddr { ";
+      std::string text = ip_ + " " + field + " { ";
       for (std::size_t i = first; i < std::min(first + kPerSet, nets.size()); ++i)
         text.append(i == first ? "" : ", ").append(nets[i].text());
       rule(text.append(" } ").append(verdict));
@@ -130,6 +150,47 @@ class RouteRulesText {
     chain("inbound", "filter hook prerouting priority -90");
     rule("iifname != " + bridge_ + to(rules_.range) + "ct state new ct mark set ct mark or " + bit);
     rule("ct mark and " + bit + " == " + bit + " meta mark set meta mark or " + bit);
+  }
+
+  // For each packet, because a LAN's router may change to another gateway; and after the mangle
+  // table, where `CONNMARK --save-mark` would erase it.
+  void note_gateways() {
+    chain("note_gateway", "");
+    for (const auto& [entry, nets] : rules_.entries) {
+      const auto& [path, gateway] = entry;
+      rules_for("saddr", nets,
+                "ether saddr " + gateway.text() + " " + connection_path("!=", path) +
+                    set_path("ct mark", path));
+    }
+    for (const std::string hook : {"input", "postrouting"}) {
+      chain("requests_" + hook, "filter hook " + hook + " priority -140");
+      rule(from_beyond_range() + "ct direction original jump note_gateway");
+    }
+  }
+
+  void mark_replies() {
+    chain("replies", "");
+    rules_to(rules_.other_subnets, set_path("meta mark", kOnLinkPath));
+    rule(to(rules_.range) + "return");
+    for (const auto& [entry, nets] : rules_.entries)
+      rules_to(nets, connection_path("==", entry.first) + set_path("meta mark", entry.first));
+    // After DNAT, and after `CONNMARK --restore-mark`, which gives requests the mark too.
+    chain("replies_prerouting", "filter hook prerouting priority 900");
+    rule("iifname " + bridge_ + clear_path("meta mark"));
+    rule("ct direction reply jump replies");
+    chain("replies_output", "route hook output priority -90");
+    rule("ct direction reply jump replies");
+    // The kernel path would route its own packets by the mark.
+    chain("replies_postrouting", "filter hook postrouting priority -140");
+    rule("oifname " + bridge_ + clear_path("meta mark"));
+  }
+
+  // firewalld checks the way back of IPv6 packets by their mark, at priority 10.
+  void pass_reverse_path_filter() {
+    chain("before_rpfilter", "filter hook prerouting priority -90");
+    rule("iifname " + bridge_ + set_path("meta mark", kOnLinkPath));
+    chain("after_rpfilter", "filter hook prerouting priority 800");
+    rule("iifname " + bridge_ + clear_path("meta mark"));
   }
 
   const RouteRules& rules_;

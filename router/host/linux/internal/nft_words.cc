@@ -63,7 +63,7 @@ std::optional<Bytes> mac(string_view text) {
   return out;
 }
 
-constexpr std::array<NftType, 19> kTypes{{
+constexpr std::array<NftType, 20> kTypes{{
     {"nf_proto", 2, 1},
     {"ipv4_addr", 7, 4, false, false, ipv4},
     {"ipv6_addr", 8, 16, false, false, ipv6},
@@ -76,6 +76,7 @@ constexpr std::array<NftType, 19> kTypes{{
     {"iface_index", 20, 4, true},
     {"uid", 24, 4, true},
     {"ct_state", 26, 4, true, true},
+    {"ct_dir", 27, 1},
     {"ct_status", 28, 4, true, true},
     {"icmpv6_type", 29, 1},
     {"fib_addrtype", 38, 4, true},
@@ -89,7 +90,7 @@ struct Word {
   string_view type, text;
   U32 value;
 };
-constexpr std::array<Word, 47> kWords{{
+constexpr std::array<Word, 49> kWords{{
     {"nf_proto", "ipv4", NFPROTO_IPV4},
     {"nf_proto", "ipv6", NFPROTO_IPV6},
     {"ether_type", "ip", 0x0800},
@@ -115,6 +116,8 @@ constexpr std::array<Word, 47> kWords{{
     {"ct_state", "related", 1U << (IP_CT_RELATED + 1)},
     {"ct_state", "new", 1U << (IP_CT_NEW + 1)},
     {"ct_state", "untracked", 64},
+    {"ct_dir", "original", 0},
+    {"ct_dir", "reply", 1},
     {"ct_status", "snat", IPS_SRC_NAT},
     {"ct_status", "dnat", IPS_DST_NAT},
     {"icmpv6_type", "destination-unreachable", 1},
@@ -144,7 +147,7 @@ constexpr U32 kIp = 0x0800, kArp = 0x0806, kIp6 = 0x86dd;
 constexpr U32 kTcp = 6, kUdp = 17, kIcmp6 = 58, kSctp = 132;
 using enum NftSource;
 
-constexpr std::array<NftField, 34> kFields{{
+constexpr std::array<NftField, 35> kFields{{
     {"iifname", "ifname", meta, NFT_META_IIFNAME},
     {"oifname", "ifname", meta, NFT_META_OIFNAME},
     {"meta oif", "iface_index", meta, NFT_META_OIF},
@@ -155,6 +158,7 @@ constexpr std::array<NftField, 34> kFields{{
     {"meta nfproto", "nf_proto", meta, NFT_META_NFPROTO},
     {"ct mark", "mark", ct, NFT_CT_MARK},
     {"ct state", "ct_state", ct, NFT_CT_STATE},
+    {"ct direction", "ct_dir", ct, NFT_CT_DIRECTION},
     {"ct status", "ct_status", ct, NFT_CT_STATUS},
     {"fib saddr type", "fib_addrtype", fib, NFTA_FIB_F_SADDR},
     {"ether daddr", "ether_addr", link_header, 0},

@@ -131,5 +131,31 @@ TEST_CASE("route plan: both tables keep only the sources that other hosts accept
   CHECK(kept() == std::vector{prefix_of("10.32.0.0/12"), prefix_of("192.168.2.0/24")});
 }
 
+TEST_CASE("route plan: under rules each gateway has a reply path, which outlasts a restart") {
+  RoutedHost host;
+  host.use("192.168.2.0/24");
+  routes::Decision& route = host.decisions.back();
+  route.wanted.via = {{.name = PeerName::from_u48(2)}, {.name = PeerName::from_u48(4)}};
+  route.addresses = {ip_of("10.32.0.2"), ip_of("10.32.0.4")};
+  const auto tables = [&host] {
+    return host.plan().routing_tables(Family::ipv4);
+  };
+  using Tables = std::set<std::uint32_t>;
+  CHECK(tables().empty());
+  host.settings.access = rules::Mode::enforce;
+  CHECK(tables() == Tables{6784, 6785});
+  CHECK(host.plan().routes.back().gateway == ip_of("10.32.0.4"));
+  host.around.mesh_routes = host.plan().routes;
+  route.addresses[1].reset();
+  CHECK(tables() == Tables{6784});
+  route.wanted.via[1].awaited = true;
+  CHECK(host.plan().routes == host.around.mesh_routes);
+  host.around.bridge_addresses = {prefix_of("10.32.0.1/13")};
+  CHECK(tables() == Tables{6784, 6785, 6792});
+  const linux_net::RouteRules rules = host.plan().tables.at(Family::ipv4);
+  CHECK(rules.other_subnets == std::vector{prefix_of("10.40.0.0/13")});
+  CHECK(linux_net::compile_nft(linux_net::render_route_rules(rules), 1).has_value());
+}
+
 }  // namespace
 }  // namespace weft::daemon
