@@ -96,7 +96,8 @@ Result<void, Failure> remove_files(const Context& context, const ResetOptions& o
     fs::remove(file, error);
     if (error) return Failure{file.string() + ": " + error.message()};
   }
-  for (const std::string& marker : {db_prefix + "weft.joined", options.joined_marker}) {
+  for (const std::string& marker :
+       {db_prefix + "weft.joined", db_prefix + net::kBootGuardFile, options.joined_marker}) {
     // A read-only file system refuses to remove even a file that it does not have.
     if (fs::exists(marker, error)) fs::remove(marker, error);
     if (error) return Failure{marker + ": " + error.message()};

@@ -12,6 +12,7 @@
 #include "base/text.h"
 #include "router/cli/command.h"
 #include "router/cli/config_client.h"
+#include "router/cli/route_guard.h"
 #include "router/routes/decision.h"
 #include "router/routes/route_list.h"
 
@@ -29,6 +30,7 @@ struct RouteOptions {
   std::string key_file{kAdminKeyFile};
   std::string destination, via_word, via, clients;
   bool no_masquerade = false;
+  bool remove_guard = false;
 };
 
 // What a host has reported about one line of the document.
@@ -303,8 +305,20 @@ Action declare_route(CLI::App& app) {
       ->required();
   add->add_flag("--no-masquerade", options->no_masquerade,
                 "Keep source addresses; the network needs a route back to the containers");
+  CLI::App* guard = add_subcommand(
+      app, "guard", "Load or remove the guard against leaks while weaver is stopped",
+      {"[OPTIONS]",
+       "The guard rejects containers' packets that would bypass a route or an exit host.\n"
+       "weaver.service loads it at boot.",
+       {"route guard --remove"}});
+  guard->add_flag("--remove", options->remove_guard,
+                  "Let containers use this host's own routes until weaver starts");
   app.require_subcommand(0, 1);
-  return [options, add, remove](const Context& context) {
+  return [options, add, remove, guard](const Context& context) {
+    if (guard->parsed()) {
+      return context.finish(options->remove_guard ? remove_route_guard(context)
+                                                  : load_route_guard(context));
+    }
     if (add->parsed()) return add_route(context, *options);
     if (remove->parsed()) return remove_route(context, *options);
     return list_routes(context);

@@ -5,7 +5,7 @@ data_dir = prefix / get_option('datadir')
 example_dir = data_dir / 'doc' / 'weft' / 'examples'
 
 configure_file(input: 'systemd/weaver.service', output: 'weaver.service', capture: true,
-  command: ['sed', 's|/usr/local/bin/weaver|' + prefix / get_option('bindir') / 'weaver|', '@INPUT@'],
+  command: ['sed', 's|/usr/local/bin/weave|' + prefix / get_option('bindir') / 'weave|', '@INPUT@'],
   install_dir: prefix / 'lib' / 'systemd' / 'system')
 install_data('systemd/tmpfiles.conf', rename: 'weft.conf', install_dir: prefix / 'lib' / 'tmpfiles.d')
 install_data('systemd/10-weave.conflist', install_dir: example_dir)

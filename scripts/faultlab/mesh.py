@@ -95,6 +95,8 @@ class Mesh:
         self.power_on(world, host)
         docker = self.dockers.get(host.name)
         if docker and "docker-first" in host.software:
+            if not host.released:  # as weaver.service does, also if weaver then fails
+                self.machines[host.name].weave("route", "guard")
             docker.boot()
             self.start_containers(world, host.name, ("docker",))
             time.sleep(DOCKER_HEAD_START_SECONDS)

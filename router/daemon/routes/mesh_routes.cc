@@ -46,7 +46,7 @@ std::optional<IpAddr> installed_hop(const std::vector<linux_net::Route>& install
 
 MeshRoutes::MeshRoutes(Parts parts, const RouteMemory& memory)
     : parts_(std::move(parts)),
-      installer_(parts_.loop, parts_.options.bridge),
+      installer_(parts_.loop, parts_.options),
       proxies_(parts_.loop, parts_.options, [this] { timer_.arm(parts_.loop.now()); }),
       memory_(memory),
       stored_memory_(memory),

@@ -72,6 +72,8 @@ host_watch::Finding RouteInstaller::install(const RoutePlan& plan,
     if (!changed) out.wrong.push_back(to_string(changed.error()));
     if (changed && *changed) out.put_back.emplace_back("the routing rules");
   }
+  boot_guard_.keep(plan.boot_guard);
+  if (!boot_guard_.problem().empty()) out.wrong.push_back(boot_guard_.problem());
   plan_ = plan;
   delete_stale_flows();
   return out;

@@ -7,6 +7,7 @@
 #include <utility>
 #include <vector>
 
+#include "router/daemon/routes/boot_guard.h"
 #include "router/daemon/routes/route_plan.h"
 #include "router/host/linux/owned_table.h"
 #include "router/host/watch/host_watcher.h"
@@ -16,8 +17,10 @@ namespace weft::daemon {
 
 class RouteInstaller {
  public:
-  RouteInstaller(io::EventLoop& loop, std::string bridge)
-      : bridge_(std::move(bridge)), helper_(loop) {}
+  RouteInstaller(io::EventLoop& loop, const Options& options)
+      : bridge_(options.bridge),
+        boot_guard_(loop, options.db_prefix + linux_net::kBootGuardFile),
+        helper_(loop) {}
 
   // `installed` has our routes in the kernel, before and after. The finding lists all that had to
   // be changed, for whatever reason.
@@ -38,6 +41,7 @@ class RouteInstaller {
   bool first_ = true;              // an earlier run may have left settings
   RoutePlan plan_, scanned_plan_;  // the newest, and that of the last scan of the flows
   bool scan_due_ = false, scanning_ = false;
+  BootGuard boot_guard_;
   io::HelperThread helper_;
 };
 

@@ -261,6 +261,8 @@ RoutePlan plan_routes(const std::vector<routes::Decision>& decisions, const Rout
       continue;
     }
     if (!except_own_networks(around, rules)) plan.unguarded = true;
+    // No other runtime starts containers on the bridge without weaver.
+    if (settings.docker_block) plan.boot_guard += linux_net::render_boot_guard(rules);
     plan.tables.emplace(family, std::move(rules));
   }
   return plan;

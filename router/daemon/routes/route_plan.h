@@ -37,6 +37,7 @@ struct RoutePlan {
   std::vector<IpNet> unmasqueraded;                // in both directions
   std::set<std::string> src_valid_mark;            // interfaces
   std::vector<IpNet> bridge_addresses;
+  std::string boot_guard;        // nftables commands
   bool loose_rp_filter = false;  // of the bridge
   bool unguarded = false;        // the host has too many routes for the guard against leaks
 

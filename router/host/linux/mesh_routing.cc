@@ -181,6 +181,7 @@ Result<> remove_mesh_routing(Nft& nft, const std::string& bridge) {
   const auto present = routes_of_protocol(*nl, kMeshProtocol);
   if (!present) return present.error();
   if (const auto gone = keep_mesh_routes(*nl, *present, {}); !gone) return gone.error();
+  if (auto undone = keep_loose_rp_filter(bridge, false); !undone) return undone;
   return keep_src_valid_mark(*nl, {});
 }
 

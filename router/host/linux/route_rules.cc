@@ -27,18 +27,24 @@ class RouteRulesText {
         ip_(to_string(nft_family(rules.range.family()))),
         table_(" " + ip_ + " " + std::string(kRoutesNftTable)),
         bridge_("\"" + rules.bridge + "\" "),
-        text_("add table" + table_ + "\ndelete table" + table_ + "\nadd table" + table_ + "\n") {
+        text_("add table" + table_ + "\ndelete table" + table_ + "\nadd table" + table_ + "\n") {}
+
+  std::string all() {
     masquerade();
-    if (!rules.routed.empty() || rules.exit || rules.has_reply_paths()) guard_output();
-    if (!rules.untracked.empty()) skip_tracking();
-    if (rules.exit) mark_inbound();
-    if (!rules.entries.empty()) note_gateways();
-    if (rules.has_reply_paths()) mark_replies();
-    if (ip_ == "ip6" && (rules.exit || rules.has_reply_paths())) pass_reverse_path_filter();
+    const bool steers = rules_.exit || rules_.has_reply_paths();
+    if (!rules_.routed.empty() || steers) guard_output();
+    if (!rules_.untracked.empty()) skip_tracking();
+    if (!rules_.entries.empty()) note_gateways();
+    if (rules_.has_reply_paths()) mark_replies();
+    if (ip_ == "ip6" && steers) pass_reverse_path_filter();
     clamp_mss();
-    guard_forwarding();
+    return guard();
   }
-  const std::string& text() const { return text_; }
+  std::string guard() {
+    if (rules_.exit) mark_inbound();
+    guard_forwarding();
+    return text_;
+  }
 
  private:
   void chain(const std::string& name, const std::string& hook) {
@@ -200,7 +206,13 @@ class RouteRulesText {
 }  // namespace
 
 std::string render_route_rules(const RouteRules& rules) {
-  return RouteRulesText(rules).text();
+  return RouteRulesText(rules).all();
+}
+
+std::string render_boot_guard(RouteRules rules) {
+  if (rules.subnet_guard.to.empty() && rules.exit_guard.to.empty()) return "";
+  rules.not_behind.clear();  // a boot renumbers interfaces
+  return RouteRulesText(rules).guard();
 }
 
 }  // namespace weft::linux_net

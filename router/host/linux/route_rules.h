@@ -59,5 +59,9 @@ struct RouteRules {  // all of one family
 
 // The commands that replace the table, as one transaction.
 std::string render_route_rules(const RouteRules& rules);
+// The same with nothing but the guard, for the time before weaver runs. Empty: it needs none.
+std::string render_boot_guard(RouteRules rules);
+// Its file is called so after weaver's --db-prefix.
+inline constexpr const char* kBootGuardFile = "weft.guard";
 
 }  // namespace weft::linux_net

@@ -1,0 +1,54 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "router/cli/route_guard.h"
+
+#include <filesystem>
+
+#include "base/os/file.h"
+#include "router/cli/launch.h"
+#include "router/cli/weaver_options.h"
+#include "router/host/linux/masquerade.h"
+#include "router/host/linux/mesh_routing.h"
+
+namespace weft::cli {
+namespace {
+
+constexpr std::size_t kGuardFileMax = 4UL << 20U;
+
+std::string guard_path(const WeaverOptions& options) {
+  return options.value("--db-prefix").value_or(std::string(kDefaultDbPrefix)) +
+         linux_net::kBootGuardFile;
+}
+
+}  // namespace
+
+Result<void, Failure> load_route_guard(const Context& context) {
+  const std::string path = guard_path(WeaverOptions::usual(context));
+  const auto text = os::read_file(path, kGuardFileMax);
+  if (!text && text.error().code == Errc::not_found) return {};
+  if (!text) return Failure{path + " " + to_string(text.error())};
+  auto nft = linux_net::Nft::open();
+  if (!nft) return Failure::of(nft.error(), "nftables");
+  for (const Family family : kFamilies) {
+    if (nft->snapshot(linux_net::nft_family(family), linux_net::kRoutesNftTable)) return {};
+  }
+  if (const auto done = nft->apply(*text); !done) return Failure{path + ": " + done.error().text};
+  return {};
+}
+
+Result<void, Failure> remove_route_guard(const Context& context) {
+  if (find_weaver(context)) {
+    return Failure{"weaver is running, and would restore the guard; run weave stop first"};
+  }
+  const WeaverOptions options = WeaverOptions::usual(context);
+  auto nft = linux_net::Nft::open();
+  if (!nft) return Failure::of(nft.error(), "nftables");
+  const auto gone =
+      linux_net::remove_mesh_routing(*nft, options.value("--weave-bridge").value_or("weave"));
+  if (!gone) return Failure::of(gone.error(), "subnet routes");
+  std::error_code error;
+  std::filesystem::remove(guard_path(options), error);
+  if (error) return Failure{guard_path(options) + ": " + error.message()};
+  return {};
+}
+
+}  // namespace weft::cli
