@@ -22,6 +22,15 @@ void ConnectionCutter::on_changed(bool permissions_taken) {
   timer_.arm(looked_at_ ? std::max(*looked_at_ + kCutInterval, loop_.now()) : loop_.now());
 }
 
+void ConnectionCutter::on_denied_segment(Endpoint from, Endpoint to) {
+  if (!on_ || !policy_.allows_as_reply(
+                  {.from = from.ip, .to = to.ip, .port = to.port, .source_port = from.port})) {
+    return;
+  }
+  // After a failure, the next retransmission brings us here again.
+  static_cast<void>(flows_.add_tcp(to, from));
+}
+
 void ConnectionCutter::look() {
   struct Change {
     linux_net::Flow flow;
@@ -38,7 +47,8 @@ void ConnectionCutter::look() {
         .protocol = flow.protocol,
         .port = flow.server.port,
         .translated = flow.to != flow.server,
-        .masqueraded_as = flow.client == flow.from.ip ? IpAddr() : flow.client};
+        .masqueraded_as = flow.client == flow.from.ip ? IpAddr() : flow.client,
+        .source_port = flow.picked_up ? std::optional(flow.from.port) : std::nullopt};
     const bool forbidden = on_ && policy_.forbids(connection);
     const std::uint32_t marked = flow.mark & bits_;
     any_cut_ = any_cut_ || forbidden || marked != 0;

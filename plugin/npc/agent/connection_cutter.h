@@ -26,6 +26,10 @@ class ConnectionCutter {
                    linux_net::FlowTable flows, kube::Log log);
 
   void on_changed(bool permissions_taken);
+  // Conntrack takes whoever sends first for the client of a connection that is older than the
+  // rules. This enters an allowed one the right way round, so that the server's retransmission
+  // passes.
+  void on_denied_segment(Endpoint from, Endpoint to);
   std::uint64_t cut_total() const { return cut_total_; }
 
  private:

@@ -124,8 +124,10 @@ void MeshAgent::open_log() {
 void MeshAgent::on_logged() {
   linux_net::PacketLog::Taken taken = packet_log_->take();
   if (taken.lost) ++overflows_;
-  for (linux_net::LoggedPacket& packet : taken.packets)
+  for (linux_net::LoggedPacket& packet : taken.packets) {
+    if (packet.continues) session_->cutter().on_denied_segment(packet.from, packet.to);
     denials_.on_packet(loop_.now(), std::move(packet));
+  }
   names_due_.arm(denials_.next_deadline());
 }
 

@@ -29,7 +29,7 @@ class MeshSession {
   void on_mesh(std::shared_ptr<const MeshRules> mesh);
   const NodePolicyOptions& options() const { return options_; }
   Enforcer& enforcer() { return enforcer_; }
-  const ConnectionCutter& cutter() const { return cutter_; }
+  ConnectionCutter& cutter() { return cutter_; }
   const LostMarks& lost_marks() const { return lost_marks_; }
   // Why the rules are not in force as written, one sentence each.
   std::vector<std::string> problems() const;

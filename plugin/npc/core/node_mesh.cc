@@ -12,6 +12,12 @@ namespace {
 // A host whose weaver restarts reports its containers again within this time.
 constexpr std::chrono::minutes kDepartedKept{1};
 
+// Clients get their ports from this range on Linux, and from its upper half elsewhere.
+bool is_client_port(std::uint16_t port, std::uint16_t other) {
+  constexpr std::uint16_t kEphemeralMin = 32'768;
+  return port >= kEphemeralMin && other < kEphemeralMin;
+}
+
 }  // namespace
 
 void NodePolicy::on_mesh(TimePoint now, std::shared_ptr<const MeshRules> next) {
@@ -70,6 +76,18 @@ bool NodePolicy::is_undecided(const Connection& connection) const {
   return s.mesh && (s.awaits_report(connection.from) || s.awaits_report(connection.to));
 }
 
+bool NodePolicy::allows_as_reply(const Connection& connection) const {
+  const State& s = *state_;
+  if (!s.mesh || !connection.source_port ||
+      is_client_port(*connection.source_port, connection.port)) {
+    return false;
+  }
+  const rules::Directory& directory = s.mesh->directory;
+  return s.rule_index.allows({directory.at(connection.to), directory.at(connection.from),
+                              rules::Protocol::tcp, *connection.source_port},
+                             directory.range());
+}
+
 // Conntrack does not tell the interfaces of a connection, so addresses have to show whether the
 // rules here judge it.
 bool NodePolicy::State::mesh_forbids(const Connection& connection) const {
@@ -99,7 +117,9 @@ bool NodePolicy::State::mesh_forbids(const Connection& connection) const {
   }
   const rules::Attempt attempt{
       from, to, rules::protocol_of(connection.protocol, to.address.family()), connection.port};
-  return judged && !rule_index.allows(attempt, directory.range());
+  const bool from_server =
+      connection.source_port && is_client_port(connection.port, *connection.source_port);
+  return judged && (from_server || !rule_index.allows(attempt, directory.range()));
 }
 
 }  // namespace weft::npc

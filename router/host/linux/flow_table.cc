@@ -56,6 +56,29 @@ bool closed(nlattr* protocol_info) {
          state == TCP_CONNTRACK_CLOSE;
 }
 
+// Without the handshake the kernel lacks the window scale, and so gives up checking windows.
+bool is_picked_up(nlattr* protocol_info) {
+  const Attributes<CTA_PROTOINFO_MAX> info(protocol_info);
+  const Attributes<CTA_PROTOINFO_TCP_MAX> tcp(info.find(CTA_PROTOINFO_TCP));
+  const ByteView flags = attribute_bytes(tcp.find(CTA_PROTOINFO_TCP_FLAGS_ORIGINAL));
+  constexpr Byte kRelevant{IP_CT_TCP_FLAG_BE_LIBERAL | IP_CT_TCP_FLAG_WINDOW_SCALE};
+  return !flags.empty() && (flags[0] & kRelevant) == Byte{IP_CT_TCP_FLAG_BE_LIBERAL};
+}
+
+void write_tcp_tuple(Request& request, int attribute, Endpoint from, Endpoint to) {
+  const bool ipv4 = from.ip.is_ipv4();
+  request.nest(attribute | NLA_F_NESTED, [&] {
+    request.nest(CTA_TUPLE_IP | NLA_F_NESTED, [&] {
+      request.ip(ipv4 ? CTA_IP_V4_SRC : CTA_IP_V6_SRC, from.ip)
+          .ip(ipv4 ? CTA_IP_V4_DST : CTA_IP_V6_DST, to.ip);
+    });
+    request.nest(CTA_TUPLE_PROTO | NLA_F_NESTED, [&] {
+      request.u8(CTA_PROTO_NUM, IPPROTO_TCP);
+      request.u16(CTA_PROTO_SRC_PORT, htons(from.port)).u16(CTA_PROTO_DST_PORT, htons(to.port));
+    });
+  });
+}
+
 }  // namespace
 
 std::optional<Flow> parse_flow(ByteView message) {
@@ -74,7 +97,8 @@ std::optional<Flow> parse_flow(ByteView message) {
               .ended = closed(attributes.find(CTA_PROTOINFO)),
               .tuple = to_bytes(attribute_bytes(attributes.find(CTA_TUPLE_ORIG))),
               .zone = static_cast<std::uint16_t>(attributes.be(CTA_ZONE, 2)),
-              .client = reply->to.ip};
+              .client = reply->to.ip,
+              .picked_up = is_picked_up(attributes.find(CTA_PROTOINFO))};
 }
 
 Result<FlowTable> FlowTable::open() {
@@ -96,22 +120,8 @@ Result<> FlowTable::each(const std::function<void(Flow)>& visit) {
 
 Result<Endpoint> FlowTable::tcp_server(Endpoint from, Endpoint to) {
   Request request(kListMessage, NLM_F_REQUEST);
-  const bool ipv4 = from.ip.is_ipv4();
   request.fixed(flow_header(from.ip.family()));
-  const auto be16 = [&](int attribute, std::uint16_t port) {
-    request.u16(attribute, htons(port));
-  };
-  request.nest(CTA_TUPLE_ORIG | NLA_F_NESTED, [&] {
-    request.nest(CTA_TUPLE_IP | NLA_F_NESTED, [&] {
-      request.ip(ipv4 ? CTA_IP_V4_SRC : CTA_IP_V6_SRC, from.ip)
-          .ip(ipv4 ? CTA_IP_V4_DST : CTA_IP_V6_DST, to.ip);
-    });
-    request.nest(CTA_TUPLE_PROTO | NLA_F_NESTED, [&] {
-      request.u8(CTA_PROTO_NUM, IPPROTO_TCP);
-      be16(CTA_PROTO_SRC_PORT, from.port);
-      be16(CTA_PROTO_DST_PORT, to.port);
-    });
-  });
+  write_tcp_tuple(request, CTA_TUPLE_ORIG, from, to);
   std::optional<Flow> found;
   const auto done = netlink_.query(request, "cannot look a connection up", [&](nlmsghdr* answer) {
     if (auto flow = parse_flow(view_of(answer))) found = std::move(flow);
@@ -130,6 +140,24 @@ Result<bool> FlowTable::set_mark(const Flow& flow, std::uint32_t bits, std::uint
   if (done) return true;
   if (done.error().code == Errc::not_found) return false;
   return done.error();
+}
+
+Result<> FlowTable::add_tcp(Endpoint client, Endpoint server) {
+  constexpr std::uint32_t kSeconds = 150;  // outlasts the longest pause between retransmissions
+  static constexpr nf_ct_tcp_flags kLiberal{IP_CT_TCP_FLAG_BE_LIBERAL, IP_CT_TCP_FLAG_BE_LIBERAL};
+  Request request(kFlowMessage, NLM_F_REQUEST | NLM_F_CREATE | NLM_F_EXCL);
+  request.fixed(flow_header(client.ip.family())).be32(CTA_TIMEOUT, kSeconds);
+  write_tcp_tuple(request, CTA_TUPLE_ORIG, client, server);
+  write_tcp_tuple(request, CTA_TUPLE_REPLY, server, client);
+  request.nest(CTA_PROTOINFO | NLA_F_NESTED, [&] {
+    request.nest(CTA_PROTOINFO_TCP | NLA_F_NESTED, [&] {
+      request.u8(CTA_PROTOINFO_TCP_STATE, TCP_CONNTRACK_ESTABLISHED);
+      for (const int side : {CTA_PROTOINFO_TCP_FLAGS_ORIGINAL, CTA_PROTOINFO_TCP_FLAGS_REPLY})
+        request.bytes(side, std::as_bytes(std::span(&kLiberal, 1)));
+    });
+  });
+  const auto done = netlink_.call(request, "cannot add a connection");
+  return !done && done.error().sys_errno == EEXIST ? Result<>() : done;
 }
 
 Result<> FlowTable::remove(const Flow& flow) {

@@ -24,6 +24,8 @@ struct Flow {
   Bytes tuple;  // identifies it to the kernel
   std::uint16_t zone = 0;
   IpAddr client{};  // as the responder sees it: differs from `from` if it is masqueraded
+  // A TCP connection whose SYN the kernel has not seen, so `from` may be its server.
+  bool picked_up = false;
 };
 
 // Parses one connection; nothing if the message has none of IPv4 or IPv6. Pure.
@@ -41,6 +43,8 @@ class FlowTable {
   Result<Endpoint> tcp_server(Endpoint from, Endpoint to);
   // Replaces the bits of `mask` in its mark. False: the connection is gone.
   Result<bool> set_mark(const Flow& flow, std::uint32_t bits, std::uint32_t mask);
+  // Adds an established TCP connection, as if it had been picked up. Present is a success.
+  Result<> add_tcp(Endpoint client, Endpoint server);
   // Absent is a success.
   Result<> remove(const Flow& flow);
 

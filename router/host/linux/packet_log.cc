@@ -20,7 +20,7 @@ constexpr std::uint32_t kGatherTime = 10;
 constexpr int kLogReadsMax = 16;
 constexpr std::uint16_t kFragmentOffset = 0x1fff;
 constexpr std::size_t kTcpFlags = 13;  // their offset in its header
-constexpr std::uint8_t kSyn = 0x02, kAck = 0x10;
+constexpr std::uint8_t kSyn = 0x02, kRst = 0x04, kAck = 0x10;
 
 bool has_ports(std::uint8_t protocol) {
   return protocol == IPPROTO_TCP || protocol == IPPROTO_UDP || protocol == IPPROTO_SCTP;
@@ -33,6 +33,7 @@ void read_ports(ByteView segment, LoggedPacket& into) {
   if (into.protocol == IPPROTO_TCP && segment.size() > kTcpFlags) {
     const auto flags = std::to_integer<std::uint8_t>(segment[kTcpFlags]);
     into.opens = (flags & (kSyn | kAck)) == kSyn;
+    into.continues = (flags & (kSyn | kRst | kAck)) == kAck;
   }
 }
 

@@ -20,7 +20,8 @@ struct LoggedPacket {
   std::uint8_t protocol = 0;
   Endpoint from,
       to;  // ports are 0 in later fragments, behind long headers, and if the protocol has none
-  bool opens = true;  // for TCP: it requests a new connection
+  bool opens = true;       // for TCP: it requests a new connection
+  bool continues = false;  // it is TCP, and neither opens nor resets a connection
 };
 
 // Parses one packet; nothing if it is neither IPv4 nor IPv6. Pure.
