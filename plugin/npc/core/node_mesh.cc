@@ -97,7 +97,9 @@ bool NodePolicy::State::mesh_forbids(const Connection& connection) const {
   const rules::End to = directory.at(connection.to);
   const auto gateway_is_here = [&](const IpAddr& address) -> std::optional<bool> {
     const rules::RoutedPrefix* route = directory.route_to(address);
-    if (route == nullptr) return std::nullopt;
+    // An exit host passes nothing on that is for this host's other addresses and networks.
+    if (route == nullptr || (route->prefix.prefix_len() == 0 && !to.host.known()))
+      return std::nullopt;
     return std::ranges::count(route->gateways, directory.self()) != 0;
   };
   if (cluster.is_address_of(options.node_name, from.address)) return false;
