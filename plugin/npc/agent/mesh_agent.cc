@@ -6,6 +6,7 @@
 #include "plugin/npc/core/base_rules.h"
 #include "router/host/linux/bridge_netfilter.h"
 #include "router/host/linux/policy_tables.h"
+#include "router/host/linux/sysctl.h"
 #include "router/host/netfilter/bridge_module.h"
 
 namespace weft::npc {
@@ -18,6 +19,14 @@ constexpr unsigned kViewChanged = 200;
 constexpr unsigned kViewUnchanged = 204;
 
 static_assert(kStampSet == linux_net::kRulesStampSet);
+
+// The module turns filtering on for all bridges, where a FORWARD policy of DROP would cut off
+// virtual machines. Our bridge has a switch of its own.
+void load_bridge_module() {
+  static_cast<void>(netfilter::request_bridge_module());
+  for (const std::string filter : {"iptables", "ip6tables", "arptables"})
+    static_cast<void>(linux_net::write_sysctl("net/bridge/bridge-nf-call-" + filter, "0"));
+}
 
 }  // namespace
 
@@ -101,7 +110,7 @@ Result<> MeshAgent::start_session(const rules::MeshView& view, Mode mode) {
   auto parts = MeshSession::Parts::open();
   if (!parts) return parts.error();
   // The session reports it if the module stays away.
-  if (!linux_net::bridge_netfilter_loaded()) static_cast<void>(netfilter::request_bridge_module());
+  if (!linux_net::bridge_netfilter_loaded()) load_bridge_module();
   session_.reset();
   session_ = std::make_unique<MeshSession>(
       loop_,
