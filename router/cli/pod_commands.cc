@@ -13,6 +13,7 @@
 #include "router/cli/ps.h"
 #include "router/cli/target.h"
 #include "router/client/daemon_client.h"
+#include "router/host/linux/attached_port.h"
 #include "router/host/linux/nft.h"
 #include "router/host/linux/pod_guard.h"
 #include "router/host/linux/pod_link.h"
@@ -105,6 +106,32 @@ std::string conflicting_interface(const std::vector<net::PodInterface>& others,
   return "";
 }
 
+// Access rules believe only these addresses, not those that the container adds itself.
+Result<> record_addresses(const net::PodLinkSpec& spec, const net::PodLink& link) {
+  auto nl = net::Netlink::open();
+  if (!nl) return nl.error();
+  const auto port = net::find_link(*nl, link.host_name);
+  if (!port) return port.error();
+  const auto recorded = net::attached_addresses(*port);
+  // An older version has made the port, and weaver knows all its addresses.
+  if (!recorded && !link.created) return {};
+  std::set<IpAddr> addresses = recorded.value_or(std::set<IpAddr>());
+  for (const IpNet& address : spec.addresses)
+    addresses.insert(address.addr());
+  return net::record_attached_addresses(*nl, port->index, addresses);
+}
+
+Result<> forget_addresses(net::IfIndex host_end, const std::vector<IpNet>& removed) {
+  auto nl = net::Netlink::open();
+  if (!nl) return nl.error();
+  const auto port = net::find_link(*nl, host_end);  // it ends with its last address
+  auto addresses = port ? net::attached_addresses(*port) : std::nullopt;
+  if (!addresses) return {};
+  for (const IpNet& address : removed)
+    addresses->erase(address.addr());
+  return net::record_attached_addresses(*nl, host_end, *addresses);
+}
+
 ExitCode attach(const Context& context, const PodOptions& options) {
   auto command = parse(context, options);
   if (!command) return command.error();
@@ -133,6 +160,12 @@ ExitCode attach(const Context& context, const PodOptions& options) {
   if (!options.no_multicast_route && spec.addresses.front().family() == Family::ipv4) {
     spec.routes.push_back({.to = *Cidr::parse("224.0.0.0/4"), .gateway = {}});
   }
+  spec.witness.before_traffic = [&](const net::PodLink& made) {
+    auto done = record_addresses(spec, made);
+    if (done || done.error().code != Errc::too_large) return done;
+    context.err << "weave: " << done.error().what << ", so some do not work under access rules\n";
+    return Result<>();
+  };
   auto link = net::attach_pod(spec);
   if (!link) {
     held->undo(api);
@@ -247,7 +280,8 @@ ExitCode detach(const Context& context, const PodOptions& options) {
       gone = net::detach_pod_address(target.netns, kInterface, address);
     }
   }
-  if (!gone) return context.fail(plumbing_failed(target, gone.error(), options.bridge));
+  const Result<> forgotten = gone ? forget_addresses(at->host_end, addresses) : gone.error();
+  if (!forgotten) return context.fail(plumbing_failed(target, forgotten.error(), options.bridge));
   const std::vector<Cidr> numbers = numbers_in(addresses);
   if (auto done = release_all(api, *owned, numbers); !done) return context.fail(done.error());
   end_names(api, target, numbers);

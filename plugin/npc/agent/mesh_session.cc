@@ -3,6 +3,7 @@
 
 #include "plugin/npc/agent/pod_ports.h"
 #include "plugin/npc/core/mesh_base.h"
+#include "router/host/linux/attached_port.h"
 #include "router/host/linux/bridge.h"
 #include "router/host/linux/bridge_netfilter.h"
 #include "router/host/linux/bridge_plumbing.h"
@@ -102,6 +103,8 @@ Result<std::vector<PodPort>> MeshSession::find_ports() {
       port.addresses = guarded[link.index.value] = guard->addresses;
     } else if (const auto before = guarded_.find(link.index.value); before != guarded_.end()) {
       port.addresses = guarded[link.index.value] = before->second;
+    } else if (const auto attached = linux_net::attached_addresses(link)) {
+      port.addresses.assign(attached->begin(), attached->end());
     } else {
       port.router = link.up && linux_net::is_pod_end(link);
     }

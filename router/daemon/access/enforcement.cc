@@ -9,7 +9,9 @@
 #include "router/daemon/control/log.h"
 #include "router/dns/core/marks.h"
 #include "router/host/linux/addr.h"
+#include "router/host/linux/attached_port.h"
 #include "router/host/linux/bridge.h"
+#include "router/host/linux/pod_link.h"
 #include "router/host/linux/policy_tables.h"
 
 namespace weft::daemon {
@@ -209,7 +211,9 @@ Result<> Enforcement::report_containers(linux_net::Nft& nft) {
   for (const linux_net::Link& port : *ports) {
     const linux_net::PodGuard* guard = guards->find(port.name);
     if (guard != nullptr) own.addresses.insert(guard->addresses.begin(), guard->addresses.end());
+    if (auto attached = linux_net::attached_addresses(port)) own.addresses.merge(*attached);
   }
+  record_older_attachments(*nl, *ports);
   add_registered(own);
   rules::Inventory inventory = own_inventory(own);
   const std::size_t left_out = rules::fit_inventory(inventory, kInventoryBytesMax);
@@ -219,6 +223,25 @@ Result<> Enforcement::report_containers(linux_net::Nft& nft) {
     return done;
   if (left_out == 0) return {};
   return Error{.code = Errc::too_large, .what = "this host has too many containers or names"};
+}
+
+// Older versions of `weave attach` record no addresses, and such a port is trusted with any.
+void Enforcement::record_older_attachments(linux_net::Netlink& nl,
+                                           const std::vector<linux_net::Link>& ports) const {
+  std::map<std::string, linux_net::IfIndex> unrecorded;
+  for (const linux_net::Link& port : ports) {
+    if (port.up && !linux_net::attached_addresses(port)) unrecorded[port.name] = port.index;
+  }
+  if (parts_.peer.allocator() == nullptr) return;
+  for (const auto& [owner, held] : parts_.peer.allocator()->owned()) {
+    const auto port = unrecorded.find(linux_net::attached_link_name(owner));
+    if (port == unrecorded.end()) continue;
+    std::set<IpAddr> addresses;
+    for (const IpNet& address : mapping_of(parts_.options).of(held))
+      addresses.insert(address.addr());
+    // The port may just have gone. If not, the next update tries again.
+    static_cast<void>(linux_net::record_attached_addresses(nl, port->second, addresses));
+  }
 }
 
 void Enforcement::add_registered(OwnContainers& own) const {

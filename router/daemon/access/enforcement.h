@@ -56,6 +56,8 @@ class Enforcement {
   void update_soon();
   void update();
   Result<> report_containers(linux_net::Nft& nft);
+  void record_older_attachments(linux_net::Netlink& nl,
+                                const std::vector<linux_net::Link>& ports) const;
   void add_registered(OwnContainers& own) const;
   std::vector<rules::RoutedPrefix> routed_prefixes() const;
   void rebuild_view(std::vector<rules::RoutedPrefix> routed, bool settling);
