@@ -17,7 +17,12 @@
 namespace weft::trust {
 
 // Hosts store and forward the kinds up to kConfigKindMax that they do not know.
-enum class ConfigKind : std::uint8_t { routes = 1, rules = 2 };
+enum class ConfigKind : std::uint8_t {
+  routes = 1,
+  rules = 2,
+  routes_history = 3,
+  rules_history = 4
+};
 inline constexpr std::uint8_t kConfigKindMax = 8;
 inline constexpr std::size_t kConfigTextMax = 256UL * 1024;
 inline constexpr std::size_t kReportFieldsSizeMax = 256UL * 1024;

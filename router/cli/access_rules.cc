@@ -170,7 +170,13 @@ ExitCode remove_access_rules(const Context& context, const RulesChange& change) 
   const ConfigClient client(context, trust::ConfigKind::rules);
   const auto before = rules_state(context, client);
   if (!before) return context.fail(before.error());
-  if (before->document.text.empty()) return context.fail("the mesh has no access rules");
+  // Hosts do not pass on what a previous admin key has signed.
+  const bool only_elsewhere = before->document.number == 0 &&
+                              std::ranges::any_of(before->hosts, [](const HostProgress& host) {
+                                return host.applied.number != 0;
+                              });
+  if (before->document.text.empty() && !only_elsewhere)
+    return context.fail("the mesh has no access rules");
   const auto after = replace_rules(client, *before, "", change);
   if (!after) return context.fail(after.error());
   if (context.json) {

@@ -6,9 +6,13 @@
 #include <utility>
 
 #include "base/json/parse.h"
+#include "gossip/trust/config_history.h"
 
 namespace weft::cli {
 namespace {
+
+// weaver sends a document to the mesh at once, and answers when its disk has it.
+constexpr std::chrono::seconds kStoreTime{5};
 
 HostProgress host_progress_in(const nlohmann::json& one) {
   const std::string name = one.at("name");
@@ -114,7 +118,11 @@ Result<ConfigState, Failure> ConfigClient::state() const {
 Result<trust::ConfigDocument, Failure> ConfigClient::publish(const ConfigState& before,
                                                              std::string text,
                                                              const std::string& key_file) const {
-  if (text.size() > trust::kConfigTextMax) return Failure{"the document is larger than 256 KiB"};
+  if (text.size() > trust::kConfigTextMax) {
+    return Failure{"with the hosts and addresses that it names, the change exceeds 256 KiB by " +
+                   std::to_string(text.size() - trust::kConfigTextMax) +
+                   " bytes; remove comments or join lines"};
+  }
   const auto members = client_.progress();
   if (!members) return members.error();
   Signer signer(context_, key_file);
@@ -135,11 +143,36 @@ Result<trust::ConfigDocument, Failure> ConfigClient::publish(const ConfigState& 
   trust::ConfigDocument document{
       .kind = kind_, .number = used_up ? 1 : before.document.number + 1, .text = std::move(text)};
   trust::sign(document, signer.admin());
-  const auto taken = client_.ask({.method = "PUT",
-                                  .target = "/trust/config",
-                                  .body = std::string(as_text(trust::write(document)))});
-  if (!taken) return taken.error();
+  const auto taken = put(document);
+  const auto after = taken ? now : state();
+  if (!taken && (!after || after->document != document)) return taken.error();
+  publish_history(before.document, document, signer.admin());
+  if (taken) return document;
+  if (taken.error().status != 0) return taken.error();
+  context_.err << "The change is in force, but this host's disk has not stored it yet.\n";
   return document;
+}
+
+Result<std::string, Failure> ConfigClient::put(const trust::ConfigDocument& document) const {
+  return client_.ask({.method = "PUT",
+                      .target = "/trust/config",
+                      .body = std::string(as_text(trust::write(document))),
+                      .timeout = kStoreTime});
+}
+
+// It fails if a later change has overtaken this one, whose history then counts.
+void ConfigClient::publish_history(const trust::ConfigDocument& previous,
+                                   const trust::ConfigDocument& next,
+                                   const crypto::HostKeyPair& admin) const {
+  const auto kind = trust::history_kind(kind_);
+  if (!kind) return;
+  const auto held = ConfigClient(context_, *kind).state();
+  if (!held) return;
+  trust::ConfigDocument history{.kind = *kind,
+                                .number = next.number,
+                                .text = trust::extend_history(held->document, previous, next)};
+  trust::sign(history, admin);
+  static_cast<void>(put(history));
 }
 
 Result<ConfigState, Failure> ConfigClient::await(const trust::ConfigDocument& document,

@@ -68,6 +68,10 @@ class ConfigClient {
                                      const Includes& includes = {}) const;
 
  private:
+  Result<std::string, Failure> put(const trust::ConfigDocument& document) const;
+  void publish_history(const trust::ConfigDocument& previous, const trust::ConfigDocument& next,
+                       const crypto::HostKeyPair& admin) const;
+
   const Context& context_;
   trust::ConfigKind kind_;
   SecretClient client_;

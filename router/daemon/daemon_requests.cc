@@ -124,15 +124,18 @@ Result<void, Failure> Daemon::hide(Cidr address) {
 }
 
 void Daemon::start_reports() {
-  config_ = std::make_unique<MeshConfig>(MeshConfig::Parts{
-      .engine = *engine_,
-      .peer = *peer_,
-      .nickname = [this](PeerName peer) { return nickname(peer); },
-      .has_departed = [this](PeerName peer) { return health_->table().has_departed(peer); },
-      .on_signed =
-          [this](const crypto::HostKey& admin) {
-            health_->on_signed(admin);
-          }});
+  config_ = std::make_unique<MeshConfig>(
+      MeshConfig::Parts{
+          .engine = *engine_,
+          .peer = *peer_,
+          .state = state_,
+          .nickname = [this](PeerName peer) { return nickname(peer); },
+          .has_departed = [this](PeerName peer) { return health_->table().has_departed(peer); },
+          .on_signed =
+              [this](const crypto::HostKey& admin) {
+                health_->on_signed(admin);
+              }},
+      stored_.own_changes);
   health_ = std::make_unique<HealthMonitor>(
       HealthMonitor::Parts{.loop = loop_,
                            .state = state_,

@@ -49,6 +49,7 @@ Snapshot Daemon::diagnosed(gossip::Detail detail) const {
 void Daemon::add_own_conditions(Conditions& out) const {
   if (watcher_) append(out, watcher_->problems());
   if (peer_->allocator() != nullptr) append(out, old_prefixes_.problems(owned()));
+  config_->add_conditions(out);
   network_.add_ipv6_conditions(out);
   for (const std::string& overlap : range_overlaps_)
     out.push_back(Condition::problem("range-overlap"_code, overlap));

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // Documents, reports, their fields and lists of routes are read again after being written.
 #include "base/ensure.h"
+#include "gossip/trust/config_history.h"
 #include "gossip/trust/report_fields.h"
 #include "router/health/health_wire.h"
 #include "router/routes/route_list.h"
@@ -29,6 +30,12 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   const auto departed = health::parse_departures(in);
   ensure(health::parse_departures(health::write_departures(departed)) == departed,
          "departures change when written");
+  OwnChanges changes(in);
+  const ConfigDocument history{.number = size, .text = std::string(as_text(in))};
+  changes.on_signed({.number = 1, .signature = {Byte{1}}});
+  changes.on_held({.number = size / 7}, &history);
+  ensure(OwnChanges(changes.write()).write() == changes.write(), "changes differ when stored");
+  ensure(extend_history(history, {}, history).size() <= 8 * kHistoryMax, "a history is too long");
   const auto message = parse_config_message(in);
   if (!message) return 0;
   Bytes written;

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "router/daemon/edges/mesh_config.h"
 
+#include <algorithm>
 #include <set>
 #include <utility>
 
@@ -8,8 +9,10 @@
 
 namespace weft::daemon {
 
-MeshConfig::MeshConfig(Parts parts) : parts_(std::move(parts)) {
+MeshConfig::MeshConfig(Parts parts, const Bytes& own_changes)
+    : parts_(std::move(parts)), own_changes_(own_changes), stored_changes_(own_changes) {
   parts_.engine.on_config_news([this] {
+    follow_own_changes();
     for (const auto& handler : handlers_)
       handler();
   });
@@ -50,6 +53,8 @@ Result<> MeshConfig::offer(const trust::ConfigDocument& document,
   parts_.engine.with_peer(
       [&](TimePoint now, auto& out) { taken = parts_.peer.offer_document(now, document, out); });
   if (!taken) return taken;
+  own_changes_.on_signed(document);
+  follow_own_changes();
   parts_.on_signed(document.admin);
   parts_.engine.after_commit(
       [&engine = parts_.engine, stored = std::move(stored)] { stored(engine.stored()); });
@@ -62,6 +67,47 @@ Result<> MeshConfig::set_field(std::uint8_t tag, std::optional<Bytes> value) {
     done = parts_.peer.set_report_field(now, tag, std::move(value));
   });
   return done;
+}
+
+void MeshConfig::follow_own_changes() {
+  for (const auto kind : {trust::ConfigKind::routes, trust::ConfigKind::rules}) {
+    const auto* document = news().document(kind);
+    if (document != nullptr)
+      own_changes_.on_held(*document, news().document(*trust::history_kind(kind)));
+  }
+  const Bytes changes = own_changes_.write();
+  if (std::exchange(stored_changes_, changes) == changes) return;
+  parts_.state.set(StateWriter::Setting::own_changes,
+                   [changes](Store& store) { return store.set_own_changes(changes); });
+}
+
+void MeshConfig::add_conditions(Conditions& out) const {
+  const auto lost = [](const std::string& what, const std::string& fix) {
+    return "this host's last change to the " + what +
+           " was lost, because another host changed them while the two were disconnected; " + fix;
+  };
+  if (own_changes_.is_lost(trust::ConfigKind::routes)) {
+    out.push_back(Condition::problem(
+        "routes-change-lost"_code,
+        lost("routes", "check weave route, then repeat that change or any weave route add")));
+  }
+  if (own_changes_.is_lost(trust::ConfigKind::rules)) {
+    out.push_back(Condition::problem(
+        "rules-change-lost"_code,
+        lost("access rules", "check weave policy show, then run weave policy apply")));
+  }
+  const auto has_routes = [](const auto& entry) {
+    const auto applied = trust::applied_in(entry.second.report.fields, trust::ConfigKind::routes);
+    return applied && !applied->detail.empty();
+  };
+  if (news().document(trust::ConfigKind::routes) == nullptr &&
+      !parts_.peer.node().members().follows_cluster() &&
+      std::ranges::any_of(news().reports(), has_routes)) {
+    out.push_back(
+        Condition::problem("routes-missing"_code,
+                           "other hosts have routes that this host lacks; if the admin key was "
+                           "replaced, repeat one weave route add on one of them"));
+  }
 }
 
 }  // namespace weft::daemon

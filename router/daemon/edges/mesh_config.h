@@ -9,6 +9,8 @@
 #include <string>
 #include <vector>
 
+#include "base/condition.h"
+#include "gossip/trust/config_history.h"
 #include "gossip/trust/report_fields.h"
 #include "router/daemon/edges/engine.h"
 
@@ -30,11 +32,12 @@ class MeshConfig {
   struct Parts {  // all of them outlive this
     Engine& engine;
     peer::Peer& peer;
+    StateWriter& state;
     std::function<std::string(PeerName)> nickname;  // empty: unknown
     std::function<bool(PeerName)> has_departed;     // although it is on the member list
     std::function<void(const crypto::HostKey& admin)> on_signed;
   };
-  explicit MeshConfig(Parts parts);
+  MeshConfig(Parts parts, const Bytes& own_changes);
   MeshConfig(const MeshConfig&) = delete;
   MeshConfig& operator=(const MeshConfig&) = delete;
 
@@ -55,9 +58,15 @@ class MeshConfig {
   Result<> set_applied(trust::ConfigKind kind, const trust::Applied& applied) {
     return set_field(trust::applied_tag(kind), trust::write(applied));
   }
+  // About changes of this host that have lost, and documents that it lacks.
+  void add_conditions(Conditions& out) const;
 
  private:
+  void follow_own_changes();
+
   Parts parts_;
+  trust::OwnChanges own_changes_;
+  Bytes stored_changes_;
   std::vector<std::function<void()>> handlers_;
 };
 

@@ -44,6 +44,7 @@ class StateWriter {
     http_proxy,
     living_claims,
     name_server,
+    own_changes,
     revoked,
     routes,
     signed_with,

@@ -140,6 +140,9 @@ class Store::Core {
     if (!given) return given.error();
     if (*given) state.given = std::string(as_text(**given));
     if (auto done = read_route_memory(handle(), state.routes); !done) return done.error();
+    auto changes = meta("own-changes");
+    if (!changes) return changes.error();
+    state.own_changes = changes->value_or(Bytes());
     auto proxy = meta("http-proxy");
     if (!proxy) return proxy.error();
     if (*proxy) state.http_proxy = as_text(**proxy);
@@ -467,6 +470,10 @@ Result<> Store::set_hosts(const std::vector<health::StoredHost>& hosts) {
 
 Result<> Store::set_route_memory(const RouteMemory& memory) {
   return core_->transaction([&] { return put_route_memory(core_->handle(), memory); });
+}
+
+Result<> Store::set_own_changes(ByteView changes) {
+  return core_->transaction([&] { return core_->put_meta("own-changes", changes); });
 }
 
 Result<> Store::set_signed_with(const crypto::HostKey& admin) {

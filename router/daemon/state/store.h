@@ -65,6 +65,7 @@ struct StoredState {
   std::vector<health::StoredHost> hosts;
   std::optional<crypto::HostKey> signed_with;  // the admin key that was last used on this host
   RouteMemory routes;
+  Bytes own_changes;  // see trust::OwnChanges
 };
 
 class Store {
@@ -102,6 +103,7 @@ class Store {
   Result<> set_attached(const std::set<std::string>& idents);
   Result<> set_hosts(const std::vector<health::StoredHost>& hosts);
   Result<> set_route_memory(const RouteMemory& memory);
+  Result<> set_own_changes(ByteView changes);
   Result<> set_signed_with(const crypto::HostKey& admin);
 
   // The key by which other hosts know this one; nothing before it was first stored.
