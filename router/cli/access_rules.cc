@@ -10,6 +10,7 @@
 #include "base/printable.h"
 #include "base/text.h"
 #include "router/cli/config_client.h"
+#include "router/cli/rule_names.h"
 #include "router/config/text_file.h"
 #include "router/rules/rule_set.h"
 
@@ -71,6 +72,42 @@ Result<void, Failure> check_intent(const RulesChange& change, const ConfigState&
   if (older.empty()) return {};
   return Failure{"these hosts run Weave or an older Weft, which cannot enforce access rules: " +
                  older + ". Upgrade them, or add --force to leave their containers unprotected"};
+}
+
+// Older versions have always accepted these names, so they are no reason to refuse a file.
+Result<void, Failure> bind_names(const Context& context, const RulesChange& change,
+                                 const ConfigState& state, rules::RuleSet& set) {
+  const std::string older = state.labels([](const HostProgress& host) {
+    return host.online && host.supported && !host.reads_newest_rules;
+  });
+  if (!older.empty() && set.names_internet() && !change.force) {
+    return Failure{"these hosts run an older Weft, which cannot read net:internet: " + older +
+                   ". Upgrade them, or add --force to let those lines allow nothing there"};
+  }
+  const auto report = Api(context).read({.target = "/report", .wants_json = true});
+  if (!report) {
+    context.err << "Names of dns-add allow nothing: " << report.error().text << "\n";
+    return {};
+  }
+  bind_dns_names(parse_json(*report), set);
+  if (!older.empty() && set.binds_names() && !change.force) {
+    context.err << "Names of dns-add and names with the domain allow nothing, because these hosts "
+                   "run an older Weft: "
+                << older << ". Upgrade them, and apply the file again.\n";
+    set.addresses.clear();
+    set.domain.clear();
+  }
+  const auto wrong = rules::parse_rule_set(rules::write_rule_set(set)).file.wrong;
+  if (wrong.empty()) return {};
+  return wrong_lines(change.file, wrong);
+}
+
+void print_bound_names(const Context& context, const rules::RuleSet& set) {
+  for (const auto& [name, addresses] : set.addresses) {
+    std::vector<std::string> texts;
+    std::ranges::transform(addresses, std::back_inserter(texts), &IpAddr::text);
+    context.err << printable(name) << " is bound to " << join(texts, ", ") << ".\n";
+  }
 }
 
 bool is_in_force(const ConfigState& state, const HostProgress& host) {
@@ -151,6 +188,9 @@ ExitCode apply_access_rules(const Context& context, const RulesChange& change) {
   if (const auto meant = check_intent(change, *before, set); !meant) {
     return context.fail(meant.error());
   }
+  if (const auto bound = bind_names(context, change, *before, set); !bound) {
+    return context.fail(bound.error());
+  }
   const auto after = replace_rules(client, *before, rules::write_rule_set(set), change);
   if (!after) return context.fail(after.error());
   if (context.json) {
@@ -159,6 +199,7 @@ ExitCode apply_access_rules(const Context& context, const RulesChange& change) {
     context.out << rules_summary(*after, set);
   }
   print_stragglers(context, *after, "access rules");
+  print_bound_names(context, set);
   print_unmatched_names(context);
   const bool everywhere = std::ranges::all_of(after->hosts, [&](const HostProgress& host) {
     return !host.online || is_in_force(*after, host);
@@ -201,6 +242,7 @@ ExitCode show_access_rules(const Context& context) {
     context.out << printable_lines(set.text) << std::flush;
     context.err << rules_summary(*state, set);
     print_stragglers(context, *state, "access rules");
+    print_bound_names(context, set);
     print_unmatched_names(context);
   }
   return ExitCode::done;

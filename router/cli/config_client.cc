@@ -22,6 +22,7 @@ HostProgress host_progress_in(const nlohmann::json& one) {
           .self = one.at("self"),
           .online = one.at("online"),
           .supported = one.at("supported"),
+          .reads_newest_rules = one.value("readsNewestRules", false),
           .applied = {.number = one.at("number"),
                       .problem = one.at("problem"),
                       .detail = from_hex(one.at("detail").get<std::string>()).value_or(Bytes())}};

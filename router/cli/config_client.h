@@ -20,6 +20,7 @@ struct HostProgress {
   bool self = false;
   bool online = false;
   bool supported = false;  // false for Weave and older versions of Weft, and while it is offline
+  bool reads_newest_rules = false;
   trust::Applied applied;  // number 0: it has reported nothing
 };
 

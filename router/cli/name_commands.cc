@@ -20,8 +20,6 @@ namespace weft::cli {
 
 namespace {
 
-// Weave's container for addresses that are no container's.
-constexpr std::string_view kNobody = "weave:extern";
 // For weaver any container, also one that has ended.
 constexpr std::string_view kWhoever = "_";
 
@@ -95,7 +93,7 @@ ExitCode add_names(const Context& context, const NameOptions& options) {
     command->addresses = std::move(*found);
   }
   const std::string container =
-      command->container ? command->container->ident : std::string(kNobody);
+      command->container ? command->container->ident : std::string(kExternalOwner);
   return context.finish(names->add(container, command->addresses, *name));
 }
 

@@ -9,6 +9,9 @@
 
 namespace weft::cli {
 
+// Weave's container for addresses that are no container's.
+inline constexpr std::string_view kExternalOwner = "weave:extern";
+
 class Names {
  public:
   // Asks for the domain. A Failure says why there are no names.

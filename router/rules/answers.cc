@@ -33,9 +33,10 @@ bool is_imagined(const End& end) {
 Result<std::vector<End>, Failure> ends_meant(const RuleSet& rules, const Directory& directory,
                                              std::string_view word, std::uint32_t number) {
   if (const auto address = IpAddr::parse(word)) return std::vector{directory.at(*address)};
-  const auto party = parse_party(word);
+  auto party = parse_party(word);
   if (!party) return party.error();
-  if (party->kind == Party::Kind::anything || party->kind == Party::Kind::block) {
+  party->name = rules.short_name(party->name);
+  if (party->kind != Party::Kind::containers && party->kind != Party::Kind::host) {
     return Failure{"'" + party->text() + "' is more than one address; write NAME, NAME@HOST, " +
                    "@HOST or an IP address"};
   }
@@ -51,6 +52,10 @@ Result<std::vector<End>, Failure> ends_meant(const RuleSet& rules, const Directo
   std::vector<End> out;
   for (const auto& [address, end] : directory.ends())
     if (judge.matches(*party, end)) out.push_back(end);
+  if (const auto named = rules.addresses.find(party->text()); named != rules.addresses.end()) {
+    for (const IpAddr& address : named->second)
+      out.push_back(directory.at(address));
+  }
   if (out.empty()) out.push_back(imagined(*party, host, number));
   return out;
 }

@@ -7,6 +7,15 @@ namespace weft::rules {
 
 Directory::Directory(const MeshView& view)
     : self_(view.self), range_(view.range), routes_(view.routes) {
+  not_internet_ = range_;
+  for (const char* special :
+       {"0.0.0.0/8", "10.0.0.0/8", "100.64.0.0/10", "127.0.0.0/8", "169.254.0.0/16",
+        "172.16.0.0/12", "192.168.0.0/16", "224.0.0.0/3", "::/3", "4000::/2", "8000::/1"}) {
+    if (const auto net = IpNet::parse(special)) not_internet_.push_back(*net);
+  }
+  for (const RoutedPrefix& route : routes_) {
+    if (route.prefix.prefix_len() != 0) not_internet_.push_back(route.prefix);
+  }
   std::map<std::string, std::size_t> uses;
   for (const Host& host : view.hosts)
     ++uses[host.nickname];
@@ -23,11 +32,19 @@ Directory::Directory(const MeshView& view)
       }
     }
   }
+  for (auto& [address, end] : ends_)
+    end.on_internet = is_on_internet(address);
+}
+
+bool Directory::is_on_internet(const IpAddr& address) const {
+  return std::ranges::none_of(not_internet_,
+                              [&](const IpNet& net) { return net.contains(address); });
 }
 
 End Directory::at(const IpAddr& address) const {
   const auto found = ends_.find(address);
-  return found == ends_.end() ? End{.address = address} : found->second;
+  return found == ends_.end() ? End{.address = address, .on_internet = is_on_internet(address)}
+                              : found->second;
 }
 
 bool Directory::in_range(const IpAddr& address) const {

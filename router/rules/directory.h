@@ -17,6 +17,7 @@ struct End {
   PeerName host{};       // that reports the address; unknown: none does
   bool is_host = false;  // it is the bridge's own
   std::vector<std::string> names{};
+  bool on_internet = false;
   bool is_container() const { return host.known() && !is_host; }
   friend bool operator==(const End&, const End&) = default;
 };
@@ -34,6 +35,8 @@ class Directory {
   bool in_range(const IpAddr& address) const;
   // The most specific one that leads to an address outside the range; nullptr: none.
   const RoutedPrefix* route_to(const IpAddr& address) const;
+  // Special and private addresses, the containers' range and the routed networks.
+  const std::vector<IpNet>& not_internet() const { return not_internet_; }
 
   // A word that means this host and no other: its nickname, or else its peer name.
   std::string host_word(PeerName host) const;
@@ -45,8 +48,10 @@ class Directory {
   std::string label_of(const End& end) const;
 
  private:
+  bool is_on_internet(const IpAddr& address) const;
+
   PeerName self_;
-  std::vector<IpNet> range_;
+  std::vector<IpNet> range_, not_internet_;
   std::vector<RoutedPrefix> routes_;
   std::map<IpAddr, End> ends_;
   std::map<PeerName, std::string> words_;

@@ -16,7 +16,9 @@ using std::string_view;
 constexpr std::array kProtocols{Protocol::tcp, Protocol::udp, Protocol::sctp, Protocol::icmp};
 constexpr string_view kArrow = "->";
 constexpr string_view kRuleForm = "write SOURCE -> TARGET [PORTS], as in: web -> db tcp/5432";
-constexpr string_view kPartyForm = "write NAME, NAME@HOST, *@HOST, @HOST, an IP block or *";
+constexpr string_view kPartyForm =
+    "write NAME, NAME@HOST, *@HOST, @HOST, an IP block, net:internet or *";
+constexpr string_view kInternet = "net:internet";
 constexpr string_view kPortForm = "write tcp/80, tcp/80,443, udp/5000-5100, tcp or icmp";
 constexpr std::size_t kQuotedMax = 60;
 // Beyond it nobody reads on, and a file of another kind would give thousands.
@@ -177,6 +179,7 @@ std::optional<Protocol> protocol_of(std::uint8_t number, Family family) {
 }
 
 std::string Party::text() const {
+  if (kind == Kind::internet) return std::string(kInternet);
   if (kind == Kind::block) {
     return block == IpNet::single(block.addr()) ? block.addr().text() : block.text();
   }
@@ -186,8 +189,9 @@ std::string Party::text() const {
 
 std::string parties_text(const std::vector<Party>& parties) {
   std::string out;
-  for (const Party& party : parties)
-    out += (out.empty() ? "" : ",") + party.text();
+  for (const Party& party : parties) {
+    if (!party.implied) out += (out.empty() ? "" : ",") + party.text();
+  }
   return out;
 }
 
@@ -226,6 +230,7 @@ bool is_host_word(std::string_view word) {
 
 Result<Party, Failure> parse_party(std::string_view word) {
   if (word == "*") return Party{};
+  if (lowered(word) == kInternet) return Party{Party::Kind::internet};
   const std::size_t at = word.find('@');
   const string_view name = word.substr(0, at);
   if (at == string_view::npos) {

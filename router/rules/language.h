@@ -21,11 +21,12 @@ inline constexpr std::size_t kNameMax = 253;
 
 // A source or target.
 struct Party {
-  enum class Kind : std::uint8_t { anything, containers, host, block };
+  enum class Kind : std::uint8_t { anything, containers, host, block, internet };
   Kind kind = Kind::anything;
   std::string name{};  // of containers, in lower case; empty: all of `host`
   std::string host{};  // as written; empty: any
   IpNet block{};
+  bool implied = false;  // not written: it is an address that a name is bound to
   std::string text() const;
   friend auto operator<=>(const Party&, const Party&) = default;
 };

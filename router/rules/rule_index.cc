@@ -64,6 +64,7 @@ RuleIndex::RuleIndex(const RuleSet& set) : multicast_(set.file.multicast) {
 RuleIndex::PartyIds RuleIndex::intern(const RuleSet& set, const std::vector<Party>& parties) {
   PartyIds out;
   for (Party party : parties) {
+    party.implied = false;
     if (!party.host.empty()) party.host = set.host(party.host).text();
     if (party.kind == Party::Kind::block) prefix_lengths_.insert(party.block.prefix_len());
     const auto [at, added] = ids_.try_emplace(party, static_cast<PartyId>(parties_.size()));
@@ -92,6 +93,7 @@ RuleIndex::PartyIds RuleIndex::naming(const End& end) const {
 RuleIndex::PartyIds RuleIndex::matching(const End& end, const std::vector<IpNet>& range) const {
   PartyIds out = naming(end);
   add_if_known({.kind = Party::Kind::anything}, out);
+  if (end.on_internet) add_if_known({.kind = Party::Kind::internet}, out);
   for (const unsigned length : prefix_lengths_) {
     const auto net = IpNet::make(end.address, length);
     if (net && block_means(net->subnet(), end.address, range)) {

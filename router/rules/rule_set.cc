@@ -18,7 +18,11 @@ void read_header(std::string_view header, RuleSet& out) {
   for (const std::string_view line : split(header, '\n')) {
     if (line == kAuditLine) out.mode = Mode::audit;
     const std::vector<std::string_view> words = split(line, ' ');
-    if (words.size() != 3 || words[0] != "host") continue;
+    if (words.size() == 2 && words[0] == "domain") out.domain = words[1];
+    if (words.size() != 3) continue;
+    const auto address = words[0] == "name" ? IpAddr::parse(words[2]) : std::nullopt;
+    if (address) out.addresses[std::string(words[1])].insert(*address);
+    if (words[0] != "host") continue;
     const auto name = PeerName::parse(words[2]);
     if (name && name->known()) out.hosts.emplace(words[1], *name);
   }
@@ -33,6 +37,37 @@ std::string unbound_host(const Rule& rule, const RuleSet& set) {
   return "";
 }
 
+// Adds to `count`, and stops adding parties at the limit.
+void resolve_names(const RuleSet& set, std::vector<Party>& parties, std::size_t& count) {
+  std::vector<Party> implied;
+  for (Party& party : parties) {
+    if (party.name.empty()) continue;
+    party.name = set.short_name(std::move(party.name));
+    const auto bound = set.addresses.find(party.name);
+    if (bound == set.addresses.end() || !party.host.empty()) continue;
+    count += bound->second.size();
+    if (count > kImpliedMax) continue;
+    for (const IpAddr& address : bound->second)
+      implied.push_back(
+          {.kind = Party::Kind::block, .block = IpNet::single(address), .implied = true});
+  }
+  parties.insert(parties.end(), implied.begin(), implied.end());
+}
+
+void resolve_names(RuleSet& set) {
+  std::size_t count = 0;
+  for (Rule& rule : set.file.rules) {
+    const bool fitted = count <= kImpliedMax;
+    resolve_names(set, rule.sources, count);
+    resolve_names(set, rule.targets, count);
+    if (fitted && count > kImpliedMax) {
+      set.file.wrong.push_back({rule.line, "the names of dns-add stand for more than " +
+                                               std::to_string(kImpliedMax) +
+                                               " addresses in all; write IP blocks"});
+    }
+  }
+}
+
 }  // namespace
 
 PeerName RuleSet::host(const std::string& word) const {
@@ -40,10 +75,28 @@ PeerName RuleSet::host(const std::string& word) const {
   return found == hosts.end() ? PeerName() : found->second;
 }
 
+std::string RuleSet::short_name(std::string name) const {
+  if (domain.empty() || !name.ends_with("." + domain)) return name;
+  std::string rest = name.substr(0, name.size() - domain.size() - 1);
+  return is_container_name(rest) ? rest : name;
+}
+
+bool RuleSet::names_internet() const {
+  return std::ranges::any_of(file.rules, [](const Rule& rule) {
+    return std::ranges::count(rule.sources, Party::Kind::internet, &Party::kind) != 0 ||
+           std::ranges::count(rule.targets, Party::Kind::internet, &Party::kind) != 0;
+  });
+}
+
 std::string write_rule_set(const RuleSet& set) {
   std::string out = std::string(set.mode == Mode::audit ? kAuditLine : kEnforceLine) + "\n";
   for (const auto& [word, name] : set.hosts)
     out += "host " + word + " " + name.text() + "\n";
+  if (!set.domain.empty()) out += "domain " + set.domain + "\n";
+  for (const auto& [name, addresses] : set.addresses) {
+    for (const IpAddr& address : addresses)
+      out += "name " + name + " " + address.text() + "\n";
+  }
   return out + "\n" + set.text;
 }
 
@@ -62,6 +115,7 @@ RuleSet parse_rule_set(std::string_view document) {
     if (!host.empty()) out.file.wrong.push_back({rule.line, "the host " + host + " is unknown"});
     return !host.empty();
   });
+  resolve_names(out);
   return out;
 }
 

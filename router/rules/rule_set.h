@@ -5,6 +5,7 @@
 #pragma once
 
 #include <map>
+#include <set>
 #include <string>
 #include <string_view>
 
@@ -15,14 +16,24 @@ namespace weft::rules {
 
 enum class Mode : std::uint8_t { enforce, audit };
 
+// Hosts report the syntax that they read. This one has net:internet, `addresses` and `domain`.
+inline constexpr std::uint8_t kSyntax = 2;
+// Of bound addresses, counted for each mention of their name.
+inline constexpr std::size_t kImpliedMax = 20'000;
+
 struct RuleSet {
   Mode mode = Mode::enforce;
-  std::map<std::string, PeerName> hosts;  // by the word behind '@'
-  std::string text;                       // normalized
-  RuleFile file;                          // parsed from it
+  std::map<std::string, PeerName> hosts;                // by the word behind '@'
+  std::map<std::string, std::set<IpAddr>> addresses{};  // that a name means beside its containers
+  std::string domain{};  // "weave.local", which names may end with; empty: none does
+  std::string text;      // normalized
+  RuleFile file;         // parsed from it
 
   // The unknown peer, which matches nothing, for a word that is not bound.
   PeerName host(const std::string& word) const;
+  std::string short_name(std::string name) const;
+  bool names_internet() const;
+  bool binds_names() const { return !addresses.empty() || !domain.empty(); }
 };
 
 std::string write_rule_set(const RuleSet& set);

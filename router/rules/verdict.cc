@@ -73,6 +73,8 @@ bool Judge::matches(const Party& party, const End& end) const {
       return end.is_container() &&
              (party.name.empty() || std::ranges::count(end.names, party.name) != 0) &&
              (party.host.empty() || rules_.host(party.host) == end.host);
+    case Party::Kind::internet:
+      return end.on_internet;
     case Party::Kind::block:
       break;
   }

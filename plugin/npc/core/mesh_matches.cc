@@ -117,6 +117,9 @@ MeshMatches::Matches MeshMatches::matches_of(Direction direction,
     if (party.kind == rules::Party::Kind::anything) return {""};
     if (is_named(party)) {
       names.push_back(id);
+    } else if (party.kind == rules::Party::Kind::internet) {
+      IpBlock& block = blocks.emplace_back(IpBlock{IpNet::all(family_), directory_.not_internet()});
+      std::erase_if(block.except, [this](const IpNet& net) { return net.family() != family_; });
     } else if (party.block.family() == family_) {
       IpBlock& block = blocks.emplace_back(IpBlock{party.block, {}});
       if (party.block.prefix_len() != 0) continue;

@@ -43,7 +43,7 @@ void NodePolicy::on_mesh(TimePoint now, std::shared_ptr<const MeshRules> next) {
   s.kind_synced.fill(true);
   const bool new_rules = !before || before->stamp != s.mesh->stamp;
   if (new_rules) s.rule_index = rules::RuleIndex(s.mesh->set);
-  s.stale = s.stale || new_rules || old.range() != directory.range() ||
+  s.stale = s.stale || new_rules || old.not_internet() != directory.not_internet() ||
             (s.wanted.has_resolved_names && old.ends() != directory.ends());
   s.hurry(now);
 }

@@ -135,6 +135,8 @@ std::vector<std::string> AccessRules::unmatched_names() const {
     }
   }
   names.erase("");
+  for (const auto& [name, addresses] : rules_->addresses)
+    names.erase(name);
   for (const rules::Host& host : enforcement_->view().hosts) {
     for (const rules::Container& container : host.inventory.containers) {
       for (const std::string& name : container.names)
@@ -162,11 +164,16 @@ AccessRulesStatus AccessRules::status(gossip::Detail detail) const {
   out.closed = closed();
   out.key_replaced = !news.is_admin(document->admin);
   if (detail == gossip::Detail::full) out.unmatched_names = unmatched_names();
+  const bool has_bindings = rules_->binds_names();
   for (const ConfigHost& host : parts_.config.hosts(trust::ConfigKind::rules)) {
     if (!host.online) continue;
     std::string problem = "the newest rules have not arrived there";
     if (!host.supported) problem = "Weave and older versions of Weft cannot enforce them; upgrade";
     if (host.applied && host.applied->number >= document->number) problem = host.applied->problem;
+    // Older versions skip the header's lines without a word.
+    if (problem.empty() && has_bindings && !host.reads_newest_rules) {
+      problem = "its version ignores names of dns-add and names with the domain; upgrade";
+    }
     if (host.name == parts_.config.self() && enforcement_) problem = enforcement_->problem();
     out.hosts.push_back({.name = host.name,
                          .nickname = host.nickname,

@@ -6,8 +6,17 @@
 #include <utility>
 
 #include "base/printable.h"
+#include "router/rules/rule_set.h"
 
 namespace weft::daemon {
+namespace {
+
+bool reads_newest_rules(const trust::HostReport& report) {
+  const auto field = report.fields.find(trust::kRulesSyntaxTag);
+  return field != report.fields.end() && Reader(field->second).u8() >= rules::kSyntax;
+}
+
+}  // namespace
 
 MeshConfig::MeshConfig(Parts parts, const Bytes& own_changes)
     : parts_(std::move(parts)), own_changes_(own_changes), stored_changes_(own_changes) {
@@ -40,6 +49,8 @@ std::vector<ConfigHost> MeshConfig::hosts(trust::ConfigKind kind) const {
                     .online = name == self() || node.reachable(name),
                     .supported = name == self() || reports ||
                                  (record != nullptr && peer::announces_config(*record))};
+    host.reads_newest_rules = name == self() || (held != news().reports().end() &&
+                                                 reads_newest_rules(held->second.report));
     if (reports) host.applied = trust::applied_in(held->second.report.fields, kind);
     if (host.applied) host.applied->problem = printable(host.applied->problem);
     out.push_back(std::move(host));
@@ -64,6 +75,11 @@ Result<> MeshConfig::offer(const trust::ConfigDocument& document,
 Result<> MeshConfig::set_field(std::uint8_t tag, std::optional<Bytes> value) {
   Result<> done;
   parts_.engine.with_peer([&](TimePoint now, auto&) {
+    // It never changes, and beside another field it costs no report of its own.
+    if (value && !std::exchange(reported_syntax_, true)) {
+      static_cast<void>(
+          parts_.peer.set_report_field(now, trust::kRulesSyntaxTag, Bytes{Byte{rules::kSyntax}}));
+    }
     done = parts_.peer.set_report_field(now, tag, std::move(value));
   });
   return done;

@@ -24,6 +24,7 @@ struct ConfigHost {
   // It reads the channel. Weave and older versions of Weft do not; of an offline host it is
   // unknown.
   bool supported = false;
+  bool reads_newest_rules = false;        // see rules::kSyntax
   std::optional<trust::Applied> applied;  // by its present run, with a printable problem
 };
 
@@ -67,6 +68,7 @@ class MeshConfig {
   Parts parts_;
   trust::OwnChanges own_changes_;
   Bytes stored_changes_;
+  bool reported_syntax_ = false;
   std::vector<std::function<void()>> handlers_;
 };
 

@@ -17,10 +17,15 @@ constexpr unsigned kDocumentUnsaved = 507;
 
 nlohmann::json config_host_json(const ConfigHost& host, PeerName self) {
   const trust::Applied applied = host.applied.value_or(trust::Applied{});
-  return {{"name", host.name.text()},    {"nickname", host.nickname},
-          {"self", host.name == self},   {"online", host.online},
-          {"supported", host.supported}, {"number", applied.number},
-          {"problem", applied.problem},  {"detail", to_hex(applied.detail)}};
+  return {{"name", host.name.text()},
+          {"nickname", host.nickname},
+          {"self", host.name == self},
+          {"online", host.online},
+          {"supported", host.supported},
+          {"number", applied.number},
+          {"problem", applied.problem},
+          {"detail", to_hex(applied.detail)},
+          {"readsNewestRules", host.reads_newest_rules}};
 }
 
 HttpResponse config_reply(const MeshConfig& config, const HttpRequest& request) {

@@ -178,6 +178,27 @@ TEST_CASE("mesh compiler: merged chains and the index allow exactly what the lin
   }
 }
 
+TEST_CASE("mesh compiler: net:internet has neither private nor routed addresses") {
+  MeshRules mesh = mesh_with(0, "* -> net:internet tcp/80");
+  mesh.directory = rules::Directory({.self = kHere,
+                                     .range = {*IpNet::parse("2001:db8:32::/64")},
+                                     .routes = {{IpNet::all(Family::ipv4), {kThere}},
+                                                {*IpNet::parse("203.0.113.0/24"), {kThere}}}});
+  const CompiledMesh compiled(mesh);
+  const std::map<std::string, bool> expected{{"198.51.100.1", true}, {"2001:db8::1", true},
+                                             {"203.0.113.1", false}, {"192.168.1.1", false},
+                                             {"169.254.1.1", false}, {"2001:db8:32::1", false},
+                                             {"fd00::1", false}};
+  for (const auto& [text, allowed] : expected) {
+    const IpAddr to = *IpAddr::parse(text), from = address_of(to.family(), 32, 1);
+    const rules::Attempt attempt{mesh.directory.at(from), mesh.directory.at(to),
+                                 rules::Protocol::tcp, 80};
+    CHECK(rules::Judge(mesh.set, mesh.directory).decide(attempt).allowed == allowed);
+    CHECK(compiled.index.allows(attempt, mesh.directory.range()) == allowed);
+    CHECK(compiled.loaded(to.family()).pass("judge", {from, to, 6, 80}).accepted == allowed);
+  }
+}
+
 TEST_CASE("mesh compiler: many combinations of few peers give each peer its own ports") {
   SeededRng rng(1);
   std::string text;
