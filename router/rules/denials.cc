@@ -2,6 +2,7 @@
 #include "router/rules/denials.h"
 
 #include <algorithm>
+#include <set>
 
 namespace weft::rules {
 
@@ -29,6 +30,36 @@ std::string obstacle(const Directory& directory, const Attempt& attempt) {
   }
   return "";
 }
+
+// Compose numbers its containers, so a rule should name their service. Docker's containers have the
+// aliases SERVICE and PROJECT-SERVICE.
+class SuggestedNames {
+ public:
+  explicit SuggestedNames(const Directory& directory) : directory_(directory) {
+    for (const auto& [address, end] : directory.ends()) {
+      for (const std::string& name : end.names)
+        ++uses_[name];
+    }
+  }
+
+  std::string of(const End& end) {
+    for (std::size_t i = 1; i < end.names.size(); ++i) {
+      const std::string& qualified = end.names[i];
+      for (auto dash = qualified.find('-'); dash != std::string::npos;
+           dash = qualified.find('-', dash + 1)) {
+        const std::string service = qualified.substr(dash + 1);
+        if (std::ranges::count(end.names, service) == 0) continue;
+        // Another project may have a service of that name.
+        return uses_[service] == uses_[qualified] ? service : qualified;
+      }
+    }
+    return directory_.word_for(end);
+  }
+
+ private:
+  const Directory& directory_;
+  std::map<std::string, std::size_t> uses_;
+};
 
 // They come in order.
 void add_port(std::vector<Ports>& ports, Protocol protocol, std::uint16_t port) {
@@ -58,23 +89,27 @@ void Denials::add(const Directory& directory, const Attempt& attempt) {
 std::vector<std::string> Denials::suggest(const RuleSet& rules, const Directory& directory) const {
   const Judge judge(rules, directory);
   std::vector<std::string> out;
-  std::map<std::string, std::vector<Ports>> wanted;  // by "web -> db"
+  SuggestedNames names(directory);
+  std::map<std::string, std::set<std::pair<Protocol, std::uint16_t>>> wanted;  // by "web -> db"
   std::map<std::string, std::string> remarks;
   bool multicast = false;
   for (const auto& [kind, seen] : seen_) {
     if (judge.decide(seen.last).allowed) continue;
     multicast = multicast || seen.last.to.address.multicast();
     if (!can_be_allowed(directory, seen.last)) continue;
-    const std::string ends = kind.from + " -> " + kind.to;
+    const std::string ends = names.of(seen.last.from) + " -> " + names.of(seen.last.to);
     if (kind.protocol) {
-      add_port(wanted[ends], *kind.protocol, kind.port);
+      wanted[ends].emplace(*kind.protocol, kind.port);
       remarks[ends] = obstacle(directory, seen.last);
     } else {
       out.push_back("# " + ends +
                     "  # another IP protocol, which only a line without ports allows");
     }
   }
-  for (const auto& [ends, ports] : wanted) {
+  for (const auto& [ends, numbers] : wanted) {
+    std::vector<Ports> ports;
+    for (const auto& [protocol, number] : numbers)
+      add_port(ports, protocol, number);
     for (auto at = ports.begin(); at != ports.end();) {
       const auto end = at + std::min<std::ptrdiff_t>(kListMax, ports.end() - at);
       out.push_back(ends + " " + ports_text({at, end}) + remarks[ends]);

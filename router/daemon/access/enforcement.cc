@@ -264,6 +264,9 @@ void Enforcement::add_registered(OwnContainers& own) const {
   for (const auto& [id, container] : *parts_.docker.containers()) {
     own.addresses.insert(container.running_addresses.begin(), container.running_addresses.end());
     own.names.insert(container.names.begin(), container.names.end());
+    if (container.service.empty()) continue;
+    for (const IpAddr& address : container.running_addresses)
+      own.names.insert({address, container.service + "." + own.domain, true});
   }
 }
 

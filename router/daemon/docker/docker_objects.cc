@@ -201,6 +201,8 @@ std::optional<DockerContainer> parse_container(std::string_view json_text, const
   const std::string name = docker_text(docker_part(container, "Name"));
   DockerContainer out{
       .name = name.substr(name.starts_with('/') ? 1 : 0), .addresses = {}, .names = {}};
+  out.service = docker_text(
+      docker_part(docker_part(docker_part(container, "Config"), "Labels"), kComposeService));
   for (const DockerJson& network :
        docker_part(docker_part(container, "NetworkSettings"), "Networks")) {
     if (const auto fixed = fixed_address(network, scope.range)) out.addresses.insert(*fixed);

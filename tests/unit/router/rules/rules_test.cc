@@ -183,5 +183,39 @@ TEST_CASE("rules: test: agrees with a model on generated rules and containers") 
   }
 }
 
+TEST_CASE("rules: suggestions name Compose's services, with the project where it is needed") {
+  const auto address = [](std::uint32_t number) {
+    return IpAddr(Ipv4Addr{0x0a200000 + number});
+  };
+  const Inventory inventory{.containers = {{{address(1)}, {"shop-web-1", "shop-web", "web"}},
+                                           {{address(2)}, {"shop-web-run-c0bf", "shop-web", "web"}},
+                                           {{address(3)}, {"shop-db-1", "db", "shop-db"}},
+                                           {{address(4)}, {"blog-db-1", "blog-db", "db"}}}};
+  const Directory directory({.hosts = {{PeerName::from_u48(2), "h1", inventory}}});
+  Denials denials;
+  for (const std::uint32_t from : {1U, 2U})
+    denials.add(directory,
+                {directory.at(address(from)), directory.at(address(3)), Protocol::tcp, 6379});
+  CHECK(denials.suggest({}, directory) == std::vector<std::string>{"web -> shop-db tcp/6379"});
+}
+
+TEST_CASE("rules: bound names match their addresses, up to a limit") {
+  RuleSet set{.domain = "weave.local", .text = "* -> nas.weave.local\n"};
+  for (std::uint32_t i = 0; i < 100; ++i)
+    set.addresses["nas"].insert(Ipv4Addr{0xc0a80200 + i});
+  const auto allows = [&set](const char* target) {
+    return test_connection(parse_rule_set(write_rule_set(set)), {}, {"web", target, "tcp/1"})
+        ->allowed;
+  };
+  CHECK(allows("nas"));
+  CHECK(allows("192.168.2.99"));
+  CHECK_FALSE(allows("192.168.2.100"));
+  for (std::size_t i = 1; i < kImpliedMax / 100; ++i)
+    set.text += "a -> nas\n";
+  CHECK(parse_rule_set(write_rule_set(set)).file.wrong.empty());
+  set.text += "b -> nas\nc -> nas\n";
+  CHECK(parse_rule_set(write_rule_set(set)).file.wrong.size() == 1);
+}
+
 }  // namespace
 }  // namespace weft::rules
