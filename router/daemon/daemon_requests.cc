@@ -150,6 +150,9 @@ void Daemon::start_reports() {
 }
 
 void Daemon::start_names() {
+  const auto routes = [this] {
+    return routes_ ? std::span(routes_->decisions()) : std::span<const routes::Decision>();
+  };
   names_ = std::make_unique<NameService>(NameService::Parts{.options = options_,
                                                             .stored = stored_,
                                                             .loop = loop_,
@@ -159,7 +162,8 @@ void Daemon::start_names() {
                                                             .state = state_,
                                                             .control = *this,
                                                             .rng = rng_,
-                                                            .sockets = sockets_});
+                                                            .sockets = sockets_,
+                                                            .routes = routes});
   docker_ = std::make_unique<DockerService>(DockerService::Parts{.options = options_,
                                                                  .stored = stored_,
                                                                  .peer = *peer_,

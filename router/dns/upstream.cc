@@ -39,6 +39,12 @@ bool Upstream::ask(IpAddr client, bool stream, ByteView message, Done done) {
   return true;
 }
 
+bool Upstream::is_silent() const {
+  constexpr std::size_t kUnansweredMin = 3;
+  return unanswered_ >= kUnansweredMin &&
+         parts_.loop.now() < unanswered_at_ + kSilenceRememberedFor;
+}
+
 void Upstream::carry_out(dns::Forwarding::Steps steps) {
   // `steps` grows during the loop: a server that cannot be reached makes way for the next.
   for (std::size_t i = 0; i < steps.size(); ++i) {
@@ -46,6 +52,8 @@ void Upstream::carry_out(dns::Forwarding::Steps steps) {
     const auto found = pending_.find(question);
     if (found == pending_.end()) continue;
     if (!server) {
+      ++unanswered_;
+      unanswered_at_ = parts_.loop.now();
       finish(question, std::nullopt);
     } else if (!ask_one({question, *server}, found->second)) {
       forwarding_.on_failure(parts_.loop.now(), question, *server, steps);
@@ -91,6 +99,7 @@ void Upstream::on_connected(Asked asked, std::unique_ptr<io::TcpStream> stream) 
 void Upstream::on_answer(Asked asked, ByteView answer) {
   const auto found = pending_.find(asked.question);
   if (found == pending_.end() || !dns::answers(found->second.message, answer)) return;
+  unanswered_ = 0;
   const dns::Rcode rcode = dns::rcode_of(answer);
   if (rcode == dns::Rcode::server_failure || rcode == dns::Rcode::refused) {
     return on_failure(asked);

@@ -41,6 +41,8 @@ class Upstream {
   // inside this call.
   bool ask(IpAddr client, bool stream, ByteView message, Done done);
   bool has_servers() const { return !parts_.servers().empty(); }
+  // Whether the last few queries, one of them within a minute, have got no reply at all.
+  bool is_silent() const;
   std::size_t open() const { return forwarding_.open(); }
 
  private:
@@ -73,6 +75,8 @@ class Upstream {
 
   Parts parts_;
   dns::Forwarding forwarding_;
+  std::size_t unanswered_ = 0;
+  TimePoint unanswered_at_;
   Servers servers_;  // of the latest query
   std::map<dns::OpenQuestion, Pending> pending_;
   io::TcpConnector connector_;

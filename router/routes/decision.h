@@ -100,6 +100,7 @@ struct Decision {
   std::vector<Protected> spared;  // inside the prefix, and not routed
 
   bool is_default() const { return wanted.prefix.prefix_len() == 0; }
+  bool is_our_exit() const { return is_default() && !pieces.empty(); }
 };
 
 // One decision for each, in their order.

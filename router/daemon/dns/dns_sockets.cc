@@ -35,6 +35,10 @@ DnsSockets::DnsSockets(const Parts& parts)
                         .rng = parts.rng,
                         .servers = [this] { return without_ours(parts_.docker.servers); },
                         .patience = parts.options.dns.patience}),
+      exit_upstream_({.loop = parts.loop,
+                      .rng = parts.rng,
+                      .servers = [this] { return exit_servers(); },
+                      .patience = parts.options.dns.patience}),
       server_({.loop = parts.loop,
                .zone = zone_,
                .upstream = host_upstream_,
@@ -56,6 +60,21 @@ dns::Upstream::Servers DnsSockets::without_ours(dns::Upstream::Servers servers) 
   return servers;
 }
 
+bool DnsSockets::uses_exit() const {
+  return parts_.options.dns.via_exit &&
+         std::ranges::any_of(parts_.routes(), &routes::Decision::is_our_exit);
+}
+
+// None while the exit host is down: the queries must not leave another way.
+dns::Upstream::Servers DnsSockets::exit_servers() const {
+  constexpr std::uint16_t kDnsPort = 53;
+  for (const routes::Decision& route : parts_.routes()) {
+    if (route.is_our_exit() && route.next_hop)
+      return {io::StreamAddress{Endpoint{*route.next_hop, kDnsPort}}};
+  }
+  return {};
+}
+
 dns::Client DnsSockets::classify(const IpAddr& client) {
   const auto& ipam = parts_.options.ipam;
   if (ipam && any_contains(ipam->mapping.of(ipam->range), client)) return dns::Client::mesh;
@@ -68,14 +87,19 @@ dns::Client DnsSockets::classify(const IpAddr& client) {
   }
   // Docker masquerades what the host sends to the bridge's address, so it has another source.
   if (std::ranges::count(local_.own, client) != 0) return dns::Client::host;
-  if (!any_contains(local_.containers, client) || any_contains(parts_.docker.internal, client)) {
-    return dns::Client::stranger;
+  if (any_contains(parts_.docker.internal, client)) return dns::Client::stranger;
+  if (!any_contains(local_.containers, client)) {
+    const bool routed = std::ranges::any_of(parts_.routes(), [&](const routes::Decision& route) {
+      return !route.is_default() && route.wanted.prefix.contains(client);
+    });
+    return routed ? dns::Client::container : dns::Client::stranger;
   }
   return parts_.docker.search_mesh ? dns::Client::searching_container : dns::Client::container;
 }
 
 // Containers on the host's network look like the host.
 dns::Upstream* DnsSockets::upstream_of(const IpAddr& client, dns::Client kind) {
+  if (kind == dns::Client::mesh && uses_exit()) return &exit_upstream_;
   const DockerClients& docker = parts_.docker;
   const auto has_client = [&](const Cidr& range) {
     return IpNet(range).contains(client);

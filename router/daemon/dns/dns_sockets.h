@@ -3,7 +3,9 @@
 // are.
 #pragma once
 
+#include <functional>
 #include <optional>
+#include <span>
 #include <string>
 #include <vector>
 
@@ -11,6 +13,7 @@
 #include "router/dns/resolv_conf.h"
 #include "router/dns/server.h"
 #include "router/host/linux/container_subnets.h"
+#include "router/routes/decision.h"
 
 namespace weft::daemon {
 
@@ -23,6 +26,8 @@ struct DockerClients {
   bool search_mesh = false;  // all containers have the mesh's domain in their search list
 };
 
+using CurrentRoutes = std::function<std::span<const routes::Decision>()>;
+
 class DnsSockets {
  public:
   // All outlive this.
@@ -33,6 +38,7 @@ class DnsSockets {
     const dns::Directory& directory;
     const DockerClients& docker;
     io::SocketStore& store;
+    CurrentRoutes routes;
   };
   explicit DnsSockets(const Parts& parts);
 
@@ -40,8 +46,11 @@ class DnsSockets {
   dns::Upstream::Servers host_servers();
   const dns::ResolvConf& resolv_conf() const { return resolv_conf_; }
   dns::Server& server() { return server_; }
+  bool is_exit_silent() const { return uses_exit() && exit_upstream_.is_silent(); }
 
  private:
+  bool uses_exit() const;
+  dns::Upstream::Servers exit_servers() const;
   dns::Upstream::Servers without_ours(dns::Upstream::Servers servers) const;
   dns::Client classify(const IpAddr& client);
   dns::Upstream* upstream_of(const IpAddr& client, dns::Client kind);
@@ -52,6 +61,7 @@ class DnsSockets {
   dns::ResolvConf resolv_conf_;
   dns::Upstream host_upstream_;
   dns::Upstream docker_upstream_;
+  dns::Upstream exit_upstream_;
   dns::Server server_;
   linux_net::LocalSources local_;
   std::optional<TimePoint> listed_at_;

@@ -45,6 +45,7 @@ NameService::NameService(const Parts& parts)
       control_(parts.control),
       rng_(parts.rng),
       store_(parts.sockets),
+      routes_(parts.routes),
       mapping_(mapping_of(parts.options)),
       bridge_(parts.options.bridge),
       switch_(parts.stored.name_server),
@@ -187,7 +188,8 @@ void NameService::follow_addresses() {
                                                        .rng = rng_,
                                                        .directory = peer_.names()->table().living(),
                                                        .docker = docker_,
-                                                       .store = store_});
+                                                       .store = store_,
+                                                       .routes = routes_});
     if (hold_until_) sockets_->server().hold();
   }
   std::map<Endpoint, std::optional<IpNet>> wanted;

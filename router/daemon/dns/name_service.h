@@ -38,6 +38,7 @@ class NameService final : public NameControl {
     Control& control;
     Rng& rng;
     io::SocketStore& sockets;
+    CurrentRoutes routes;
   };
   explicit NameService(const Parts& parts);
   ~NameService() override;
@@ -94,6 +95,7 @@ class NameService final : public NameControl {
   Control& control_;
   Rng& rng_;
   io::SocketStore& store_;
+  CurrentRoutes routes_;
   DockerClients docker_;
   AddressMapping mapping_;
   std::string bridge_;

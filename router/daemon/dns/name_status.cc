@@ -89,6 +89,13 @@ Conditions NameService::server_problems() const {
                                " cannot be resolved: " + sockets_->resolv_conf().path() +
                                " has no usable DNS server other than weaver; see --resolv-conf"));
   }
+  if (sockets_ && sockets_->is_exit_silent()) {
+    out.push_back(
+        Condition::problem("dns-exit-silent"_code,
+                           "containers cannot resolve outside names, because the exit host does "
+                           "not answer DNS queries; set dns = true there, and let access rules and "
+                           "its firewall allow udp/53 and tcp/53 from this host"));
+  }
   if (!resolver_problem_.empty())
     out.push_back(Condition::problem("dns-host-resolver"_code, resolver_problem_));
   return out;

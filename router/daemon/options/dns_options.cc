@@ -93,6 +93,8 @@ void take_times(const GivenDns& given, DnsOptions& out) {
 void declare_dns(CLI::App& app, GivenDns& given) {
   app.add_flag("--dns", given.serve, "Serve DNS for containers on port 53 of the bridge");
   app.add_flag("--no-dns", given.no_dns, "Disable DNS: neither register nor replicate names");
+  app.add_flag("--dns-via-exit", given.via_exit,
+               "Resolve containers' outside names on their exit host");
   app.add_option("--dns-domain", given.domain, "Domain of container names (default: weave.local.)")
       ->type_name("DOMAIN");
   app.add_option("--dns-listen-address", given.listen,
@@ -111,6 +113,7 @@ DnsOptions dns_options(const GivenDns& given) {
   DnsOptions out;
   out.names = !given.no_dns;
   out.serve = given.serve && out.names;
+  out.via_exit = given.via_exit;
   if (!given.domain.empty()) take_domain(given.domain, out);
   if (!given.listen.empty()) take_listen_address(given.listen, out);
   take_times(given, out);

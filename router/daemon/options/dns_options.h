@@ -18,8 +18,9 @@ class App;
 namespace weft::daemon {
 
 struct DnsOptions {
-  bool names = true;   // false: this host neither has names nor hears of others'
-  bool serve = false;  // open port 53; `weave setup` does so, too
+  bool names = true;      // false: this host neither has names nor hears of others'
+  bool serve = false;     // open port 53; `weave setup` does so, too
+  bool via_exit = false;  // containers behind an exit host use its upstream servers
   std::string domain = "weave.local.";
   std::uint32_t ttl = 1;  // seconds
   std::chrono::milliseconds patience{5000};
@@ -31,7 +32,7 @@ struct DnsOptions {
 };
 
 struct GivenDns {
-  bool serve = false, no_dns = false;
+  bool serve = false, no_dns = false, via_exit = false;
   std::string domain, listen, ttl, patience, resolv_conf;
 };
 

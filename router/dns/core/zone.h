@@ -24,7 +24,7 @@ struct ZoneConfig {
 enum class Client : std::uint8_t {
   mesh,       // full and short names; names with dots unless other servers know them
   host,       // full names; short ones unless other servers know them
-  container,  // on another network of this host: full names
+  container,  // on another network of this host, or on a routed one: full names
   // The same with the mesh's domain in its search list, which makes short names of full ones: none.
   searching_container,
   stranger,  // full names, and no other server is asked for it
