@@ -205,6 +205,7 @@ std::optional<DockerContainer> parse_container(std::string_view json_text, const
       docker_part(docker_part(docker_part(container, "Config"), "Labels"), kComposeService));
   for (const DockerJson& network :
        docker_part(docker_part(container, "NetworkSettings"), "Networks")) {
+    ++out.network_count;
     if (const auto fixed = fixed_address(network, scope.range)) out.addresses.insert(*fixed);
     const auto address = running_address(network, scope.range);
     if (!address) continue;

@@ -37,6 +37,7 @@ struct DockerContainer {
   std::optional<MacAddr> mac{};
   std::vector<IpAddr> running_addresses{};
   std::vector<std::string> namespaces{};
+  std::size_t network_count = 0;
   std::string service{};  // of Compose. After `docker compose run` it is not among its DNS names
 };
 

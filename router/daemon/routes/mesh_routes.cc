@@ -212,6 +212,11 @@ host_watch::Finding MeshRoutes::install() {
   reader_.on_installed(around_.mesh_routes);
   obstacles_ = find_route_obstacles(decisions_, plan, around_);
   unguarded_ = plan.unguarded;
+  bypassing_.clear();
+  if (parts_.docker.containers() != nullptr &&
+      std::ranges::any_of(decisions_, &routes::Decision::is_our_exit)) {
+    bypassing_ = find_bypassing_containers(*parts_.docker.containers(), host_.ranges);
+  }
   failures_ = found.wrong;
   report_applied();
   return found;

@@ -91,6 +91,7 @@ class MeshRoutes {
   RouteSurroundings around_;
   std::map<IpNet, std::string> obstacles_, hints_;  // see RoutesStatus
   bool unguarded_ = false;
+  std::vector<std::string> bypassing_;
   std::vector<routes::Wanted> wanted_;
   std::vector<std::size_t> first_of_line_;  // in `wanted_` and `decisions_`
   routes::Host host_;

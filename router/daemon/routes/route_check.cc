@@ -4,7 +4,10 @@
 #include <algorithm>
 #include <optional>
 
+#include "base/printable.h"
 #include "router/host/linux/mesh_routing.h"
+#include "router/host/linux/netns.h"
+#include "router/routes/prefixes.h"
 #include "router/routes/service.h"
 
 namespace weft::daemon {
@@ -81,6 +84,21 @@ std::string obstacle_of(linux_net::Netlink& nl, const routes::Decision& decision
   return "";
 }
 
+bool leaves_another_way(const DockerContainer& container, const std::vector<IpNet>& ranges) {
+  for (const std::string& path : container.namespaces) {
+    const auto ns = linux_net::NetNs::open(path);
+    if (!ns) continue;
+    auto nl = linux_net::run_in(*ns, [] { return linux_net::Netlink::open(); });
+    if (!nl) continue;
+    const auto found = linux_net::select_routes(*nl, [&](const linux_net::Route& route) {
+      return route.table == linux_net::kMainTable && route.is_default() && route.gateway &&
+             !routes::any_contains(ranges, *route.gateway);
+    });
+    return found && !found->empty();
+  }
+  return false;
+}
+
 }  // namespace
 
 std::map<IpNet, std::string> find_route_obstacles(const std::vector<routes::Decision>& decisions,
@@ -99,6 +117,16 @@ std::map<IpNet, std::string> find_route_obstacles(const std::vector<routes::Deci
                                ? routes::forwarding_hint(table->second.bridge)
                                : obstacle_of(*nl, decision, plan, around);
     if (!obstacle.empty()) out[decision.wanted.prefix] = std::move(obstacle);
+  }
+  return out;
+}
+
+std::vector<std::string> find_bypassing_containers(
+    const std::map<std::string, DockerContainer>& containers, const std::vector<IpNet>& ranges) {
+  std::vector<std::string> out;
+  for (const auto& [id, container] : containers) {
+    if (container.network_count > 1 && leaves_another_way(container, ranges))
+      out.push_back(printable(container.name));
   }
   return out;
 }

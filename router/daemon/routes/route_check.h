@@ -6,6 +6,7 @@
 #include <string>
 #include <vector>
 
+#include "router/daemon/docker/docker_objects.h"
 #include "router/daemon/routes/route_plan.h"
 
 namespace weft::daemon {
@@ -14,5 +15,9 @@ namespace weft::daemon {
 std::map<IpNet, std::string> find_route_obstacles(const std::vector<routes::Decision>& decisions,
                                                   const RoutePlan& plan,
                                                   const RouteSurroundings& around);
+
+// The names of containers that have got their default route from another of Docker's networks.
+std::vector<std::string> find_bypassing_containers(
+    const std::map<std::string, DockerContainer>& containers, const std::vector<IpNet>& ranges);
 
 }  // namespace weft::daemon

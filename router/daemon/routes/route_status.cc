@@ -49,7 +49,8 @@ RoutesStatus MeshRoutes::status() const {
           .obstacles = obstacles_,
           .hints = hints_,
           .replaced_clients = replaced_clients(),
-          .unguarded = unguarded_};
+          .unguarded = unguarded_,
+          .bypassing = bypassing_};
 }
 
 }  // namespace weft::daemon

@@ -217,6 +217,16 @@ void add_route_conditions(const Snapshot& snapshot, Conditions& out) {
   append_some(out, std::move(broken), "routes; see weave route");
   append_some(out, std::move(weak), "routes; see weave route");
   add_replaced_clients(snapshot, out);
+  Conditions bypassing;
+  for (const std::string& name : status.bypassing) {
+    bypassing.push_back(Condition::problem(
+        "exit-bypassed"_code,
+        "the container " + name +
+            " bypasses the exit host, because its default route is on another Docker network; "
+            "disconnect it from that network, or make that network internal",
+        name));
+  }
+  append_some(out, std::move(bypassing), "containers bypass the exit host");
   if (status.unguarded) {
     out.push_back(Condition::advice(
         "route-unguarded"_code,

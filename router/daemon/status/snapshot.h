@@ -65,7 +65,8 @@ struct RoutesStatus {  // of subnet routes and exit hosts
     std::string nickname;
   };
   std::vector<ReplacedClient> replaced_clients{};
-  bool unguarded = false;  // see RoutePlan
+  bool unguarded = false;                // see RoutePlan
+  std::vector<std::string> bypassing{};  // containers that do not use the exit host
 };
 
 struct AccessRulesStatus {
