@@ -67,6 +67,9 @@ std::size_t end_of_head(std::string_view text) {
 Result<HttpProxy> HttpProxy::parse(std::string_view url) {
   url = trim(url);
   if (url.size() > kProxyUrlMax) return bad_url("the URL is longer than 2048 characters");
+  // The first two bytes of all typographic quotes.
+  if (url.starts_with("\xE2\x80"))
+    return bad_url("it begins with a typographic quote; write \" instead");
   if (const std::size_t scheme = url.find("://"); scheme != kAbsent) {
     if (lower_case(url.substr(0, scheme)) != "http") {
       return bad_url("only http:// proxies are supported");
@@ -80,6 +83,9 @@ Result<HttpProxy> HttpProxy::parse(std::string_view url) {
     if (!credentials) return bad_url("write a % in the user name or password as %25");
     proxy.credentials = *credentials + (credentials->find(':') == kAbsent ? ":" : "");
     url.remove_prefix(at + 1);
+  }
+  if (url.find('/') != kAbsent) {
+    return bad_url("it has a path, and PAC files are not supported; write http://HOST:PORT");
   }
   if (const auto taken = take_host_and_port(url, proxy); !taken) return taken.error();
   return proxy;

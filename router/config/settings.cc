@@ -70,6 +70,7 @@ std::string example(const std::string& name, Kind kind) {
     case Kind::number:
       return name + " = 1";
     case Kind::words:
+    case Kind::lines:
       return name + " = [\"one\", \"two\"]";
     case Kind::text:
     case Kind::secret:
@@ -215,6 +216,11 @@ Result<void, Failure> Parser::unknown(std::string_view written, const std::strin
     return Failure{"missing = after " + known->first + ": write " +
                    example(known->first, known->second)};
   }
+  // It may have a password.
+  if (written.find("://") != std::string_view::npos ||
+      written.find('@') != std::string_view::npos) {
+    return Failure{"the line is a URL without an option's name: write http-proxy = \"URL\""};
+  }
   std::vector<std::string> names;
   for (const auto& [known, kind] : vocabulary_.kinds)
     names.push_back(known);
@@ -244,6 +250,13 @@ Result<void, Failure> Parser::read_quoted(Setting& into, Kind kind, std::string_
   }
   into.values.push_back(std::move(*text));
   if (kind == Kind::texts) look_at_semicolon(into, rest);
+  const std::string_view after = trim_invisible(rest);
+  if (kind == Kind::lines && after.starts_with(';') &&
+      after.find_first_of("\"'/") != std::string_view::npos) {
+    out_.warnings.push_back(at(at_) + into.name +
+                            " ends before the ;, which starts a comment: write " +
+                            example(into.name, kind));
+  }
   return check_end(into, kind, rest);
 }
 
@@ -356,6 +369,7 @@ Result<void, Failure> Parser::take_item(Setting& into, Kind kind, std::string_vi
 // Checks for exactly one value where one is expected, and for true or false in flags.
 Result<void, Failure> Parser::settle(Setting& setting, Kind kind) {
   if (kind == Kind::words || kind == Kind::texts) return {};
+  if (kind == Kind::lines) setting.values = {join(setting.values, "; ")};
   if (setting.values.size() != 1) {
     return Failure{setting.name + " takes one value, not " + std::to_string(setting.values.size()) +
                    ": write " + example(setting.name, kind)};

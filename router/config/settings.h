@@ -24,6 +24,7 @@ enum class Kind {
   secret,  // a text that no message repeats
   words,   // several, between commas or blanks
   texts,   // one; lists and repetition give several
+  lines,   // a text whose parts are between semicolons, or a list of the parts
 };
 
 struct Vocabulary {

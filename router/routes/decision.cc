@@ -110,6 +110,7 @@ std::string plan_prefix(Decision& out, const std::vector<Wanted>& all, const Hos
     const std::string& device = covering_route(host.routes, prefix)->device;
     return "this host has its own route" + (device.empty() ? "" : ", on " + device);
   }
+  if (subtract(prefix, host.ranges).empty()) return "it is within the containers' range";
   std::vector<IpNet> holes = host.ranges;
   for (const Protected& one : host.protect) {
     const IpNet single = IpNet::single(one.address);

@@ -7,6 +7,7 @@
 
 #include "base/printable.h"
 #include "base/text.h"
+#include "base/word_lists.h"
 
 namespace weft::routes {
 namespace {
@@ -64,8 +65,7 @@ Result<std::optional<IpNet>, Failure> parse_destination(std::string_view text) {
 }
 
 Result<RouteLine, Failure> parse_route_line(std::string_view text) {
-  std::vector<std::string_view> words = split(trim(text), ' ');
-  std::erase(words, "");
+  std::vector<std::string> words = split_lists(trim(text));
   RouteLine line;
   if (!words.empty() && words.back() == "no-masquerade") {
     line.masquerade = false;

@@ -6,6 +6,7 @@
 
 #include "base/printable.h"
 #include "base/text.h"
+#include "base/word_lists.h"
 
 namespace weft::rules {
 
@@ -49,17 +50,6 @@ std::optional<Protocol> protocol_named(string_view word) {
   for (const Protocol protocol : kProtocols)
     if (to_string(protocol) == lower) return protocol;
   return std::nullopt;
-}
-
-// Splits at blanks, except beside a comma: "a, b c" is "a,b" and "c".
-std::vector<std::string> lists_in(string_view text) {
-  std::vector<std::string> out;
-  for (const string_view word : split(text, ' ')) {
-    if (word.empty()) continue;
-    if (out.empty() || (!out.back().ends_with(',') && !word.starts_with(','))) out.emplace_back();
-    out.back() += word;
-  }
-  return out;
 }
 
 Result<Party, Failure> parse_block(string_view word) {
@@ -131,8 +121,8 @@ Result<Rule, Failure> parse_rule(string_view text) {
   const std::size_t arrow = text.find(kArrow);
   if (arrow == string_view::npos) return wrong_word(text, "has no ->", kRuleForm);
   const string_view behind = text.substr(arrow + kArrow.size());
-  const std::vector<std::string> left = lists_in(text.substr(0, arrow));
-  std::vector<std::string> right = lists_in(behind);
+  const std::vector<std::string> left = split_lists(text.substr(0, arrow));
+  std::vector<std::string> right = split_lists(behind);
   if (behind.find(kArrow) != string_view::npos || text.find('<') != string_view::npos) {
     return wrong_word(text, "has more than one direction", "write one line for each");
   }
@@ -249,7 +239,7 @@ Result<Party, Failure> parse_party(std::string_view word) {
 
 Result<std::vector<Ports>, Failure> parse_ports(std::string_view text) {
   std::vector<Ports> out;
-  for (const std::string& list : lists_in(text))
+  for (const std::string& list : split_lists(text))
     if (const auto added = add_ports(list, out); !added) return added.error();
   return out;
 }

@@ -10,6 +10,7 @@
 
 #include <CLI/CLI.hpp>
 
+#include "base/http/http_text.h"
 #include "base/text.h"
 #include "gossip/target.h"
 #include "router/dataplane/swift/udp_group.h"
@@ -83,7 +84,7 @@ CLI::Option* add_choice(CLI::App& app, const std::string& name, const std::strin
   const auto take = [&into, choices](const std::string& text) -> Result<void, Failure> {
     std::vector<std::string> words;
     for (const auto& [word, value] : choices) {
-      if (word == text) {
+      if (word == lower_case(text)) {
         into = value;
         return {};
       }

@@ -21,6 +21,7 @@
 #include "router/dataplane/packet/icmp.h"
 #include "router/io/http_address.h"
 #include "router/io/stream_address.h"
+#include "router/routes/prefixes.h"
 
 namespace weft::daemon {
 namespace {
@@ -66,6 +67,7 @@ config::Kind kind_of(const CLI::Option& option) {
   if (option.get_lnames().empty() || type == kListType) return config::Kind::words;
   const std::string& name = option.get_lnames().front();
   if (name == "password" || name == "http-proxy") return config::Kind::secret;
+  if (name == "routes") return config::Kind::lines;
   if (option.get_items_expected_max() > 1) return config::Kind::texts;
   return type == "INT" ? config::Kind::number : config::Kind::text;
 }
@@ -312,6 +314,12 @@ Result<void, Failure> check_ipam(const GivenTexts& given, Options& options) {
     return Failure{"--ipalloc-init '" + given.ipalloc_init + "': " + to_string(init.error())};
   ipam.init = *init;
   if (auto done = take_mapping(given, options.mtu, ipam.mapping); !done) return done;
+  for (const routes::RouteLine& route : options.routes) {
+    if (!route.prefix || !routes::subtract(*route.prefix, ipam.mapping.of(ipam.range)).empty())
+      continue;
+    options.warnings.push_back("--routes: " + route.destination() +
+                               " is ignored, because it is within the containers' range");
+  }
   options.ipam = std::move(ipam);
   return {};
 }
