@@ -96,7 +96,7 @@ BREAKAGES = (
     Breakage("rules-cut-no-flows", "cut", "rules", "weave",
              _on("policy apply", """(cat; echo '* -> * udp/8000') | "$real" "$@"; exit""")),
     Breakage("rules-break-flows", "flow", "rules", "weave",
-             _after("policy apply", _drop(f"udp sport {FIRST_FIXED_PORT}-29999"))),
+             _after("policy apply", _drop(f"udp sport {FIRST_FIXED_PORT}-65535"))),
     Breakage("policy-test-lies", "policy-test", "rules", "weave",
              _on("policy test", "echo allowed; exit")),
     Breakage("weave-npc-crashes", "crash", "rules", "weave",

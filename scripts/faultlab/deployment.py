@@ -16,7 +16,7 @@ SOFTWARE = ("rp-filter", "forward-drop", "br-netfilter", "connmark", "tproxy", "
 _HOST = r"h[1-7]"
 _PREFIX = r"192\.168\.(?:[1-3]\.0/24|0\.0/16)"
 _NAME = r"(?!(?:tcp|udp|sctp|icmp)(?![a-z-]))[a-z][a-z-]{1,20}"
-_END = rf"(?:\*|(?:\*|{_NAME})?@{_HOST}|{_NAME}|{_PREFIX}|0\.0\.0\.0/0)"
+_END = rf"(?:\*|(?:\*|{_NAME})?@{_HOST}|{_NAME}|{_PREFIX}|0\.0\.0\.0/0|net:internet)"
 _PORTS = r"(?:tcp|udp)(?:/\d{1,9}(?:[-,]\d{1,9})?)?"
 _RULE = rf"{_END}(?:,{_END})* -> {_END}(?:,{_END})*(?: {_PORTS})*"
 

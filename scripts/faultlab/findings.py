@@ -34,7 +34,7 @@ TRAITS = {
     "from": ("container", "host", "lan", "proxy-client"),
     "to": ("container", "host", "lan", "internet"),
     "rules": ("none", "audit", "enforce"),
-    "after": ("start", "reset"),
+    "after": ("reset",),
     "left": ("rp_filter", "src_valid_mark", "forwarding", "bridge-nf-call-iptables",
              "bridge-nf-call-ip6tables", "bridge-nf-call-arptables", "other"),
     "status": ("unreachable", "exit", "refused"),

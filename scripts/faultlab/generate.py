@@ -169,11 +169,13 @@ class _Generator:
 
     def _random_rules(self) -> str:
         dice, world = self._dice, self._world
+        is_current = not any(host.released for host in world.hosts.values())
 
         def end() -> str:
             host, name = dice.choice(world.members()), dice.choice(NAMES)
+            internet = "net:internet" if is_current and name == NAMES[0] else "0.0.0.0/0"
             return dice.choice((*NAMES, *NAMES, "*", f"{name}@{host}", f"*@{host}", f"@{host}",
-                                "0.0.0.0/0", *(lan.prefix for lan in world.lans.values())))
+                                internet, *(lan.prefix for lan in world.lans.values())))
 
         def ends() -> str:
             return ",".join(sorted({end() for _ in range(dice.choice((1, 1, 2)))}))

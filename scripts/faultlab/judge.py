@@ -12,7 +12,6 @@ from .timeline import CHANGE_SECONDS, FLUSH_SECONDS, HEAL_SECONDS, Timeline
 
 # UDP may lose a datagram, and a busy machine may delay one. Traffic fails when it fails this long.
 PATIENCE_SECONDS = 4
-START_SECONDS = 15  # for so long after rules begin on a host, a violation has "after:start"
 WITHIN_A_DELAY = "within the documented delay after a step"
 
 
@@ -137,7 +136,7 @@ class Judge:
             is_leak = probe.target == "internet" and self._is_own_uplink(probe, seen.source)
             self._violate("leak" if is_leak else "cut" if probe.lasts else "deny", probe,
                           f"it arrived from {seen.source or 'the server'}, but "
-                          f"{verdicts[-1].why}", verdicts, seen.sent)
+                          f"{verdicts[-1].why}", verdicts)
             return
         allowed = {source for one in possible for source in one.sources}
         if any(one.why == model.REVOKED_HOST for one in possible):
@@ -191,8 +190,7 @@ class Judge:
                        and now - self._latest[probe].end < PATIENCE_SECONDS
                        and now - since > HEAL_SECONDS and self._timeline.verdict(probe).cut_off})
 
-    def _violate(self, invariant: str, probe: Probe, text: str, verdicts: list[Verdict],
-                 at: float = math.inf) -> None:
+    def _violate(self, invariant: str, probe: Probe, text: str, verdicts: list[Verdict]) -> None:
         world = self._timeline.world
         traits = [f"probe:{probe.kind}", f"from:{_kind_of(probe.source)}",
                   f"to:{_kind_of(probe.target)}", *["probe:ipv6"] * probe.ipv6]
@@ -200,8 +198,6 @@ class Judge:
         if entry:
             traits += [f"rules:{one.content.mode}" for one in world.hosts[entry].rules]
         hosts = frozenset({entry, *(host for one in verdicts for host in one.hosts)} - {""})
-        if invariant == "cut" and at < self._timeline.enforcing_since(hosts) + START_SECONDS:
-            traits.append("after:start")
         self.violate(invariant, str(probe), text, hosts, traits)
 
     def _count(self, probe: Probe, verdict: str, page: str = "") -> None:

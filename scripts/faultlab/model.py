@@ -147,10 +147,19 @@ class _Walk:
         gateways = [nickname(one) for one in route.gateways
                     if self._world.is_current(one)] if route else []
         if self._entry not in gateways and self._rules.mode != "none":
-            return dataclasses.replace(found, passes=None, why=NEEDS_ROUTE)
+            found = dataclasses.replace(found, sources=found.sources | {self._entry})
+            if not self._passes_as_its_host():
+                return dataclasses.replace(found, passes=None, why=NEEDS_ROUTE)
         if route and not route.masquerade and gateways != [self._entry]:
             return dataclasses.replace(found, passes=None, why=ROUTE_BACK)
         return dataclasses.replace(found, routed=True)
+
+    def _passes_as_its_host(self) -> bool:
+        """access-rules.md: a LAN without a route is masqueraded, except on an exit host."""
+        identity = self._world.hosts[self._entry].identity
+        is_exit = any(route.clients and identity in route.gateways for route in self._routes)
+        return self._rules.mode == "audit" or not is_exit and has_rule_for(
+            self._world, self._rules, dataclasses.replace(self._probe, source=self._entry))
 
     def _to_outside(self, lan: Lan | None) -> Verdict:
         world, entry = self._world, self._entry
@@ -262,6 +271,8 @@ def has_rule_for(world: World, rules: Rules, probe: Probe) -> bool:
 def _matches(world: World, rules: Rules, pattern: str, endpoint: str) -> bool:
     if pattern == "*":
         return True
+    if pattern == "net:internet":
+        return endpoint == "internet"
     if "/" in pattern:
         if endpoint not in world.lans:
             return endpoint == "internet" and pattern == "0.0.0.0/0"

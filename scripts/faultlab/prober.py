@@ -24,10 +24,10 @@ INTERVAL_SECONDS = 2.0
 TIMEOUT_SECONDS = 2.0
 BULK_PER_SECOND = 10  # in all, which leaves most of a core to the daemons
 DATAGRAM_TRIES = 3
-FIRST_FIXED_PORT = 20000
+FIRST_FIXED_PORT = 61000  # as high as real clients' ports, but beyond those that the kernel picks
 # All senders to one address take them in turn, since masquerading gives several the same source: a
 # port that was used lately would make a new datagram part of a flow that conntrack remembers.
-SOURCE_PORTS = range(10000, FIRST_FIXED_PORT)
+SOURCE_PORTS = range(10000, 20000)
 
 
 @dataclasses.dataclass(frozen=True)

@@ -3,7 +3,6 @@
 Pure."""
 import dataclasses
 import functools
-import itertools
 import math
 
 from . import deployment, model
@@ -19,7 +18,6 @@ FLUSH_SECONDS = 1  # access-rules.md: flushed tables return
 CHANGES = ("rules", "unrules", "route", "unroute", "exit", "unexit", "container", "remove", "reuse",
            "vpn", "flushed-rules", "deleted-ip-rules")
 JOINS = ("init", "join", "crowd")
-STARTS = ("restart", "reboot", "upgrade", "reinstall")
 HARMLESS = ("wait", "password", "join-policy", *deployment.LAYOUT)
 # A connection that stays allowed, and keeps its addresses, must outlive these.
 KEEP_FLOWS = (*HARMLESS, "rules", "unrules", "container", "remove", "reuse", "restart", "upgrade",
@@ -108,17 +106,6 @@ class Timeline:
         """When all hosts have noticed the latest fault or repair."""
         return max((step.end + step.delay for step in self.steps if step.delay == HEAL_SECONDS
                     and step.line.kind not in JOINS), default=0)
-
-    def enforcing_since(self, hosts: frozenset[str]) -> float:
-        """When the last of these hosts got its first rules, or started with rules."""
-        def enforces(step: Step, host: str) -> bool:
-            world = step.worlds[-1]
-            return world.runs(host) and all(one.content.mode != "none"
-                                            for one in world.hosts[host].rules)
-
-        return max((step.end for before, step in itertools.pairwise(self.steps) for host in hosts
-                    if enforces(step, host) and (not enforces(before, host) or (
-                        step.line.kind in STARTS and host in step.line.hosts))), default=-math.inf)
 
     def follows(self, kinds: tuple[str, ...], hosts: frozenset[str], begin: float, end: float,
                 seconds: float) -> bool:

@@ -22,6 +22,8 @@ class Program:
 
 # None is for the CNI plugin alone: the lab attaches its pods by weave-net.
 PROGRAMS = (
+    # First, because it checks what loading br_netfilter does.
+    Program("routes_rules", ("older_connections", "standby_gateway", "names_and_internet")),
     Program("fastdp", ("relays", "restarts")),
     Program("pods", ("plain",)),
     Program("spoof"),

@@ -153,7 +153,7 @@ class KnownFailures(unittest.TestCase):
     def test_every_trait_that_the_judge_reports_can_be_needed(self):
         code = "".join(map(read, glob.glob(f"{ROOT}/scripts/faultlab/*.py")))
         traits = {*re.findall(r'"([a-z]+):([a-z][\w-]*)"', code)}
-        self.assertIn(("after", "start"), traits)
+        self.assertIn(("after", "reset"), traits)
         traits |= {("probe", probe.kind) for seed in range(5)
                    for probe in selection.probes(transitions.check(generate.make(seed, 1)))}
         self.assertEqual([(key, value) for key, value in traits

@@ -3,11 +3,13 @@
 import json
 import socket
 
-from harness import PREFIX, check, netns, state, wait_for, weave
+from harness import PREFIX, check, lab, netns, state, wait_for, weave
 from netlab import lan
 
 LAN = lan.prefix(2)
 MACHINE = lan.machine(2)
+SERVER = "203.0.113.9"
+EXIT = "192.168.7.2"
 
 
 def ns(name):
@@ -63,3 +65,22 @@ def seen_as(source, server, address, port=0, seconds=1.0):
 
 def reaches(what, source, server, address=MACHINE, seen=None, seconds=15):
     return wait_for(what, seconds, lambda: seen in (seen_as(ns(source), server, address), None))
+
+
+def reports(what, host, text, seconds=15):
+    wait_for(what, seconds, lambda: text in weave(host, "status", "--check").stderr)
+
+
+def use_exit_host():
+    internet = make_lan(7, 1, 2)
+    netns.ip(internet, f"addr add {SERVER}/32 dev lo")
+    for host in ("h1", "h2"):
+        sh(host, "ip route add default via 192.168.7.50")
+    add("default", "via", "h2", "--for", "h1")
+    reaches("containers use the exit host", "p1", internet, SERVER, EXIT)
+    return internet
+
+
+def restart(host, *flags):
+    lab("stop", host)
+    lab("start", host, *flags)

@@ -10,25 +10,8 @@ from access_lab import apply
 from harness import check, lab, main, netns, pod_address, require, running, state, status
 from harness import wait_for, weave
 from route_lab import LAN, MACHINE, add, installed, listed, make_lan, ns, reaches, route, seen_as
-from route_lab import sh
+from route_lab import EXIT, SERVER, reports, restart, sh, use_exit_host
 from stream import Stream
-
-SERVER = "203.0.113.9"
-EXIT = "192.168.7.2"
-
-
-def reports(what, host, text):
-    wait_for(what, 15, lambda: text in weave(host, "status", "--check").stderr)
-
-
-def use_exit_host():
-    internet = make_lan(7, 1, 2)
-    netns.ip(internet, f"addr add {SERVER}/32 dev lo")
-    for host in ("h1", "h2"):
-        sh(host, "ip route add default via 192.168.7.50")
-    add("default", "via", "h2", "--for", "h1")
-    reaches("containers use the exit host", "p1", internet, SERVER, EXIT)
-    return internet
 
 
 def no_leaks():
@@ -77,11 +60,6 @@ def many_kernel_routes():
         reaches("so do 5,000", "p1", internet, "20.39.0.1", "192.168.7.1")
         wait_for("with advice", 10, lambda: "too many kernel routes" in status("h1"))
         reaches("the exit host is still used", "p1", internet, SERVER, EXIT)
-
-
-def restart(host):
-    lab("stop", host)
-    lab("start", host)
 
 
 def gateways():

@@ -68,6 +68,7 @@ const std::vector<Row> kRows{
     {"rekey-interval", "60"},
     {"dns", "true"},
     {"no-dns", "true"},
+    {"dns-via-exit", "true"},
     {"dns-domain", "mesh.example"},
     {"dns-listen-address", "127.0.0.1:5353"},
     {"dns-ttl", "30"},
@@ -263,4 +264,26 @@ TEST_CASE("config: an empty password on the command line is none, and that of th
       CHECK(as_text(options.passwords[0].reveal()) == "old");
     }
   }
+}
+
+TEST_CASE("config: several routes are read in full, or the loss is reported") {
+  const Directory directory;
+  const auto read = [&](const std::string& line) {
+    const std::string file = directory.write("conf", "ipalloc-range = 10.32.0.0/12\n" + line);
+    return parse_options({"--config", file}, {.host_name = "h"});
+  };
+  const auto warns = [&](const std::string& line, const char* text) {
+    return std::ranges::any_of(read(line)->warnings, [&](const std::string& one) {
+      return one.find(text) != std::string::npos;
+    });
+  };
+  const auto list = read("routes = ['192.168.2.0/24\tvia a, b', '192.168.3.0/24 via b']");
+  REQUIRE(list.has_value());
+  CHECK(routes::write_route_list(list->routes) == "192.168.2.0/24 via a,b\n192.168.3.0/24 via b\n");
+  CHECK(warns("routes = '192.168.2.0/24 via a'; '192.168.3.0/24 via b'", "line 2"));
+  CHECK(warns("routes = 10.33.0.0/16 via a", "containers' range"));
+  CHECK_FALSE(read("accept-routes = No")->accept_routes);
+  CHECK(read("http://me:hunter2@proxy:3128").error().text.find("hunter2") == std::string::npos);
+  CHECK(read("http-proxy = http://proxy:80/x.pac").error().text.find("PAC") != std::string::npos);
+  CHECK(read("http-proxy = “http://proxy”").error().text.find("quote") != std::string::npos);
 }
