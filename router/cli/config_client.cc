@@ -180,6 +180,8 @@ Result<ConfigState, Failure> ConfigClient::await(const trust::ConfigDocument& do
                                                  std::chrono::seconds limit, const HostDone& done,
                                                  const Includes& includes) const {
   const auto end = std::chrono::steady_clock::now() + limit;
+  // What `done` looks at may change once more, when a host reads the other hosts' reports.
+  bool was_settled = !done;
   while (true) {
     auto now = state();
     if (now && now->document != document && !(includes && includes(now->document.text))) {
@@ -191,7 +193,8 @@ Result<ConfigState, Failure> ConfigClient::await(const trust::ConfigDocument& do
       if (!host.online || !host.supported) return true;
       return now->has_answered(host) && (done ? done(host) : host.applied.problem.empty());
     };
-    if (now && std::ranges::all_of(now->hosts, is_settled)) return now;
+    const bool settled = now && std::ranges::all_of(now->hosts, is_settled);
+    if (std::exchange(was_settled, settled || !done) && settled) return now;
     if (std::chrono::steady_clock::now() > end) return now;
     std::this_thread::sleep_for(kPollInterval);
   }
