@@ -37,7 +37,7 @@ def allowed_stream():
             yield ends, stream
 
 
-def applies_without_loss(stream, lines):
+def applies_without_loss(stream, lines, cpu_max=2):
     text = "\n".join([ALLOWED, *lines])
     require("the file is within the limits", len(lines) < RULES_MAX and len(text) < BYTES_MAX)
     used = {pid: cpu_seconds(pid) for pid in map(agent_pid, HOSTS)}
@@ -49,8 +49,8 @@ def applies_without_loss(stream, lines):
     lost = stream.lost(start, end)
     cpu = max(cpu_seconds(pid) - before for pid, before in used.items())
     peak = max(map(peak_mb, used))
-    check("weave-npc loads them in 2 s of CPU and under 100 MB", cpu <= 2 and peak < 100,
-          f"{cpu:.2f} s, {peak:.0f} MB")
+    check(f"weave-npc loads them in {cpu_max} s of CPU and under 100 MB",
+          cpu <= cpu_max and peak < 100, f"{cpu:.2f} s, {peak:.0f} MB")
     return check(f"{len(lines) + 1} rules of {len(text)} bytes apply, and allowed traffic goes on",
                  done.returncode == 0 and resumed and not lost,
                  f"exit status {done.returncode} after {end - start:.1f} s, {len(lost)} packets "
@@ -101,11 +101,12 @@ def names_that_exist():
 
 
 def many_lists_of_names():
-    """Lists of 12 names cost the most kernel rules, and lists of 13 the most sets."""
+    """Lists of 12 names cost the most kernel rules, and lists of 13 the most sets. A host
+    keeps its previous rules for 5 s, and then closes."""
     with allowed_stream() as (_, stream):
         add_names(CONTAINERS)
         for sources, targets in ((WORDS_MAX, WORDS_MAX), (12, 1), (13, 1)):
-            if not applies_without_loss(stream, between_names(sources, targets)):
+            if not applies_without_loss(stream, between_names(sources, targets), cpu_max=5):
                 return
 
 

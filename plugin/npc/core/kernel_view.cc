@@ -14,6 +14,8 @@ using Verb = ElementChange::Verb;
 constexpr std::size_t kDeletionsMax = 500;
 // Elements per batch while filling sets that are not in use yet.
 constexpr std::size_t kFillMax = 50'000;
+// Compiling a transaction takes several times the size of its text in memory.
+constexpr std::size_t kTransactionText = 2UL << 20U;
 
 std::string of(const std::string& name) {
   return " inet " + std::string(kTableName) + " " + name + "\n";
@@ -95,6 +97,15 @@ void fill_sets(const std::vector<std::string>& names, Members& members, std::vec
     count = 0;
   }
   if (!fill.changes.empty()) out.emplace_back(std::move(fill));
+}
+
+// Each ends with the line that reaches `size`.
+void add_transactions(std::string_view text, std::size_t size, std::vector<Step>& out) {
+  while (!text.empty()) {
+    const std::size_t end = std::min(text.find('\n', size), text.size() - 1) + 1;
+    out.emplace_back(RunNft{std::string(text.substr(0, end))});
+    text.remove_prefix(end);
+  }
 }
 
 }  // namespace
@@ -200,7 +211,9 @@ void KernelView::make_new(const Wanted& wanted, Members& members, std::vector<St
     members.compare(name, nullptr);
     to_fill.push_back(name);
   }
-  if (!fresh.empty() || !flushes.empty()) out.emplace_back(RunNft{flushes + render_new(fresh)});
+  const std::string text = flushes + render_new(fresh);
+  // Nothing refers to new chains yet, and an incomplete chain of access rules only allows less.
+  add_transactions(text, options_.mesh && !rewrite ? kTransactionText : text.size(), out);
   fill_sets(to_fill, members, out);
 }
 
