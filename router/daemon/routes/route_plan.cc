@@ -143,15 +143,23 @@ bool except_own_networks(const RouteSurroundings& around, linux_net::RouteRules&
   return subnets_fit && !(rules.exit && around.incomplete);
 }
 
+std::set<int> uplinks_of(Family family, const RouteSurroundings& around) {
+  std::set<int> out;
+  for (const routes::OwnRoute& route : around.own_routes) {
+    if (route.to.family() == family && route.link != 0 && routes::is_catch_all(route.to))
+      out.insert(route.link);
+  }
+  for (const auto& [of, link] : around.policy_uplinks) {
+    if (of == family) out.insert(link);
+  }
+  return out;
+}
+
 // When a host loses its own route to a LAN, the kernel takes the default route before weaver has
 // noticed.
 void guard_own_routes(const std::vector<routes::Decision>& decisions,
                       const RouteSurroundings& around, linux_net::RouteRules& rules) {
-  std::set<int> uplinks;
-  for (const routes::OwnRoute& route : around.own_routes) {
-    const bool ours = route.to.family() == rules.range.family() && route.link != 0;
-    if (ours && routes::is_catch_all(route.to)) uplinks.insert(route.link);
-  }
+  const std::set<int> uplinks = uplinks_of(rules.range.family(), around);
   for (const routes::Decision& decision : decisions) {
     const IpNet& prefix = decision.wanted.prefix;
     if (prefix.family() != rules.range.family() || decision.state == routes::State::unused ||

@@ -150,6 +150,8 @@ Result<RouteSurroundings> SurroundingsReader::read(TimePoint now, const Options&
   for (const linux_net::Route& route : foreign_routes_) {
     if (route.table != linux_net::kMainTable) {
       if (route.kind != linux_net::RouteKind::next_table) out.policy_routes.push_back(route.to);
+      if (route.link && routes::is_catch_all(route.to))
+        out.policy_uplinks.emplace(route.to.family(), route.link.value);
       continue;
     }
     // A multipath route has no single interface.

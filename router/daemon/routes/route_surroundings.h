@@ -27,7 +27,8 @@ struct RouteSurroundings {
   linux_net::IfIndex bridge;  // none: it is missing or down
   std::vector<IpNet> bridge_addresses;
   std::vector<routes::OwnRoute> own_routes;
-  std::vector<IpNet> policy_routes;  // the destinations in other programs' tables
+  std::vector<IpNet> policy_routes;           // the destinations in other programs' tables
+  std::multimap<Family, int> policy_uplinks;  // the interfaces of the default routes among them
   bool incomplete = false;  // of the routes that overlap no subnet route, some are left out
   std::vector<linux_net::Route> mesh_routes;  // as they are installed
   std::vector<routes::Protected> dns_servers;

@@ -77,6 +77,8 @@ TEST_CASE("route plan: a gateway guards only the networks that are not behind it
                             {.to = prefix_of("192.168.2.0/24"), .link = 3}};
   const std::map<int, std::vector<IpNet>> expected{{2, {prefix_of("192.168.2.0/24")}}};
   CHECK(host.plan().tables.at(Family::ipv4).not_behind == expected);
+  host.around.policy_uplinks = {{Family::ipv4, 9}};
+  CHECK(host.plan().tables.at(Family::ipv4).not_behind.at(9).size() == 2);
 }
 
 TEST_CASE("route plan: src_valid_mark is set only where rp_filter would drop") {
