@@ -53,8 +53,10 @@ void plan_reply_paths(const std::vector<routes::Decision>& decisions, bool keeps
     if (address.family() == family) subnets.push_back(address.subnet());
   }
   if (subnets.empty()) return;
-  if (keeps_sources) {
+  if (keeps_sources || (!rules.served.empty() && !rules.unmasqueraded.empty())) {
     rules.other_subnets = routes::subtract(rules.range, subnets);
+  }
+  if (keeps_sources) {
     for (const routes::Decision& decision : decisions) {
       const bool one_way =
           decision.wanted.via.size() == 1 && !decision.pieces.empty() && decision.spared.empty();
