@@ -8,7 +8,8 @@ import threading
 import time
 
 import released
-from access_lab import FLAGS, Ends, apply, carries, healthy, policy, rules_file
+from access_lab import FLAGS, Ends, apply, carries, healthy, policy, rules_file, udp_address
+from access_lab import udp_listener
 from harness import check, lab, main, netns, require, running, state, wait_for, weave
 from faultlab import dns, model  # found by the path that harness has set
 from route_lab import EXIT, LAN, MACHINE, SERVER, add, make_lan, ns, reaches, reports, restart
@@ -73,6 +74,21 @@ def older_connections():
             check("the host that has loaded br_netfilter does not filter its other bridges", any(
                 int(sh(host, "sysctl -n net.bridge.bridge-nf-call-iptables")) == 0
                 for host in ("h1", "h2")))
+
+
+def older_datagrams():
+    with running("--hosts", "2", "--no-pods", *FLAGS):
+        ends = Ends()
+        for name, host in (("web", "h1"), ("db", "h2")):
+            ends.add_pod(name, host, name)
+        client, server = udp_listener(ends, "web", 50_000), udp_listener(ends, "db")
+        client.connect((udp_address(ends, "db", 0), 80))
+        server.connect((udp_address(ends, "web", 0), 50_000))
+        apply("* -> *")
+        require("conntrack sees the server first", carries(server, client, seconds=5))
+        with Stream(client, server) as stream:
+            apply("web -> db udp/80")
+            check("an allowed UDP flow goes on", stream.passes_after(time.monotonic() + 5))
 
 
 def without_a_route():
@@ -196,5 +212,5 @@ def rollback_and_upgrade():
                         refused == ((what, host) != ("upgrade", "h1")))
 
 
-main(older_connections, standby_gateway, without_a_route, names_and_internet, outside_names,
-     lost_change, rollback_and_upgrade)
+main(older_connections, older_datagrams, standby_gateway, without_a_route, names_and_internet,
+     outside_names, lost_change, rollback_and_upgrade)

@@ -5,6 +5,21 @@
 #include <vector>
 
 namespace weft::npc {
+namespace {
+
+// For a Service, `server` is the backend that answers.
+Connection connection_of(const linux_net::Flow& flow) {
+  return {.from = flow.from.ip,
+          .to = flow.server.ip,
+          .protocol = flow.protocol,
+          .port = flow.server.port,
+          .translated = flow.to != flow.server,
+          .masqueraded_as = flow.client == flow.from.ip ? IpAddr() : flow.client,
+          .source_port = flow.from.port,
+          .picked_up = flow.picked_up};
+}
+
+}  // namespace
 
 ConnectionCutter::ConnectionCutter(io::EventLoop& loop, const NodePolicy& policy,
                                    std::uint32_t bits, bool on, linux_net::FlowTable flows,
@@ -23,8 +38,11 @@ void ConnectionCutter::on_changed(bool permissions_taken) {
 }
 
 void ConnectionCutter::on_denied_segment(Endpoint from, Endpoint to) {
-  if (!on_ || !policy_.allows_as_reply(
-                  {.from = from.ip, .to = to.ip, .port = to.port, .source_port = from.port})) {
+  if (!on_ || !policy_.allows_as_reply({.from = from.ip,
+                                        .to = to.ip,
+                                        .port = to.port,
+                                        .source_port = from.port,
+                                        .picked_up = true})) {
     return;
   }
   // After a failure, the next retransmission brings us here again.
@@ -40,15 +58,7 @@ void ConnectionCutter::look() {
   looked_at_ = loop_.now();
   any_cut_ = false;
   const auto read = flows_.each([&](linux_net::Flow flow) {
-    // For a Service, `server` is the backend that answers.
-    const Connection connection{
-        .from = flow.from.ip,
-        .to = flow.server.ip,
-        .protocol = flow.protocol,
-        .port = flow.server.port,
-        .translated = flow.to != flow.server,
-        .masqueraded_as = flow.client == flow.from.ip ? IpAddr() : flow.client,
-        .source_port = flow.picked_up ? std::optional(flow.from.port) : std::nullopt};
+    const Connection connection = connection_of(flow);
     const bool forbidden = on_ && policy_.forbids(connection);
     const std::uint32_t marked = flow.mark & bits_;
     any_cut_ = any_cut_ || forbidden || marked != 0;
@@ -61,6 +71,11 @@ void ConnectionCutter::look() {
   std::size_t cut = 0;
   std::string wrong = read ? "" : to_string(read.error());
   for (const Change& change : changes) {
+    // A UDP flow that was first seen from the server's side starts again with the client's next
+    // packet.
+    if (change.cut && policy_.allows_as_reply(connection_of(change.flow)) &&
+        flows_.remove(change.flow))
+      continue;
     const auto done = flows_.set_mark(change.flow, change.cut ? bits_ : 0, bits_);
     if (!done) wrong = to_string(done.error());
     // One that has ended is marked all the same, since two ends may only pretend.

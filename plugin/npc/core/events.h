@@ -65,8 +65,8 @@ struct Connection {
   std::uint16_t port = 0;     // of the destination; 0 if the protocol has none
   bool translated = false;    // by destination NAT, as for a published port
   IpAddr masqueraded_as{};    // unspecified: it keeps its source address
-  // Only of a TCP connection whose SYN was not seen, so that `from` may be its server.
-  std::optional<std::uint16_t> source_port{};
+  std::uint16_t source_port = 0;
+  bool picked_up = false;  // it is TCP and its SYN was not seen, so `from` may be its server
 };
 
 // For the Events of a policy.

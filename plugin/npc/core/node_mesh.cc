@@ -78,13 +78,15 @@ bool NodePolicy::is_undecided(const Connection& connection) const {
 
 bool NodePolicy::allows_as_reply(const Connection& connection) const {
   const State& s = *state_;
-  if (!s.mesh || !connection.source_port ||
-      is_client_port(*connection.source_port, connection.port)) {
-    return false;
-  }
+  const auto protocol = rules::protocol_of(connection.protocol, connection.to.family());
+  const bool from_server =
+      protocol == rules::Protocol::udp
+          ? is_client_port(connection.port, connection.source_port)
+          : connection.picked_up && !is_client_port(connection.source_port, connection.port);
+  if (!s.mesh || !from_server) return false;
   const rules::Directory& directory = s.mesh->directory;
-  return s.rule_index.allows({directory.at(connection.to), directory.at(connection.from),
-                              rules::Protocol::tcp, *connection.source_port},
+  return s.rule_index.allows({directory.at(connection.to), directory.at(connection.from), protocol,
+                              connection.source_port},
                              directory.range());
 }
 
@@ -120,7 +122,7 @@ bool NodePolicy::State::mesh_forbids(const Connection& connection) const {
   const rules::Attempt attempt{
       from, to, rules::protocol_of(connection.protocol, to.address.family()), connection.port};
   const bool from_server =
-      connection.source_port && is_client_port(connection.port, *connection.source_port);
+      connection.picked_up && is_client_port(connection.port, connection.source_port);
   return judged && (from_server || !rule_index.allows(attempt, directory.range()));
 }
 

@@ -14,7 +14,8 @@ NodePolicy& NodePolicy::operator=(NodePolicy&&) noexcept = default;
 bool NodePolicy::forbids(const Connection& connection) const {
   const State& s = *state_;
   if (s.options.mode == Mode::audit || !s.synced()) return false;
-  if (s.mesh) return s.mesh_forbids(connection) && !allows_as_reply(connection);
+  if (s.mesh)
+    return s.mesh_forbids(connection) && !(connection.picked_up && allows_as_reply(connection));
   const EvaluatorOptions options{.own_node_open = s.options.own_node_open,
                                  .multicast = s.options.multicast};
   for (Direction direction : {Direction::egress, Direction::ingress}) {
