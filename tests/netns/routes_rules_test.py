@@ -66,7 +66,7 @@ def older_connections():
         for name, host in (("web", "h1"), ("guest", "h1"), ("db", "h2")):
             ends.add_pod(name, host, name)
         web, guest = (ends.open_pair(name, "db")[::-1] for name in ("web", "guest"))
-        apply("web -> db tcp/80")
+        apply("web -> db tcp/80\ndb -> guest")
         check("an allowed one goes on", carries(*web, seconds=10) and carries(*web[::-1]))
         check("a forbidden one does not", not carries(*guest, seconds=3))
         ends.expect("the server gains no right", (False, "db", "web", 80))

@@ -59,6 +59,15 @@ class MeshBaseWriter {
     rule(chain, condition + "ct state established,related accept");
   }
 
+  // Conntrack would take that server for the client. ConnectionCutter sees the denied packet, and
+  // enters the connection if the rules allow its real direction.
+  void unknown_replies(std::string_view chain) {
+    if (!enforces_) return;
+    rule(chain, "ct state new tcp flags & syn == 0 tcp sport 0-" +
+                    std::to_string(kClientPortMin - 1) + " tcp dport " +
+                    std::to_string(kClientPortMin) + "-65535 goto denied");
+  }
+
   // Drops before the mangle table, where `CONNMARK --save-mark` would erase the cut. The cutter
   // goes by addresses and may also mark connections that never pass the bridge, such as weaver's
   // own from a routed LAN. Those must go on.
@@ -106,6 +115,7 @@ class MeshBaseWriter {
     rule("forwarded", "oifname " + bridge_ + "goto to_bridge");
     known_connections("to_bridge");
     rule("to_bridge", "ct status dnat accept");
+    unknown_replies("to_bridge");
     rule("to_bridge", "jump by_entry");
     rule("to_bridge", "goto denied");
   }
@@ -129,6 +139,7 @@ class MeshBaseWriter {
     rule("link_control", "ip6 daddr ff02::2 icmpv6 type nd-router-solicit accept");
     rule("link_control", "ip daddr 224.0.0.0/4 meta l4proto 2 accept");  // IGMP
 
+    unknown_replies("judge");
     rule("judge", "jump by_target");
     rule("judge", "jump by_rest");
     rule("judge", "goto denied");

@@ -51,6 +51,9 @@ inline constexpr std::array<std::string_view, 2> kOverlayPorts{"vethwe-tap", "ve
 // access, so a packet that loses its mark is treated as coming from another host.
 inline constexpr std::uint32_t kLocalMark = 0x02000000;
 
+// Clients get their ports from here upward on Linux, and from the upper half of that elsewhere.
+inline constexpr std::uint16_t kClientPortMin = 32'768;
+
 // A match for packets that have none of these bits, with a trailing space.
 std::string lacks_mark(std::uint32_t bits);
 

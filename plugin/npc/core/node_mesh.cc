@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "plugin/npc/core/internal/node_state.h"
+#include "plugin/npc/core/mesh_base.h"
 #include "plugin/npc/core/mesh_labels.h"
 
 namespace weft::npc {
@@ -12,10 +13,8 @@ namespace {
 // A host whose weaver restarts reports its containers again within this time.
 constexpr std::chrono::minutes kDepartedKept{1};
 
-// Clients get their ports from this range on Linux, and from its upper half elsewhere.
 bool is_client_port(std::uint16_t port, std::uint16_t other) {
-  constexpr std::uint16_t kEphemeralMin = 32'768;
-  return port >= kEphemeralMin && other < kEphemeralMin;
+  return port >= kClientPortMin && other < kClientPortMin;
 }
 
 }  // namespace
