@@ -4,6 +4,7 @@ import dataclasses
 import json
 import os
 import re
+import subprocess
 import sys
 
 from . import namespaces
@@ -55,6 +56,8 @@ def main(directory: str) -> None:
     for program in PROGRAMS:
         if plan["wanted"] and program.name not in plan["wanted"]:
             continue
+        if program != PROGRAMS[0]:  # as whoever sets up nodes does
+            subprocess.run(["modprobe", "br_netfilter"], check=True)
         outcome = namespaces.run_one(f"{ROOT}/tests/netns/{program.name}_test.py", plan["series"],
                                      plan["bin"], program.tests)
         outcome.level = "kernel"

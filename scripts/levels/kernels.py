@@ -48,7 +48,7 @@ exec $busybox switch_root /new /bin/sh -c '
   mkdir -p /run/netns /run/lock /run/results /lib/modules
   mount --bind MODULES /lib/modules
   mount -t 9p -o trans=virtio,version=9p2000.L,msize=262144 results /run/results
-  modprobe -a tun br_netfilter  # as udev and whoever sets up nodes do
+  modprobe tun  # as udev does
   ip link set lo up
   PYTHONPATH=ROOT/scripts python3 -m levels.kernel_guest /run/results >/run/results/log 2>&1
   sync
