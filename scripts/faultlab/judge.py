@@ -134,6 +134,9 @@ class Judge:
                                           (("join", "reinstall"), 0))):
                 return
             is_leak = probe.target == "internet" and self._is_own_uplink(probe, seen.source)
+            # access-rules.md: a host enforces its stored rules until it reconnects.
+            if not is_leak and self._timeline.resumes_with_old_rules(hosts, seen.at):
+                return
             self._violate("leak" if is_leak else "cut" if probe.lasts else "deny", probe,
                           f"it arrived from {seen.source or 'the server'}, but "
                           f"{verdicts[-1].why}", verdicts)

@@ -113,6 +113,12 @@ class Timeline:
         return any(step.line.kind in kinds and hosts & {*step.line.hosts}
                    and step.begin <= end and begin <= step.end + seconds for step in self.steps)
 
+    def resumes_with_old_rules(self, hosts: frozenset[str], at: float) -> bool:
+        """Whether one of these hosts has just returned, and has missed a change of the rules."""
+        return any(step.line.kind == "repair" and step.begin <= at <= step.end + CHANGE_SECONDS
+                   and step.worlds[0].hosts[host].rules != step.worlds[-1].hosts[host].rules
+                   for step in self.steps for host in hosts)
+
     def may_break(self, probe: Probe, opened: float) -> bool:
         """Whether anything since then has excused the loss of a connection."""
         verdicts = self.verdicts(probe, opened, math.inf)
