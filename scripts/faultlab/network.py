@@ -194,6 +194,8 @@ class Network:
         }}
         """)
         if host.kind == "proxy":
+            if self._single_packets:
+                netns.sh(*netns.command(ns, "ethtool", "-K", "br0", "tso", "off"))
             with open(f"{self._directory}/proxy{host.site}.conf", "w", encoding="utf-8") as file:
                 file.write(f"Port {PROXY_PORT}\nListen {site_address(host, 1)}\nConnectPort 443\n")
             self._proxies.append(subprocess.Popen(
