@@ -49,7 +49,9 @@ std::string explain_status(std::uint64_t status, bool has_credentials) {
                            : "it requires authentication; write http://USER:PASSWORD@HOST:PORT";
   }
   if (status == 403) return "it forbids this destination; many proxies allow only port 443";
-  if (status >= 500) return "it cannot reach the peer; check the peer's name, port and firewall";
+  if (status == 511) return "the network requires a login, as at a captive portal";
+  if (status >= 500 && status != 501)
+    return "it cannot reach the peer; check the peer's name, port and firewall";
   return "it does not allow CONNECT";
 }
 
@@ -104,17 +106,25 @@ std::string HttpProxy::request(std::string_view target) const {
 
 Result<std::optional<std::size_t>, Failure> HttpProxy::read_reply(std::string_view received) const {
   const Failure garbage{"its reply is not HTTP; check the proxy's address and port"};
-  const std::string_view head = received.substr(0, kProxyReplyMax);
-  if (!kStatusLineStart.starts_with(head.substr(0, kStatusLineStart.size()))) return garbage;
-  if (head.size() < kStatusAt + kStatusSize) return std::optional<std::size_t>();
-  const auto status = parse_u64(head.substr(kStatusAt, kStatusSize));
-  if (!status || head[kStatusAt - 1] != ' ') return garbage;
-  if (*status / 100 != 2) {
-    return Failure{"status " + std::to_string(*status) + ": " +
-                   explain_status(*status, !credentials.empty())};
+  const std::string_view all = received.substr(0, kProxyReplyMax);
+  // Any number of 1xx replies may precede the final one (RFC 9110, 15.2).
+  for (std::size_t start = 0;;) {
+    const std::string_view head = all.substr(start);
+    if (!kStatusLineStart.starts_with(head.substr(0, kStatusLineStart.size()))) return garbage;
+    if (head.size() < kStatusAt + kStatusSize) break;
+    const auto status = parse_u64(head.substr(kStatusAt, kStatusSize));
+    if (!status || head[kStatusAt - 1] != ' ') return garbage;
+    if (*status < 100 || *status >= 300) {
+      return Failure{"status " + std::to_string(*status) + ": " +
+                         explain_status(*status, !credentials.empty()),
+                     static_cast<unsigned>(*status)};
+    }
+    const std::size_t end = end_of_head(head);
+    if (end == kAbsent) break;
+    start += end;
+    if (*status >= 200) return std::optional(start);
   }
-  if (const std::size_t end = end_of_head(head); end != kAbsent) return std::optional(end);
-  if (head.size() < kProxyReplyMax) return std::optional<std::size_t>();
+  if (all.size() < kProxyReplyMax) return std::optional<std::size_t>();
   return Failure{"its reply is longer than " + std::to_string(kProxyReplyMax) + " bytes"};
 }
 

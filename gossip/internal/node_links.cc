@@ -102,6 +102,9 @@ void Node::on_closed(TimePoint now, LinkId id, std::string_view reason, Effects&
   if (link == nullptr) return;
   if (!link->stream) return give_up_dial(*link, reason);
   auto text = link->stream->explain_close(reason);
+  if (!link->proxy_target.empty() && !link->stream->greeted()) {
+    text += "; the proxy may have closed the tunnel itself, as those do that allow only TLS";
+  }
   const bool refused =
       link->ready && !link->established && now - link->ready_since < kRefusedWithin;
   if (refused) {

@@ -49,6 +49,8 @@ Result<void, Failure> Daemon::connect(const std::vector<std::string>& targets, b
     const auto valid = check_peer(target);
     (valid ? good : refused).push_back(valid ? target : valid.error().text);
   }
+  // On Kubernetes the peers are replaced automatically.
+  if (!replace) mesh_->resume_proxy();
   (void)engine_->on_mesh(&gossip::Node::connect, good, replace);
   open_ipv6_if_asked();
   if (refused.empty()) return {};

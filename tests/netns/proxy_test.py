@@ -112,7 +112,7 @@ def bad_proxy(reply):
 
     threading.Thread(target=serve, daemon=True).start()
     try:
-        yield
+        yield clients
     finally:
         listener.shutdown(socket.SHUT_RDWR)
         for one in (listener, *clients):
@@ -141,9 +141,21 @@ def refusals():
         for name, reply, reason in (
                 ("garbage", os.urandom(100), "not HTTP"),
                 ("endless", b"HTTP/1.1 200 OK\r\n" + b"X: y\r\n" * 5000, "longer than 8192"),
+                ("interim", b"HTTP/1.1 100 Continue\r\n\r\nHTTP/1.1 511 No\r\n", "a login"),
                 ("stall", b"HTTP/1.", "no complete reply within 10 s")):
             with bad_proxy(reply):
                 expect(name, PROXY.replace("3128", "3129"), "hub.example.org:443", reason, 20)
 
 
-harness.main(extra_port, join_through_proxy, refusals)
+def rejected_password():
+    with harness.empty_lab():
+        state().prepare(3, "x", "full", [])
+        with bad_proxy(b"HTTP/1.1 407 No\r\n\r\n") as clients:
+            start("h3", ["10.99.0.1:443"], f"--http-proxy={PROXY.replace('3128', '3129')}")
+            wait_for("weaver retries the peer", 20, lambda: lab("log", "h3").count("rejects") > 2)
+            check("but sends a rejected password only once", len(clients) == 1)
+            weave("h3", "connect", "10.99.0.1:443")
+            wait_for("and again after weave connect", 10, lambda: len(clients) == 2)
+
+
+harness.main(extra_port, join_through_proxy, refusals, rejected_password)

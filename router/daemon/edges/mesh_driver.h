@@ -33,6 +33,9 @@ class MeshDriver {
   // Handles Dial, Resolve, Send and Close, and ignores other effects.
   void carry_out(const gossip::Effect& effect);
   void close_all();
+  void resume_proxy() {
+    if (proxy_) proxy_->resume();
+  }
   // Whether the peer's kernel acknowledges what is sent on the link.
   bool acknowledges(gossip::LinkId link) const;
   // Closes connections whose local address is gone, and tells the node of a new way out.

@@ -16,6 +16,7 @@ ProxyDialer::ProxyDialer(io::EventLoop& loop, HttpProxy proxy, Endpoint from, Ha
 
 void ProxyDialer::dial(gossip::LinkId link, const std::string& target) {
   attempts_[link] = {.target = target};
+  if (loop_.now() < paused_until_) return fail(link, rejection_);
   resolver_.resolve(
       proxy_.host, SocketFamilies{.ipv4 = true, .ipv6 = true},
       [this, link](const Result<std::vector<Endpoint>>& found) { on_resolved(link, found); });
@@ -32,9 +33,10 @@ void ProxyDialer::connect_next(gossip::LinkId link) {
   std::vector<Endpoint>& untried = attempts_.at(link).untried;
   const Endpoint to = untried.back().with_port(proxy_.port);
   untried.pop_back();
-  const bool same_family = to.ip.family() == from_.ip.family();
+  // A local proxy often serves only clients on the loopback address.
+  const bool bound = to.ip.family() == from_.ip.family() && !to.ip.loopback();
   connector_.connect(
-      {.to = to, .from = same_family ? from_ : Endpoint{}, .profile = io::TcpProfile::mesh_link},
+      {.to = to, .from = bound ? from_ : Endpoint{}, .profile = io::TcpProfile::mesh_link},
       [this, link](Result<std::unique_ptr<io::TcpStream>> stream) {
         on_connected(link, std::move(stream));
       });
@@ -55,6 +57,13 @@ void ProxyDialer::on_data(gossip::LinkId link, ByteView bytes) {
   std::string& reply = attempts_.at(link).reply;
   reply += as_text(bytes);
   const auto size = proxy_.read_reply(reply);
+  if (!size && !proxy_.credentials.empty() &&
+      (size.error().status == 407 || size.error().status == 401)) {
+    paused_until_ = loop_.now() + kRejectedPause;
+    rejection_ = size.error().text + "; it is asked again after " +
+                 std::to_string(kRejectedPause.count()) + " minutes, or after weave connect";
+    return fail(link, rejection_);
+  }
   if (!size) return fail(link, size.error().text);
   if (!*size) return;
   const std::string early = reply.substr(**size);

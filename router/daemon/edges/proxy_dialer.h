@@ -19,6 +19,8 @@ namespace weft::daemon {
 class ProxyDialer {
  public:
   static constexpr std::chrono::seconds kReplyWithin{10};
+  // Directories lock an account after a few wrong passwords.
+  static constexpr std::chrono::minutes kRejectedPause{15};
 
   struct Handlers {
     // The proxy is connected. The owner starts the stream, and calls on_data() and on_closed()
@@ -33,6 +35,8 @@ class ProxyDialer {
 
   void dial(gossip::LinkId link, const std::string& target);
   void cancel(gossip::LinkId link) { attempts_.erase(link); }
+  // Ends the pause after a rejected password.
+  void resume() { paused_until_ = {}; }
   void cancel_all() { attempts_.clear(); }
 
   bool awaits(gossip::LinkId link) const { return attempts_.contains(link); }
@@ -58,6 +62,8 @@ class ProxyDialer {
   Endpoint from_;
   Handlers handlers_;
   std::map<gossip::LinkId, Attempt> attempts_;
+  TimePoint paused_until_{};
+  std::string rejection_;
   io::Resolver resolver_;
   io::TcpConnector connector_;
   io::Timer timer_;
