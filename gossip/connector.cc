@@ -14,6 +14,8 @@ namespace {
 
 // Failed dials of a discovered address that are told: who is behind a router is dialled for ever.
 constexpr std::uint64_t kTriesTold = 2;
+// Some proxies end every tunnel after a fixed time, which is no reason to back off.
+constexpr Duration kTunnelLivedLong = std::chrono::seconds(5);
 
 LinkState state_of(bool under_way, const std::string& error) {
   if (under_way) return error.empty() ? LinkState::connecting : LinkState::retrying;
@@ -308,7 +310,8 @@ void Connector::on_terminated(TimePoint now, Endpoint to, Ending ending) {
   candidate.refused_secret = ending.refused_secret;
   candidate.never_retry = ending.never_retry;
   if (ending.never_retry) return;
-  if (ending.at_once || now > candidate.retry.due + kLivedLong) {
+  const bool was_tunnel = candidate.answered && !proxy_target(to).empty();
+  if (ending.at_once || now > candidate.retry.due + (was_tunnel ? kTunnelLivedLong : kLivedLong)) {
     candidate.retry = BackOff{.due = now, .quick = std::size(kQuickRetries)};
   } else {
     back_off(now, candidate.retry, false);

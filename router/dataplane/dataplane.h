@@ -355,6 +355,7 @@ class Dataplane {
 
   tcp::Turns tcp_turns_;
   std::optional<TimePoint> udp_lost_at_;  // when the last silent link ended
+  PeerName last_on_tcp_;  // the peer of the last link that ended while its TCP fallback was needed
   std::function<bool(PeerName)> has_detour_;
   std::function<bool(gossip::LinkId)> is_acknowledged_;
 

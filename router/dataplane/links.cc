@@ -160,6 +160,7 @@ void Dataplane::on_link_gone(TimePoint now, gossip::LinkId id) {
   on_kernel_link_gone(now, *link);
   spec_changed_ |= link->swift.has_value();
   if (link->silent_since) udp_lost_at_ = now;
+  if (link->on_tcp() && link->failure.empty()) last_on_tcp_ = link->peer;
   links_changed_ = true;
   std::erase(open_, link);
   std::erase_if(links_, [link](const auto& l) { return l.get() == link; });

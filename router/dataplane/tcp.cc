@@ -23,14 +23,15 @@ void Dataplane::start_tcp(TimePoint now, Link& link, const gossip::LinkReady& re
   if (!index) return;
   const bool doubtful =
       !ready.has_udp_address || (udp_lost_at_ && now - *udp_lost_at_ < kUdpLossRemembered);
-  link.tcp.emplace(
-      tcp::TunnelConfig{.conn_uid = ready.conn_uid,
-                        .outbound = ready.outbound,
-                        .proxied = ready.proxied,
-                        .encrypted = ready.stream_encrypted,
-                        .mtu = static_cast<int>(config_.bridge_mtu),
-                        .request_at = now + (doubtful ? tcp::kUdpWaitAfterLoss : tcp::kUdpWait)},
-      tcp_turns_);
+  Duration wait = doubtful ? tcp::kUdpWaitAfterLoss : tcp::kUdpWait;
+  if (ready.proxied && link.peer == last_on_tcp_) wait = {};
+  link.tcp.emplace(tcp::TunnelConfig{.conn_uid = ready.conn_uid,
+                                     .outbound = ready.outbound,
+                                     .proxied = ready.proxied,
+                                     .encrypted = ready.stream_encrypted,
+                                     .mtu = static_cast<int>(config_.bridge_mtu),
+                                     .request_at = now + wait},
+                   tcp_turns_);
   link.overlays.set(*index, link.tcp->condition());
   links_changed_ = true;
 }
