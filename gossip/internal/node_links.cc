@@ -301,7 +301,8 @@ void Node::on_introduced(PeerLink& link, const FeatureMap& features) {
     return close_link(link.id, *refused);
   }
   if (!trust_.admits(now_, as_trusted(link))) return carry_out_trust();
-  if (link.stream->key() && members().document().number == 0 && !link.theirs->options.empty()) {
+  const bool joining = config_.secrets.empty() && members().document().number == 0;
+  if (link.stream->key() && joining && !link.theirs->options.empty()) {
     inviter_options_ = link.theirs->options;
   }
   if (make_room(link)) add_to_table(link);
