@@ -18,6 +18,7 @@ DIRECT_PATH = "direct-paths.md: without a relay, a direct path lasts some minute
 FEW_LINKS = "gossip.md promises no second relay at a connection limit"
 ROUTE_BACK = "routes.md: the route back must lead to the gateway in use"
 NEEDS_ROUTE = "access-rules.md: another host's LAN needs a subnet route"
+OWN_CABLE = "chaos.md: the veth pair that stands for a VPN does not use the uplink"
 TWO_CHANGES = "secrets.md: of changes on both sides of a partition, only one wins"
 REVOKED_HOST = "secrets.md says nothing of a revoked host's own traffic"
 OFFLINE_NAMES = "names.md: an offline host's names stop resolving some time after it has left"
@@ -205,6 +206,9 @@ class _Walk:
         world, kind = self._world, self._world.hosts[host].kind
         if lan:
             return Verdict(False, "no route leads there", hosts=found.hosts, may_stray=True)
+        if "vpn" in world.hosts[host].software and world.has(host, *NO_UPLINK):
+            return dataclasses.replace(found, passes=None, why=OWN_CABLE,
+                                       sources=frozenset({f"{host}:vpn"}))
         if kind == "proxy" or world.has(host, *NO_UPLINK) or (
                 kind == "no-udp" and self._probe.protocol == "udp"):
             return Verdict(False, f"{host} cannot reach the internet", hosts=found.hosts,

@@ -297,6 +297,16 @@ def invite_from(host):
     return invitation, invitation.stdout.readline().split()[1:]
 
 
+def options_by_password():
+    with hosts(2):
+        on("h1", "sh", "-c", f"echo 'ipalloc-range = 10.50.0.0/16' > {CONFIG}")
+        weave("h1", "init", ADMIN_KEY)
+        password = weave("h1", "secret", "show", ADMIN_KEY)[1].strip()
+        code, out, err = weave("h2", "join", f"{password}@10.99.0.1")
+        check("a host that joins with the password gets the mesh's options", code == 0 and all(
+            value in on("h2", "cat", CONFIG)[1] for value in ("10.50.0.0/16", "root")), out + err)
+
+
 def mesh_options():
     with hosts(4):
         on("h1", "sh", "-c", "printf 'ipalloc-range = 10.50.0.0/16\\ndns-domain = mesh.test\\n"
@@ -346,4 +356,4 @@ def mesh_options():
 
 
 main(by_invitation, lost_state_directory, support_bundle, by_init, ring_by_init, mesh_options,
-     said_at_launch, during_interface_changes, under_systemd)
+     options_by_password, said_at_launch, during_interface_changes, under_systemd)
