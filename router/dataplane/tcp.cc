@@ -56,6 +56,10 @@ void Dataplane::take_tcp(Link& link, const tcp::Tunnel::Effects& effects, Output
     const std::array body{flag ? Byte{1} : Byte{0}};
     send_control(link, tcp::Tunnel::kName, static_cast<std::uint8_t>(tag), body, out);
   }
+  if (effects.stalled && link.failure.empty()) {
+    udp_lost_at_ = now_;
+    return fail(link, "no answer through the proxy; reconnecting", out);
+  }
   if (effects.close && link.failure.empty()) {
     return fail(link, "the TCP fallback is no longer needed; reconnecting", out);
   }

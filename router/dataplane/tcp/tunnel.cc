@@ -73,7 +73,9 @@ void Tunnel::on_deadline(TimePoint now, Effects& out) {
   const auto due = next_deadline();
   if (!due || now < *due) return;
   if (!granted_) {
-    requested_ = true;
+    review_at_ = now + kProxiedAnswerWait;
+    out.stalled = std::exchange(requested_, true);
+    if (out.stalled) return;
     turns_->on_request(now);
     return out.controls.push_back({Tag::request, situation_.alone});
   }
@@ -84,7 +86,7 @@ void Tunnel::on_deadline(TimePoint now, Effects& out) {
 
 std::optional<TimePoint> Tunnel::next_deadline() const {
   if (!config_.outbound) return std::nullopt;
-  if (granted_) return review_at_;
+  if (granted_ || (requested_ && config_.proxied)) return review_at_;
   // A peer that owes us an answer may be dead, and a request to it would waste our turn.
   if (requested_ || pinged_ || !needed()) return std::nullopt;
   return std::max(config_.request_at, turns_->next_request());

@@ -35,6 +35,8 @@ enum class Tag : std::uint8_t {
 // How long UDP may take to start working; and the same if it has just failed.
 inline constexpr std::chrono::seconds kUdpWait{3};
 inline constexpr std::chrono::seconds kUdpWaitAfterLoss{1};
+// A proxy acknowledges what it does not pass on, so TCP notices nothing.
+inline constexpr std::chrono::seconds kProxiedAnswerWait{4};
 inline constexpr std::chrono::seconds kUnneededMax{60};
 
 struct TunnelConfig {
@@ -64,7 +66,8 @@ class Tunnel {
   };
   struct Effects {
     std::vector<Control> controls;
-    bool close = false;  // the link: its successor stays unused while the other route lasts
+    bool close = false;    // the link: its successor stays unused while the other route lasts
+    bool stalled = false;  // likewise: the proxy does not pass the request on
   };
 
   // `turns` is shared by the host's tunnels, and outlives them.
@@ -110,7 +113,7 @@ class Tunnel {
   bool heard_spare_ = false;
   std::uint64_t declines_ = 0;
   std::optional<TimePoint> answered_at_;
-  TimePoint review_at_;  // of whether a granted tunnel is still needed
+  TimePoint review_at_;  // of whether a granted tunnel is still needed, or a request has stalled
   TimePoint needed_at_;  // when it last was
 };
 
