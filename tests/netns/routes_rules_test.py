@@ -157,6 +157,7 @@ def outside_names():
             ns("p1"), server) and "dns = true" in weave("h1", "status", "--check").stderr)
         restart("h2", *flags)
         wait_for("containers resolve outside names", 20, lambda: resolves(ns("p1"), server))
+        check("a fallback to the host's server is rejected", not resolves(ns("p1"), "192.168.7.50"))
         check("only through the exit host", clients == {EXIT}, str(clients))
         healthy("the report ends")
         check("a stranger does not", not resolves(laptop, server))

@@ -257,6 +257,7 @@ RoutePlan plan_routes(const std::vector<routes::Decision>& decisions, const Rout
         .range = range,
         .unmasqueraded = of_family(family, settings.no_masquerade, plan.unmasqueraded),
         .udp_ports = settings.udp_ports,
+        .dns_via_exit = settings.dns_via_exit,
         .mss = mss_for(family, settings.mtu)};
     rules.kept_into_mesh = kept_sources(family, decisions, settings);
     const auto tracks = around.tracks_bridged.find(family);

@@ -25,7 +25,8 @@ RouteSettings read_route_settings(const Options& options, const peer::Peer& peer
                     .access = access_mode(options, peer),
                     .mapping = mapping_of(options),
                     .no_masq_local = options.no_masq_local,
-                    .docker_block = docker.block()};
+                    .docker_block = docker.block(),
+                    .dns_via_exit = options.dns.via_exit};
   if (options.ipam) out.ranges = out.mapping.of(options.ipam->range);
   out.subnets[Family::ipv4] = network.subnets(Family::ipv4);
   if (out.mapping.has(Family::ipv6)) out.subnets[Family::ipv6] = network.subnets(Family::ipv6);

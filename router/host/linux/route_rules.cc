@@ -106,6 +106,10 @@ class RouteRulesText {
     chain("guard", "filter hook forward priority -5");
     rule("iifname != " + bridge_ + "accept");
     rule("oifname " + bridge_ + "accept");
+    // Runtimes list the host's servers after weaver's, and ask them when it has no answer.
+    for (const char* port : {"udp dport 53 ", "tcp dport 53 "}) {
+      if (rules_.exit && rules_.dns_via_exit) rule(from_range() + port + reject);
+    }
     rules_to(rules_.subnet_guard.except, "accept");
     rules_to(rules_.subnet_guard.to, reject);
     for (const auto& [uplink, nets] : rules_.not_behind)
