@@ -91,6 +91,22 @@ def older_datagrams():
             check("an allowed UDP flow goes on", stream.passes_after(time.monotonic() + 5))
 
 
+def suggestions():
+    with running("--hosts", "2", "--no-pods", *FLAGS):
+        ends, office = Ends(), make_lan(2, 1)
+        netns.ip(office, "route add 10.32.0.0/12 via 192.168.2.1")
+        ends.ns["lan"] = office
+        for name, host in (("web", "h1"), ("db", "h2")):
+            ends.add_pod(name, host, name)
+        add(LAN, "via", "h1")
+        with Stream(*ends.open_pair("web", "db")):
+            apply("", "--audit")
+            require("the LAN connects", ends.reaches("lan", "db", seconds=5))
+            wait_for("audit mode suggests open connections, and a LAN's own address", 15, lambda: (
+                policy("suggest", host="h2").stdout.splitlines()[1:]
+                == [f"{MACHINE} -> db tcp/80", "web -> db tcp/80"]))
+
+
 def without_a_route():
     """Addresses that neither the range nor a subnet route has."""
     with running("--hosts", "2", "--no-pods", *FLAGS):
@@ -214,4 +230,4 @@ def rollback_and_upgrade():
 
 
 main(older_connections, older_datagrams, standby_gateway, without_a_route, names_and_internet,
-     outside_names, lost_change, rollback_and_upgrade)
+     suggestions, outside_names, lost_change, rollback_and_upgrade)

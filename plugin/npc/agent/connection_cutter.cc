@@ -49,6 +49,13 @@ void ConnectionCutter::on_denied_segment(Endpoint from, Endpoint to) {
   static_cast<void>(flows_.add_tcp(to, from));
 }
 
+Result<> ConnectionCutter::audit(const std::function<void(const Connection&)>& visit) {
+  return flows_.each([&](const linux_net::Flow& flow) {
+    if (flow.ended) return;
+    if (const auto connection = policy_.audit(connection_of(flow))) visit(*connection);
+  });
+}
+
 void ConnectionCutter::look() {
   struct Change {
     linux_net::Flow flow;

@@ -30,6 +30,8 @@ class ConnectionCutter {
   // rules. This enters an allowed one the right way round, so that the server's retransmission
   // passes.
   void on_denied_segment(Endpoint from, Endpoint to);
+  // Visits the open connections that enforced access rules would cut.
+  Result<> audit(const std::function<void(const Connection&)>& visit);
   std::uint64_t cut_total() const { return cut_total_; }
 
  private:

@@ -135,7 +135,7 @@ void MeshAgent::on_logged() {
   if (taken.lost) ++overflows_;
   for (linux_net::LoggedPacket& packet : taken.packets) {
     if (packet.continues) session_->cutter().on_denied_segment(packet.from, packet.to);
-    denials_.on_packet(loop_.now(), std::move(packet));
+    denials_.on_packet(loop_.now(), std::move(packet), *mesh_);
   }
   names_due_.arm(denials_.next_deadline());
 }

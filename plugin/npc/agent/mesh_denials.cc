@@ -17,34 +17,39 @@ std::string protocol_label(std::optional<rules::Protocol> protocol, std::uint8_t
 
 }  // namespace
 
-void MeshDenials::on_packet(TimePoint now, linux_net::LoggedPacket packet) {
+void MeshDenials::on_packet(TimePoint now, linux_net::LoggedPacket packet, const MeshRules& mesh) {
   if (!packet.opens) return;
   if (waiting_.size() < kDenialsMax) {
-    waiting_.emplace_back(now + kWaitForNames, std::move(packet));
+    rules::End from = mesh.directory.at(packet.from.ip), to = mesh.directory.at(packet.to.ip);
+    waiting_.push_back({now + kWaitForNames, std::move(packet), std::move(from), std::move(to)});
   } else {
     ++lost_;
   }
 }
 
 std::optional<TimePoint> MeshDenials::next_deadline() const {
-  return waiting_.empty() ? std::nullopt : std::optional(waiting_.front().first);
+  return waiting_.empty() ? std::nullopt : std::optional(waiting_.front().until);
 }
 
 std::vector<std::string> MeshDenials::on_deadline(TimePoint now, const MeshRules& mesh) {
   std::erase_if(logged_, [&](const auto& entry) { return now >= entry.second.at + kDenyRepeat; });
   std::vector<std::string> out;
-  for (; !waiting_.empty() && waiting_.front().first <= now; waiting_.pop_front()) {
-    if (auto line = record(now, waiting_.front().second, mesh)) out.push_back(std::move(*line));
+  for (; !waiting_.empty() && waiting_.front().until <= now; waiting_.pop_front()) {
+    if (auto line = record(now, waiting_.front(), mesh)) out.push_back(std::move(*line));
   }
   return out;
 }
 
-std::optional<std::string> MeshDenials::record(TimePoint now, const linux_net::LoggedPacket& packet,
+std::optional<std::string> MeshDenials::record(TimePoint now, const Waiting& waiting,
                                                const MeshRules& mesh) {
   const rules::Directory& directory = mesh.directory;
+  const linux_net::LoggedPacket& packet = waiting.packet;
+  const auto named = [&](const rules::End& before) {
+    rules::End current = directory.at(before.address);
+    return current.names.empty() && !before.names.empty() ? before : current;
+  };
   const auto protocol = rules::protocol_of(packet.protocol, packet.to.ip.family());
-  const rules::Attempt attempt{directory.at(packet.from.ip), directory.at(packet.to.ip), protocol,
-                               packet.to.port};
+  const rules::Attempt attempt{named(waiting.from), named(waiting.to), protocol, packet.to.port};
   // It came before its container was known.
   if (rules::Judge(mesh.set, directory).decide(attempt).allowed) return std::nullopt;
   totals_.add(directory, attempt);

@@ -19,7 +19,7 @@ class MeshDenials {
   // A container may send before its host has reported it, so packets wait this long for names.
   static constexpr Duration kWaitForNames = std::chrono::seconds(1);
 
-  void on_packet(TimePoint now, linux_net::LoggedPacket packet);
+  void on_packet(TimePoint now, linux_net::LoggedPacket packet, const MeshRules& mesh);
   // Returns the lines to be logged. A repeated attempt is logged once a minute.
   std::vector<std::string> on_deadline(TimePoint now, const MeshRules& mesh);
   std::optional<TimePoint> next_deadline() const;
@@ -34,10 +34,14 @@ class MeshDenials {
     TimePoint at;
     bool enforced = false;
   };
-  std::optional<std::string> record(TimePoint now, const linux_net::LoggedPacket& packet,
-                                    const MeshRules& mesh);
+  struct Waiting {
+    TimePoint until;
+    linux_net::LoggedPacket packet;
+    rules::End from, to;  // as known when it came, since a container may end meanwhile
+  };
+  std::optional<std::string> record(TimePoint now, const Waiting& waiting, const MeshRules& mesh);
 
-  std::deque<std::pair<TimePoint, linux_net::LoggedPacket>> waiting_;
+  std::deque<Waiting> waiting_;
   std::map<std::tuple<IpAddr, Endpoint, std::uint8_t>, Logged> logged_;
   rules::Denials totals_;
   std::uint64_t lost_ = 0;

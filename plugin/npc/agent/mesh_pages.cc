@@ -68,6 +68,19 @@ HttpResponse mesh_suggestions(const MeshRules& mesh, const std::vector<std::stri
   return text_or_json(request, text, {{"rules", lines}, {"unrecorded", unrecorded}});
 }
 
+// The log has only connections that began in audit mode. Returns false if they cannot be listed.
+bool add_open_connections(MeshSession& session, const MeshRules& mesh, rules::Denials& seen) {
+  if (session.options().mode != Mode::audit) return true;
+  const auto add = [&](const Connection& open) {
+    const rules::Attempt attempt{mesh.directory.at(open.from), mesh.directory.at(open.to),
+                                 rules::protocol_of(open.protocol, open.to.family()), open.port};
+    // Other flows may never pass the bridge, and IGMP needs no rule.
+    if (attempt.protocol && (attempt.from.host.known() || attempt.to.host.known()))
+      seen.add(mesh.directory, attempt);
+  };
+  return session.cutter().audit(add).has_value();
+}
+
 HttpResponse mesh_names(const MeshRules& mesh, const HttpRequest& request) {
   Json out = Json::object();
   for (const auto& [name, text] : request.parameters) {
@@ -131,8 +144,11 @@ HttpResponse MeshAgent::socket_page(const HttpRequest& request) {
   if (request.path == "/names") return mesh_names(*mesh_, request);
   if (request.path == "/refused") return mesh_refused(denials_.refused(loop_.now()));
   if (request.path == "/suggestions") {
-    return mesh_suggestions(*mesh_, denials_.totals().suggest(mesh_->set, mesh_->directory),
-                            unrecorded(), request);
+    rules::Denials seen = denials_.totals();
+    const bool complete = add_open_connections(*session_, *mesh_, seen);
+    const std::uint64_t missed =
+        unrecorded() + seen.unrecorded() - denials_.totals().unrecorded() + (complete ? 0 : 1);
+    return mesh_suggestions(*mesh_, seen.suggest(mesh_->set, mesh_->directory), missed, request);
   }
   return {.status = kube::kNotFound,
           .body = "the endpoints are /status, /pod, /verdict, /refused, /names and /suggestions\n"};

@@ -75,6 +75,16 @@ bool NodePolicy::is_undecided(const Connection& connection) const {
   return s.mesh && (s.awaits_report(connection.from) || s.awaits_report(connection.to));
 }
 
+std::optional<Connection> NodePolicy::audit(Connection connection) const {
+  if (!state_->mesh || !state_->mesh_forbids(connection) || allows_as_reply(connection))
+    return std::nullopt;
+  if (connection.picked_up && is_client_port(connection.port, connection.source_port)) {
+    std::swap(connection.from, connection.to);
+    std::swap(connection.port, connection.source_port);
+  }
+  return connection;
+}
+
 bool NodePolicy::allows_as_reply(const Connection& connection) const {
   const State& s = *state_;
   const auto protocol = rules::protocol_of(connection.protocol, connection.to.family());

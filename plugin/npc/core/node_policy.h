@@ -100,6 +100,8 @@ class NodePolicy {
   // Whether this node's policies forbid it; never in audit mode, nor for traffic that they do not
   // judge.
   bool forbids(const Connection& connection) const;
+  // The connection in its real direction, if enforced access rules would cut it.
+  std::optional<Connection> audit(Connection connection) const;
   // Whether the sender may be the server of a connection that the access rules allow.
   bool allows_as_reply(const Connection& connection) const;
   // A weaver is restarting, so the owner of one of its addresses is not known at the moment.

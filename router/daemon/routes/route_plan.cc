@@ -96,11 +96,13 @@ std::vector<IpNet> of_family(Family family, std::vector<IpNet> nets,
 std::vector<IpNet> kept_sources(Family family, const std::vector<routes::Decision>& decisions,
                                 const RouteSettings& settings) {
   if (!settings.access) return {};
-  if (settings.access == rules::Mode::audit) return of_family(family, settings.ranges);
+  const bool audit = settings.access == rules::Mode::audit;
+  if (audit && (settings.has_older_hosts || settings.ranges.empty()))
+    return of_family(family, settings.ranges);
   if (settings.ranges.empty()) return {IpNet::all(family)};
   std::vector<IpNet> served;
   for (const routes::Decision& decision : decisions) {
-    if (decision.state != routes::State::gateway) continue;
+    if (decision.state != routes::State::gateway || (audit && decision.is_default())) continue;
     std::ranges::copy(routes::without_nested(decision, decisions), std::back_inserter(served));
   }
   return of_family(family, settings.ranges, served);
