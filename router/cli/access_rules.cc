@@ -102,6 +102,14 @@ Result<void, Failure> bind_names(const Context& context, const RulesChange& chan
   return wrong_lines(change.file, wrong);
 }
 
+// Older versions skip the header's lines without a word.
+void note_ignored_names(const rules::RuleSet& set, ConfigState& state) {
+  for (HostProgress& host : state.hosts) {
+    if (set.binds_names() && !host.reads_newest_rules && host.applied.problem.empty())
+      host.applied.problem = rules::kIgnoresNames;
+  }
+}
+
 void print_bound_names(const Context& context, const rules::RuleSet& set) {
   for (const auto& [name, addresses] : set.addresses) {
     std::vector<std::string> texts;
@@ -191,8 +199,9 @@ ExitCode apply_access_rules(const Context& context, const RulesChange& change) {
   if (const auto bound = bind_names(context, change, *before, set); !bound) {
     return context.fail(bound.error());
   }
-  const auto after = replace_rules(client, *before, rules::write_rule_set(set), change);
+  auto after = replace_rules(client, *before, rules::write_rule_set(set), change);
   if (!after) return context.fail(after.error());
+  note_ignored_names(set, *after);
   if (context.json) {
     print_rules_json(context, *after);
   } else {
@@ -231,8 +240,9 @@ ExitCode remove_access_rules(const Context& context, const RulesChange& change) 
 }
 
 ExitCode show_access_rules(const Context& context) {
-  const auto state = ConfigClient(context, trust::ConfigKind::rules).state();
+  auto state = ConfigClient(context, trust::ConfigKind::rules).state();
   if (!state) return context.fail(state.error());
+  note_ignored_names(rules::parse_rule_set(state->document.text), *state);
   if (context.json) {
     print_rules_json(context, *state);
   } else if (state->document.text.empty()) {

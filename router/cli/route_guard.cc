@@ -24,7 +24,10 @@ std::string guard_path(const WeaverOptions& options) {
 Result<void, Failure> load_route_guard(const Context& context) {
   const std::string path = guard_path(WeaverOptions::usual(context));
   const auto text = os::read_file(path, kGuardFileMax);
-  if (!text && text.error().code == Errc::not_found) return {};
+  if (!text && text.error().code == Errc::not_found) {
+    context.err << "No guard is stored. weaver stores one while Docker's containers use routes.\n";
+    return {};
+  }
   if (!text) return Failure{path + " " + to_string(text.error())};
   auto nft = linux_net::Nft::open();
   if (!nft) return Failure::of(nft.error(), "nftables");

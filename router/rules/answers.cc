@@ -10,6 +10,9 @@ namespace weft::rules {
 
 namespace {
 
+constexpr const char* kNoAddress =
+    " has no address now; if it resolves in DNS, its traffic is denied until you apply the rules "
+    "again";
 constexpr std::size_t kSourcesShown = 8;
 // Of each end: replicas differ only in host and address, and pairs of them are many.
 constexpr std::size_t kEndsMax = 512;
@@ -106,8 +109,8 @@ std::string caveat(const Directory& directory, const Attempt& attempt, const Que
   const auto is_unreported = [&](const End& end) {
     return !end.host.known() && directory.in_range(end.address);
   };
-  if (is_imagined(attempt.from)) return ". " + question.from + " has no address now";
-  if (is_imagined(attempt.to)) return ". " + question.to + " has no address now";
+  if (is_imagined(attempt.from)) return ". " + question.from + kNoAddress;
+  if (is_imagined(attempt.to)) return ". " + question.to + kNoAddress;
   if (is_unreported(attempt.from) || is_unreported(attempt.to)) {
     const End& end = is_unreported(attempt.from) ? attempt.from : attempt.to;
     return ". " + end.address.text() + " works only on hosts that do not enforce the rules";

@@ -18,6 +18,8 @@ enum class Mode : std::uint8_t { enforce, audit };
 
 // Hosts report the syntax that they read. This one has net:internet, `addresses` and `domain`.
 inline constexpr std::uint8_t kSyntax = 2;
+inline constexpr std::string_view kIgnoresNames =
+    "its version ignores names of dns-add and names with the domain; upgrade";
 // Of bound addresses, counted for each mention of their name.
 inline constexpr std::size_t kImpliedMax = 20'000;
 

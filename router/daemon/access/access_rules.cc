@@ -172,7 +172,7 @@ AccessRulesStatus AccessRules::status(gossip::Detail detail) const {
     if (host.applied && host.applied->number >= document->number) problem = host.applied->problem;
     // Older versions skip the header's lines without a word.
     if (problem.empty() && has_bindings && !host.reads_newest_rules) {
-      problem = "its version ignores names of dns-add and names with the domain; upgrade";
+      problem = rules::kIgnoresNames;
     }
     if (host.name == parts_.config.self() && enforcement_) problem = enforcement_->problem();
     out.hosts.push_back({.name = host.name,
