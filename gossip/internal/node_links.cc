@@ -43,6 +43,14 @@ TrustExchange::Peer as_trusted(const PeerLink& link) {
                   .secret = secret ? std::optional(link.offered[*secret]) : std::nullopt}};
 }
 
+// A proxy does not pass on the end of a tunnel that has stalled. One that carries no frames yet is
+// not checked, so only the next one shows that the peer has given it up.
+bool is_redial(const PeerLink& link, const PeerLink& old, std::uint16_t extra_port, TimePoint now) {
+  constexpr std::chrono::seconds kOneAttempt{3};
+  return !link.outbound && !old.outbound && !old.established && old.local.port == extra_port &&
+         link.local == old.local && now - old.ready_since > kOneAttempt;
+}
+
 }  // namespace
 
 std::optional<LinkId> Node::on_accept(TimePoint now, Endpoint local, Endpoint remote,
@@ -341,7 +349,8 @@ bool Node::make_room(PeerLink& link) {
                   " added to " + display_name(config_.name, config_.nickname);
     // After a restart the peer cannot be at the other end of the old link, and one that has gone
     // silent it has most likely given up.
-    bool wins = restarted || other->silent || link.conn_uid < other->conn_uid;
+    bool wins = restarted || other->silent || is_redial(link, *other, config_.extra_port, now_) ||
+                link.conn_uid < other->conn_uid;
     // Equal numbers mean that something is badly wrong: close both.
     if (wins || link.conn_uid == other->conn_uid) {
       close_link(other->id, LinkEnding{.reason = reason, .duplicate = true});
