@@ -301,6 +301,7 @@ def options_by_password():
     with hosts(2):
         on("h1", "sh", "-c", f"echo 'ipalloc-range = 10.50.0.0/16' > {CONFIG}")
         weave("h1", "init", ADMIN_KEY)
+        weave("h1", "secret", "join-policy", "secret", ADMIN_KEY)
         password = weave("h1", "secret", "show", ADMIN_KEY)[1].strip()
         code, out, err = weave("h2", "join", f"{password}@10.99.0.1")
         check("a host that joins with the password gets the mesh's options", code == 0 and all(
