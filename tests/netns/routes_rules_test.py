@@ -103,7 +103,7 @@ def suggestions():
             apply("", "--audit")
             require("the LAN connects", ends.reaches("lan", "db", seconds=5))
             wait_for("audit mode suggests open connections, and a LAN's own address", 15, lambda: (
-                policy("suggest", host="h2").stdout.splitlines()[1:]
+                policy("suggest").stdout.splitlines()[1:]
                 == [f"{MACHINE} -> db tcp/80", "web -> db tcp/80"]))
 
 

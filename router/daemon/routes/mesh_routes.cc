@@ -190,11 +190,6 @@ RoutePlan MeshRoutes::make_plan() const {
   RouteSettings settings =
       read_route_settings(parts_.options, parts_.peer, parts_.network, parts_.docker);
   settings.udp_ports = parts_.udp_ports;
-  settings.has_older_hosts = settings.access == rules::Mode::audit &&
-                             std::ranges::any_of(parts_.config.hosts(trust::ConfigKind::rules),
-                                                 [](const ConfigHost& host) {
-                                                   return host.online && !host.reads_newest_rules;
-                                                 });
   return plan_routes(decisions_, settings, around_);
 }
 

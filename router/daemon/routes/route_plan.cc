@@ -96,13 +96,12 @@ std::vector<IpNet> of_family(Family family, std::vector<IpNet> nets,
 std::vector<IpNet> kept_sources(Family family, const std::vector<routes::Decision>& decisions,
                                 const RouteSettings& settings) {
   if (!settings.access) return {};
-  const bool audit = settings.access == rules::Mode::audit;
-  if (audit && (settings.has_older_hosts || settings.ranges.empty()))
-    return of_family(family, settings.ranges);
+  // A container without a route back must go on working in audit mode.
+  if (settings.access == rules::Mode::audit) return of_family(family, settings.ranges);
   if (settings.ranges.empty()) return {IpNet::all(family)};
   std::vector<IpNet> served;
   for (const routes::Decision& decision : decisions) {
-    if (decision.state != routes::State::gateway || (audit && decision.is_default())) continue;
+    if (decision.state != routes::State::gateway) continue;
     std::ranges::copy(routes::without_nested(decision, decisions), std::back_inserter(served));
   }
   return of_family(family, settings.ranges, served);

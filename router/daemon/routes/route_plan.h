@@ -28,7 +28,6 @@ struct RouteSettings {
   bool no_masq_local = false;
   std::vector<IpRange> local_ranges;  // this host's share of the ring
   std::optional<Cidr> docker_block;
-  bool has_older_hosts = false;  // which may lack a way back to a routed network
   bool dns_via_exit = false;
 };
 

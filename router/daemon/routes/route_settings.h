@@ -16,7 +16,7 @@ std::optional<rules::Mode> access_mode(const Options& options, const peer::Peer&
 // Whether a change of the address ring can change the plan.
 bool nat_follows_ring(const Options& options, const peer::Peer& peer);
 
-// All except `udp_ports` and `has_older_hosts`.
+// All except `udp_ports`.
 RouteSettings read_route_settings(const Options& options, const peer::Peer& peer,
                                   const HostNetwork& network, const DockerService& docker);
 

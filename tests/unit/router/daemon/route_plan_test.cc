@@ -128,8 +128,6 @@ TEST_CASE("route plan: both tables keep only the sources that other hosts accept
   };
   CHECK(kept().empty());
   host.settings.access = rules::Mode::audit;
-  CHECK(kept().size() == 2);
-  host.settings.has_older_hosts = true;
   CHECK(kept() == std::vector{prefix_of("10.32.0.0/12")});
   host.settings.access = rules::Mode::enforce;
   CHECK(kept() == std::vector{prefix_of("10.32.0.0/12"), prefix_of("192.168.2.0/24")});
