@@ -212,6 +212,16 @@ bool guards(const linux_net::RouteRules::Guard& guard, const IpAddr& address) {
   return any_contains(guard.to, address) && !any_contains(guard.except, address);
 }
 
+bool keeps_network(const RoutePlan& plan, const IpAddr& from) {
+  const auto table = plan.tables.find(from.family());
+  if (table == plan.tables.end()) return false;
+  const linux_net::RouteRules& rules = table->second;
+  const bool served = std::ranges::any_of(
+      rules.served, [&](const IpNet& net) { return net.prefix_len() != 0 && net.contains(from); });
+  return served && !rules.range.contains(from) &&
+         (any_contains(rules.kept_into_mesh, from) || any_contains(plan.unmasqueraded, from));
+}
+
 // Nothing if the routes have no say.
 std::optional<bool> masquerades(const linux_net::RouteRules& rules, const IpAddr& from,
                                 const IpAddr& to) {
@@ -289,6 +299,11 @@ bool has_stale_nat(const linux_net::Flow& flow, const RoutePlan& before, const R
     return false;
   }
   const bool masqueraded = flow.client != from;
+  // The route of its source is gone, and with it the way back.
+  if (!masqueraded && keeps_network(before, from) && !keeps_network(plan, from) &&
+      (before.enters_mesh(to) || before.tables.at(from.family()).range.contains(to))) {
+    return true;
+  }
   if (const auto table = plan.tables.find(flow.family); table != plan.tables.end()) {
     if (const auto wanted = masquerades(table->second, from, to)) return *wanted != masqueraded;
   }
