@@ -110,10 +110,11 @@ class RouteRulesText {
     for (const char* port : {"udp dport 53 ", "tcp dport 53 "}) {
       if (rules_.exit && rules_.dns_via_exit) rule(from_range() + port + reject);
     }
-    rules_to(rules_.subnet_guard.except, "accept");
-    rules_to(rules_.subnet_guard.to, reject);
+    // First, because such a network is an exception to a route around it.
     for (const auto& [uplink, nets] : rules_.not_behind)
       rules_to(nets, "meta oif " + std::to_string(uplink) + " " + reject);
+    rules_to(rules_.subnet_guard.except, "accept");
+    rules_to(rules_.subnet_guard.to, reject);
     if (rules_.exit_guard.to.empty()) return;
     rule("meta mark and " + std::to_string(kInboundMark) + " != 0 accept");
     rule(to_multicast() + "accept");

@@ -79,6 +79,9 @@ TEST_CASE("route plan: a gateway guards only the networks that are not behind it
   CHECK(host.plan().tables.at(Family::ipv4).not_behind == expected);
   host.around.policy_uplinks = {{Family::ipv4, 9}};
   CHECK(host.plan().tables.at(Family::ipv4).not_behind.at(9).size() == 2);
+  host.use("192.168.0.0/16");
+  const std::string text = linux_net::render_route_rules(host.plan().tables.at(Family::ipv4));
+  CHECK(text.find("meta oif 2") < text.find("192.168.2.0/24 } accept"));
 }
 
 TEST_CASE("route plan: src_valid_mark is set only where rp_filter would drop") {
