@@ -42,6 +42,20 @@ std::optional<IpAddr> installed_hop(const std::vector<linux_net::Route>& install
   return widest == nullptr ? std::nullopt : widest->gateway;
 }
 
+// Of swift's links. Sleeve begins with an MTU that says nothing about the path.
+std::optional<int> smallest_link_mtu(const MeshRoutes::Parts& parts) {
+  std::optional<int> out;
+  const gossip::MeshStatus mesh = parts.node.status(parts.loop.now(), gossip::Detail::brief);
+  for (const gossip::LinkStatus& link : mesh.links) {
+    if (!link.link) continue;
+    const auto overlay = parts.dataplane.link_status(*link.link);
+    if (overlay.established && overlay.overlay == "swift" && overlay.mtu &&
+        (!out || overlay.mtu < out))
+      out = overlay.mtu;
+  }
+  return out;
+}
+
 }  // namespace
 
 MeshRoutes::MeshRoutes(Parts parts, const RouteMemory& memory)
@@ -190,6 +204,9 @@ RoutePlan MeshRoutes::make_plan() const {
   RouteSettings settings =
       read_route_settings(parts_.options, parts_.peer, parts_.network, parts_.docker);
   settings.udp_ports = parts_.udp_ports;
+  if (std::ranges::count(decisions_, routes::State::gateway, &routes::Decision::state) != 0) {
+    settings.mtu = std::min(settings.mtu, smallest_link_mtu(parts_).value_or(settings.mtu));
+  }
   return plan_routes(decisions_, settings, around_);
 }
 

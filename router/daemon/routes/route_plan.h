@@ -18,7 +18,7 @@ namespace weft::daemon {
 
 struct RouteSettings {
   std::string bridge;
-  int mtu = 0;                           // of the bridge
+  int mtu = 0;                           // of the bridge, or of a narrower link
   std::vector<std::uint16_t> udp_ports;  // weaver's
   std::vector<IpNet> ranges;             // of containers, one for each family that they have
   std::vector<IpNet> no_masquerade;      // the option's destinations
