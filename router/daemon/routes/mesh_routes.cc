@@ -204,7 +204,10 @@ RoutePlan MeshRoutes::make_plan() const {
   RouteSettings settings =
       read_route_settings(parts_.options, parts_.peer, parts_.network, parts_.docker);
   settings.udp_ports = parts_.udp_ports;
-  if (std::ranges::count(decisions_, routes::State::gateway, &routes::Decision::state) != 0) {
+  const auto is_on_network = [](const routes::Decision& route) {
+    return route.state == routes::State::gateway || route.state == routes::State::local;
+  };
+  if (std::ranges::any_of(decisions_, is_on_network)) {
     settings.mtu = std::min(settings.mtu, smallest_link_mtu(parts_).value_or(settings.mtu));
   }
   return plan_routes(decisions_, settings, around_);

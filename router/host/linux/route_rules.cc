@@ -97,6 +97,9 @@ class RouteRulesText {
     rule("iifname != " + bridge_ + "oifname " + bridge_ + (gateway ? "" : beyond_range()) + clamp);
     rule("iifname " + bridge_ + "oifname != " + bridge_ + (gateway ? "" : from_beyond_range()) +
          clamp);
+    // A host on that network answers directly what has come through a gateway.
+    for (const IpNet& net : gateway ? std::vector<IpNet>() : rules_.unmasqueraded)
+      rule("iifname " + bridge_ + "oifname != " + bridge_ + to(net) + clamp);
   }
 
   // This needs neither routes nor routing rules, which other programs delete or override.
