@@ -56,7 +56,7 @@ class Host {
     Options options;
     io::EventLoop loop;
     StateWriter state(loop, *store_);
-    HostNetwork network(options, state);
+    HostNetwork network(options, state, {});
     Verdict out;
     auto done = run_in(ns_.open(), [&]() -> Result<> {
       if (const auto checked = network.check_range(cidr(range)); !checked)
