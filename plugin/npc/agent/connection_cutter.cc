@@ -56,6 +56,13 @@ Result<> ConnectionCutter::audit(const std::function<void(const Connection&)>& v
   });
 }
 
+Result<bool> ConnectionCutter::set_cut(const linux_net::Flow& flow, bool cut) {
+  // A UDP flow that was first seen from the server's side starts again with the client's next
+  // packet.
+  if (cut && policy_.allows_as_reply(connection_of(flow)) && flows_.remove(flow)) return false;
+  return flows_.set_mark(flow, cut ? bits_ : 0, bits_);
+}
+
 void ConnectionCutter::look() {
   struct Change {
     linux_net::Flow flow;
@@ -78,12 +85,7 @@ void ConnectionCutter::look() {
   std::size_t cut = 0;
   std::string wrong = read ? "" : to_string(read.error());
   for (const Change& change : changes) {
-    // A UDP flow that was first seen from the server's side starts again with the client's next
-    // packet.
-    if (change.cut && policy_.allows_as_reply(connection_of(change.flow)) &&
-        flows_.remove(change.flow))
-      continue;
-    const auto done = flows_.set_mark(change.flow, change.cut ? bits_ : 0, bits_);
+    const auto done = set_cut(change.flow, change.cut);
     if (!done) wrong = to_string(done.error());
     // One that has ended is marked all the same, since two ends may only pretend.
     const bool was_cut = (change.flow.mark & bits_) != 0;

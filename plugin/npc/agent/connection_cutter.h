@@ -36,6 +36,8 @@ class ConnectionCutter {
 
  private:
   void look();
+  // False: the connection is gone.
+  Result<bool> set_cut(const linux_net::Flow& flow, bool cut);
 
   io::EventLoop& loop_;
   const NodePolicy& policy_;
