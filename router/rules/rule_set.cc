@@ -47,9 +47,10 @@ void resolve_names(const RuleSet& set, std::vector<Party>& parties, std::size_t&
     if (bound == set.addresses.end() || !party.host.empty()) continue;
     count += bound->second.size();
     if (count > kImpliedMax) continue;
-    for (const IpAddr& address : bound->second)
+    for (const IpAddr& address : bound->second) {
       implied.push_back(
           {.kind = Party::Kind::block, .block = IpNet::single(address), .implied = true});
+    }
   }
   parties.insert(parties.end(), implied.begin(), implied.end());
 }

@@ -193,9 +193,10 @@ TEST_CASE("rules: suggestions name Compose's services, with the project where it
                                            {{address(4)}, {"blog-db-1", "blog-db", "db"}}}};
   const Directory directory({.hosts = {{PeerName::from_u48(2), "h1", inventory}}});
   Denials denials;
-  for (const std::uint32_t from : {1U, 2U})
+  for (const std::uint32_t from : {1U, 2U}) {
     denials.add(directory,
                 {directory.at(address(from)), directory.at(address(3)), Protocol::tcp, 6379});
+  }
   CHECK(denials.suggest({}, directory) == std::vector<std::string>{"web -> shop-db tcp/6379"});
 }
 
