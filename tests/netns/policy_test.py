@@ -4,6 +4,7 @@
 each construct lets through and what not, that it holds whatever happens to weave-npc, and that the
 kernel agrees with `weave policy test`. WEFT_POLICY_CASES=all tries all generated policies."""
 import contextlib
+import itertools
 import os
 import random
 import re
@@ -168,6 +169,8 @@ def _check_words(lab):
 class Stream:
     """Datagrams from one pod to another's echo, one in 5 ms, and when answers came. One that has
     none after `patience` seconds is lost."""
+    # The kernel's random choice often repeats a port whose connection is still established.
+    _ports = itertools.cycle(range(2000, 30000))
 
     def __init__(self, lab, source, target, patience=1):
         self._patience = patience
@@ -195,6 +198,7 @@ class Stream:
         self._waiting[fresh.fileno()] = (time.monotonic(), fresh)
         self.sent += 1
         with contextlib.suppress(OSError):
+            fresh.bind(("", next(self._ports)))
             fresh.sendto(b"x", self._address)
         number, (since, _) = next(iter(self._waiting.items()))
         if time.monotonic() > since + self._patience:
