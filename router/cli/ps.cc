@@ -134,9 +134,8 @@ std::vector<PodRow> living_pods(const Context& context, const std::string& bridg
   const Holders owners = owned ? holders(*owned) : Holders();
   Holders unclaimed = owners;
   std::vector<PodRow> rows;
-  for (const auto& [inode, path] : net::all_namespaces()) {
-    add_interfaces(path, bridge, owners, unclaimed, rows);
-  }
+  net::visit_namespaces(
+      [&](const std::string& path) { add_interfaces(path, bridge, owners, unclaimed, rows); });
   return rows;
 }
 
@@ -151,9 +150,8 @@ Result<std::vector<PodRow>, Failure> list_pods(const Context& context, const std
       unclaimed.erase(address);
     rows.push_back(std::move(*row));
   }
-  for (const auto& [inode, path] : net::all_namespaces()) {
-    add_interfaces(path, bridge, owners, unclaimed, rows);
-  }
+  net::visit_namespaces(
+      [&](const std::string& path) { add_interfaces(path, bridge, owners, unclaimed, rows); });
   // Docker's are among the reserved ones.
   const bool may_be_dockers = std::any_of(unclaimed.begin(), unclaimed.end(), [](const auto& held) {
     return held.second == kReservedIdent;

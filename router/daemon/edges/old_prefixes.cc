@@ -28,8 +28,7 @@ std::string holder_of(const IpNet& address, const ipam::OwnedMap& owned) {
 OldPrefixes::OldPrefixes(std::string bridge, AddressMapping mapping)
     : bridge_(std::move(bridge)), mapping_(mapping) {
   if (!mapping_.prefix()) return;
-  for (const auto& [inode, path] : linux_net::all_namespaces())
-    outdated_.try_emplace(path);
+  linux_net::visit_namespaces([&](const std::string& path) { outdated_.try_emplace(path); });
 }
 
 void OldPrefixes::refresh() {

@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <filesystem>
 #include <optional>
+#include <thread>
 
 #include <sys/stat.h>
 
@@ -91,6 +92,14 @@ std::map<unsigned long, std::string> all_namespaces() {
   return out;
 }
 
+void visit_namespaces(const std::function<void(const std::string&)>& visit) {
+  const auto namespaces = all_namespaces();
+  std::thread([&] {
+    for (const auto& [inode, path] : namespaces)
+      visit(path);
+  }).join();
+}
+
 Result<AddressesInUse> find_addresses_in_use(const std::string& bridge) {
   auto host = Netlink::open();
   if (!host) return host.error();
@@ -105,8 +114,8 @@ Result<AddressesInUse> find_addresses_in_use(const std::string& bridge) {
       }));
   AddressesInUse in_use;
   std::size_t plugged = 0;
-  for (const auto& [inode, path] : all_namespaces())
-    plugged += add_namespace(path, bridge, *ports, in_use);
+  visit_namespaces(
+      [&](const std::string& path) { plugged += add_namespace(path, bridge, *ports, in_use); });
   in_use.ports_unseen = far > plugged ? far - plugged : 0;
   add_addresses(*host, "", in_use.addresses);
   return in_use;

@@ -2,6 +2,7 @@
 // Scans the host's network namespaces for the addresses that are in use, independent of any table.
 #pragma once
 
+#include <functional>
 #include <map>
 #include <string>
 #include <vector>
@@ -14,6 +15,9 @@ namespace weft::linux_net {
 // Every network namespace that a process uses or that is mounted under /run/netns, by inode;
 // mounted ones with that path. Our own is left out.
 std::map<unsigned long, std::string> all_namespaces();
+// Calls `visit` with the path of each, in another thread, and waits. While its main thread is in a
+// namespace, `ip netns pids` lists a process, and scripts that delete the namespace kill it.
+void visit_namespaces(const std::function<void(const std::string&)>& visit);
 
 struct AddressInUse {
   Cidr address;           // of IPv6: the number in it (base/address_mapping.h)
