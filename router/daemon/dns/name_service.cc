@@ -92,8 +92,6 @@ void NameService::watch(host_watch::HostWatcher& watcher) {
 
 void NameService::on_upkeep() {
   if (!options_.names) return;
-  engine_.with_peer(
-      [this](TimePoint now, auto& out) { peer_.set_clock(now, loop_.wall_offset(), out); });
   log_skew();
   if (!serves()) return;
   follow_addresses();

@@ -400,6 +400,12 @@ void Engine::copy_address_owners() {
 void Engine::on_timer() {
   armed_.reset();
   TimePoint now = parts_.loop.now();
+  // Names that arrive while the clocks seem to differ are ignored, so a step is followed soon.
+  if (const WallOffset wall = parts_.loop.wall_offset();
+      std::chrono::abs(wall.since_epoch - wall_.since_epoch) > std::chrono::seconds(1)) {
+    wall_ = wall;
+    with_peer([this](TimePoint t, auto& out) { parts_.peer.set_clock(t, wall_, out); });
+  }
   if (auto due = parts_.peer.next_deadline(); due && *due <= now) {
     with_peer([this](TimePoint t, auto& out) { parts_.peer.on_deadline(t, out); });
   }

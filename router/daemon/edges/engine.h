@@ -113,6 +113,7 @@ class Engine {
   void arm();
 
   Parts parts_;
+  WallOffset wall_;  // as the peer knows it
   std::map<PeerName, PeerUid> uids_;
   std::uint64_t identity_revision_ = 0;  // of the topology that they are from
   MeshDriver* mesh_ = nullptr;
