@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "router/dataplane/swift/byte_ring.h"
 
+#include <algorithm>
 #include <bit>
 #include <cstring>
 
@@ -8,6 +9,7 @@ namespace weft::swift {
 namespace {
 
 constexpr std::size_t kCapacityMin = 1024;
+constexpr std::size_t kStartOverMin = 512UL * 1024;
 // Replaces a length if the record did not fit before the end of the memory: go on at its start.
 constexpr std::uint64_t kWrap = ~std::uint64_t{0};
 
@@ -32,7 +34,12 @@ Byte* ByteRing::claim(std::size_t size) {
   std::uint64_t start = written_.load(std::memory_order_relaxed);
   const std::uint64_t need = kHeaderSize + aligned(size);
   const std::uint64_t to_end = capacity_ - (start & (capacity_ - 1));
-  const bool wraps = need > to_end;
+  // An empty ring starts over early, so that light traffic does not make all of it resident. Until
+  // the consumer has followed, only the part before is free.
+  const bool starts_over =
+      capacity_ - to_end >= std::max({capacity_ / 4, kStartOverMin, 2 * need}) &&
+      read_.load(std::memory_order_acquire) == start;
+  const bool wraps = need > to_end || starts_over;
   if (!room(start + need + (wraps ? to_end : 0))) return nullptr;
   if (wraps) {
     std::memcpy(at(start), &kWrap, sizeof kWrap);
