@@ -59,12 +59,14 @@ void HolePunch::on_own_addresses(TimePoint now, const OwnAddresses& own, HolePun
   if (asks_) {
     state_ = State::asked;
     tries_ = 0;
+    opened_ = false;
     return ask(now, out);
   }
   theirs_ = own.worth_trying(asked_);
   their_port_kept_ = keeps_port(asked_);
   state_ = State::punching;
-  punch(kPunchTimesToLive.at(punch_choice_), out);
+  opened_ = false;
+  open_router(out);
   out.candidates = ours_;
   deadline_ = now + kPunchAgain;
   until_ = now + kPunchFor;
@@ -84,7 +86,9 @@ void HolePunch::on_candidates(TimePoint now, const Candidates& theirs, const Own
 
 void HolePunch::on_ask(TimePoint now, const Candidates& theirs, HolePunchEffects& out) {
   if (asked_at_ && theirs.number == asked_.number) {
-    if (state_ == State::punching) out.candidates = ours_;  // the answer was lost
+    if (state_ != State::punching) return;
+    if (may_be_adjacent()) open_router(out);
+    out.candidates = ours_;  // the answer was lost, or the other host has opened its router
     return;
   }
   // However often a member asks, it does not make us send more than its due.
@@ -106,9 +110,23 @@ void HolePunch::on_answer(TimePoint now, const Candidates& theirs, const OwnAddr
   }
   if (theirs_.size() > kAddressesMax) theirs_.resize(kAddressesMax);
   if (theirs_.empty()) return fail(now, "it knows no public address of its own", out);
+  // A router may drop the IP option. Once ours is open, the other host can do without it.
+  if (state_ == State::asked && !opened_ && may_be_adjacent()) {
+    open_router(out);
+    return ask(now, out);
+  }
   state_ = State::probing;
   until_ = now + kProbeFor;
   probe_all(now, out);
+}
+
+bool HolePunch::may_be_adjacent() const {
+  return std::ranges::any_of(theirs_, [this](Endpoint to) { return on_one_segment(ours_, to); });
+}
+
+void HolePunch::open_router(HolePunchEffects& out) {
+  punch(kPunchTimesToLive.at(punch_choice_), out);
+  opened_ = true;
 }
 
 void HolePunch::probe_all(TimePoint now, HolePunchEffects& out) {
@@ -127,7 +145,7 @@ void HolePunch::heartbeat(Endpoint to, std::uint8_t time_to_live, HolePunchEffec
   // Those that open our router leave by the worker that names our addresses, and so before these.
   const bool opens = time_to_live != 0;
   // Some routers drop all packets with IP options, so later attempts do without.
-  const bool adjacent = opens && punch_choice_ == 0 && on_one_segment(ours_, to);
+  const bool adjacent = opens && !opened_ && punch_choice_ == 0 && on_one_segment(ours_, to);
   out.punches.push_back(
       {.stream = opens ? kNamingStream : static_cast<std::uint8_t>(number_ % streams),
        .probe = {.main_port = true, .number = number_},

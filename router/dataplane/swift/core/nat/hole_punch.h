@@ -103,6 +103,8 @@ class HolePunch {
   void on_ask(TimePoint now, const Candidates& theirs, HolePunchEffects& out);
   void on_answer(TimePoint now, const Candidates& theirs, const OwnAddresses& own,
                  HolePunchEffects& out);
+  bool may_be_adjacent() const;
+  void open_router(HolePunchEffects& out);
   void probe_all(TimePoint now, HolePunchEffects& out);
   void punch(std::uint8_t time_to_live, HolePunchEffects& out);
   void heartbeat(Endpoint to, std::uint8_t time_to_live, HolePunchEffects& out);
@@ -144,6 +146,7 @@ class HolePunch {
   TimePoint busy_until_;
   bool hurried_ = false;  // the latest attempt was made at once after a loss
   bool lost_before_ = false;
+  bool opened_ = false;  // our router, in this attempt
   Duration back_off_ = kBackOffMin;
   std::string trouble_;
 };
