@@ -226,7 +226,7 @@ void Dataplane::flush(TimePoint now, Output& out) {
     choose_watched();
     reschedule_all();
   }
-  if (!outliving_.empty()) forget_outlived(out);
+  forget_outlived(out);
   for (Link* link : open_) {
     link->queued = false;
     link->sleeve->flush(effects_for(out));

@@ -12,8 +12,14 @@ template <class Input>
 void Dataplane::with_pairs(Output& out, Input input) {
   swift::Pairs::Effects effects;
   input(*pairs_, effects);
-  for (auto& message : effects.messages)
-    out.pair_messages.push_back(std::move(message));
+  for (auto& message : effects.messages) {
+    if (!routes_.unicast.contains(message.to) && pairs_->has_path(message.to)) {
+      send_by_workers(message.to,
+                      overlay::write_pair_frame(config_.name, message.to, message.payload), out);
+    } else {
+      out.pair_messages.push_back(std::move(message));
+    }
+  }
   for (const auto& [pair, probe] : effects.probes) {
     out.probes.push_back(
         {.tunnel = pair, .stream = probe.stream, .probe = probe.probe, .way = probe.way});
@@ -68,6 +74,8 @@ void Dataplane::forget_outlived(Output& out) {
     out.forgotten.push_back(peer);
     return true;
   });
+  const auto& owners = forwarding_.requests().owners();
+  if (owners && owners->direct_only != outliving_) on_address_owners(*owners);
 }
 
 bool Dataplane::must_seal(PeerName destination) const {
@@ -148,6 +156,10 @@ bool Dataplane::is_for_daemon(PeerName source, ByteView frame) const {
 void Dataplane::hand_over(TimePoint now, PeerName source, ByteView frame, Output& out) {
   if (const auto echo = overlay::PingFrame::parse(frame, source, config_.name)) {
     return on_ping(now, *echo, out);
+  }
+  if (const ByteView message = overlay::pair_message_in(frame, source, config_.name);
+      !message.empty()) {
+    return on_pair_message(now, source, message, out);
   }
   out.handed_over.push_back(
       {.source = source, .offset = copy_to_arena(frame, out), .size = frame.size()});

@@ -6,6 +6,7 @@
 namespace weft::dataplane {
 
 void Dataplane::on_address_owners(overlay::AddressOwners owners) {
+  owners.direct_only = outliving_;
   // Every allocation changes the ring, but few change an owner.
   const auto& known = forwarding_.requests().owners();
   if (known ? *known == owners : owners.shares.empty()) return;

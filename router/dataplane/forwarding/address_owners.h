@@ -4,6 +4,7 @@
 #pragma once
 
 #include <optional>
+#include <set>
 #include <vector>
 
 #include "base/address_mapping.h"
@@ -22,6 +23,7 @@ struct AddressOwners {
 
   std::vector<Share> shares;  // in order of address
   AddressMapping mapping{};
+  std::set<PeerName> direct_only{};  // a direct path leads to them, but no route and no flood
 
   std::optional<PeerName> owner(const IpAddr& address) const;
 

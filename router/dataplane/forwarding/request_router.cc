@@ -22,7 +22,8 @@ std::optional<RequestRouter::Route> RequestRouter::route(TimePoint now, ByteView
   if (!request) return std::nullopt;
   const auto owner = owner_for(*request, routes);
   const std::uint64_t directed_repeats = routes.reachable_count() < kSmallMeshMax ? 0 : 1;
-  if (!owner || count_repeats(now, request->query) > directed_repeats) {
+  if (!owner || (count_repeats(now, request->query) > directed_repeats &&
+                 !owners_->direct_only.contains(*owner))) {
     ++counts_.flooded;
     return std::nullopt;
   }
@@ -41,7 +42,10 @@ std::optional<PeerName> RequestRouter::owner_for(const AddressRequest& request,
   const bool link_local = !request.sender.is_ipv4() && request.sender.link_local();
   if (!link_local && owners_->owner(request.sender) != us_) return std::nullopt;
   const auto owner = owners_->owner(request.query.target);
-  return owner && (*owner == us_ || routes.next_hop(*owner)) ? owner : std::nullopt;
+  return owner &&
+                 (*owner == us_ || routes.next_hop(*owner) || owners_->direct_only.contains(*owner))
+             ? owner
+             : std::nullopt;
 }
 
 std::uint64_t RequestRouter::count_repeats(TimePoint now, const AddressQuery& query) {

@@ -157,7 +157,8 @@ void Forwarder::on_frame_of(const Arrival& arrival, const Names& names, const Se
   if (!arrival.pair) return on_frame(arrival.now, *arrival.channel, names, segment, out);
   if (arrival.from.port == 0) ++counters_.unsealed_frames;
   arrival.channel->note_frame(arrival.outer.epoch, out);
-  if (overlay::is_ping_frame(segment.frame(), names.source, config_.us)) {
+  if (overlay::has_ping_type(segment.frame()) &&
+      is_sealed_frame(segment.frame(), names.source, config_.us)) {
     return hand_over(segment, names.source, Hand::over, out);
   }
   deliver(arrival.now, *arrival.channel, names, segment, out);
