@@ -8,6 +8,7 @@
 #include "router/cli/weaver_options.h"
 #include "router/host/linux/masquerade.h"
 #include "router/host/linux/mesh_routing.h"
+#include "router/host/linux/policy_tables.h"
 
 namespace weft::cli {
 namespace {
@@ -25,7 +26,8 @@ Result<void, Failure> load_route_guard(const Context& context) {
   const std::string path = guard_path(WeaverOptions::usual(context));
   const auto text = os::read_file(path, kGuardFileMax);
   if (!text && text.error().code == Errc::not_found) {
-    context.err << "No guard is stored. weaver stores one while Docker's containers use routes.\n";
+    context.err << "No guard is stored. weaver stores one while Docker's containers use routes or "
+                   "access rules.\n";
     return {};
   }
   if (!text) return Failure{path + " " + to_string(text.error())};
@@ -34,6 +36,7 @@ Result<void, Failure> load_route_guard(const Context& context) {
   for (const Family family : kFamilies) {
     if (nft->snapshot(linux_net::nft_family(family), linux_net::kRoutesNftTable)) return {};
   }
+  if (const auto held = linux_net::has_policy_tables(*nft); held && *held) return {};
   if (const auto done = nft->apply(*text); !done) return Failure{path + ": " + done.error().text};
   return {};
 }
@@ -48,6 +51,11 @@ Result<void, Failure> remove_route_guard(const Context& context) {
   const auto gone =
       linux_net::remove_mesh_routing(*nft, options.value("--weave-bridge").value_or("weave"));
   if (!gone) return Failure::of(gone.error(), "subnet routes");
+  if (const auto stamp = linux_net::read_rules_stamp(*nft);
+      stamp && *stamp == linux_net::kBootStamp) {
+    if (const auto lifted = linux_net::remove_policy_tables(*nft); !lifted)
+      return Failure::of(lifted.error(), "nftables");
+  }
   std::error_code error;
   std::filesystem::remove(guard_path(options), error);
   if (error) return Failure{guard_path(options) + ": " + error.message()};

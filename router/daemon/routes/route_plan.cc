@@ -6,6 +6,7 @@
 #include "router/daemon/routes/reply_paths.h"
 #include "router/dataplane/packet/headers.h"
 #include "router/host/linux/mesh_routing.h"
+#include "router/host/linux/policy_tables.h"
 #include "router/routes/prefixes.h"
 
 namespace weft::daemon {
@@ -46,6 +47,16 @@ std::vector<linux_net::Route> kernel_routes(const std::vector<routes::Decision>&
   return out;
 }
 
+// A nested route may end on this host, whose reply paths need connection tracking.
+void add_untracked(const std::vector<IpNet>& routed, linux_net::RouteRules& rules) {
+  for (const IpNet& net : routed) {
+    for (const IpNet& kept : rules.unmasqueraded) {
+      if (kept.overlaps(net))
+        rules.untracked.push_back(kept.prefix_len() > net.prefix_len() ? kept : net);
+    }
+  }
+}
+
 // `rules` has the destinations that are not masqueraded.
 void add_decisions(const std::vector<routes::Decision>& decisions, bool tracks_bridged,
                    linux_net::RouteRules& rules) {
@@ -61,10 +72,7 @@ void add_decisions(const std::vector<routes::Decision>& decisions, bool tracks_b
     }
     rules.routed.push_back(prefix);
     std::ranges::copy(decision.pieces, std::back_inserter(rules.subnet_guard.to));
-    for (const IpNet& kept : rules.unmasqueraded) {
-      if (tracks_bridged || !kept.overlaps(prefix)) continue;
-      rules.untracked.push_back(kept.prefix_len() > prefix.prefix_len() ? kept : prefix);
-    }
+    if (!tracks_bridged) add_untracked(routes::without_nested(decision, decisions), rules);
   }
 }
 
@@ -208,6 +216,16 @@ std::set<std::string> interfaces_that_need_the_mark(const std::vector<routes::De
   return out;
 }
 
+std::string boot_policy(const std::vector<routes::Decision>& decisions,
+                        const RouteSettings& settings) {
+  if (!settings.docker_block || settings.access != rules::Mode::enforce) return "";
+  std::vector<IpNet> sources = settings.ranges;
+  for (const routes::Decision& decision : decisions) {
+    if (!decision.is_default()) sources.push_back(decision.wanted.prefix);
+  }
+  return linux_net::render_boot_policy(settings.bridge, settings.ranges, sources);
+}
+
 bool guards(const linux_net::RouteRules::Guard& guard, const IpAddr& address) {
   return any_contains(guard.to, address) && !any_contains(guard.except, address);
 }
@@ -225,6 +243,7 @@ bool keeps_network(const RoutePlan& plan, const IpAddr& from) {
 // Nothing if the routes have no say.
 std::optional<bool> masquerades(const linux_net::RouteRules& rules, const IpAddr& from,
                                 const IpAddr& to) {
+  if (any_contains(rules.routeless, to)) return std::nullopt;
   const bool kept = any_contains(rules.kept_into_mesh, from);
   if (rules.range.contains(to)) return kept ? std::optional(false) : std::nullopt;
   const bool wanted = !any_contains(rules.unmasqueraded, to);
@@ -271,6 +290,8 @@ RoutePlan plan_routes(const std::vector<routes::Decision>& decisions, const Rout
         .dns_via_exit = settings.dns_via_exit,
         .mss = mss_for(family, settings.mtu)};
     rules.kept_into_mesh = kept_sources(family, decisions, settings);
+    if (settings.access == rules::Mode::enforce)
+      rules.routeless = of_family(family, around.routeless);
     const auto tracks = around.tracks_bridged.find(family);
     add_decisions(decisions, tracks != around.tracks_bridged.end() && tracks->second, rules);
     if (!around.bridge_addresses.empty()) guard_own_routes(decisions, around, rules);
@@ -285,6 +306,7 @@ RoutePlan plan_routes(const std::vector<routes::Decision>& decisions, const Rout
     if (settings.docker_block) plan.boot_guard += linux_net::render_boot_guard(rules);
     plan.tables.emplace(family, std::move(rules));
   }
+  plan.boot_guard += boot_policy(decisions, settings);
   return plan;
 }
 

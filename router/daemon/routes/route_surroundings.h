@@ -36,6 +36,7 @@ struct RouteSurroundings {
   std::map<Family, bool> tracks_bridged;  // by br_netfilter
   bool bridge_forwards = true;            // false: IPv4 forwarding is on, but not for the bridge
   std::map<std::string, ReversePathFilter> rp_filters;  // of the interfaces that have a route
+  std::vector<IpNet> routeless;                         // see AttachedRoutes
 };
 
 // Lists the kernel's routes only after they have changed, and the less often the more there are.

@@ -56,4 +56,23 @@ Result<> open_overlay_port(Nft& nft) {
   return !gone && gone.error().sys_errno == EOPNOTSUPP ? Result<>() : gone;
 }
 
+std::string render_boot_policy(const std::string& bridge, const std::vector<IpNet>& ranges,
+                               const std::vector<IpNet>& sources) {
+  const std::string frames = " bridge " + std::string(kPolicyTable) + " ";
+  const std::string packets = " inet " + std::string(kPolicyTable) + " ";
+  const std::string stamp = frames + std::string(kRulesStampSet);
+  const std::string chain = "boot { type filter hook forward priority -5; policy accept; }\n";
+  std::string out = "add table" + frames + "\nadd table" + packets + "\nadd set" + stamp +
+                    " { type ifname; }\nadd element" + stamp + " { \"" + std::string(kBootStamp) +
+                    "\" }\nadd chain" + frames + chain + "add chain" + packets + chain;
+  const auto drop = [&out](const std::string& rule, const std::vector<IpNet>& nets) {
+    for (const IpNet& net : nets)
+      out += "add rule" + rule + (net.family() == Family::ipv4 ? " ip" : " ip6") + " saddr " +
+             net.text() + " drop\n";
+  };
+  drop(frames + "boot", ranges);
+  drop(packets + "boot oifname \"" + bridge + "\"", sources);
+  return out;
+}
+
 }  // namespace weft::linux_net

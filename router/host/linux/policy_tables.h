@@ -4,7 +4,9 @@
 
 #include <string>
 #include <string_view>
+#include <vector>
 
+#include "base/ip_addr.h"
 #include "base/result.h"
 #include "router/host/linux/nft.h"
 
@@ -21,6 +23,13 @@ Result<> remove_policy_tables(Nft& nft);
 inline constexpr std::string_view kRulesStampSet = "access_rules";
 // Empty: they hold none, or there are no tables.
 Result<std::string> read_rules_stamp(Nft& nft);
+
+// The commands for the time from a boot until weave-npc replaces the tables: nothing is bridged
+// from `ranges`, or routed from `sources` to the bridge. Docker may start containers without
+// weaver.
+std::string render_boot_policy(const std::string& bridge, const std::vector<IpNet>& ranges,
+                               const std::vector<IpNet>& sources);
+inline constexpr std::string_view kBootStamp = "boot";
 
 // Drops all but ARP that the kernel path brings to the bridge, since those frames bypass weaver.
 Result<void, Failure> close_overlay_port(Nft& nft);

@@ -67,6 +67,7 @@ class RouteRulesText {
 
   void masquerade() {
     chain("postrouting", "nat hook postrouting priority 101");
+    rules_to(rules_.routeless, from_beyond_range() + "masquerade");
     rule(to(rules_.range) + "return");
     rule(to_multicast() + "return");
     for (const IpNet& net : rules_.unmasqueraded)

@@ -36,9 +36,10 @@ struct RouteRules {  // all of one family
   std::vector<IpNet> untracked;          // whose replies reach containers past connection tracking
   std::vector<std::uint16_t> udp_ports;  // weaver's
   std::vector<IpNet> kept_into_mesh;     // see keep_sources_rule()
-  bool exit = false;                     // containers use an exit host
-  bool dns_via_exit = false;             // with `exit`: so do their DNS queries
-  int mss = 0;                           // that fits every path through the mesh
+  std::vector<IpNet> routeless;  // containers that can answer only addresses of their subnet
+  bool exit = false;             // containers use an exit host
+  bool dns_via_exit = false;     // with `exit`: so do their DNS queries
+  int mss = 0;                   // that fits every path through the mesh
 
   // Destinations for which packets from the bridge may leave by no other interface. In each list,
   // no two prefixes overlap.
