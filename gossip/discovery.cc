@@ -52,6 +52,16 @@ void Discovery::avoid(Avoided avoided) {
   revision_ = 0;  // no topology has it
 }
 
+void Discovery::set_lan_addresses(PeerAddresses addresses) {
+  std::erase_if(addresses, [this](const auto& entry) {
+    const IpAddr& address = entry.second.ip;
+    return !is_dialable(address) || address.loopback() || address.link_local() ||
+           !config_.families.has(address.family());
+  });
+  lan_addresses_ = std::move(addresses);
+  revision_ = 0;
+}
+
 void Discovery::refresh(TimePoint now, const Mesh& mesh) {
   const bool again = is_stale_ && (!refreshed_at_ || *refreshed_at_ + kRediscoverInterval <= now);
   const std::size_t targets = mesh.connector.texts().size();
@@ -192,6 +202,9 @@ Discovery::Votes Discovery::reported_addresses(const Mesh& mesh, const PeerRecor
 // above IPv6, and more reports rank higher. If the best one failed, the next is tried.
 Discovery::Outlook Discovery::find(const Mesh& mesh, const PeerRecord& record) {
   Votes votes = reported_addresses(mesh, record, kReportsMax);
+  if (const auto near = lan_addresses_.find(record.name); near != lan_addresses_.end()) {
+    votes[near->second] = SIZE_MAX;
+  }
   const bool has_address = !votes.empty();
   while (!votes.empty() && found_.size() < kDiscoveredMax) {
     const auto best =

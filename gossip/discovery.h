@@ -54,6 +54,8 @@ class Discovery {
   // Addresses that are passed over from now on; null: none.
   using Avoided = std::function<bool(const IpAddr&)>;
   void avoid(Avoided avoided);
+  // These are tried before the addresses that gossip reports.
+  void set_lan_addresses(PeerAddresses addresses);
   // Brings found() up to date, if something has changed.
   void refresh(TimePoint now, const Mesh& mesh);
   // When refresh() is due although nothing has changed.
@@ -93,6 +95,7 @@ class Discovery {
 
   Config config_;
   Avoided avoided_;
+  PeerAddresses lan_addresses_;
   JoinWave wave_;
   std::map<Endpoint, PeerName> found_;
   std::uint64_t revision_ = 0;  // of the topology that found_ was made of

@@ -12,6 +12,7 @@ namespace {
 constexpr std::string_view kFlavour = "mac";
 // The extensions a Weft peer offers, by name. Weave ignores the key, and we ignore unknown names.
 constexpr const char* kExtensions = "WeftExtensions";
+constexpr const char* kStanding = "WeftStanding";
 constexpr std::string_view kDelta = "delta1";
 constexpr std::string_view kSignatures = "sign1";
 constexpr std::string_view kSums = "sums1";
@@ -84,13 +85,8 @@ void read_identity(FeatureReader& reader, Introduction& intro) {
 
 // "name=value". The value ends up in a configuration file, so nothing in it may need quoting.
 void read_mesh_option(std::string_view text, MeshOptions& options) {
-  constexpr std::string_view kAllowed =
-      "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789.:/_-";
   const auto parts = split(text, '=');
-  const auto is_plain = [&](std::string_view part) {
-    return !part.empty() && part.find_first_not_of(kAllowed) == std::string_view::npos;
-  };
-  if (parts.size() != 2 || !std::ranges::all_of(parts, is_plain)) return;
+  if (parts.size() != 2 || !std::ranges::all_of(parts, trust::is_plain_option)) return;
   if (options.size() < kMeshOptionsMax) options.emplace(parts[0], parts[1]);
 }
 
@@ -155,6 +151,12 @@ void read_options(FeatureReader& reader, Introduction& intro) {
     intro.trusted = trusted.value_or(false);
   }
   if (auto text = reader.optional(kExtensions)) read_extensions(*text, intro);
+  if (auto text = reader.optional(kStanding)) {
+    const Bytes bytes = from_hex(*text).value_or(Bytes());
+    Reader in(bytes);
+    intro.standing = Standing{in.u64(), in.u64(), trust::read_chain(in)};
+    if (in.failed()) reader.bad(kStanding, *text);
+  }
   if (auto text = reader.optional("Overlays")) {
     for (auto overlay : split(*text, ' ')) {
       if (!overlay.empty()) intro.overlays.emplace_back(overlay);
@@ -192,6 +194,13 @@ FeatureMap to_features(const Introduction& ours) {
   if (ours.short_id) features["ShortID"] = std::to_string(ours.short_id->value());
   if (const auto words = extensions_of(ours); !words.empty()) {
     features[kExtensions] = join(words, " ");
+  }
+  if (ours.standing) {
+    Bytes bytes;
+    Writer out(bytes);
+    out.u64(ours.standing->members_number).u64(ours.standing->roster_number);
+    trust::write_chain(out, ours.standing->chain);
+    features[kStanding] = to_hex(bytes);
   }
   if (!ours.overlays.empty()) features["Overlays"] = join(ours.overlays, " ");
   return features;

@@ -11,6 +11,7 @@
 #include "base/endpoint.h"
 #include "base/peer_name.h"
 #include "gossip/features_wire.h"
+#include "gossip/trust/admission.h"
 
 namespace weft::gossip {
 
@@ -27,6 +28,14 @@ inline constexpr const char* kCollisionCure =
 // have no other characters than letters, digits and ".:/_-".
 using MeshOptions = std::map<std::string, std::string>;
 inline constexpr std::size_t kMeshOptionsMax = 16;
+
+// What a host with a key says about its membership. docs/wire/invitations.md.
+struct Standing {
+  std::uint64_t members_number = 0, roster_number = 0;
+  trust::Chain chain{};  // see trust::Members::own_chain
+
+  bool applies() const { return !chain.empty() && !chain.front().sponsor.known(); }
+};
 
 struct Introduction {
   PeerName name;
@@ -51,6 +60,7 @@ struct Introduction {
   std::optional<IpNet> pods6{};            // the prefix of its pods' IPv6 addresses
   std::optional<std::uint64_t> ring_id{};  // see ChannelStates; older peers do not tell
   MeshOptions options{};                   // only while the sender has an invitation open
+  std::optional<Standing> standing{};      // older peers do not tell
 };
 
 // Why a peer was refused, in words that name both sides if both matter.

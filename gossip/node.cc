@@ -37,7 +37,7 @@ Node::Node(NodeConfig config, Rng& rng, const ChannelStates& channels)
               .given = config_.secrets,
               .newest_forms = config_.newest_forms,
               .stored = std::move(config_.trust)},
-             rng, topology_, routes_),
+             rng, topology_, routes_, config_.guest_checks),
       signing_({.host = own_keys(), .pairs = config_.pairs}, trust_, topology_),
       exchange_(topology_, signing_, routes_, rng),
       outbox_(config_.name, channels, exchange_),

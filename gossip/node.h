@@ -69,6 +69,7 @@ struct NodeConfig {
   bool http_proxy = false;       // the operator's targets are dialed through a proxy
   bool answers_ping = false;
   bool signed_config = false;  // the channel "weft-config" has an owner here
+  GuestChecks guest_checks{};
 };
 
 // Why a link ends.
@@ -155,6 +156,8 @@ class Node {
   bool take_revocations(TimePoint now, const trust::Revocations& revocations, Effects& out);
   Result<> invite(TimePoint now, crypto::Password secret, Duration valid, Effects& out);
   void withdraw_invitation(TimePoint now, Effects& out);
+  void set_roster(TimePoint now, const trust::ConfigDocument& roster, Effects& out);
+  void expire(TimePoint now, PeerName guest, Effects& out);
 
   // Operator. Targets are "host[:port]" strings; each is checked and the bad ones are named.
   Result<> connect(TimePoint now, const std::vector<std::string>& targets, bool replace,
@@ -170,10 +173,13 @@ class Node {
     PeerName peer;
     IpAddr address;
     bool silent = false;  // it has stopped answering over UDP
+    Endpoint local{};     // our address on the connection, with the port on which we listen
   };
   std::vector<Neighbor> neighbors() const;
   // Where the operator's targets are, as far as their names are resolved.
   std::vector<IpAddr> target_addresses() const { return connector_.direct_addresses(); }
+  // Of peers behind the same NAT router or proxy, which gossip reports only by its address.
+  void set_lan_addresses(TimePoint now, PeerAddresses addresses, Effects& out);
   // Keeps discovery from dialing addresses that the host routes into the overlay.
   void avoid_addresses(TimePoint now, Discovery::Avoided avoided, Effects& out);
 
@@ -253,6 +259,8 @@ class Node {
   // Answers as many waiting peers as the limit of guesses allows.
   void answer_strangers();
   void on_introduced(PeerLink& link, const FeatureMap& features);
+  void on_credentials(PeerLink& link, ByteView message);
+  void on_admitted(LinkId id);
   std::optional<LinkEnding> refuse(PeerLink& link, const Introduction& theirs);
   // Returns false if it closed the link, because another link to the peer survives, or the table is
   // full.

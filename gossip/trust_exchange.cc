@@ -29,6 +29,14 @@ std::string why_refused(const TrustExchange::Peer& peer, trust::Verdict verdict)
     case trust::Verdict::no_secret:
     case trust::Verdict::admitted:
       break;
+    case trust::Verdict::token_unknown:
+    case trust::Verdict::token_expired:
+    case trust::Verdict::token_cancelled:
+    case trust::Verdict::token_used:
+    case trust::Verdict::nickname_taken:
+    case trust::Verdict::not_gone:
+    case trust::Verdict::no_sponsor:
+      return who + " cannot join: " + std::string(token_refusal(verdict));
   }
   return peer.who.key ? kNoCommonSecret : "the password differs from ours";
 }
@@ -36,12 +44,13 @@ std::string why_refused(const TrustExchange::Peer& peer, trust::Verdict verdict)
 }  // namespace
 
 TrustExchange::TrustExchange(trust::Members::Options options, Rng& rng, const Topology& topology,
-                             const Routes& routes)
+                             const Routes& routes, GuestChecks checks)
     : name_(options.name),
       host_(options.host),
       rng_(rng),
       topology_(topology),
       routes_(routes),
+      checks_(std::move(checks)),
       revoked_(options.stored.revoked),
       members_(std::move(options)),
       refused_hosts_(members_) {}
@@ -68,6 +77,8 @@ void TrustExchange::take(Step step) {
       return compare();
     case Step::tell_state:
       return tell_all(state());
+    case Step::tell_guests:
+      return tell_guests(neighbors_with_standing(PeerName()));
     case Step::tell_revocations:
       return tell_all(members_.revocations());
   }
@@ -92,6 +103,8 @@ std::optional<LinkSecurity> TrustExchange::security(TimePoint now, bool outbound
   if (!encrypts()) return std::nullopt;
   auto secrets = members_.document().secrets;
   if (!outbound && invites(now)) secrets.push_back(invitation_->secret);
+  if (offers_guest_secret(outbound))
+    secrets.push_back(trust::guest_secret(members_.document().admin));
   return LinkSecurity{.secrets = std::move(secrets),
                       .keys = crypto::KeyPair::generate(rng_),
                       .host = host_,
@@ -122,16 +135,10 @@ void TrustExchange::recognise_guest(TimePoint now, Peer& peer) const {
   auto& who = peer.who;
   who.invited = invites(now) && who.secret == invitation_->digest && who.key;
   if (who.invited) who.secret = trust::digest_of(members_.document().secrets.front());
-}
-
-bool TrustExchange::admits(TimePoint now, Peer peer) {
-  if (!encrypts()) return true;
-  recognise_guest(now, peer);
-  peer.who.name_in_use = routes_.unicast_all().contains(peer.who.name);
-  const auto verdict = trust::judge(members_.knowledge(), peer.who);
-  if (verdict == trust::Verdict::admitted) return true;
-  turn_away(peer, verdict);
-  return false;
+  if (members_.roster_number() != 0 &&
+      who.secret == trust::digest_of(trust::guest_secret(members_.document().admin))) {
+    who.secret.reset();
+  }
 }
 
 void TrustExchange::turn_away(const Peer& peer, trust::Verdict verdict) {
@@ -162,6 +169,7 @@ void TrustExchange::on_neighbour(TimePoint now, Peer peer) {
     tell(neighbour, trust::Statements{.all = {ours->second}});
   }
   tell(neighbour, state());
+  if (neighbour.peer.standing) tell_guests({neighbour.peer.link});
 }
 
 void TrustExchange::on_neighbour_gone(PeerName peer) {
@@ -225,17 +233,25 @@ void TrustExchange::on_members_changed() {
                   ", hosts: " + std::to_string(document.member_list.size())});
   timers_.cancel(Timer::document);
   ask_again_after_ = {};
+  review_neighbors();
+  steps_.push_back(Step::tell_state);
+  steps_.push_back(Step::tell_guests);
+  own_secret_due_ = true;
+}
+
+void TrustExchange::review_neighbors() {
   for (const auto& [name, neighbour] : neighbours_) {
     const auto verdict = trust::judge(members_.knowledge(), neighbour.peer.who);
     if (verdict != trust::Verdict::admitted) turn_away(neighbour.peer, verdict);
   }
-  steps_.push_back(Step::tell_state);
-  own_secret_due_ = true;
 }
 
 void TrustExchange::compare() {
   const auto links = neighbours_with_key();
-  if (!links.empty()) orders_.emplace_back(Tell{{links[rng_.below(links.size())]}, state()});
+  if (links.empty()) return;
+  const LinkId partner = links[rng_.below(links.size())];
+  orders_.emplace_back(Tell{{partner}, state()});
+  tell_guests({partner});
 }
 
 // Neighbours hear it at once, and pass it on.

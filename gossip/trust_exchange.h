@@ -4,8 +4,9 @@
 // of that host. The mesh node tells it what happens, and carries out its orders.
 // docs/wire/trust.md.
 //
-// Its functions are in trust_exchange.cc (links, operators, and changes of the members) and
-// trust_exchange_messages.cc (what neighbours say, and are asked).
+// Its functions are in trust_exchange.cc (links, operators, and changes of the members),
+// trust_exchange_messages.cc (what neighbours say, and are asked) and trust_exchange_guests.cc
+// (stored invitations).
 #pragma once
 
 #include <cstdint>
@@ -21,6 +22,7 @@
 #include "base/time_point.h"
 #include "base/timers.h"
 #include "gossip/effects.h"
+#include "gossip/intro.h"
 #include "gossip/link.h"
 #include "gossip/refused_hosts.h"
 #include "gossip/routes.h"
@@ -29,6 +31,18 @@
 #include "gossip/trust/members.h"
 
 namespace weft::gossip {
+
+// What a host looks up when it admits the holder of a token.
+struct GuestChecks {
+  std::function<WallOffset()> wall = [] {
+    return WallOffset{};
+  };
+  // Whether a permanent host that is offline, other than `guest`, has the nickname.
+  std::function<bool(PeerName guest, const std::string& nickname)> is_reserved{};
+};
+
+// Why a token is refused, for its holder and for the log; empty for other verdicts.
+std::string_view token_refusal(trust::Verdict verdict);
 
 class TrustExchange {
  public:
@@ -39,6 +53,7 @@ class TrustExchange {
     std::string address;     // for the log
     bool sums = false;       // it compares statements by their sums
     trust::Applicant who{};  // its name, its key, and the secret that it has proved
+    std::optional<Standing> standing{};
 
     std::string text() const { return display_name(who.name, nickname); }
   };
@@ -59,7 +74,7 @@ class TrustExchange {
 
   // The others outlive this.
   TrustExchange(trust::Members::Options options, Rng& rng, const Topology& topology,
-                const Routes& routes);
+                const Routes& routes, GuestChecks checks = {});
   TrustExchange(const TrustExchange&) = delete;
   TrustExchange& operator=(const TrustExchange&) = delete;
 
@@ -70,7 +85,14 @@ class TrustExchange {
   // Links. Nothing: the mesh has no password.
   std::optional<LinkSecurity> security(TimePoint now, bool outbound);
   // Whether the peer may be a neighbour. If not, its link is ordered to end.
-  bool admits(TimePoint now, Peer peer);
+  enum class Decision : std::uint8_t { admitted, refused, awaits_credentials };
+  Decision decide(TimePoint now, Peer peer);
+  // Decides again, by the first message of a peer whose credentials are awaited.
+  bool admits_with(TimePoint now, Peer peer, ByteView message);
+  std::optional<Standing> standing() const;
+  void set_roster(const trust::ConfigDocument& roster);
+  // Signs that an ephemeral host's lease has ended.
+  void expire(TimePoint now, PeerName guest);
   void on_neighbour(TimePoint now, Peer peer);
   void on_neighbour_gone(PeerName peer);
   // A link has ended for want of a common secret.
@@ -132,7 +154,8 @@ class TrustExchange {
     pass_on_statements,
     compare,
     tell_state,
-    tell_revocations
+    tell_revocations,
+    tell_guests
   };
 
   struct Neighbour {
@@ -154,6 +177,21 @@ class TrustExchange {
   void take(Step step);
   void recognise_guest(TimePoint now, Peer& peer) const;
   void turn_away(const Peer& peer, trust::Verdict verdict);
+
+  static std::string our_refusal(trust::Verdict why);
+  void review_neighbors();
+
+  bool offers_guest_secret(bool outbound) const;
+  trust::Verdict judge_peer(Peer& peer);
+  trust::Verdict sponsor(const Peer& peer, trust::Admission application);
+  bool is_nickname_taken(const Peer& peer) const;
+  trust::Lease new_lease(std::uint32_t seconds) const;
+  void send_credentials(const Peer& peer);
+  bool take_guest_records(const trust::GuestRecords& records, PeerName from);
+  void on_guest_digests(const Neighbour& from, const trust::GuestDigests& theirs);
+  void tell_guests(std::vector<LinkId> links);
+  std::vector<LinkId> neighbors_with_standing(PeerName except) const;
+  std::uint64_t unix_now() const;
 
   void on_refused(const Neighbour& from, const trust::Refused& refused);
   void on_state(Neighbour& from, const trust::State& theirs);
@@ -188,6 +226,7 @@ class TrustExchange {
   Rng& rng_;
   const Topology& topology_;
   const Routes& routes_;
+  GuestChecks checks_;
   bool revoked_;
   trust::Members members_;
   RefusedHosts refused_hosts_;

@@ -31,7 +31,13 @@ bool holds_greater(const trust::State& theirs, const trust::State& ours) {
   return std::pair(theirs.number, theirs.document) > std::pair(ours.number, ours.document);
 }
 
-std::string our_refusal(trust::Verdict why) {
+LogLine warning(const TrustExchange::Peer& about, std::string text) {
+  return {LogLevel::warning, "mesh", about.text(), about.address, std::move(text)};
+}
+
+}  // namespace
+
+std::string TrustExchange::our_refusal(trust::Verdict why) {
   switch (why) {
     case trust::Verdict::revoked:
       return kRevoked;
@@ -44,16 +50,18 @@ std::string our_refusal(trust::Verdict why) {
     case trust::Verdict::no_secret:
     case trust::Verdict::admitted:
       break;
+    case trust::Verdict::token_unknown:
+    case trust::Verdict::token_expired:
+    case trust::Verdict::token_cancelled:
+    case trust::Verdict::token_used:
+    case trust::Verdict::nickname_taken:
+    case trust::Verdict::not_gone:
+    case trust::Verdict::no_sponsor:
+      return std::string(trust::kTokenRefused).append(token_refusal(why));
   }
   return "the peer no longer accepts our password: it was changed; put the current one into the "
          "password file and restart weaver";
 }
-
-LogLine warning(const TrustExchange::Peer& about, std::string text) {
-  return {LogLevel::warning, "mesh", about.text(), about.address, std::move(text)};
-}
-
-}  // namespace
 
 void TrustExchange::on_message(TimePoint now, PeerName from, ByteView body) {
   now_ = now;
@@ -74,6 +82,9 @@ void TrustExchange::on_message(TimePoint now, PeerName from, ByteView body) {
                  [&](const trust::Statements& told) { on_statements(link, told); },
                  [&](const trust::Sums& told) { on_sums(link, told); },
                  [&](const trust::Traces& told) { on_traces(link, told); },
+                 [](const trust::Credentials&) { /* we have admitted it without them */ },
+                 [&](const trust::GuestDigests& told) { on_guest_digests(link, told); },
+                 [&](const trust::GuestRecords& told) { take_guest_records(told, from); },
              },
              *message);
 }

@@ -57,6 +57,9 @@ class MeshView {
   virtual bool reachable(PeerName peer) const = 0;
   virtual std::size_t active_target_count() const = 0;
   virtual std::size_t peer_count() const = 0;  // known peers, including this one
+  // Such a peer donates nothing: the host that later reclaims its ranges might not have heard of
+  // it.
+  virtual bool is_ephemeral(PeerName /*peer*/) const { return false; }
 };
 
 namespace effect {

@@ -16,6 +16,8 @@ namespace {
 
 // Owners named in a refusal; a subnet of a large cluster may have hundreds.
 constexpr std::size_t kOwnersNamedMax = 8;
+// What an ephemeral host gets is lost to others until it expires. This has room for Docker's block.
+constexpr std::uint64_t kEphemeralGrant = 2048;
 
 }  // namespace
 
@@ -33,6 +35,7 @@ Allocator::Verdict Allocator::ask_for_space(Cidr subnet) {
   unsigned fewest = std::numeric_limits<unsigned>::max();
   for (const auto& [peer, count] : free) {
     if (count == 0 || ask.denied.contains(peer) || !mesh_.reachable(peer)) continue;
+    if (mesh_.is_ephemeral(peer)) continue;
     const auto tries = ask.unanswered.find(peer);
     const unsigned in_vain = tries == ask.unanswered.end() ? 0 : tries->second;
     if (in_vain < fewest) candidates.clear();
@@ -94,8 +97,12 @@ std::uint64_t Allocator::fair_share(IpRange range) const {
 // Halving the donor's block would leave nothing after 20 requests. Half of a fair share leaves
 // enough even if all peers ask at once. A peer that asks again can double what it has.
 std::uint64_t Allocator::grant_size_max(PeerName to, IpRange range) const {
-  if (!large_mesh()) return Space::kAnySize;
+  if (!large_mesh() && !mesh_.is_ephemeral(to)) return Space::kAnySize;
   const std::uint64_t held = IntervalSet(ring_.ranges_of(to)).size_in(range);
+  if (mesh_.is_ephemeral(to)) {
+    const std::uint64_t share = std::min<std::uint64_t>(fair_share(range) / 2, kEphemeralGrant);
+    return std::bit_floor(std::max({share, held, kGrantMin}));
+  }
   return std::bit_floor(std::max({fair_share(range) / 2, held, kGrantMin}));
 }
 
@@ -167,7 +174,8 @@ void Allocator::drop_unused_asks() {
 void Allocator::donate(PeerName to, IpRange range) {
   if (ring_.empty()) return;
   // A grant splits an entry in three at most.
-  const bool room = ring_.entries().size() + 2 <= kRingEntriesMax;
+  const bool room =
+      ring_.entries().size() + 2 <= kRingEntriesMax && !mesh_.is_ephemeral(config_.name);
   if (auto chunk = room ? space_.donate(range, grant_size_max(to, range)) : std::nullopt) {
     ring_.grant(*chunk, to);
     ranges_changed_ = true;
@@ -203,7 +211,7 @@ void Allocator::on_denied(PeerName source, IpRange range) {
 // A peer that hears of it; one that owns a part already, if possible.
 PeerName Allocator::heir() const {
   const auto hears = [this](PeerName peer) {
-    return peer != config_.name && mesh_.reachable(peer);
+    return peer != config_.name && mesh_.reachable(peer) && !mesh_.is_ephemeral(peer);
   };
   for (const RingEntry& entry : ring_.entries())
     if (hears(entry.peer)) return entry.peer;

@@ -16,9 +16,19 @@ void Node::restore_addresses(TimePoint now, PeerAddresses stored, Effects& out) 
 
 std::vector<Node::Neighbor> Node::neighbors() const {
   std::vector<Neighbor> out;
-  for (const auto* link : links_.connections())
-    out.push_back({.peer = link->theirs->name, .address = link->remote.ip, .silent = link->silent});
+  for (const auto* link : links_.connections()) {
+    out.push_back({.peer = link->theirs->name,
+                   .address = link->remote.ip,
+                   .silent = link->silent,
+                   .local = link->local.with_port(config_.port)});
+  }
   return out;
+}
+
+void Node::set_lan_addresses(TimePoint now, PeerAddresses addresses, Effects& out) {
+  const EventScope event(*this, now, out);
+  discovery_.set_lan_addresses(std::move(addresses));
+  run_connector_now();
 }
 
 void Node::avoid_addresses(TimePoint now, Discovery::Avoided avoided, Effects& out) {

@@ -45,7 +45,8 @@ Introduction Node::introduction(const PeerLink& link) const {
           .port = at_extra_port ? std::optional(config_.port) : std::nullopt,
           .pods6 = config_.pods6,
           .ring_id = channels_.ring_id(),
-          .options = !link.outbound && config_.host_key ? config_.options : MeshOptions()};
+          .options = !link.outbound && config_.host_key ? config_.options : MeshOptions(),
+          .standing = trust_.standing()};
 }
 
 RemoteAddress Node::reported_address(const PeerLink& link) {

@@ -31,6 +31,11 @@ bool is_revoked(const trust::Members& members, const PeerLink& link) {
   return key && members.knowledge().struck.contains(*key);
 }
 
+// A token that no longer works is no problem of this host.
+bool is_refused_guest(const PeerLink& link) {
+  return !link.ready && link.theirs && link.theirs->standing && link.theirs->standing->applies();
+}
+
 // The peer of an introduced link, as the trust exchange knows it.
 TrustExchange::Peer as_trusted(const PeerLink& link) {
   const auto secret = link.stream->secret();
@@ -40,7 +45,8 @@ TrustExchange::Peer as_trusted(const PeerLink& link) {
           .sums = link.signatures && link.theirs->sums,
           .who = {.name = link.theirs->name,
                   .key = link.stream->peer(),
-                  .secret = secret ? std::optional(link.offered[*secret]) : std::nullopt}};
+                  .secret = secret ? std::optional(link.offered[*secret]) : std::nullopt},
+          .standing = link.theirs->standing};
 }
 
 // A proxy does not pass on the end of a tunnel that has stalled. One that carries no frames yet is
@@ -186,7 +192,7 @@ void Node::close_link(LinkId id, LinkEnding ending) {
                               .greeted = greeted,
                               .refused_secret = refused});
   } else if (!ending.duplicate && !ending.ourselves && !went_away && !revoked &&
-             !link.remote.ip.any()) {
+             !is_refused_guest(link) && !link.remote.ip.any()) {
     // A connection that was reset while it waited to be accepted has no address.
     failed_inbound_.add(
         now_, {.address = link.remote,
@@ -264,7 +270,7 @@ void Node::pump(LinkId id) {
     if (const auto* introduced = std::get_if<Link::Introduced>(&*event)) {
       on_introduced(*link, introduced->features);
     } else if (const auto* message = std::get_if<Link::Message>(&*event)) {
-      on_message(*link, message->body);
+      link->ready ? on_message(*link, message->body) : on_credentials(*link, message->body);
     }
   }
 }
@@ -308,7 +314,23 @@ void Node::on_introduced(PeerLink& link, const FeatureMap& features) {
   if (auto refused = refuse(link, *link.theirs)) {
     return close_link(link.id, *refused);
   }
-  if (!trust_.admits(now_, as_trusted(link))) return carry_out_trust();
+  const auto decision = trust_.decide(now_, as_trusted(link));
+  decision == TrustExchange::Decision::admitted ? on_admitted(link.id) : carry_out_trust();
+}
+
+// The first message decides, whatever it is. A silent peer runs into the link's time limit.
+void Node::on_credentials(PeerLink& link, ByteView message) {
+  const bool of_trust = static_cast<Tag>(message.front()) == Tag::trust;
+  if (!trust_.admits_with(now_, as_trusted(link), of_trust ? message.subspan(1) : ByteView())) {
+    return carry_out_trust();
+  }
+  on_admitted(link.id);
+}
+
+void Node::on_admitted(LinkId id) {
+  carry_out_trust();
+  if (links_.find(id) == nullptr) return;
+  PeerLink& link = *links_.find(id);
   const bool joining = config_.secrets.empty() && members().document().number == 0;
   if (link.stream->key() && joining && !link.theirs->options.empty()) {
     inviter_options_ = link.theirs->options;

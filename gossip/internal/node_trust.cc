@@ -39,6 +39,20 @@ void Node::withdraw_invitation(TimePoint now, Effects& out) {
   trust_.withdraw_invitation();
 }
 
+void Node::set_roster(TimePoint now, const trust::ConfigDocument& roster, Effects& out) {
+  const EventScope event(*this, now, out);
+  trust_.set_roster(roster);
+  out.emplace_back(RoutesChanged{});
+  if (!members().guests().awaits_replacement(members().knowledge().struck)) return;
+  connector_.retry_now(now);
+  run_connector_now();
+}
+
+void Node::expire(TimePoint now, PeerName guest, Effects& out) {
+  const EventScope event(*this, now, out);
+  trust_.expire(now, guest);
+}
+
 void Node::carry_out_trust() {
   while (auto next = trust_.next()) {
     std::visit(Overloaded{
@@ -53,7 +67,11 @@ void Node::carry_out_trust() {
                    },
                    [&](TrustExchange::PassOn& order) { pass_on_statements(order.statements); },
                    [&](TrustChanged& effect) {
-                     const bool all = std::holds_alternative<trust::StoreDocument>(effect.change);
+                     const auto* guest = std::get_if<trust::StoreGuest>(&effect.change);
+                     const bool expired = guest != nullptr && !guest->record.expiries.empty();
+                     if (expired) book_.forget(guest->name);
+                     const bool all =
+                         expired || std::holds_alternative<trust::StoreDocument>(effect.change);
                      out_->emplace_back(std::move(effect));
                      // A host that has just been revoked may have a path that needs no route.
                      if (all) out_->emplace_back(RoutesChanged{});

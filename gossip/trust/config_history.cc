@@ -29,6 +29,7 @@ Bytes lineage_of(const ConfigDocument& document, const ConfigDocument* history) 
 std::optional<ConfigKind> history_kind(ConfigKind kind) {
   if (kind == ConfigKind::routes) return ConfigKind::routes_history;
   if (kind == ConfigKind::rules) return ConfigKind::rules_history;
+  if (kind == ConfigKind::roster) return ConfigKind::roster_history;
   return std::nullopt;
 }
 

@@ -21,7 +21,9 @@ enum class ConfigKind : std::uint8_t {
   routes = 1,
   rules = 2,
   routes_history = 3,
-  rules_history = 4
+  rules_history = 4,
+  roster = 5,
+  roster_history = 6
 };
 inline constexpr std::uint8_t kConfigKindMax = 8;
 inline constexpr std::size_t kConfigTextMax = 256UL * 1024;

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "crypto/hash.h"
+#include "gossip/trust/secret_text.h"
 
 namespace weft::trust {
 namespace {
@@ -80,6 +81,10 @@ bool has_joined(const StoredTrust& stored) {
   return invitation_in(text) || parse_document(text);
 }
 
+std::optional<crypto::Password> pending_invitation(const StoredTrust& stored) {
+  return has_joined(stored) ? invitation_in(stored.document->document) : std::nullopt;
+}
+
 bool has_left(const StoredTrust& stored) {
   return stored.document &&
          (stored.document->document.empty() || stored.document->given != digest_of_all({}));
@@ -93,6 +98,7 @@ Members::Members(Options options)
       document_{.secrets = std::move(options.given)},
       met_(std::move(options.stored.met)) {
   if (options.stored.document && host_ != nullptr) take_stored(*options.stored.document);
+  if (host_ != nullptr) restore_guests(options.stored);
   settle_secrets();
 }
 
@@ -100,7 +106,8 @@ Members::Members(Options options)
 // this mesh has had. To write another one into the file is the way out if the admin key is lost.
 void Members::take_stored(const StoreDocument& stored) {
   if (auto invitation = invitation_in(stored.document); invitation && stored.given == given_) {
-    document_.secrets = {std::move(*invitation)};
+    if (auto token = parse_token(as_text(invitation->reveal()))) token_ = std::move(*token);
+    document_.secrets = {token_ ? guest_secret(token_->admin) : std::move(*invitation)};
     invited_ = true;
     return;
   }
@@ -175,7 +182,7 @@ bool Members::on_member_list(PeerName name, const crypto::HostKey& key) const {
 
 std::vector<PeerName> Members::newcomers() const {
   std::vector<PeerName> names;
-  for (const auto& [name, key] : next_member_list(knowledge(), newest_)) {
+  for (const auto& [name, key] : next_members()) {
     if (!on_member_list(name, key)) names.push_back(name);
   }
   return names;
@@ -184,7 +191,7 @@ std::vector<PeerName> Members::newcomers() const {
 std::vector<PeerName> Members::struck_on_roll() const {
   std::vector<PeerName> names;
   for (const auto& [name, key] : document_.member_list) {
-    if (struck_.contains(key)) names.push_back(name);
+    if (struck_.contains(key) && !guests_.is_replaced(key)) names.push_back(name);
   }
   return names;
 }
@@ -198,8 +205,10 @@ Result<MembershipDocument> Members::draft() const {
                           .join_policy = document_.join_policy,
                           .admin = document_.admin,
                           .secrets = document_.secrets,
-                          .member_list = next_member_list(knowledge(), newest_)};
-  if (host_ != nullptr) next.member_list.insert_or_assign(name_, host_->public_key());
+                          .member_list = next_members()};
+  if (host_ != nullptr && !guests_.is_ephemeral(name_)) {
+    next.member_list.insert_or_assign(name_, host_->public_key());
+  }
   if (std::ranges::any_of(next.secrets, [](const auto& secret) {
         return secret.reveal().size() > kSecretSizeMax;
       })) {
@@ -240,6 +249,7 @@ bool Members::follow(MembershipDocument document, std::size_t forms) {
   // Revocations are signed by an admin key, and a cluster has none.
   revocations_.clear();
   struck_.clear();
+  guests_.review(knowledge());
   last_number_ = std::max(last_number_, document_.number);
   settle_secrets();
   if (document_.number != 0) {
@@ -261,6 +271,7 @@ Result<> Members::offer(MembershipDocument document) {
   if (auto taken = take(document_, document); !taken) return taken;
   replace_document(std::move(document));
   last_number_ = document_.number;
+  guests_.review(knowledge());
   settle_secrets();
   store_document();
   for (const auto& [name, statement] : statements_)
@@ -310,6 +321,7 @@ bool Members::offer(const Revocations& revocations) {
   }
   if (!news) return false;
   std::ranges::sort(revocations_, {}, &Revocation::key);
+  guests_.review(knowledge());
   store_document();
   return true;
 }
@@ -317,6 +329,7 @@ bool Members::offer(const Revocations& revocations) {
 bool Members::may_have(PeerName name, const crypto::HostKey& key, bool in_use) const {
   if (struck_.contains(key)) return false;
   if (document_.number == 0) return true;
+  if (guests_.keys().contains(name)) return guests_.keys().at(name) == key;
   if (const auto entry = document_.member_list.find(name); entry != document_.member_list.end()) {
     return entry->second == key || struck_.contains(entry->second);
   }

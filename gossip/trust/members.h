@@ -7,7 +7,7 @@
 #include <functional>
 #include <variant>
 
-#include "gossip/trust/messages.h"
+#include "gossip/trust/guests.h"
 
 namespace weft::trust {
 
@@ -23,19 +23,23 @@ struct StoreMet {
   PeerName name;
   Met met;
 };
-using Change = std::variant<StoreDocument, StoreMet>;
+using Change = std::variant<StoreDocument, StoreMet, StoreGuest>;
 
 // The same, as read at the start.
 struct StoredTrust {
   std::optional<StoreDocument> document;
   Notes met;
   bool revoked = false;  // this host, as a peer last told it
+  std::vector<StoreGuest> guests{};
+  std::optional<ConfigDocument> roster{};
 };
 
 // What a host stores to join a mesh by an invitation, though it was started without a password:
 // from its next start on it encrypts. The membership document that it receives brings the secrets.
 StoreDocument joining(const crypto::Password& invitation);
 bool has_joined(const StoredTrust& stored);
+// The invitation or token of a join that is not complete yet.
+std::optional<crypto::Password> pending_invitation(const StoredTrust& stored);
 // Whether a host that had joined belongs to no mesh by invitation any more: it has taken that back,
 // or was started with a password since. If the document is missing or damaged, nobody knows.
 bool has_left(const StoredTrust& stored);
@@ -53,7 +57,9 @@ class Members {
 
   // Number 0 if there is none; then its secrets are those given.
   const MembershipDocument& document() const { return document_; }
-  Knowledge knowledge() const { return {.document = document_, .struck = struck_, .met = met_}; }
+  Knowledge knowledge() const {
+    return {.document = document_, .struck = struck_, .met = met_, .guests = &guests_.keys()};
+  }
   bool on_member_list(PeerName name, const crypto::HostKey& key) const;
   bool is_newest(const SecretDigest& secret) const { return newest_.contains(secret); }
   // Whether, by all that is known here, the host of that name may have this key. `in_use`: a host
@@ -116,9 +122,27 @@ class Members {
   // Ours of the buckets that differ.
   Statements lacking(const Sums& theirs, const Known& known) const;
 
-  std::vector<Change> take_changes() { return std::exchange(changes_, {}); }
+  // Stored invitations (members_guests.cc).
+  const Guests& guests() const { return guests_; }
+  std::uint64_t roster_number() const;  // 0: the admin key has signed none
+  // The caller has chosen it, and checked its signature. False: it is unreadable.
+  bool set_roster(const ConfigDocument& roster);
+  Roster draft_roster(std::uint64_t now) const;
+  // Returns those that were valid and new.
+  GuestRecords offer(const GuestRecords& records);
+  // Returns whether a document was newer.
+  bool offer(const Credentials& credentials);
+  // Until a member has admitted this host with it.
+  const std::optional<Token>& token() const { return token_; }
+  bool accept_admission(const Credentials& credentials, const Applicant& sponsor);
+  // This host's admission or application; empty: it needs none.
+  Chain own_chain() const;
+
+  std::vector<Change> take_changes();
 
  private:
+  void restore_guests(const StoredTrust& stored);
+  MemberList next_members() const;
   // Those that count when hosts compare what they have: our own, and those of `known` hosts.
   std::vector<const Statement*> compared(const Known& known) const;
   void take_stored(const StoreDocument& stored);
@@ -146,7 +170,9 @@ class Members {
   bool invited_ = false;                   // our secret is an invitation, not the mesh's
   std::set<SecretDigest> newest_;
   Revocations revocations_;  // by key
-  Struck struck_;
+  Struck struck_;            // revoked or expired
+  Guests guests_;
+  std::optional<Token> token_;
   Notes met_;
   std::map<PeerName, Statement> statements_;
   std::uint64_t outbid_ = 0;  // another statement in our name had this version

@@ -1,5 +1,6 @@
 trust_lib = static_library('weft_trust',
-  ['config_history.cc', 'config_wire.cc', 'report_fields.cc',
+  ['admission.cc', 'guests.cc', 'members_guests.cc', 'roster.cc', 'token.cc',
+   'config_history.cc', 'config_wire.cc', 'report_fields.cc',
    'membership_document.cc', 'members.cc', 'messages.cc', 'past.cc', 'rules.cc', 'secret_text.cc'],
   include_directories: root_inc, dependencies: [base_dep, crypto_dep])
 trust_dep = declare_dependency(link_with: trust_lib, dependencies: [base_dep, crypto_dep])

@@ -18,6 +18,9 @@ enum class Kind : std::uint8_t {
   statements = 8,
   sums = 10,
   traces = 11,
+  credentials = 12,
+  guest_digests = 13,
+  guest_records = 14,
 };
 constexpr std::string_view kSecretIdLabel = "weft secret id 1";
 constexpr std::string_view kStatementLabel = "weft statement 1";
@@ -52,7 +55,7 @@ Result<Message> finished(const Reader& reader, Message message) {
 Result<Message> read_refused(Reader& reader) {
   const std::uint8_t why = reader.u8();
   // A newer version may know more reasons.
-  const bool known = why != 0 && why <= static_cast<std::uint8_t>(Verdict::keyless);
+  const bool known = why != 0 && why <= static_cast<std::uint8_t>(Verdict::no_sponsor);
   return finished(reader, Refused{known ? static_cast<Verdict>(why) : Verdict::no_secret});
 }
 
@@ -104,6 +107,38 @@ Result<Message> read_traces(Reader& reader) {
   for (std::size_t i = 0; i < count && !reader.failed(); ++i)
     traces.all.push_back(read_array<Trace>(reader));
   return finished(reader, std::move(traces));
+}
+
+template <class Document>
+std::optional<Document> read_optional(Reader& reader, Result<Document> (*parse)(ByteView)) {
+  const ByteView bytes = reader.take(reader.u32());
+  if (bytes.empty()) return std::nullopt;
+  auto document = parse(bytes);
+  if (document) return std::move(*document);
+  reader.fail();
+  return std::nullopt;
+}
+
+Result<Message> read_credentials(Reader& reader) {
+  Credentials out{.members = read_optional(reader, parse_document),
+                  .roster = read_optional(reader, parse_config_document),
+                  .chain = read_chain(reader)};
+  return finished(reader, std::move(out));
+}
+
+void write_credentials(Writer& writer, const Credentials& credentials) {
+  for (const Bytes& bytes : {credentials.members ? write(*credentials.members) : Bytes(),
+                             credentials.roster ? write(*credentials.roster) : Bytes()}) {
+    writer.u32(static_cast<std::uint32_t>(bytes.size())).bytes(bytes);
+  }
+  write_chain(writer, credentials.chain);
+}
+
+Result<Message> read_guest_digests(Reader& reader) {
+  GuestDigests out;
+  for (std::size_t left = reader.u16(); left > 0 && !reader.failed(); --left)
+    out.all.push_back(reader.u64());
+  return finished(reader, std::move(out));
 }
 
 template <class T>
@@ -158,6 +193,12 @@ Result<Message> parse_message(ByteView in) {
       return read_sums(reader);
     case Kind::traces:
       return read_traces(reader);
+    case Kind::credentials:
+      return read_credentials(reader);
+    case Kind::guest_digests:
+      return read_guest_digests(reader);
+    case Kind::guest_records:
+      return as_message(parse_guest_records(reader.rest()));
   }
   return Error{.code = Errc::unsupported, .what = "a message of an unknown kind"};
 }
@@ -196,6 +237,13 @@ Bytes write_message(const Message& message) {
             for (const std::uint32_t sum : sums.buckets)
               writer.u32(sum);
           },
+          [&](const Credentials& told) { write_credentials(begin(Kind::credentials), told); },
+          [&](const GuestDigests& digests) {
+            begin(Kind::guest_digests).u16(static_cast<std::uint16_t>(digests.all.size()));
+            for (const std::uint64_t digest : digests.all)
+              writer.u64(digest);
+          },
+          [&](const GuestRecords& records) { begin(Kind::guest_records).bytes(write(records)); },
           [&](const Traces& traces) {
             begin(Kind::traces).u8(static_cast<std::uint8_t>(traces.all.size()));
             for (const Trace& trace : traces.all)

@@ -7,6 +7,8 @@
 #include <variant>
 #include <vector>
 
+#include "gossip/trust/admission.h"
+#include "gossip/trust/config_wire.h"
 #include "gossip/trust/past.h"
 #include "gossip/trust/rules.h"
 
@@ -78,8 +80,22 @@ struct Traces {
   std::vector<Trace> all;
 };
 
-using Message =
-    std::variant<Refused, State, Wanted, MembershipDocument, Revocations, Statements, Sums, Traces>;
+// | 12 | length 4 | membership document | length 4 | roster | chain |
+// The first message to a peer whose documents are older: what it needs to admit the sender.
+struct Credentials {
+  std::optional<MembershipDocument> members{};
+  std::optional<ConfigDocument> roster{};
+  Chain chain{};  // the receiver's, if it has applied with a token
+};
+
+// | 13 | n 2 | n × (name 6 | first 2 bytes of the countersignature) |
+// The receiver answers with what the sender lacks: | 14 | guest records |.
+struct GuestDigests {
+  std::vector<std::uint64_t> all;
+};
+
+using Message = std::variant<Refused, State, Wanted, MembershipDocument, Revocations, Statements,
+                             Sums, Traces, Credentials, GuestDigests, GuestRecords>;
 Result<Message> parse_message(ByteView in);
 Bytes write_message(const Message& message);
 

@@ -29,6 +29,9 @@ bool on_member_list(const MembershipDocument& document, PeerName name, const cry
 // that lost its state comes back with a new key, and nobody could put that right.
 bool belongs_to_another(const Knowledge& known, const Applicant& applicant) {
   if (known.document.number == 0) return false;
+  if (known.guests != nullptr && known.guests->contains(applicant.name)) {
+    return known.guests->at(applicant.name) != *applicant.key;
+  }
   if (const auto entry = known.document.member_list.find(applicant.name);
       entry != known.document.member_list.end() && !known.struck.contains(entry->second)) {
     return entry->second != *applicant.key;
@@ -63,13 +66,17 @@ SecretDigest digest_of(const crypto::Password& secret) {
   return out;
 }
 
+bool is_member(const Knowledge& known, PeerName name, const crypto::HostKey& key) {
+  if (on_member_list(known.document, name, key)) return true;
+  return known.guests != nullptr && known.guests->contains(name) && known.guests->at(name) == key;
+}
+
 Verdict judge(const Knowledge& known, const Applicant& applicant) {
   if (!applicant.key) return judge_keyless(known, applicant);
   const crypto::HostKey& key = *applicant.key;
   if (known.struck.contains(key)) return Verdict::revoked;
   if (belongs_to_another(known, applicant)) return Verdict::taken;
-  if (applicant.invited || on_member_list(known.document, applicant.name, key))
-    return Verdict::admitted;
+  if (applicant.invited || is_member(known, applicant.name, key)) return Verdict::admitted;
   if (known.document.join_policy == JoinPolicy::invited) return Verdict::uninvited;
   if (applicant.secret && accepts(known.document, *applicant.secret)) return Verdict::admitted;
   const auto noted = known.met.find(applicant.name);
@@ -80,9 +87,11 @@ Verdict judge(const Knowledge& known, const Applicant& applicant) {
 
 bool recognises(const Knowledge& known, const crypto::HostKey& key) {
   if (known.struck.contains(key)) return false;
-  if (std::ranges::any_of(known.document.member_list,
-                          [&](const auto& host) { return host.second == key; }))
-    return true;
+  const auto has_key = [&](const auto& host) {
+    return host.second == key;
+  };
+  if (std::ranges::any_of(known.document.member_list, has_key)) return true;
+  if (known.guests != nullptr && std::ranges::any_of(*known.guests, has_key)) return true;
   if (known.document.join_policy == JoinPolicy::invited) return false;
   return std::ranges::any_of(known.met, [&, secrets = accepted(known.document)](const auto& host) {
     return host.second.key == key && secrets.contains(host.second.secret);
@@ -129,7 +138,7 @@ bool may_follow(const MembershipDocument& held, const MembershipDocument& next) 
 
 bool gives(const Knowledge& known, PeerName name, const crypto::HostKey& key) {
   if (known.struck.contains(key) || known.document.secrets.empty()) return false;
-  if (on_member_list(known.document, name, key)) return true;
+  if (is_member(known, name, key)) return true;
   const auto noted = known.met.find(name);
   return noted != known.met.end() && noted->second.key == key &&
          noted->second.secret == digest_of(known.document.secrets.front());

@@ -31,7 +31,10 @@ struct Knowledge {
   const MembershipDocument& document;
   const Struck& struck;
   const Notes& met;
+  const MemberList* guests = nullptr;  // see Guests::keys
 };
+// By the member list, the roster or an admission. It does not look at revocations.
+bool is_member(const Knowledge& known, PeerName name, const crypto::HostKey& key);
 
 // Who asks to be let in, or to stay.
 struct Applicant {
@@ -49,6 +52,14 @@ enum class Verdict : std::uint8_t {
   taken = 3,      // the name belongs to another key, or to a host that is alive
   uninvited = 4,  // the join policy admits listed members only
   keyless = 5,    // and not to peers without a key
+  // For the holder of a token:
+  token_unknown = 6,
+  token_expired = 7,
+  token_cancelled = 8,
+  token_used = 9,
+  nickname_taken = 10,
+  not_gone = 11,    // the host that it would replace is reachable
+  no_sponsor = 12,  // this host's countersignature would not count
 };
 Verdict judge(const Knowledge& known, const Applicant& applicant);
 // Whether a peer may go on without a secret in common, until it has told its name.

@@ -13,6 +13,8 @@ constexpr std::string_view kDigits = "abcdefghijklmnopqrstuvwxyz234567";
 constexpr std::size_t kTextSize = 26;  // of 16 bytes
 constexpr std::size_t kSecretSize = 59;
 
+}  // namespace
+
 std::string base32(ByteView bytes) {
   std::string text;
   unsigned held = 0;
@@ -26,9 +28,8 @@ std::string base32(ByteView bytes) {
   return text;
 }
 
-std::optional<Fingerprint> from_base32(std::string_view text) {
-  Fingerprint out{};
-  std::size_t filled = 0;
+std::optional<Bytes> from_base32(std::string_view text) {
+  Bytes out;
   unsigned held = 0;
   unsigned bits = 0;
   for (const char digit : text) {
@@ -38,12 +39,10 @@ std::optional<Fingerprint> from_base32(std::string_view text) {
     bits += 5;
     if (bits < 8) continue;
     bits -= 8;
-    out[filled++] = static_cast<Byte>(held >> bits & 0xff);
+    out.push_back(static_cast<Byte>(held >> bits & 0xff));
   }
   return out;
 }
-
-}  // namespace
 
 Fingerprint fingerprint(const crypto::HostKey& admin) {
   const auto digest = crypto::sha256(admin.bytes);
@@ -69,7 +68,17 @@ std::optional<Fingerprint> named_admin(ByteView secret) {
     return std::nullopt;
   }
   if (!from_base32(text.substr(kPrefix.size() + kTextSize + 1))) return std::nullopt;
-  return from_base32(text.substr(kPrefix.size(), kTextSize));
+  const auto named = from_base32(text.substr(kPrefix.size(), kTextSize));
+  if (!named) return std::nullopt;
+  Fingerprint out{};
+  std::copy_n(named->begin(), out.size(), out.begin());
+  return out;
+}
+
+crypto::Password guest_secret(const crypto::HostKey& admin) {
+  const auto digest = crypto::hmac_sha256(admin.bytes, as_bytes("weft guest secret 1"));
+  return crypto::Password(std::string(kPrefix) + to_string(fingerprint(admin)) + "-" +
+                          base32(digest.reveal().first(16)));
 }
 
 }  // namespace weft::trust

@@ -22,4 +22,10 @@ std::string make_secret(const crypto::HostKey& admin, Rng& rng);
 // The admin key that a secret names; nothing: people chose the secret.
 std::optional<Fingerprint> named_admin(ByteView secret);
 
+// Completes the handshake between a member and the holder of a token. It admits nobody.
+crypto::Password guest_secret(const crypto::HostKey& admin);
+
+std::string base32(ByteView bytes);
+std::optional<Bytes> from_base32(std::string_view text);
+
 }  // namespace weft::trust

@@ -10,6 +10,7 @@
 #include "base/printable.h"
 #include "base/text.h"
 #include "router/cli/config_client.h"
+#include "router/cli/roster_client.h"
 #include "router/cli/rule_names.h"
 #include "router/config/text_file.h"
 #include "router/rules/rule_set.h"
@@ -42,6 +43,7 @@ void bind_hosts(const ConfigState& state, rules::RuleSet& set) {
     for (const auto* parties : {&rule.sources, &rule.targets}) {
       for (const rules::Party& party : *parties) {
         if (party.host.empty() || set.hosts.contains(party.host)) continue;
+        if (!set.tag(party.host).empty()) continue;
         const auto host = state.find_host(party.host);
         set.hosts[party.host] = host ? host->name : PeerName();
         if (!host) set.file.wrong.push_back({rule.line, host.error().text});
@@ -80,9 +82,9 @@ Result<void, Failure> bind_names(const Context& context, const RulesChange& chan
   const std::string older = state.labels([](const HostProgress& host) {
     return host.online && host.supported && !host.reads_newest_rules;
   });
-  if (!older.empty() && set.names_internet() && !change.force) {
-    return Failure{"these hosts run an older Weft, which cannot read net:internet: " + older +
-                   ". Upgrade them, or add --force to let those lines allow nothing there"};
+  if (!older.empty() && (set.names_internet() || !set.tags().empty()) && !change.force) {
+    return Failure{"these hosts run an older Weft, which cannot read net:internet or tags: " +
+                   older + ". Upgrade them, or add --force to let those lines allow nothing there"};
   }
   const auto report = Api(context).read({.target = "/report", .wants_json = true});
   if (!report) {
@@ -210,6 +212,7 @@ ExitCode apply_access_rules(const Context& context, const RulesChange& change) {
   print_stragglers(context, *after, "access rules");
   print_bound_names(context, set);
   print_unmatched_names(context);
+  print_unused_tags(context, set.tags());
   const bool everywhere = std::ranges::all_of(after->hosts, [&](const HostProgress& host) {
     return !host.online || is_in_force(*after, host);
   });

@@ -47,6 +47,17 @@ Result<void, Failure> restart_weaver(const Context& context, std::vector<std::st
   return Failure{std::string(trim(said.str()))};
 }
 
+// Returns the file's text before.
+Result<std::string, Failure> write_options(const std::string& path, const Adopted& options) {
+  auto before = configuration_text(path);
+  if (!before) return before;
+  std::string text = *before;
+  for (const auto& [name, value] : options)
+    text = config::with_setting(text, name, value);
+  if (auto done = write_file(path, text); !done) return done.error();
+  return before;
+}
+
 }  // namespace
 
 Result<void, Failure> adopt_options(const Context& context, const Adopted& options) {
@@ -66,12 +77,8 @@ Result<void, Failure> adopt_options(const Context& context, const Adopted& optio
     return {};
   }
   const std::string failed = "cannot adopt the mesh's options (" + flags + "): ";
-  const auto before = configuration_text(path);
+  const auto before = write_options(path, options);
   if (!before) return Failure{failed + before.error().text};
-  std::string text = *before;
-  for (const auto& [name, value] : options)
-    text = config::with_setting(text, name, value);
-  if (auto done = write_file(path, text); !done) return Failure{failed + done.error().text};
   const auto arguments = weaver->under_systemd ? std::vector<std::string>() : weaver->arguments;
   const auto restarted = restart_weaver(context, without_flags(arguments, options));
   if (restarted) {
@@ -81,6 +88,15 @@ Result<void, Failure> adopt_options(const Context& context, const Adopted& optio
   (void)write_file(path, *before);
   (void)restart_weaver(context, arguments);
   return Failure{failed + restarted.error().text};
+}
+
+void record_options(const Context& context, const Adopted& options) {
+  if (options.empty()) return;
+  const auto weaver = find_weaver(context);
+  const std::string path = weaver ? flag_value(weaver->arguments, "--config").value_or("") : "";
+  const bool written = !path.empty() && write_options(path, options);
+  context.err << "weave: wrote the mesh's options to " << (written ? path : "the state file")
+              << ": " << as_flags(options) << "\n";
 }
 
 }  // namespace weft::cli

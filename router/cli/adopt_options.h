@@ -17,4 +17,8 @@ inline constexpr const char* kRangeOption = "ipalloc-range";
 Result<void, Failure> adopt_options(const Context& context,
                                     const std::map<std::string, std::string>& options);
 
+// For options that weaver has taken from a token already. An older version finds them only in the
+// configuration file.
+void record_options(const Context& context, const std::map<std::string, std::string>& options);
+
 }  // namespace weft::cli

@@ -47,6 +47,7 @@ std::vector<Command> ipam_commands();
 std::vector<Command> policy_commands();
 std::vector<Command> secret_commands();
 std::vector<Command> member_commands();
+std::vector<Command> tag_commands();
 std::vector<Command> route_commands();
 std::vector<Command> host_commands();
 

@@ -109,7 +109,7 @@ void add_container_argument(CLI::App& app, std::vector<std::string>& words) {
 CLI::Option* add_duration_option(CLI::App& app, const std::string& name,
                                  std::optional<std::size_t>& seconds,
                                  const std::string& description) {
-  const std::map<std::string, std::size_t> units{{"s", 1}, {"m", 60}, {"h", 3600}};
+  const std::map<std::string, std::size_t> units{{"s", 1}, {"m", 60}, {"h", 3600}, {"d", 86400}};
   // CLI11 would read "-1s" as the largest duration. The transform that is added last runs first.
   const CLI::Validator not_negative(
       [](const std::string& text) -> std::string {

@@ -26,6 +26,7 @@
 #include "router/host/linux/bridge_plumbing.h"
 #include "router/host/linux/masquerade.h"
 #include "router/host/linux/mesh_routing.h"
+#include "router/host/linux/overlay_fence.h"
 #include "router/host/linux/pod_guard.h"
 #include "router/host/linux/policy_tables.h"
 #include "router/host/netfilter/host_firewall.h"
@@ -124,6 +125,7 @@ Result<void, Failure> remove_plumbing(const std::string& bridge) {
   if (auto gone = net::remove_guards(*nft); !gone && gone.error().sys_errno != EOPNOTSUPP) {
     return Failure::of(gone.error(), "nftables");
   }
+  if (auto gone = net::set_overlay_fence(*nft, false); !gone) return gone.error();
   if (auto gone = net::remove_policy_tables(*nft); !gone) {
     return Failure::of(gone.error(), "nftables");
   }

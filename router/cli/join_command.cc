@@ -3,6 +3,7 @@
 
 #include <algorithm>
 #include <chrono>
+#include <ctime>
 #include <memory>
 #include <utility>
 
@@ -10,12 +11,14 @@
 
 #include "base/http/proxy.h"
 #include "base/text.h"
+#include "gossip/trust/token.h"
 #include "router/cli/adopt_options.h"
 #include "router/cli/launch.h"
 #include "router/cli/secret_client.h"
 #include "router/cli/systemd_unit.h"
 #include "router/cli/weaver_options.h"
 #include "router/config/joined_marker.h"
+#include "router/config/text_file.h"
 
 namespace weft::cli {
 namespace {
@@ -23,6 +26,10 @@ namespace {
 // How long a newcomer tries to get in, and then waits for connections with the other hosts.
 constexpr std::chrono::seconds kJoinTime{15};
 constexpr std::chrono::seconds kConnectTime{3};
+// Many hosts may use a token at once.
+constexpr std::chrono::seconds kTokenJoinTime{30};
+// Members dial a host that has been lost for long only every few minutes.
+constexpr std::chrono::minutes kDialedWithin{10};
 // How long it then waits for the first frames.
 constexpr std::chrono::seconds kFramesTime{8};
 // In a large mesh, a host does not connect to all others.
@@ -48,8 +55,62 @@ std::string why_not_joined(const std::string& peer, const std::string& trouble) 
          ". An invitation works once, and only while `weave invite` is waiting: create a new one";
 }
 
+// A mesh has no membership document until its admin key first signs something.
 bool is_member(const SecretProgress& now) {
-  return now.document != 0 && now.connections != 0;
+  return (now.document != 0 || now.holders > 1) && now.connections != 0;
+}
+
+void take_back(const SecretClient& client) {
+  (void)client.take_back_join();
+  // weaver restarts as it was before; another try would not find it meanwhile.
+  (void)client.watch(kConnectTime, [](const SecretProgress& now) { return now.secrets == 0; });
+}
+
+struct Joining {
+  trust::JoinLine line;
+  std::optional<trust::Token> token{};
+  trust::Fingerprint admin{};
+  std::string http_proxy{};
+};
+
+std::string why_token_failed(const trust::Token& token, const std::string& peer,
+                             const std::string& trouble) {
+  if (trouble.starts_with(trust::kTokenRefused)) return trouble;
+  if (static_cast<std::uint64_t>(std::time(nullptr)) >= token.expires)
+    return "the invitation has expired";
+  if (peer.empty()) {
+    return "no member that has the invitation has dialed this host. Check that it has the old "
+           "host's address and open ports, or add @HOST to the token to dial a member";
+  }
+  const std::string failed = "cannot join through " + peer + ": ";
+  if (!trouble.starts_with("no secret in common"))
+    return failed + (trouble.empty() ? "no answer" : trouble);
+  return failed +
+         "it does not know the invitation. It runs an older Weft, belongs to another mesh, or "
+         "accepts three passwords (weave secret finish); or the admin key was replaced";
+}
+
+Result<void, Failure> enter_with_token(const Context& context, const Joining& joining,
+                                       const trust::Token& token) {
+  const SecretClient client(context);
+  const auto& [secret, peer] = joining.line;
+  if (auto answer = client.join(secret, peer, joining.http_proxy); !answer) return answer.error();
+  if (peer.empty())
+    context.err << "weave: waiting up to 10 minutes for a member to dial this host" << std::endl;
+  int refusals = 0;  // another member may be admitting it at the same time
+  const SecretProgress progress =
+      client.watch(peer.empty() ? kDialedWithin : kTokenJoinTime, [&](const SecretProgress& now) {
+        if (now.trouble.starts_with(trust::kTokenRefused) ||
+            now.trouble.starts_with("no secret in common"))
+          ++refusals;
+        return now.document != 0 || refusals > kStablePolls;
+      });
+  if (progress.document != 0) {
+    record_options(context, progress.adopted_options);
+    return {};
+  }
+  take_back(client);
+  return Failure{why_token_failed(token, peer, progress.trouble)};
 }
 
 Result<void, Failure> enter_mesh(const Context& context, const std::string& secret,
@@ -68,9 +129,7 @@ Result<void, Failure> enter_mesh(const Context& context, const std::string& secr
     if (adopted) progress = client.watch(kJoinTime, is_member);
   }
   if (adopted && is_member(progress)) return {};
-  (void)client.take_back_join();
-  // weaver restarts as it was before; another try would not find it meanwhile.
-  (void)client.watch(kConnectTime, [](const SecretProgress& now) { return now.secrets == 0; });
+  take_back(client);
   if (!adopted) return adopted;
   return Failure{why_not_joined(peer, progress.trouble)};
 }
@@ -91,36 +150,82 @@ void mark_joined(const Context& context) {
 }
 
 struct JoinOptions {
-  std::string invitation;
+  std::string invitation, file;
   std::string http_proxy;
 };
 
+// No message repeats the secret.
+Result<Joining, Failure> read_joining(const JoinOptions& options) {
+  if (const auto proxy = HttpProxy::parse(options.http_proxy);
+      !proxy && !options.http_proxy.empty()) {
+    return Failure{"--http-proxy is invalid: " + std::string(proxy.error().what)};
+  }
+  const std::string file =
+      options.invitation == "-" || options.file == "-" ? "/dev/stdin" : options.file;
+  const auto text =
+      file.empty() ? options.invitation : config::read_text_file(file, trust::kTokenFileMax);
+  if (!text) return text.error();
+  const std::string source = file.empty() ? "" : file + ": ";
+  Joining out{.line = trust::split_join_line(*text), .http_proxy = options.http_proxy};
+  if (out.line.secret.starts_with(trust::kTokenPrefix)) {
+    auto token = trust::parse_token(out.line.secret);
+    if (!token) return Failure{source + std::string(token.error().what)};
+    if (out.line.peer.empty() && !token->replaces.known())
+      return Failure{source + "the token must end with @HOST"};
+    out.admin = trust::fingerprint(token->admin);
+    out.token = std::move(*token);
+    return out;
+  }
+  const auto admin = trust::named_admin(as_bytes(out.line.secret));
+  if (!admin || out.line.peer.empty()) {
+    return Failure{source +
+                   "invalid invitation. Run `weave invite` on a host in the mesh and "
+                   "copy the whole line: weft1-…-…@HOST"};
+  }
+  out.admin = *admin;
+  return out;
+}
+
+// Nothing: this host does not belong to that mesh.
+std::optional<ExitCode> join_again(const Context& context, const Joining& joining) {
+  const auto now = SecretClient(context).progress();
+  if (!now || (now->document == 0 && !is_member(*now)) ||
+      now->admin_key != trust::to_string(joining.admin)) {
+    return std::nullopt;
+  }
+  if (now->revoked) {
+    return context.fail(
+        "this host was revoked or has expired: run weave reset --force, and join again");
+  }
+  const PeerName replaces = joining.token ? joining.token->replaces : PeerName();
+  if (replaces.known() && !now->identity.starts_with(replaces.text())) {
+    return context.fail("a member cannot replace another: run weave reset here first");
+  }
+  context.out << "already a member of this mesh\n";
+  return ExitCode::done;
+}
+
 ExitCode join_mesh(const Context& context, const JoinOptions& options) {
-  const std::string& invitation = options.invitation;
   if (context.variable("KUBERNETES_SERVICE_HOST")) {
     return context.fail("on Kubernetes a node joins with the cluster: see docs/kubernetes.md");
   }
-  const std::size_t at = invitation.rfind('@');
-  const std::string secret(trim(std::string_view(invitation).substr(0, at)));
-  const std::string peer =
-      at == invitation.npos ? "" : std::string(trim(invitation.substr(at + 1)));
-  if (!trust::named_admin(as_bytes(secret)) || peer.empty()) {
-    context.err << "weave join: invalid invitation. Run `weave invite` on a host in the mesh and "
-                   "copy the whole line: weft1-…-…@HOST\n";
+  const auto joining = read_joining(options);
+  if (!joining) {
+    context.err << "weave join: " << joining.error().text << "\n";
     return ExitCode::usage;
   }
-  if (const auto proxy = HttpProxy::parse(options.http_proxy);
-      !proxy && !options.http_proxy.empty()) {
-    context.err << "weave join: --http-proxy is invalid: " << proxy.error().what << "\n";
-    return ExitCode::usage;
-  }
+  const auto& [secret, peer] = joining->line;
   const auto running = find_weaver(context);
   if (!running) {
     const ExitCode launched = launch(context, {.arguments = {}, .joins = true});
     if (launched != ExitCode::done) return launched;
   }
   const SecretClient client(context);
-  if (auto entered = enter_mesh(context, secret, peer, options.http_proxy); !entered) {
+  if (const auto again = join_again(context, *joining)) return *again;
+  const auto& token = joining->token;
+  const auto entered = token ? enter_with_token(context, *joining, *token)
+                             : enter_mesh(context, secret, peer, options.http_proxy);
+  if (!entered) {
     // Without a password it would let every host in.
     if (!running) (void)stop(context);
     return context.fail(entered.error());
@@ -147,7 +252,7 @@ ExitCode join_mesh(const Context& context, const JoinOptions& options) {
   return context.fail(
       "this host is a member of the mesh now, but no container traffic passes: "
       "UDP between it and " +
-      peer +
+      (peer.empty() ? "the others" : peer) +
       " is blocked, and the TCP fallback is unavailable. Open that port (6783 by "
       "default) both ways. No new invitation is needed; weave status shows when "
       "it works");
@@ -155,8 +260,11 @@ ExitCode join_mesh(const Context& context, const JoinOptions& options) {
 
 Action declare_join(CLI::App& app) {
   auto options = std::make_shared<JoinOptions>();
-  app.add_option("INVITATION", options->invitation, "SECRET@HOST, as printed by `weave invite`")
-      ->required();
+  auto* given = app.add_option("INVITATION", options->invitation,
+                               "As printed by `weave invite`; - reads standard input");
+  app.add_option("--file", options->file, "Read the invitation from this file")
+      ->option_text("FILE")
+      ->excludes(given);
   app.add_option("--http-proxy", options->http_proxy,
                  "Connect through http://[USER:PASSWORD@]HOST:PORT, now and after restarts")
       ->option_text("URL");
@@ -172,10 +280,11 @@ Command join_command() {
           kMeshGroup,
           "Join a mesh using an invitation",
           declare_join,
-          {"[OPTIONS] INVITATION",
+          {"[OPTIONS] [INVITATION]",
            "Starts weaver if needed, and exits with status 0 once traffic passes. The host stays "
-           "in the mesh across restarts and needs no password file.",
-           {"join weft1-...@192.0.2.1",
+           "in the mesh across restarts and needs no password file. Joining the same mesh again "
+           "changes nothing.",
+           {"join weft1-...@192.0.2.1", "join --file token",
             "join --http-proxy http://proxy:3128 weft1-...@vpn.example.com:443"}}};
 }
 

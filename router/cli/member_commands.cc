@@ -16,6 +16,7 @@
 #include "router/cli/completion.h"
 #include "router/cli/join_command.h"
 #include "router/cli/secret_client.h"
+#include "router/cli/stored_invitations.h"
 #include "router/client/daemon_client.h"
 
 namespace weft::cli {
@@ -29,12 +30,6 @@ constexpr std::chrono::seconds kSpreadTime{5};
 // How long `revoke` waits until the host has left the mesh, so that its addresses can be taken.
 constexpr std::chrono::seconds kLeaveTime{10};
 constexpr unsigned kStillAlive = 409;
-
-struct InviteOptions {
-  std::optional<std::size_t> seconds;
-  std::string address;
-  std::string key_file{kAdminKeyFile};
-};
 
 struct RevokeOptions {
   std::string host;
@@ -64,6 +59,7 @@ ExitCode invite(const Context& context, const InviteOptions& options) {
         "`weave secret new > /etc/weave/password`, set password-file = \"/etc/weave/password\" in "
         "/etc/weave/weaver.conf, and run `weave stop; weave launch`");
   }
+  if (!options.replace.empty()) return store_invitation(context, options, options.address);
   const std::string address = options.address.empty() ? progress->address : options.address;
   if (address.empty()) {
     return context.fail(
@@ -71,6 +67,7 @@ ExitCode invite(const Context& context, const InviteOptions& options) {
         "If this host has IPv6 "
         "only, start weaver with --host=::");
   }
+  if (options.reusable) return store_invitation(context, options, address);
   const bool by_invitation = progress->join_policy == "invited";
   if (progress->document == 0 || by_invitation) {
     if (auto done = sign_present(context, options.key_file); !done) {
@@ -105,13 +102,47 @@ ExitCode invite(const Context& context, const InviteOptions& options) {
 
 Action declare_invite(CLI::App& app) {
   auto options = std::make_shared<InviteOptions>();
-  add_duration_option(app, "--for", options->seconds,
-                      "How long it is valid, such as 30s or 2h (default 10m)")
+  add_duration_option(
+      app, "--for", options->seconds,
+      "How long it is valid, such as 2h or 30d (default 10m; --reusable: 1d; --replace: 1h)")
       ->check(CLI::PositiveNumber);
   app.add_option("--address", options->address, "Address at which the new host can reach this one")
       ->option_text("HOST[:PORT]");
+  const CLI::Validator not_empty(
+      [](const std::string& text) { return text.empty() ? "it is empty" : ""; }, "");
+  auto* reusable = app.add_flag("--reusable", options->reusable,
+                                "Print a token for any number of hosts, and exit");
+  app.add_option("--tag", options->tags, "Give those hosts this tag; can be repeated")
+      ->option_text("TAG")
+      ->delimiter(',')
+      ->needs(reusable);
+  auto* ephemeral =
+      app.add_flag("--ephemeral", options->ephemeral, "Remove each of those hosts when it is gone")
+          ->needs(reusable);
+  add_duration_option(app, "--lease", options->lease_seconds,
+                      "How long an ephemeral host may be gone (default 1h)")
+      ->needs(ephemeral);
+  auto* replace = app.add_option("--replace", options->replace,
+                                 "Print a token by which a new host replaces this lost one")
+                      ->option_text("HOST")
+                      ->check(not_empty)
+                      ->excludes(reusable);
+  auto* list = app.add_flag("--list", options->list, "List the stored invitations")
+                   ->excludes(reusable)
+                   ->excludes(replace);
+  auto* cancel =
+      app.add_option("--cancel", options->cancel, "Cancel a stored invitation; its hosts stay")
+          ->option_text("ID")
+          ->check(not_empty)
+          ->excludes(reusable)
+          ->excludes(replace)
+          ->excludes(list);
+  for (auto* one : {list, cancel})
+    one->excludes("--for")->excludes("--address");
   add_admin_key_option(app, options->key_file);
   return [options](const Context& context) {
+    if (options->list) return list_invitations(context);
+    if (!options->cancel.empty()) return cancel_invitation(context, *options);
     return invite(context, *options);
   };
 }
@@ -191,6 +222,34 @@ void print_revoked(const Context& context, const NamedHost& host, const SecretPr
   }
 }
 
+// They are not on the member list.
+SecretProgress with_ephemeral_hosts(const Context& context, const trust::Roster& roster,
+                                    SecretProgress progress) {
+  if (roster.hosts.empty()) return progress;
+  const auto state = roster_state(context);
+  for (const auto& [name, guest] : roster.hosts) {
+    if (state && guest.ephemeral())
+      progress.member_list.push_back({name.text(), host_label(*state, name)});
+  }
+  return progress;
+}
+
+// Returns the host's key.
+Result<crypto::HostKey, Failure> begin_revocation(const Context& context,
+                                                  const RevokeOptions& options,
+                                                  const trust::Roster& roster, PeerName name,
+                                                  Signer& signer) {
+  trust::MemberList keys = signer.document().member_list;
+  if (roster.hosts.contains(name)) keys.emplace(name, roster.hosts.at(name).key);
+  if (!keys.contains(name)) return Failure{options.host + " is no longer a member"};
+  if (roster.invitations.empty() && roster.hosts.empty()) return keys.at(name);
+  // On a full disk the change is in force all the same, and the revocation reports that.
+  const auto prepared = prepare_revocation(context, options.key_file, name);
+  if (!prepared && prepared.error().status != kNotStoredYet) return prepared.error();
+  if (auto done = signer.prepare(); !done) return done.error();
+  return keys.at(name);
+}
+
 ExitCode revoke(const Context& context, const RevokeOptions& options) {
   const SecretClient client(context);
   auto before = client.progress();
@@ -200,7 +259,10 @@ ExitCode revoke(const Context& context, const RevokeOptions& options) {
         "cannot revoke a host, because the mesh has no member list yet: run weave secret change "
         "first");
   }
-  auto host = choose(*before, options.host);
+  auto roster = read_roster(context);
+  if (!roster && roster.error().status != kNotFound) return context.fail(roster.error());
+  if (!roster) roster = trust::Roster{};
+  auto host = choose(with_ephemeral_hosts(context, *roster, *before), options.host);
   if (!host) return context.fail(host.error());
   const bool cuts_off = !before->keyless.empty() && !options.keep_secret;
   if (cuts_off && !options.force) {
@@ -211,11 +273,10 @@ ExitCode revoke(const Context& context, const RevokeOptions& options) {
   }
   Signer signer(context, options.key_file);
   if (auto done = signer.prepare(); !done) return context.fail(done.error());
-  const auto& member_list = signer.document().member_list;
-  const auto entry = member_list.find(PeerName::parse(host->name).value_or(PeerName{}));
-  if (entry == member_list.end()) return context.fail(full_name(*host) + " is no longer a member");
-  const auto [name, key] = *entry;
-  auto revoked = client.revocation(trust::revocation(key, signer.admin()));
+  const PeerName name = PeerName::parse(host->name).value_or(PeerName{});
+  const auto key = begin_revocation(context, options, *roster, name, signer);
+  if (!key) return context.fail(key.error());
+  auto revoked = client.revocation(trust::revocation(*key, signer.admin()));
   if (!revoked) {
     const bool unchanged = revoked.error().status == kNotStoredYet && !options.keep_secret;
     return context.fail(revoked.error().text +
@@ -270,12 +331,13 @@ std::vector<Command> member_commands() {
   return {
       {"invite",
        kMeshGroup,
-       "Create a one-time invitation for a new host",
+       "Invite new hosts, or a replacement for a lost one",
        declare_invite,
        {"[OPTIONS]",
         "Prints the `weave join` command to run on the new host, and waits until that host has "
-        "joined.",
-        {"invite", "invite --for 1h --address vpn.example.com"}}},
+        "joined. With --reusable or --replace, which need the admin key, it prints a token and "
+        "exits.",
+        {"invite", "invite --reusable --for 30d --tag web", "invite --replace cloud"}}},
       join_command(),
       {"revoke",
        kMeshGroup,

@@ -12,6 +12,7 @@
 #include "base/text.h"
 #include "router/cli/command.h"
 #include "router/cli/config_client.h"
+#include "router/cli/roster_client.h"
 #include "router/cli/route_guard.h"
 #include "router/routes/decision.h"
 #include "router/routes/route_list.h"
@@ -100,6 +101,10 @@ Result<HostNames, Failure> peer_names(const ConfigState& state, const std::strin
                                       bool must_serve) {
   HostNames names;
   for (const std::string_view word : split(list, ',')) {
+    if (!tag_in(trim(word)).empty()) {
+      names.emplace_back(trim(word));
+      continue;
+    }
     const auto host = state.find_host(std::string(trim(word)));
     const auto literal = must_serve ? std::nullopt : PeerName::parse(trim(word));
     if (!host && !literal) return host.error();
@@ -164,6 +169,29 @@ Result<void, Failure> check_routes(const RouteLines& lines) {
   return {};
 }
 
+// As the hosts will read it.
+Result<RouteLine, Failure> expand_last_route(const Context& context, const ConfigState& state,
+                                             RouteLines lines) {
+  Tags tags;
+  for (const HostNames* words : {&lines.back().via, &lines.back().clients}) {
+    for (const std::string& word : *words)
+      tags.emplace(tag_in(word));
+  }
+  tags.erase("");
+  if (tags.empty()) return lines.back();
+  const std::string older = state.labels([](const HostProgress& host) {
+    return host.online && host.supported && !host.reads_newest_rules;
+  });
+  if (!older.empty())
+    return Failure{"these hosts run an older Weft, which has no tags: " + older +
+                   ". Upgrade them first"};
+  const auto roster = read_roster(context);
+  if (!roster) return roster.error();
+  print_unused_tags(context, tags);
+  routes::expand_tags(lines, trust::hosts_by_tag(roster->hosts));
+  return lines.back();
+}
+
 void print_hosts_json(const Context& context, const ConfigState& state,
                       std::optional<std::size_t> line) {
   const auto word = [line](const HostProgress& host) -> std::string {
@@ -212,6 +240,8 @@ ExitCode add_route(const Context& context, const RouteOptions& options) {
   erase_route(lines, route->prefix, route->clients);
   lines.push_back(*route);
   if (const auto fits = check_routes(lines); !fits) return context.fail(fits.error());
+  const auto expanded = expand_last_route(context, *before, lines);
+  if (!expanded) return context.fail(expanded.error());
   const auto document = client.publish(*before, routes::write_route_list(lines), options.key_file);
   if (!document) return context.fail(document.error());
   std::size_t line = lines.size() - 1;
@@ -228,7 +258,7 @@ ExitCode add_route(const Context& context, const RouteOptions& options) {
       });
   if (!after) return context.fail(after.error());
   context.json ? print_hosts_json(context, *after, line)
-               : print_added(context, *after, *route, line);
+               : print_added(context, *after, *expanded, line);
   print_stragglers(context, *after, "routes");
   const std::string failing = after->labels([&](const HostProgress& host) {
     return after->has_answered(host) && use_of(host, line).state == routes::State::unreachable;

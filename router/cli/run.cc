@@ -27,10 +27,11 @@ constexpr std::string_view kFooter =
 // In the order of the help; commands of one group must be adjacent.
 std::vector<Command> all_commands() {
   std::vector<Command> out;
-  for (auto group : {status_commands, hosts_commands, ping_commands, map_commands, support_commands,
-                     ipam_commands, init_commands, member_commands, mesh_commands, secret_commands,
-                     route_commands, setup_commands, pod_commands, address_commands, name_commands,
-                     proxy_commands, policy_commands, host_commands}) {
+  for (auto group :
+       {status_commands, hosts_commands, ping_commands, map_commands, support_commands,
+        ipam_commands, init_commands, member_commands, tag_commands, mesh_commands, secret_commands,
+        route_commands, setup_commands, pod_commands, address_commands, name_commands,
+        proxy_commands, policy_commands, host_commands}) {
     const std::vector<Command> more = group();
     out.insert(out.end(), more.begin(), more.end());
   }

@@ -69,6 +69,10 @@ SecretProgress parse_progress(const std::string& text) {
           .address = in.at("address"),
           .trouble = in.at("trouble"),
           .missing_options = in.value("missingOptions", std::map<std::string, std::string>()),
+          .options = in.value("options", std::map<std::string, std::string>()),
+          .adopted_options = in.value("adoptedOptions", std::map<std::string, std::string>()),
+          .identity = in.value("identity", ""),
+          .revoked = in.value("revoked", false),
           .json = text};
 }
 

@@ -39,7 +39,11 @@ struct SecretProgress {
   std::string address;          // of this host, as others reach it
   std::string trouble;          // why a peer does not let this host in
   std::map<std::string, std::string> missing_options;  // that the inviting host has
-  std::string json;                                    // as the daemon told it
+  std::map<std::string, std::string> options;          // that a new host needs
+  std::map<std::string, std::string> adopted_options;  // from a token, and not configured yet
+  std::string identity;                                // begins with the peer name
+  bool revoked = false;
+  std::string json;  // as the daemon told it
 };
 
 inline constexpr std::chrono::milliseconds kPollInterval{100};

@@ -442,13 +442,8 @@ std::string with_setting(std::string_view text, const std::string& name, std::st
 }
 
 Result<Settings, Failure> read_settings(const std::string& path, const Vocabulary& vocabulary) {
-  auto bytes = os::read_file(path, kSettingsFileMax);
-  if (!bytes) {
-    const std::string why = why_refused(path, bytes.error().sys_errno);
-    return Failure{path + " " + to_string(bytes.error()) + (why.empty() ? "" : " (" + why + ")")};
-  }
-  auto text = decode_text(*bytes);
-  if (!text) return Failure{path + " " + to_string(text.error())};
+  const auto text = read_text_file(path, kSettingsFileMax);
+  if (!text) return text.error();
   auto read = parse_settings(*text, vocabulary);
   if (!read) return Failure{path + ", " + read.error().text};
   for (std::string& warning : read->warnings)

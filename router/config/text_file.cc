@@ -6,6 +6,9 @@
 
 #include <boost/locale/encoding_utf.hpp>
 
+#include "base/os/file.h"
+#include "router/config/file_access.h"
+
 namespace weft::config {
 namespace {
 
@@ -84,6 +87,17 @@ std::string_view trim_invisible(std::string_view text) {
     }
   }
   return text;
+}
+
+Result<std::string, Failure> read_text_file(const std::string& path, std::size_t size_max) {
+  const auto bytes = os::read_file(path, size_max);
+  if (!bytes) {
+    const std::string why = why_refused(path, bytes.error().sys_errno);
+    return Failure{path + " " + to_string(bytes.error()) + (why.empty() ? "" : " (" + why + ")")};
+  }
+  auto text = decode_text(*bytes);
+  if (!text) return Failure{path + " " + to_string(text.error())};
+  return std::move(*text);
 }
 
 }  // namespace weft::config

@@ -17,6 +17,9 @@ ByteOrderMark byte_order_mark(std::string_view bytes);
 // encoding. bad_value: the mark names UTF-16, but the rest is not valid.
 Result<std::string> decode_text(std::string_view bytes);
 
+// A whole file, decoded. The failure names it.
+Result<std::string, Failure> read_text_file(const std::string& path, std::size_t size_max);
+
 bool is_utf8(std::string_view text);
 
 // Removes invisible characters at both ends: blanks, line breaks, no-break spaces, byte-order

@@ -10,7 +10,6 @@
 #include "router/daemon/control/log.h"
 #include "router/daemon/edges/listening.h"
 #include "router/daemon/membership/config_api.h"
-#include "router/daemon/options/mesh_options.h"
 #include "router/daemon/state/startup_memory.h"
 #include "router/host/netfilter/core/forward_gate.h"
 #include "router/io/hang_up.h"
@@ -193,77 +192,6 @@ AcceptedPasswords Daemon::passwords() const {
   out.newest_forms =
       members.follows_cluster() ? members.newest_forms() : options_.newest_password_forms;
   return out;
-}
-
-peer::PeerConfig Daemon::peer_config() {
-  PeerUid uid{rng_.next() | 1};  // 0 would mean "unknown"
-  peer::PeerConfig config{.node = {.name = identity_.name,
-                                   .nickname = options_.nickname,
-                                   .uid = uid,
-                                   .secrets = options_.passwords,
-                                   .newest_forms = options_.newest_password_forms,
-                                   .port = options_.port,
-                                   .conn_limit = options_.conn_limit,
-                                   .partial_mesh = !options_.conn_limit_given,
-                                   .discovery = options_.discovery,
-                                   .trusted_subnets = options_.trusted_subnets,
-                                   .overlays = overlays_,
-                                   .short_id = kernel_.path && kernel_.path->held()
-                                                   ? std::optional(kernel_.path->held()->own)
-                                                   : std::nullopt},
-                          .allocator = std::nullopt,
-                          .nicknames = stored_.nicknames};
-  config.address_book = stored_.address_book;
-  config.documents = stored_.documents;
-  config.node.pods6 = mapping_of(options_).prefix();
-  config.node.families = families();
-  config.node.extra_port = options_.extra_port;
-  config.node.http_proxy = options_.http_proxy.has_value();
-  config.node.answers_ping = true;
-  config.node.options = mesh_options(options_);
-  // Names of before --no-dns are removed at the start: nobody would keep them up.
-  if (options_.dns.names || !stored_.names.empty())
-    config.names = {.wall = loop_.wall_offset(), .stored = stored_.names};
-  if (encrypts()) {
-    config.node.host_key = host_key();
-    config.node.trust = stored_.trust;
-    config.node.pairs = edges_.tap && !allowed_aeads(options_).empty();
-    config.node.direct_paths = edges_.direct_port != 0;
-  }
-  if (options_.ipam) {
-    config.allocator = ipam::AllocatorConfig{.name = identity_.name,
-                                             .uid = uid,
-                                             .nickname = options_.nickname,
-                                             .universe = options_.ipam->range,
-                                             .default_subnet = options_.ipam->default_subnet,
-                                             .init = options_.ipam->init,
-                                             .wall = loop_.wall_offset()};
-  }
-  return config;
-}
-
-// Other hosts know us by this key, so it is made once. If the disk refuses it, we still join the
-// mesh: the key is held in memory, and stored when that is possible.
-crypto::HostKeyPair Daemon::host_key() {
-  auto stored = store_->host_key();
-  if (stored && *stored) return std::move(**stored);
-  if (!stored) {
-    log(LogLevel::warning, "store",
-        store_->path() + ": " + to_string(stored.error()) + "; generating a new host key");
-  }
-  auto key = crypto::HostKeyPair::generate(rng_);
-  const auto copy =
-      std::make_shared<crypto::HostKeyPair>(crypto::HostKeyPair::from_seed(key.seed().clone()));
-  const auto write = [copy](Store& store) {
-    return store.set_host_key(*copy);
-  };
-  if (const Result<> written = write(*store_); !written) {
-    log(LogLevel::warning, "store",
-        store_->path() + ": " + to_string(written.error()) +
-            "; the host key is held in memory until it can be stored");
-    state_.set(StateWriter::Setting::host_key, write);
-  }
-  return key;
 }
 
 Result<void, Failure> Daemon::open_packets() {
@@ -463,6 +391,7 @@ void Daemon::on_upkeep() {
   if (inspector_) inspector_->release_left_behind();
   peer_->forget_settled_conflicts(loop_.now());
   engine_->with_peer([this](TimePoint, auto& out) { peer_->keep_nicknames(out); });
+  keep_neighbors();
   const bool revoked = peer_->node().revoked();
   route_table_.withdraw(revoked);
   if (std::exchange(stored_.trust.revoked, revoked) != revoked) {

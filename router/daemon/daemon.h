@@ -26,6 +26,7 @@
 #include "router/daemon/edges/pinger.h"
 #include "router/daemon/health_monitor.h"
 #include "router/daemon/map/traffic_watch.h"
+#include "router/daemon/membership/lease_guard.h"
 #include "router/daemon/membership/local_api.h"
 #include "router/daemon/membership/membership.h"
 #include "router/daemon/membership/trust_api.h"
@@ -110,6 +111,9 @@ class Daemon final : public Control {
   Result<void, Failure> start_routes();
   void start_access_rules();
   void submit(ipam::RequestId id, ipam::Request request, IpamCallback done);
+  void submit_with_lease(ipam::RequestId id, ipam::Request request, IpamCallback done);
+  bool is_nickname_reserved(PeerName guest, const std::string& wanted) const;
+  void keep_neighbors();
   void on_ring_change();
   void watch_host();
   host_watch::Finding check_capture();
@@ -140,6 +144,7 @@ class Daemon final : public Control {
   std::unique_ptr<Engine> engine_;
   std::unique_ptr<MeshConfig> config_;
   std::unique_ptr<HealthMonitor> health_;
+  std::unique_ptr<LeaseGuard> lease_;
   std::unique_ptr<MeshDriver> mesh_;
   std::unique_ptr<PacketDriver> packets_;
   std::unique_ptr<Pinger> pinger_;
@@ -171,7 +176,7 @@ class Daemon final : public Control {
   std::unique_ptr<DockerService> docker_;
   std::unique_ptr<MeshRoutes> routes_;
   std::unique_ptr<AccessRules> access_;
-  std::set<ipam::RequestId> held_;  // until the access rules are in force
+  std::set<ipam::RequestId> held_;  // until the access rules are in force, and the lease is valid
   OwedReleases owed_{*this, options_.cni_state_dir};
   Notices notices_;
   std::uint64_t last_request_ = 0;

@@ -149,6 +149,8 @@ void Daemon::start_reports() {
                                  return count_containers();
                                }},
       stored_);
+  lease_ = std::make_unique<LeaseGuard>(loop_, *peer_, *config_);
+  config_->on_change([this] { keep_neighbors(); });
 }
 
 void Daemon::start_names() {
@@ -229,17 +231,27 @@ ipam::RequestId Daemon::ask(ipam::Request request, IpamCallback done) {
   const ipam::RequestId id{++last_request_};
   const auto* allocate = std::get_if<ipam::Allocate>(&request);
   if (allocate == nullptr || allocate->owner == kExposeIdent || !access_ || !access_->closed()) {
-    submit(id, std::move(request), std::move(done));
+    submit_with_lease(id, std::move(request), std::move(done));
     return id;
   }
   held_.insert(id);
   access_->when_open(
       [this, id, request, done = std::move(done)](const Result<void, Failure>& open) {
         if (held_.erase(id) == 0) return;
-        if (open) return submit(id, request, done);
+        if (open) return submit_with_lease(id, request, done);
         done(ipam::effect::Refused{.reason = open.error().text});
       });
   return id;
+}
+
+void Daemon::submit_with_lease(ipam::RequestId id, ipam::Request request, IpamCallback done) {
+  if (!peer::brings_address(request) || !lease_->lapsed()) {
+    return submit(id, std::move(request), std::move(done));
+  }
+  held_.insert(id);
+  lease_->await_renewal([this, id, request = std::move(request), done = std::move(done)] {
+    if (held_.erase(id) != 0) submit(id, request, done);
+  });
 }
 
 void Daemon::submit(ipam::RequestId id, ipam::Request request, IpamCallback done) {

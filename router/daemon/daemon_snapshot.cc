@@ -36,8 +36,9 @@ Snapshot Daemon::diagnosed(gossip::Detail detail) const {
   s.forwarding_off = network_.forwarding_off();
   s.mapping = mapping_of(options_);
   s.state_problem = state_.trouble();
-  s.awaits_membership =
-      options_.passwords.empty() && encrypts() && peer_->node().members().document().number == 0;
+  s.awaits_membership = options_.passwords.empty() && encrypts() &&
+                        peer_->node().members().document().number == 0 &&
+                        !peer_->node().members().token();
   if (routes_) s.routes = routes_->status();
   if (access_) s.access_rules = access_->status(detail);
   health_->add_hosts(s);
@@ -50,6 +51,12 @@ void Daemon::add_own_conditions(Conditions& out) const {
   if (watcher_) append(out, watcher_->problems());
   if (peer_->allocator() != nullptr) append(out, old_prefixes_.problems(owned()));
   config_->add_conditions(out);
+  lease_->add_conditions(out);
+  if (peer_->node().members().token()) {
+    out.push_back(
+        Condition::problem("join-pending"_code,
+                           "no member has admitted this host with its token yet; it keeps trying"));
+  }
   network_.add_ipv6_conditions(out);
   for (const std::string& overlap : range_overlaps_)
     out.push_back(Condition::problem("range-overlap"_code, overlap));
@@ -62,7 +69,8 @@ void Daemon::add_own_conditions(Conditions& out) const {
   const std::string& marker = options_.joined_marker;
   const bool invited =
       options_.passwords.empty() && encrypts() && peer_->node().members().document().number != 0;
-  if (invited && !marker.empty() && ::access(marker.c_str(), F_OK) != 0) {
+  if (invited && options_.join_file.empty() && !marker.empty() &&
+      ::access(marker.c_str(), F_OK) != 0) {
     out.push_back(Condition::advice(
         "joined-marker-missing"_code,
         "this host would start unencrypted if its state directory were lost; run: touch " +

@@ -49,6 +49,15 @@ std::optional<health::MeshView::Report> parse_report(const trust::ReportFields& 
   return report;
 }
 
+void add_guest_facts(const trust::Guests& guests, health::Host& host) {
+  const trust::Guest* guest = guests.find(host.name);
+  if (guest != nullptr) host.tags = guest->tags;
+  if (!guests.is_ephemeral(host.name)) return;
+  const trust::Lease& lease =
+      guest != nullptr ? guest->lease : guests.expiries().at(host.name).lease;
+  host.lease = std::chrono::seconds(lease.seconds);
+}
+
 }  // namespace
 
 HealthMonitor::HealthMonitor(Parts parts, const StoredState& stored)
@@ -106,8 +115,12 @@ void HealthMonitor::add_hosts(Snapshot& snapshot) {
   read_snapshot(snapshot);
   table_.update(snapshot.now, view_);
   snapshot.hosts.reserve(table_.hosts().size());
-  for (const auto& [name, host] : table_.hosts())
-    snapshot.hosts.push_back(host);
+  const trust::Guests& guests = parts_.node.members().guests();
+  for (const auto& [name, host] : table_.hosts()) {
+    add_guest_facts(guests, snapshot.hosts.emplace_back(host));
+    if (guests.expiries().contains(name) && !table_.has_departed(name))
+      table_.remove(snapshot.now, name.text());
+  }
   for (const auto& [name, found] : cut_vertices_) {
     if (snapshot.now >= found.second + kCutVertexShownAfter) {
       snapshot.cut_vertices.push_back(found.first);
@@ -188,6 +201,9 @@ void HealthMonitor::read_snapshot(const Snapshot& snapshot) {
   view_.listed.clear();
   for (const auto& [name, key] : parts_.node.members().document().member_list)
     view_.listed.insert(view_.listed.end(), name);
+  for (const auto& [name, guest] : parts_.node.members().guests().all()) {
+    if (!guest.ephemeral()) view_.listed.insert(name);
+  }
   view_.owners.reset();
   if (!snapshot.ipam || snapshot.ipam->entries.empty()) return;
   auto& owners = view_.owners.emplace();

@@ -13,6 +13,7 @@
 #include "base/version.h"
 #include "router/daemon/control/log.h"
 #include "router/daemon/daemon.h"
+#include "router/daemon/membership/token_join.h"
 #include "router/daemon/state/joined_note.h"
 #include "router/daemon/state/weave_migration.h"
 #include "router/host/linux/dump_retry.h"
@@ -91,12 +92,22 @@ Result<OpenState, Failure> open_state(const Options& options, const std::string&
                             .weave = moved->name,
                             .weave_bridge = std::nullopt};
   bool known = candidates.stored || candidates.weave;
+  const auto join = find_token(options, *before);
+  if (!join) return join.error();
+  if (has_borrowed_name(*before, *join)) candidates.stored.reset();
   if (!known) candidates.weave_bridge = weave_bridge(options, *out.store, out.notices);
   crypto::SodiumRng rng;
   auto identity = choose_identity(candidates, rng);
   if (!identity) return Failure::of(identity.error(), "peer name");
   out.identity = *identity;
-  auto kept = out.store->adopt_name(identity->name);
+  if (*join && (*join)->token.replaces.known()) {
+    out.identity = {.name = (*join)->token.replaces, .source = NameSource::replaced};
+    if (options.name.value_or(out.identity.name) != out.identity.name) {
+      return Failure{"a replacement takes the old host's peer name: remove --name"};
+    }
+  }
+  auto kept = out.store->adopt_name(out.identity.name);
+  if (kept) kept = store_join(options, *before, *join, *out.store);
   if (kept) kept = end_migration(options.db_prefix);
   if (!kept) return faulty_disk(kept.error());
   if (options.passwords.empty()) {
@@ -153,14 +164,18 @@ void log_encryption(const Options& options, const StoredState& stored) {
                                   : "traffic between peers is encrypted");
 }
 
-int serve(Options options, OpenState state, const std::string& path) {
+int serve(Options options, const std::vector<std::string>& arguments, OpenState state,
+          const std::string& path) {
   const io::ServiceEnvironment service = io::ServiceEnvironment::take();
   io::SocketStore sockets(service.notify_socket);
-  for (;;) {
+  for (bool first = true;; first = false) {
+    auto in_force = with_adopted_options(options, arguments, state.stored);
+    if (!in_force) return fail(in_force.error());
+    if (first || !in_force->adopted.empty()) log_start(*in_force, state);
     log_encryption(options, state.stored);
     {
-      Daemon daemon(options, state.identity, std::move(state.store), std::move(state.stored),
-                    service, sockets);
+      Daemon daemon(std::move(*in_force), state.identity, std::move(state.store),
+                    std::move(state.stored), service, sockets);
       if (const auto started = daemon.start(); !started) return fail(started.error());
       const linux_net::DumpPatience none_while_serving(std::chrono::seconds(0));
       if (daemon.run() == Daemon::End::stop) return 0;
@@ -183,7 +198,7 @@ void raise_descriptor_limit() {
   (void)::setrlimit(RLIMIT_NOFILE, &limit);
 }
 
-int run(const Options& options) {
+int run(const Options& options, const std::vector<std::string>& arguments) {
   raise_descriptor_limit();
   start_log(options.log_level);
   // At boot, a runtime may be creating interfaces. `weave launch` waits for 30 s.
@@ -192,8 +207,7 @@ int run(const Options& options) {
   if (options.print_peer_name) return print_peer_name(options, path);
   auto opened = open_state(options, path);
   if (!opened) return fail(opened.error());
-  log_start(options, *opened);
-  return serve(options, std::move(*opened), path);
+  return serve(options, arguments, std::move(*opened), path);
 }
 
 }  // namespace
@@ -203,8 +217,9 @@ int main(int argc, char** argv) {
   using namespace weft::daemon;
   std::signal(SIGPIPE, SIG_IGN);
   weft::io::hold_hang_up();
-  auto parsed = parse_options({argv + 1, argv + argc}, environment());
-  if (parsed) return run(*parsed);
+  const std::vector<std::string> arguments(argv + 1, argv + argc);
+  auto parsed = parse_options(arguments, environment());
+  if (parsed) return run(*parsed, arguments);
   const weft::EarlyExit early = parsed.error();
   std::fputs(early.text.c_str(), early.code == 0 ? stdout : stderr);
   return early.code;

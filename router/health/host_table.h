@@ -15,6 +15,7 @@
 #include <vector>
 
 #include "base/peer_name.h"
+#include "base/tag_name.h"
 #include "base/time_point.h"
 #include "router/health/health_wire.h"
 
@@ -42,10 +43,12 @@ struct Host {
   std::optional<TimePoint> stale_since{};      // that report may be outdated
   std::optional<TimePoint> back_since{};       // it is online again, and has not reported yet
   std::optional<TimePoint> owned_at{};         // when it last owned addresses
+  Tags tags{};
+  std::optional<Duration> lease{};  // of an ephemeral host
 
   // Whether its absence is a failure. Weave and older versions of Weft do not say that they leave,
   // so only their addresses and the member list show it.
-  bool permanent() const { return listed || owner || !version.empty(); }
+  bool permanent() const { return !lease && (listed || owner || !version.empty()); }
 };
 
 // A row of the state file. Times are in seconds since 1970, and 0 means none.

@@ -25,6 +25,13 @@ bool outranks(const ConfigDocument& offered, const ConfigDocument& held) {
   return std::ranges::lexicographical_compare(ours.reveal(), theirs.reveal());
 }
 
+bool predates_roster(const ConfigDocument& document, const trust::Guests& guests) {
+  if (!guests.is_current()) return false;
+  const trust::Roster& roster = guests.roster();
+  return (document.kind == trust::ConfigKind::routes && document.number < roster.routes_number) ||
+         (document.kind == trust::ConfigKind::rules && document.number < roster.rules_number);
+}
+
 }  // namespace
 
 std::size_t entry_size(const HostReport& report) {
@@ -63,6 +70,10 @@ Result<> ConfigNews::take_document(const ConfigDocument& document, Effects& out)
   if (held != nullptr && held->admin == document.admin && !outranks(document, *held)) {
     return Error{.code = Errc::conflict,
                  .what = "this host already has the same or a newer document"};
+  }
+  if (held == nullptr && predates_roster(document, members_.guests())) {
+    return Error{.code = Errc::conflict,
+                 .what = "the mesh has a newer document, which has not reached this host"};
   }
   if (!trust::is_signed(document)) {
     ++rejected_count_;
@@ -228,7 +239,7 @@ bool ConfigNews::is_current(const HostReport& report) const {
 bool ConfigNews::has_right_key(const HostReport& report) const {
   if (key_ == nullptr) return true;
   if (!members_.may_have(report.name, report.key, false)) return false;
-  if (members_.on_member_list(report.name, report.key)) return true;
+  if (trust::is_member(members_.knowledge(), report.name, report.key)) return true;
   const gossip::PeerRecord* record = topology_.find(report.name);
   if (record != nullptr && record->signer) return record->signer->key == report.key;
   // The host is gone, or its record has lost its signature at a Weave host.
@@ -324,6 +335,11 @@ void ConfigNews::expire(TimePoint now, Effects& out) {
   if (erase_reports(
           [&](const Held& held) { return held.stale_since && is_over(*held.stale_since); }))
     out.changed = true;
+}
+
+void ConfigNews::retain(TimePoint now, PeerName host) {
+  const auto held = reports_.find(host);
+  if (held != reports_.end() && held->second.stale_since) held->second.stale_since = now;
 }
 
 void ConfigNews::compare_soon(TimePoint now) {

@@ -87,6 +87,8 @@ class ConfigNews final : public Replica {
   void on_mesh_change(TimePoint now, Effects& out);
   // In its place, if only connections have changed. It does not look at every report.
   void on_connections_change(TimePoint now);
+  // The grace time of the host's stale report begins again.
+  void retain(TimePoint now, PeerName host);
   void on_deadline(TimePoint now, Effects& out);
   std::optional<TimePoint> next_deadline() const;
 

@@ -147,6 +147,10 @@ void NameNews::on_peer_gone(TimePoint now, PeerName peer) {
   if (skew_ && skew_->peer == peer) skew_.reset();
 }
 
+void NameNews::retain(TimePoint now, PeerName peer) {
+  if (lingering_until_.contains(peer)) lingering_until_[peer] = now + 2 * kNamesLinger;
+}
+
 NameNews::Heard NameNews::on_topology(TimePoint now, const Known& known) {
   // A host is back whose names we have dropped. Neighbors that kept them have no news to announce.
   const auto is_back = [&](const auto& entry) {

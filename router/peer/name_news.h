@@ -84,6 +84,8 @@ class NameNews {
   // Hosts may have become known.
   Heard on_topology(TimePoint now, const Known& known);
   void on_peer_gone(TimePoint now, PeerName peer);
+  // The names of a peer that is gone linger anew.
+  void retain(TimePoint now, PeerName peer);
 
   struct Due {
     std::optional<Bytes> broadcast;

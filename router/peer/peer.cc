@@ -11,19 +11,23 @@
 namespace weft::peer {
 namespace {
 
+gossip::NodeConfig with_signed_config(gossip::NodeConfig config,
+                                      const std::vector<StoreConfig>& stored) {
+  config.signed_config = true;
+  for (const auto& [document] : stored) {
+    if (document.kind == trust::ConfigKind::roster) config.trust.roster = document;
+  }
+  return config;
+}
+
+}  // namespace
+
 // A lenient claim only records an address that is in use already.
 bool brings_address(const ipam::Request& request) {
   const auto* claim = std::get_if<ipam::Claim>(&request);
   return std::holds_alternative<ipam::Allocate>(request) ||
          (claim != nullptr && !claim->no_error_on_unknown);
 }
-
-gossip::NodeConfig with_signed_config(gossip::NodeConfig config) {
-  config.signed_config = true;
-  return config;
-}
-
-}  // namespace
 
 ipam::effect::Refused untold() {
   return {.reason =
@@ -35,11 +39,13 @@ ipam::effect::Refused untold() {
 Peer::Peer(PeerConfig config, Rng& rng)
     : pairs_(config.node.pairs),
       reconciliation_(config.reconciliation),
-      node_(with_signed_config(std::move(config.node)), rng, *this),
+      node_(with_signed_config(std::move(config.node), config.documents), rng, *this),
       config_news_({.topology = node_.topology(),
                     .members = node_.members(),
                     .key = node_.own_keys(),
                     .stored = std::move(config.documents)}),
+      leases_(node_.name(), node_.topology().self().uid, node_.members().guests(),
+              std::move(config.suspended)),
       nicknames_(std::move(config.nicknames)),
       address_book_(std::move(config.address_book)) {
   const ipam::MeshView& view = *this;
@@ -81,6 +87,17 @@ void Peer::on_request(TimePoint now, ipam::RequestId id, ipam::Request request, 
   const bool departs = std::holds_alternative<ipam::GiveAllAway>(request);
   if (muted_ && (departs || std::holds_alternative<ipam::TakeOver>(request))) {
     out.replies.push_back({.id = id, .outcome = untold()});
+    return;
+  }
+  if (brings_address(request) && leases_.has_lapsed(now)) {
+    out.replies.push_back({.id = id,
+                           .outcome = ipam::effect::Refused{
+                               "this ephemeral host has no valid lease: see weave status"}});
+    return;
+  }
+  // Its keeper reclaims the addresses, and might not hear of a handover.
+  if (departs && is_ephemeral(node_.name())) {
+    out.replies.push_back({.id = id, .outcome = ipam::effect::Done{}});
     return;
   }
   if (node_.revoked() && brings_address(request)) {
@@ -164,6 +181,7 @@ void Peer::forget_settled_conflicts(TimePoint now) {
 void Peer::on_deadline(TimePoint now, PeerEffects& out) {
   on_mesh(now, out, &gossip::Node::on_deadline);
   on_config_deadline(now, out);
+  on_lease_deadline(now, out);
   if (name_news_) on_names_deadline(now, out);
   on_reconcile_deadline(now, out);
   if (!allocator_) return;
@@ -175,6 +193,7 @@ void Peer::on_deadline(TimePoint now, PeerEffects& out) {
 
 std::optional<TimePoint> Peer::next_deadline() const {
   auto next = earliest(node_.next_deadline(), config_news_.next_deadline());
+  next = earliest(next, leases_.next_deadline());
   if (name_news_) next = earliest(next, name_news_->next_deadline());
   for (const auto& [channel, reconciler] : reconcilers_)
     next = earliest(next, reconciler.next_deadline());
@@ -238,12 +257,14 @@ std::optional<Bytes> Peer::last_change(gossip::Channel channel, PeerName origin)
 
 void Peer::settle(TimePoint now, gossip::Effects& raised, PeerEffects& out) {
   if (config_revision_ != node_.topology().revision()) review_config(now, raised, out);
+  follow_guests(now, raised, out);
   // `raised` grows during the loop: handling a message may make the node send.
   for (std::size_t i = 0; i < raised.size(); ++i) {
     gossip::Effect effect = std::move(raised[i]);
     if (auto* message = std::get_if<gossip::ChannelMessage>(&effect);
         message != nullptr && message->channel != gossip::Channel::pairs) {
       deliver(now, *message, raised, out);
+      follow_guests(now, raised, out);
       continue;
     }
     if (std::holds_alternative<gossip::TargetsChanged>(effect)) {
@@ -254,6 +275,7 @@ void Peer::settle(TimePoint now, gossip::Effects& raised, PeerEffects& out) {
       std::visit([&](auto& change) { out.store.emplace_back(std::move(change)); }, trust->change);
       config_identity_revision_ = 0;
       review_config(now, raised, out);
+      follow_guests(now, raised, out);
       continue;
     }
     if (auto* gone = std::get_if<gossip::PeerGone>(&effect); gone != nullptr) {

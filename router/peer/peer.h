@@ -18,6 +18,8 @@
 #include "gossip/trust/members.h"
 #include "ipam-crdt/allocator.h"
 #include "router/peer/config_news.h"
+#include "router/peer/lan_addresses.h"
+#include "router/peer/leases.h"
 #include "router/peer/name_news.h"
 #include "router/peer/pod_news.h"
 #include "router/peer/reconciler.h"
@@ -35,7 +37,7 @@ struct StoreAddressBook {
 };
 using StoreOp = std::variant<ipam::effect::StoreRing, ipam::effect::StoreOwned, StoreTargets,
                              trust::StoreDocument, trust::StoreMet, StoreNicknames, StoreName,
-                             StoreAddressBook, StoreConfig>;
+                             StoreAddressBook, StoreConfig, trust::StoreGuest>;
 
 struct PeerEffects {
   std::vector<StoreOp> store;
@@ -43,7 +45,7 @@ struct PeerEffects {
   std::vector<gossip::Effect> mesh;
   std::vector<ipam::effect::Reply> replies;
   bool pod_news = false;     // there is more to be had from Peer::pod_news()
-  bool config_news = false;  // a document or a report of Peer::config_news() has changed
+  bool config_news = false;  // a document, a report, a guest or our lease has changed
   // The request by which this host gives all its addresses away. If `store` cannot be carried out
   // it has failed, and Peer::keep_space() takes it back.
   std::optional<ipam::RequestId> departure;
@@ -64,6 +66,8 @@ struct PeerEffects {
 // The answer to a request that changes who owns addresses, while the ring cannot be stored.
 ipam::effect::Refused untold();
 
+bool brings_address(const ipam::Request& request);
+
 struct PeerConfig {
   gossip::NodeConfig node;
   // None: IPAM is off, and its channel is relayed like a stranger's.
@@ -79,6 +83,7 @@ struct PeerConfig {
   std::vector<StoreConfig> documents{};  // the last of each kind
   // False: names and signed configuration travel as in versions without `names1` and `config1`.
   bool reconciliation = true;
+  Leases::Suspended suspended{};
 };
 
 // Whether two rings that had met (ipam::SeedConflictStatus) are apart by now, or of one seed: the
@@ -130,6 +135,13 @@ class Peer final : private gossip::ChannelStates, private ipam::MeshView {
   Result<> offer_document(TimePoint now, const trust::ConfigDocument& document, PeerEffects& out);
   Result<> set_report_field(TimePoint now, std::uint8_t tag, std::optional<Bytes> value);
   const ConfigNews& config_news() const { return config_news_; }
+
+  const Leases& leases() const { return leases_; }
+  // Call it every few seconds, and when reports have changed.
+  void find_lan_neighbors(TimePoint now, PeerEffects& out);
+  // Call it every few seconds while a direct path works. If gossip has lost that peer, its names
+  // and its report stay as they were.
+  void on_direct_path(TimePoint now, PeerName peer);
 
   // Whether a neighbor cannot fetch the channel's state, and so gets at most one message of it.
   bool has_older_neighbor(gossip::Channel channel) const;
@@ -188,6 +200,10 @@ class Peer final : private gossip::ChannelStates, private ipam::MeshView {
   std::size_t active_target_count() const override { return node_.active_target_count(); }
   std::size_t peer_count() const override { return node_.topology().peers().size(); }
 
+  bool is_ephemeral(PeerName peer) const override {
+    return node_.members().guests().is_ephemeral(peer);
+  }
+
   // Passes effects between node and allocator until the rest concerns only the outside.
   void settle(TimePoint now, gossip::Effects& raised, PeerEffects& out);
   void settle(TimePoint now, ipam::Effects& asked, PeerEffects& out);
@@ -215,6 +231,12 @@ class Peer final : private gossip::ChannelStates, private ipam::MeshView {
   void compare_with_neighbors(TimePoint now, gossip::Channel channel, gossip::Effects& raised);
   void carry_reconciliation(TimePoint now, gossip::Channel channel, Reconciler::Effects& effects,
                             gossip::Effects& raised);
+  // peer_guests.cc
+  void follow_guests(TimePoint now, gossip::Effects& raised, PeerEffects& out);
+  void hear_of_lease(TimePoint now, const gossip::ChannelMessage& message, gossip::Effects& raised,
+                     PeerEffects& out);
+  void on_lease_deadline(TimePoint now, PeerEffects& out);
+  void carry_leases(TimePoint now, const Leases::Effects& effects, gossip::Effects& raised);
   // peer_config.cc
   void hear_of_config(TimePoint now, const gossip::ChannelMessage& message, gossip::Effects& raised,
                       PeerEffects& out);
@@ -244,6 +266,10 @@ class Peer final : private gossip::ChannelStates, private ipam::MeshView {
   bool reconciliation_;  // see PeerConfig
   gossip::Node node_;
   ConfigNews config_news_;
+  Leases leases_;
+  crypto::Signature roster_signature_{};  // of the last one that the node was given
+  std::uint64_t guests_revision_ = 0, lan_revision_ = 0;
+  LanAddresses lan_addresses_;
   std::uint64_t config_revision_ = 0;  // of the topology that it has seen
   std::uint64_t config_identity_revision_ = 0;
   std::optional<ipam::Allocator> allocator_;

@@ -21,6 +21,8 @@ Result<> Peer::set_report_field(TimePoint now, std::uint8_t tag, std::optional<B
 
 void Peer::hear_of_config(TimePoint now, const gossip::ChannelMessage& message,
                           gossip::Effects& raised, PeerEffects& out) {
+  if (message.delivery == gossip::Delivery::unicast)
+    return hear_of_lease(now, message, raised, out);
   ConfigNews::Effects news;
   if (message.delivery == gossip::Delivery::broadcast) {
     config_news_.on_broadcast(now, message.payload, news);

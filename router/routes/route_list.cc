@@ -3,6 +3,7 @@
 
 #include <algorithm>
 #include <array>
+#include <set>
 #include <utility>
 
 #include "base/printable.h"
@@ -29,6 +30,25 @@ Result<std::vector<std::string>, Failure> parse_hosts(std::string_view text) {
     hosts.emplace_back(host);
   }
   return hosts;
+}
+
+std::vector<std::string> expand_hosts(const std::vector<std::string>& words,
+                                      const TaggedHosts& tagged, std::set<std::string> skipped,
+                                      std::size_t size_max) {
+  skipped.insert(words.begin(), words.end());
+  std::vector<std::string> out;
+  std::size_t later_words = words.size();
+  for (const std::string& word : words) {
+    --later_words;
+    const std::size_t before = out.size();
+    if (const auto hosts = tagged.find(word); hosts != tagged.end()) {
+      for (const std::string& host : hosts->second) {
+        if (out.size() + later_words < size_max && skipped.insert(host).second) out.push_back(host);
+      }
+    }
+    if (out.size() == before) out.push_back(word);
+  }
+  return out;
 }
 
 }  // namespace
@@ -124,6 +144,21 @@ std::string write_route_list(const std::vector<RouteLine>& lines) {
   for (const RouteLine& line : lines)
     text += line.text() + "\n";
   return text;
+}
+
+void expand_tags(std::vector<RouteLine>& lines, const TaggedHosts& tagged) {
+  std::set<std::string> clients, exits;
+  for (const RouteLine& line : lines)
+    clients.insert(line.clients.begin(), line.clients.end());
+  for (RouteLine& line : lines) {
+    line.via = expand_hosts(line.via, tagged, line.prefix ? std::set<std::string>() : clients,
+                            kGatewaysMax);
+    if (!line.prefix) exits.insert(line.via.begin(), line.via.end());
+  }
+  // A route that names a host wins over one for its tag.
+  exits.merge(clients);
+  for (RouteLine& line : lines)
+    line.clients = expand_hosts(line.clients, tagged, exits, SIZE_MAX);
 }
 
 }  // namespace weft::routes

@@ -7,6 +7,7 @@
 #pragma once
 
 #include <cstddef>
+#include <map>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -20,7 +21,7 @@ namespace weft::routes {
 inline constexpr std::size_t kRoutesMax = 256;
 inline constexpr std::size_t kGatewaysMax = 8;
 
-// Hosts are peer names or nicknames.
+// Hosts are peer names, nicknames or tags.
 struct RouteLine {
   std::optional<IpNet> prefix;       // none: the default route of containers
   std::vector<std::string> via;      // the preferred gateway first
@@ -43,5 +44,11 @@ Result<RouteLine, Failure> parse_route_line(std::string_view text);
 // A semicolon also ends a line.
 RouteList parse_route_list(std::string_view text);
 std::string write_route_list(const std::vector<RouteLine>& lines);
+
+// Peer names, by "tag:NAME".
+using TaggedHosts = std::map<std::string, std::vector<std::string>>;
+// Replaces each tag by its hosts, up to kGatewaysMax gateways. A tag that adds no host stays. Of a
+// default route, a tag adds no host that would make packets loop.
+void expand_tags(std::vector<RouteLine>& lines, const TaggedHosts& tagged);
 
 }  // namespace weft::routes

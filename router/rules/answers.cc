@@ -26,6 +26,7 @@ End imagined(const Party& party, PeerName host, std::uint32_t number) {
           .host = host.known() ? host : elsewhere,
           .is_host = party.kind == Party::Kind::host};
   if (!party.name.empty()) out.names.push_back(party.name);
+  if (!host.known() && !party.host.empty()) out.tags.emplace(tag_in(party.host));
   return out;
 }
 
@@ -44,13 +45,14 @@ Result<std::vector<End>, Failure> ends_meant(const RuleSet& rules, const Directo
                    "@HOST or an IP address"};
   }
   PeerName host = rules.host(party->host);
-  if (!party->host.empty() && !host.known()) host = directory.host_named(party->host);
-  if (!party->host.empty() && !host.known()) {
+  const bool one_host = !party->host.empty() && rules.tag(party->host).empty();
+  if (one_host && !host.known()) host = directory.host_named(party->host);
+  if (one_host && !host.known()) {
     return Failure{"no host, or more than one, is called " + party->host +
                    "; see weave status peers"};
   }
   RuleSet bound;
-  bound.hosts[party->host] = host;
+  if (one_host) bound.hosts[party->host] = host;
   const Judge judge(bound, directory);
   std::vector<End> out;
   for (const auto& [address, end] : directory.ends())

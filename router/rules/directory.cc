@@ -20,15 +20,19 @@ Directory::Directory(const MeshView& view)
   for (const Host& host : view.hosts)
     ++uses[host.nickname];
   for (const Host& host : view.hosts) {
-    const bool plain =
-        uses[host.nickname] == 1 && is_host_word(host.nickname) && !PeerName::parse(host.nickname);
+    const bool plain = uses[host.nickname] == 1 && is_host_word(host.nickname) &&
+                       !PeerName::parse(host.nickname) && tag_in(host.nickname).empty();
     words_[host.name] = plain ? host.nickname : host.name.text();
-    for (const IpAddr& address : host.inventory.bridge)
-      ends_.emplace(address, End{.address = address, .host = host.name, .is_host = true});
+    for (const IpAddr& address : host.inventory.bridge) {
+      ends_.emplace(address,
+                    End{.address = address, .host = host.name, .is_host = true, .tags = host.tags});
+    }
     for (const Container& container : host.inventory.containers) {
       for (const IpAddr& address : container.addresses) {
-        ends_.emplace(address,
-                      End{.address = address, .host = host.name, .names = container.names});
+        ends_.emplace(address, End{.address = address,
+                                   .host = host.name,
+                                   .names = container.names,
+                                   .tags = host.tags});
       }
     }
   }

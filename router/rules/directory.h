@@ -18,6 +18,7 @@ struct End {
   bool is_host = false;  // it is the bridge's own
   std::vector<std::string> names{};
   bool on_internet = false;
+  Tags tags{};  // of its host
   bool is_container() const { return host.known() && !is_host; }
   friend bool operator==(const End&, const End&) = default;
 };

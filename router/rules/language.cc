@@ -5,6 +5,7 @@
 #include <array>
 
 #include "base/printable.h"
+#include "base/tag_name.h"
 #include "base/text.h"
 #include "base/word_lists.h"
 
@@ -224,6 +225,11 @@ Result<Party, Failure> parse_party(std::string_view word) {
   const std::size_t at = word.find('@');
   const string_view name = word.substr(0, at);
   if (at == string_view::npos) {
+    if (word.starts_with(kTagPrefix)) {
+      return wrong_word(
+          word, "needs an @",
+          "write *@tag:NAME for the containers of those hosts, or @tag:NAME for the hosts");
+    }
     if (is_container_name(name)) return Party{Party::Kind::containers, lowered(name)};
     if (!protocol_named(word.substr(0, word.find('/')))) return parse_block(word);
     return wrong_word(word, "is a protocol where a name belongs", kRuleForm);

@@ -8,7 +8,7 @@ namespace weft::rules {
 
 namespace {
 
-constexpr std::uint8_t kViewFormat = 1;
+constexpr std::uint8_t kViewFormat = 2;
 
 template <class Use>
 void each_address_list(Inventory& inventory, Use use) {
@@ -37,10 +37,10 @@ IpNet read_prefix(Reader& in) {
   return prefix.value_or(IpNet());
 }
 
-template <class T, class Write>
-void write_list(Writer& out, const std::vector<T>& list, Write write) {
+template <class List, class Write>
+void write_list(Writer& out, const List& list, Write write) {
   out.u32(static_cast<std::uint32_t>(list.size()));
-  for (const T& one : list)
+  for (const auto& one : list)
     write(out, one);
 }
 
@@ -62,6 +62,8 @@ Host read_host(Reader& in) {
   auto inventory = parse_inventory(in.take(in.u32()));
   if (inventory) out.inventory = std::move(*inventory);
   if (!inventory) in.fail();
+  for (std::string& tag : read_list(in, read_counted))
+    out.tags.insert(std::move(tag));
   return out;
 }
 
@@ -119,6 +121,8 @@ Bytes write_view(const MeshView& view) {
     write_inventory(host.inventory, inventory);
     write_counted(out.u48(host.name.value()), as_bytes(host.nickname));
     write_counted(out, inventory);
+    write_list(out, host.tags,
+               [](Writer& to, const std::string& tag) { write_counted(to, as_bytes(tag)); });
   });
   return bytes;
 }

@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "base/peer_name.h"
+#include "base/tag_name.h"
 #include "router/rules/inventory.h"
 
 namespace weft::rules {
@@ -18,6 +19,7 @@ struct Host {
   PeerName name;
   std::string nickname;
   Inventory inventory;
+  Tags tags{};
   friend bool operator==(const Host&, const Host&) = default;
 };
 

@@ -65,7 +65,9 @@ RuleIndex::PartyIds RuleIndex::intern(const RuleSet& set, const std::vector<Part
   PartyIds out;
   for (Party party : parties) {
     party.implied = false;
-    if (!party.host.empty()) party.host = set.host(party.host).text();
+    if (!party.host.empty() && set.tag(party.host).empty()) {
+      party.host = set.host(party.host).text();
+    }
     if (party.kind == Party::Kind::block) prefix_lengths_.insert(party.block.prefix_len());
     const auto [at, added] = ids_.try_emplace(party, static_cast<PartyId>(parties_.size()));
     if (added) parties_.push_back(std::move(party));
@@ -81,12 +83,16 @@ void RuleIndex::add_if_known(const Party& party, PartyIds& out) const {
 RuleIndex::PartyIds RuleIndex::naming(const End& end) const {
   PartyIds out;
   if (!end.host.known()) return out;
-  const std::string host = end.host.text();
-  add_if_known({end.is_host ? Party::Kind::host : Party::Kind::containers, "", host}, out);
-  for (const std::string& name : end.names) {
-    add_if_known({Party::Kind::containers, name, ""}, out);
-    add_if_known({Party::Kind::containers, name, host}, out);
-  }
+  const auto add_on = [&](const std::string& host) {
+    if (!host.empty())
+      add_if_known({end.is_host ? Party::Kind::host : Party::Kind::containers, "", host}, out);
+    for (const std::string& name : end.names)
+      add_if_known({Party::Kind::containers, name, host}, out);
+  };
+  add_on("");
+  add_on(end.host.text());
+  for (const std::string& tag : end.tags)
+    add_on(tag_word(tag));
   return distinct(std::move(out));
 }
 

@@ -31,8 +31,10 @@ void read_header(std::string_view header, RuleSet& out) {
 // Empty: all are bound.
 std::string unbound_host(const Rule& rule, const RuleSet& set) {
   for (const auto* parties : {&rule.sources, &rule.targets}) {
-    for (const Party& party : *parties)
-      if (!party.host.empty() && !set.hosts.contains(party.host)) return party.host;
+    for (const Party& party : *parties) {
+      if (party.host.empty() || !set.tag(party.host).empty()) continue;
+      if (!set.hosts.contains(party.host)) return party.host;
+    }
   }
   return "";
 }
@@ -80,6 +82,18 @@ std::string RuleSet::short_name(std::string name) const {
   if (domain.empty() || !name.ends_with("." + domain)) return name;
   std::string rest = name.substr(0, name.size() - domain.size() - 1);
   return is_container_name(rest) ? rest : name;
+}
+
+Tags RuleSet::tags() const {
+  Tags out;
+  for (const Rule& rule : file.rules) {
+    for (const auto* parties : {&rule.sources, &rule.targets}) {
+      for (const Party& party : *parties)
+        out.emplace(tag(party.host));
+    }
+  }
+  out.erase("");
+  return out;
 }
 
 bool RuleSet::names_internet() const {

@@ -10,13 +10,15 @@
 #include <string_view>
 
 #include "base/peer_name.h"
+#include "base/tag_name.h"
 #include "router/rules/language.h"
 
 namespace weft::rules {
 
 enum class Mode : std::uint8_t { enforce, audit };
 
-// Hosts report the syntax that they read. This one has net:internet, `addresses` and `domain`.
+// Hosts report the syntax that they read. This one has net:internet, tags, `addresses` and
+// `domain`.
 inline constexpr std::uint8_t kSyntax = 2;
 inline constexpr std::string_view kIgnoresNames =
     "its version ignores names of dns-add and names with the domain; upgrade";
@@ -34,6 +36,11 @@ struct RuleSet {
   // The unknown peer, which matches nothing, for a word that is not bound.
   PeerName host(const std::string& word) const;
   std::string short_name(std::string name) const;
+  // The tag that the word means; empty: it is a host. Older versions bind any word to a host.
+  std::string_view tag(const std::string& word) const {
+    return hosts.contains(word) ? "" : tag_in(word);
+  }
+  Tags tags() const;
   bool names_internet() const;
   bool binds_names() const { return !addresses.empty() || !domain.empty(); }
 };

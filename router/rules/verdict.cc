@@ -64,15 +64,19 @@ bool Judge::matches(const std::vector<Party>& parties, const End& end) const {
 }
 
 bool Judge::matches(const Party& party, const End& end) const {
+  const auto is_on_host = [&] {
+    const std::string_view tag = rules_.tag(party.host);
+    return tag.empty() ? rules_.host(party.host) == end.host : end.tags.contains(tag);
+  };
   switch (party.kind) {
     case Party::Kind::anything:
       return true;
     case Party::Kind::host:
-      return end.is_host && rules_.host(party.host) == end.host;
+      return end.is_host && is_on_host();
     case Party::Kind::containers:
       return end.is_container() &&
              (party.name.empty() || std::ranges::count(end.names, party.name) != 0) &&
-             (party.host.empty() || rules_.host(party.host) == end.host);
+             (party.host.empty() || is_on_host());
     case Party::Kind::internet:
       return end.on_internet;
     case Party::Kind::block:

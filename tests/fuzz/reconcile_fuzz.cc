@@ -1,9 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 // A message of set reconciliation has one encoding, and a host in the middle of a fetch answers any
-// of them with readable messages.
+// of them with readable messages. The other small formats of router/peer are read here too.
 #include <algorithm>
 
 #include "base/ensure.h"
+#include "router/peer/lan_addresses.h"
+#include "router/peer/leases.h"
 #include "router/peer/name_news.h"
 #include "router/peer/reconciler.h"
 #include "tests/fuzz/input.h"
@@ -13,6 +15,11 @@ using namespace weft::peer;
 
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
   const ByteView in = fuzz::view(data, size);
+  if (const auto lease = parse_lease_message(in)) {
+    ensure(as_text(in).starts_with(as_text(write(*lease))), "a lease message changes when written");
+  }
+  const LanAddresses lan = parse_lan_addresses(in);
+  ensure(parse_lan_addresses(write(lan)) == lan, "LAN addresses change when written");
   const auto message = parse_reconcile_message(in);
   if (!message) return 0;
   ensure(std::ranges::equal(write(*message), in), "a message changes when written");

@@ -86,6 +86,9 @@ def serves_once(key, used):
               and "no secret in common" in done.stderr, f"{done.returncode} {done.stderr}")
     wait_for("the host is as it was before", 10, lambda: "Encryption: disabled" in status("h5"))
     done = weave("h2", "join", used)
+    check("joining the same mesh again succeeds", done.returncode == 0
+          and "already a member" in done.stdout, done.stderr)
+    done = weave("h2", "join", f"weft1-{'a' * 26}-{'a' * 26}@10.99.0.1")
     check("who has a password cannot join another mesh", done.returncode == 1
           and "weave reset" in done.stderr, done.stderr)
     check("a mistyped one is refused at once", weave("h5", "join", "weft1-x@h1").returncode == 2)

@@ -126,6 +126,29 @@ def without_a_route():
         check("it does not get its host's rights", is_denied(*far))
 
 
+def attached_without_a_route():
+    with running("--hosts", "2", "--no-pods"):
+        office = make_lan(2, 2)
+        netns.ip(office, "route add 10.32.0.0/12 via 192.168.2.2")
+        add(LAN, "via", "h2")
+        apply(f"{LAN} -> * tcp/80")
+        for number in (1, 2):
+            pod, host = ns(f"p{number}"), f"h{number}"
+            netns.add(pod)
+            address = lab("weave", host, "attach", netns.path(pod)).split()[0].split("/")[0]
+            bridge = lab("weave", host, "expose").split()[0]
+            wait_for(f"a container on {host} answers a LAN through its host", 15,
+                     lambda: seen_as(office, pod, address, 80) == bridge)
+            check("only on allowed ports", is_denied(office, pod, address, 81))
+            netns.ip(pod, f"route add {LAN} via {bridge}")
+            wait_for("with a route, it sees the LAN's address", 15,
+                     lambda: seen_as(office, pod, address, 80) == MACHINE)
+        netns.ip(ns("p1"), "link add own up type veth peer name other", "link set other up",
+                 "addr add 172.17.0.2/16 dev own", "route add default via 172.17.0.1")
+        use_exit_host()
+        reports("the status names one that bypasses the exit host", "h1", "bypasses the exit host")
+
+
 def names_and_internet():
     with running("--hosts", "2", "--", "--dns"):
         internet, office = use_exit_host(), make_lan(2, 2)
@@ -230,4 +253,4 @@ def rollback_and_upgrade():
 
 
 main(older_connections, older_datagrams, standby_gateway, without_a_route, names_and_internet,
-     suggestions, outside_names, lost_change, rollback_and_upgrade)
+     suggestions, outside_names, lost_change, attached_without_a_route, rollback_and_upgrade)

@@ -33,6 +33,8 @@ Pod mesh_pod(const rules::End& end) {
       {end.is_host ? kIsHost : kOnHost, end.host.text()}};
   for (const std::string& name : end.names)
     labels.emplace_back(name, "");
+  for (const std::string& tag : end.tags)
+    labels.emplace_back((end.is_host ? kIsHost : kOnHost) + tag_word(tag), "");
   return {.name_space = kMeshNamespace,
           .name = end.address.text(),
           .node = end.host.text(),
@@ -48,7 +50,9 @@ PodSelection selection_of(const rules::Party& party) {
   std::vector<Requirement> all;
   if (!party.name.empty()) all.push_back(label_is(party.name, ""));
   if (!party.host.empty()) {
-    all.push_back(label_is(party.kind == rules::Party::Kind::host ? kIsHost : kOnHost, party.host));
+    const char* key = party.kind == rules::Party::Kind::host ? kIsHost : kOnHost;
+    all.push_back(tag_in(party.host).empty() ? label_is(key, party.host)
+                                             : label_is(key + party.host, ""));
   }
   return mesh_selection(std::move(all));
 }

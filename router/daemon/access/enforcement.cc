@@ -119,7 +119,8 @@ void Enforcement::on_containers_change() {
 
 void Enforcement::on_reports_change() {
   // Most changes of reports only say what a host has applied, which is not part of the view.
-  const std::uint64_t revision = parts_.config.news().revision(trust::kInventoryTag);
+  const std::uint64_t revision = parts_.config.news().revision(trust::kInventoryTag) +
+                                 parts_.peer.node().members().guests().revision();
   if (std::exchange(inventory_revision_, revision) == revision) return;
   view_stale_ = true;
   update_soon();
@@ -287,6 +288,10 @@ void Enforcement::rebuild_view(std::vector<rules::RoutedPrefix> routed, bool set
   view_.routes = std::move(routed);
   view_.settling = settling;
   view_.hosts = reporting_hosts(parts_.config);
+  for (rules::Host& host : view_.hosts) {
+    if (const auto* guest = parts_.peer.node().members().guests().find(host.name))
+      host.tags = guest->tags;
+  }
   conflicts_ = rules::settle_claims(view_);
   agent_.set_view(rules::write_view(view_));
 }

@@ -22,6 +22,11 @@ MeshConfig::MeshConfig(Parts parts, const Bytes& own_changes)
     : parts_(std::move(parts)), own_changes_(own_changes), stored_changes_(own_changes) {
   parts_.engine.on_config_news([this] {
     follow_own_changes();
+    // `weave invite` waits for this.
+    const std::uint64_t roster = parts_.peer.node().members().roster_number();
+    if (std::exchange(reported_roster_, roster) != roster) {
+      static_cast<void>(set_applied(trust::ConfigKind::roster, {.number = roster}));
+    }
     for (const auto& handler : handlers_)
       handler();
   });
@@ -38,6 +43,10 @@ std::vector<ConfigHost> MeshConfig::hosts(trust::ConfigKind kind) const {
     names.insert(name);
   for (const auto& [name, key] : node.members().document().member_list) {
     if (!parts_.has_departed(name)) names.insert(name);
+  }
+  for (const auto& [name, guest] : node.members().guests().all()) {
+    if (!parts_.has_departed(name) && (!guest.ephemeral() || kind == trust::ConfigKind::roster))
+      names.insert(name);
   }
   std::vector<ConfigHost> out;
   for (const PeerName name : names) {
@@ -86,7 +95,8 @@ Result<> MeshConfig::set_field(std::uint8_t tag, std::optional<Bytes> value) {
 }
 
 void MeshConfig::follow_own_changes() {
-  for (const auto kind : {trust::ConfigKind::routes, trust::ConfigKind::rules}) {
+  for (const auto kind :
+       {trust::ConfigKind::routes, trust::ConfigKind::rules, trust::ConfigKind::roster}) {
     const auto* document = news().document(kind);
     if (document != nullptr)
       own_changes_.on_held(*document, news().document(*trust::history_kind(kind)));
@@ -111,6 +121,11 @@ void MeshConfig::add_conditions(Conditions& out) const {
     out.push_back(Condition::problem(
         "rules-change-lost"_code,
         lost("access rules", "check weave policy show, then run weave policy apply")));
+  }
+  if (own_changes_.is_lost(trust::ConfigKind::roster)) {
+    out.push_back(Condition::problem(
+        "invitations-change-lost"_code,
+        lost("invitations and tags", "check weave invite --list and weave tag, then repeat it")));
   }
   const auto has_routes = [](const auto& entry) {
     const auto applied = trust::applied_in(entry.second.report.fields, trust::ConfigKind::routes);

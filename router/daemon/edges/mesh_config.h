@@ -68,6 +68,7 @@ class MeshConfig {
   Parts parts_;
   trust::OwnChanges own_changes_;
   Bytes stored_changes_;
+  std::uint64_t reported_roster_ = 0;
   bool reported_syntax_ = false;
   std::vector<std::function<void()>> handlers_;
 };

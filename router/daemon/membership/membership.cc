@@ -67,6 +67,7 @@ std::size_t Membership::established() const {
 
 std::string Membership::trouble() const {
   for (const gossip::LinkStatus& link : node().status(parts_.loop.now()).links) {
+    if (link.error.starts_with(trust::kTokenRefused)) return link.error;
     if (!link.target.empty() && !link.error.empty()) return link.error;
   }
   return "";
@@ -80,6 +81,22 @@ Result<trust::MembershipDocument> Membership::draft() const {
                      "docs/install.md"};
   }
   return node().members().draft();
+}
+
+trust::Roster Membership::draft_roster() const {
+  const auto now = parts_.loop.wall_offset().unix_seconds(parts_.loop.now());
+  trust::Roster out = node().members().draft_roster(static_cast<std::uint64_t>(now));
+  // An ephemeral host needs its entry to expire.
+  std::erase_if(out.hosts, [this](const auto& entry) {
+    return !entry.second.ephemeral() && parts_.has_departed(entry.first);
+  });
+  const auto number_of = [&news = parts_.peer.config_news()](trust::ConfigKind kind) {
+    const trust::ConfigDocument* document = news.document(kind);
+    return document != nullptr && news.is_admin(document->admin) ? document->number : 0;
+  };
+  out.routes_number = number_of(trust::ConfigKind::routes);
+  out.rules_number = number_of(trust::ConfigKind::rules);
+  return out;
 }
 
 Result<> Membership::take(trust::MembershipDocument document, Done stored) {
@@ -190,7 +207,17 @@ Result<> Membership::may_join() const {
 Result<> Membership::join(const crypto::Password& invitation, const Entrance& entrance,
                           const Done& stored) {
   if (auto may = may_join(); !may) return may;
-  if (!check_peer(entrance.peer)) return refused("the peer is not a valid host name or address");
+  if (!parts_.options.join_file.empty()) {
+    return refused("weaver.conf sets join-file: put the token into that file, and restart weaver");
+  }
+  const auto token = trust::parse_token(as_text(invitation.reveal()));
+  const bool replaces = token && token->replaces.known();
+  if (replaces && parts_.options.name.value_or(token->replaces) != token->replaces) {
+    return refused("a replacement takes the old host's peer name: start weaver without --name");
+  }
+  if (entrance.peer.empty() ? !replaces : !check_peer(entrance.peer)) {
+    return refused("the peer is not a valid host name or address");
+  }
   if (!entrance.http_proxy.empty()) {
     if (const auto proxy = HttpProxy::parse(entrance.http_proxy); !proxy) return proxy.error();
     if (parts_.options.http_proxy_given) {
@@ -199,7 +226,8 @@ Result<> Membership::join(const crypto::Password& invitation, const Entrance& en
     }
   }
   log(LogLevel::info, "main",
-      "joining the mesh of " + entrance.peer + " by invitation: restarting with encryption");
+      "joining the mesh" + (entrance.peer.empty() ? "" : " of " + entrance.peer) +
+          " by invitation: restarting with encryption");
   store(trust::joining(invitation), entrance, stored);
   return {};
 }

@@ -42,6 +42,10 @@ class Membership {
 
   // See trust::Members::draft.
   Result<trust::MembershipDocument> draft() const;
+  // The next roster, without hosts that have left.
+  trust::Roster draft_roster() const;
+  const Options& options() const { return parts_.options; }
+  bool revoked() const { return node().revoked(); }
   // Each of these calls `stored` after the commit, unless the change was refused.
   Result<> take(trust::MembershipDocument document, Done stored);
   // The operator knows what SecretStatus::undone says.

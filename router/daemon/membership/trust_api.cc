@@ -32,6 +32,13 @@ void answer_when_stored(const std::shared_ptr<io::HttpExchange>& exchange, Chang
   }
 }
 
+HttpResponse binary_reply(ByteView body) {
+  HttpResponse response;
+  response.content_type = "application/octet-stream";
+  response.body = as_text(body);
+  return response;
+}
+
 }  // namespace
 
 struct TrustApi::Route {
@@ -48,6 +55,7 @@ io::HttpHandler TrustApi::handler() const {
 void TrustApi::answer(const Exchange& exchange) const {
   static constexpr std::array kRoutes{Route{"GET /trust", &TrustApi::serve_status},
                                       Route{"GET /trust/draft", &TrustApi::serve_draft},
+                                      Route{"GET /trust/roster", &TrustApi::serve_roster},
                                       Route{"PUT /trust/charter", &TrustApi::take_document},
                                       Route{"DELETE /trust/undone", &TrustApi::forget_undone},
                                       Route{"POST /trust/strikes", &TrustApi::take_revocations},
@@ -100,6 +108,9 @@ void TrustApi::serve_status(const Exchange& exchange) const {
                        {"undone", status.undone},
                        {"identity", membership_.identity()},
                        {"address", membership_.address()},
+                       {"options", mesh_options(membership_.options())},
+                       {"adoptedOptions", membership_.options().adopted},
+                       {"revoked", membership_.revoked()},
                        {"missingOptions", membership_.missing_options()},
                        {"trouble", printable(membership_.trouble())}};
   exchange->reply(json_reply(dump_json(body, 4) + "\n"));
@@ -108,10 +119,11 @@ void TrustApi::serve_status(const Exchange& exchange) const {
 void TrustApi::serve_draft(const Exchange& exchange) const {
   const auto draft = membership_.draft();
   if (!draft) return exchange->reply(error_reply(kNotTaken, draft.error().what));
-  HttpResponse response;
-  response.content_type = "application/octet-stream";
-  response.body = as_text(trust::write(*draft));
-  exchange->reply(std::move(response));
+  exchange->reply(binary_reply(trust::write(*draft)));
+}
+
+void TrustApi::serve_roster(const Exchange& exchange) const {
+  exchange->reply(binary_reply(trust::write(membership_.draft_roster())));
 }
 
 void TrustApi::take_document(const Exchange& exchange) const {
@@ -159,7 +171,8 @@ void TrustApi::serve_guest(const Exchange& exchange) const {
 void TrustApi::join(const Exchange& exchange) const {
   const auto secret = exchange->request().parameter("secret").value_or("");
   const auto peer = exchange->request().parameter("peer").value_or("");
-  if (secret.empty() || secret.size() > trust::kSecretSizeMax || peer.empty()) {
+  if (secret.empty() ||
+      (!trust::parse_token(secret) && (secret.size() > trust::kSecretSizeMax || peer.empty()))) {
     return exchange->reply(error_reply(400, "joining needs the parameters secret and peer"));
   }
   answer_when_stored(exchange, [&](const Membership::Done& stored) {

@@ -181,7 +181,10 @@ Result<void, Failure> take_listener(const std::string& text, std::string& into) 
   return {};
 }
 
-void declare_secrets(CLI::App& app, GivenTexts& given) {
+void declare_secrets(CLI::App& app, Options& options, GivenTexts& given) {
+  app.add_option("--join-file", options.join_file,
+                 "File with a token of weave invite, by which this host joins if it has no mesh")
+      ->type_name("FILE");
   app.add_option("--password", given.password,
                  "Mesh password; visible in ps, so prefer --password-file or WEAVE_PASSWORD")
       ->type_name("PASSWORD");
@@ -212,7 +215,7 @@ void declare_mesh(CLI::App& app, Options& options, GivenTexts& given) {
         return {};
       })
       ->type_name("NAME");
-  declare_secrets(app, given);
+  declare_secrets(app, options, given);
   add_number(
       app, "--conn-limit", "COUNT",
       "Maximum number of connections; 0 means no limit. Unless it is set, even to 200, a mesh "

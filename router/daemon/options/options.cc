@@ -420,6 +420,13 @@ Result<Options, EarlyExit> parse_options(const std::vector<std::string>& argumen
   if (done) done = check_passwords(given, password_in_file, environment, options);
   if (done) done = check_ipam(given, options);
   if (!done) return usage_error(done.error().text);
+  if (!options.join_file.empty()) {
+    if (!options.passwords.empty() || !options.peers.empty()) {
+      return usage_error(
+          "--join-file cannot be used with a password or peers: the token brings both");
+    }
+    options.secret_files.push_back(options.join_file);
+  }
   if (options.http_proxy && !options.http_proxy->credentials.empty()) {
     protect_proxy_password(proxy_in_file ? given.config : "", options);
   }

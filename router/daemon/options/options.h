@@ -4,6 +4,7 @@
 
 #include <chrono>
 #include <cstdint>
+#include <map>
 #include <optional>
 #include <string>
 #include <vector>
@@ -44,10 +45,12 @@ struct Options {
   bool http_proxy_given = false;  // if not, the one that `weave join` stored is used
   std::optional<PeerName> name;
   std::string nickname;
-  std::vector<crypto::Password> passwords;  // newest first; empty: no encryption
-  std::size_t newest_password_forms = 0;    // how many of them are forms of the newest
-  std::vector<std::string> secret_files;    // that hold them
-  std::string joined_marker;                // its path; empty: there is no configuration file
+  std::vector<crypto::Password> passwords;     // newest first; empty: no encryption
+  std::size_t newest_password_forms = 0;       // how many of them are forms of the newest
+  std::vector<std::string> secret_files;       // that hold them
+  std::string join_file;                       // has a token; empty: none
+  std::map<std::string, std::string> adopted;  // from a token, in place of the configured ones
+  std::string joined_marker;                   // its path; empty: there is no configuration file
   std::size_t conn_limit = 200;
   bool conn_limit_given = false;
   bool discovery = true;

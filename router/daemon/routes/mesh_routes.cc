@@ -113,7 +113,10 @@ bool MeshRoutes::read_list() {
   const auto* document = parts_.config.news().document(trust::ConfigKind::routes);
   const crypto::Signature signature =
       document != nullptr ? document->signature : crypto::Signature{};
-  if (std::exchange(signature_, signature) == signature) return false;
+  const trust::Guests& guests = parts_.node.members().guests();
+  const bool same_tags = std::exchange(guests_revision_, guests.revision()) == guests.revision();
+  if (std::exchange(signature_, signature) == signature && (same_tags || lines_.empty()))
+    return false;
   routes::RouteList list = routes::parse_route_list(document != nullptr ? document->text : "");
   for (const routes::RouteLine& own : parts_.options.routes) {
     if (!own.prefix ||
@@ -121,9 +124,13 @@ bool MeshRoutes::read_list() {
       list.lines.push_back(own);
     }
   }
+  routes::expand_tags(list.lines, trust::hosts_by_tag(guests.all()));
   std::vector<Line> lines;
   for (routes::RouteLine& route : list.lines) {
-    const auto old = std::ranges::find(lines_, route, &Line::route);
+    // A host that joins the clients of an exit host must not move the others to another one.
+    const auto old = std::ranges::find_if(lines_, [&](const Line& line) {
+      return same_tags ? line.route == route : line.route.prefix == route.prefix;
+    });
     lines.push_back({std::move(route), old != lines_.end() ? old->since : parts_.loop.now()});
   }
   lines_ = std::move(lines);
@@ -140,7 +147,8 @@ bool MeshRoutes::read_list() {
 
 void MeshRoutes::on_timer() {
   const auto* document = parts_.config.news().document(trust::ConfigKind::routes);
-  if (!signature_ || (document != nullptr && document->signature != signature_)) {
+  if (!signature_ || (document != nullptr && document->signature != signature_) ||
+      guests_revision_ != parts_.node.members().guests().revision()) {
     static_cast<void>(restore());
   } else if (!lines_.empty() && decide()) {
     static_cast<void>(install());
@@ -166,12 +174,28 @@ host_watch::Finding MeshRoutes::restore() {
   if (!around) return {.wrong = {to_string(around.error())}};
   around_ = std::move(*around);
   if (!lines_.empty()) proxies_.refresh(parts_.loop.now());
-  const bool changed = decide();
+  const bool decided = decide();
+  const bool changed = read_containers() || decided;
   host_watch::Finding found = install();
   if (changed || new_input) found.put_back.clear();  // nobody removed anything
   idle_ = lines_.empty() && !access_ && found.wrong.empty();
   if (idle_) reader_ = {};
   return found;
+}
+
+// Returns whether the plan changes.
+bool MeshRoutes::read_containers() {
+  const bool has_exit = std::ranges::any_of(decisions_, &routes::Decision::is_our_exit);
+  AttachedRoutes::Found attached;
+  if (has_exit || (!lines_.empty() && access_ == rules::Mode::enforce))
+    attached = attached_routes_.read(parts_.options);
+  bypassing_ = has_exit ? attached.bypassing : std::vector<std::string>();
+  if (has_exit && parts_.docker.containers() != nullptr) {
+    std::ranges::move(find_bypassing_containers(*parts_.docker.containers(), host_.ranges),
+                      std::back_inserter(bypassing_));
+  }
+  around_.routeless = attached.routeless;
+  return std::exchange(routeless_, attached.routeless) != attached.routeless;
 }
 
 bool MeshRoutes::decide() {
@@ -232,11 +256,6 @@ host_watch::Finding MeshRoutes::install() {
   reader_.on_installed(around_.mesh_routes);
   obstacles_ = find_route_obstacles(decisions_, plan, around_);
   unguarded_ = plan.unguarded;
-  bypassing_.clear();
-  if (parts_.docker.containers() != nullptr &&
-      std::ranges::any_of(decisions_, &routes::Decision::is_our_exit)) {
-    bypassing_ = find_bypassing_containers(*parts_.docker.containers(), host_.ranges);
-  }
   failures_ = found.wrong;
   report_applied();
   return found;
@@ -315,6 +334,7 @@ std::vector<routes::Wanted> MeshRoutes::wanted(const routes::Host& host, const R
 // Unknown if no single host has that nickname.
 PeerName MeshRoutes::find_host(const std::string& text) const {
   if (const auto name = PeerName::parse(text)) return *name;
+  if (!tag_in(text).empty()) return {};
   PeerName found;
   for (const auto& [name, record] : parts_.node.topology().peers()) {
     if (record.nickname != text) continue;

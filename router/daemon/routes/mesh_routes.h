@@ -11,6 +11,7 @@
 
 #include "router/daemon/edges/host_network.h"
 #include "router/daemon/edges/mesh_config.h"
+#include "router/daemon/routes/attached_routes.h"
 #include "router/daemon/routes/route_installer.h"
 #include "router/daemon/routes/route_settings.h"
 #include "router/routes/failover.h"
@@ -72,6 +73,7 @@ class MeshRoutes {
   PeerName find_host(const std::string& text) const;
   routes::Gateway gateway(const std::string& text, const Reaches& reaches);
   void report_as_gateway(std::vector<routes::Wanted>& wanted);
+  bool read_containers();
   void report_applied();
   void take_bridge_address();
   void log_changes(const std::vector<routes::Decision>& next) const;
@@ -80,18 +82,21 @@ class MeshRoutes {
   RouteInstaller installer_;
   ProxyAddresses proxies_;
   SurroundingsReader reader_;
+  AttachedRoutes attached_routes_;
   routes::Failover failover_;
   host_watch::HostWatcher* watcher_ = nullptr;
   RouteMemory memory_, stored_memory_;
   TimePoint open_at_;                           // when the host was last seen not to be closed
   std::optional<crypto::Signature> signature_;  // of the document in `lines_`; none: not read yet
-  std::vector<Line> lines_;                     // the document's, then those of --routes
-  std::vector<std::string> errors_;             // in the document
+  std::uint64_t guests_revision_ = 0;
+  std::vector<Line> lines_;          // the document's, then those of --routes
+  std::vector<std::string> errors_;  // in the document
   std::optional<rules::Mode> access_;
   RouteSurroundings around_;
   std::map<IpNet, std::string> obstacles_, hints_;  // see RoutesStatus
   bool unguarded_ = false;
   std::vector<std::string> bypassing_;
+  std::vector<IpNet> routeless_;
   std::vector<routes::Wanted> wanted_;
   std::vector<std::size_t> first_of_line_;  // in `wanted_` and `decisions_`
   routes::Host host_;

@@ -24,6 +24,8 @@ std::string_view to_string(NameSource source) {
       return "taken over from Weave";
     case NameSource::bridge:
       return "taken from the existing bridge";
+    case NameSource::replaced:
+      return "that of the host which this one replaces";
     case NameSource::random:
       return "newly chosen";
   }

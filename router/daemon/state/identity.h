@@ -13,7 +13,7 @@
 
 namespace weft::daemon {
 
-enum class NameSource { given, stored, weave, bridge, random };
+enum class NameSource { given, stored, weave, bridge, replaced, random };
 std::string_view to_string(NameSource source);
 
 struct Identity {

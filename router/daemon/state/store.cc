@@ -19,6 +19,7 @@
 #include "router/daemon/state/hosts_table.h"
 #include "router/daemon/state/name_tables.h"
 #include "router/daemon/state/nickname_table.h"
+#include "router/daemon/state/settings_tables.h"
 #include "router/daemon/state/sqlite.h"
 #include "router/daemon/state/trust_tables.h"
 
@@ -170,6 +171,7 @@ class Store::Core {
     auto documents = read_config_documents(handle());
     if (!documents) return documents.error();
     state.documents = std::move(*documents);
+    if (auto done = read_adopted(handle(), state); !done) return done.error();
     if (auto done = read_names(handle(), state); !done) return done.error();
     if (auto done = read_hosts(handle(), state); !done) return done.error();
     return state;
@@ -221,6 +223,7 @@ class Store::Core {
   }
   bool apply(const trust::StoreDocument& stored) { return put_document(handle(), stored); }
   bool apply(const trust::StoreMet& stored) { return put_met(handle(), stored); }
+  bool apply(const trust::StoreGuest& stored) { return put_guest(handle(), stored); }
   bool apply(const peer::StoreNicknames& stored) { return put_nicknames(handle(), stored); }
   bool apply(const peer::StoreAddressBook& stored) { return put_address_book(handle(), stored); }
   bool apply(const peer::StoreName& stored) { return put_name(handle(), stored); }
@@ -481,17 +484,11 @@ Result<> Store::set_signed_with(const crypto::HostKey& admin) {
 }
 
 Result<> Store::set_exposed(const std::vector<Exposed>& exposed) {
-  return core_->transaction([&] {
-    Statement erase(core_->handle(), "DELETE FROM exposed");
-    erase.step();
-    if (erase.failed()) return false;
-    for (const Exposed& e : exposed) {
-      Statement insert(core_->handle(), "INSERT OR REPLACE INTO exposed VALUES(?1, ?2)");
-      insert.bind(1, e.address.text()).bind(2, std::int64_t{e.skip_nat}).step();
-      if (insert.failed()) return false;
-    }
-    return true;
-  });
+  return core_->transaction([&] { return put_exposed(core_->handle(), exposed); });
+}
+
+Result<> Store::set_adopted(const AdoptedOptions& options) {
+  return core_->transaction([&] { return put_adopted(core_->handle(), options); });
 }
 
 }  // namespace weft::daemon

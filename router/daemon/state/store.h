@@ -43,6 +43,13 @@ struct DockerSetup {
   friend bool operator==(const DockerSetup&, const DockerSetup&) = default;
 };
 
+// An option that a token has brought. It holds until the operator changes the configured value.
+struct AdoptedOption {
+  std::string value, configured;
+  friend bool operator==(const AdoptedOption&, const AdoptedOption&) = default;
+};
+using AdoptedOptions = std::map<std::string, AdoptedOption>;
+
 struct StoredState {
   std::optional<PeerName> name;
   ipam::StoredAllocator allocator;
@@ -66,6 +73,7 @@ struct StoredState {
   std::optional<crypto::HostKey> signed_with;  // the admin key that was last used on this host
   RouteMemory routes;
   Bytes own_changes;  // see trust::OwnChanges
+  AdoptedOptions adopted;
 };
 
 class Store {
@@ -92,6 +100,7 @@ class Store {
   Result<> set_given(std::string_view peers);
   Result<> set_http_proxy(std::string_view url);
   Result<> set_exposed(const std::vector<Exposed>& exposed);
+  Result<> set_adopted(const AdoptedOptions& options);
   Result<> set_revoked(bool revoked);
   Result<> set_weave_seen(std::int64_t wrote);
   // Addresses that were claimed for the interfaces that had them (living_claims.h).

@@ -64,6 +64,20 @@ Result<> read_met(sqlite3* db, trust::StoredTrust& out) {
   return {};
 }
 
+Result<> read_guests(sqlite3* db, trust::StoredTrust& out) {
+  Statement row(db, "SELECT name, record FROM guests");
+  while (row.step()) {
+    const auto name = PeerName::parse(row.text(0));
+    auto record = trust::parse_guest_records(row.blob(1));
+    if (name && record) out.guests.push_back({*name, std::move(*record)});
+  }
+  if (row.failed()) return row.error();
+  return {};
+}
+
+constexpr const char* kMetTable =
+    "CREATE TABLE IF NOT EXISTS met(name TEXT PRIMARY KEY, key BLOB, secret BLOB) WITHOUT ROWID";
+
 // In a table of its own: an older weaver reads table `charter` with the columns that it knows.
 bool put_earlier(sqlite3* db, const std::vector<trust::SecretDigest>& digests) {
   if (!run_all(db, {"CREATE TABLE IF NOT EXISTS earlier_secrets(place INTEGER PRIMARY KEY, digest "
@@ -109,6 +123,7 @@ Result<trust::StoredTrust> read_trust(sqlite3* db) {
   if (auto done = read_if_there("earlier_secrets", read_earlier); !done) return done.error();
   if (auto done = read_if_there("secret_traces", read_traces); !done) return done.error();
   if (auto done = read_if_there("met", read_met); !done) return done.error();
+  if (auto done = read_if_there("guests", read_guests); !done) return done.error();
   return out;
 }
 
@@ -127,14 +142,30 @@ bool put_document(sqlite3* db, const trust::StoreDocument& stored) {
 }
 
 bool put_met(sqlite3* db, const trust::StoreMet& stored) {
-  if (!run_all(db, {"CREATE TABLE IF NOT EXISTS met(name TEXT PRIMARY KEY, key BLOB, secret BLOB)"
-                    " WITHOUT ROWID"})) {
-    return false;
-  }
+  if (!run_all(db, {kMetTable})) return false;
   const std::string name = stored.name.text();
   Statement insert(db, "INSERT OR REPLACE INTO met VALUES(?1, ?2, ?3)");
   insert.bind(1, name).bind(2, ByteView(stored.met.key.bytes)).bind(3, ByteView(stored.met.secret));
   insert.step();
+  return !insert.failed();
+}
+
+bool put_guest(sqlite3* db, const trust::StoreGuest& stored) {
+  if (!run_all(db, {kMetTable,
+                    "CREATE TABLE IF NOT EXISTS guests(name TEXT PRIMARY KEY, record BLOB)"})) {
+    return false;
+  }
+  const std::string name = stored.name.text();
+  const auto erase = [&](const char* sql) {
+    Statement statement(db, sql);
+    statement.bind(1, name).step();
+    return !statement.failed();
+  };
+  if (stored.record.empty()) return erase("DELETE FROM guests WHERE name = ?1");
+  if (!stored.record.expiries.empty() && !erase("DELETE FROM met WHERE name = ?1")) return false;
+  const Bytes record = trust::write(stored.record);
+  Statement insert(db, "INSERT OR REPLACE INTO guests VALUES(?1, ?2)");
+  insert.bind(1, name).bind(2, ByteView(record)).step();
   return !insert.failed();
 }
 

@@ -12,8 +12,9 @@ namespace weft::daemon {
 // Membership document, revoked keys and known hosts; what is damaged is left out, since others tell
 // it again.
 Result<trust::StoredTrust> read_trust(sqlite3* db);
-// Both return false if a statement failed.
+// These return false if a statement failed.
 bool put_document(sqlite3* db, const trust::StoreDocument& stored);
 bool put_met(sqlite3* db, const trust::StoreMet& stored);
+bool put_guest(sqlite3* db, const trust::StoreGuest& stored);
 
 }  // namespace weft::daemon

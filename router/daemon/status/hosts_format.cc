@@ -76,6 +76,9 @@ std::vector<std::string> host_roles(const Snapshot& snapshot, const health::Host
   if (serves(false)) out.emplace_back("gateway");
   if (serves(true)) out.emplace_back("exit");
   if (host.health && host.health->admin) out.emplace_back("admin");
+  if (host.lease) out.emplace_back("ephemeral");
+  for (const std::string& tag : host.tags)
+    out.push_back(tag_word(tag));
   return out;
 }
 

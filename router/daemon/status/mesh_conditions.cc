@@ -257,11 +257,18 @@ std::string fix_for_unreachable(const Snapshot& snapshot, PeerName peer) {
   return "check that it is up, and that its weaver is running";
 }
 
+// After twice its lease, the keeper or the witnesses of an ephemeral host must be gone too.
+bool awaits_expiry(const Snapshot& snapshot, PeerName peer) {
+  const auto host = std::ranges::lower_bound(snapshot.hosts, peer, {}, &health::Host::name);
+  return host != snapshot.hosts.end() && host->name == peer && host->lease &&
+         snapshot.now < host->missed_since + 2 * *host->lease;
+}
+
 // Returns whether a problem was left out, because weaver has just started.
 bool add_unreachable(const Snapshot& snapshot, const ipam::AllocatorStatus& ipam, Conditions& out) {
   Conditions found;
   for (const Share& share : shares(ipam, snapshot.mesh.name)) {
-    if (share.known) continue;
+    if (share.known || awaits_expiry(snapshot, share.peer)) continue;
     if (snapshot.uptime < kStartGrace) return true;
     // The nickname is unknown after a restart, until a peer tells us.
     const std::string label =

@@ -222,8 +222,8 @@ void add_route_conditions(const Snapshot& snapshot, Conditions& out) {
     bypassing.push_back(Condition::problem(
         "exit-bypassed"_code,
         "the container " + name +
-            " bypasses the exit host, because its default route is on another Docker network; "
-            "disconnect it from that network, or make that network internal",
+            " bypasses the exit host, because its default route is on another network; "
+            "point that route at the bridge, or make the other Docker network internal",
         name));
   }
   append_some(out, std::move(bypassing), "containers bypass the exit host");

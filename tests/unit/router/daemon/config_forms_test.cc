@@ -29,6 +29,7 @@ const std::vector<Row> kRows{
     {"nickname", "web server 1"},
     {"password", "correct horse", "***"},
     {"password-file", "PASSWORD"},
+    {"join-file", "/etc/weave/token"},
     {"conn-limit", "30"},
     {"extra-port", "443"},
     {"http-proxy", "proxy:3128"},

@@ -1,0 +1,96 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "router/cli/roster_client.h"
+
+#include <algorithm>
+
+#include "base/printable.h"
+
+namespace weft::cli {
+namespace {
+
+constexpr std::chrono::seconds kRosterSpreadTime{3};
+
+}  // namespace
+
+Result<trust::Roster, Failure> read_roster(const Context& context) {
+  const auto answer = SecretClient(context).ask({.target = "/trust/roster"});
+  if (!answer && answer.error().status == kNotFound) {
+    return Failure{"the running weaver is older than this command: restart it", kNotFound};
+  }
+  if (!answer) return answer.error();
+  auto roster = trust::parse_roster(as_bytes(*answer));
+  if (!roster) return Failure{std::string(roster.error().what)};
+  return std::move(*roster);
+}
+
+Result<ConfigState, Failure> roster_state(const Context& context) {
+  return ConfigClient(context, trust::ConfigKind::roster).state();
+}
+
+Result<ConfigState, Failure> change_roster(const Context& context, const std::string& key_file,
+                                           const RosterChange& change) {
+  Signer signer(context, key_file);
+  if (auto done = signer.prepare(); !done) return done.error();
+  const ConfigClient client(context, trust::ConfigKind::roster);
+  const auto before = client.state();
+  if (!before) return before.error();
+  const std::string ahead = before->labels(
+      [&](const HostProgress& host) { return host.applied.number > before->document.number; });
+  if (!ahead.empty())
+    return Failure{"this host lacks the newest invitations and tags; try again, or on: " + ahead};
+  auto roster = read_roster(context);
+  if (!roster) return roster.error();
+  if (auto done = change(*roster, *before, signer); !done) return done.error();
+  const Bytes text = trust::write(*roster);
+  if (text.size() > trust::kConfigTextMax || roster->invitations.size() > trust::kInvitationsMax) {
+    return Failure{
+        "the mesh would have more than 1000 invitations, or 256 KiB of invited and tagged hosts"};
+  }
+  const auto document = client.publish(*before, std::string(as_text(text)), key_file);
+  if (!document) return document.error();
+  auto after = client.await(*document, kRosterSpreadTime);
+  if (!after) return after;
+  for (HostProgress& host : after->hosts)
+    host.supported = host.reads_newest_rules;
+  print_stragglers(context, *after, "tokens and tags");
+  return after;
+}
+
+Result<Tags, Failure> parse_tags(const std::vector<std::string>& words) {
+  Tags out;
+  for (const std::string& word : words) {
+    const std::string_view tag = word.starts_with(kTagPrefix) ? tag_in(word) : word;
+    if (!is_tag_name(tag))
+      return Failure{"'" + printable(word) + "' is invalid: " + std::string(kTagForm)};
+    out.emplace(tag);
+  }
+  if (out.size() > kTagsMax) return Failure{"a host has at most 16 tags"};
+  return out;
+}
+
+std::string host_label(const ConfigState& state, PeerName name) {
+  const auto found = std::ranges::find(state.hosts, name, &HostProgress::name);
+  return found == state.hosts.end() ? name.text() : found->label;
+}
+
+std::vector<std::string> guests_of(const trust::Roster& roster, const ConfigState& state,
+                                   trust::InvitationId id) {
+  std::vector<std::string> out;
+  for (const auto& [name, guest] : roster.hosts) {
+    if (guest.invitation == id) out.push_back(host_label(state, name));
+  }
+  std::ranges::sort(out);
+  return out;
+}
+
+void print_unused_tags(const Context& context, Tags tags) {
+  if (tags.empty()) return;
+  const auto roster = read_roster(context);
+  if (!roster) return;
+  const auto used = trust::hosts_by_tag(roster->hosts);
+  std::erase_if(tags, [&](const std::string& tag) { return used.contains(tag_word(tag)); });
+  if (tags.empty()) return;
+  context.err << "No host has these tags now: " << listed({tags.begin(), tags.end()}) << ".\n";
+}
+
+}  // namespace weft::cli

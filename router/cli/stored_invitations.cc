@@ -1,0 +1,241 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "router/cli/stored_invitations.h"
+
+#include <algorithm>
+#include <array>
+#include <ctime>
+
+#include "base/json/dump.h"
+#include "base/printable.h"
+#include "base/text.h"
+#include "crypto/sodium_rng.h"
+#include "gossip/trust/token.h"
+#include "router/cli/text_table.h"
+
+namespace weft::cli {
+namespace {
+
+constexpr std::size_t kHourSeconds = 3600, kDaySeconds = 24 * kHourSeconds;
+constexpr std::size_t kValidSecondsMax = 3650 * kDaySeconds;
+
+std::uint64_t unix_time_now() {
+  return static_cast<std::uint64_t>(std::time(nullptr));
+}
+
+std::string utc_text(std::uint64_t seconds) {
+  const auto time = static_cast<std::time_t>(seconds);
+  std::tm utc{};
+  ::gmtime_r(&time, &utc);
+  std::array<char, 32> text{};
+  return {text.data(), std::strftime(text.data(), text.size(), "%Y-%m-%dT%H:%M:%SZ", &utc)};
+}
+
+std::string id_text(const trust::Invitation& invitation) {
+  return trust::invitation_text(trust::invitation_id(invitation.ticket));
+}
+
+Result<trust::Invitation, Failure> new_invitation(const InviteOptions& options) {
+  auto tags = parse_tags(options.tags);
+  if (!tags) return tags.error();
+  const std::size_t valid = options.seconds.value_or(options.reusable ? kDaySeconds : kHourSeconds);
+  const std::size_t lease = options.lease_seconds.value_or(kHourSeconds);
+  if (valid > kValidSecondsMax) return Failure{"--for must be at most 3650d"};
+  if (lease < trust::kLeaseSecondsMin || lease > kValidSecondsMax)
+    return Failure{"--lease must be from 20s to 3650d"};
+  return trust::Invitation{
+      .expires = unix_time_now() + valid,
+      .lease_seconds = options.ephemeral ? static_cast<std::uint32_t>(lease) : 0,
+      .tags = std::move(*tags)};
+}
+
+struct NewInvitation {
+  trust::Invitation stored;
+  trust::Token token{};
+};
+
+Result<void, Failure> make_replacement(const HostProgress& host, trust::Roster& roster,
+                                       Signer& signer, NewInvitation& out) {
+  if (host.online) return Failure{host.label + " is still reachable; shut it down first"};
+  const trust::MemberList& members = signer.document().member_list;
+  if (!members.contains(host.name))
+    return Failure{host.label + " is not a permanent member with a host key"};
+  // Only the newest token for a host works.
+  for (trust::Invitation& other : roster.invitations)
+    other.cancelled = other.cancelled || other.replaces == host.name;
+  out.stored.replaces = out.token.replaces = host.name;
+  out.stored.replaced_key = members.at(host.name);
+  if (roster.hosts.contains(host.name)) out.stored.tags = roster.hosts.at(host.name).tags;
+  out.token.retirement = trust::revocation(out.stored.replaced_key, signer.admin()).signature;
+  if (host.label != host.name.text() && trust::is_plain_option(host.label)) {
+    out.token.options["nickname"] = host.label;
+  }
+  return {};
+}
+
+void print_invitation_advice(const Context& context, const InviteOptions& options,
+                             const SecretProgress& progress, const ConfigState& state) {
+  if (options.reusable) {
+    context.err << "On each new host, run: weave join TOKEN, or weave join --file FILE\n";
+  } else {
+    context.err << "It works once. On the new host, run: weave join TOKEN\n";
+    if (options.address.empty()) {
+      context.err << "The members dial it at the old host's address. If they cannot, add @HOST to "
+                     "the token, "
+                     "with a member that it can dial.\n";
+    }
+  }
+  const bool invite_only = progress.join_policy == "invited";
+  const std::string older =
+      state.labels([](const HostProgress& host) { return host.online && !host.supported; });
+  if (!older.empty()) {
+    context.err << "Upgrade these hosts first, because they cannot admit the new host"
+                << (invite_only ? ", and refuse its connections: " : ": ") << older << ".\n";
+  }
+  if (invite_only) return;
+  context.err << "Warning: under the join policy " << progress.join_policy << ", "
+              << (options.reusable ? "a host that has joined" : "the old host")
+              << " can return with the password under another name. To prevent that, run: weave "
+                 "secret join-policy invited\n";
+}
+
+void print_cancelled(const Context& context, const std::string& id,
+                     const std::vector<std::string>& guests) {
+  context.err << "Cancelled the invitation " << id << ".";
+  if (!guests.empty()) {
+    context.err << " These hosts joined with it, and stay: " << join(guests, ", ")
+                << ". Remove any with weave revoke.";
+  }
+  context.err << "\n";
+}
+
+std::string invitation_state(const trust::Invitation& one, bool has_guests) {
+  if (one.replaces.known() && has_guests) return "used";
+  if (unix_time_now() >= one.expires) return "expired";
+  return one.cancelled ? "cancelled" : "open";
+}
+
+}  // namespace
+
+ExitCode store_invitation(const Context& context, const InviteOptions& options,
+                          const std::string& address) {
+  auto invitation = new_invitation(options);
+  if (!invitation) return context.fail(invitation.error());
+  NewInvitation made{.stored = std::move(*invitation)};
+  trust::Token& token = made.token;
+  crypto::SodiumRng().fill(token.ticket_seed);
+  made.stored.ticket = token.ticket().public_key();
+  const auto add = [&](trust::Roster& roster, const ConfigState& state,
+                       Signer& signer) -> Result<void, Failure> {
+    if (signer.document().secrets.size() >= trust::kSecretsMax) {
+      return Failure{"too many passwords are accepted: run weave secret finish first"};
+    }
+    if (!options.reusable) {
+      const auto host = state.find_host(options.replace);
+      if (!host) return host.error();
+      if (auto done = make_replacement(*host, roster, signer, made); !done) return done;
+    }
+    const auto closed = std::ranges::find_if(roster.invitations, &trust::Invitation::cancelled);
+    if (roster.invitations.size() >= trust::kInvitationsMax && closed != roster.invitations.end()) {
+      roster.invitations.erase(closed);
+    }
+    roster.invitations.push_back(made.stored);
+    return {};
+  };
+  const auto state = change_roster(context, options.key_file, add);
+  if (!state) return context.fail(state.error());
+  const auto progress = SecretClient(context).progress();
+  if (!progress) return context.fail(progress.error());
+  token.admin = state->document.admin;
+  token.expires = made.stored.expires;
+  token.members_number = progress->document;
+  token.roster_number = state->document.number;
+  token.options.insert(progress->options.begin(), progress->options.end());
+  const std::string line = trust::token_text(token) + (address.empty() ? "" : "@" + address);
+  const nlohmann::ordered_json json{
+      {"ID", id_text(made.stored)}, {"Token", line}, {"Expires", utc_text(token.expires)}};
+  context.out << (context.json ? dump_json(json, 4) : line) << std::endl;
+  context.err << "The invitation " << id_text(made.stored) << " is valid until "
+              << utc_text(token.expires) << ". Keep its token secret; it is not shown again.\n";
+  print_invitation_advice(context, options, *progress, *state);
+  return ExitCode::done;
+}
+
+ExitCode list_invitations(const Context& context) {
+  const auto roster = read_roster(context);
+  if (!roster) return context.fail(roster.error());
+  const auto state = roster_state(context);
+  if (!state) return context.fail(state.error());
+  std::vector<Row> rows{{"ID", "STATE", "EXPIRES", "KIND", "TAGS", "HOSTS"}};
+  nlohmann::ordered_json all = nlohmann::ordered_json::array();
+  for (const trust::Invitation& one : roster->invitations) {
+    const auto guests = guests_of(*roster, *state, trust::invitation_id(one.ticket));
+    const std::vector<std::string> tags(one.tags.begin(), one.tags.end());
+    const std::string word = invitation_state(one, !guests.empty());
+    std::string kind = one.lease_seconds == 0 ? "reusable" : "ephemeral";
+    if (one.replaces.known()) kind = "replace:" + host_label(*state, one.replaces);
+    rows.push_back({id_text(one), word, utc_text(one.expires), kind,
+                    tags.empty() ? "-" : join(tags, ","), guests.empty() ? "-" : listed(guests)});
+    all.push_back({{"ID", id_text(one)},
+                   {"State", word},
+                   {"Expires", utc_text(one.expires)},
+                   {"LeaseSeconds", one.lease_seconds},
+                   {"Replaces", one.replaces.known() ? one.replaces.text() : ""},
+                   {"Tags", tags},
+                   {"Hosts", guests}});
+  }
+  if (context.json) {
+    context.out << dump_json(all, 4) << "\n";
+  } else if (all.empty()) {
+    context.err << "No stored invitations. Make one with: weave invite --reusable\n";
+  } else {
+    context.out << text_table(rows, "");
+  }
+  return ExitCode::done;
+}
+
+ExitCode cancel_invitation(const Context& context, const InviteOptions& options) {
+  std::vector<std::string> guests;
+  const auto cancel = [&](trust::Roster& roster, const ConfigState& state,
+                          Signer&) -> Result<void, Failure> {
+    const auto found = std::ranges::find(roster.invitations, options.cancel, id_text);
+    // The argument is not repeated, because it may be a token.
+    if (found == roster.invitations.end())
+      return Failure{"no invitation has that ID; see weave invite --list"};
+    found->cancelled = true;
+    guests = guests_of(roster, state, trust::invitation_id(found->ticket));
+    return {};
+  };
+  if (const auto done = change_roster(context, options.key_file, cancel); !done)
+    return context.fail(done.error());
+  print_cancelled(context, options.cancel, guests);
+  return context.json ? list_invitations(context) : ExitCode::done;
+}
+
+Result<void, Failure> prepare_revocation(const Context& context, const std::string& key_file,
+                                         PeerName host) {
+  trust::InvitationId cancelled = 0;
+  std::vector<std::string> guests;
+  const auto change = [&](trust::Roster& roster, const ConfigState& state,
+                          Signer&) -> Result<void, Failure> {
+    const auto entry = roster.hosts.extract(host);
+    for (trust::Invitation& one : roster.invitations) {
+      if (!entry || trust::invitation_id(one.ticket) != entry.mapped().invitation || one.cancelled)
+        continue;
+      one.cancelled = true;
+      cancelled = entry.mapped().invitation;
+      guests = guests_of(roster, state, cancelled);
+    }
+    const PeerName self = std::ranges::find_if(state.hosts, &HostProgress::self)->name;
+    for (auto& [name, guest] : roster.hosts) {
+      if (guest.lease.keeper == host) guest.lease.keeper = self;
+      std::erase(guest.lease.witnesses, host);
+      std::erase(guest.lease.witnesses, guest.lease.keeper);
+    }
+    return {};
+  };
+  if (const auto done = change_roster(context, key_file, change); !done) return done.error();
+  if (cancelled != 0) print_cancelled(context, trust::invitation_text(cancelled), guests);
+  return {};
+}
+
+}  // namespace weft::cli

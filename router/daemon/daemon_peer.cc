@@ -1,0 +1,108 @@
+// SPDX-License-Identifier: Apache-2.0
+// The part of Daemon that configures the peer, and tells it what only the daemon knows.
+#include <algorithm>
+#include <utility>
+
+#include "router/daemon/control/log.h"
+#include "router/daemon/daemon.h"
+#include "router/daemon/options/mesh_options.h"
+
+namespace weft::daemon {
+
+peer::PeerConfig Daemon::peer_config() {
+  const PeerUid uid{rng_.next() | 1};  // 0 would mean "unknown"
+  peer::PeerConfig config{.node = {.name = identity_.name,
+                                   .nickname = options_.nickname,
+                                   .uid = uid,
+                                   .secrets = options_.passwords,
+                                   .newest_forms = options_.newest_password_forms,
+                                   .port = options_.port,
+                                   .conn_limit = options_.conn_limit,
+                                   .partial_mesh = !options_.conn_limit_given,
+                                   .discovery = options_.discovery,
+                                   .trusted_subnets = options_.trusted_subnets,
+                                   .overlays = overlays_,
+                                   .short_id = kernel_.path && kernel_.path->held()
+                                                   ? std::optional(kernel_.path->held()->own)
+                                                   : std::nullopt},
+                          .allocator = std::nullopt,
+                          .nicknames = stored_.nicknames};
+  config.address_book = stored_.address_book;
+  config.documents = stored_.documents;
+  config.node.pods6 = mapping_of(options_).prefix();
+  config.node.families = families();
+  config.node.extra_port = options_.extra_port;
+  config.node.http_proxy = options_.http_proxy.has_value();
+  config.node.answers_ping = true;
+  config.node.options = mesh_options(options_);
+  config.node.guest_checks = {.wall = [this] { return loop_.wall_offset(); },
+                              .is_reserved = std::bind_front(&Daemon::is_nickname_reserved, this)};
+  config.suspended = time_suspended;
+  // Names of before --no-dns are removed at the start: nobody would keep them up.
+  if (options_.dns.names || !stored_.names.empty())
+    config.names = {.wall = loop_.wall_offset(), .stored = stored_.names};
+  if (encrypts()) {
+    config.node.host_key = host_key();
+    config.node.trust = stored_.trust;
+    config.node.pairs = edges_.tap && !allowed_aeads(options_).empty();
+    config.node.direct_paths = edges_.direct_port != 0;
+  }
+  if (options_.ipam) {
+    config.allocator = ipam::AllocatorConfig{.name = identity_.name,
+                                             .uid = uid,
+                                             .nickname = options_.nickname,
+                                             .universe = options_.ipam->range,
+                                             .default_subnet = options_.ipam->default_subnet,
+                                             .init = options_.ipam->init,
+                                             .wall = loop_.wall_offset()};
+  }
+  return config;
+}
+
+// Other hosts know us by this key, so it is made once. If the disk refuses it, we still join the
+// mesh: the key is held in memory, and stored when that is possible.
+crypto::HostKeyPair Daemon::host_key() {
+  auto stored = store_->host_key();
+  if (stored && *stored) return std::move(**stored);
+  if (!stored) {
+    log(LogLevel::warning, "store",
+        store_->path() + ": " + to_string(stored.error()) + "; generating a new host key");
+  }
+  auto key = crypto::HostKeyPair::generate(rng_);
+  const auto copy =
+      std::make_shared<crypto::HostKeyPair>(crypto::HostKeyPair::from_seed(key.seed().clone()));
+  const auto write = [copy](Store& store) {
+    return store.set_host_key(*copy);
+  };
+  if (const Result<> written = write(*store_); !written) {
+    log(LogLevel::warning, "store",
+        store_->path() + ": " + to_string(written.error()) +
+            "; the host key is held in memory until it can be stored");
+    state_.set(StateWriter::Setting::host_key, write);
+  }
+  return key;
+}
+
+bool Daemon::is_nickname_reserved(PeerName guest, const std::string& wanted) const {
+  return std::ranges::any_of(health_->table().hosts(), [&](const auto& entry) {
+    const health::Host& host = entry.second;
+    return host.name != guest && host.nickname == wanted && host.permanent() &&
+           !(host.health && host.health->leaving) && !health_->table().has_departed(host.name) &&
+           !peer_->node().members().guests().is_ephemeral(host.name);
+  });
+}
+
+void Daemon::keep_neighbors() {
+  engine_->with_peer([this](TimePoint now, auto& out) {
+    peer_->find_lan_neighbors(now, out);
+    const auto& reports = peer_->config_news().reports();
+    if (std::ranges::none_of(reports,
+                             [](const auto& one) { return one.second.stale_since.has_value(); }))
+      return;
+    for (const dataplane::RelayedPeer& relayed : dataplane_->relayed()) {
+      if (relayed.direct) peer_->on_direct_path(now, relayed.peer);
+    }
+  });
+}
+
+}  // namespace weft::daemon

@@ -1,0 +1,70 @@
+// SPDX-License-Identifier: Apache-2.0
+// The leases of ephemeral hosts, as their holder, keeper or witness sees them.
+//
+// A holder uses its addresses for half the lease from the moment at which it asked, if its keeper
+// or all its witnesses grant that. It expires when the keeper and one witness have granted nothing
+// for the whole lease, and only the keeper reclaims its addresses. Only durations are compared, and
+// nothing is stored: after a start, a holder has no lease, and the others wait a whole one.
+// docs/wire/invitations.md.
+#pragma once
+
+#include <functional>
+#include <map>
+#include <optional>
+#include <utility>
+#include <vector>
+
+#include "base/time_point.h"
+#include "gossip/trust/guests.h"
+
+namespace weft::peer {
+
+struct LeaseMessage {
+  enum class Kind : std::uint8_t { renew = 1, granted = 2, propose_expiry = 3 };
+  Kind kind = Kind::renew;
+  PeerName holder;
+  PeerUid run{};
+  TimePoint asked_at{};  // by the holder's clock
+};
+Bytes write(const LeaseMessage& message);
+std::optional<LeaseMessage> parse_lease_message(ByteView in);
+
+class Leases {
+ public:
+  // How long the machine has been suspended, which the monotonic clock leaves out.
+  using Suspended = std::function<Duration()>;
+  struct Effects {
+    std::vector<std::pair<PeerName, LeaseMessage>> send;
+    std::vector<PeerName> expire;
+  };
+
+  // `guests` outlives this.
+  Leases(PeerName self, PeerUid run, const trust::Guests& guests, Suspended suspended)
+      : self_(self), run_(run), guests_(guests), suspended_(std::move(suspended)) {}
+
+  void on_guests_change(TimePoint now);
+  void on_message(TimePoint now, PeerName from, const LeaseMessage& message, Effects& out);
+  void on_deadline(TimePoint now, Effects& out);
+  std::optional<TimePoint> next_deadline() const { return deadline_; }
+
+  // This host is ephemeral, and must not use its addresses now.
+  bool has_lapsed(TimePoint now) const;
+  bool may_reclaim(TimePoint now, PeerName holder) const;
+
+ private:
+  TimePoint elapsed(TimePoint now) const { return suspended_ ? now + suspended_() : now; }
+  bool is_overdue(TimePoint now, PeerName holder, const trust::Lease& lease) const;
+  void renew(TimePoint now, const trust::Lease& lease, Effects& out);
+
+  PeerName self_;
+  PeerUid run_;
+  const trust::Guests& guests_;
+  Suspended suspended_;
+  bool was_ephemeral_ = false;
+  std::optional<TimePoint> started_, deadline_;
+  TimePoint renew_at_{};
+  std::map<PeerName, TimePoint> received_;  // by grantor: when we asked for its last grant
+  std::map<PeerName, TimePoint> granted_;   // by holder: our last grant, or when we learned of it
+};
+
+}  // namespace weft::peer
