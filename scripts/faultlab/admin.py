@@ -7,7 +7,7 @@ import time
 
 from . import network
 from .containers import DEFAULT_SUBNET
-from .deployment import Line
+from .deployment import TAG, Line
 from .machine import ADMIN_KEY, CommandFailed, Machine
 from .mesh import Mesh
 from .world import Host, World
@@ -16,6 +16,7 @@ PASSWORD_FILE = "/var/lib/password"
 RANGE6 = "fd10:32::/64"
 EXTRA_PORT = 443
 FIXED_NAMES = 100  # enough for gossip messages that fill a TCP segment
+VISITOR = "h10"
 GONE_SECONDS = 60  # until all have noticed that a host is off
 
 
@@ -58,8 +59,32 @@ class Admin:
 
     def _join(self, one: Line, world: World) -> None:
         host = world.hosts[one.words[0]]
-        self._enroll(world, host)
+        self._enroll(world, host, *["--reusable", "--tag", TAG] * host.tagged)
         self._finish_installation(world, host)
+
+    def _visitor(self, one: Line, world: World) -> None:
+        host = Host(VISITOR, 0, "public", hub=one.words[0])
+        self._mesh.add_idle_machine(world, host)
+        machine = self._mesh.machines[VISITOR]
+        machine.configure(f'nickname = "visitor{len(world.done)}"')
+        self._enroll(world, host, "--reusable", "--ephemeral", "--lease", "20s")
+        machine.weave("expose")
+        self._mesh.network.unplug(world, host)
+        machine.power_off()
+        shutil.rmtree(machine.disk)
+
+    def _replace(self, one: Line, world: World) -> None:
+        host = world.hosts[one.words[0]]
+        self._lose(world, host)
+        self._mesh.power_on(world, host)
+        self._enroll(world, host, "--replace", self._mesh.machines[host.name].peer_name)
+        self._finish_installation(world, host)
+
+    def _tag(self, one: Line, _: World) -> None:
+        self._signer().sign("tag", "add", one.words[0], TAG)
+
+    def _untag(self, one: Line, _: World) -> None:
+        self._signer().sign("tag", "remove", one.words[0], TAG)
 
     def _crowd(self, _: Line, world: World) -> None:
         network.check_neighbor_table(len(world.hosts) + world.crowd_size)
@@ -68,14 +93,18 @@ class Admin:
             self._enroll(world, host)
             self._mesh.machines[host.name].learn_peer_name()
 
-    def _enroll(self, world: World, host: Host) -> None:
+    def _enroll(self, world: World, host: Host, *stored: str) -> None:
+        """`stored`: the options of a stored invitation."""
         machine = self._configure(world, host)
         address = network.uplink_address(world, world.hosts[host.hub])
         proxy = ""
         if host.kind == "proxy":
             address += f":{EXTRA_PORT}"
             proxy = f"http://{network.site_address(host, 1)}:{network.PROXY_PORT}"
-        if world.password_file:
+        if stored:
+            machine.must("weave", "join", *["--http-proxy", proxy] * bool(proxy), "-",
+                         stdin=self._signer().sign("invite", "--address", address, *stored))
+        elif world.password_file:
             machine.must("sh", "-c", f"umask 077; cat > {PASSWORD_FILE}",
                          stdin=self._signer().sign("secret", "show") + "\n")
             machine.configure(f'password-file = "{PASSWORD_FILE}"', f'peers = ["{address}"]',
@@ -122,7 +151,14 @@ class Admin:
 
     def _reinstall(self, one: Line, world: World) -> None:
         """As install.md has it under "Replace a host or recover from a lost disk"."""
-        mesh, host = self._mesh, world.hosts[one.words[0]]
+        host = world.hosts[one.words[0]]
+        self._lose(world, host)
+        self._mesh.machines["h1"].weave("rmpeer", self._mesh.machines[host.name].peer_name)
+        self._mesh.power_on(world, host)
+        self._join(one, world)
+
+    def _lose(self, world: World, host: Host) -> None:
+        mesh = self._mesh
         mesh.power_off(world, host)
         del mesh.known[host.name]
         mesh.update_probes(world)
@@ -131,9 +167,6 @@ class Admin:
         first, old_name = mesh.machines["h1"], mesh.machines[host.name].peer_name
         while time.monotonic() < end and old_name in first.weave("status", "peers"):
             time.sleep(1)
-        first.weave("rmpeer", old_name)
-        mesh.power_on(world, host)
-        self._join(one, world)
 
     def _route(self, one: Line, _: World) -> None:
         self._signer(one.value("by", "h1")).sign(

@@ -13,10 +13,12 @@ PORT_MAX = 65535
 LIST_MAX = 64  # access-rules.md: of a rule's sources, targets and ports each
 SOFTWARE = ("rp-filter", "forward-drop", "br-netfilter", "connmark", "tproxy", "docker",
             "docker-first")
+TAG = "tag:edge"
 _HOST = r"h[1-7]"
 _PREFIX = r"192\.168\.(?:[1-3]\.0/24|0\.0/16)"
 _NAME = r"(?!(?:tcp|udp|sctp|icmp)(?![a-z-]))[a-z][a-z-]{1,20}"
-_END = rf"(?:\*|(?:\*|{_NAME})?@{_HOST}|{_NAME}|{_PREFIX}|0\.0\.0\.0/0|net:internet)"
+_END = (rf"(?:\*|(?:\*|{_NAME})?@(?:{_HOST}|{TAG})|"
+        rf"{_NAME}|{_PREFIX}|0\.0\.0\.0/0|net:internet)")
 _PORTS = r"(?:tcp|udp)(?:/\d{1,9}(?:[-,]\d{1,9})?)?"
 _RULE = rf"{_END}(?:,{_END})* -> {_END}(?:,{_END})*(?: {_PORTS})*"
 
@@ -57,7 +59,11 @@ LAYOUT = {
 }
 ADMIN = {
     "init": "h1 [password-file] [ipv6]",
-    "join": "HOST HOST",
+    "join": "HOST HOST [token]",
+    "visitor": "HOST",
+    "replace": "HOST",
+    "tag": "HOST",
+    "untag": "HOST",
     "crowd": "COUNT",
     "join-policy": "POLICY",
     "password": "",
@@ -229,7 +235,7 @@ def options_of(one: Line) -> set[str]:
     if one.kind in ("wait", "repair"):
         return set()
     if one.kind == "join":
-        return {"second-hub"} if one.words[1] != "h1" else set()
+        return {*one.words[2:], *["second-hub"] * (one.words[1] != "h1")}
     details = {
         **{flag: flag in one.words for flag in (
             "drops-icmp", "password-file", "ipv6", "no-masquerade", "enforce", "audit")},
@@ -244,5 +250,5 @@ def options_of(one: Line) -> set[str]:
 OPTIONS = frozenset({
     *SYNTAX, *SOFTWARE, "nat", "symmetric-nat", "no-udp-site", "proxy", "attach", "subnet",
     "second-hub", "drops-icmp", "password-file", "ipv6", "no-masquerade", "enforce", "audit",
-    "route-back", "second-admin", "two-gateways", "nested",
+    "route-back", "second-admin", "two-gateways", "nested", "token",
 } - {"site", "software", "container", "wait", "join", "init"})

@@ -11,6 +11,7 @@ from . import shim, software
 from .deployment import Line
 from .machine import Machine
 from .mesh import Mesh
+from .network import GATEWAY
 from .world import Host, World
 
 OF_THE_SHIM = ("stalled-disk", "full-disk", "clock-jump")
@@ -69,6 +70,10 @@ def _change_host_network(mesh: Mesh, one: Line, world: World, host: Host) -> Non
     if kind in ("lost-uplink", "new-address"):
         mesh.note_public_address(world, host)
         mesh.network.configure_uplink(world, host, ns)
+        mesh.before_weft[host.name] |= {
+            row for row in software.state_of(ns)
+            if row.startswith("eth0 ") or " dev eth0" in row and "proto kernel" in row
+            or row.startswith(f"default via {GATEWAY} dev eth0")}
     elif kind == "unplug":
         netns.ip(ns, f"link set lan{one.words[-1]} {'up' if one.kind == 'repair' else 'down'}")
     elif kind == "vpn":

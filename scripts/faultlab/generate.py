@@ -26,7 +26,7 @@ STEPS = {
     "unplug": 7, "deleted-ip-rules": 3, "stalled-proxy": 8, "docker-restart": 6, "docker-prune": 6,
     "vpn": 3, "upgrade": 8, "join": 8, "password": 2, "revoke": 2, "reinstall": 3, "container": 1,
     "remove": 1, "reuse": 4, "rules": 7, "unrules": 1, "route": 4, "unroute": 1, "exit": 1,
-    "unexit": 1, "pause": 4,
+    "unexit": 1, "pause": 4, "visitor": 4, "replace": 5, "tag": 3, "untag": 5,
 }
 
 
@@ -116,7 +116,8 @@ class _Generator:
             yield f"join-policy {dice.choice(('secret', 'invited'))}"
         is_late = len(hosts) > 3 and not self._world.hosts[hosts[-1]].software and self._chance(0.2)
         for host in hosts[1:len(hosts) - is_late]:
-            if not (self._chance(0.3) and self._add(f"join {host} h2")):
+            hub = "h2" if self._chance(0.3) else "h1"
+            if not self._add(f"join {host} {hub} {self._flag(0.4, 'token')}"):
                 yield f"join {host} h1"
         members = self._world.members()
         has_subnet = self._chance(0.2, "subnet")
@@ -173,6 +174,8 @@ class _Generator:
 
         def end() -> str:
             host, name = dice.choice(world.members()), dice.choice(NAMES)
+            if is_current and self._chance(0.5, "tag"):
+                host = deployment.TAG
             internet = "net:internet" if is_current and name == NAMES[0] else "0.0.0.0/0"
             return dice.choice((*NAMES, *NAMES, "*", f"{name}@{host}", f"*@{host}", f"@{host}",
                                 internet, *(lan.prefix for lan in world.lans.values())))
@@ -207,7 +210,7 @@ class _Generator:
             "container": lambda: self._container(host),
             "remove": lambda: f"remove {slot}",
             "reuse": lambda: f"reuse {slot} {dice.choice((*NAMES, 'guest', 'guest'))}",
-            "join": lambda: f"join {[*world.hosts][-1]} h1",
+            "join": lambda: f"join {[*world.hosts][-1]} h1 {self._flag(0.5, 'token')}",
             "unplug": lambda: f"unplug {host} {dice.randint(1, 2)}",
             "udp-one-way": lambda: f"{kind} {host} {dice.choice(members)}",
             "udp-both-ways": lambda: f"{kind} {host} {dice.choice(members)}",

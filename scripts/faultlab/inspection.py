@@ -19,7 +19,8 @@ DESCRIPTORS_MORE_MAX = 32
 RESIDENT_KB_MORE_MAX = 20_000
 SAMPLES = 5  # the lowest of so many counts, since a request holds descriptors for a moment
 POLICY_TESTS_MAX = 12
-RESTARTS = ("join", "kill", "power-off", "reboot", "restart", "upgrade", "reinstall", "revoke")
+RESTARTS = ("join", "kill", "power-off", "reboot", "restart", "upgrade", "reinstall", "revoke",
+            "replace")
 
 
 class Inspector:

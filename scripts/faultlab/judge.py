@@ -131,11 +131,14 @@ class Judge:
             # A datagram is repeated unchanged, so it may have left at any time until it arrived.
             if any(self._timeline.follows(kinds, hosts, seen.sent, seen.at, seconds)
                    for kinds, seconds in ((("flushed-rules",), FLUSH_SECONDS),
-                                          (("join", "reinstall"), 0))):
+                                          (("join", "reinstall", "replace"), 0))):
                 return
             is_leak = probe.target == "internet" and self._is_own_uplink(probe, seen.source)
             # access-rules.md: a host enforces its stored rules until it reconnects.
             if not is_leak and self._timeline.resumes_with_old_rules(hosts, seen.at):
+                return
+            if not is_leak and self._timeline.resumes_a_paused_host(seen.at) and any(
+                    one.cut_off for one in verdicts):
                 return
             self._violate("leak" if is_leak else "cut" if probe.lasts else "deny", probe,
                           f"it arrived from {seen.source or 'the server'}, but "
@@ -191,7 +194,9 @@ class Judge:
                        if {probe.source, probe.target} <= {*self._timeline.world.members()}
                        # A flow that is no longer probed has never had the chance to recover.
                        and now - self._latest[probe].end < PATIENCE_SECONDS
-                       and now - since > HEAL_SECONDS and self._timeline.verdict(probe).cut_off})
+                       and now - since > HEAL_SECONDS and all(
+                           one.cut_off
+                           for one in self._timeline.verdicts(probe, now - HEAL_SECONDS, now))})
 
     def _violate(self, invariant: str, probe: Probe, text: str, verdicts: list[Verdict]) -> None:
         world = self._timeline.world

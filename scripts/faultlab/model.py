@@ -10,11 +10,12 @@ import dataclasses
 import ipaddress
 from collections.abc import Sequence
 
+from .deployment import TAG
 from .world import NO_UPLINK, Lan, Route, Routes, Rules, World, nickname
 
 OUTSIDE_NAME = "www.example.org"
 NO_RULE = "no rule allows it"
-DIRECT_PATH = "direct-paths.md: without a relay, a direct path lasts some minutes"
+DIRECT_PATH = "direct-paths.md: without a relay, only an existing direct path goes on"
 FEW_LINKS = "gossip.md promises no second relay at a connection limit"
 ROUTE_BACK = "routes.md: the route back must lead to the gateway in use"
 NEEDS_ROUTE = "access-rules.md: another host's LAN needs a subnet route"
@@ -283,7 +284,11 @@ def _matches(world: World, rules: Rules, pattern: str, endpoint: str) -> bool:
         return ipaddress.IPv4Network(world.lans[endpoint].prefix).subnet_of(
             ipaddress.IPv4Network(pattern))
     name, _, host = pattern.partition("@")
-    if host and world.hosts[host].identity not in rules.bound:
+    if host == TAG:
+        host = host_of(world, endpoint)
+        if not host or not world.hosts[host].tagged:
+            return False
+    elif host and world.hosts[host].identity not in rules.bound:
         return False
     if not name:
         return endpoint == host

@@ -162,8 +162,9 @@ class _Run:
             self._await_host_lists()
 
     def _await_host_lists(self) -> None:
-        is_large = self._timeline.world.crowd_size > 40
-        end = time.monotonic() + HOST_LIST_SECONDS * (2 if is_large else 1)
+        world = self._timeline.world
+        is_slow = world.crowd_size > 40 or any(one.kind == "visitor" for one in world.done)
+        end = time.monotonic() + HOST_LIST_SECONDS * (2 if is_slow else 1)
         while (wrong := self._inspector.wrong_host_lists()) and time.monotonic() < end:
             self._sleep_until(time.monotonic() + 1)
         for host, text in wrong.items():

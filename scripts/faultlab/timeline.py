@@ -16,12 +16,12 @@ CHANGE_SECONDS = 5  # access-rules.md: removing a line cuts its connections
 FLUSH_SECONDS = 1  # access-rules.md: flushed tables return
 # These change what is allowed or where it goes, but no path.
 CHANGES = ("rules", "unrules", "route", "unroute", "exit", "unexit", "container", "remove", "reuse",
-           "vpn", "flushed-rules", "deleted-ip-rules")
+           "vpn", "flushed-rules", "deleted-ip-rules", "tag", "untag")
 JOINS = ("init", "join", "crowd")
 HARMLESS = ("wait", "password", "join-policy", *deployment.LAYOUT)
 # A connection that stays allowed, and keeps its addresses, must outlive these.
 KEEP_FLOWS = (*HARMLESS, "rules", "unrules", "container", "remove", "reuse", "restart", "upgrade",
-              "join", "crowd", "revoke", "clock-jump")
+              "join", "crowd", "revoke", "clock-jump", "tag", "untag")
 
 
 @dataclasses.dataclass(eq=False)
@@ -118,6 +118,11 @@ class Timeline:
         return any(step.line.kind == "repair" and step.begin <= at <= step.end + CHANGE_SECONDS
                    and step.worlds[0].hosts[host].rules != step.worlds[-1].hosts[host].rules
                    for step in self.steps for host in hosts)
+
+    def resumes_a_paused_host(self, at: float) -> bool:
+        """It then delivers what has waited in its sockets."""
+        return any(step.line.kind == "repair" and step.line.subject.kind == "pause"
+                   and step.begin <= at <= step.end + FLUSH_SECONDS for step in self.steps)
 
     def may_break(self, probe: Probe, opened: float) -> bool:
         """Whether anything since then has excused the loss of a connection."""

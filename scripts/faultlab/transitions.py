@@ -29,7 +29,7 @@ def apply(before: World, one: Line) -> World:
             _need(world.hosts[name].member or one.kind in (*deployment.LAYOUT, "init", "join"),
                   f"{name} is not a member")
     if world.conn_limit and one.kind in deployment.ADMIN:
-        _need(one.kind not in ("revoke", "reinstall") and world.is_whole(),
+        _need(one.kind not in ("revoke", "reinstall", "replace", "visitor") and world.is_whole(),
               "at a connection limit, the mesh may be split while a host is missing")
     _HANDLERS.get(one.kind, _fault)(world, one)
     world.done.append(one)
@@ -154,7 +154,33 @@ def _join(world: World, one: Line) -> None:
     _need(not host.member and not host.revoked, f"{host.name} has joined already")
     _need(hub.member and hub.kind == "public", f"{hub.name} must be a public member")
     _need_able_to_join(world, host)
-    host.member, host.hub = True, hub.name
+    host.member, host.hub, host.tagged = True, hub.name, "token" in one.words
+    if host.tagged:
+        _need_tokens(world)
+
+
+def _need_tokens(world: World) -> None:
+    _need_calm(world)
+    _need(not any(host.released for host in world.hosts.values()), "the release has no tokens")
+
+
+def _visitor(world: World, one: Line) -> None:
+    _need_tokens(world)
+    _need(world.is_public(one.words[0]), "it must join through a public host")
+
+
+def _replace(world: World, one: Line) -> None:
+    _need_tokens(world)
+    _need(one.words[0] != "h1", "h1 has the admin key")
+    _need("docker" not in world.hosts[one.words[0]].software, "it runs Docker")
+    _need(not any(other.value("by") for other in world.done), "there is a second administrator")
+
+
+def _tag(world: World, one: Line) -> None:
+    _need_tokens(world)
+    host = world.hosts[one.words[0]]
+    _need(host.tagged == (one.kind == "untag"), "that would change nothing")
+    host.tagged = not host.tagged
 
 
 def _crowd(world: World, one: Line) -> None:
@@ -200,7 +226,10 @@ def _reinstall(world: World, one: Line) -> None:
     _need_replaceable(world, host)
     _need(not any(other.value("by") for other in world.done), "there is a second administrator")
     _need_able_to_join(world, host)
+    _need(not any(other.kind == "visitor" for other in world.done),
+          "an ephemeral host may need it in order to expire")
     host.installation += 1
+    host.tagged = False
 
 
 def _sign_routes(world: World, one: Line, prefix: str, added: Route | None) -> None:
@@ -253,7 +282,8 @@ def _rules(world: World, one: Line) -> None:
         _need(all(old.content.mode != "none" for old in admin.rules), "there are no rules")
         rules = Rules()
     else:
-        named = sorted({part[:2] for part in str(one).split("@")[1:]})
+        named = sorted({part[:2] for part in str(one).split("@")[1:]
+                        if not part.startswith(deployment.TAG)})
         _need(all(name in world.hosts for name in named), "a rule names an unknown host")
         rules = Rules(one.words[0], tuple(one.rules),
                       frozenset(_identities(world, admin.name, named)))
@@ -336,5 +366,6 @@ _HANDLERS: dict[str, Callable[[World, Line], None]] = {
     "unroute": lambda world, one: _sign_routes(world, one, one.words[0], None),
     "unexit": lambda world, one: _sign_routes(world, one, "default", None),
     "conn-limit": _conn_limit, "crowd": _crowd,
+    "visitor": _visitor, "replace": _replace, "tag": _tag, "untag": _tag,
     "container": _container, "remove": _remove, "reuse": _remove, "repair": _repair,
 }

@@ -50,6 +50,7 @@ class Host:
     hub: str = ""  # through which it joined
     member: bool = False
     revoked: bool = False
+    tagged: bool = False
     installation: int = 0
     passwords: int = 0  # changes that it has received
     # More than one after changes on both sides of a partition: any of them may win.
@@ -166,6 +167,9 @@ class World:
 
     def _dials(self, source: str, target: str) -> bool:
         """Hosts remember and discover addresses, but a proxy leads only to the named peer."""
+        pair = self.node(source), self.node(target)
+        if pair[0].site == pair[1].site and not self.is_public(source):
+            return not any(one.released for one in pair)
         if not self.is_public(target) or self.has(target, "new-address"):
             return False
         return self.node(source).kind != "proxy" or self.node(source).hub == target

@@ -9,7 +9,7 @@ executable('weft-members', 'members_main.cc', dependencies: [trust_dep], build_b
 if get_option('tests')
   test('sim', executable('test_sim',
     ['go_reader_test.cc', 'histories_test.cc', 'ledger_test.cc', 'names_test.cc', 'pods_test.cc',
-     'first_addresses_test.cc', 'reconciliation_test.cc', 'scale_world.cc'],
+     'ephemeral_test.cc', 'first_addresses_test.cc', 'reconciliation_test.cc', 'scale_world.cc'],
     link_with: sim_world, dependencies: [peer_dep, test_dep]), suite: 'sim', timeout: 600)
 endif
 

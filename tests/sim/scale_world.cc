@@ -66,6 +66,8 @@ void ScaleWorld::start(std::size_t id) {
                                              .wall = {}};
     if (options_.ipam_init) config.allocator->init = *options_.ipam_init;
   }
+  ipam::StoredAllocator stored;
+  if (options_.configure) options_.configure(id, config, stored);
   host.peer = std::make_unique<peer::Peer>(std::move(config), *host.rng);
   std::vector<std::string> targets;
   // Near ones and far ones, so that ways are short.
@@ -74,7 +76,7 @@ void ScaleWorld::start(std::size_t id) {
   for (std::size_t i = 0; options_.dials == 0 && i < options_.seeds; ++i) {
     if (i != id) targets.push_back(address(i).text());
   }
-  call(id, [&](peer::Peer& peer, auto& out) { peer.start(now_, {}, targets, out); });
+  call(id, [&](peer::Peer& peer, auto& out) { peer.start(now_, stored, targets, out); });
 }
 
 void ScaleWorld::kill(std::size_t id) {
@@ -91,6 +93,16 @@ void ScaleWorld::break_connection(std::size_t id) {
   if (pipes.empty()) return;
   const auto which = static_cast<std::ptrdiff_t>(rng_.below(pipes.size()));
   drop(std::next(pipes.begin(), which)->second, std::nullopt);
+}
+
+void ScaleWorld::partition(std::set<std::size_t> hosts) {
+  apart_ = std::move(hosts);
+  for (std::size_t id = 0; id < hosts_.size(); ++id) {
+    for (const auto& [link, pipe] : std::map(hosts_[id]->pipes)) {
+      if (apart_.contains(pipe->ends[0].host) != apart_.contains(pipe->ends[1].host))
+        drop(pipe, std::nullopt);
+    }
+  }
 }
 
 std::size_t ScaleWorld::live() const {
@@ -182,6 +194,7 @@ void ScaleWorld::call(std::size_t id, const PeerCall& what) {
   if (!up(id)) return;
   peer::PeerEffects out;
   what(*hosts_[id]->peer, out);
+  if (options_.observe) options_.observe(id, out);
   for (auto& effect : out.mesh)
     carry_out(id, effect);
   arm(id);
@@ -243,6 +256,7 @@ void ScaleWorld::dial(std::size_t from, const gossip::Dial& dial) {
     auto pipe = std::make_shared<Pipe>();
     std::optional<gossip::LinkId> accepted;
     call(target, [&](peer::Peer& peer, auto& out) {
+      if (apart_.contains(target) != apart_.contains(dialler.host)) return;
       accepted = peer.on_mesh(now_, out, &gossip::Node::on_accept, to, local);
       if (!accepted) return;
       pipe->ends[0] = dialler;

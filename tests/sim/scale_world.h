@@ -9,6 +9,7 @@
 #include <memory>
 #include <optional>
 #include <queue>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -30,6 +31,9 @@ struct ScaleOptions {
   // a mesh is there at once; one whose hosts have to find room at one another takes long to play.
   std::size_t dials = 0;
   Duration latency_max = std::chrono::milliseconds(20);
+  // Changes what a host starts with.
+  std::function<void(std::size_t host, peer::PeerConfig&, ipam::StoredAllocator&)> configure{};
+  std::function<void(std::size_t host, const peer::PeerEffects&)> observe{};
 };
 
 class ScaleWorld {
@@ -44,6 +48,9 @@ class ScaleWorld {
   void kill(std::size_t id);  // its sockets close
   // Closes one connection of the host, if it has one.
   void break_connection(std::size_t id);
+  // Separates these hosts from all others, in place of the last such group.
+  void partition(std::set<std::size_t> hosts);
+  const peer::Peer& peer_of(std::size_t host) const { return *hosts_[host]->peer; }
   bool up(std::size_t host) const { return host < hosts_.size() && hosts_[host]->peer != nullptr; }
   std::size_t size() const { return hosts_.size(); }
   std::size_t live() const;
@@ -110,6 +117,7 @@ class ScaleWorld {
 
   ScaleOptions options_;
   Outside outside_;
+  std::set<std::size_t> apart_;
   SeededRng rng_;
   TimePoint now_{std::chrono::hours(1)};
   std::priority_queue<Event> queue_;

@@ -1,0 +1,300 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: Apache-2.0
+"""Stored invitations, tags, ephemeral hosts and replacements, with the commands of
+docs/invitations.md on standalone hosts."""
+import concurrent.futures
+import contextlib
+import glob
+import json
+import os
+import pathlib
+import sys
+import tarfile
+import time
+import types
+
+from harness import PREFIX, ROOT, check, failures, main, netns, require, state, wait_for
+from faultlab import deployment, network, transitions  # found by the path that harness has set
+from faultlab.machine import ADMIN_KEY
+from faultlab.mesh import Mesh, Programs, remove_lab
+from faultlab.world import Host, World
+
+BIN = os.environ.get("WEFT_BIN", f"{ROOT}/build/bin")
+RANGE = "172.30.0.0/16"
+CROWD = 20
+
+
+class Sites:
+    """Machines on which Weft is installed; h1 has made an invite-only mesh."""
+
+    def __init__(self, mesh, layout):
+        self.mesh, self.world = mesh, World()
+        for text in layout:
+            self.world = transitions.apply(self.world, deployment.line(text))
+        mesh.build(self.world, False)
+        for name in mesh.machines:
+            self.install(name, RANGE if name == "h1" else network.CONTAINER_RANGE)
+        self["h1"].sign("init")
+        self["h1"].sign("secret", "join-policy", "invited")
+
+    def __getitem__(self, name):
+        return self.mesh.machines[name]
+
+    def install(self, name, addresses=network.CONTAINER_RANGE):
+        self[name].configure(f'ipalloc-range = "{addresses}"', 'db-prefix = "/var/lib/weave/weave"',
+                             "extra-port = 443")
+
+    def add(self, name):
+        self.mesh.add_idle_machine(self.world, Host(name, 0, "public"))
+        self.install(name)
+        return self[name]
+
+    def token(self, *options):
+        return self["h1"].sign("invite", "--reusable", *options)
+
+    def uplink(self, name, how):
+        netns.ip(self.mesh.network.switch, f"link set {name} {how}")
+
+    def all_healthy(self, statement, *names):
+        if not wait_for(statement, 60, lambda: not any(self[name].problems() for name in names)):
+            print({name: self[name].problems() for name in names})
+
+
+@contextlib.contextmanager
+def sites(*layout):
+    directory = state().settings.folder
+    remove_lab(PREFIX, directory)
+    os.makedirs(directory)
+    no_probes = types.SimpleNamespace(update=lambda *_: None)
+    with contextlib.closing(Mesh(PREFIX, directory, Programs(BIN, BIN), no_probes)) as mesh:
+        failed_before = failures()
+        try:
+            yield Sites(mesh, layout)
+        finally:
+            if sys.exc_info()[0] or failures() != failed_before:
+                for name, machine in list(mesh.machines.items())[:5]:
+                    print(f"--- {name}\n{machine.host.log_tail()}")
+
+
+def pings(machine, address):
+    return machine.run("ping", "-c1", "-W1", address).returncode == 0
+
+
+def roles(machine):
+    return {host["NickName"]: host["Roles"]
+            for host in json.loads(machine.weave("hosts", "-o", "json"))}
+
+
+def check_refused(statement, machine, token, reason):
+    done = machine.run("weave", "join", "-", stdin=token)
+    check(statement, done.returncode != 0 and reason in done.stderr
+          and token[60:100] not in done.stderr, done.stderr.strip())
+
+
+def invitations(machine):
+    return json.loads(machine.weave("invite", "--list", "-o", "json"))
+
+
+def many_at_once():
+    with sites("site public h1 h2") as lab:
+        token = lab.token("--tag", "web")
+        lab["h2"].weave("join", token)
+        lab["h2"].weave("expose")
+        for step in ("change", "finish"):
+            lab["h1"].sign("secret", step)
+        lab["h1"].weave("stop")
+        guests = [lab.add(f"h{11 + index}") for index in range(CROWD)]
+
+        def join(guest):
+            pathlib.Path(guest.disk, "token").write_text(f"{token[:-1]}2\r\n", encoding="utf-16")
+            return guest.run("weave", "join", "--file", "/var/lib/token", seconds=120)
+
+        start = time.monotonic()
+        with concurrent.futures.ThreadPoolExecutor(CROWD) as pool:
+            failed = [done.stderr for done in pool.map(join, guests) if done.returncode]
+        check(f"{CROWD} hosts join after a password change, with the admin's host off", not failed,
+              f"{time.monotonic() - start:.1f} s {failed}")
+        addresses = [guest.weave("expose") for guest in guests[:2]]
+        check("they have the mesh's range", addresses[0].startswith("172.30."), addresses[0])
+        wait_for("and reach each other", 20, lambda: pings(guests[0], addresses[1]))
+        before = guests[0].processes()["weaver"].pid
+        check("joining again changes nothing", "already" in join(guests[0]).stdout
+              and guests[0].processes()["weaver"].pid == before)
+        _cancel_with_a_guest_offline(lab, guests[0], addresses[1])
+        _check_token_is_private(lab, token, guests[1])
+
+
+def _cancel_with_a_guest_offline(lab, guest, address):
+    guest.weave("stop")
+    lab["h1"].weave("launch")
+    wait_for("the admin's host learns of all, also of one that is offline", 30,
+             lambda: len(invitations(lab["h1"])[0]["Hosts"]) == CROWD + 1)
+    done = lab["h1"].run("weave", "invite", "--cancel", invitations(lab["h1"])[0]["ID"], ADMIN_KEY)
+    check("cancelling lists them", done.returncode == 0 and "h30" in done.stderr, done.stderr[-80:])
+    guest.weave("launch")
+    wait_for("and they stay, with their tag", 30, lambda: pings(guest, address)
+             and roles(lab["h1"]).get(guest.name) == ["tag:web"])
+
+
+def _check_token_is_private(lab, token, guest):
+    logs = glob.glob(f"{lab.mesh.directory}/h*/weaver.log")
+    require("there are logs", len(logs) > CROWD)
+    texts = [pathlib.Path(path).read_bytes() for path in logs]
+    for machine in (lab["h1"], guest):
+        machine.weave("support-bundle", "/var/lib/bundle.tar")
+        with tarfile.open(f"{machine.disk}/bundle.tar") as bundle:
+            texts += [bundle.extractfile(one).read() for one in bundle if one.isfile()]
+        texts.append(machine.weave("report").encode())
+    check("no log, report or bundle has the token", token[60:100].encode() not in b"".join(texts))
+
+
+def refusals():
+    with sites("site public h1 h2 h3 h4") as lab:
+        token, expired = lab.token(), lab.token("--for", "1s")
+        lab["h2"].weave("join", token)
+        time.sleep(1)
+        check_refused("an expired token", lab["h3"], expired, "has expired")
+        check_refused("a damaged token", lab["h3"], token[:120] + token[121:], "damaged")
+        lab["h4"].configure('nickname = "h2"')
+        check_refused("a nickname in use", lab["h4"], token, "nickname")
+        wait_for("h1 lists h2", 10, lambda: "h2" in roles(lab["h1"]))
+        lab["h2"].weave("stop")
+        check_refused("also by a host that is offline", lab["h4"], token, "nickname")
+        lab["h1"].sign("revoke", "h2")
+        check_refused("the token of a revoked host", lab["h3"], token, "was cancelled")
+        lab.all_healthy("refusals are no problem of the member", "h1")
+
+
+def first_boot():
+    with sites("site public h1 h2") as lab:
+        guest, file = lab["h2"], pathlib.Path(lab["h2"].disk, "token")
+        guest.configure('join-file = "/var/lib/token"')
+        done = guest.run("weave", "launch")
+        check("weaver does not start without the file", done.returncode == 1
+              and "/var/lib/token" in done.stderr, done.stderr)
+        file.write_text(lab.token(), encoding="utf-8")
+        lab["h1"].weave("stop")
+        guest.weave("launch")
+        check("the status says that it has not joined", "has admitted" in guest.problems())
+        lab["h1"].weave("launch")
+        lab.all_healthy("it joins once it can", "h1", "h2")
+        file.unlink()
+        for command in ("stop", "launch"):
+            guest.weave(command)
+        check("it keeps the mesh's options without the file",
+              guest.weave("expose").startswith("172.30."))
+
+
+def tags():
+    with sites("site public h1 h2 h3") as lab:
+        first, address = lab["h1"], lab["h1"].weave("expose")
+        first.sign("tag", "add", "h1", "db")
+        first.sign("policy", "apply", "-", stdin="@tag:web -> @tag:db\n")
+        first.sign("route", "add", "default", "via", "tag:db", "--for", "tag:web")
+        for name, options in (("h2", ["--tag", "web"]), ("h3", [])):
+            lab[name].weave("join", lab.token(*options))
+            lab[name].weave("expose")
+
+        def has_rights(name):
+            return pings(lab[name], address), "via h1" in lab[name].weave("route")
+
+        wait_for("a new host has its tag's rules and routes", 20, lambda: all(has_rights("h2")))
+        check("another has not", not any(has_rights("h3")))
+        check("policy test agrees", [
+            first.weave("policy", "test", source, "@h1", "tcp/80").split(":")[0]
+            for source in ("@h2", "@tag:web", "@h3")] == ["allowed", "allowed", "denied"])
+        first.sign("tag", "remove", "h2", "web")
+        first.sign("tag", "add", "h3", "web")
+        wait_for("they move with the tag", 20,
+                 lambda: all(has_rights("h3")) and not any(has_rights("h2")))
+
+
+def ephemeral():
+    with sites("site public h1 h2") as lab:
+        first, guest, token = lab["h1"], lab["h2"], lab.token("--ephemeral", "--lease", "30s")
+        guest.weave("join", token)
+        address, _ = first.weave("expose"), guest.weave("expose")
+        for command in ("stop", "launch"):
+            guest.weave(command)
+        wait_for("it renews its lease after a restart", 15, lambda: pings(guest, address))
+        lab.uplink("h2", "nomaster")
+        wait_for("without renewal, it disconnects its containers", 25,
+                 lambda: "weft_fence" in guest.must("nft", "list", "tables"))
+        check("and says so", "no valid lease" in guest.problems())
+        check("and allocates nothing", guest.host.http("POST", "/ip/late", 30)[0] != 200)
+        wait_for("its keeper removes it, and has all addresses", 40, lambda: (
+            "h2" not in roles(first) and "(h2)" not in first.weave("status", "ipam")))
+        lab.uplink("h2", "master br0")
+        wait_for("it learns that it has expired", 60, lambda: "has expired" in guest.problems())
+        check("its own network works", pings(guest, network.SERVER) and not pings(guest, address))
+        lab.all_healthy("the mesh is healthy", "h1")
+        guest.weave("reset", "--force")
+        check("reset removes the fence", "weft" not in guest.must("nft", "list", "tables"))
+        guest.weave("join", token)
+        first.sign("revoke", "h2")
+        wait_for("an ephemeral host can be revoked", 20, lambda: "h2" not in roles(first))
+
+
+def _office_and_branch(lab):
+    token = lab.token()
+    for name in ("h2", "h3"):
+        lab[name].weave("join", token)
+    lab["h4"].weave("join", "--http-proxy", "http://172.20.3.1:3128", f"{token}:443")
+    lab["h1"].sign("tag", "add", "h1", "hub")
+    lab["h1"].sign("route", "add", "default", "via", "h1", "--for", "h4")
+    lab["h1"].sign("policy", "apply", "-", stdin="@h2,@h4 -> @h1,@h3\n")
+    addresses = {name: lab[name].weave("expose") for name in lab.world.hosts}
+    wait_for("the office's hosts connect by themselves", 30,
+             lambda: "(h3)" in lab["h2"].weave("status", "connections"))
+    return addresses
+
+
+def replaced_hub():
+    with sites("site public h1", "site nat h2 h3", "site proxy h4") as lab:
+        addresses, hub, office = _office_and_branch(lab), lab["h1"], lab["h2"]
+        os.rename(f"{hub.disk}/admin.key", f"{office.disk}/admin.key")
+        done = office.run("weave", "invite", "--replace", "h1", ADMIN_KEY)
+        check("a running host is not replaced", "still reachable" in done.stderr, done.stderr)
+        lab.mesh.power_off(lab.world, lab.world.hosts["h1"])
+        wait_for("the hub is gone", 90, lambda: "(h1)" not in office.weave("status", "peers"))
+        lab["h3"].weave("dns-add", "192.0.2.1", "-h", "printer")
+        wait_for("the office has traffic and new names", 15, lambda: pings(office, addresses["h3"])
+                 and "192.0.2.1" in office.run("weave", "dns-lookup", "printer").stdout)
+        hub.wipe()
+        lab.install("h1")
+        hub.configure('nickname = "fresh"')
+        lab.mesh.power_on(lab.world, lab.world.hosts["h1"])
+        token = office.sign("invite", "--replace", "h1")
+        hub.weave("join", token)
+        address = hub.weave("expose")
+        wait_for("the branch reaches the office and the new hub", 90,
+                 lambda: pings(lab["h4"], addresses["h3"]) and pings(lab["h4"], address))
+        check("the rules deny the rest", not pings(lab["h3"], address))
+        wait_for("it has the nickname, the route and the tag", 30,
+                 lambda: roles(lab["h4"]).get("h1") == ["exit", "tag:hub"])
+        lab.all_healthy("all are healthy", *addresses)
+        lab.add("h9").weave("join", office.sign("invite", "--reusable", "--address", "10.99.0.1"))
+        check_refused("the token works once", lab.add("h8"), f"{token}@10.99.0.9", "replaced")
+
+
+def direct_path_without_relay():
+    with sites("site public h1", "site nat h2", "site nat h3") as lab:
+        token = lab.token()
+        for name in ("h2", "h3"):
+            lab[name].configure("rekey-interval = 10")
+            lab[name].weave("join", token)
+            address = lab[name].weave("expose")
+        lab["h1"].sign("policy", "apply", "-", stdin="@h2 -> @h3\n")
+        lab["h3"].weave("dns-add", "192.0.2.1", "-h", "printer")
+        wait_for("two sites have a direct path", 40, lambda: pings(lab["h2"], address)
+                 and "rtt=" in lab["h2"].weave("status", "paths"))
+        lab["h1"].weave("stop")
+        lab["h2"].run("ping", "-c", "75", address, seconds=100)  # a report's grace time is 60 s
+        lab["h2"].must("ip", "neigh", "flush", "dev", "weave")
+        wait_for("without the relay, keys, ARP, rules and names work", 5, lambda: (
+            pings(lab["h2"], address) and lab["h2"].weave("dns-lookup", "printer") == "192.0.2.1"))
+
+
+if __name__ == "__main__":
+    main(refusals, first_boot, tags, ephemeral, replaced_hub, direct_path_without_relay,
+         many_at_once)
