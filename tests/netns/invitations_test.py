@@ -8,13 +8,15 @@ import glob
 import json
 import os
 import pathlib
+import socket
 import sys
 import tarfile
 import time
 import types
 
+import released
 from harness import PREFIX, ROOT, check, failures, main, netns, require, state, wait_for
-from faultlab import deployment, network, transitions  # found by the path that harness has set
+from faultlab import deployment, dns, network, transitions  # by the path that harness has set
 from faultlab.machine import ADMIN_KEY
 from faultlab.mesh import Mesh, Programs, remove_lab
 from faultlab.world import Host, World
@@ -78,6 +80,13 @@ def sites(*layout):
 
 def pings(machine, address):
     return machine.run("ping", "-c1", "-W1", address).returncode == 0
+
+
+def resolve(machine, name):
+    with netns.inside(machine.ns, lambda: socket.socket(type=socket.SOCK_DGRAM)) as client:
+        client.settimeout(2)
+        client.sendto(dns.query(f"{name}.weave.local"), (machine.weave("expose"), 53))
+        return dns.addresses(client.recv(512))
 
 
 def roles(machine):
@@ -281,7 +290,7 @@ def direct_path_without_relay():
     with sites("site public h1", "site nat h2", "site nat h3") as lab:
         token = lab.token()
         for name in ("h2", "h3"):
-            lab[name].configure("rekey-interval = 10")
+            lab[name].configure("rekey-interval = 10", "dns = true")
             lab[name].weave("join", token)
             address = lab[name].weave("expose")
         lab["h1"].sign("policy", "apply", "-", stdin="@h2 -> @h3\n")
@@ -292,9 +301,44 @@ def direct_path_without_relay():
         lab["h2"].run("ping", "-c", "75", address, seconds=100)  # a report's grace time is 60 s
         lab["h2"].must("ip", "neigh", "flush", "dev", "weave")
         wait_for("without the relay, keys, ARP, rules and names work", 5, lambda: (
-            pings(lab["h2"], address) and lab["h2"].weave("dns-lookup", "printer") == "192.0.2.1"))
+            pings(lab["h2"], address) and resolve(lab["h2"], "printer") == {"192.0.2.1"}))
+
+
+def older_members():
+    """WEFT_RELEASED must have routes, but no tokens."""
+    if not released.DIRECTORY:
+        print("SKIP: older members need WEFT_RELEASED")
+        return
+    with sites("site public h1 h2 h3") as lab:
+        first, older, folder = lab["h1"], lab["h2"], f"{lab.mesh.directory}/released"
+        os.makedirs(folder)
+        for name in ("weave", "weaver", "weave-npc"):
+            released.unpack(name, f"{folder}/{name}")
+
+        def run_version(programs):
+            older.weave("stop")
+            older.install(programs)
+            older.weave("launch")
+
+        older.weave("join", lab.token("--tag", "web"))
+        address = older.weave("expose")
+        first.sign("invite", "--cancel", invitations(first)[0]["ID"])
+        run_version(folder)
+        lab.all_healthy("a host that joined with a token can be rolled back", "h1", "h2")
+        done = first.run("weave", "invite", "--reusable", ADMIN_KEY)
+        check("invite names it", "Upgrade these hosts" in done.stderr, done.stderr)
+        check_refused("it admits no token", lab["h3"], done.stdout.strip()[:-1] + "2", "older Weft")
+        lab["h3"].weave("join", done.stdout.strip())
+        lab["h3"].weave("expose")
+        done = first.run("weave", "policy", "apply", "-", ADMIN_KEY, stdin="@tag:web -> *")
+        check("tags in rules are refused", done.returncode == 1 and "h2" in done.stderr)
+        first.sign("tag", "add", "h3", "db")
+        wait_for("it accepts a guest that is listed", 60, lambda: pings(lab["h3"], address))
+        run_version(BIN)
+        wait_for("after the upgrade, it knows all tags", 30, lambda: (
+            [roles(older).get(name) for name in ("h2", "h3")] == [["tag:web"], ["tag:db"]]))
 
 
 if __name__ == "__main__":
     main(refusals, first_boot, tags, ephemeral, replaced_hub, direct_path_without_relay,
-         many_at_once)
+         older_members, many_at_once)
