@@ -28,7 +28,7 @@ std::string_view token_refusal(Verdict verdict) {
       return "the host to be replaced is still reachable; shut it down first";
     case Verdict::no_sponsor:
       return "that member cannot admit more hosts; join through one that was in the mesh when the "
-             "invitation was made";
+             "invitation was made, or remove hosts if the mesh has thousands";
     case Verdict::admitted:
     case Verdict::no_secret:
     case Verdict::revoked:

@@ -31,6 +31,13 @@ bool is_revoked(const trust::Members& members, const PeerLink& link) {
   return key && members.knowledge().struck.contains(*key);
 }
 
+// Such a peer may have tried passwords beside it, so it counts as a stranger until it is admitted.
+bool has_only_guest_secret(const trust::Members& members, const PeerLink& link) {
+  const auto secret = link.stream->secret();
+  return secret && members.roster_number() != 0 &&
+         link.offered[*secret] == trust::digest_of(trust::guest_secret(members.document().admin));
+}
+
 // A token that no longer works is no problem of this host.
 bool is_refused_guest(const PeerLink& link) {
   return !link.ready && link.theirs && link.theirs->standing && link.theirs->standing->applies();
@@ -299,7 +306,9 @@ void Node::answer_strangers() {
 }
 
 void Node::on_introduced(PeerLink& link, const FeatureMap& features) {
-  if (guesses_.on_proof(link.id) && !asking_.empty()) timers_.arm(Timer::answers, now_);
+  if (!has_only_guest_secret(members(), link) && guesses_.on_proof(link.id) && !asking_.empty()) {
+    timers_.arm(Timer::answers, now_);
+  }
   auto read = read_introduction(features);
   if (const auto* refusal = std::get_if<Refusal>(&read)) {
     return close_link(link.id, LinkEnding{.reason = refusal->reason});
@@ -328,6 +337,7 @@ void Node::on_credentials(PeerLink& link, ByteView message) {
 }
 
 void Node::on_admitted(LinkId id) {
+  if (guesses_.on_proof(id) && !asking_.empty()) timers_.arm(Timer::answers, now_);
   carry_out_trust();
   if (links_.find(id) == nullptr) return;
   PeerLink& link = *links_.find(id);

@@ -21,6 +21,23 @@ bool has_host(const Map& hosts, PeerName name, const crypto::HostKey& key) {
   return found != hosts.end() && found->second.key == key;
 }
 
+// The next roster must fit a document, or a token's holder could prevent its cancellation.
+bool has_room_for_guest(const Roster& roster, const std::map<PeerName, Guest>& guests) {
+  constexpr std::size_t kReserve = 4096, kInvitationSize = 84, kGuestSize = 66;
+  const auto size_of = [](const Tags& tags) {
+    std::size_t sum = 0;
+    for (const std::string& tag : tags)
+      sum += 1 + tag.size();
+    return sum;
+  };
+  std::size_t size = kReserve;
+  for (const Invitation& one : roster.invitations)
+    size += kInvitationSize + size_of(one.tags);
+  for (const auto& [name, guest] : guests)
+    size += kGuestSize + size_of(guest.tags);
+  return size <= kConfigTextMax;
+}
+
 }  // namespace
 
 Guests::Guests(PeerName self, const crypto::HostKey& key, const std::vector<StoreGuest>& stored)
@@ -131,9 +148,9 @@ bool Guests::offer(const Knowledge& known, const Chain& chain) {
   if (!current_ || chain.empty() || !counts(known, chain)) return false;
   const Admission& own = chain.front();
   const auto held = chains_.find(own.name);
-  if (held == chains_.end() ? all_.size() >= kHostsMax : !supersedes(own, held->second.front())) {
+  const bool is_new = held == chains_.end();
+  if (is_new ? !has_room_for_guest(roster_, all_) : !supersedes(own, held->second.front()))
     return false;
-  }
   const Invitation& invitation = *roster_.find(own.ticket);
   if (invitation.replaces.known() &&
       !is_signed(Revocation{invitation.replaced_key, own.retirement}, document_.admin)) {

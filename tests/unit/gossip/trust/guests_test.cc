@@ -104,6 +104,28 @@ TEST_CASE_FIXTURE(Inviter,
   CHECK_FALSE(takes({by(2, application(4))}));
 }
 
+TEST_CASE_FIXTURE(Inviter, "guests: no more are admitted than the next roster can list") {
+  roster.invitations.front().lease_seconds = 60;
+  const Lease lease{.seconds = 60, .keeper = name_of(1), .witnesses = {name_of(2), name_of(3)}};
+  unsigned listed = 3500;
+  SUBCASE("one invitation") {}
+  SUBCASE("the most invitations") {
+    roster.invitations.resize(kInvitationsMax, {.replaces = name_of(2)});
+    listed = 2400;
+  }
+  unsigned host = 10;
+  while (roster.hosts.size() < listed)
+    roster.hosts[name_of(host++)] = {.tags = {"web"}, .lease = lease};
+  publish();
+  for (; host < 4000; ++host) {
+    Admission one = application(host);
+    one.lease = lease;
+    if (!takes({by(1, one)})) break;
+  }
+  CHECK(members.guests().all().size() > listed);
+  CHECK(write(members.draft_roster(0)).size() <= kConfigTextMax);
+}
+
 TEST_CASE_FIXTURE(Inviter, "guests: a replacement revokes the old key, and works once") {
   roster.invitations.front().replaces = name_of(2);
   roster.invitations.front().replaced_key = keys_of(2).public_key();
