@@ -3,6 +3,7 @@
 
 #include <algorithm>
 #include <chrono>
+#include <cstdio>
 #include <ctime>
 #include <memory>
 #include <utility>
@@ -149,6 +150,20 @@ void mark_joined(const Context& context) {
               << written.error().text << "\n";
 }
 
+class JoiningMarker {
+ public:
+  explicit JoiningMarker(const std::string& config_file)
+      : path_(config::joining_marker(config::joined_marker(config_file))) {
+    if (!path_.empty()) static_cast<void>(write_file(path_, ""));
+  }
+  JoiningMarker(const JoiningMarker&) = delete;
+  JoiningMarker& operator=(const JoiningMarker&) = delete;
+  ~JoiningMarker() { static_cast<void>(std::remove(path_.c_str())); }
+
+ private:
+  std::string path_;
+};
+
 struct JoinOptions {
   std::string invitation, file;
   std::string http_proxy;
@@ -216,6 +231,7 @@ ExitCode join_mesh(const Context& context, const JoinOptions& options) {
   }
   const auto& [secret, peer] = joining->line;
   const auto running = find_weaver(context);
+  const JoiningMarker marker(running ? "" : configuration_path(context));
   if (!running) {
     const ExitCode launched = launch(context, {.arguments = {}, .joins = true});
     if (launched != ExitCode::done) return launched;

@@ -12,4 +12,10 @@ inline std::string joined_marker(const std::string& config_file) {
   return config_file.empty() ? "" : config_file + ".joined";
 }
 
+// While `weave join` starts weaver, this file keeps that weaver from starting a ring of its own, as
+// it would for an option such as `dns`.
+inline std::string joining_marker(const std::string& joined) {
+  return joined.empty() ? "" : joined + ".pending";
+}
+
 }  // namespace weft::config

@@ -325,6 +325,7 @@ def older_members():
         first.sign("invite", "--cancel", invitations(first)[0]["ID"])
         run_version(folder)
         lab.all_healthy("a host that joined with a token can be rolled back", "h1", "h2")
+        time.sleep(65)  # until the report of its previous run has expired
         done = first.run("weave", "invite", "--reusable", ADMIN_KEY)
         check("invite names it", "Upgrade these hosts" in done.stderr, done.stderr)
         check_refused("it admits no token", lab["h3"], done.stdout.strip()[:-1] + "2", "older Weft")

@@ -145,7 +145,8 @@ def attached_without_a_route():
                      lambda: seen_as(office, pod, address, 80) == MACHINE)
         netns.ip(ns("p1"), "link add own up type veth peer name other", "link set other up",
                  "addr add 172.17.0.2/16 dev own", "route add default via 172.17.0.1")
-        use_exit_host()
+        sh("h2", "ip route replace default via 10.99.0.254")
+        add("default", "via", "h2", "--for", "h1")
         reports("the status names one that bypasses the exit host", "h1", "bypasses the exit host")
 
 

@@ -1,9 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "router/daemon/membership/token_join.h"
 
+#include <filesystem>
 #include <utility>
 
 #include "base/text.h"
+#include "router/config/joined_marker.h"
 #include "router/config/text_file.h"
 #include "router/daemon/options/mesh_options.h"
 
@@ -37,6 +39,16 @@ Result<TokenJoin, Failure> read_join_file(const std::string& path, const StoredS
     return Failure{path + ": the token must end with @HOST or @HOST:PORT"};
   out.targets.push_back(line.peer);
   return out;
+}
+
+// An interrupted `weave join` may leave the marker behind.
+bool is_about_to_join(const Options& options) {
+  constexpr std::chrono::minutes kJoinTimeMax{12};
+  std::error_code error;
+  const auto written =
+      std::filesystem::last_write_time(config::joining_marker(options.joined_marker), error);
+  return !error && options.passwords.empty() && options.peers.empty() &&
+         std::filesystem::file_time_type::clock::now() - written < kJoinTimeMax;
 }
 
 }  // namespace
@@ -110,9 +122,9 @@ Result<Options, Failure> with_adopted_options(const Options& configured,
     out.newest_password_forms = configured.newest_password_forms;
     out.adopted = std::move(adopted);
   }
-  // Without a peer to dial, a replacement would start a ring of its own.
-  if (out.ipam && stored.adopted.contains(kBorrowedName) && stored.targets.empty() &&
-      !stored.allocator.ring) {
+  // Without a peer to dial, it would start a ring of its own.
+  if (out.ipam && stored.targets.empty() && !stored.allocator.ring &&
+      (stored.adopted.contains(kBorrowedName) || is_about_to_join(out))) {
     out.ipam->init = ipam::InitConsensus{2};
   }
   return out;
