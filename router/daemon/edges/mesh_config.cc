@@ -48,6 +48,11 @@ std::vector<ConfigHost> MeshConfig::hosts(trust::ConfigKind kind) const {
     if (!parts_.has_departed(name) && (!guest.ephemeral() || kind == trust::ConfigKind::roster))
       names.insert(name);
   }
+  // A lost host can be replaced although nothing was signed since it joined.
+  for (const PeerName name :
+       kind == trust::ConfigKind::roster ? node.members().newcomers() : std::vector<PeerName>()) {
+    if (!parts_.has_departed(name)) names.insert(name);
+  }
   std::vector<ConfigHost> out;
   for (const PeerName name : names) {
     const gossip::PeerRecord* record = node.topology().find(name);
