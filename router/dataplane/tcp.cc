@@ -16,6 +16,12 @@ constexpr std::size_t kTcpMessageRoom = std::size_t{17} << 10;
 // For this long after a link has failed, new links expect UDP to be blocked.
 constexpr std::chrono::seconds kUdpLossRemembered{5};
 
+// An estimate, since the data plane knows no netmasks.
+bool is_same_site(const IpAddr& local, const IpAddr& remote) {
+  const auto site = IpNet::make(local, local.is_ipv4() ? 16 : 48);
+  return site && site->contains(remote);
+}
+
 }  // namespace
 
 void Dataplane::start_tcp(TimePoint now, Link& link, const gossip::LinkReady& ready) {
@@ -44,10 +50,18 @@ tcp::Situation Dataplane::tcp_situation(const Link& link) const {
   const auto is_route = [](const auto& route) {
     return route.second.known();
   };
+  // If UDP works only within the site, then a neighbor there leads outside, by its own fallback.
+  const auto has_udp_outside = [](const auto& one) {
+    return one->on_swift() && !is_same_site(one->local.ip, one->remote.ip);
+  };
+  const bool relayed = first != nullptr && first != &link;
+  const bool confined = relayed && first->on_swift() &&
+                        !is_same_site(link.local.ip, link.remote.ip) &&
+                        std::ranges::none_of(links_, has_udp_outside);
   return {.udp_works = link.on_swift() || link.on_kernel() || by_sleeve,
           .has_route = hop.has_value(),
           .alone = std::ranges::none_of(routes_.unicast, is_route),
-          .route_is_tcp = first != nullptr && first != &link && first->on_tcp(),
+          .route_is_tcp = confined || (relayed && first->on_tcp()),
           .replaceable = link.on_tcp() && (by_sleeve || (has_detour_ && has_detour_(link.peer)))};
 }
 
