@@ -195,7 +195,7 @@ Result<Joining, Failure> read_joining(const JoinOptions& options) {
   if (!admin || out.line.peer.empty()) {
     return Failure{source +
                    "invalid invitation. Run `weave invite` on a host in the mesh and "
-                   "copy the whole line: weft1-…-…@HOST"};
+                   "copy the whole line: weft1-…-…@HOST or weft2-…@HOST. For a file, use --file"};
   }
   out.admin = *admin;
   return out;

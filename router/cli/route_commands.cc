@@ -192,6 +192,19 @@ Result<RouteLine, Failure> expand_last_route(const Context& context, const Confi
   return lines.back();
 }
 
+// A new exit host would silently lose the exit host that it has by a tag.
+Result<void, Failure> check_tagged_exits(const Context& context, RouteLines lines) {
+  const RouteLine added = lines.back();
+  lines.pop_back();
+  if (added.prefix || routes::write_route_list(lines).find(kTagPrefix) == std::string::npos)
+    return {};
+  const auto roster = read_roster(context);
+  if (!roster) return roster.error();
+  routes::expand_tags(lines, trust::hosts_by_tag(roster->hosts));
+  lines.push_back(added);
+  return check_routes(lines);
+}
+
 void print_hosts_json(const Context& context, const ConfigState& state,
                       std::optional<std::size_t> line) {
   const auto word = [line](const HostProgress& host) -> std::string {
@@ -240,6 +253,8 @@ ExitCode add_route(const Context& context, const RouteOptions& options) {
   erase_route(lines, route->prefix, route->clients);
   lines.push_back(*route);
   if (const auto fits = check_routes(lines); !fits) return context.fail(fits.error());
+  if (const auto fits = check_tagged_exits(context, lines); !fits)
+    return context.fail(fits.error());
   const auto expanded = expand_last_route(context, *before, lines);
   if (!expanded) return context.fail(expanded.error());
   const auto document = client.publish(*before, routes::write_route_list(lines), options.key_file);

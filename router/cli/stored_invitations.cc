@@ -217,7 +217,7 @@ Result<void, Failure> prepare_revocation(const Context& context, const std::stri
   std::vector<std::string> guests;
   const auto change = [&](trust::Roster& roster, const ConfigState& state,
                           Signer&) -> Result<void, Failure> {
-    const auto entry = roster.hosts.extract(host);
+    auto entry = roster.hosts.extract(host);
     for (trust::Invitation& one : roster.invitations) {
       if (!entry || trust::invitation_id(one.ticket) != entry.mapped().invitation || one.cancelled)
         continue;
@@ -225,6 +225,8 @@ Result<void, Failure> prepare_revocation(const Context& context, const std::stri
       cancelled = entry.mapped().invitation;
       guests = guests_of(roster, state, cancelled);
     }
+    // It stays listed until its key is revoked, so that it is told that reason.
+    roster.hosts.insert(std::move(entry));
     const PeerName self = std::ranges::find_if(state.hosts, &HostProgress::self)->name;
     for (auto& [name, guest] : roster.hosts) {
       if (guest.lease.keeper == host) guest.lease.keeper = self;

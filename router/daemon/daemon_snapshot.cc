@@ -53,9 +53,9 @@ void Daemon::add_own_conditions(Conditions& out) const {
   config_->add_conditions(out);
   lease_->add_conditions(out);
   if (peer_->node().members().token()) {
-    out.push_back(
-        Condition::problem("join-pending"_code,
-                           "no member has admitted this host with its token yet; it keeps trying"));
+    out.push_back(Condition::problem("join-pending"_code,
+                                     "no member has admitted this host with its token yet; it "
+                                     "keeps trying, and reads a new join-file at a restart"));
   }
   network_.add_ipv6_conditions(out);
   for (const std::string& overlap : range_overlaps_)

@@ -6,6 +6,7 @@
 #include <tuple>
 #include <utility>
 
+#include "base/tag_name.h"
 #include "base/text.h"
 #include "router/routes/prefixes.h"
 
@@ -39,6 +40,7 @@ std::optional<IpAddr> address_of(const Gateway& gateway, Family family, const Ho
 std::string problem_of(const Gateway& gateway, const IpNet& prefix, const Host& host) {
   const std::string& label = gateway.label;
   const bool ipv4 = prefix.family() == Family::ipv4;
+  if (!gateway.name.known() && !tag_in(label).empty()) return "no other host has " + label;
   if (!gateway.name.known()) return "no single host of the mesh is called " + label;
   if (gateway.reach == Reach::unreachable) {
     return gateway.replaced

@@ -157,8 +157,12 @@ void expand_tags(std::vector<RouteLine>& lines, const TaggedHosts& tagged) {
   }
   // A route that names a host wins over one for its tag.
   exits.merge(clients);
-  for (RouteLine& line : lines)
-    line.clients = expand_hosts(line.clients, tagged, exits, SIZE_MAX);
+  for (RouteLine& line : lines) {
+    // The tags stay, for the listing.
+    for (std::string& host : expand_hosts(line.clients, tagged, exits, SIZE_MAX)) {
+      if (exits.insert(host).second) line.clients.push_back(std::move(host));
+    }
+  }
 }
 
 }  // namespace weft::routes

@@ -216,6 +216,11 @@ def tags():
         first.sign("tag", "add", "h3", "web")
         wait_for("they move with the tag", 20,
                  lambda: all(has_rights("h3")) and not any(has_rights("h2")))
+        done = first.run("weave", "route", "add", "default", "via", "h3", "--for", "h2", ADMIN_KEY)
+        check("a tagged client cannot become an exit host", "could loop" in done.stderr)
+        first.sign("route", "add", "192.168.2.0/24", "via", "tag:web")
+        wait_for("a tagged gateway that is not on the network says so", 20,
+                 lambda: "by tag" in lab["h3"].problems())
 
 
 def ephemeral():
@@ -242,6 +247,8 @@ def ephemeral():
         guest.weave("join", token)
         first.sign("revoke", "h2")
         wait_for("an ephemeral host can be revoked", 20, lambda: "h2" not in roles(first))
+        check_refused("it knows that", guest, token, "was revoked")
+        lab.all_healthy("and the mesh stays healthy", "h1")
 
 
 def _office_and_branch(lab):

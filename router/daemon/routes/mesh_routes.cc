@@ -124,6 +124,14 @@ bool MeshRoutes::read_list() {
       list.lines.push_back(own);
     }
   }
+  served_by_name_.clear();
+  for (const routes::RouteLine& route : list.lines) {
+    const auto is_self = [this](const std::string& text) {
+      return text == parts_.node.name().text() || text == parts_.options.nickname;
+    };
+    if (route.prefix && std::ranges::any_of(route.via, is_self))
+      served_by_name_.insert(*route.prefix);
+  }
   routes::expand_tags(list.lines, trust::hosts_by_tag(guests.all()));
   std::vector<Line> lines;
   for (routes::RouteLine& route : list.lines) {
@@ -403,8 +411,16 @@ void MeshRoutes::report_as_gateway(std::vector<routes::Wanted>& wanted) {
     const auto self = std::ranges::find_if(one.via, &routes::Gateway::self);
     if (self == one.via.end()) continue;
     own.push_back(&*self);
-    const routes::Service service = routes::check_service(one.prefix, around_.own_routes,
-                                                          needed_own_route.contains(one.prefix));
+    // Whoever gives a tag may not think of this network, so a default route does not count.
+    const bool by_tag = one.prefix.prefix_len() != 0 && !served_by_name_.contains(one.prefix);
+    routes::Service service = routes::check_service(one.prefix, around_.own_routes,
+                                                    needed_own_route.contains(one.prefix));
+    if (by_tag && service.works &&
+        !routes::check_service(one.prefix, around_.own_routes, true).works) {
+      service = {.hint =
+                     "a gateway by tag needs a route of its own; if the default route leads there, "
+                     "name this host"};
+    }
     if (service.needs_own_route) memory_.needs_own_route.insert(one.prefix);
     if (!service.works) facts.unreached.push_back(one.prefix);
     if (!service.hint.empty()) hints_[one.prefix] = service.hint;

@@ -97,6 +97,7 @@ class MeshRoutes {
   bool unguarded_ = false;
   std::vector<std::string> bypassing_;
   std::vector<IpNet> routeless_;
+  std::set<IpNet> served_by_name_;  // and not by a tag
   std::vector<routes::Wanted> wanted_;
   std::vector<std::size_t> first_of_line_;  // in `wanted_` and `decisions_`
   routes::Host host_;

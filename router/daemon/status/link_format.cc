@@ -15,6 +15,7 @@ std::string cure(const std::string& error, const gossip::LinkStatus& link) {
   const Endpoint to = link.address;
   if (!link.outbound || to.ip.any() || link.proxied) return "";
   if (error.find("TCP ") != error.npos || error.find("UDP ") != error.npos) return "";
+  if (error.starts_with(trust::kTokenRefused)) return "";
   const std::string port = std::to_string(to.port) + (to.ip.is_ipv4() ? "" : " over IPv6");
   if (mentions(error, "refused") && !to.ip.is_ipv4()) {
     return "nothing listens there on TCP " + port + ": is weaver running on " + to.ip.text() +

@@ -236,3 +236,17 @@ TEST_CASE("routes: proxy: the host is found in each form of the variables") {
   CHECK(proxy_host("socks5://[fd00::1]:1080") == "fd00::1");
   CHECK(proxy_host("192.168.2.1:8080") == "192.168.2.1");
 }
+
+TEST_CASE(
+    "routes: a tag adds at most eight gateways, and gives a host one exit host without a loop") {
+  auto lines = parse_route_list(
+                   "10.1.0.0/16 via tag:all,z; default via tag:out for tag:web;"
+                   "default via y for tag:all,c; 10.2.0.0/16 via tag:none")
+                   .lines;
+  expand_tags(lines, {{"tag:all", {"a", "b", "c", "d", "e", "f", "g", "h"}},
+                      {"tag:out", {"a", "c"}},
+                      {"tag:web", {"a", "b", "c"}}});
+  CHECK(write_route_list(lines) ==
+        "10.1.0.0/16 via a,b,c,d,e,f,g,z\ndefault via a for tag:web,b\n"
+        "default via y for tag:all,c,d,e,f,g,h\n10.2.0.0/16 via tag:none\n");
+}
