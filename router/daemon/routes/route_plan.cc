@@ -199,6 +199,20 @@ int mss_for(Family family, int mtu) {
   return mtu - kRelayOverhead - (family == Family::ipv4 ? kHeaders4 : kHeaders6);
 }
 
+// The host's own networks take precedence over an exit host.
+bool leads_to_own_networks_only(const std::string& device, const RouteSurroundings& around) {
+  const std::set<int> uplinks = uplinks_of(Family::ipv4, around);
+  bool found = false;
+  for (const routes::OwnRoute& route : around.own_routes) {
+    if (route.to.family() != Family::ipv4) continue;
+    const bool wide = route.to.prefix_len() < kOwnNetworkLengthMin;
+    if (route.device == device ? wide || uplinks.contains(route.link) : wide && route.link == 0)
+      return false;
+    found = found || route.device == device;
+  }
+  return found;
+}
+
 // rp_filter looks up the way back from a published port, and without the mark finds the exit host.
 // The setting breaks TPROXY, so it is made only where that lookup would fail.
 std::set<std::string> interfaces_that_need_the_mark(const std::vector<routes::Decision>& decisions,
@@ -207,6 +221,7 @@ std::set<std::string> interfaces_that_need_the_mark(const std::vector<routes::De
   for (const routes::Decision& decision : decisions) {
     if (decision.wanted.prefix != IpNet::all(Family::ipv4) || decision.pieces.empty()) continue;
     for (const auto& [device, filter] : around.rp_filters) {
+      if (leads_to_own_networks_only(device, around)) continue;
       if (filter == ReversePathFilter::strict ||
           (filter == ReversePathFilter::loose && !decision.next_hop)) {
         out.insert(device);
