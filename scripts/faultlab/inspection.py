@@ -239,10 +239,11 @@ def _everybody(world: World) -> list[Host]:
 
 def _causes(world: World, host: str, other: str) -> list[str]:
     """Why a host does not reach another: that one, or one that used to relay for them."""
-    if world.is_public(host) and world.is_public(other):
+    if world.is_public(host) and world.is_public(other) and not world.conn_limit:
         return [other]
     return [other, *(name for name in world.members()
-                     if world.is_public(name) and not world.connected(host, name))]
+                     if (world.is_public(name) or world.conn_limit)
+                     and not world.connected(host, name))]
 
 
 def _rules_of(machine: Machine) -> object:

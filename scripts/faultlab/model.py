@@ -197,7 +197,10 @@ class _Walk:
         if route and not route.masquerade and source not in gateways:
             # Between two LANs, only the second route is unmasqueraded.
             seen = {source, self._entry}
-            if list(gateways) != [lan.via]:
+            back = self._route_to(self._from_lan) if self._from_lan else None
+            is_unrouted = self._from_lan and not (
+                back and self._world.hosts[self._entry].identity in back.gateways)
+            if list(gateways) != [lan.via] or is_unrouted:
                 found = dataclasses.replace(found, passes=None, why=ROUTE_BACK)
         elif self._from_lan and gateways == [self._entry]:
             seen.add(source)  # forwarded between two of the host's own networks
@@ -337,7 +340,10 @@ def _may_ignore_names(world: World, first: str, second: str) -> bool:
     """troubleshooting.md: hosts whose clocks differ ignore each other's names. Those from before
     the jump stay, but after another step they may have to be learned again."""
     latest = next(one for one in reversed(world.done) if one.kind != "wait")
-    return (world.has(first, "clock-jump") != world.has(second, "clock-jump")
+    are_neighbors = first == second or not world.is_partial_mesh() and all(
+        map(world.is_public, (first, second)))
+    carriers = (first, second) if are_neighbors else world.hosts
+    return (len({world.has(host, "clock-jump") for host in carriers}) > 1
             and latest.kind != "clock-jump")
 
 
