@@ -102,7 +102,8 @@ class OptionsFile(unittest.TestCase):
         text = re.sub(r"^#([a-z0-9-]+ = )", r"\1", read(f"{SYSTEMD}/weaver.conf"),
                       flags=re.MULTILINE)
         # These cannot be set together with others.
-        text = re.sub(r"^(resume|password-file|db-prefix) = .*$", "", text, flags=re.MULTILINE)
+        text = re.sub(r"^(resume|password-file|join-file|db-prefix) = .*$", "", text,
+                      flags=re.MULTILINE)
         with tempfile.TemporaryDirectory() as folder:
             with open(f"{folder}/weaver.conf", "w", encoding="utf-8") as file:
                 file.write(text + f'\ndb-prefix = "{folder}/w"\n')

@@ -47,7 +47,7 @@ def routers():
                   ping("p1", pod_address("p2"), 20, 0.1) == 100)
             if may_open(kinds):
                 wait_for(f"{what}: both ends send directly", OPENS_WITHIN, lambda: all(
-                    way_to(*ends) == "" if "open" in kinds else is_direct(*ends)
+                    way_to(*ends) == "" if {"open", "same"} & {*kinds} else is_direct(*ends)
                     for ends in (("h1", "h2"), ("h2", "h1"))))
                 count += 1
             else:
