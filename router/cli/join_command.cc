@@ -9,6 +9,7 @@
 #include <utility>
 
 #include <CLI/CLI.hpp>
+#include <unistd.h>
 
 #include "base/http/proxy.h"
 #include "base/text.h"
@@ -154,7 +155,8 @@ class JoiningMarker {
  public:
   explicit JoiningMarker(const std::string& config_file)
       : path_(config::joining_marker(config::joined_marker(config_file))) {
-    if (!path_.empty()) static_cast<void>(write_file(path_, ""));
+    // Writing would create the directory on a host that has no configuration.
+    if (::access(config_file.c_str(), F_OK) == 0) static_cast<void>(write_file(path_, ""));
   }
   JoiningMarker(const JoiningMarker&) = delete;
   JoiningMarker& operator=(const JoiningMarker&) = delete;

@@ -64,7 +64,7 @@ class Host {
   }
   void meet(const TrustExchange::Peer& peer) {
     topology_.introduce({.name = peer.who.name});
-    REQUIRE(exchange_.admits(now, peer));
+    REQUIRE(exchange_.decide(now, peer) == TrustExchange::Decision::admitted);
     exchange_.on_neighbour(now, peer);
   }
   std::vector<Order> hear(unsigned from, const trust::Message& message) {
@@ -145,14 +145,14 @@ TEST_CASE("trust exchange: a new neighbour is told our statement and what we hav
 
 TEST_CASE("trust exchange: a stranger without a secret that counts is told so, and its link ends") {
   Host host(1);
-  CHECK_FALSE(host->admits(host.now, peer_of(2, "another")));
+  CHECK(host->decide(host.now, peer_of(2, "another")) == TrustExchange::Decision::refused);
   const auto orders = host.orders();
   REQUIRE(orders.size() == 2);
   CHECK(told<trust::Refused>(orders) == Hosts{2});
   CHECK(std::get<TrustExchange::End>(orders[1]).reason == kNoCommonSecret);
   auto weave = keyless(3);
   weave.who.secret.reset();
-  CHECK_FALSE(host->admits(host.now, weave));
+  CHECK(host->decide(host.now, weave) == TrustExchange::Decision::refused);
   CHECK(ended(host.orders()) == Hosts{3});
 }
 
@@ -256,12 +256,12 @@ TEST_CASE("trust exchange: an invitation lets in one host with a key, which coun
   CHECK(host->security(host.now, true)->secrets.size() == 1);
   auto without_key = peer_of(2, "token");
   without_key.who.key.reset();
-  CHECK_FALSE(host->admits(host.now, without_key));
+  CHECK(host->decide(host.now, without_key) == TrustExchange::Decision::refused);
   (void)host.orders();
   host.meet(peer_of(2, "token"));
   CHECK(count<Joined>(host.orders()) == 1);
   CHECK(host->members().newcomers() == std::vector{name_of(2)});
-  CHECK_FALSE(host->admits(host.now, peer_of(3, "token")));
+  CHECK(host->decide(host.now, peer_of(3, "token")) == TrustExchange::Decision::refused);
 }
 
 TEST_CASE("trust exchange: what cannot be read ends the link, but not what a newer version says") {
@@ -290,7 +290,7 @@ TEST_CASE("trust exchange: a mesh without a password exchanges nothing") {
   const Routes routes(name_of(1));
   TrustExchange exchange({.name = name_of(1), .given = {}}, rng, topology, routes);
   CHECK_FALSE(exchange.security(kStart, true));
-  CHECK(exchange.admits(kStart, keyless(2)));
+  CHECK(exchange.decide(kStart, keyless(2)) == TrustExchange::Decision::admitted);
   exchange.on_neighbour(kStart, keyless(2));
   exchange.on_gossip_round();
   exchange.on_event_end();

@@ -53,7 +53,7 @@ struct End {
   Tunnel::Effects out;
 };
 
-using Tags = std::vector<std::uint8_t>;
+using ControlTags = std::vector<std::uint8_t>;
 
 }  // namespace
 
@@ -92,7 +92,7 @@ TEST_CASE("fastdp: tunnel: is established when each end has heard the other") {
   CHECK(end.out.heartbeats[0].to == id(2));
   CHECK(end.tunnel.waiting_for() == "UDP 6784 from 10.99.0.2 does not arrive");
   end.run_for(1s, 500ms);
-  CHECK(end.take_controls() == Tags{0});
+  CHECK(end.take_controls() == ControlTags{0});
   CHECK(end.tunnel.waiting_for() == "UDP 6784 from us does not arrive at 10.99.0.2");
   end.tunnel.on_control(end.now, 0, {}, end.out);
   CHECK(end.up());
@@ -112,13 +112,13 @@ TEST_CASE("fastdp: tunnel: silence is noticed in four seconds, told, and forgive
   end.take_controls();
   end.run_for(4s);
   CHECK_FALSE(end.up());
-  CHECK(end.take_controls() == Tags{2});
+  CHECK(end.take_controls() == ControlTags{2});
   end.beat();
   end.run_for(500ms);
   CHECK_FALSE(end.up());
   end.run_for(3s, 1s);
   CHECK(end.up());
-  CHECK(end.take_controls() == Tags{3});
+  CHECK(end.take_controls() == ControlTags{3});
   // The other end has the same trouble.
   end.tunnel.on_control(end.now, 2, {}, end.out);
   CHECK_FALSE(end.up());
@@ -135,7 +135,7 @@ TEST_CASE("fastdp: tunnel: a Weave peer beats every ten seconds and is told noth
   CHECK(end.up());
   end.run_for(40s);
   CHECK_FALSE(end.up());
-  CHECK(end.take_controls() == Tags{0});
+  CHECK(end.take_controls() == ControlTags{0});
 }
 
 TEST_CASE(
@@ -148,7 +148,7 @@ TEST_CASE(
   CHECK(end.take_controls().empty());
   end.beats = {.count = 42, .length = 1390, .stated = 1390};
   end.run_for(1s);
-  CHECK(end.take_controls() == Tags{0});
+  CHECK(end.take_controls() == ControlTags{0});
   CHECK(end.tunnel.mtu() == 1376);
   end.tunnel.on_path_mtu(end.now, 1400, end.out);
   CHECK(end.tunnel.waiting_for() ==
