@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "router/daemon/access/rules_agent.h"
 
+#include <algorithm>
 #include <csignal>
 #include <filesystem>
 #include <utility>
@@ -84,6 +85,9 @@ void RulesAgent::answer() {
 void RulesAgent::tend() {
   const TimePoint now = loop_.now();
   timer_.arm(now + kAgentTick);
+  // While this process was paused, the child's request may have been waiting unread.
+  const bool was_paused = now > std::exchange(tended_at_, now) + kAgentPoll;
+  if (was_paused) heard_at_ = std::max(heard_at_, now - kAgentPoll);
   if (waiting_ && now >= heard_at_ + kAgentPoll) {
     answer();
     heard_at_ = now;

@@ -54,6 +54,7 @@ class RulesAgent {
   std::optional<pid_t> child_;
   TimePoint start_at_{};  // not before
   TimePoint heard_at_{};
+  TimePoint tended_at_{};
   bool followed_ = false;
   std::string problem_;
   io::Timer timer_;
