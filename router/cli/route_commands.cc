@@ -182,9 +182,10 @@ Result<RouteLine, Failure> expand_last_route(const Context& context, const Confi
   const std::string older = state.labels([](const HostProgress& host) {
     return host.online && host.supported && !host.reads_newest_rules;
   });
-  if (!older.empty())
+  if (!older.empty()) {
     return Failure{"these hosts run an older Weft, which has no tags: " + older +
                    ". Upgrade them first"};
+  }
   const auto roster = read_roster(context);
   if (!roster) return roster.error();
   print_unused_tags(context, tags);

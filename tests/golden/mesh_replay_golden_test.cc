@@ -72,6 +72,7 @@ void check_introduction(const std::vector<golden::Said>& ours, FeatureMap theirs
   REQUIRE(std::holds_alternative<Introduction>(read));
   CHECK(std::get<Introduction>(read).short_id.has_value());
   CHECK(features.erase("WeftExtensions") == 1);
+  features.erase("WeftStanding");
   features.erase("ShortID");
   theirs.erase("ShortID");
   CHECK(features == theirs);

@@ -66,9 +66,10 @@ std::string render_boot_policy(const std::string& bridge, const std::vector<IpNe
                     " { type ifname; }\nadd element" + stamp + " { \"" + std::string(kBootStamp) +
                     "\" }\nadd chain" + frames + chain + "add chain" + packets + chain;
   const auto drop = [&out](const std::string& rule, const std::vector<IpNet>& nets) {
-    for (const IpNet& net : nets)
+    for (const IpNet& net : nets) {
       out += "add rule" + rule + (net.family() == Family::ipv4 ? " ip" : " ip6") + " saddr " +
              net.text() + " drop\n";
+    }
   };
   drop(frames + "boot", ranges);
   drop(packets + "boot oifname \"" + bridge + "\"", sources);

@@ -40,9 +40,11 @@ TEST_CASE("cli usage: a mistyped line is answered with what was probably meant")
       {{"policy", "apply"}, "weave policy apply: missing FILE: The rules, or - for standard input"},
       {{"invite", "--for"}, "weave invite: --for needs a value"},
       {{"invite", "--for", "0s"},
-       "weave invite: --for cannot be 0s. How long it is valid, such as 30s or 2h (default 10m)"},
+       "weave invite: --for cannot be 0s. How long it is valid, such as 2h or 30d (default 10m; "
+       "--reusable: 1d; --replace: 1h)"},
       {{"invite", "--for=5x"},
-       "weave invite: --for cannot be 5x. How long it is valid, such as 30s or 2h (default 10m)"},
+       "weave invite: --for cannot be 5x. How long it is valid, such as 2h or 30d (default 10m; "
+       "--reusable: 1d; --replace: 1h)"},
       {{"status", "--check=maybe"}, "weave status: --check takes no value"},
       {{"status", "--ignore", "starting"}, "weave status: --ignore requires --check"},
       {{"hosts", "--wait", "3s"}, "weave hosts: --wait requires --check"},
