@@ -33,8 +33,8 @@ class Fleet {
                                    .text = std::string(as_text(trust::write(roster)))};
     trust::sign(document, admin_);
     world.call(0, [&](peer::Peer& peer, auto& out) {
-      REQUIRE(peer.on_mesh(world.now(), out, &gossip::Node::take_document, members));
-      REQUIRE(peer.offer_document(world.now(), document, out));
+      REQUIRE(peer.on_mesh(world.now(), out, &gossip::Node::take_document, members).has_value());
+      REQUIRE(peer.offer_document(world.now(), document, out).has_value());
     });
     world.run_for(seconds(3));
   }
