@@ -143,7 +143,8 @@ class Model(unittest.TestCase):
 
         self.assertEqual(must("clock-jump h1\nwait 9", "c1"), {"c2"})
         self.assertEqual(must("clock-jump h1\nnew-address h1", "c1"), set())
-        self.assertEqual(must("clock-jump h1\nnew-address h1", "c4"), {"c2"})
+        self.assertEqual(must("clock-jump h1\nnew-address h1", "c2"), {"c2"})
+        self.assertEqual(must("clock-jump h1\nnew-address h1", "c4"), set())  # h1 may relay
 
     def test_any_host_may_relay_only_in_a_partial_mesh(self):
         self.assertEqual(verdict("crowd 60", "c1", "c2").hosts, {"h1", "h2"})

@@ -113,7 +113,11 @@ void HolePunch::on_answer(TimePoint now, const Candidates& theirs, const OwnAddr
   // A router may drop the IP option. Once ours is open, the other host can do without it.
   if (state_ == State::asked && !opened_ && may_be_adjacent()) {
     open_router(out);
-    return ask(now, out);
+    ask(now, out);
+    // Probing must not depend on a second answer: the opening packets may already get through.
+    state_ = State::probing;
+    until_ = now + kProbeFor;
+    return;
   }
   state_ = State::probing;
   until_ = now + kProbeFor;
