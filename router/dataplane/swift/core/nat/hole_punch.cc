@@ -103,7 +103,10 @@ void HolePunch::on_ask(TimePoint now, const Candidates& theirs, HolePunchEffects
 
 void HolePunch::on_answer(TimePoint now, const Candidates& theirs, const OwnAddresses& own,
                           HolePunchEffects& out) {
-  if (!awaits(now, State::asked) || theirs.number != ours_.number) return;
+  if (theirs.number != ours_.number) return;
+  // The second answer says that both routers are open.
+  if (state_ == State::probing && std::exchange(opened_, false)) return probe_all(now, out);
+  if (!awaits(now, State::asked)) return;
   their_port_kept_ = keeps_port(theirs);
   for (const Endpoint address : own.worth_trying(theirs)) {
     if (std::ranges::find(theirs_, address) == theirs_.end()) theirs_.push_back(address);
