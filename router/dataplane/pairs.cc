@@ -42,6 +42,9 @@ void Dataplane::look_outside(TimePoint now, Output& out) {
       ++asked;
       with_swift(*link, out, [now](auto& t, auto& effects) { t.look_outside(now, effects); });
     }
+    // A tunnel that is still starting counts as a late neighbor, so it is asked again.
+    if (asked == 0 && std::ranges::any_of(links_, [](const auto& link) { return !!link->swift; }))
+      asked = 1;
     with_pairs(out, [&](auto& pairs, auto& effects) {
       pairs.on_asked(now, asked, std::move(local), effects);
     });

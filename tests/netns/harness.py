@@ -113,15 +113,17 @@ def _plain(arguments):
     return "\0".join(arguments).replace("--password\0x", "--no-password").split("\0")
 
 
-def wait_for(statement, seconds, condition):
-    """Polls until the condition holds; a check of its own that it did in time."""
+def wait_for(statement, seconds, condition, explain=None):
+    """Polls until the condition holds; a check of its own that it did in time. If it did not,
+    explain() adds to the message."""
     start = time.monotonic()
     while time.monotonic() < start + seconds:
         with contextlib.suppress(OSError):
             if condition():
                 return check(statement, True, f"after {time.monotonic() - start:.1f} s")
         time.sleep(0.05)
-    return check(statement, False, f"not within {seconds} s")
+    return check(statement, False,
+                 f"not within {seconds} s" + (f": {explain()}" if explain else ""))
 
 
 def ping(where, address, count=3, interval=0.2, options=()):

@@ -32,6 +32,11 @@ def is_direct(host, other):
     return way_to(host, other).split()[1:2] == ["direct"]
 
 
+def await_path(host, other):
+    wait_for("there is a path", OPENS_WITHIN, lambda: is_direct(host, other),
+             lambda: f"{way_to(host, other)}; {way_to(other, host)}")
+
+
 def may_open(kinds):
     """A router that gives each target another port lets nobody in, whom it has not met."""
     return "random" not in kinds or "open" in kinds
@@ -66,6 +71,16 @@ def one_segment():
                  lambda: is_direct("h1", "h2"))
 
 
+def lost_address_request():
+    """The first packets from the hosts' ports for direct paths do not reach the relay."""
+    with running("--hosts", "3", "--nat", NAT):
+        for router in ("r1", "r2"):
+            netns.sh(*netns.command(PREFIX + router, "nft", "insert rule ip filter forward "
+                                    "udp dport 6783 ct state new numgen inc mod 1000 < 1 drop"))
+        ping("p1", pod_address("p2"), 20, 0.1)
+        await_path("h1", "h2")
+
+
 class Pings:
     """Ten a second for some seconds; afterwards the longest time without an answer."""
 
@@ -89,7 +104,7 @@ def deaths():
     """What a path does for pods, and without them."""
     with running("--hosts", "3", "--nat", NAT):
         ping("p1", pod_address("p2"), 10, 0.1)
-        wait_for("there is a path", OPENS_WITHIN, lambda: is_direct("h1", "h2"))
+        await_path("h1", "h2")
         check("it is no connection", status("h1", "connections").count("established") == 1)
         drawn = lab("weave", "h1", "map")
         check("the map shows it", re.search(r"h2 .*direct path, encrypted", drawn), drawn)
@@ -113,7 +128,7 @@ def strangers():
     """Whoever finds the direct port, and has no keys, hears nothing from it."""
     with running("--hosts", "3", "--nat", "fw,drop"):
         ping("p1", pod_address("p2"), 10, 0.1)
-        wait_for("there is a path", OPENS_WITHIN, lambda: is_direct("h2", "h1"))
+        await_path("h2", "h1")
         address, port = re.search(r"direct +(\S+):(\d+)", way_to("h2", "h1")).groups()
         dropped = r'weft_worker_dropped_total\{.*reason="foreign_index"'
         before = metric("h1", dropped)
@@ -176,7 +191,7 @@ def relay_gone():
     """Keys and addresses stay known while there is a path."""
     with running("--hosts", "3", "--nat", NAT):
         ping("p1", pod_address("p2"), 10, 0.1)
-        wait_for("there is a path", OPENS_WITHIN, lambda: is_direct("h1", "h2"))
+        await_path("h1", "h2")
         name = way_to("h1", "h2").split("(")[0]  # its nickname goes with the topology
         pings = Pings(8)
         time.sleep(1)
@@ -239,5 +254,5 @@ def workers():
     return int(re.search(r"(\d+) workers", status("h1"))[1])
 
 
-main(routers, one_segment, deaths, strangers, load, relay_gone, office, versions, weave_host,
-     switched_off)
+main(routers, one_segment, lost_address_request, deaths, strangers, load, relay_gone, office,
+     versions, weave_host, switched_off)

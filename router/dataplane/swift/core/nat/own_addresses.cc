@@ -56,6 +56,14 @@ void OwnAddresses::on_seen(Endpoint seen) {
   if (!known && fresh_.size() < kSeenMax) fresh_.push_back(seen);
 }
 
+bool OwnAddresses::take_retry(TimePoint now) {
+  const bool timed_out = until_ && now >= *until_ && missing_ > 0;
+  if (!timed_out || !seen_.empty() || !fresh_.empty() || retries_ == kRetriesMax) return false;
+  ++retries_;
+  until_ = now + kPatience;
+  return true;
+}
+
 bool OwnAddresses::take_complete(TimePoint now) {
   if (!until_ || (missing_ > 0 && now < *until_)) return false;
   until_.reset();

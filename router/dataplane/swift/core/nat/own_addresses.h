@@ -21,6 +21,7 @@ class OwnAddresses {
   // Addresses that are kept. Two that differ in the port tell what kind of NAT there is.
   static constexpr std::size_t kSeenMax = 3;
   static constexpr std::chrono::milliseconds kPatience{1000};
+  static constexpr int kRetriesMax = 2;  // in one run of weaver: UDP may be blocked
 
   // `port`, `families`: of our sockets for direct paths. `pods`: their addresses are no host's.
   OwnAddresses(std::uint16_t port, std::vector<IpNet> pods, SocketFamilies families = {})
@@ -29,6 +30,9 @@ class OwnAddresses {
   // `asked` neighbours will tell. `local`: addresses of this host, the best first.
   void on_asked(TimePoint now, std::size_t asked, std::vector<IpAddr> local);
   void on_seen(Endpoint seen);
+  // True if the neighbors must be asked again, because none has ever replied. An attempt without
+  // an outside address would fail, and the next one comes minutes later.
+  bool take_retry(TimePoint now);
   // True once, when all have told, or had the time to.
   bool take_complete(TimePoint now);
   bool waiting() const { return until_.has_value(); }
@@ -48,6 +52,7 @@ class OwnAddresses {
   SocketFamilies families_;
   std::optional<TimePoint> until_;
   std::size_t missing_ = 0;  // neighbours that have not told yet
+  int retries_ = 0;
   std::vector<IpAddr> local_;
   std::vector<Endpoint> seen_;   // as neighbours told the last time
   std::vector<Endpoint> fresh_;  // of this time, until it is complete

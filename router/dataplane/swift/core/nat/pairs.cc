@@ -254,6 +254,7 @@ void Pairs::on_seen(TimePoint now, Endpoint seen, Effects& out) {
 
 // To all hosts that are waiting for them.
 void Pairs::name_addresses(TimePoint now, Effects& out) {
+  out.look |= own_.take_retry(now);
   if (!own_.take_complete(now)) return;
   for (const PeerName peer : std::exchange(looking_, {})) {
     if (!pairs_.contains(peer)) continue;

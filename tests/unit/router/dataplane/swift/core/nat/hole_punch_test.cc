@@ -328,3 +328,38 @@ TEST_CASE("hole punch: overload: a late heartbeat opens the path, unless there i
     CHECK(host.hole_punch.under_way() == room);
   }
 }
+
+TEST_CASE("hole punching: addresses: late neighbors are asked twice more, until one has replied") {
+  Host host(true);
+  const auto times_out = [&host] {
+    host.own.on_asked(host.now, 1, {});
+    CHECK_FALSE(host.own.take_retry(host.now));
+    host.now += OwnAddresses::kPatience;
+    const bool again = host.own.take_retry(host.now);
+    CHECK(host.own.take_complete(host.now) != again);
+    return !again;
+  };
+  CHECK_FALSE(times_out());
+  SUBCASE("one replies") {
+    host.tell_addresses();
+  }
+  SUBCASE("none does") {
+    CHECK_FALSE(times_out());
+  }
+  CHECK(times_out());
+}
+
+TEST_CASE("hole punching: on one segment, the initiator probes with or without a second answer") {
+  Host host(true);
+  host.hole_punch.set_in_use(true, host.out);
+  host.tell_addresses();
+  host.hear(named({"192.0.2.77:45000"}), true, 1);
+  CHECK(host.pass(0s).punches.at(0).way.first_hop_only);
+  SUBCASE("with") {
+    host.hear(named({"192.0.2.77:45000"}), true, 1);
+    CHECK(host.pass(0s).punches.at(0).way.time_to_live == 0);
+  }
+  SUBCASE("without") {
+    CHECK(host.pass(1s).punches.at(0).way.time_to_live == 0);
+  }
+}
