@@ -121,9 +121,14 @@ def fourteen():
 
 
 def offline_host():
+    # News of a connection that is still under way would bring h4 back for some seconds.
+    others = ("h1", "h2", "h3")
+    wait_for("start: all know all connections", 30, lambda: all(
+        harness.status(name, "peers").count("established") == 12 for name in others))
     lab("stop", "h4")
     stopped = time.monotonic()
-    wait_for("stop: h4 is offline", SHOWN_WITHIN, lambda: states("h1")["h4"] == "offline")
+    wait_for("stop: h4 is offline", SHOWN_WITHIN,
+             lambda: all(states(name)["h4"] == "offline" for name in others))
     done = weave("h1", "hosts", "--check")
     check("stop: --check fails, but does not suggest rmpeer yet", done.returncode == 3
           and "h4: it is offline" in done.stderr
