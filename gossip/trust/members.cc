@@ -107,6 +107,7 @@ Members::Members(Options options)
 void Members::take_stored(const StoreDocument& stored) {
   if (auto invitation = invitation_in(stored.document); invitation && stored.given == given_) {
     if (auto token = parse_token(as_text(invitation->reveal()))) token_ = std::move(*token);
+    invited_at_ = numbers_in(invitation->reveal());
     document_.secrets = {token_ ? guest_secret(token_->admin) : std::move(*invitation)};
     invited_ = true;
     return;
@@ -269,6 +270,9 @@ Result<> Members::offer(MembershipDocument document) {
     return Error{.code = Errc::conflict, .what = "the cluster decides who belongs to the mesh"};
   }
   if (auto taken = take(document_, document); !taken) return taken;
+  if (document.number < invited_at_.members) {
+    return Error{.code = Errc::refused, .what = "it is older than this host's invitation"};
+  }
   replace_document(std::move(document));
   last_number_ = document_.number;
   guests_.review(knowledge());

@@ -8,6 +8,7 @@
 #include <variant>
 
 #include "gossip/trust/guests.h"
+#include "gossip/trust/secret_text.h"
 
 namespace weft::trust {
 
@@ -134,6 +135,8 @@ class Members {
   bool offer(const Credentials& credentials);
   // Until a member has admitted this host with it.
   const std::optional<Token>& token() const { return token_; }
+  // Whether the mesh had a newer document when this host was invited.
+  bool predates_invitation(const ConfigDocument& document) const;
   bool accept_admission(const Credentials& credentials, const Applicant& sponsor);
   // This host's admission or application; empty: it needs none.
   Chain own_chain() const;
@@ -173,6 +176,7 @@ class Members {
   Struck struck_;            // revoked or expired
   Guests guests_;
   std::optional<Token> token_;
+  DocumentNumbers invited_at_;  // of the one-time invitation with which this run began
   Notes met_;
   std::map<PeerName, Statement> statements_;
   std::uint64_t outbid_ = 0;  // another statement in our name had this version

@@ -44,7 +44,8 @@ bool Members::offer(const Credentials& credentials) {
   bool changed = credentials.members && offer(*credentials.members);
   const auto& roster = credentials.roster;
   if (roster && roster->kind == ConfigKind::roster && has_signed_document() &&
-      roster->admin == document_.admin && roster->number > roster_number() && is_signed(*roster)) {
+      roster->admin == document_.admin && roster->number > roster_number() &&
+      !predates_invitation(*roster) && is_signed(*roster)) {
     changed = set_roster(*roster) || changed;
   }
   return changed;
@@ -65,6 +66,18 @@ bool Members::accept_admission(const Credentials& credentials, const Applicant& 
   *this = std::move(next);
   token_.reset();
   return true;
+}
+
+// A token names the roster, and the roster the other documents.
+bool Members::predates_invitation(const ConfigDocument& document) const {
+  DocumentNumbers least = invited_at_;
+  if (guests_.is_current()) {
+    least.routes = std::max(least.routes, guests_.roster().routes_number);
+    least.rules = std::max(least.rules, guests_.roster().rules_number);
+  }
+  return (document.kind == ConfigKind::routes && document.number < least.routes) ||
+         (document.kind == ConfigKind::rules && document.number < least.rules) ||
+         (document.kind == ConfigKind::roster && document.number < least.roster);
 }
 
 Chain Members::own_chain() const {

@@ -12,6 +12,11 @@ constexpr std::string_view kPrefix = "weft1-";
 constexpr std::string_view kDigits = "abcdefghijklmnopqrstuvwxyz234567";
 constexpr std::size_t kTextSize = 26;  // of 16 bytes
 constexpr std::size_t kSecretSize = 59;
+constexpr std::size_t kInvitationRandomSize = 10;
+constexpr unsigned kNumberBits = 12;
+constexpr std::uint64_t kNumberMask = (1U << kNumberBits) - 1;
+// In the two bits of the last digit that 16 bytes leave unused.
+constexpr std::size_t kHasNumbers = 1;
 
 }  // namespace
 
@@ -73,6 +78,32 @@ std::optional<Fingerprint> named_admin(ByteView secret) {
   Fingerprint out{};
   std::copy_n(named->begin(), out.size(), out.begin());
   return out;
+}
+
+std::string make_invitation(const crypto::HostKey& admin, const DocumentNumbers& numbers,
+                            Rng& rng) {
+  std::uint64_t packed = 0;
+  for (const std::uint64_t one : {numbers.members, numbers.routes, numbers.rules, numbers.roster})
+    packed = packed << kNumberBits | std::min(one, kNumberMask);
+  Bytes body(kInvitationRandomSize);
+  rng.fill(body);
+  Writer(body).u48(packed);
+  std::string text = std::string(kPrefix) + to_string(fingerprint(admin)) + "-" + base32(body);
+  text.back() = kDigits[kDigits.find(text.back()) | kHasNumbers];
+  return text;
+}
+
+DocumentNumbers numbers_in(ByteView invitation) {
+  const std::string_view text = as_text(invitation);
+  if (!named_admin(invitation) || kDigits.find(text.back()) % 4 != kHasNumbers) return {};
+  const Bytes body = from_base32(text.substr(kSecretSize - kTextSize)).value_or(Bytes());
+  Reader in(body);
+  in.skip(kInvitationRandomSize);
+  const std::uint64_t packed = in.u48();
+  return {.members = packed >> 3 * kNumberBits,
+          .routes = packed >> 2 * kNumberBits & kNumberMask,
+          .rules = packed >> kNumberBits & kNumberMask,
+          .roster = packed & kNumberMask};
 }
 
 crypto::Password guest_secret(const crypto::HostKey& admin) {

@@ -22,6 +22,17 @@ std::string make_secret(const crypto::HostKey& admin, Rng& rng);
 // The admin key that a secret names; nothing: people chose the secret.
 std::optional<Fingerprint> named_admin(ByteView secret);
 
+// A guest refuses documents with lower numbers.
+struct DocumentNumbers {
+  std::uint64_t members = 0, routes = 0, rules = 0, roster = 0;
+  friend bool operator==(const DocumentNumbers&, const DocumentNumbers&) = default;
+};
+// The secret of a one-time invitation. Older versions take it for a generated password, so there is
+// room only for numbers up to 4,095; greater ones are written as that.
+std::string make_invitation(const crypto::HostKey& admin, const DocumentNumbers& numbers, Rng& rng);
+// All zero for a password, and for an invitation from an older version.
+DocumentNumbers numbers_in(ByteView invitation);
+
 // Completes the handshake between a member and the holder of a token. It admits nobody.
 crypto::Password guest_secret(const crypto::HostKey& admin);
 

@@ -119,20 +119,28 @@ Result<void, Failure> enter_mesh(const Context& context, const std::string& secr
                                  const std::string& peer, const std::string& http_proxy) {
   const SecretClient client(context);
   if (auto answer = client.join(secret, peer, http_proxy); !answer) return answer.error();
+  const std::uint64_t document_min = trust::numbers_in(as_bytes(secret)).members;
+  const auto has_joined = [document_min](const SecretProgress& now) {
+    return is_member(now) && now.document >= document_min;
+  };
   int refusals = 0;  // the first may be that of a connection begun too early
   SecretProgress progress = client.watch(kJoinTime, [&](const SecretProgress& now) {
     if (now.trouble.starts_with("no secret in common")) ++refusals;
     // With another range the connection ends before this host has become a member.
-    return is_member(now) || refusals > 3 || now.missing_options.contains(kRangeOption);
+    return has_joined(now) || refusals > 3 || now.missing_options.contains(kRangeOption);
   });
   Result<void, Failure> adopted;
   if (!progress.missing_options.empty()) {
     adopted = adopt_options(context, progress.missing_options);
-    if (adopted) progress = client.watch(kJoinTime, is_member);
+    if (adopted) progress = client.watch(kJoinTime, has_joined);
   }
-  if (adopted && is_member(progress)) return {};
+  if (adopted && has_joined(progress)) return {};
   take_back(client);
   if (!adopted) return adopted;
+  if (progress.connections != 0 && progress.document < document_min) {
+    return Failure{"cannot join through " + peer +
+                   ": it sent no member list that is as new as the invitation"};
+  }
   return Failure{why_not_joined(peer, progress.trouble)};
 }
 

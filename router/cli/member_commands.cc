@@ -14,6 +14,7 @@
 #include "gossip/trust/secret_text.h"
 #include "router/cli/command.h"
 #include "router/cli/completion.h"
+#include "router/cli/config_client.h"
 #include "router/cli/join_command.h"
 #include "router/cli/secret_client.h"
 #include "router/cli/stored_invitations.h"
@@ -49,6 +50,20 @@ Result<void, Failure> sign_present(const Context& context, const std::string& ke
   return signer.insist([](trust::MembershipDocument&) {});
 }
 
+Result<trust::DocumentNumbers, Failure> present_numbers(const Context& context) {
+  const auto progress = SecretClient(context).progress();
+  if (!progress) return progress.error();
+  // An older weaver has no such documents.
+  const auto number_of = [&context](trust::ConfigKind kind) {
+    const auto state = ConfigClient(context, kind).state();
+    return state && !state->key_replaced ? state->document.number : 0;
+  };
+  return trust::DocumentNumbers{.members = progress->document,
+                                .routes = number_of(trust::ConfigKind::routes),
+                                .rules = number_of(trust::ConfigKind::rules),
+                                .roster = number_of(trust::ConfigKind::roster)};
+}
+
 ExitCode invite(const Context& context, const InviteOptions& options) {
   const SecretClient client(context);
   auto progress = client.progress();
@@ -77,8 +92,10 @@ ExitCode invite(const Context& context, const InviteOptions& options) {
   }
   auto draft = client.draft();
   if (!draft) return context.fail(draft.error());
+  const auto numbers = present_numbers(context);
+  if (!numbers) return context.fail(numbers.error());
   crypto::SodiumRng rng;
-  const std::string secret = trust::make_secret(draft->admin, rng);
+  const std::string secret = trust::make_invitation(draft->admin, *numbers, rng);
   const std::size_t seconds = options.seconds.value_or(kInvitationTime.count());
   auto open = client.invite(secret, std::chrono::seconds(seconds));
   if (!open) return context.fail(open.error());

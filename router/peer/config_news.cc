@@ -25,13 +25,6 @@ bool outranks(const ConfigDocument& offered, const ConfigDocument& held) {
   return std::ranges::lexicographical_compare(ours.reveal(), theirs.reveal());
 }
 
-bool predates_roster(const ConfigDocument& document, const trust::Guests& guests) {
-  if (!guests.is_current()) return false;
-  const trust::Roster& roster = guests.roster();
-  return (document.kind == trust::ConfigKind::routes && document.number < roster.routes_number) ||
-         (document.kind == trust::ConfigKind::rules && document.number < roster.rules_number);
-}
-
 }  // namespace
 
 std::size_t entry_size(const HostReport& report) {
@@ -71,7 +64,7 @@ Result<> ConfigNews::take_document(const ConfigDocument& document, Effects& out)
     return Error{.code = Errc::conflict,
                  .what = "this host already has the same or a newer document"};
   }
-  if (held == nullptr && predates_roster(document, members_.guests())) {
+  if (held == nullptr && members_.predates_invitation(document)) {
     return Error{.code = Errc::conflict,
                  .what = "the mesh has a newer document, which has not reached this host"};
   }

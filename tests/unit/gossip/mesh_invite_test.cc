@@ -217,3 +217,37 @@ TEST_CASE("revoke: on both sides of a cut: both stay out, and the next charter f
   mesh.run_for(2s);
   CHECK(mesh.node(2).status(mesh.now()).struck_on_roll.empty());
 }
+
+TEST_CASE("invite: a guest refuses documents that are older than its invitation") {
+  Mesh mesh;
+  start_pair(mesh);
+  const std::string secret = trust::make_invitation(
+      admin().public_key(), {.members = 2, .routes = 3, .rules = 70'000, .roster = 5}, mesh.rng());
+  mesh.act(1, [&](Node& node, Effects& out) {
+    CHECK(node.invite(mesh.now(), crypto::Password(secret), 10min, out).has_value());
+  });
+  mesh.start(3, joining(secret, 3), {"10.99.0.1"});
+  mesh.run_for(5s);
+  const trust::Members& guest = mesh.node(3).members();
+  CHECK_FALSE(guest.has_signed_document());
+  REQUIRE(sign_on(mesh, 1, [](trust::MembershipDocument&) {}).has_value());
+  CHECK(mesh.run_until([&] { return is_member(mesh, 3); }, 30s));
+  for (const auto& [kind, least] :
+       {std::pair(trust::ConfigKind::routes, 3U), std::pair(trust::ConfigKind::rules, 4095U),
+        std::pair(trust::ConfigKind::roster, 5U)}) {
+    trust::ConfigDocument document;
+    document.kind = kind;
+    document.number = least;
+    CHECK_FALSE(guest.predates_invitation(document));
+    --document.number;
+    CHECK(guest.predates_invitation(document));
+  }
+}
+
+TEST_CASE("invite: a generated password has no document numbers") {
+  Mesh mesh;
+  for (int i = 0; i < 100; ++i) {
+    const std::string secret = trust::make_secret(admin().public_key(), mesh.rng());
+    CHECK(trust::numbers_in(as_bytes(secret)) == trust::DocumentNumbers{});
+  }
+}

@@ -73,6 +73,7 @@ TEST_CASE("cli invite: prints the new host's command, then who has come") {
   CHECK(has(ran.err, "within 120 seconds"));
   const std::string secret = ran.out.substr(11, 59);
   CHECK(trust::named_admin(as_bytes(secret)) == trust::fingerprint(bench.admin.public_key()));
+  CHECK(trust::numbers_in(as_bytes(secret)).members != 0);
   CHECK(bench.asked("POST /trust/invitation secret=" + secret + " seconds=120") == 1);
   CHECK(bench.asked("PUT /trust/charter") == 0);
   CHECK(has(bench.run({"invite", "--address", "vpn.example:7000"}).out, "@vpn.example:7000\n"));
