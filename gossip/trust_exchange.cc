@@ -13,31 +13,21 @@ constexpr std::chrono::hours kUndoneShownFor{24};
 
 std::string why_refused(const TrustExchange::Peer& peer, trust::Verdict verdict) {
   const std::string who = peer.text();
-  switch (verdict) {
-    case trust::Verdict::revoked:
-      return who + " was revoked";
-    case trust::Verdict::taken:
-      return peer.who.key ? who + " uses a name that belongs to another host's key"
-                          : "a peer without a host key uses the name " + who +
-                                ", whose host has one and is alive";
-    case trust::Verdict::uninvited:
-      return who +
-             " is not on the member list, and the join policy admits only members "
-             "(weave secret join-policy)";
-    case trust::Verdict::keyless:
-      return "peers without a host key are not admitted (weave secret join-policy)";
-    case trust::Verdict::no_secret:
-    case trust::Verdict::admitted:
-      break;
-    case trust::Verdict::token_unknown:
-    case trust::Verdict::token_expired:
-    case trust::Verdict::token_cancelled:
-    case trust::Verdict::token_used:
-    case trust::Verdict::nickname_taken:
-    case trust::Verdict::not_gone:
-    case trust::Verdict::no_sponsor:
-      return who + " cannot join: " + std::string(token_refusal(verdict));
+  if (const std::string_view refusal = token_refusal(verdict); !refusal.empty())
+    return who + " cannot join: " + std::string(refusal);
+  if (verdict == trust::Verdict::revoked) return who + " was revoked";
+  if (verdict == trust::Verdict::taken) {
+    return peer.who.key ? who + " uses a name that belongs to another host's key"
+                        : "a peer without a host key uses the name " + who +
+                              ", whose host has one and is alive";
   }
+  if (verdict == trust::Verdict::uninvited) {
+    return who +
+           " is not on the member list, and the join policy admits only members "
+           "(weave secret join-policy)";
+  }
+  if (verdict == trust::Verdict::keyless)
+    return "peers without a host key are not admitted (weave secret join-policy)";
   return peer.who.key ? kNoCommonSecret : "the password differs from ours";
 }
 

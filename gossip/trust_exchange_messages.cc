@@ -38,27 +38,15 @@ LogLine warning(const TrustExchange::Peer& about, std::string text) {
 }  // namespace
 
 std::string TrustExchange::our_refusal(trust::Verdict why) {
-  switch (why) {
-    case trust::Verdict::revoked:
-      return kRevoked;
-    case trust::Verdict::taken:
-      return "our name belongs to another host's key: if this host lost its state, start it with "
-             "another --name";
-    case trust::Verdict::uninvited:
-      return "the peer admits only hosts on the member list (weave secret join-policy)";
-    case trust::Verdict::keyless:
-    case trust::Verdict::no_secret:
-    case trust::Verdict::admitted:
-      break;
-    case trust::Verdict::token_unknown:
-    case trust::Verdict::token_expired:
-    case trust::Verdict::token_cancelled:
-    case trust::Verdict::token_used:
-    case trust::Verdict::nickname_taken:
-    case trust::Verdict::not_gone:
-    case trust::Verdict::no_sponsor:
-      return std::string(trust::kTokenRefused).append(token_refusal(why));
+  if (const std::string_view refusal = token_refusal(why); !refusal.empty())
+    return std::string(trust::kTokenRefused).append(refusal);
+  if (why == trust::Verdict::revoked) return kRevoked;
+  if (why == trust::Verdict::taken) {
+    return "our name belongs to another host's key: if this host lost its state, start it with "
+           "another --name";
   }
+  if (why == trust::Verdict::uninvited)
+    return "the peer admits only hosts on the member list (weave secret join-policy)";
   return "the peer no longer accepts our password: it was changed; put the current one into the "
          "password file and restart weaver";
 }

@@ -317,10 +317,10 @@ def older_members():
         print("SKIP: older members need WEFT_RELEASED")
         return
     with sites("site public h1 h2 h3") as lab:
-        first, older, folder = lab["h1"], lab["h2"], f"{lab.mesh.directory}/released"
-        os.makedirs(folder)
+        first, older, old_bin = lab["h1"], lab["h2"], f"{lab.mesh.directory}/released"
+        os.makedirs(old_bin)
         for name in ("weave", "weaver", "weave-npc"):
-            released.unpack(name, f"{folder}/{name}")
+            released.unpack(name, f"{old_bin}/{name}")
 
         def run_version(programs):
             older.weave("stop")
@@ -330,7 +330,7 @@ def older_members():
         older.weave("join", lab.token("--tag", "web"))
         address = older.weave("expose")
         first.sign("invite", "--cancel", invitations(first)[0]["ID"])
-        run_version(folder)
+        run_version(old_bin)
         lab.all_healthy("a host that joined with a token can be rolled back", "h1", "h2")
         time.sleep(65)  # until the report of its previous run has expired
         done = first.run("weave", "invite", "--reusable", ADMIN_KEY)
