@@ -106,7 +106,7 @@ Result<ConfigState, Failure> ConfigClient::state() const {
   const auto answer =
       client_.ask({.target = "/trust/config?kind=" + std::to_string(static_cast<int>(kind_))});
   if (!answer && answer.error().status == kNotFound) {
-    return Failure{"the running weaver is older than this command: restart it"};
+    return Failure{"the running weaver is older than this command: restart it", kNotFound};
   }
   if (!answer) return answer.error();
   try {

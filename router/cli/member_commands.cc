@@ -53,15 +53,16 @@ Result<void, Failure> sign_present(const Context& context, const std::string& ke
 Result<trust::DocumentNumbers, Failure> present_numbers(const Context& context) {
   const auto progress = SecretClient(context).progress();
   if (!progress) return progress.error();
-  // An older weaver has no such documents.
-  const auto number_of = [&context](trust::ConfigKind kind) {
+  trust::DocumentNumbers out{.members = progress->document};
+  for (const auto& [kind, number] : {std::pair(trust::ConfigKind::routes, &out.routes),
+                                     std::pair(trust::ConfigKind::rules, &out.rules),
+                                     std::pair(trust::ConfigKind::roster, &out.roster)}) {
     const auto state = ConfigClient(context, kind).state();
-    return state && !state->key_replaced ? state->document.number : 0;
-  };
-  return trust::DocumentNumbers{.members = progress->document,
-                                .routes = number_of(trust::ConfigKind::routes),
-                                .rules = number_of(trust::ConfigKind::rules),
-                                .roster = number_of(trust::ConfigKind::roster)};
+    // An older weaver has no such documents.
+    if (!state && state.error().status != kNotFound) return state.error();
+    if (state && !state->key_replaced) *number = state->document.number;
+  }
+  return out;
 }
 
 ExitCode invite(const Context& context, const InviteOptions& options) {

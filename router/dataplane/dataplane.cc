@@ -33,6 +33,7 @@ void Output::clear() {
   transmits.clear();
   handed_over.clear();
   pair_messages.clear();
+  path_messages.clear();
   learnt.clear();
   forgotten.clear();
 }

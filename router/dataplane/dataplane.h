@@ -131,6 +131,8 @@ class Dataplane {
 
   // From Output::pair_messages of `peer`.
   void on_pair_message(TimePoint now, PeerName peer, ByteView payload, Output& out);
+  // To Output::path_messages of a peer that only a direct path reaches. It may get lost.
+  void send_path_message(PeerName peer, ByteView payload, Output& out);
 
   void on_deadline(TimePoint now, Output& out);
   std::optional<TimePoint> next_deadline() const;

@@ -112,6 +112,7 @@ struct Output {
   std::vector<PeerName> forgotten;       // Forwarder::forget of every worker
   // For other hosts, wherever they are: on_pair_message there.
   std::vector<swift::Pairs::Message> pair_messages;
+  std::vector<std::pair<PeerName, Bytes>> path_messages;  // received from these hosts
 
   ByteView bytes(const HandedOver& h) const { return ByteView(arena).subspan(h.offset, h.size); }
   ByteView bytes(const SwiftTransmit& t) const { return ByteView(arena).subspan(t.offset, t.size); }

@@ -15,7 +15,9 @@ void Dataplane::with_pairs(Output& out, Input input) {
   for (auto& message : effects.messages) {
     if (!routes_.unicast.contains(message.to) && pairs_->has_path(message.to)) {
       send_by_workers(message.to,
-                      overlay::write_pair_frame(config_.name, message.to, message.payload), out);
+                      overlay::write_path_frame(overlay::PathMessage::key_exchange, config_.name,
+                                                message.to, message.payload),
+                      out);
     } else {
       out.pair_messages.push_back(std::move(message));
     }
@@ -102,6 +104,13 @@ void Dataplane::on_pair_message(TimePoint now, PeerName peer, ByteView payload, 
              [&](auto& pairs, auto& effects) { pairs.on_message(now, peer, payload, effects); });
 }
 
+void Dataplane::send_path_message(PeerName peer, ByteView payload, Output& out) {
+  if (!outliving_.contains(peer)) return;
+  send_by_workers(
+      peer, overlay::write_path_frame(overlay::PathMessage::state, config_.name, peer, payload),
+      out);
+}
+
 void Dataplane::on_pairs_deadline(TimePoint now, Output& out) {
   const auto due = pairs_->next_deadline();
   if (!due || now < *due) return;
@@ -160,9 +169,14 @@ void Dataplane::hand_over(TimePoint now, PeerName source, ByteView frame, Output
   if (const auto echo = overlay::PingFrame::parse(frame, source, config_.name)) {
     return on_ping(now, *echo, out);
   }
-  if (const ByteView message = overlay::pair_message_in(frame, source, config_.name);
-      !message.empty()) {
-    return on_pair_message(now, source, message, out);
+  const auto message = [&](overlay::PathMessage kind) {
+    return overlay::path_message_in(kind, frame, source, config_.name);
+  };
+  if (const ByteView keys = message(overlay::PathMessage::key_exchange); !keys.empty())
+    return on_pair_message(now, source, keys, out);
+  if (const ByteView state = message(overlay::PathMessage::state); !state.empty()) {
+    if (outliving_.contains(source)) out.path_messages.emplace_back(source, to_bytes(state));
+    return;
   }
   out.handed_over.push_back(
       {.source = source, .offset = copy_to_arena(frame, out), .size = frame.size()});

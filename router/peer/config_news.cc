@@ -335,6 +335,24 @@ void ConfigNews::retain(TimePoint now, PeerName host) {
   if (held != reports_.end() && held->second.stale_since) held->second.stale_since = now;
 }
 
+void ConfigNews::on_path_state(TimePoint now, PeerName host, ByteView message, Effects& out) {
+  auto heard = trust::parse_config_message(message);
+  const auto held = reports_.find(host);
+  if (!heard || held == reports_.end()) return;
+  for (ConfigDocument& document : heard->documents) {
+    if (hear_document(document, out)) trust::append_entry(out.broadcast, document);
+  }
+  if (heard->reports.size() != 1) return;
+  HostReport& report = heard->reports.front();
+  const HostReport& before = held->second.report;
+  const bool follows = report.name == host && report.uid == before.uid &&
+                       report.key == before.key && report.version > before.version;
+  if (!follows || !is_authentic(report)) return;
+  if (believe({.report = std::move(report), .at = now, .stale_since = held->second.stale_since}) !=
+      nullptr)
+    out.changed = true;
+}
+
 void ConfigNews::compare_soon(TimePoint now) {
   if (!compare_by_) compare_by_ = now + kConfigCompareMax;
   compare_at_ = std::min<TimePoint>(now + kConfigQuiet, *compare_by_);

@@ -89,6 +89,8 @@ class ConfigNews final : public Replica {
   void on_connections_change(TimePoint now);
   // The grace time of the host's stale report begins again.
   void retain(TimePoint now, PeerName host);
+  // The own_state() of a host that gossip has lost. Its report is updated, but stays stale.
+  void on_path_state(TimePoint now, PeerName host, ByteView message, Effects& out);
   void on_deadline(TimePoint now, Effects& out);
   std::optional<TimePoint> next_deadline() const;
 
@@ -107,6 +109,9 @@ class ConfigNews final : public Replica {
   // For hosts that cannot fetch: the documents, and as many reports as fit a message. Nothing if
   // there is nothing.
   std::optional<Bytes> state() const { return state_without({}); }
+  // The documents and our own report, and a hash that changes with them.
+  Bytes own_state() const;
+  std::uint64_t own_hash() const;
   // For the hosts behind a neighbor that relays the channel unread. Its other neighbors send their
   // reports themselves.
   std::optional<Bytes> state_behind(PeerName relay) const;

@@ -36,6 +36,18 @@ std::optional<Bytes> ConfigNews::state_behind(PeerName relay) const {
   return state_without(neighbors);
 }
 
+Bytes ConfigNews::own_state() const {
+  std::set<PeerName> others;
+  for (const auto& [name, held] : reports_)
+    others.insert(name);
+  others.erase(topology_.self().name);
+  return state_without(others).value_or(Bytes());
+}
+
+std::uint64_t ConfigNews::own_hash() const {
+  return mix(mix(document_revision_) ^ own_version_);
+}
+
 std::optional<Bytes> ConfigNews::state_without(const std::set<PeerName>& hosts) const {
   Bytes message;
   for (const auto& [kind, document] : documents_) {

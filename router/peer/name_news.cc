@@ -148,7 +148,16 @@ void NameNews::on_peer_gone(TimePoint now, PeerName peer) {
 }
 
 void NameNews::retain(TimePoint now, PeerName peer) {
-  if (lingering_until_.contains(peer)) lingering_until_[peer] = now + 2 * kNamesLinger;
+  lingering_until_[peer] = now + 2 * kNamesLinger;
+  retained_.insert(peer);
+}
+
+// Without tombstones, the peer's clock does not matter.
+void NameNews::on_path_state(TimePoint now, PeerName peer, ByteView message) {
+  const auto told = dns::parse_table(message);
+  if (!told) return;
+  table_.set_lingering(peer, told->entries);
+  retain(now, peer);
 }
 
 NameNews::Heard NameNews::on_topology(TimePoint now, const Known& known) {
@@ -194,8 +203,10 @@ std::optional<TimePoint> NameNews::next_deadline() const {
 
 NameNews::Due NameNews::on_deadline(TimePoint now) {
   std::erase_if(lingering_until_, [&](const auto& entry) {
-    if (entry.second <= now) table_.end_lingering(entry.first);
-    return entry.second <= now;
+    if (entry.second > now) return false;
+    table_.end_lingering(entry.first);
+    retained_.erase(entry.first);
+    return true;
   });
   if (sweep_at_ && *sweep_at_ <= now) {
     table_.sweep(unix_time(now));

@@ -7,6 +7,7 @@
 #include <functional>
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <tuple>
 #include <utility>
@@ -84,8 +85,10 @@ class NameNews {
   // Hosts may have become known.
   Heard on_topology(TimePoint now, const Known& known);
   void on_peer_gone(TimePoint now, PeerName peer);
-  // The names of a peer that is gone linger anew.
+  // Keeps the names of a peer that only a direct path reaches.
   void retain(TimePoint now, PeerName peer);
+  // Replaces them. `message` has all of its names.
+  void on_path_state(TimePoint now, PeerName peer, ByteView message);
 
   struct Due {
     std::optional<Bytes> broadcast;
@@ -98,6 +101,8 @@ class NameNews {
   // For hosts that cannot fetch: as many hosts' names as fit a message. Nothing if there are none.
   std::optional<Bytes> state(TimePoint now) const;
   std::optional<std::uint64_t> hash() const;
+  // Those of the table, and the retained ones.
+  Entries entries() const { return table_.entries(retained_); }
   const dns::Table& table() const { return table_; }
   const std::optional<ClockSkew>& skew() const { return skew_; }
 
@@ -114,6 +119,7 @@ class NameNews {
   std::map<Ipv4Addr, std::string> leased_;  // addresses of own names, and who holds them
   std::vector<std::pair<TimePoint, dns::Entry>> strangers_;  // until when they wait
   std::map<PeerName, TimePoint> lingering_until_;
+  std::set<PeerName> retained_;  // among those
   std::optional<TimePoint> sweep_at_;
   std::optional<ClockSkew> skew_;
   // Unsent changes by name, container and address: a message must not have an entry twice.

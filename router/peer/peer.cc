@@ -184,6 +184,7 @@ void Peer::on_deadline(TimePoint now, PeerEffects& out) {
   on_lease_deadline(now, out);
   if (name_news_) on_names_deadline(now, out);
   on_reconcile_deadline(now, out);
+  path_sync_.on_deadline(now, out.path_messages);
   if (!allocator_) return;
   pod_news_->drop_old(now);
   ipam::Effects asked;
@@ -193,7 +194,7 @@ void Peer::on_deadline(TimePoint now, PeerEffects& out) {
 
 std::optional<TimePoint> Peer::next_deadline() const {
   auto next = earliest(node_.next_deadline(), config_news_.next_deadline());
-  next = earliest(next, leases_.next_deadline());
+  next = earliest(next, earliest(leases_.next_deadline(), path_sync_.next_deadline()));
   if (name_news_) next = earliest(next, name_news_->next_deadline());
   for (const auto& [channel, reconciler] : reconcilers_)
     next = earliest(next, reconciler.next_deadline());
@@ -281,6 +282,7 @@ void Peer::settle(TimePoint now, gossip::Effects& raised, PeerEffects& out) {
     if (auto* gone = std::get_if<gossip::PeerGone>(&effect); gone != nullptr) {
       if (allocator_) allocator_->on_peer_gone(now, gone->peer);
       if (name_news_) name_news_->on_peer_gone(now, gone->peer);
+      path_sync_.end(gone->peer);  // it may have restarted since the last session
     }
     if (name_news_ && std::holds_alternative<gossip::RoutesChanged>(effect)) {
       pass_on_names(now, node_.name(), name_news_->on_topology(now, known_peers()), raised, out);

@@ -21,6 +21,7 @@
 #include "router/peer/lan_addresses.h"
 #include "router/peer/leases.h"
 #include "router/peer/name_news.h"
+#include "router/peer/path_sync.h"
 #include "router/peer/pod_news.h"
 #include "router/peer/reconciler.h"
 
@@ -44,19 +45,22 @@ struct PeerEffects {
   // ChannelMessage only of the channel `pairs`, which the data plane owns; nothing to be stored.
   std::vector<gossip::Effect> mesh;
   std::vector<ipam::effect::Reply> replies;
-  bool pod_news = false;     // there is more to be had from Peer::pod_news()
-  bool config_news = false;  // a document, a report, a guest or our lease has changed
+  PathSync::Messages path_messages;  // for Peer::on_path_message of those hosts
+  bool pod_news = false;             // there is more to be had from Peer::pod_news()
+  bool config_news = false;          // a document, a report, a guest or our lease has changed
   // The request by which this host gives all its addresses away. If `store` cannot be carried out
   // it has failed, and Peer::keep_space() takes it back.
   std::optional<ipam::RequestId> departure;
 
   bool empty() const {
-    return store.empty() && mesh.empty() && replies.empty() && !pod_news && !config_news;
+    return store.empty() && mesh.empty() && replies.empty() && path_messages.empty() && !pod_news &&
+           !config_news;
   }
   void clear() {
     store.clear();
     mesh.clear();
     replies.clear();
+    path_messages.clear();
     pod_news = false;
     config_news = false;
     departure.reset();
@@ -140,8 +144,9 @@ class Peer final : private gossip::ChannelStates, private ipam::MeshView {
   // Call it every few seconds, and when reports have changed.
   void find_lan_neighbors(TimePoint now, PeerEffects& out);
   // Call it every few seconds while a direct path works. If gossip has lost that peer, its names
-  // and its report stay as they were.
+  // and its report stay, and changes come over the path.
   void on_direct_path(TimePoint now, PeerName peer);
+  void on_path_message(TimePoint now, PeerName from, ByteView message, PeerEffects& out);
 
   // Whether a neighbor cannot fetch the channel's state, and so gets at most one message of it.
   bool has_older_neighbor(gossip::Channel channel) const;
@@ -231,6 +236,10 @@ class Peer final : private gossip::ChannelStates, private ipam::MeshView {
   void compare_with_neighbors(TimePoint now, gossip::Channel channel, gossip::Effects& raised);
   void carry_reconciliation(TimePoint now, gossip::Channel channel, Reconciler::Effects& effects,
                             gossip::Effects& raised);
+  // peer_neighbors.cc
+  std::shared_ptr<const PathSync::Snapshot> own_snapshot(TimePoint now);
+  bool take_snapshot(TimePoint now, PeerName from, const PathSync::Snapshot& snapshot,
+                     PeerEffects& out);
   // peer_guests.cc
   void follow_guests(TimePoint now, gossip::Effects& raised, PeerEffects& out);
   void hear_of_lease(TimePoint now, const gossip::ChannelMessage& message, gossip::Effects& raised,
@@ -270,7 +279,10 @@ class Peer final : private gossip::ChannelStates, private ipam::MeshView {
   crypto::Signature roster_signature_{};  // of the last one that the node was given
   std::uint64_t guests_revision_ = 0, lan_revision_ = 0;
   LanAddresses lan_addresses_;
-  std::uint64_t config_revision_ = 0;  // of the topology that it has seen
+  PathSync path_sync_;
+  std::shared_ptr<const PathSync::Snapshot> snapshot_;
+  std::pair<std::uint64_t, std::uint64_t> snapshot_hashes_;  // of its configuration and names
+  std::uint64_t config_revision_ = 0;                        // of the topology that it has seen
   std::uint64_t config_identity_revision_ = 0;
   std::optional<ipam::Allocator> allocator_;
   std::optional<PodNews> pod_news_;             // without a ring nobody could be believed

@@ -45,8 +45,9 @@ class Inspector:
             running = self._mesh.machines[host].processes()
             may_end = any(step.line.kind in RESTARTS and host in step.line.hosts
                           for step in timeline.steps if step.end >= self._sampled_at)
+            held = timeline.world.hosts[host]
             rules_may_end = any(one.content.mode == "none"
-                                for one in timeline.world.hosts[host].rules) or any(
+                                for one in held.rules | held.possible_rules) or any(
                 step.line.kind == "unrules" or step.spreads_changes for step in timeline.steps
                 if step.end + step.delay >= self._sampled_at)
             for name in ("weaver", "weave-npc"):

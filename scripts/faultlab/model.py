@@ -80,7 +80,8 @@ def verdict(world: World, probe: Probe) -> Verdict:
     if host.revoked:
         return _revoked(world, probe)
     first, *others = [_Walk(world, probe, rules.content, routes.content).run()
-                      for rules in host.rules for routes in host.routes]
+                      for rules in host.rules | host.possible_rules
+                      for routes in host.routes | host.possible_routes]
     for other in others:
         agree = first.passes == other.passes
         first = Verdict(first.passes if agree else None, first.why if agree else TWO_CHANGES,

@@ -86,7 +86,8 @@ def _forgeries(world: World) -> Iterator[Probe]:
             host = world.hosts[model.host_of(world, source)]
             if source not in (owner, target, *ends) and host.member and all(
                     model.is_guarded(world, source, one.content)
-                    for name in (host.name, ends[1]) for one in world.hosts[name].rules):
+                    for name in (host.name, ends[1])
+                    for one in world.hosts[name].rules | world.hosts[name].possible_rules):
                 yield Probe("forged", source, target, PORT, forged=owner)
 
 

@@ -7,7 +7,7 @@ from collections.abc import Callable, Iterable
 from . import deployment
 from .deployment import Invalid, Line, line
 from .world import (BAD_DISK, CROWD, NO_DAEMON, NO_UPLINK, Container, Document, Host, Lan, Route,
-                    Routes, Rules, World, newest, nickname)
+                    Routes, Rules, World, newest, nickname, unknown_to)
 
 FAULTS_MAX = 3
 # A host has one of each group at a time: weaver cannot start on a disk that stalls.
@@ -45,6 +45,11 @@ def gossip(before: World) -> World:
         host.rules = newest(one for other in group for one in other.rules)
         host.routes = newest(one for other in group for one in other.routes)
         host.passwords = max(other.passwords for other in group)
+        wider = [*group, *map(before.node, before.component(name, with_direct_paths=True))]
+        host.possible_rules = unknown_to(host.rules, (
+            one for other in wider for one in other.rules | other.possible_rules))
+        host.possible_routes = unknown_to(host.routes, (
+            one for other in wider for one in other.routes | other.possible_routes))
     return world
 
 

@@ -56,6 +56,9 @@ class Host:
     # More than one after changes on both sides of a partition: any of them may win.
     rules: frozenset[Document[Rules]] = frozenset({Document(frozenset(), Rules())})
     routes: frozenset[Document[Routes]] = frozenset({Document(frozenset(), ())})
+    # Changes that it has only if a direct path has outlived its relay.
+    possible_rules: frozenset[Document[Rules]] = frozenset()
+    possible_routes: frozenset[Document[Routes]] = frozenset()
 
     @property
     def number(self) -> int:
@@ -184,3 +187,9 @@ def newest(documents: Iterable[Document[Content]]) -> frozenset[Document[Content
     every = list(documents)
     return frozenset(one for one in every
                      if not any(one.history < other.history for other in every))
+
+
+def unknown_to(held: frozenset[Document[Content]],
+               documents: Iterable[Document[Content]]) -> frozenset[Document[Content]]:
+    return frozenset(one for one in documents
+                     if not any(one.history <= other.history for other in held))

@@ -7,14 +7,37 @@
 #include "router/peer/lan_addresses.h"
 #include "router/peer/leases.h"
 #include "router/peer/name_news.h"
+#include "router/peer/path_snapshot.h"
 #include "router/peer/reconciler.h"
 #include "tests/fuzz/input.h"
 
 using namespace weft;
 using namespace weft::peer;
 
+namespace {
+
+// The input is a run of messages, each after a byte for its length.
+void fuzz_path_sync(ByteView in) {
+  ensure(!open_snapshot({.serial = 1, .bytes = to_bytes(in)}, {}, {}),
+         "an unsigned snapshot opens");
+  const PeerName peer = PeerName::from_u48(2);
+  const auto own = std::make_shared<const PathSync::Snapshot>(PathSync::Snapshot{1, Bytes(20'000)});
+  PathSync sync;
+  sync.keep({}, peer);
+  for (Reader reader(in); !reader.empty() && !reader.failed();) {
+    PathSync::Messages out;
+    sync.on_message(
+        {}, peer, reader.take(reader.u8()), [&own](TimePoint) { return own; },
+        [](const PathSync::Snapshot& got) { return got.serial % 2 == 0; }, out);
+    ensure(out.size() <= PathSync::kWindow, "a message is answered by more than one window");
+  }
+}
+
+}  // namespace
+
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
   const ByteView in = fuzz::view(data, size);
+  fuzz_path_sync(in);
   if (const auto lease = parse_lease_message(in)) {
     ensure(as_text(in).starts_with(as_text(write(*lease))), "a lease message changes when written");
   }

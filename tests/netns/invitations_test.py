@@ -5,6 +5,7 @@ docs/invitations.md on standalone hosts."""
 import concurrent.futures
 import contextlib
 import glob
+import ipaddress
 import json
 import os
 import pathlib
@@ -309,6 +310,29 @@ def direct_path_without_relay():
         lab["h2"].must("ip", "neigh", "flush", "dev", "weave")
         wait_for("without the relay, keys, ARP, rules and names work", 5, lambda: (
             pings(lab["h2"], address) and resolve(lab["h2"], "printer") == {"192.0.2.1"}))
+        _changes_without_relay(lab, address)
+
+
+def _changes_without_relay(lab, address):
+    near, far = lab["h2"], lab["h3"]
+    far.weave("dns-remove", "192.0.2.1", "-h", "printer")
+    far.weave("dns-add", "192.0.2.2", "-h", "printer")
+    wait_for("a changed name crosses the path", 10,
+             lambda: resolve(near, "printer") == {"192.0.2.2"})
+    check("dns-lookup agrees", near.weave("dns-lookup", "printer") == "192.0.2.2")
+    second = str(ipaddress.ip_address(near.weave("expose")) + 1)
+    near.weave("expose", f"{second}/16")
+    wait_for("so does a new address, which the rules allow", 15, lambda: near.run(
+        "ping", "-c1", "-W1", "-I", second, address).returncode == 0)
+    key = ADMIN_KEY.partition("=")[2]
+    near.must("install", "-m600", "/dev/stdin", key, stdin=lab["h1"].must("cat", key) + "\n")
+    near.sign("policy", "apply", "-", stdin="* -> * tcp/80\n")
+    wait_for("and so do new rules", 15, lambda: "tcp/80" in far.weave("policy", "show")
+             and not pings(near, address))
+    lab["h1"].weave("launch")
+    lab.all_healthy("the relay returns", "h1", "h2", "h3")
+    wait_for("every host has the name once", 15, lambda: all(
+        machine.weave("status", "dns").count("printer") == 1 for machine in (near, far)))
 
 
 def older_members():

@@ -255,7 +255,7 @@ std::optional<Endpoint> NameService::server() const {
 }
 
 std::vector<dns::Entry> NameService::entries() const {
-  return peer_.names()->table().entries();
+  return peer_.names()->entries();
 }
 
 Result<> NameService::add_name(const std::string& container, const IpAddr& address,

@@ -153,6 +153,12 @@ void Engine::flush() {
   for (gossip::Effect& effect : std::exchange(effects.mesh, {}))
     (waits && awaits_commit(effect) ? effects.mesh : at_once).push_back(std::move(effect));
   carry_out(std::move(at_once));
+  if (!effects.path_messages.empty()) {
+    with_packets([&](TimePoint, auto& out) {
+      for (const auto& [to, payload] : effects.path_messages)
+        parts_.dataplane.send_path_message(to, payload, out);
+    });
+  }
   arm();
   if (!waits) return finish(std::move(turn));
   if (disk_stalls_) send_unstored({&effects});
@@ -335,6 +341,11 @@ void Engine::pass_on_events() {
   // Without a route the message is lost; it is repeated.
   for (const swift::Pairs::Message& message : output_.pair_messages)
     (void)on_mesh(&gossip::Node::unicast, gossip::Channel::pairs, message.to, message.payload);
+  for (const auto& message : output_.path_messages) {
+    with_peer([&](TimePoint now, auto& out) {
+      parts_.peer.on_path_message(now, message.first, message.second, out);
+    });
+  }
   for (gossip::LinkId link : output_.established)
     on_mesh(&gossip::Node::on_overlay_established, link);
   for (const dataplane::Output::Answering& change : output_.answering)

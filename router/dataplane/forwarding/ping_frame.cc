@@ -9,7 +9,6 @@ namespace {
 constexpr std::uint16_t kPingEtherType = 0x88b6;
 constexpr std::uint8_t kPingRequest = 1;
 constexpr std::uint8_t kPingReply = 2;
-constexpr std::uint8_t kPairMessage = 3;
 
 }  // namespace
 
@@ -37,21 +36,22 @@ std::optional<PingFrame> PingFrame::parse(ByteView frame, PeerName source, PeerN
                    .size = frame.size()};
 }
 
-Bytes write_pair_frame(PeerName source, PeerName destination, ByteView message) {
+Bytes write_path_frame(PathMessage kind, PeerName source, PeerName destination, ByteView message) {
   Bytes out;
   Writer writer(out);
-  writer.u48(destination.value()).u48(source.value()).u16(kPingEtherType).u8(0).u8(kPairMessage);
-  writer.bytes(message);
+  writer.u48(destination.value()).u48(source.value()).u16(kPingEtherType).u8(0);
+  writer.u8(static_cast<std::uint8_t>(kind)).bytes(message);
+  out.resize(std::max(out.size(), PingFrame::kSizeMin));
   return out;
 }
 
-ByteView pair_message_in(ByteView frame, PeerName source, PeerName destination) {
+ByteView path_message_in(PathMessage kind, ByteView frame, PeerName source, PeerName destination) {
   Reader reader(frame);
   if (reader.u48() != destination.value() || reader.u48() != source.value() ||
       !has_ping_type(frame))
     return {};
   reader.skip(3);
-  return reader.u8() == kPairMessage ? reader.rest() : ByteView();
+  return reader.u8() == static_cast<std::uint8_t>(kind) ? reader.rest() : ByteView();
 }
 
 }  // namespace weft::overlay

@@ -43,9 +43,10 @@ inline bool is_ping_frame(ByteView frame, PeerName source, PeerName destination)
   return has_ping_type(frame) && PingFrame::parse(frame, source, destination).has_value();
 }
 
-// Kind 3 carries a message of the end-to-end key exchange, over a direct path that has no relay.
-Bytes write_pair_frame(PeerName source, PeerName destination, ByteView message);
+// Further kinds carry messages over a direct path that has no relay. Short ones are padded.
+enum class PathMessage : std::uint8_t { key_exchange = 3, state = 4 };
+Bytes write_path_frame(PathMessage kind, PeerName source, PeerName destination, ByteView message);
 // The message; empty for another frame.
-ByteView pair_message_in(ByteView frame, PeerName source, PeerName destination);
+ByteView path_message_in(PathMessage kind, ByteView frame, PeerName source, PeerName destination);
 
 }  // namespace weft::overlay

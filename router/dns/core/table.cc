@@ -212,6 +212,16 @@ void Table::forget_but_linger(PeerName origin) {
   forget(origin);
 }
 
+void Table::set_lingering(PeerName origin, const std::vector<Entry>& names) {
+  end_lingering(origin);
+  std::set<Key>& keys = lingering_[origin];
+  for (const Entry& entry : names) {
+    if (entry.origin != origin || !entry.alive() || keys.size() == kEntriesOfOnePeerMax) continue;
+    const auto [key, is_new] = keys.insert(key_of(entry));
+    if (is_new) living_.add(key->name, key->address, marks_of(key->container));
+  }
+}
+
 void Table::end_lingering(PeerName origin) {
   const auto ended = lingering_.extract(origin);
   if (ended.empty()) return;
@@ -236,11 +246,16 @@ void Table::sweep(UnixTime now) {
   }
 }
 
-std::vector<Entry> Table::entries() const {
+std::vector<Entry> Table::entries(const std::set<PeerName>& lingering) const {
   std::vector<Entry> out;
   out.reserve(entries_.size());
   for (const auto& [key, state] : entries_)
     out.push_back(entry_of(key, state));
+  for (const auto& [origin, keys] : lingering_) {
+    if (!lingering.contains(origin)) continue;
+    for (const Key& key : keys)
+      out.push_back(entry_of(key, {}));
+  }
   return out;
 }
 

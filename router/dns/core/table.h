@@ -86,12 +86,15 @@ class Table {
   void forget(PeerName origin);
   // The same, but living() keeps its names until end_lingering(), or until they are told again.
   void forget_but_linger(PeerName origin);
+  // Replaces the lingering names of a host that has no entries.
+  void set_lingering(PeerName origin, const std::vector<Entry>& names);
   void end_lingering(PeerName origin);
   // Drops old tombstones.
   void sweep(UnixTime now);
 
   // In Weave's order: by name without case, origin, container and address.
-  std::vector<Entry> entries() const;
+  // The lingering names of the hosts in `lingering` follow at the end.
+  std::vector<Entry> entries(const std::set<PeerName>& lingering = {}) const;
   // Those of one host, with its tombstones.
   std::vector<Entry> entries_of(PeerName origin) const;
   // The living ones of this host.
