@@ -5,8 +5,13 @@ import datetime
 import hashlib
 import re
 import subprocess
+import urllib.parse
 
 FIELDS = ("Package", "Version", "Architecture", "Maintainer", "Homepage", "Source")
+# Trivy skips Debian packages unless the document names their distribution.
+SYSTEM = {"SPDXID": "SPDXRef-OperatingSystem-debian", "name": "debian", "versionInfo": "12",
+          "downloadLocation": "NOASSERTION", "filesAnalyzed": False,
+          "primaryPackagePurpose": "OPERATING-SYSTEM"}
 
 
 def installed(names):
@@ -32,21 +37,34 @@ def _reference(package):
                                    f"{package['Package']}-{package['Architecture']}")
 
 
-def _entry(package):
-    """An SPDX package. Its licence is in the image, /usr/share/doc/<package>/copyright."""
-    name, version, machine = package["Package"], package["Version"], package["Architecture"]
-    locator = f"pkg:deb/debian/{name}@{version.replace('+', '%2B').replace(':', '%3A')}"
-    out = {"SPDXID": _reference(package), "name": name, "versionInfo": version,
+def _source(package):
+    """Name and version, by which Debian lists vulnerabilities. dpkg omits what is the same."""
+    name, _, version = package["Source"].partition(" ")
+    return name or package["Package"], version.strip("()") or package["Version"]
+
+
+def _purl(package):
+    version, upstream = (urllib.parse.quote(text, safe="")
+                         for text in (package["Version"], "@".join(_source(package))))
+    return (f"pkg:deb/debian/{package['Package']}@{version}?arch={package['Architecture']}"
+            f"&distro=debian-12&upstream={upstream}")
+
+
+def _entry(package, shipped=True):
+    """An SPDX package. Its licence is in the image, /usr/share/doc/<package>/copyright. Trivy reads
+    its source from sourceInfo, and Syft from the purl. Both take one with a purl for installed."""
+    out = {"SPDXID": _reference(package), "name": package["Package"],
+           "versionInfo": package["Version"],
            "supplier": f"Organization: {package['Maintainer']}",
            "downloadLocation": "NOASSERTION", "filesAnalyzed": False,
            "licenseConcluded": "NOASSERTION", "licenseDeclared": "NOASSERTION",
            "copyrightText": "NOASSERTION",
-           "externalRefs": [{"referenceCategory": "PACKAGE-MANAGER", "referenceType": "purl",
-                             "referenceLocator": f"{locator}?arch={machine}&distro=debian-12"}]}
+           "sourceInfo": f"built package from: {' '.join(_source(package))}"}
+    if shipped:
+        out["externalRefs"] = [{"referenceCategory": "PACKAGE-MANAGER", "referenceType": "purl",
+                                "referenceLocator": _purl(package)}]
     if package["Homepage"]:
         out["homepage"] = package["Homepage"]
-    if package["Source"]:
-        out["sourceInfo"] = f"built from Debian's source package {package['Source']}"
     if package.get("sha256"):
         out["checksums"] = [{"algorithm": "SHA256", "checksumValue": package["sha256"]}]
     return out
@@ -61,10 +79,13 @@ def document(name, version, contained, inside, built_with, created):
             "copyrightText": "NOASSERTION", "primaryPackagePurpose": "CONTAINER"}
     known = {_reference(p) for p in contained + inside}
     built_with = [p for p in built_with if _reference(p) not in known]
-    entries = [ours] + [_entry(p) for p in contained + inside + built_with]
+    entries = [ours, SYSTEM, *map(_entry, contained + inside),
+               *(_entry(p, shipped=False) for p in built_with)]
     digest = hashlib.sha256(repr(entries).encode()).hexdigest()
-    links = [("SPDXRef-DOCUMENT", "DESCRIBES", "SPDXRef-weft")]
+    links = [("SPDXRef-DOCUMENT", "DESCRIBES", "SPDXRef-weft"),
+             ("SPDXRef-weft", "DEPENDS_ON", SYSTEM["SPDXID"])]
     links += [("SPDXRef-weft", "CONTAINS", _reference(p)) for p in contained]
+    links += [(SYSTEM["SPDXID"], "CONTAINS", _reference(p)) for p in contained]
     links += [("SPDXRef-weft", "STATIC_LINK", _reference(p)) for p in inside]
     links += [(_reference(p), "BUILD_DEPENDENCY_OF", "SPDXRef-weft") for p in built_with]
     when = datetime.datetime.fromtimestamp(created, datetime.timezone.utc)

@@ -84,6 +84,16 @@ class Image(unittest.TestCase):
         for name in inside:
             self.assertTrue(os.path.exists(f"{ROOTFS}/usr/share/doc/{name}/copyright"), name)
 
+    def test_the_embedded_bill_names_debians_sources_and_no_build_tools(self):
+        with open(f"{ROOTFS}/usr/share/sbom/weave-kube.spdx.json", encoding="utf-8") as file:
+            packages = {part["name"]: part for part in json.load(file)["packages"]}
+        self.assertEqual(packages["debian"]["primaryPackagePurpose"], "OPERATING-SYSTEM")
+        self.assertNotIn("meson", packages)
+        for name, source in (("libc6", "glibc"), ("ipset", "ipset")):
+            self.assertRegex(packages[name]["sourceInfo"], rf"^built package from: {source} \d\S+$")
+            self.assertIn(f"&upstream={source}%40",
+                          packages[name]["externalRefs"][0]["referenceLocator"])
+
     def test_the_daemon_serves_with_three_capabilities_and_a_root_that_it_cannot_write(self):
         said = run("unshare", "--mount", "--net", "--pid", "--fork", "sh", "-euc", CONTAINER, "sh",
                    ROOTFS, f"{ROOT}/tests/deploy/contained.py")
