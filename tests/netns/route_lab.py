@@ -40,7 +40,8 @@ def listed(host):
 
 
 def installed(host):
-    return sh(host, "ip route show table all proto 133; ip -6 route show table all proto 133")
+    return sh(host, "for family in -4 -6; do ip $family route show table all proto 133;"
+                    " ip $family route show table all type throw proto kernel; done")
 
 
 def seen_as(source, server, address, port=0, seconds=1.0):

@@ -29,7 +29,11 @@ def no_leaks():
                      "ip rule add table main suppress_prefixlength 0")
             check("wg-quick's rule is overridden", stream.passes_after(time.monotonic() + 0.1))
             lab("kill", "h1")
-            sh("h1", "ip rule flush protocol 133; ip route flush table 6783")
+            spared = [row for row in sh("h1", "ip -d rule; ip route show table 6783").splitlines()
+                      if "iif weave" in row or row.startswith("throw")]
+            check("rules and throw routes have the protocol that systemd-networkd spares",
+                  len(spared) > 2 and all("proto kernel" in row for row in spared), str(spared))
+            sh("h1", "ip rule del iif weave; ip rule del iif weave; ip route flush table 6783")
             reaches("without weaver, the host's own traffic passes", "h1", internet, SERVER)
             time.sleep(0.5)
             lab("start", "h1")
@@ -43,7 +47,7 @@ def no_leaks():
         lab("kill", "h1")
         weave("h1", "reset", "--force")
         check("weave reset removes all of it", int(sh("h1", setting)) == 0
-              and "weave" not in sh("h1", "ip rule; nft list ruleset"))
+              and "weave" not in sh("h1", "ip rule; nft list ruleset") and not installed("h1"))
 
 
 def many_kernel_routes():

@@ -251,6 +251,8 @@ def rollback_and_upgrade():
                 refused = "cannot read" in policy("apply", rules_file("a -> net:internet")).stderr
                 require("net:internet needs all hosts upgraded",
                         refused == ((what, host) != ("upgrade", "h1")))
+        rules = sh("h1", "ip rule")
+        check("the older version's routing rules are gone", rules.count("iif weave") == 2, rules)
 
 
 main(older_connections, older_datagrams, standby_gateway, without_a_route, names_and_internet,

@@ -27,12 +27,13 @@ std::vector<linux_net::Route> kernel_routes(const std::vector<routes::Decision>&
     linux_net::Route route{
         .metric = linux_net::kMeshMetric,
         .table = decision.is_default() ? linux_net::kExitTable : linux_net::kMainTable,
-        .protocol = linux_net::kMeshProtocol,
+        .protocol = linux_net::kProtectedProtocol,
         .kind = RouteKind::next_table};
     for (const IpNet& to : std::set(decision.bypass.begin(), decision.bypass.end())) {
       route.to = to;
       out.push_back(route);
     }
+    route.protocol = linux_net::kMeshProtocol;
     route.kind = RouteKind::unreachable;
     if (decision.next_hop && bridge) {
       route.kind = RouteKind::unicast;

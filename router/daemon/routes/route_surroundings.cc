@@ -109,7 +109,7 @@ Result<> SurroundingsReader::list_routes(TimePoint now, linux_net::Netlink& nl,
   }
   std::size_t count = 0;
   const auto found = linux_net::select_routes(nl, [&](const linux_net::Route& route) {
-    if (route.protocol == linux_net::kMeshProtocol) return true;
+    if (linux_net::is_mesh_route(route)) return true;
     // Each container's interface has a link-local route.
     const bool link_local = route.to.family() == Family::ipv6 && route.to.addr().link_local();
     if (route.table == linux_net::kLocalTable || link_local) return false;
@@ -120,7 +120,7 @@ Result<> SurroundingsReader::list_routes(TimePoint now, linux_net::Netlink& nl,
   mesh_routes_.clear();
   foreign_routes_.clear();
   for (const linux_net::Route& route : *found)
-    (route.protocol == linux_net::kMeshProtocol ? mesh_routes_ : foreign_routes_).push_back(route);
+    (linux_net::is_mesh_route(route) ? mesh_routes_ : foreign_routes_).push_back(route);
   prefixes_ = prefixes;
   incomplete_ = count > kForeignRoutesMax;
   changed_ = false;

@@ -22,7 +22,7 @@ namespace {
 constexpr std::uint32_t kExitRulePriority = 32'000;
 
 bool leads_same_way(const Route& a, const Route& b) {
-  return a.kind == b.kind && a.gateway == b.gateway &&
+  return a.kind == b.kind && a.protocol == b.protocol && a.gateway == b.gateway &&
          (a.kind != RouteKind::unicast || a.link == b.link);
 }
 
@@ -36,7 +36,7 @@ Result<bool> change_routing_rule(Netlink& nl, Family family, const std::string& 
                   add ? NLM_F_REQUEST | NLM_F_CREATE | NLM_F_EXCL : NLM_F_REQUEST);
   request.fixed(fib_rule_hdr{.family = address_family(family), .action = FR_ACT_TO_TBL});
   if (rule.table <= kExitTable) request.text(FRA_IIFNAME, bridge);
-  request.u32(FRA_TABLE, rule.table).u8(FRA_PROTOCOL, kMeshProtocol);
+  request.u32(FRA_TABLE, rule.table).u8(FRA_PROTOCOL, rule.protocol);
   request.u32(FRA_PRIORITY, rule.priority);
   if (rule.table == kMainTable) {
     // VPN clients override the default route by two routes of length 1.
@@ -63,6 +63,12 @@ std::uint32_t exit_rule_priority(const std::vector<RoutingRule>& rules) {
 }
 
 }  // namespace
+
+bool is_mesh_route(const Route& route) {
+  return route.protocol == kMeshProtocol ||
+         (route.protocol == kProtectedProtocol && route.kind == RouteKind::next_table &&
+          route.metric == kMeshMetric);
+}
 
 Result<RouteChanges> keep_mesh_routes(Netlink& nl, const std::vector<Route>& present,
                                       const std::vector<Route>& wanted) {
@@ -94,12 +100,15 @@ Result<std::vector<RoutingRule>> list_routing_rules(Netlink& nl, Family family,
     if (answer->nlmsg_type != RTM_NEWRULE) return std::nullopt;
     const auto* fixed = static_cast<const fib_rule_hdr*>(nlmsg_data(answer));
     const Attributes<FRA_MAX> attributes(answer, sizeof(fib_rule_hdr));
-    return RoutingRule{.priority = attributes.u32(FRA_PRIORITY).value_or(0),
-                       .table = attributes.u32(FRA_TABLE).value_or(fixed->table),
-                       .inverted = (fixed->flags & FIB_RULE_INVERT) != 0,
-                       .ours = attributes.u8(FRA_PROTOCOL) == kMeshProtocol &&
-                               (attributes.text(FRA_IIFNAME) == bridge ||
-                                attributes.u32(FRA_FWMASK) == kPathMarkMask)};
+    RoutingRule rule{.priority = attributes.u32(FRA_PRIORITY).value_or(0),
+                     .table = attributes.u32(FRA_TABLE).value_or(fixed->table),
+                     .inverted = (fixed->flags & FIB_RULE_INVERT) != 0,
+                     .protocol = attributes.u8(FRA_PROTOCOL).value_or(0)};
+    const bool for_exit = attributes.text(FRA_IIFNAME) == bridge &&
+                          (rule.table == kMainTable || rule.table == kExitTable);
+    rule.ours = (rule.protocol == kProtectedProtocol || rule.protocol == kMeshProtocol) &&
+                (for_exit || attributes.u32(FRA_FWMASK) == kPathMarkMask);
+    return rule;
   };
   auto rules = collect<RoutingRule>(nl, request, "cannot list routing rules", parse);
   if (!rules && lacks_family(rules.error())) return std::vector<RoutingRule>();
@@ -121,7 +130,8 @@ Result<bool> keep_routing_rules(Netlink& nl, Family family, const std::string& b
   std::vector<std::pair<bool, RoutingRule>> steps;
   for (const RoutingRule& rule : wanted) {
     const auto is_same = [&rule](const RoutingRule& other) {
-      return other.priority == rule.priority && other.table == rule.table;
+      return other.priority == rule.priority && other.table == rule.table &&
+             other.protocol == rule.protocol;
     };
     if (std::erase_if(*present, is_same) == 0) steps.emplace_back(true, rule);
   }
@@ -178,7 +188,7 @@ Result<> remove_mesh_routing(Nft& nft, const std::string& bridge) {
     if (const auto gone = keep_routing_rules(*nl, family, bridge, {}); !gone) return gone.error();
     if (auto gone = remove_route_rules(nft, family); !gone) return gone;
   }
-  const auto present = routes_of_protocol(*nl, kMeshProtocol);
+  const auto present = select_routes(*nl, is_mesh_route);
   if (!present) return present.error();
   if (const auto gone = keep_mesh_routes(*nl, *present, {}); !gone) return gone.error();
   if (auto undone = keep_loose_rp_filter(bridge, false); !undone) return undone;

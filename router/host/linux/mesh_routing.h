@@ -16,6 +16,9 @@ namespace weft::linux_net {
 
 // Not kKeptByUs: keep_routes() deletes those, in released versions too.
 inline constexpr std::uint8_t kMeshProtocol = 133;
+// RTPROT_KERNEL. systemd-networkd deletes all other routing rules, and routes without an interface.
+// Our unreachable routes do without it, so that older versions can remove them.
+inline constexpr std::uint8_t kProtectedProtocol = 2;
 inline constexpr std::uint32_t kMeshMetric = 32'000;
 // Beyond the tables that --route-table can name.
 inline constexpr std::uint32_t kExitTable = 6783;
@@ -23,7 +26,9 @@ constexpr std::uint32_t path_table(std::uint32_t path) {
   return kExitTable + path;
 }
 
-// Turns `present`, the routes of kMeshProtocol, into `wanted`. A changed route is replaced in one
+bool is_mesh_route(const Route& route);
+
+// Turns `present`, all mesh routes, into `wanted`. A changed route is replaced in one
 // step, and new ones come before old ones go, so that no packet takes the default route meanwhile.
 Result<RouteChanges> keep_mesh_routes(Netlink& nl, const std::vector<Route>& present,
                                       const std::vector<Route>& wanted);
@@ -33,6 +38,7 @@ struct RoutingRule {
   std::uint32_t table = 0;
   bool inverted = false;
   bool ours = false;
+  std::uint8_t protocol = kProtectedProtocol;  // older versions use kMeshProtocol
 };
 // In the order in which they apply. Empty if the kernel lacks the family.
 Result<std::vector<RoutingRule>> list_routing_rules(Netlink& nl, Family family,
