@@ -112,6 +112,7 @@ health::HostHealth HealthMonitor::own_health(const Conditions& conditions) const
 void HealthMonitor::add_hosts(Snapshot& snapshot) {
   read_topology(snapshot.now);
   read_reports();
+  read_direct_paths(snapshot);
   read_snapshot(snapshot);
   table_.update(snapshot.now, view_);
   snapshot.hosts.reserve(table_.hosts().size());
@@ -192,6 +193,24 @@ void HealthMonitor::read_reports() {
   };
   std::erase_if(report_stamps_, is_gone);
   std::erase_if(view_.reports, is_gone);
+}
+
+// A host that gossip has lost is online for as long as its state arrives over a direct path.
+void HealthMonitor::read_direct_paths(const Snapshot& snapshot) {
+  for (const PeerName name : std::exchange(synced_by_path_, {})) {
+    if (!parts_.node.knows(name)) view_.present.erase(name);
+    const auto report = view_.reports.find(name);
+    if (report != view_.reports.end())
+      report->second.current = std::get<bool>(report_stamps_[name]);
+  }
+  for (const dataplane::RelayedPeer& relayed : snapshot.relayed) {
+    if (!relayed.direct || !parts_.config.is_synced_by_path(relayed.peer)) continue;
+    const auto report = view_.reports.find(relayed.peer);
+    if (report == view_.reports.end()) continue;
+    report->second.current = true;
+    view_.present.try_emplace(relayed.peer);
+    synced_by_path_.push_back(relayed.peer);
+  }
 }
 
 void HealthMonitor::read_snapshot(const Snapshot& snapshot) {

@@ -50,11 +50,13 @@ class HealthMonitor {
   void read_topology(TimePoint now);
   void find_cut_vertices(TimePoint now);
   void read_reports();
+  void read_direct_paths(const Snapshot& snapshot);
   void read_snapshot(const Snapshot& snapshot);
 
   Parts parts_;
   health::HostTable table_;
   health::ReportPacer pacer_;
+  std::vector<PeerName> synced_by_path_;
   health::MeshView view_;
   std::map<PeerName, ReportStamp> report_stamps_;  // so that only new reports are parsed
   std::optional<std::uint64_t> topology_revision_, identity_revision_, reports_revision_;

@@ -34,6 +34,7 @@ void PathSync::on_message(TimePoint now, PeerName from, ByteView message, const 
   const auto found = sessions_.find(from);
   if (found == sessions_.end()) return;
   Session& session = found->second;
+  session.silent_polls = 0;
   Reader in(message);
   const std::uint8_t kind = in.u8();
   if (kind == kSnapshotChunk) return on_chunk(from, session, in, sink, out);
@@ -96,11 +97,19 @@ PathSync::Snapshot PathSync::take_partial(Session& session) {
   return std::exchange(session.partial, {});
 }
 
+bool PathSync::is_current(PeerName peer) const {
+  constexpr unsigned kSilentPollsMax = 4;
+  const auto found = sessions_.find(peer);
+  return found != sessions_.end() && found->second.taken != 0 &&
+         found->second.silent_polls <= kSilentPollsMax;
+}
+
 void PathSync::on_deadline(TimePoint now, Messages& out) {
   if (!poll_at_ || now < *poll_at_) return;
   for (auto at = sessions_.begin(); at != sessions_.end();) {
     if (now < at->second.until) {
       out.push_back({.to = at->first, .payload = request(at->second)});
+      ++at->second.silent_polls;
       ++at;
     } else {
       end((at++)->first);

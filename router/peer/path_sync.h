@@ -44,6 +44,8 @@ class PathSync {
   void end(PeerName peer);
   void on_message(TimePoint now, PeerName from, ByteView message, const Source& source,
                   const Sink& sink, Messages& out);
+  // Whether we have its state, and have heard from it in the last seconds.
+  bool is_current(PeerName peer) const;
   void on_deadline(TimePoint now, Messages& out);
   std::optional<TimePoint> next_deadline() const { return poll_at_; }
 
@@ -51,6 +53,7 @@ class PathSync {
   struct Session {
     TimePoint until;
     std::uint64_t taken = 0;  // the serial of the last complete snapshot
+    unsigned silent_polls = 0;
     Snapshot partial;
     // A transfer ends with the snapshot that it began with, however often our state changes.
     std::shared_ptr<const Snapshot> served;

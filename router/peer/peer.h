@@ -147,6 +147,10 @@ class Peer final : private gossip::ChannelStates, private ipam::MeshView {
   // and its report stay, and changes come over the path.
   void on_direct_path(TimePoint now, PeerName peer);
   void on_path_message(TimePoint now, PeerName from, ByteView message, PeerEffects& out);
+  // Whether gossip has lost the peer, but its names and its report are up to date.
+  bool is_synced_by_path(PeerName peer) const {
+    return path_sync_.is_current(peer) && !node_.knows(peer);
+  }
 
   // Whether a neighbor cannot fetch the channel's state, and so gets at most one message of it.
   bool has_older_neighbor(gossip::Channel channel) const;

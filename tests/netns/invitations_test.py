@@ -319,15 +319,21 @@ def _changes_without_relay(lab, address):
     far.weave("dns-add", "192.0.2.2", "-h", "printer")
     wait_for("a changed name crosses the path", 10,
              lambda: resolve(near, "printer") == {"192.0.2.2"})
-    check("dns-lookup agrees", near.weave("dns-lookup", "printer") == "192.0.2.2")
+    check("dns-lookup and status dns agree", near.weave("dns-lookup", "printer") == "192.0.2.2"
+          and "192.0.2.2" in near.weave("status", "dns"))
+    listed = next(host["State"] for host in json.loads(near.weave("hosts", "-o", "json"))
+                  if host["NickName"] == "h3")
+    check("weave hosts shows its present state", listed in ("ok", "degraded"), listed)
+    check("the status names the cause", "by a direct path" in near.problems(), near.problems())
     second = str(ipaddress.ip_address(near.weave("expose")) + 1)
     near.weave("expose", f"{second}/16")
     wait_for("so does a new address, which the rules allow", 15, lambda: near.run(
         "ping", "-c1", "-W1", "-I", second, address).returncode == 0)
     key = ADMIN_KEY.partition("=")[2]
     near.must("install", "-m600", "/dev/stdin", key, stdin=lab["h1"].must("cat", key) + "\n")
-    near.sign("policy", "apply", "-", stdin="* -> * tcp/80\n")
-    wait_for("and so do new rules", 15, lambda: "tcp/80" in far.weave("policy", "show")
+    done = near.run("weave", "policy", "apply", "-", ADMIN_KEY, stdin="* -> * tcp/80\n")
+    check("apply counts both hosts", "2 of 3" in done.stdout + done.stderr, done.stderr)
+    wait_for("new rules cross the path", 15, lambda: "tcp/80" in far.weave("policy", "show")
              and not pings(near, address))
     lab["h1"].weave("launch")
     lab.all_healthy("the relay returns", "h1", "h2", "h3")

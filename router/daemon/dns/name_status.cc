@@ -104,18 +104,18 @@ Conditions NameService::server_problems() const {
 std::optional<DnsStatus> NameService::status(gossip::Detail detail) const {
   if (!options_.names) return std::nullopt;
   const dns::Table& table = peer_.names()->table();
-  DnsStatus out{
-      .domain = options_.domain,
-      .server = {},
-      .serves = serves(),
-      .upstream = {},
-      .ttl = options_.ttl,
-      .entries = detail == gossip::Detail::full ? table.entries() : std::vector<dns::Entry>(),
-      .living = table.living_count(),
-      .ignored = table.ignored(),
-      .queries = {},
-      .full = table.full(),
-      .conditions = problems()};
+  DnsStatus out{.domain = options_.domain,
+                .server = {},
+                .serves = serves(),
+                .upstream = {},
+                .ttl = options_.ttl,
+                .entries = detail == gossip::Detail::full ? peer_.names()->entries()
+                                                          : std::vector<dns::Entry>(),
+                .living = table.living_count(),
+                .ignored = table.ignored(),
+                .queries = {},
+                .full = table.full(),
+                .conditions = problems()};
   audit_.refresh(loop_.now(), table, out.domain);
   out.other_domains = audit_.other_domains();
   if (!audit_.shared_services().empty()) {

@@ -57,10 +57,11 @@ std::vector<ConfigHost> MeshConfig::hosts(trust::ConfigKind kind) const {
   for (const PeerName name : names) {
     const gossip::PeerRecord* record = node.topology().find(name);
     const auto held = news().reports().find(name);
-    const bool reports = held != news().reports().end() && !held->second.stale_since;
+    const bool by_path = is_synced_by_path(name);
+    const bool reports = held != news().reports().end() && (by_path || !held->second.stale_since);
     ConfigHost host{.name = name,
                     .nickname = nickname(name),
-                    .online = name == self() || node.reachable(name),
+                    .online = name == self() || by_path || node.reachable(name),
                     .supported = name == self() || reports ||
                                  (record != nullptr && peer::announces_config(*record))};
     host.reads_newest_rules = name == self() || (held != news().reports().end() &&

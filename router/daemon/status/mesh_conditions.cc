@@ -244,6 +244,10 @@ bool is_cut_off(const gossip::MeshStatus& mesh) {
 }
 
 std::string fix_for_unreachable(const Snapshot& snapshot, PeerName peer) {
+  if (has_direct_path(snapshot, peer)) {
+    return "it is alive, and containers reach it by a direct path: restore a host that both can "
+           "connect to";
+  }
   if (is_alive(snapshot, peer)) {
     return "it is alive: check why its connections with this host are closed";
   }

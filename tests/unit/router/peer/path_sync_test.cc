@@ -83,9 +83,12 @@ TEST_CASE("path sync: a change arrives within a second, and no change costs one 
     paths.run(1s);
     CHECK(paths.taken.size() == serial);
   }
+  const PeerName server = paths.servers.begin()->first;
+  CHECK(paths.client.is_current(server));
   paths.datagrams = 0;
   paths.run(10s);
   CHECK(paths.datagrams == 10);
+  CHECK_FALSE(paths.client.is_current(server));  // here it sends no polls of its own
   paths.client.on_deadline(paths.now + PathSync::kKeptFor, paths.requests);
   CHECK(paths.requests.empty());
   CHECK_FALSE(paths.client.next_deadline().has_value());
