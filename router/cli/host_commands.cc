@@ -175,8 +175,9 @@ ExitCode reset(const Context& context, const ResetOptions& given) {
                           ", which other hosts would then allocate too: run weave setup docker "
                           "--remove first");
     }
-    context.err << "weave: Docker still allocates " << what
-                << ", which other hosts will now allocate too; run: docker network rm weave\n";
+    context.err << "weave: Docker was set up to allocate " << what
+                << ", which other hosts will now allocate; if its network still exists, run: "
+                   "docker network rm weave\n";
   }
   const ResetOptions options = settle(context, weaver, given);
   const std::set<std::string> cut_off = containers_on(context, options.bridge);

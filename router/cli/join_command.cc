@@ -220,7 +220,8 @@ std::optional<ExitCode> join_again(const Context& context, const Joining& joinin
   }
   if (now->revoked) {
     return context.fail(
-        "this host was revoked or has expired: run weave reset --force, and join again");
+        "this host was revoked or has expired: remove its containers and any Docker network weave, "
+        "run weave reset --force, and join again");
   }
   const PeerName replaces = joining.token ? joining.token->replaces : PeerName();
   if (replaces.known() && !now->identity.starts_with(replaces.text())) {

@@ -60,11 +60,11 @@ void add_shortages(const Snapshot& snapshot, Conditions& out) {
 Conditions waiting_requests(const std::vector<ipam::PendingStatus>& requests, const char* waits) {
   Conditions found;
   for (const ipam::PendingStatus& pending : requests) {
-    found.push_back(
-        Condition::problem("address-request-waiting"_code,
-                           printable(pending.ident) + waits + pending.what +
-                               (pending.reason.empty() ? "" : ": " + printable(pending.reason)),
-                           printable(pending.ident)));
+    found.push_back(Condition::problem(
+        "address-request-waiting"_code,
+        printable(pending.ident) + waits + pending.what +
+            (pending.reason.empty() ? "" : "; waiting for: " + printable(pending.reason)),
+        printable(pending.ident)));
   }
   return found;
 }

@@ -65,10 +65,11 @@ void add_membership(const Snapshot& snapshot, Conditions& out) {
         "check weave secret, and repeat the change if you still need it"));
   }
   if (mesh.revoked) {
-    out.push_back(Condition::problem(
-        "host-revoked"_code,
-        "this host was revoked, and other hosts reject it; to rejoin, run weave reset --force "
-        "here, then weave invite on a host of the mesh"));
+    out.push_back(
+        Condition::problem("host-revoked"_code,
+                           "this host was revoked or has expired, and other hosts reject it; to "
+                           "rejoin, remove its containers and any Docker network weave, run weave "
+                           "reset --force, and join with a token or weave invite"));
   }
   // With a target, a join is under way, and the target's condition says what fails.
   if (snapshot.awaits_membership &&

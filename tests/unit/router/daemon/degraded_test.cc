@@ -243,7 +243,7 @@ TEST_CASE("degraded: every kind of fault has its sentence") {
   CHECK(any_has(sentences, "carries no data yet: no answer on UDP 6783"));
   CHECK(any_has(sentences, "weave reset"));
   CHECK(any_has(sentences, "awaiting consensus (quorum: 2, known: 1)"));
-  CHECK(any_has(sentences, "c1 waits for an address in 10.32.0.0/12: all taken"));
+  CHECK(any_has(sentences, "c1 waits for an address in 10.32.0.0/12; waiting for: all taken"));
   CHECK(any_has(sentences, "c2 waits to claim 10.32.0.9/12"));
   CHECK(any_has(sentences, "can no longer be read from vethwe-tap: Bad file descriptor; restart"));
 }
