@@ -76,6 +76,9 @@ def _change_host_network(mesh: Mesh, one: Line, world: World, host: Host) -> Non
             or row.startswith(f"default via {GATEWAY} dev eth0")}
     elif kind == "unplug":
         netns.ip(ns, f"link set lan{one.words[-1]} {'up' if one.kind == 'repair' else 'down'}")
+        # The host may have booted while it was unplugged.
+        mesh.before_weft[host.name] |= {row for row in software.state_of(ns)
+                                        if " dev lan" in row and "proto kernel" in row}
     elif kind == "vpn":
         before = software.state_of(ns)
         software.start_vpn(mesh.network, host, ns)
