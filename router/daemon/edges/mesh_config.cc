@@ -16,6 +16,26 @@ bool reads_newest_rules(const trust::HostReport& report) {
   return field != report.fields.end() && Reader(field->second).u8() >= rules::kSyntax;
 }
 
+std::set<PeerName> hosts_concerned(const gossip::Node& node, trust::ConfigKind kind,
+                                   const std::function<bool(PeerName)>& has_departed) {
+  std::set<PeerName> names;
+  for (const auto& [name, record] : node.topology().peers())
+    names.insert(name);
+  for (const auto& [name, key] : node.members().document().member_list) {
+    if (!has_departed(name)) names.insert(name);
+  }
+  for (const auto& [name, guest] : node.members().guests().all()) {
+    if (!has_departed(name) && (!guest.ephemeral() || kind == trust::ConfigKind::roster))
+      names.insert(name);
+  }
+  // A lost host can be replaced although nothing was signed since it joined.
+  for (const PeerName name :
+       kind == trust::ConfigKind::roster ? node.members().newcomers() : std::vector<PeerName>()) {
+    if (!has_departed(name)) names.insert(name);
+  }
+  return names;
+}
+
 }  // namespace
 
 MeshConfig::MeshConfig(Parts parts, const Bytes& own_changes)
@@ -38,23 +58,8 @@ std::string MeshConfig::nickname(PeerName peer) const {
 
 std::vector<ConfigHost> MeshConfig::hosts(trust::ConfigKind kind) const {
   const gossip::Node& node = parts_.peer.node();
-  std::set<PeerName> names;
-  for (const auto& [name, record] : node.topology().peers())
-    names.insert(name);
-  for (const auto& [name, key] : node.members().document().member_list) {
-    if (!parts_.has_departed(name)) names.insert(name);
-  }
-  for (const auto& [name, guest] : node.members().guests().all()) {
-    if (!parts_.has_departed(name) && (!guest.ephemeral() || kind == trust::ConfigKind::roster))
-      names.insert(name);
-  }
-  // A lost host can be replaced although nothing was signed since it joined.
-  for (const PeerName name :
-       kind == trust::ConfigKind::roster ? node.members().newcomers() : std::vector<PeerName>()) {
-    if (!parts_.has_departed(name)) names.insert(name);
-  }
   std::vector<ConfigHost> out;
-  for (const PeerName name : names) {
+  for (const PeerName name : hosts_concerned(node, kind, parts_.has_departed)) {
     const gossip::PeerRecord* record = node.topology().find(name);
     const auto held = news().reports().find(name);
     const bool by_path = is_synced_by_path(name);
