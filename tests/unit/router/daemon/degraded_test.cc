@@ -347,7 +347,7 @@ TEST_CASE("degraded: a revoked host is told once, with the cure") {
                           .target = at});
   }
   REQUIRE(degraded(control.seen).size() == 1);
-  CHECK(any_has(degraded(control.seen), "run weave reset --force here, then weave invite"));
+  CHECK(any_has(degraded(control.seen), "run weave reset --force, and join with a token"));
 }
 
 TEST_CASE("degraded: a change that another one undid is told on the host where it was signed") {
