@@ -142,8 +142,9 @@ TEST_CASE("direct paths: random histories: a frame arrives at most once, and no 
       }
     };
     std::uint64_t loss = 0;  // percent
+    SeededRng drops(~seed);  // so that the history does not depend on the number of datagrams
     line.world.keep = [&](ByteView) {
-      return rng.below(100) >= loss;
+      return drops.below(100) >= loss;
     };
     count();
     arrived.clear();
@@ -154,7 +155,8 @@ TEST_CASE("direct paths: random histories: a frame arrives at most once, and no 
                          rng.below(2));
       if (rng.below(10) == 0) line.world.run_for(Duration(1s) * static_cast<int>(rng.below(3)));
       if (rng.below(50) == 0) loss = rng.below(3) * 45;
-      if (rng.below(200) == 0) line.world.run_for(3min);
+      // Minutes of heavy loss would end the links, which nobody dials again here.
+      if (rng.below(200) == 0 && loss < 90) line.world.run_for(3min);
       line.world.run_for(5ms);
       count();
     }
