@@ -19,6 +19,7 @@ class FrameBox {
   // Opens in place; the plaintext is box.subspan(16). Returns false, with unspecified contents, if
   // forged.
   bool open(std::uint64_t sequence_and_df, ByteSpan box) const;
+  FrameBox renewed() const { return {key_.next(), outbound_}; }
 
  private:
   SessionKey key_;

@@ -5,6 +5,7 @@
 
 #include "base/ensure.h"
 #include "crypto/internal/sodium_bytes.h"
+#include "crypto/kdf.h"
 
 namespace weft::crypto {
 namespace {
@@ -60,6 +61,12 @@ Result<SessionKey> SessionKey::agree(const KeyPair& ours, const PublicKey& their
   auto shared = SharedSecret::agree(ours, theirs);
   if (!shared) return shared.error();
   return shared->with(password);
+}
+
+SessionKey SessionKey::derive(std::string_view label) const {
+  Secret<32> derived;
+  hkdf_sha256(reveal(), {}, as_bytes(label), derived.fill());
+  return SessionKey(std::move(derived));
 }
 
 }  // namespace weft::crypto

@@ -39,6 +39,10 @@ class SessionKey {
   // Weave's key for one password: SharedSecret::agree, then with().
   static Result<SessionKey> agree(const KeyPair& ours, const PublicKey& theirs,
                                   const Password& password);
+  // A key for another purpose, from which this one cannot be computed.
+  SessionKey derive(std::string_view label) const;
+  // The successor in a chain of keys; see docs/wire/link.md.
+  SessionKey next() const { return derive("weft renew 1"); }
   std::span<const Byte, 32> reveal() const { return bytes_.reveal(); }
 
  private:

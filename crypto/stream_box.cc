@@ -21,7 +21,7 @@ Bytes StreamBox::seal(ByteView plain) {
   Nonce nonce = stream_nonce(outbound_, sent_++);
   Bytes sealed(kBoxOverhead + plain.size());
   int failed = crypto_secretbox_easy(out(sealed.data()), in(plain.data()), plain.size(),
-                                     in(nonce.data()), in(key_.reveal().data()));
+                                     in(nonce.data()), in(send_key_.reveal().data()));
   ensure(failed == 0, "crypto: a stream message does not seal");
   return sealed;
 }
@@ -33,7 +33,7 @@ Result<Bytes> StreamBox::open(ByteView sealed) {
   Nonce nonce = stream_nonce(!outbound_, received_);
   Bytes plain(sealed.size() - kBoxOverhead);
   if (crypto_secretbox_open_easy(out(plain.data()), in(sealed.data()), sealed.size(),
-                                 in(nonce.data()), in(key_.reveal().data())) != 0) {
+                                 in(nonce.data()), in(receive_key_.reveal().data())) != 0) {
     return Error{.code = Errc::refused, .what = "Unable to decrypt TCP msg"};
   }
   ++received_;

@@ -13,6 +13,7 @@
 #include "base/endpoint.h"
 #include "base/log.h"
 #include "base/peer_name.h"
+#include "base/time_point.h"
 #include "crypto/session_key.h"
 #include "gossip/link_id.h"
 #include "gossip/trust/members.h"
@@ -54,6 +55,7 @@ struct LinkReady {
   bool has_udp_address = true;        // false: we reach the peer only through a proxy
   bool proxied = false;               // we dialed through an HTTP proxy
   bool marks_floods = false;          // the peer advertises `flood1`
+  std::optional<Duration> key_renewal{};  // our interval, if both ends advertise `rekey1`
 };
 struct LinkGone {
   LinkId link;

@@ -23,6 +23,7 @@ constexpr std::string_view kUdp6 = "udp6";
 constexpr std::string_view kPing = "ping1";
 constexpr std::string_view kFloodMarks = "flood1";
 constexpr std::string_view kWatch = "watch1";
+constexpr std::string_view kRenewsKeys = "rekey1";
 constexpr std::string_view kFollowsPort = "port1";
 constexpr std::string_view kPort = "port=";
 constexpr std::string_view kPods6 = "pods6=";
@@ -102,6 +103,7 @@ void read_extensions(std::string_view text, Introduction& intro) {
     intro.ping = intro.ping || extension == kPing;
     intro.flood_marks = intro.flood_marks || extension == kFloodMarks;
     intro.watch = intro.watch || extension == kWatch;
+    intro.renews_keys = intro.renews_keys || extension == kRenewsKeys;
     intro.follows_port = intro.follows_port || extension == kFollowsPort;
     if (extension.starts_with(kPort)) {
       const std::uint64_t port = parse_u64(extension.substr(kPort.size())).value_or(0);
@@ -129,6 +131,7 @@ std::vector<std::string> extensions_of(const Introduction& ours) {
   if (ours.ping) words.emplace_back(kPing);
   if (ours.flood_marks) words.emplace_back(kFloodMarks);
   if (ours.watch) words.emplace_back(kWatch);
+  if (ours.renews_keys) words.emplace_back(kRenewsKeys);
   if (ours.follows_port) words.emplace_back(kFollowsPort);
   if (ours.port) words.push_back(std::string(kPort) + std::to_string(*ours.port));
   if (ours.pods6) words.push_back(std::string(kPods6) + ours.pods6->text());

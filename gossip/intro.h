@@ -55,6 +55,7 @@ struct Introduction {
   bool ping = false;                       // answers ping frames
   bool flood_marks = false;                // reads and writes the flood marks of swift
   bool watch = false;                      // passes suspicions on, and accepts a partial mesh
+  bool renews_keys = false;                // of the stream and of sleeve
   bool follows_port = false;               // as a dialer, it uses `port`
   std::optional<std::uint16_t> port{};     // the sender's real port, if it was dialed at another
   std::optional<IpNet> pods6{};            // the prefix of its pods' IPv6 addresses

@@ -113,15 +113,38 @@ void Link::on_deadline(TimePoint now, Bytes& out) {
         return;
     }
   }
-  if (state_ != State::open || now < heartbeat_due_) return;
-  const std::array<Byte, 1> heartbeat{static_cast<Byte>(Tag::heartbeat)};
-  send(heartbeat, out);
+  const bool renews = renewal_due() && now >= *renewal_due();
+  if (state_ != State::open || (now < heartbeat_due_ && !renews)) return;
+  const std::array<Byte, 1> message{static_cast<Byte>(renews ? Tag::next_key : Tag::heartbeat)};
+  send(message, out);
+  if (renews) {
+    box_->renew_send_key();
+    send_key_since_ = now;
+  }
   heartbeat_due_ = now + kHeartbeatInterval;
 }
 
 std::optional<TimePoint> Link::next_deadline() const {
   if (state_ == State::failed) return std::nullopt;
-  return state_ == State::open ? std::min(limit_, heartbeat_due_) : limit_;
+  if (state_ != State::open) return limit_;
+  return std::min({limit_, heartbeat_due_, renewal_due().value_or(limit_)});
+}
+
+void Link::start_key_renewal(TimePoint now, Duration interval) {
+  ensure(encrypted(), "only an encrypted link has keys to renew");
+  key_.reset();
+  renewal_interval_ = interval;
+  send_key_since_ = receive_key_since_ = now;
+}
+
+std::optional<TimePoint> Link::keys_since() const {
+  if (!renewal_interval_) return std::nullopt;
+  return std::min(send_key_since_, receive_key_since_);
+}
+
+std::optional<TimePoint> Link::renewal_due() const {
+  if (!renewal_interval_) return std::nullopt;
+  return send_key_since_ + *renewal_interval_;
 }
 
 std::string Link::explain_close(std::string_view reason) const {
@@ -332,6 +355,10 @@ std::optional<Link::Event> Link::on_frame(TimePoint now, Bytes frame, Bytes& out
   if (state_ == State::open) {
     // An empty message is legal and means nothing.
     if (frame.empty()) return std::nullopt;
+    if (box_ && static_cast<Tag>(frame.front()) == Tag::next_key) {
+      box_->renew_receive_key();
+      receive_key_since_ = now;
+    }
     return Message{std::move(frame)};
   }
   auto features = parse_features(frame);

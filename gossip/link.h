@@ -72,6 +72,11 @@ class Link {
   // Returns false if the message is larger than a peer would accept; then nothing is appended.
   bool send(ByteView message, Bytes& out);
 
+  // Forgets key(), and from now on renews the key of our direction at this interval.
+  void start_key_renewal(TimePoint now, Duration interval);
+  // When the older key of the two directions was made; nothing: keys are not renewed.
+  std::optional<TimePoint> keys_since() const;
+
   void on_deadline(TimePoint now, Bytes& out);
   std::optional<TimePoint> next_deadline() const;
 
@@ -87,6 +92,7 @@ class Link {
   // traffic; the index of our secret that the peer has, if it has one; and in version 3 the peer's
   // host key.
   const std::optional<crypto::SessionKey>& key() const { return key_; }
+  bool encrypted() const { return box_.has_value(); }
   std::optional<std::size_t> secret() const { return secret_; }
   const std::optional<crypto::HostKey>& peer() const { return peer_; }
   // Of a link that failed because the peer has no secret that counts.
@@ -97,6 +103,7 @@ class Link {
  private:
   enum class State : std::uint8_t { header, flag, key, secret, handshake, features, open, failed };
 
+  std::optional<TimePoint> renewal_due() const;
   void fail(std::string why);
   // Each of these reads one step if its bytes are there; false: more are needed.
   bool read_header(TimePoint now, Bytes& out);
@@ -135,6 +142,8 @@ class Link {
   std::optional<crypto::StreamBox> box_;
   TimePoint limit_;  // when the current step must be complete, or the peer be heard
   TimePoint heartbeat_due_;
+  std::optional<Duration> renewal_interval_;
+  TimePoint send_key_since_, receive_key_since_;
 };
 
 }  // namespace weft::gossip

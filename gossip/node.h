@@ -70,6 +70,7 @@ struct NodeConfig {
   bool answers_ping = false;
   bool signed_config = false;  // the channel "weft-config" has an owner here
   GuestChecks guest_checks{};
+  Duration rekey_interval = std::chrono::seconds(120);
 };
 
 // Why a link ends.
@@ -293,7 +294,7 @@ class Node {
   // node_introduction.cc
   Introduction introduction(const PeerLink& link) const;
   static RemoteAddress reported_address(const PeerLink& link);
-  static LinkReady link_ready(const PeerLink& link);
+  LinkReady link_ready(const PeerLink& link) const;
 
   // node_addresses.cc
   // Where the peer of a link listens.

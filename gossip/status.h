@@ -81,7 +81,8 @@ struct LinkStatus {
   RefusedSecret refused_secret = RefusedSecret::none;
   std::optional<IpNet> pods6{};  // of a live connection: the prefix of the peer's pods, if any
   bool proxied = false;          // dialed through the HTTP proxy
-  std::optional<TimePoint> opened_at{};  // of a live connection that was never established
+  std::optional<TimePoint> opened_at{};   // of a live connection that was never established
+  std::optional<TimePoint> keys_since{};  // of the TCP stream, if its keys are renewed
 };
 
 // Sizes of everything in the node that can grow with peers or time.

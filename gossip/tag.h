@@ -18,6 +18,7 @@ enum class Tag : std::uint8_t {
   delta = 8,       // only between peers that both offered it
   trust = 9,       // on links of version 3: the proof of a secret, before they are open
   suspicion = 10,  // only to peers that advertise `watch1`
+  next_key = 11,   // only to peers that advertise `rekey1`
 };
 
 }  // namespace weft::gossip

@@ -99,6 +99,7 @@ void Node::on_message(PeerLink& link, ByteView message) {
   auto body = message.subspan(1);
   switch (static_cast<Tag>(message.front())) {
     case Tag::heartbeat:
+    case Tag::next_key:
       return;
     case Tag::overlay_established:
     case Tag::overlay_fragments_received:

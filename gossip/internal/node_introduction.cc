@@ -41,6 +41,7 @@ Introduction Node::introduction(const PeerLink& link) const {
           .ping = config_.answers_ping,
           .flood_marks = std::ranges::find(config_.overlays, "swift") != config_.overlays.end(),
           .watch = config_.delta_gossip,
+          .renews_keys = signing_.active(),
           .follows_port = link.outbound,
           .port = at_extra_port ? std::optional(config_.port) : std::nullopt,
           .pods6 = config_.pods6,
@@ -55,7 +56,7 @@ RemoteAddress Node::reported_address(const PeerLink& link) {
   return link.proxy_target.substr(0, link.proxy_target.rfind(':') + 1) + std::to_string(at.port);
 }
 
-LinkReady Node::link_ready(const PeerLink& link) {
+LinkReady Node::link_ready(const PeerLink& link) const {
   const Introduction& theirs = *link.theirs;
   const bool other_family =
       !link.proxy_target.empty() && link.local.ip.family() != link.remote.ip.family();
@@ -68,12 +69,13 @@ LinkReady Node::link_ready(const PeerLink& link) {
                   .remote = with_real_port(link),
                   .overlays = theirs.overlays,
                   .is_weave = !theirs.delta,
-                  .stream_encrypted = link.stream->key().has_value(),
+                  .stream_encrypted = link.stream->encrypted(),
                   .has_udp_address = !is_unresolved(link) && !other_family,
                   .proxied = !link.proxy_target.empty(),
                   .marks_floods = theirs.flood_marks};
   // Overlay traffic goes in the clear only where both ends trust the network between them.
   if (!(link.we_trust && theirs.trusted)) ready.overlay_key = link.stream->key();
+  if (theirs.renews_keys && link.stream->peer()) ready.key_renewal = config_.rekey_interval;
   return ready;
 }
 

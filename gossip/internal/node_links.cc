@@ -342,7 +342,7 @@ void Node::on_admitted(LinkId id) {
   if (links_.find(id) == nullptr) return;
   PeerLink& link = *links_.find(id);
   const bool joining = config_.secrets.empty() && members().document().number == 0;
-  if (link.stream->key() && joining && !link.theirs->options.empty()) {
+  if (link.stream->encrypted() && joining && !link.theirs->options.empty()) {
     inviter_options_ = link.theirs->options;
   }
   if (make_room(link)) add_to_table(link);
@@ -428,6 +428,10 @@ void Node::add_to_table(PeerLink& link) {
 
   LinkReady ready = link_ready(link);
   link.overlay_encrypted = ready.overlay_key.has_value();
+  if (ready.key_renewal) {
+    link.stream->start_key_renewal(now_, *ready.key_renewal);
+    timers_.arm_by(Timer::links, link.stream->next_deadline());
+  }
   log(LogLevel::info, link, "connection added");
   out_->emplace_back(std::move(ready));
   if (link.outbound) {

@@ -11,7 +11,7 @@ namespace weft::gossip {
 namespace {
 
 LinkTrust link_trust(const PeerLink& link, const trust::Members& members) {
-  if (!link.stream->key()) return LinkTrust::none;
+  if (!link.stream->encrypted()) return LinkTrust::none;
   if (!link.stream->peer()) return LinkTrust::keyless;
   const bool on_member_list = members.on_member_list(link.theirs->name, *link.stream->peer());
   return on_member_list ? LinkTrust::member_list : LinkTrust::secret;
@@ -26,11 +26,12 @@ LinkStatus status_of(const PeerLink& link, const TrustExchange& trust) {
           .nickname = link.theirs->nickname,
           .encrypted = link.overlay_encrypted,
           .trust = link_trust(link, trust.members()),
-          .older_secret = link.stream->key() && !trust.has_newest(link.theirs->name),
+          .older_secret = link.stream->encrypted() && !trust.has_newest(link.theirs->name),
           .target = link.remote.ip.any() ? link.proxy_target : "",
           .pods6 = link.theirs->pods6,
           .proxied = !link.proxy_target.empty(),
-          .opened_at = link.established ? std::nullopt : std::optional(link.ready_since)};
+          .opened_at = link.established ? std::nullopt : std::optional(link.ready_since),
+          .keys_since = link.stream->keys_since()};
 }
 
 std::optional<bool> answers_ping(const PeerRecord& record, const Links& links) {

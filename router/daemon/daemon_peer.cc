@@ -33,6 +33,7 @@ peer::PeerConfig Daemon::peer_config() {
   config.node.families = families();
   config.node.extra_port = options_.extra_port;
   config.node.http_proxy = options_.http_proxy.has_value();
+  config.node.rekey_interval = options_.rekey_interval;
   config.node.answers_ping = true;
   config.node.options = mesh_options(options_);
   config.node.guest_checks = {.wall = [this] { return loop_.wall_offset(); },

@@ -14,6 +14,13 @@ namespace {
 // The part of a peer's own text that is repeated in a reason, in bytes.
 constexpr std::size_t kOfferTextMax = 100;
 
+// Swift keeps its key for the life of the link, so that key must not lead to those that are
+// renewed.
+std::optional<crypto::SessionKey> key_for(const gossip::LinkReady& ready, std::string_view label) {
+  if (!ready.overlay_key || !ready.key_renewal) return ready.overlay_key;
+  return ready.overlay_key->derive(label);
+}
+
 }  // namespace
 
 Dataplane::Link* Dataplane::find(gossip::LinkId id) const {
@@ -120,10 +127,11 @@ void Dataplane::start_sleeve(TimePoint now, Link& link, const gossip::LinkReady&
                            .outbound = ready.outbound,
                            .port = config_.port,
                            .tcp_remote = ready.remote,
-                           .key = ready.overlay_key,
+                           .key = key_for(ready, "weft sleeve 1"),
                            .far_mtu = ready.is_weave ? config_.weave_mtu : std::nullopt,
                            .may_be_forgotten = ready.is_weave && !unanswered_.contains(ready.peer),
-                           .standby = swift_ && link.overlays.find(swift::Tunnel::kName)});
+                           .standby = swift_ && link.overlays.find(swift::Tunnel::kName),
+                           .key_renewal = ready.key_renewal});
   link.overlays.set(*index, link.sleeve->condition());
   index_peers();
   with_sleeve(link, out, [now](auto& tunnel, auto& effects) { tunnel.confirm(now, effects); });
@@ -141,7 +149,7 @@ void Dataplane::start_swift(TimePoint now, Link& link, const gossip::LinkReady& 
                                    .tcp_remote = ready.remote,
                                    .local = ready.local.ip,
                                    .port = config_.port,
-                                   .key = ready.overlay_key,
+                                   .key = key_for(ready, "weft swift link 1"),
                                    .aeads = swift_->aeads,
                                    .stream_ports = swift_->stream_ports,
                                    .mtu_ceiling = swift_->mtu_ceiling,
@@ -363,6 +371,7 @@ LinkOverlayStatus Dataplane::link_status(gossip::LinkId id) const {
   status.waiting_for = link->failure;
   if (link->swift) status.swift = link->swift->status();
   status.no_kernel = link->fastdp ? link->fastdp->waiting_for() : link->no_kernel;
+  if (link->sleeve) status.sleeve_keys_since = link->sleeve->keys_since();
   status.spare = link->tcp && link->tcp->spare();
   const auto best = link->overlays.best();
   if (!best && link->tcp && link->failure.empty()) status.waiting_for = link->tcp->waiting_for();

@@ -47,6 +47,7 @@ struct LinkOverlayStatus {  // for `status connections` and the report
   // Set if both ends know swift, whether it is in use or not.
   std::optional<swift::TunnelStatus> swift;
   bool spare = false;  // see tcp::Tunnel
+  std::optional<TimePoint> sleeve_keys_since{};
 };
 
 struct PingPath {           // how frames leave for a host

@@ -380,7 +380,7 @@ void declare_packets(CLI::App& app, Options& options, GivenTexts& given) {
       app, "--ciphers", "Allowed swift ciphers: aes-256-gcm, chacha20-poly1305 (default: both)",
       [&options] { options.ciphers.clear(); },
       [&options](const std::string& word) { return take_cipher(word, options.ciphers); });
-  add_number(app, "--rekey-interval", "SECONDS", "Seconds between swift key changes",
+  add_number(app, "--rekey-interval", "SECONDS", "Seconds between changes of the session keys",
              given.rekey_interval, {1, kRekeyIntervalMax});
 }
 

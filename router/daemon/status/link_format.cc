@@ -54,15 +54,18 @@ void describe_swift(const Snapshot& snapshot, const gossip::LinkStatus& link,
     if (swift.aead) out.cipher = crypto::to_string(swift.aead->cipher);
     out.epoch = swift.epoch;
     out.one_source_port = swift.one_source_port;
-    if (swift.keys_since) {
-      out.key_age =
-          std::chrono::duration_cast<std::chrono::seconds>(snapshot.now - *swift.keys_since);
-    }
     return;
   }
   if (link.state != LinkState::established || swift.trouble.empty()) return;
   out.fallback = "not by swift: " + printable(swift.trouble);
   if (swift.retry) out.fallback += ", retry: " + go_time(snapshot.wall.wall(*swift.retry));
+}
+
+std::optional<TimePoint> keys_since(const gossip::LinkStatus& link,
+                                    const dataplane::LinkOverlayStatus& overlay) {
+  if (overlay.overlay == "swift" && overlay.swift) return overlay.swift->keys_since;
+  if (overlay.overlay == "sleeve") return overlay.sleeve_keys_since;
+  return overlay.overlay == "tcp" ? link.keys_since : std::nullopt;
 }
 
 std::string why_not_by_kernel(const Snapshot& snapshot,
@@ -88,6 +91,8 @@ void describe_live(const Snapshot& snapshot, const gossip::LinkStatus& link, Lin
       out.spare = overlay.spare && link.state == LinkState::pending;
       if (out.spare) out.reason = "spare for the TCP fallback: " + out.reason;
       describe_swift(snapshot, link, overlay, out);
+      if (const auto since = keys_since(link, overlay))
+        out.key_age = std::chrono::duration_cast<std::chrono::seconds>(snapshot.now - *since);
       if (link.state == LinkState::established && out.fallback.empty()) {
         out.fallback = why_not_by_kernel(snapshot, overlay);
       }

@@ -53,8 +53,9 @@ void Outbox::close(Path path, Effects& out) {
   if (s.frames == 0) return;
   const bool df = path == Path::df;
   if (box_) {
-    ensure(s.next_sequence < kDfBit, "sleeve: sequence numbers are used up");
-    const std::uint64_t sequence = s.next_sequence++ | (df ? kDfBit : 0);
+    ensure(s.next_sequence >> kEpochShift == 0, "sleeve: sequence numbers are used up");
+    const std::uint64_t sequence =
+        s.next_sequence++ | std::uint64_t{epoch_} << kEpochShift | (df ? kDfBit : 0);
     store_u64(out.arena.at(s.offset + kSenderSize, kSequenceSize), sequence);
     constexpr std::size_t kBoxAt = kSenderSize + kSequenceSize;
     box_->seal(sequence, out.arena.at(s.offset + kBoxAt, s.size - kBoxAt));
@@ -72,6 +73,11 @@ void Outbox::flush(Effects& out) {
 void Outbox::discard() {
   for (Stream& s : streams_)
     s.frames = 0;
+}
+
+void Outbox::renew_key() {
+  box_ = box_->renewed();
+  ++epoch_;
 }
 
 }  // namespace weft::sleeve

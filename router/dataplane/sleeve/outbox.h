@@ -52,6 +52,8 @@ class Outbox {
   bool open() const { return streams_[0].frames > 0 || streams_[1].frames > 0; }
   // Drops the open datagrams.
   void discard();
+  // Datagrams that are closed from now on use the next key. Needs a box.
+  void renew_key();
 
  private:
   struct Stream {
@@ -66,6 +68,7 @@ class Outbox {
 
   PeerName us_;
   std::optional<crypto::FrameBox> box_;
+  std::uint8_t epoch_ = 0;
   std::optional<Endpoint> remote_;
   std::size_t max_payload_ = kUdpPayloadMax;
   std::array<Stream, 2> streams_;

@@ -30,14 +30,16 @@ bool all_zero(ByteView bytes) {
 
 Tunnel::Tunnel(TunnelConfig config)
     : config_(std::move(config)),
-      opener_(make_box(config_)),
       outbox_(config_.us, make_box(config_)),
       path_mtu_(outbox_.overhead(), config_.tcp_remote.ip.family()) {
+  if (auto box = make_box(config_))
+    opener_.emplace(std::move(*box), config_.key_renewal.has_value());
   config_.key.reset();
 }
 
 void Tunnel::confirm(TimePoint now, Effects& out) {
   confirmed_ = true;
+  send_key_since_ = receive_key_since_ = now;
   timers_.arm(Timer::timeout, now + kHeartbeatTimeout);
   if (config_.may_be_forgotten) timers_.arm(Timer::forgotten, now + kForgottenAfter);
   if (!config_.outbound) return;
@@ -45,7 +47,21 @@ void Tunnel::confirm(TimePoint now, Effects& out) {
   send_heartbeat(now, out);
 }
 
+std::optional<TimePoint> Tunnel::keys_since() const {
+  if (!opener_ || !config_.key_renewal) return std::nullopt;
+  return std::min(send_key_since_, receive_key_since_);
+}
+
+// Just before a heartbeat, so that the far end of an idle tunnel erases the old key too.
+void Tunnel::renew_key_if_due(TimePoint now) {
+  if (!opener_ || !config_.key_renewal || !acknowledged_) return;
+  if (now + kHeartbeatSlow <= send_key_since_ + *config_.key_renewal) return;
+  outbox_.renew_key();
+  send_key_since_ = now;
+}
+
 void Tunnel::send_heartbeat(TimePoint now, Effects& out) {
+  renew_key_if_due(now);
   timers_.arm(Timer::heartbeat,
               now + (acknowledged_ ? Duration(kHeartbeatSlow) : Duration(kHeartbeatFast)));
   std::array<Byte, 8> uid{};
@@ -172,15 +188,9 @@ Opened Tunnel::open(ByteSpan datagram, ByteView& plain) {
     plain = datagram.subspan(kPlainOverhead);
     return Opened::ok;
   }
-  if (datagram.size() < kSealedOverhead) return Opened::malformed;
-  const std::uint64_t sequence = load_u64(datagram.subspan(kSenderSize));
-  if (!opener_->open(sequence, datagram.subspan(kSenderSize + kSequenceSize))) {
-    return Opened::forged;
-  }
-  ReplayWindow& window = (sequence & kDfBit) != 0 ? df_window_ : non_df_window_;
-  if (!window.accept(sequence & ~kDfBit)) return Opened::replayed;
-  plain = datagram.subspan(kSealedOverhead);
-  return Opened::ok;
+  const Opened opened = opener_->open(datagram);
+  if (opened == Opened::ok) plain = datagram.subspan(kSealedOverhead);
+  return opened;
 }
 
 bool Tunnel::on_special(TimePoint now, Endpoint from, const Frame& frame, Effects& out) {
@@ -215,6 +225,7 @@ bool Tunnel::may_answer_test(TimePoint now) {
 void Tunnel::on_heartbeat(TimePoint now, Endpoint from, Effects& out) {
   timers_.arm(Timer::timeout, now + kHeartbeatTimeout);
   heard_at_ = now;
+  if (opener_ && opener_->on_heartbeat()) receive_key_since_ = now;
   learn_remote(now, from, out);
   if (std::exchange(heard_, true)) return;
   out.controls.push_back({.tag = kControlHeartbeatSeen, .mtu = {}});

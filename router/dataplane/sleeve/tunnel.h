@@ -24,9 +24,9 @@
 #include "router/dataplane/forwarding/log_limiter.h"
 #include "router/dataplane/forwarding/tunnel.h"
 #include "router/dataplane/sleeve/effects.h"
+#include "router/dataplane/sleeve/opener.h"
 #include "router/dataplane/sleeve/outbox.h"
 #include "router/dataplane/sleeve/path_mtu.h"
-#include "router/dataplane/sleeve/replay_window.h"
 #include "router/dataplane/sleeve/wire.h"
 
 namespace weft::sleeve {
@@ -62,9 +62,8 @@ struct TunnelConfig {
   // A better overlay is expected to carry the frames, so the costly fragmentation test waits for
   // on_needed().
   bool standby = false;
+  std::optional<Duration> key_renewal{};  // the interval, if the far end can follow
 };
-
-enum class Opened : std::uint8_t { ok, malformed, forged, replayed };
 
 enum class Sent : std::uint8_t {
   queued,
@@ -117,6 +116,8 @@ class Tunnel {
   // When its last heartbeat came.
   TimePoint heard_at() const { return heard_at_; }
   bool encrypted() const { return outbox_.sealed(); }
+  // When the older key of the two directions was made; nothing: keys are not renewed.
+  std::optional<TimePoint> keys_since() const;
   // The largest IP packet in a frame that arrives.
   int mtu() const { return std::min(path_mtu_.mtu(), config_.far_mtu.value_or(path_mtu_.mtu())); }
   std::optional<Endpoint> remote() const { return outbox_.remote(); }
@@ -133,6 +134,7 @@ class Tunnel {
   };
 
   void on_timer(TimePoint now, Timer timer, Effects& out);
+  void renew_key_if_due(TimePoint now);
   void send_heartbeat(TimePoint now, Effects& out);
   // Sends zero bytes as a datagram of its own; `body` replaces those after the first 14.
   void send_special(Path path, std::size_t size, ByteView body, Effects& out);
@@ -151,11 +153,10 @@ class Tunnel {
   std::string host() const { return config_.tcp_remote.ip.text(); }
 
   TunnelConfig config_;
-  std::optional<crypto::FrameBox> opener_;
+  std::optional<Opener> opener_;
   Outbox outbox_;
   PathMtu path_mtu_;
-  ReplayWindow df_window_;
-  ReplayWindow non_df_window_;
+  TimePoint send_key_since_, receive_key_since_;
 
   bool alive_ = true;
   bool confirmed_ = false;

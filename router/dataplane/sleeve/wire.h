@@ -30,6 +30,9 @@ inline constexpr std::size_t kUdpPayloadMax = 65507;
 // The most frames that a sender puts into one datagram, even if there is room: Weave's limit.
 inline constexpr int kFramesPerDatagramMax = 100;
 inline constexpr std::uint64_t kDfBit = std::uint64_t{1} << 63;
+// Between hosts that renew keys, the eight bits below it count the renewals, modulo 256.
+inline constexpr unsigned kEpochShift = 55;
+inline constexpr std::uint64_t kEpochBits = std::uint64_t{0xff} << kEpochShift;
 
 // A special frame has 14 zero bytes where the Ethernet header would be; its length tells its kind.
 inline constexpr std::size_t kHeartbeatSize = 22;             // then the connection's UID, 8 bytes
