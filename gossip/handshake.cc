@@ -201,7 +201,7 @@ void Handshake::begin_run(const crypto::Password& secret) {
 
 // A host that was away while the secret changed is known by its key.
 void Handshake::go_on_without_secret() {
-  if (!options_.recognises || !options_.recognises(peer_)) {
+  if (!knows_peer()) {
     unproved_ = found_;
     unproved_->peer = peer_;
     return fail(kNoCommonSecret);

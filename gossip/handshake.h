@@ -20,6 +20,9 @@ namespace weft::gossip {
 // The error at both ends when they have no secret in common, and one does not know the other's key.
 inline constexpr const char* kNoCommonSecret =
     "no secret in common: the password differs from ours";
+inline constexpr const char* kKeylessRefused =
+    "peers without a host key are not admitted: it has no password, or runs Weave or an older "
+    "Weft, which need: weave secret join-policy weave";
 inline constexpr const char* kRevoked = "this host was revoked";
 
 // Secrets that counted before, to be tried on a peer that has none which counts: those for the peer
@@ -67,6 +70,8 @@ class Handshake {
   // for each secret it named, so the caller bounds how many strangers get one.
   bool asked() const { return awaited_ == Awaited::permission; }
   void answer(Bytes& out);
+  // Whether the host key that the peer has proved would admit it without a secret.
+  bool knows_peer() const { return options_.recognises && options_.recognises(peer_); }
 
   const std::optional<Agreed>& agreed() const { return agreed_; }
   // Of a handshake that failed for want of a common secret.

@@ -15,6 +15,8 @@ constexpr std::string_view kMagic = "weave";
 constexpr std::size_t kHeaderSize = 7;
 constexpr Byte kPlain{0};
 constexpr Byte kSealed{1};
+constexpr const char* kPasswordRequired =
+    "we have no password, but the peer requires one (encrypted connection)";
 // Consumed bytes are removed from the buffer once there are this many, not one by one.
 constexpr std::size_t kCompactAt = 64 * 1024;
 
@@ -27,7 +29,7 @@ std::string version_range(unsigned min, unsigned max) {
 Link::Link(TimePoint now, LinkOptions options, Bytes& out)
     : options_(std::move(options)), limit_(now + kHeaderTimeMax) {
   ensure(!options_.security || !options_.security->secrets.empty(), "a sealed link has a secret");
-  Writer(our_header_).bytes(as_bytes(kMagic)).u8(kWeaveVersion).u8(greatest_version());
+  Writer(our_header_).bytes(as_bytes(kMagic)).u8(least_version()).u8(greatest_version());
   append(out, our_header_);
 }
 
@@ -194,9 +196,11 @@ void Link::choose_version(ByteView theirs, Bytes& out) {
   const auto min = std::to_integer<std::uint8_t>(theirs[5]);
   const auto max = std::to_integer<std::uint8_t>(theirs[6]);
   const std::uint8_t ours = greatest_version();
+  if (min == kProvenVersion && min <= max && !options_.security) return fail(kPasswordRequired);
+  if (max == kWeaveVersion && max < least_version()) return fail(kKeylessRefused);
   if (min > ours || max < kWeaveVersion || min > max) {
     return fail("remote version range " + version_range(min, max) + " is incompatible with ours " +
-                version_range(kWeaveVersion, ours));
+                version_range(least_version(), ours));
   }
   if (std::min(ours, max) == kProvenVersion) return begin_handshake(theirs, out);
   state_ = State::flag;
@@ -222,6 +226,17 @@ void Link::begin_handshake(ByteView theirs, Bytes& out) {
                                   out);
 }
 
+std::size_t Link::frame_size_max() const {
+  if (state_ == State::handshake) return kHandshakeMessageMax;
+  if (state_ == State::secret) return kWeaveIntroductionMax;
+  return state_ == State::open ? kMessageMax : kIntroductionMax;
+}
+
+std::uint8_t Link::least_version() const {
+  return options_.security && !options_.security->admits_keyless ? greatest_version()
+                                                                 : kWeaveVersion;
+}
+
 std::uint8_t Link::greatest_version() const {
   return options_.security && options_.security->host != nullptr ? kProvenVersion : kWeaveVersion;
 }
@@ -235,7 +250,7 @@ bool Link::read_flag(Bytes& out) {
     return false;
   }
   if (sealed != options_.security.has_value()) {
-    fail(sealed ? "we have no password, but the peer requires one (encrypted connection)"
+    fail(sealed ? kPasswordRequired
                 : "we have a password, but the peer has none (unencrypted connection)");
     return false;
   }
@@ -301,7 +316,7 @@ std::optional<ByteView> Link::take_frame() {
   }
   if (available() < 4) return std::nullopt;
   std::size_t size = load_u32(ByteView(buffer_).subspan(consumed_));
-  std::size_t max = state_ == State::open ? kMessageMax : kIntroductionMax;
+  const std::size_t max = frame_size_max();
   if (size > max) {
     fail("message of " + std::to_string(size) + " bytes exceeds the limit of " +
          std::to_string(max));

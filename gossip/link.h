@@ -29,6 +29,10 @@ inline constexpr std::chrono::seconds kHeartbeatInterval{30};
 inline constexpr std::size_t kMessageMax = 10 * 1024 * 1024;
 // A feature map comes from a peer that may not have the password, so its limit is low.
 inline constexpr std::size_t kIntroductionMax = 64 * 1024;
+// Limits until the peer has proved a password: a message of the handshake has under 300 bytes, and
+// Weave's feature map little more than its nickname.
+inline constexpr std::size_t kHandshakeMessageMax = 512;
+inline constexpr std::size_t kWeaveIntroductionMax = 2048;
 // No Weave 2.x needs version 1. Version 2 is Weave's; version 3 is used if both ends have a
 // password.
 inline constexpr std::uint8_t kWeaveVersion = 2;
@@ -42,6 +46,7 @@ struct LinkSecurity {
   Rng* rng = nullptr;                         // outlives it, too
   std::function<bool(const crypto::HostKey&)> recognises{};  // see Handshake::Options
   RetiredSecrets retired{};                                  // the same; and in version 2 for both
+  bool admits_keyless = true;                                // false: version 3 only
 };
 
 struct LinkOptions {
@@ -82,6 +87,7 @@ class Link {
 
   // Version 3, dialled by the peer: it waits for answer() (see Handshake::asked).
   bool asked() const { return handshake_ && handshake_->asked(); }
+  bool asked_by_member() const { return asked() && handshake_->knows_peer(); }
   void answer(Bytes& out);
 
   bool failed() const { return state_ == State::failed; }
@@ -109,7 +115,9 @@ class Link {
   bool read_header(TimePoint now, Bytes& out);
   void choose_version(ByteView theirs, Bytes& out);
   void begin_handshake(ByteView theirs, Bytes& out);
+  std::uint8_t least_version() const;
   std::uint8_t greatest_version() const;
+  std::size_t frame_size_max() const;
   bool read_flag(Bytes& out);
   bool read_key();
   bool read_handshake(Bytes& out);

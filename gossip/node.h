@@ -257,8 +257,6 @@ class Node {
   void call_back(const PeerLink& refused);
   void end_call_back(const PeerLink& link);
   void pump(LinkId id);
-  // Answers as many waiting peers as the limit of guesses allows.
-  void answer_strangers();
   void on_introduced(PeerLink& link, const FeatureMap& features);
   void on_credentials(PeerLink& link, ByteView message);
   void on_admitted(LinkId id);
@@ -270,6 +268,13 @@ class Node {
   void add_to_table(PeerLink& link);
   void remove_from_table(const PeerLink& link, const LinkEnding& ending);
   void log(LogLevel level, const PeerLink& link, std::string text) const;
+
+  // node_strangers.cc
+  // Makes room for one more.
+  void limit_unfinished_links();
+  // Answers as many waiting peers as the limit of guesses allows.
+  void answer_strangers();
+  void answer(PeerLink& link);
 
   // node_link_limits.cc
   // Returns false if it closed the link, because the table is full.

@@ -50,4 +50,11 @@ std::optional<TimePoint> GuessLimit::next() const {
   return unproved_.front().at + kCountedFor;
 }
 
+LinkId link_to_evict(const std::vector<UnfinishedLink>& links) {
+  std::vector<std::size_t> counts;
+  for (const UnfinishedLink& one : links)
+    counts.push_back(count_from(links, one.from));
+  return links[static_cast<std::size_t>(std::ranges::max_element(counts) - counts.begin())].link;
+}
+
 }  // namespace weft::gossip

@@ -7,6 +7,7 @@
 #include <cstddef>
 #include <deque>
 #include <optional>
+#include <vector>
 
 #include "base/ip_addr.h"
 #include "gossip/link_id.h"
@@ -57,5 +58,15 @@ class GuessLimit {
   };
   std::deque<Unproved> unproved_;  // oldest first
 };
+
+// Inbound connections whose peer is not admitted yet.
+inline constexpr std::size_t kUnfinishedLinksMax = 256;
+
+struct UnfinishedLink {
+  LinkId link;
+  IpAddr from;
+};
+// The oldest connection of the address that has the most. `links` is not empty, and oldest first.
+LinkId link_to_evict(const std::vector<UnfinishedLink>& links);
 
 }  // namespace weft::gossip

@@ -26,8 +26,7 @@ std::string why_refused(const TrustExchange::Peer& peer, trust::Verdict verdict)
            " is not on the member list, and the join policy admits only members "
            "(weave secret join-policy)";
   }
-  if (verdict == trust::Verdict::keyless)
-    return "peers without a host key are not admitted (weave secret join-policy)";
+  if (verdict == trust::Verdict::keyless) return kKeylessRefused;
   return peer.who.key ? kNoCommonSecret : "the password differs from ours";
 }
 
@@ -95,18 +94,18 @@ std::optional<LinkSecurity> TrustExchange::security(TimePoint now, bool outbound
   if (!outbound && invites(now)) secrets.push_back(invitation_->secret);
   if (offers_guest_secret(outbound))
     secrets.push_back(trust::guest_secret(members_.document().admin));
-  return LinkSecurity{.secrets = std::move(secrets),
-                      .keys = crypto::KeyPair::generate(rng_),
-                      .host = host_,
-                      .rng = &rng_,
-                      .recognises =
-                          [this](const crypto::HostKey& key) {
-                            return trust::recognises(members_.knowledge(), key);
-                          },
-                      .retired =
-                          [this](const std::optional<crypto::HostKey>& peer, std::size_t room) {
-                            return refused_hosts_.to_try(peer, room);
-                          }};
+  return LinkSecurity{
+      .secrets = std::move(secrets),
+      .keys = crypto::KeyPair::generate(rng_),
+      .host = host_,
+      .rng = &rng_,
+      .recognises =
+          [this](const crypto::HostKey& key) {
+            return trust::recognises(members_.knowledge(), key);
+          },
+      .retired = [this](const std::optional<crypto::HostKey>& peer,
+                        std::size_t room) { return refused_hosts_.to_try(peer, room); },
+      .admits_keyless = members_.document().join_policy == trust::JoinPolicy::weave};
 }
 
 // A handshake needs a secret. One that nobody has gives the stranger no guesses at ours.

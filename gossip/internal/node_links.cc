@@ -75,6 +75,7 @@ std::optional<LinkId> Node::on_accept(TimePoint now, Endpoint local, Endpoint re
                              "connection not accepted: too many in a short time"});
     return std::nullopt;
   }
+  limit_unfinished_links();
   auto& link = links_.add({.local = local, .remote = remote});
   open_stream(link);
   return link.id;
@@ -271,6 +272,7 @@ void Node::pump(LinkId id) {
       return close_link(id, LinkEnding{.reason = link->stream->error()});
     }
     if (!event) {
+      if (link->stream->asked_by_member() && !asking_.contains(id)) return answer(*link);
       if (link->stream->asked() && asking_.insert(id).second) answer_strangers();
       return;
     }
@@ -280,29 +282,6 @@ void Node::pump(LinkId id) {
       link->ready ? on_message(*link, message->body) : on_credentials(*link, message->body);
     }
   }
-}
-
-void Node::answer_strangers() {
-  timers_.cancel(Timer::answers);
-  // Hosts that start together wait at all seeds in the same order, and each needs only one answer.
-  std::vector<LinkId> waiting(asking_.begin(), asking_.end());
-  asking_.clear();
-  for (std::size_t left = waiting.size(); waiting.size() > kUnprovedMax && left > 1; --left)
-    std::swap(waiting[left - 1], waiting[rng_.below(left)]);
-  for (const LinkId id : waiting) {
-    auto* link = links_.find(id);
-    if (link == nullptr) continue;
-    if (!guesses_.allows(now_, link->remote.ip)) {
-      asking_.insert(id);
-      continue;
-    }
-    guesses_.on_answer(now_, id, link->remote.ip);
-    Bytes reply;
-    link->stream->answer(reply);
-    if (!reply.empty()) outbox_.send_framed(*link, std::move(reply));
-    if (link->stream->failed()) close_link(id, {.reason = link->stream->error()});
-  }
-  if (!asking_.empty()) timers_.arm_by(Timer::answers, guesses_.next());
 }
 
 void Node::on_introduced(PeerLink& link, const FeatureMap& features) {
