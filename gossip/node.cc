@@ -16,12 +16,12 @@ PeerRecord own_record(const NodeConfig& config, Rng& rng) {
       .uid = config.uid,
       .short_id = config.short_id ? config.short_id : ShortId::make(rng.below(ShortId::kMax + 1))};
   if (config.host_key) {
-    record.signer = {
-        .key = config.host_key->public_key(),
-        .abilities = static_cast<std::uint8_t>(
-            (config.pairs ? Signer::kPairs : 0) | (config.answers_ping ? Signer::kPing : 0) |
-            (config.signed_config ? Signer::kConfig : 0) |
-            (config.pairs && config.direct_paths ? Signer::kDirectPaths : 0))};
+    record.signer = {.key = config.host_key->public_key(),
+                     .abilities = static_cast<std::uint8_t>(
+                         (config.pairs ? Signer::kPairs | Signer::kRemembersKeys : 0) |
+                         (config.answers_ping ? Signer::kPing : 0) |
+                         (config.signed_config ? Signer::kConfig : 0) |
+                         (config.pairs && config.direct_paths ? Signer::kDirectPaths : 0))};
   }
   return record;
 }
@@ -32,13 +32,14 @@ Node::Node(NodeConfig config, Rng& rng, const ChannelStates& channels)
     : config_(std::move(config)),
       topology_(own_record(config_, rng)),
       routes_(config_.name),
+      pairing_(config_.trust.signers),
       trust_({.name = config_.name,
               .host = own_keys(),
               .given = config_.secrets,
               .newest_forms = config_.newest_forms,
               .stored = std::move(config_.trust)},
              rng, topology_, routes_, config_.guest_checks),
-      signing_({.host = own_keys(), .pairs = config_.pairs}, trust_, topology_),
+      signing_({.host = own_keys()}, trust_, topology_),
       exchange_(topology_, signing_, routes_, rng),
       outbox_(config_.name, channels, exchange_),
       connector_({.port = config_.port,

@@ -28,6 +28,7 @@
 #include "gossip/link_plan.h"
 #include "gossip/links.h"
 #include "gossip/outbox.h"
+#include "gossip/pairing_hosts.h"
 #include "gossip/record_signing.h"
 #include "gossip/routes.h"
 #include "gossip/status.h"
@@ -158,6 +159,8 @@ class Node {
   Result<> invite(TimePoint now, crypto::Password secret, Duration valid, Effects& out);
   void withdraw_invitation(TimePoint now, Effects& out);
   void set_roster(TimePoint now, const trust::ConfigDocument& roster, Effects& out);
+  // The host may have been rolled back to a version without end-to-end encryption.
+  void forget_keys(TimePoint now, PeerName host, Effects& out);
   void expire(TimePoint now, PeerName guest, Effects& out);
 
   // Operator. Targets are "host[:port]" strings; each is checked and the bad ones are named.
@@ -191,7 +194,8 @@ class Node {
   std::size_t active_target_count() const;
   const Topology& topology() const { return topology_; }
   const Routes& routes() const { return routes_; }
-  const std::map<PeerName, Signer>& pairing_hosts() const { return signing_.pairing_hosts(); }
+  const std::map<PeerName, Signer>& pairing_hosts() const { return pairing_.hosts(); }
+  const std::map<PeerName, Signer>& remembered_keys() const { return pairing_.remembered(); }
   bool reachable(PeerName peer) const;  // by gossip: a route over any links
   MeshStatus status(TimePoint now, Detail detail = Detail::full) const;
   SecretStatus secret_status() const { return trust_.status(); }
@@ -331,6 +335,9 @@ class Node {
 
   // node_trust.cc
   void carry_out_trust();
+  void review_unlisted();
+  // Returns whether they have changed.
+  bool find_pairing_hosts();
   // Each goes along the tree of its host.
   void pass_on_statements(const std::vector<trust::Statement>& statements);
 
@@ -364,6 +371,7 @@ class Node {
   NodeConfig config_;
   Topology topology_;
   Routes routes_;
+  PairingHosts pairing_;
   TrustExchange trust_;
   RecordSigning signing_;
   TopologyExchange exchange_;

@@ -36,6 +36,11 @@ RecordSigning::Findings RecordSigning::sift(TimePoint now, PeerName from,
     // Others change nothing, and what is said in our own name only makes us speak again.
     const bool news = stored == nullptr || supersedes(record, *stored);
     if (!news || record.name == self) return false;
+    // This is no forgery: a new host's record may arrive before the document that lists it.
+    if (is_excluded(record) && (stored == nullptr || !stored->signer)) {
+      excluded_ = true;
+      return true;
+    }
     // Each check takes a while, so who brings one wrong signature gets no others checked.
     if (!(lied && record.signature) && vouched_for(from, record)) return false;
     lied |= record.signature.has_value();
@@ -85,21 +90,17 @@ bool RecordSigning::vouched_for(PeerName from, const PeerRecord& record) const {
   // A neighbour has shown its key on the link itself.
   const auto shown = trust_.key_of(record.name);
   if (shown && *shown != record.signer->key) return false;
+  if (shown && trust_.members().is_unlisted(record.name, *shown)) return is_signed(record);
   const bool in_use = signs && stored->signer->key != record.signer->key;
   return trust_.members().may_have(record.name, record.signer->key, in_use) && is_signed(record);
 }
 
-bool RecordSigning::find_pairing_hosts() {
-  if (!options_.pairs || !active()) return false;
-  const std::uint64_t revision = topology_.identity_revision();
-  if (std::exchange(identity_revision_, revision) == revision) return false;
-  const PeerName self = topology_.self().name;
-  std::map<PeerName, Signer> hosts;
-  for (const auto& [name, record] : topology_.peers()) {
-    const bool can = record.signer && (record.signer->abilities & Signer::kPairs) != 0;
-    if (can && name != self) hosts.emplace(name, *record.signer);
-  }
-  return std::exchange(pairing_hosts_, hosts) != hosts;
+bool RecordSigning::is_excluded(const PeerRecord& record) const {
+  const trust::Members& members = trust_.members();
+  if (!record.signer || members.tolerates_unlisted() || record.name == topology_.self().name)
+    return false;
+  return members.is_unlisted(record.name, record.signer->key) &&
+         trust_.key_of(record.name) != record.signer->key;
 }
 
 }  // namespace weft::gossip

@@ -5,9 +5,9 @@
 #pragma once
 
 #include <cstdint>
-#include <map>
 #include <optional>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "base/time_point.h"
@@ -21,7 +21,6 @@ class RecordSigning {
  public:
   struct Options {
     const crypto::HostKeyPair* host = nullptr;  // outlives this; none: nothing is signed
-    bool pairs = false;                         // see NodeConfig
   };
   // What follows from records that were dropped.
   struct Findings {
@@ -41,11 +40,12 @@ class RecordSigning {
   Findings sift(TimePoint now, PeerName from, std::vector<PeerRecord>& records);
   // There was a way to the host that a claim speaks of.
   void on_claim_passed(TimePoint now) { claim_passed_at_ = now; }
-  // To be called when the topology has changed. Returns whether the pairing hosts have.
-  bool find_pairing_hosts();
+  // Whether the record is of a host that an invite-only mesh does not list, and that this host has
+  // not admitted itself.
+  bool is_excluded(const PeerRecord& record) const;
+  // Whether sift() has dropped such a record since the last call.
+  bool take_excluded() { return std::exchange(excluded_, false); }
 
-  // The hosts that can agree on keys with us across relays, by their own signed word.
-  const std::map<PeerName, Signer>& pairing_hosts() const { return pairing_hosts_; }
   std::uint64_t forged_count() const { return forged_count_; }
 
  private:
@@ -56,8 +56,7 @@ class RecordSigning {
   Options options_;
   const TrustExchange& trust_;
   Topology& topology_;
-  std::map<PeerName, Signer> pairing_hosts_;
-  std::uint64_t identity_revision_ = 0;  // of the topology that they are from
+  bool excluded_ = false;
   std::uint64_t forged_count_ = 0;
   std::optional<TimePoint> complained_at_;
   std::optional<TimePoint> claim_passed_at_;

@@ -148,6 +148,9 @@ struct MeshStatus {
   bool undone = false;                   // see SecretStatus
   std::vector<PeerName> unrouted{};      // no neighbors; gossip reaches them, and frames do not
   std::uint64_t forged_records = 0;      // ignored: not signed by the host that they speak of
+  std::vector<PeerName> unlisted{};      // in an invite-only mesh; this host may be among them
+  bool tolerates_unlisted = false;       // see trust::Members
+  bool needlessly_admits_weave = false;  // the mesh has an admin key, and only hosts with a key
 };
 
 }  // namespace weft::gossip

@@ -93,6 +93,8 @@ class TopologyExchange {
   void repair_short_id(TimePoint now);
 
   // To be called with settled routes.
+  // Compares the topology with some neighbors soon.
+  void note_change(TimePoint now);
   void on_deadline(TimePoint now);
   std::optional<TimePoint> next_deadline() const { return timers_.next(); }
 
@@ -129,7 +131,6 @@ class TopologyExchange {
   };
 
   // The topology has changed: soon we compare summaries with some neighbours.
-  void note_change(TimePoint now);
   // Our record has, by its connection to `about` or by itself: all are told in a moment.
   void note_own_change(TimePoint now, PeerName about);
   bool crosses_ours(TimePoint now, const Session& session, const Summary& theirs) const;

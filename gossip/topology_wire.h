@@ -31,6 +31,8 @@ struct Signer {
   static constexpr std::uint8_t kPing = 4;
   // It reads the channel "weft-config" (router/peer/config_news.h).
   static constexpr std::uint8_t kConfig = 8;
+  // It keeps other hosts' keys when their records lose the signature (pairing_hosts.h).
+  static constexpr std::uint8_t kRemembersKeys = 16;
 
   crypto::HostKey key{};
   std::uint8_t abilities = 0;

@@ -42,6 +42,25 @@ std::optional<bool> answers_ping(const PeerRecord& record, const Links& links) {
   return (record.signer->abilities & Signer::kPing) != 0;
 }
 
+void add_join_policy(const Topology& topology, const trust::Members& members, MeshStatus& status) {
+  const trust::MembershipDocument& document = members.document();
+  bool all_sign = true;
+  for (const auto& [name, record] : topology.peers()) {
+    all_sign = all_sign && (record.signer || record.version == 0);
+    // A cluster lists a new node only after it has started.
+    if (record.signer && members.has_signed_document() &&
+        members.is_unlisted(name, record.signer->key))
+      status.unlisted.push_back(name);
+  }
+  status.tolerates_unlisted = members.tolerates_unlisted();
+  const bool has_admin =
+      members.has_signed_document() ||
+      (!document.secrets.empty() && trust::named_admin(document.secrets.front().reveal()));
+  status.needlessly_admits_weave = document.join_policy == trust::JoinPolicy::weave && has_admin &&
+                                   !members.follows_cluster() && all_sign &&
+                                   topology.peers().size() > 1;
+}
+
 }  // namespace
 
 std::string_view to_string(LinkState state) {
@@ -137,6 +156,7 @@ MeshStatus Node::status(TimePoint now, Detail detail) const {
     status.colliding_name = collision_->name;
   }
   status.struck_on_roll = members().struck_on_roll();
+  add_join_policy(topology_, members(), status);
   status.revoked = trust_.revoked();
   status.undone = trust_.undone(now);
   status.forged_records = signing_.forged_count();

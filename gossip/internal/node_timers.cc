@@ -106,7 +106,7 @@ void Node::settle_routes() {
 
 void Node::recalculate_routes() {
   const bool routes = routes_.recalculate(topology_.peers());
-  const bool hosts = signing_.find_pairing_hosts();
+  const bool hosts = find_pairing_hosts();
   if (routes || hosts) out_->emplace_back(RoutesChanged{});
   timers_.arm_unless_armed(Timer::discovery, now_ + kDiscoveryDelay);
   // Enforce the limit later: the caller may be using a connection that would be closed.
@@ -128,7 +128,11 @@ void Node::collect_peers() {
   timers_.cancel(Timer::collection);
   collect_latest_.reset();
   settle_routes();
-  auto gone = topology_.collect(routes_.unicast_all());
+  auto kept = routes_.unicast_all();
+  for (const auto& [name, record] : topology_.peers()) {
+    if (signing_.is_excluded(record)) kept.erase(name);
+  }
+  auto gone = topology_.collect(kept);
   if (gone.empty()) return;
   for (auto peer : gone) {
     trust_.on_peer_gone(peer);

@@ -42,6 +42,7 @@ void Node::withdraw_invitation(TimePoint now, Effects& out) {
 void Node::set_roster(TimePoint now, const trust::ConfigDocument& roster, Effects& out) {
   const EventScope event(*this, now, out);
   trust_.set_roster(roster);
+  review_unlisted();
   out.emplace_back(RoutesChanged{});
   if (!members().guests().awaits_replacement(members().knowledge().struck)) return;
   connector_.retry_now(now);
@@ -51,6 +52,24 @@ void Node::set_roster(TimePoint now, const trust::ConfigDocument& roster, Effect
 void Node::expire(TimePoint now, PeerName guest, Effects& out) {
   const EventScope event(*this, now, out);
   trust_.expire(now, guest);
+}
+
+void Node::forget_keys(TimePoint now, PeerName host, Effects& out) {
+  const EventScope event(*this, now, out);
+  if (pairing_.forget(host) && find_pairing_hosts()) out.emplace_back(RoutesChanged{});
+}
+
+bool Node::find_pairing_hosts() {
+  const bool changed = config_.pairs && signing_.active() && pairing_.update(topology_, members());
+  for (const trust::StoreSigner& change : pairing_.take_changes())
+    out_->emplace_back(TrustChanged{change});
+  return changed;
+}
+
+// The members have changed, so dropped records may count now, and stored ones may not.
+void Node::review_unlisted() {
+  if (signing_.take_excluded()) exchange_.note_change(now_);
+  if (members().document().join_policy == trust::JoinPolicy::invited) schedule_collection();
 }
 
 void Node::carry_out_trust() {
@@ -72,6 +91,7 @@ void Node::carry_out_trust() {
                      if (expired) book_.forget(guest->name);
                      const bool all =
                          expired || std::holds_alternative<trust::StoreDocument>(effect.change);
+                     if (all || guest != nullptr) review_unlisted();
                      out_->emplace_back(std::move(effect));
                      // A host that has just been revoked may have a path that needs no route.
                      if (all) out_->emplace_back(RoutesChanged{});

@@ -128,6 +128,7 @@ void Members::take_stored(const StoreDocument& stored) {
   past_ = std::move(past);
   if (ours) past_.add(*ours);
   replace_document(std::move(*document));
+  tolerates_unlisted_ = stored.tolerates_unlisted;
   revocations_ = stored.revocations;
   for (const Revocation& revocation : revocations_)
     struck_.insert(revocation.key);
@@ -149,6 +150,7 @@ void Members::replace_document(MembershipDocument next) {
     std::ranges::move(document_.secrets, std::back_inserter(retired_));
   }
   document_ = std::move(next);
+  tolerates_unlisted_ = false;
   std::set<SecretDigest> seen;
   for (const auto& secret : document_.secrets)
     seen.insert(digest_of(secret));
@@ -168,7 +170,8 @@ void Members::store_document() {
                                       .given = given_,
                                       .revocations = revocations_,
                                       .earlier = past_.secrets(),
-                                      .traces = past_.traces()});
+                                      .traces = past_.traces(),
+                                      .tolerates_unlisted = tolerates_unlisted_});
 }
 
 std::uint64_t Members::next_number() const {
@@ -330,9 +333,14 @@ bool Members::offer(const Revocations& revocations) {
   return true;
 }
 
+bool Members::is_unlisted(PeerName name, const crypto::HostKey& key) const {
+  return document_.join_policy == JoinPolicy::invited && !is_member(knowledge(), name, key);
+}
+
 bool Members::may_have(PeerName name, const crypto::HostKey& key, bool in_use) const {
   if (struck_.contains(key)) return false;
   if (document_.number == 0) return true;
+  if (!tolerates_unlisted_ && is_unlisted(name, key)) return false;
   if (guests_.keys().contains(name)) return guests_.keys().at(name) == key;
   if (const auto entry = document_.member_list.find(name); entry != document_.member_list.end()) {
     return entry->second == key || struck_.contains(entry->second);

@@ -19,12 +19,19 @@ struct StoreDocument {
   std::vector<Revocation> revocations;
   std::vector<SecretDigest> earlier;  // secrets that have counted on this host, the latest last
   std::vector<KnownTrace> traces{};   // see Past
+  bool tolerates_unlisted = false;    // an older version has stored this document
 };
 struct StoreMet {
   PeerName name;
   Met met;
 };
-using Change = std::variant<StoreDocument, StoreMet, StoreGuest>;
+// What a host has last signed about its end-to-end encryption: see gossip::PairingHosts.
+struct StoreSigner {
+  PeerName name;
+  crypto::HostKey key{};
+  std::uint8_t abilities = 0;  // 0: forget the host
+};
+using Change = std::variant<StoreDocument, StoreMet, StoreGuest, StoreSigner>;
 
 // The same, as read at the start.
 struct StoredTrust {
@@ -33,6 +40,7 @@ struct StoredTrust {
   bool revoked = false;  // this host, as a peer last told it
   std::vector<StoreGuest> guests{};
   std::optional<ConfigDocument> roster{};
+  std::vector<StoreSigner> signers{};
 };
 
 // What a host stores to join a mesh by an invitation, though it was started without a password:
@@ -66,6 +74,10 @@ class Members {
   // Whether, by all that is known here, the host of that name may have this key. `in_use`: a host
   // with another key has the name now.
   bool may_have(PeerName name, const crypto::HostKey& key, bool in_use = true) const;
+  // Whether the mesh is invite-only, and nothing that the admin key has signed admits this host.
+  bool is_unlisted(PeerName name, const crypto::HostKey& key) const;
+  // Older versions let any member bring in such hosts. They stay until the next document.
+  bool tolerates_unlisted() const { return tolerates_unlisted_; }
   // Secrets that counted before, as far as this host still has their text, which is nowhere stored:
   // by them it tells an earlier one from that of another mesh.
   const std::vector<crypto::Password>& retired() const { return retired_; }
@@ -165,6 +177,7 @@ class Members {
   SecretDigest given_{};
   std::size_t newest_forms_;
   bool follows_cluster_ = false;
+  bool tolerates_unlisted_ = false;
   MembershipDocument document_;
   std::uint64_t last_number_ = 0;          // of any document held; the next is greater
   std::vector<SecretDigest> secrets_;      // of the document's, in their order

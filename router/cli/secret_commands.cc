@@ -25,6 +25,7 @@ constexpr std::chrono::milliseconds kSpreadInterval{100};
 struct SecretOptions {
   std::string key_file{kAdminKeyFile};
   std::string join_policy;
+  std::string host;
   bool force = false;
 };
 
@@ -231,6 +232,14 @@ ExitCode set_join_policy(const Context& context, const SecretOptions& options) {
   return ExitCode::done;
 }
 
+ExitCode forget_keys(const Context& context, const SecretOptions& options) {
+  const auto done = SecretClient(context).ask(
+      {.method = "POST", .target = "/trust/forgotten-keys", .form = {{"host", options.host}}});
+  if (!done) return context.fail(done.error());
+  context.err << "Relays can now read what this host sends to " << options.host << ".\n";
+  return ExitCode::done;
+}
+
 Action declare_secret(CLI::App& app) {
   auto options = std::make_shared<SecretOptions>();
   add_admin_key_option(app, options->key_file);
@@ -261,8 +270,15 @@ Action declare_secret(CLI::App& app) {
       ->required()
       ->check(CLI::IsMember({"weave", "secret", "invited"}));
   join_policy->add_flag("--force", options->force, "Continue even if that disconnects peers");
+  CLI::App* forget = add_subcommand(
+      app, "forget-keys", "Stop requiring end-to-end encryption to a host that was rolled back",
+      {"HOST",
+       "Run it on each host that reaches HOST through a relay.",
+       {"secret forget-keys h3"}});
+  forget->add_option("HOST", options->host, "Nickname or peer name of the host")->required();
   app.require_subcommand(0, 1);
-  return [options, fresh, show, change, finish, join_policy](const Context& context) {
+  return [options, fresh, show, change, finish, join_policy, forget](const Context& context) {
+    if (forget->parsed()) return forget_keys(context, *options);
     if (fresh->parsed()) return make_first(context, *options);
     if (show->parsed()) return show_newest(context);
     if (change->parsed()) return change_secret(context, *options);

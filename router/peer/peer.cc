@@ -274,6 +274,7 @@ void Peer::settle(TimePoint now, gossip::Effects& raised, PeerEffects& out) {
     }
     if (auto* trust = std::get_if<gossip::TrustChanged>(&effect)) {
       std::visit([&](auto& change) { out.store.emplace_back(std::move(change)); }, trust->change);
+      if (std::holds_alternative<trust::StoreSigner>(trust->change)) continue;
       config_identity_revision_ = 0;
       review_config(now, raised, out);
       follow_guests(now, raised, out);

@@ -38,7 +38,7 @@ struct StoreAddressBook {
 };
 using StoreOp = std::variant<ipam::effect::StoreRing, ipam::effect::StoreOwned, StoreTargets,
                              trust::StoreDocument, trust::StoreMet, StoreNicknames, StoreName,
-                             StoreAddressBook, StoreConfig, trust::StoreGuest>;
+                             StoreAddressBook, StoreConfig, trust::StoreGuest, trust::StoreSigner>;
 
 struct PeerEffects {
   std::vector<StoreOp> store;

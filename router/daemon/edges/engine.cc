@@ -373,9 +373,7 @@ void Engine::copy_routes() {
           const auto* told = node.topology().find(name);
           const bool gone = told == nullptr || told->version == 0;
           // A host that is there without the ability has started anew.
-          const bool pairs =
-              !gone && told->signer && (told->signer->abilities & gossip::Signer::kPairs) != 0;
-          if (!gone && !pairs) return false;
+          if (!gone && !node.pairing_hosts().contains(name)) return false;
           // Where the door is shut, only a key that is known lets in, also by a path that is open.
           const trust::Knowledge known = node.members().knowledge();
           const bool by_key = gone || known.document.join_policy == trust::JoinPolicy::invited;

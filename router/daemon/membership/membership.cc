@@ -119,6 +119,23 @@ Result<> Membership::revoke(const trust::Revocations& revocations, Done stored) 
   return {};
 }
 
+Result<> Membership::forget_keys(const std::string& host, Done stored) {
+  std::vector<PeerName> found;
+  for (const auto& [name, signer] : node().remembered_keys()) {
+    if (name == PeerName::parse(host) || (!host.empty() && nickname(name) == host))
+      found.push_back(name);
+  }
+  if (found.empty()) return refused("this host remembers no keys of a host with that name");
+  if (found.size() > 1) return refused("several hosts have that nickname: give the peer name");
+  const gossip::PeerRecord* record = node().topology().find(found.front());
+  if (record != nullptr && record->signer) {
+    return refused("that host still uses end-to-end encryption: roll it back first");
+  }
+  parts_.engine.on_mesh(&gossip::Node::forget_keys, found.front());
+  after_commit(std::move(stored));
+  return {};
+}
+
 Result<> Membership::follow_cluster(const std::vector<std::string>& passwords,
                                     trust::JoinPolicy join_policy, trust::MemberList nodes,
                                     Done stored) {

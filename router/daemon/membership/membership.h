@@ -50,6 +50,8 @@ class Membership {
   Result<> take(trust::MembershipDocument document, Done stored);
   // The operator knows what SecretStatus::undone says.
   void on_undone_told() { parts_.engine.on_mesh(&gossip::Node::on_undone_told); }
+  // `host` is a peer name or nickname. See gossip::PairingHosts.
+  Result<> forget_keys(const std::string& host, Done stored);
   Result<> revoke(const trust::Revocations& revocations, Done stored);
 
   // Takes the word of the cluster that this host is a node of: its passwords, the newest first, and

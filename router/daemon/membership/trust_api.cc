@@ -58,6 +58,7 @@ void TrustApi::answer(const Exchange& exchange) const {
                                       Route{"GET /trust/roster", &TrustApi::serve_roster},
                                       Route{"PUT /trust/charter", &TrustApi::take_document},
                                       Route{"DELETE /trust/undone", &TrustApi::forget_undone},
+                                      Route{"POST /trust/forgotten-keys", &TrustApi::forget_keys},
                                       Route{"POST /trust/strikes", &TrustApi::take_revocations},
                                       Route{"POST /trust/invitation", &TrustApi::invite},
                                       Route{"GET /trust/invitation", &TrustApi::serve_guest},
@@ -137,6 +138,12 @@ void TrustApi::take_document(const Exchange& exchange) const {
 void TrustApi::forget_undone(const Exchange& exchange) const {
   membership_.on_undone_told();
   exchange->reply(empty_reply(204));
+}
+
+void TrustApi::forget_keys(const Exchange& exchange) const {
+  answer_when_stored(exchange, [&](const Membership::Done& stored) {
+    return membership_.forget_keys(exchange->request().parameter("host").value_or(""), stored);
+  });
 }
 
 void TrustApi::take_revocations(const Exchange& exchange) const {

@@ -30,6 +30,7 @@ class TrustApi {
   void serve_roster(const Exchange& exchange) const;
   void serve_draft(const Exchange& exchange) const;
   void take_document(const Exchange& exchange) const;
+  void forget_keys(const Exchange& exchange) const;
   void forget_undone(const Exchange& exchange) const;
   void take_revocations(const Exchange& exchange) const;
   void invite(const Exchange& exchange) const;

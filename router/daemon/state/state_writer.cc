@@ -57,6 +57,7 @@ StateWriter::Thing StateWriter::thing_of(const peer::StoreOp& change) {
   if (owned != nullptr) whose = owned->owner;
   if (met != nullptr) whose = met->name.text();
   if (const auto* guest = std::get_if<trust::StoreGuest>(&change)) whose = guest->name.text();
+  if (const auto* signer = std::get_if<trust::StoreSigner>(&change)) whose = signer->name.text();
   if (name != nullptr) {
     whose = name->entry.name + " " + name->entry.address.text() + " " + name->entry.container;
   }

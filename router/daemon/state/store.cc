@@ -224,6 +224,7 @@ class Store::Core {
   bool apply(const trust::StoreDocument& stored) { return put_document(handle(), stored); }
   bool apply(const trust::StoreMet& stored) { return put_met(handle(), stored); }
   bool apply(const trust::StoreGuest& stored) { return put_guest(handle(), stored); }
+  bool apply(const trust::StoreSigner& stored) { return put_signer(handle(), stored); }
   bool apply(const peer::StoreNicknames& stored) { return put_nicknames(handle(), stored); }
   bool apply(const peer::StoreAddressBook& stored) { return put_address_book(handle(), stored); }
   bool apply(const peer::StoreName& stored) { return put_name(handle(), stored); }

@@ -19,7 +19,7 @@ Result<> read_document(sqlite3* db, trust::StoredTrust& out) {
     if (row.failed()) return row.error();
     return {};
   }
-  trust::StoreDocument stored{.document = row.blob(0)};
+  trust::StoreDocument stored{.document = row.blob(0), .tolerates_unlisted = true};
   auto revocations = trust::parse_revocations(row.blob(2));
   if (!revocations || !copy_exactly(row.blob(1), stored.given)) return {};
   stored.revocations = std::move(*revocations);
@@ -75,6 +75,25 @@ Result<> read_guests(sqlite3* db, trust::StoredTrust& out) {
   return {};
 }
 
+Result<> read_signers(sqlite3* db, trust::StoredTrust& out) {
+  Statement row(db, "SELECT name, key, abilities FROM signers");
+  while (row.step()) {
+    const auto name = PeerName::parse(row.text(0));
+    crypto::HostKey key;
+    std::array<Byte, 1> abilities{};
+    if (name && copy_exactly(row.blob(1), key.bytes) && copy_exactly(row.blob(2), abilities))
+      out.signers.push_back({*name, key, std::to_integer<std::uint8_t>(abilities[0])});
+  }
+  if (row.failed()) return row.error();
+  return {};
+}
+
+// The table is empty. It exists once this host has begun to ignore unlisted hosts.
+Result<> read_listed_only(sqlite3* /*db*/, trust::StoredTrust& out) {
+  if (out.document) out.document->tolerates_unlisted = false;
+  return {};
+}
+
 constexpr const char* kMetTable =
     "CREATE TABLE IF NOT EXISTS met(name TEXT PRIMARY KEY, key BLOB, secret BLOB) WITHOUT ROWID";
 
@@ -124,6 +143,8 @@ Result<trust::StoredTrust> read_trust(sqlite3* db) {
   if (auto done = read_if_there("secret_traces", read_traces); !done) return done.error();
   if (auto done = read_if_there("met", read_met); !done) return done.error();
   if (auto done = read_if_there("guests", read_guests); !done) return done.error();
+  if (auto done = read_if_there("signers", read_signers); !done) return done.error();
+  if (auto done = read_if_there("listed_only", read_listed_only); !done) return done.error();
   return out;
 }
 
@@ -132,6 +153,9 @@ bool put_document(sqlite3* db, const trust::StoreDocument& stored) {
                     "DELETE FROM charter"})) {
     return false;
   }
+  if (!stored.tolerates_unlisted &&
+      !run_all(db, {"CREATE TABLE IF NOT EXISTS listed_only(unused)"}))
+    return false;
   const Bytes revocations = trust::write(stored.revocations);
   Statement insert(db, "INSERT INTO charter VALUES(?1, ?2, ?3)");
   insert.bind(1, ByteView(stored.document))
@@ -148,6 +172,22 @@ bool put_met(sqlite3* db, const trust::StoreMet& stored) {
   insert.bind(1, name).bind(2, ByteView(stored.met.key.bytes)).bind(3, ByteView(stored.met.secret));
   insert.step();
   return !insert.failed();
+}
+
+bool put_signer(sqlite3* db, const trust::StoreSigner& stored) {
+  if (!run_all(db, {"CREATE TABLE IF NOT EXISTS signers(name TEXT PRIMARY KEY, key BLOB, abilities "
+                    "BLOB) WITHOUT ROWID"})) {
+    return false;
+  }
+  const bool keeps = stored.abilities != 0;
+  const std::string name = stored.name.text();
+  const std::array abilities{Byte{stored.abilities}};
+  Statement statement(db, keeps ? "INSERT OR REPLACE INTO signers VALUES(?1, ?2, ?3)"
+                                : "DELETE FROM signers WHERE name = ?1");
+  statement.bind(1, name);
+  if (keeps) statement.bind(2, ByteView(stored.key.bytes)).bind(3, ByteView(abilities));
+  statement.step();
+  return !statement.failed();
 }
 
 bool put_guest(sqlite3* db, const trust::StoreGuest& stored) {

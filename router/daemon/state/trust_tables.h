@@ -15,6 +15,7 @@ Result<trust::StoredTrust> read_trust(sqlite3* db);
 // These return false if a statement failed.
 bool put_document(sqlite3* db, const trust::StoreDocument& stored);
 bool put_met(sqlite3* db, const trust::StoreMet& stored);
+bool put_signer(sqlite3* db, const trust::StoreSigner& stored);
 bool put_guest(sqlite3* db, const trust::StoreGuest& stored);
 
 }  // namespace weft::daemon

@@ -82,6 +82,30 @@ void add_membership(const Snapshot& snapshot, Conditions& out) {
   }
 }
 
+void add_join_policy(const Snapshot& snapshot, Conditions& out) {
+  const gossip::MeshStatus& mesh = snapshot.mesh;
+  Conditions unlisted;
+  for (const PeerName name : mesh.unlisted) {
+    const bool broken = name == mesh.name && !mesh.tolerates_unlisted;
+    const std::string text =
+        peer_label(name, nickname_of(snapshot, name)) +
+        " is not on the member list of this invite-only mesh, so other hosts " +
+        (mesh.tolerates_unlisted ? "will ignore it after the next membership change"
+                                 : "ignore it") +
+        "; to keep it, run weave reset there, and invite it from the host with the admin key";
+    unlisted.push_back(broken ? Condition::problem("host-unlisted"_code, text, name.text())
+                              : Condition::advice("unlisted-member"_code, text, name.text()));
+    unlisted.back().secondhand = name != mesh.name;
+  }
+  append_some(out, std::move(unlisted), "hosts are not on the member list");
+  if (!mesh.needlessly_admits_weave) return;
+  out.push_back(Condition::advice(
+      "join-policy-weave"_code,
+      "the join policy admits Weave hosts, which lets members impersonate each other; if you "
+      "need no Weave hosts, run on the host with the admin key: weave secret join-policy secret"));
+  out.back().secondhand = true;
+}
+
 // Whether the sentence on another thing says it all.
 bool is_told(const gossip::MeshStatus& mesh, const gossip::LinkStatus& link) {
   if (mesh.revoked && link.error == gossip::kRevoked) return true;
@@ -217,7 +241,8 @@ void add_relayed(const Snapshot& snapshot, Conditions& out) {
         "pod traffic to " + peer_label(relayed.peer, nickname_of(snapshot, relayed.peer)) +
             " is dropped, because relays could read it: " + relayed.trouble +
             "; open the ports so that it connects with this host, give both the same --ciphers, or "
-            "restart weaver there",
+            "restart weaver there; if it was rolled back, run weave secret forget-keys " +
+            relayed.peer.text(),
         relayed.peer.text()));
   }
   append_some(out, std::move(found), "relayed peers receive no traffic");
@@ -370,6 +395,7 @@ bool may_be_gone(const Snapshot& snapshot, const health::Host& host) {
 
 void add_mesh_conditions(const Snapshot& snapshot, Conditions& out) {
   add_membership(snapshot, out);
+  add_join_policy(snapshot, out);
   const bool waits_for_links = add_links(snapshot, out);
   add_unrouted(snapshot, out);
   add_relayed(snapshot, out);
