@@ -157,7 +157,8 @@ Result<Database> Database::open(const std::string& path, Sharing sharing) {
     if (auto set = database.run("PRAGMA locking_mode=EXCLUSIVE"); !set) return set.error();
   }
   if (auto sound = quick_check(db); !sound) return sound.error();
-  for (const char* pragma : {"PRAGMA journal_mode=WAL", "PRAGMA synchronous=FULL"}) {
+  for (const char* pragma :
+       {"PRAGMA journal_mode=WAL", "PRAGMA synchronous=FULL", "PRAGMA secure_delete=ON"}) {
     if (auto set = database.run(pragma); !set) return set.error();
   }
   return database;

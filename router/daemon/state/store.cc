@@ -380,11 +380,13 @@ Result<> Store::adopt_name(PeerName name) {
 
 Result<> Store::commit(const std::vector<peer::StoreOp>& ops) {
   if (ops.empty()) return {};
-  return core_->transaction([&] {
+  const auto done = core_->transaction([&] {
     return std::all_of(ops.begin(), ops.end(), [&](const peer::StoreOp& op) {
       return std::visit([&](const auto& o) { return core_->apply(o); }, op);
     });
   });
+  if (done) erase_retired_passwords(core_->handle(), ops);
+  return done;
 }
 
 Result<std::optional<crypto::HostKeyPair>> Store::host_key() const {

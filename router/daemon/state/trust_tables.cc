@@ -209,4 +209,13 @@ bool put_guest(sqlite3* db, const trust::StoreGuest& stored) {
   return !insert.failed();
 }
 
+void erase_retired_passwords(sqlite3* db, const std::vector<peer::StoreOp>& committed) {
+  const auto is_document = [](const peer::StoreOp& op) {
+    return std::holds_alternative<trust::StoreDocument>(op);
+  };
+  // The commit stands even if this fails, and closing the file removes the log too.
+  if (std::ranges::any_of(committed, is_document))
+    (void)run_all(db, {"PRAGMA wal_checkpoint(TRUNCATE)"});
+}
+
 }  // namespace weft::daemon
