@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <chrono>
 #include <cstdio>
+#include <cstdlib>
 #include <ctime>
 #include <memory>
 #include <utility>
@@ -164,11 +165,18 @@ class JoiningMarker {
   explicit JoiningMarker(const std::string& config_file)
       : path_(config::joining_marker(config::joined_marker(config_file))) {
     // Writing would create the directory on a host that has no configuration.
-    if (::access(config_file.c_str(), F_OK) == 0) static_cast<void>(write_file(path_, ""));
+    if (::access(config_file.c_str(), F_OK) == 0) {
+      static_cast<void>(write_file(path_, ""));
+    } else {
+      ::setenv(config::kJoiningVariable, "1", 1);
+    }
   }
   JoiningMarker(const JoiningMarker&) = delete;
   JoiningMarker& operator=(const JoiningMarker&) = delete;
-  ~JoiningMarker() { static_cast<void>(std::remove(path_.c_str())); }
+  ~JoiningMarker() {
+    static_cast<void>(std::remove(path_.c_str()));
+    ::unsetenv(config::kJoiningVariable);
+  }
 
  private:
   std::string path_;
@@ -253,7 +261,6 @@ ExitCode join_mesh(const Context& context, const JoinOptions& options) {
   const auto entered = token ? enter_with_token(context, *joining, *token)
                              : enter_mesh(context, secret, peer, options.http_proxy);
   if (!entered) {
-    // Without a password it would let every host in.
     if (!running) (void)stop(context);
     return context.fail(entered.error());
   }

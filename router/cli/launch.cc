@@ -16,6 +16,7 @@
 #include "router/cli/api.h"
 #include "router/cli/systemd_unit.h"
 #include "router/cli/weaver_options.h"
+#include "router/config/joined_marker.h"
 #include "router/host/process/child.h"
 
 namespace weft::cli {
@@ -215,6 +216,12 @@ void finish_launch(const Context& context, const LaunchSpec& spec, const std::st
                 spec.arguments.empty() ? "weave launch" : "weave launch, with the same options");
 }
 
+// An interrupted `weave join` leaves its marker behind, with which weaver would not listen.
+void remove_stale_marker(const LaunchSpec& spec, const std::string& config_file) {
+  std::error_code ignored;
+  if (!spec.joins) fs::remove(config::joining_marker(config::joined_marker(config_file)), ignored);
+}
+
 ExitCode launch_by_systemd(const Context& context, const LaunchSpec& spec,
                            const std::string& unit) {
   if (!spec.arguments.empty()) {
@@ -230,6 +237,7 @@ ExitCode launch_by_systemd(const Context& context, const LaunchSpec& spec,
                           target.http_addr);
   warn_if_address_differs(context, "WEAVE_STATUS_ADDR", context.status_addr,
                           file.value("--status-addr"));
+  remove_stale_marker(spec, file.path());
   if (auto done = systemctl("start"); !done) return context.fail(done.error());
   if (!wait_until_ready(target, [] { return false; })) {
     return context.fail("weaver did not become ready; see journalctl -u " + std::string(kUnit) +
@@ -268,6 +276,7 @@ ExitCode launch_process(const Context& context, const LaunchSpec& spec) {
   fs::create_directories(fs::path(plan.db_prefix).parent_path(), error);
   fs::create_directories(fs::path(where.log_file).parent_path(), error);
   const std::uintmax_t log_size = size_of(where.log_file);
+  remove_stale_marker(spec, plan.config_file);
   auto pid = process::start_detached(*program, plan.arguments, where.log_file);
   if (!pid) return context.fail(*program + ": " + to_string(pid.error()));
   if (!write_pid(where.pid_file, *pid)) {

@@ -13,7 +13,9 @@ inline std::string joined_marker(const std::string& config_file) {
 }
 
 // While `weave join` starts weaver, this file keeps that weaver from starting a ring of its own, as
-// it would for an option such as `dns`.
+// it would for an option such as `dns`, and from accepting connections without a password. On a
+// host without a configuration file, the variable does that.
+inline constexpr const char* kJoiningVariable = "WEFT_JOINING";
 inline std::string joining_marker(const std::string& joined) {
   return joined.empty() ? "" : joined + ".pending";
 }

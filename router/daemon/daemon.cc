@@ -287,6 +287,7 @@ Result<void, Failure> Daemon::start_packets() {
 Result<void, Failure> Daemon::open_mesh() {
   const Endpoint at = listening_;
   mesh_ = std::make_unique<MeshDriver>(loop_, *engine_, at, options_.http_proxy);
+  if (options_.awaits_invitation) return {};
   if (auto opened = mesh_->listen(at.port); !opened) {
     return Failure::of(opened.error(), "TCP " + at.text(),
                        why_not_bound(opened.error(), "ss -tlpn"));

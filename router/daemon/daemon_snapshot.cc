@@ -36,6 +36,7 @@ Snapshot Daemon::diagnosed(gossip::Detail detail) const {
   s.forwarding_off = network_.forwarding_off();
   s.mapping = mapping_of(options_);
   s.state_problem = state_.trouble();
+  s.awaits_invitation = options_.awaits_invitation;
   s.awaits_membership = options_.passwords.empty() && encrypts() &&
                         peer_->node().members().document().number == 0 &&
                         !peer_->node().members().token();

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "router/daemon/membership/token_join.h"
 
+#include <cstdlib>
 #include <filesystem>
 #include <utility>
 
@@ -47,8 +48,9 @@ bool is_about_to_join(const Options& options) {
   std::error_code error;
   const auto written =
       std::filesystem::last_write_time(config::joining_marker(options.joined_marker), error);
-  return !error && options.passwords.empty() && options.peers.empty() &&
-         std::filesystem::file_time_type::clock::now() - written < kJoinTimeMax;
+  const bool marked =
+      !error && std::filesystem::file_time_type::clock::now() - written < kJoinTimeMax;
+  return options.passwords.empty() && (marked || std::getenv(config::kJoiningVariable) != nullptr);
 }
 
 }  // namespace
@@ -122,9 +124,11 @@ Result<Options, Failure> with_adopted_options(const Options& configured,
     out.newest_password_forms = configured.newest_password_forms;
     out.adopted = std::move(adopted);
   }
+  const bool joins = is_about_to_join(out);
+  out.awaits_invitation = joins && !trust::has_joined(stored.trust);
   // Without a peer to dial, it would start a ring of its own.
   if (out.ipam && stored.targets.empty() && !stored.allocator.ring &&
-      (stored.adopted.contains(kBorrowedName) || is_about_to_join(out))) {
+      (stored.adopted.contains(kBorrowedName) || (joins && out.peers.empty()))) {
     out.ipam->init = ipam::InitConsensus{2};
   }
   return out;

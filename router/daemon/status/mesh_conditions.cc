@@ -71,6 +71,12 @@ void add_membership(const Snapshot& snapshot, Conditions& out) {
                            "rejoin, remove its containers and any Docker network weave, run weave "
                            "reset --force, and join with a token or weave invite"));
   }
+  if (snapshot.awaits_invitation) {
+    out.push_back(Condition::problem(
+        "join-unfinished"_code,
+        "weaver was started for weave join, and accepts no connections until it has the "
+        "invitation; run weave join again, or weave stop and weave launch"));
+  }
   // With a target, a join is under way, and the target's condition says what fails.
   if (snapshot.awaits_membership &&
       std::ranges::none_of(mesh.links, &gossip::LinkStatus::outbound)) {

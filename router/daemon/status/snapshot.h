@@ -147,6 +147,7 @@ struct Snapshot {
   AddressMapping mapping;                        // of the numbers of `ipam`
   std::string state_problem;                     // why the state is not stored; empty: it is
   bool awaits_membership = false;   // it encrypts without a password, and is no member yet
+  bool awaits_invitation = false;   // see Options
   std::vector<health::Host> hosts;  // of the whole mesh, ordered by name
   std::vector<health::CutVertex> cut_vertices;
   Conditions conditions;  // of this host
