@@ -7,6 +7,7 @@
 #include "base/os/file.h"
 #include "base/text.h"
 #include "crypto/sodium_rng.h"
+#include "gossip/trust/secret_text.h"
 
 namespace weft::cli {
 namespace {
@@ -44,11 +45,29 @@ Result<crypto::HostKeyPair, Failure> make_admin_key(const std::string& path) {
   return key;
 }
 
-Result<crypto::HostKeyPair, Failure> ensure_admin_key(const Context& context,
-                                                      const std::string& path) {
+std::string admin_key_path(const std::string& path, const std::string& fingerprint) {
+  std::error_code ignored;
+  const std::string aside = path + "." + fingerprint;
+  return std::filesystem::exists(aside, ignored) ? aside : path;
+}
+
+Result<crypto::HostKeyPair, Failure> first_admin_key(const Context& context,
+                                                     const std::string& path,
+                                                     ExistingKey existing) {
   auto found = read_admin_key(path);
   if (!found) return found.error();
-  if (auto& key = *found) return std::move(*key);
+  if (auto& key = *found) {
+    if (existing == ExistingKey::reuse) {
+      context.err << "Using the existing admin key " << path
+                  << ". If another mesh has it too, a member of both can take either over.\n";
+      return std::move(*key);
+    }
+    const std::string aside = path + "." + trust::to_string(trust::fingerprint(key->public_key()));
+    std::error_code error;
+    std::filesystem::rename(path, aside, error);
+    if (error) return Failure{"cannot move " + path + " aside: " + error.message()};
+    context.err << "Each mesh needs its own admin key. The previous one is now " << aside << ".\n";
+  }
   auto made = make_admin_key(path);
   if (made) {
     context.err << "Created the admin key " << path

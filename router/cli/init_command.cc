@@ -61,7 +61,23 @@ Result<void, Failure> create_ring(Context context, const std::string& path) {
   return {};
 }
 
-ExitCode init_mesh(const Context& context, const std::string& key_file) {
+struct InitOptions {
+  std::string key_file{kAdminKeyFile};
+  ExistingKey existing_key = ExistingKey::keep_aside;
+  std::string join_policy = "secret";
+};
+
+Result<void, Failure> sign_join_policy(const Context& context, const InitOptions& options) {
+  const auto policy =
+      trust::parse_join_policy(options.join_policy).value_or(trust::JoinPolicy::secret);
+  if (policy == trust::JoinPolicy::weave) return {};
+  Signer signer(context, options.key_file);
+  if (auto done = signer.prepare(); !done) return done;
+  signer.document().join_policy = policy;
+  return signer.hand_over();
+}
+
+ExitCode init_mesh(const Context& context, const InitOptions& options) {
   namespace fs = std::filesystem;
   if (context.variable("KUBERNETES_SERVICE_HOST")) {
     return context.fail("on Kubernetes the cluster starts the mesh: see docs/kubernetes.md");
@@ -79,7 +95,7 @@ ExitCode init_mesh(const Context& context, const std::string& key_file) {
                         " exists and may hold a mesh's password; set it as password-file in " +
                         path + ", or move it elsewhere");
   }
-  const auto admin = ensure_admin_key(context, key_file);
+  const auto admin = first_admin_key(context, options.key_file, options.existing_key);
   if (!admin) return context.fail(admin.error());
   crypto::SodiumRng rng;
   fs::create_directories(fs::path(password_file).parent_path(), error);
@@ -91,9 +107,15 @@ ExitCode init_mesh(const Context& context, const std::string& key_file) {
     return context.fail(written.error());
   }
   context.out << "wrote " << password_file << " and " << path << "\n";
+  const std::string set_policy = "weave secret join-policy " + options.join_policy;
   if (const ExitCode launched = launch(context, {}); launched != ExitCode::done) {
-    context.err << "The configuration was kept. Fix the problem, then run: weave launch\n";
+    context.err << "The configuration was kept. Fix the problem, then run: weave launch; "
+                << set_policy << "\n";
     return launched;
+  }
+  if (const auto done = sign_join_policy(context, options); !done) {
+    return context.fail("weaver is running, but cannot set the join policy: " + done.error().text +
+                        ". Fix the problem, then run: " + set_policy + "; weave prime");
   }
   if (const auto created = create_ring(context, path); !created) {
     return context.fail("weaver is running, but cannot create the address ring: " +
@@ -104,12 +126,18 @@ ExitCode init_mesh(const Context& context, const std::string& key_file) {
 }
 
 Action declare_init(CLI::App& app) {
-  auto key_file = std::make_shared<std::string>(kAdminKeyFile);
-  app.add_option("--admin-key", *key_file,
-                 "File with the admin key, created if missing (default /etc/weave/admin.key)")
-      ->option_text("FILE");
-  return [key_file](const Context& context) {
-    return init_mesh(context, *key_file);
+  auto options = std::make_shared<InitOptions>();
+  const auto* key =
+      app.add_option("--admin-key", options->key_file,
+                     "Use this admin key, created if missing (default: a new /etc/weave/admin.key)")
+          ->option_text("FILE");
+  app.add_option("--join-policy", options->join_policy,
+                 "Who can join: secret (default), invited, or weave, which admits Weave hosts too")
+      ->option_text("POLICY")
+      ->check(CLI::IsMember({"weave", "secret", "invited"}));
+  return [options, key](const Context& context) {
+    if (key->count() != 0) options->existing_key = ExistingKey::reuse;
+    return init_mesh(context, *options);
   };
 }
 

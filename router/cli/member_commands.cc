@@ -43,6 +43,10 @@ std::string full_name(const NamedHost& host) {
   return host.label == host.name ? host.name : host.label + " (" + host.name + ")";
 }
 
+PeerName peer_name_of(const NamedHost& host) {
+  return PeerName::parse(host.name).value_or(PeerName{});
+}
+
 // Signs the present state: for the first time, or to put newcomers on the member list.
 Result<void, Failure> sign_present(const Context& context, const std::string& key_file) {
   Signer signer(context, key_file);
@@ -63,6 +67,19 @@ Result<trust::DocumentNumbers, Failure> present_numbers(const Context& context) 
     if (state && !state->key_replaced) *number = state->document.number;
   }
   return out;
+}
+
+// Only a listed host's name is bound to its key. Other newcomers are left for the administrator to
+// look at. A host without the admin key can invite too, so a failure is no error.
+void list_guest(const Context& context, const std::string& key_file, const NamedHost& guest) {
+  Signer signer(context, key_file);
+  if (!signer.prepare()) return;
+  const auto progress = signer.client().progress();
+  if (!progress) return;
+  for (const NamedHost& other : progress->newcomers) {
+    if (other.name != guest.name) signer.document().member_list.erase(peer_name_of(other));
+  }
+  (void)signer.hand_over();
 }
 
 ExitCode invite(const Context& context, const InviteOptions& options) {
@@ -113,6 +130,8 @@ ExitCode invite(const Context& context, const InviteOptions& options) {
           full_name(*guest) +
           " connected, but could not be added to the member list: " + done.error().text);
     }
+  } else if (progress->join_policy == "secret") {
+    list_guest(context, options.key_file, *guest);
   }
   context.out << full_name(*guest) << " has joined\n";
   return ExitCode::done;
@@ -197,9 +216,8 @@ Result<NamedHost, Failure> choose(const SecretProgress& progress, const std::str
   std::vector<Namesake> namesakes;
   for (const NamedHost& host : found) {
     const bool away = is_in(progress.away, host.name);
-    namesakes.push_back({.name = PeerName::parse(host.name).value_or(PeerName{}),
-                         .alive = !away,
-                         .state = away ? "offline" : "connected"});
+    namesakes.push_back(
+        {.name = peer_name_of(host), .alive = !away, .state = away ? "offline" : "connected"});
   }
   return Failure{which_namesake(wanted, "weave revoke", std::move(namesakes))};
 }

@@ -187,11 +187,11 @@ Result<void, Failure> Signer::prepare() {
   document_ = std::move(*answer);
   const auto wanted = expected_key();
   if (!wanted) {
-    auto key = ensure_admin_key(context_, key_file_);
+    auto key = first_admin_key(context_, key_file_, ExistingKey::reuse);
     if (key) admin_ = std::move(*key);
     return without_value(key);
   }
-  auto found = read_admin_key(key_file_);
+  auto found = read_admin_key(admin_key_path(key_file_, trust::to_string(*wanted)));
   if (!found) return found.error();
   admin_ = std::move(*found);
   if (admin_ && trust::fingerprint(admin_->public_key()) == *wanted) return {};

@@ -79,11 +79,12 @@ void print_progress(const Context& context, const SecretProgress& progress,
     out << "none yet: `weave secret change` creates it\n";
     return;
   }
-  const auto ours = read_admin_key(options.key_file);
+  const std::string file = admin_key_path(options.key_file, progress.admin_key);
+  const auto ours = read_admin_key(file);
   const bool here =
       ours && ours->has_value() &&
       trust::to_string(trust::fingerprint((*ours)->public_key())) == progress.admin_key;
-  out << progress.admin_key << (here ? ", in " + options.key_file : ", not") << " on this host\n";
+  out << progress.admin_key << (here ? ", in " + file : ", not") << " on this host\n";
 }
 
 ExitCode show_progress(const Context& context, const SecretOptions& options) {
@@ -107,9 +108,9 @@ ExitCode show_newest(const Context& context) {
 }
 
 // Without a mesh: for the password file of the first host.
-ExitCode make_first(const Context& context, const SecretOptions& options) {
+ExitCode make_first(const Context& context, const SecretOptions& options, ExistingKey existing) {
   crypto::SodiumRng rng;
-  const auto admin = ensure_admin_key(context, options.key_file);
+  const auto admin = first_admin_key(context, options.key_file, existing);
   if (!admin) return context.fail(admin.error());
   context.out << trust::make_secret(admin->public_key(), rng) << "\n";
   return ExitCode::done;
@@ -243,11 +244,12 @@ ExitCode forget_keys(const Context& context, const SecretOptions& options) {
 Action declare_secret(CLI::App& app) {
   auto options = std::make_shared<SecretOptions>();
   add_admin_key_option(app, options->key_file);
-  CLI::App* fresh = add_subcommand(
-      app, "new", "Generate a password for the first host of a new mesh",
-      {"",
-       "Also creates the admin key if it is missing. `weave init` does this for you.",
-       {"secret new > /etc/weave/password"}});
+  CLI::App* fresh =
+      add_subcommand(app, "new", "Generate a password for the first host of a new mesh",
+                     {"",
+                      "Also creates an admin key, unless --admin-key names an existing one. `weave "
+                      "init` does this for you.",
+                      {"secret new > /etc/weave/password"}});
   CLI::App* show = add_subcommand(app, "show", "Print the newest password",
                                   {"", "Use it for a new host's password file.", {"secret show"}});
   CLI::App* change = add_subcommand(
@@ -279,7 +281,10 @@ Action declare_secret(CLI::App& app) {
   app.require_subcommand(0, 1);
   return [options, fresh, show, change, finish, join_policy, forget](const Context& context) {
     if (forget->parsed()) return forget_keys(context, *options);
-    if (fresh->parsed()) return make_first(context, *options);
+    if (fresh->parsed()) {
+      const bool named = fresh->get_parent()->count("--admin-key") != 0;
+      return make_first(context, *options, named ? ExistingKey::reuse : ExistingKey::keep_aside);
+    }
     if (show->parsed()) return show_newest(context);
     if (change->parsed()) return change_secret(context, *options);
     if (finish->parsed()) return finish_change(context, *options);
