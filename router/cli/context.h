@@ -27,8 +27,9 @@ struct Context {
   std::ostream& err;
   Variables variable;  // of the environment
   std::string http_addr;
-  std::string status_addr;  // empty: none; for reading, if http_addr does not answer
-  bool json = false;        // -o json, or yaml, which is converted from it
+  std::string status_addr;           // empty: none; for reading, if http_addr does not answer
+  bool json = false;                 // -o json, or yaml, which is converted from it
+  std::istream* terminal = nullptr;  // where a person answers questions; none in scripts
 
   // Prints "weave: …" and returns `failed`.
   ExitCode fail(const std::string& why) const;

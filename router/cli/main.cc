@@ -3,6 +3,8 @@
 #include <cstdlib>
 #include <iostream>
 
+#include <unistd.h>
+
 #include "router/cli/run.h"
 #include "router/host/linux/dump_retry.h"
 
@@ -14,5 +16,7 @@ int main(int argc, char** argv) {
     return value;
   };
   const weft::linux_net::DumpPatience patience(std::chrono::seconds(10));
-  return static_cast<int>(weft::cli::run(arguments, variable, std::cout, std::cerr));
+  const bool interactive = ::isatty(STDIN_FILENO) != 0 && ::isatty(STDERR_FILENO) != 0;
+  return static_cast<int>(
+      weft::cli::run(arguments, variable, std::cout, std::cerr, interactive ? &std::cin : nullptr));
 }

@@ -143,7 +143,7 @@ ExitCode act(const Action& action, const Globals& globals, Context context) {
 }  // namespace
 
 ExitCode run(const std::vector<std::string>& given, const Variables& variable, std::ostream& out,
-             std::ostream& err) {
+             std::ostream& err, std::istream* terminal) {
   CLI::App app("Manage the Weft network on this host", "weave");
   Globals globals;
   declare_globals(app, globals);
@@ -187,9 +187,10 @@ ExitCode run(const std::vector<std::string>& given, const Variables& variable, s
     return ExitCode::usage;
   }
   const Action& action = actions.at(chosen.front());
-  if (globals.output != "yaml") return act(action, globals, {out, err, variable, "", ""});
+  if (globals.output != "yaml")
+    return act(action, globals, {out, err, variable, "", "", false, terminal});
   std::ostringstream json;
-  const ExitCode code = act(action, globals, {json, err, variable, "", ""});
+  const ExitCode code = act(action, globals, {json, err, variable, "", "", false, terminal});
   out << as_yaml(json.str());
   return code;
 }

@@ -12,6 +12,6 @@ namespace weft::cli {
 
 // `given`: the arguments without the program's name.
 ExitCode run(const std::vector<std::string>& given, const Variables& variable, std::ostream& out,
-             std::ostream& err);
+             std::ostream& err, std::istream* terminal = nullptr);
 
 }  // namespace weft::cli

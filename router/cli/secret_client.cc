@@ -260,6 +260,14 @@ std::string listed(std::vector<std::string> items) {
   return join(items, ", ");
 }
 
+std::string full_name(const NamedHost& host) {
+  return host.label == host.name ? host.name : host.label + " (" + host.name + ")";
+}
+
+PeerName peer_name_of(const NamedHost& host) {
+  return PeerName::parse(host.name).value_or(PeerName{});
+}
+
 std::string labels_of(const std::vector<NamedHost>& hosts) {
   std::vector<std::string> out;
   out.reserve(hosts.size());

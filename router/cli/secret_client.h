@@ -123,6 +123,8 @@ class Signer {
 
 // "a, b, c"; of many the first ones, and how many more.
 std::string listed(std::vector<std::string> items);
+std::string full_name(const NamedHost& host);
+PeerName peer_name_of(const NamedHost& host);
 std::string labels_of(const std::vector<NamedHost>& hosts);
 
 // Lists the hosts that a change adds to the member list. A host that is revoked later may have
