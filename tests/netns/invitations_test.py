@@ -3,84 +3,22 @@
 """Stored invitations, tags, ephemeral hosts and replacements, with the commands of
 docs/invitations.md on standalone hosts."""
 import concurrent.futures
-import contextlib
 import glob
 import ipaddress
 import json
 import os
 import pathlib
 import socket
-import sys
 import tarfile
 import time
-import types
 
 import released
-from harness import PREFIX, ROOT, check, failures, main, netns, require, state, wait_for
-from faultlab import deployment, dns, network, transitions  # by the path that harness has set
+from harness import check, main, netns, require, wait_for
+from faultlab import dns, network  # by the path that harness has set
 from faultlab.machine import ADMIN_KEY
-from faultlab.mesh import Mesh, Programs, remove_lab
-from faultlab.world import Host, World
+from sites import BIN, pings, sites
 
-BIN = os.environ.get("WEFT_BIN", f"{ROOT}/build/bin")
-RANGE = "172.30.0.0/16"
 CROWD = 20
-
-
-class Sites:
-    """Machines on which Weft is installed; h1 has made an invite-only mesh."""
-
-    def __init__(self, mesh, layout):
-        self.mesh, self.world = mesh, World()
-        for text in layout:
-            self.world = transitions.apply(self.world, deployment.line(text))
-        mesh.build(self.world, False)
-        for name in mesh.machines:
-            self.install(name, RANGE if name == "h1" else network.CONTAINER_RANGE)
-        self["h1"].sign("init")
-        self["h1"].sign("secret", "join-policy", "invited")
-
-    def __getitem__(self, name):
-        return self.mesh.machines[name]
-
-    def install(self, name, addresses=network.CONTAINER_RANGE):
-        self[name].configure(f'ipalloc-range = "{addresses}"', 'db-prefix = "/var/lib/weave/weave"',
-                             "extra-port = 443")
-
-    def add(self, name):
-        self.mesh.add_idle_machine(self.world, Host(name, 0, "public"))
-        self.install(name)
-        return self[name]
-
-    def token(self, *options):
-        return self["h1"].sign("invite", "--reusable", *options)
-
-    def uplink(self, name, how):
-        netns.ip(self.mesh.network.switch, f"link set {name} {how}")
-
-    def all_healthy(self, statement, *names):
-        if not wait_for(statement, 60, lambda: not any(self[name].problems() for name in names)):
-            print({name: self[name].problems() for name in names})
-
-
-@contextlib.contextmanager
-def sites(*layout):
-    directory = state().settings.folder
-    remove_lab(PREFIX, directory)
-    os.makedirs(directory)
-    no_probes = types.SimpleNamespace(update=lambda *_: None)
-    with contextlib.closing(Mesh(PREFIX, directory, Programs(BIN, BIN), no_probes)) as mesh:
-        failed_before = failures()
-        try:
-            yield Sites(mesh, layout)
-        finally:
-            if sys.exc_info()[0] or failures() != failed_before:
-                for name, machine in list(mesh.machines.items())[:5]:
-                    print(f"--- {name}\n{machine.host.log_tail()}")
-
-
-def pings(machine, address):
-    return machine.run("ping", "-c1", "-W1", address).returncode == 0
 
 
 def resolve(machine, name):

@@ -215,3 +215,24 @@ TEST_CASE("key pairs: generation: different every time, and from the given rando
     seen.insert(real.next());
   CHECK(seen.size() == 100);
 }
+
+TEST_CASE("stream box: a renewed key opens only what was sealed after the renewal") {
+  StreamBox sender(s3cr3t(), true);
+  StreamBox receiver(s3cr3t(), false);
+  StreamBox early = receiver;
+  early.renew_receive_key();
+  const Bytes before = sender.seal(as_bytes("before"));
+  CHECK_FALSE(early.open(before).has_value());
+  CHECK(receiver.open(before).has_value());
+  sender.renew_send_key();
+  const Bytes after = sender.seal(as_bytes("after"));
+  CHECK_FALSE(receiver.open(after).has_value());
+  receiver.renew_receive_key();
+  CHECK(receiver.open(after).has_value());
+  CHECK(sender.open(receiver.seal(as_bytes("the other direction is unchanged"))).has_value());
+}
+
+TEST_CASE("session key: the example of a renewal in docs/wire/link.md") {
+  CHECK(to_hex(SessionKey(counting_from(0)).next().reveal()) ==
+        "66f2f4e2a187191ee7dc63563473061516d51898e944e42ce65fd14425e3c110");
+}

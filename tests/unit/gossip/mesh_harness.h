@@ -330,6 +330,9 @@ class Mesh {
     auto& stored = host(i).stored;
     if (auto* met = std::get_if<trust::StoreMet>(&changed.change)) {
       stored.met.insert_or_assign(met->name, met->met);
+    } else if (auto* signer = std::get_if<trust::StoreSigner>(&changed.change)) {
+      std::erase_if(stored.signers, [&](const auto& one) { return one.name == signer->name; });
+      if (signer->abilities != 0) stored.signers.push_back(*signer);
     } else {
       stored.document = std::get<trust::StoreDocument>(changed.change);
     }

@@ -251,3 +251,38 @@ TEST_CASE("invite: a generated password has no document numbers") {
     CHECK(trust::numbers_in(as_bytes(secret)) == trust::DocumentNumbers{});
   }
 }
+
+TEST_CASE("invite: an invite-only mesh ignores a member's guest until the admin key lists it") {
+  Mesh mesh;
+  start_pair(mesh, trust::JoinPolicy::invited);
+  mesh.start(3, joining(invite(mesh, 2), 3), {"10.99.0.2"});
+  const auto routed = [&] {
+    return mesh.node(1).reachable(name_of(3));
+  };
+  CHECK_FALSE(mesh.run_until(routed, 70s));
+  CHECK(mesh.node(1).status(mesh.now()).forged_records == 0);
+  for (const unsigned host : {2U, 3U})
+    CHECK(mesh.node(host).status(mesh.now()).unlisted == std::vector{name_of(3)});
+  REQUIRE(sign_on(mesh, 2, [](trust::MembershipDocument&) {}));
+  CHECK(mesh.run_until(routed, 3s));
+}
+
+TEST_CASE("invite: after an upgrade, an unlisted host is reported, and stays until a change") {
+  Mesh mesh;
+  start_pair(mesh, trust::JoinPolicy::invited);
+  mesh.start(3, joining(invite(mesh, 2), 3), {"10.99.0.2"});
+  HostOptions upgraded = member(1);
+  upgraded.stored = mesh.host(1).stored;
+  upgraded.stored.document->tolerates_unlisted = true;
+  mesh.kill(1);
+  mesh.start(1, upgraded, {"10.99.0.2"});
+  const auto routed = [&] {
+    return mesh.node(1).reachable(name_of(3));
+  };
+  REQUIRE(mesh.run_until(routed, 10s));
+  CHECK(mesh.node(1).status(mesh.now()).unlisted == std::vector{name_of(3)});
+  REQUIRE(sign_on(mesh, 1, [](trust::MembershipDocument&) {}));
+  mesh.run_for(5s);
+  CHECK_FALSE(mesh.run_until(routed, 70s));
+  CHECK_FALSE(mesh.host(1).stored.document->tolerates_unlisted);
+}

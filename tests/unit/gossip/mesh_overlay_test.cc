@@ -76,3 +76,18 @@ TEST_CASE("links: overlay failure: another connection is tried at once") {
   FailedOverlay failed("no heartbeat");
   CHECK(failed.mesh.run_until([&] { return failed.mesh.linked(1, 2); }, 200ms));
 }
+
+TEST_CASE("mesh: the stream's keys are never older than two minutes, and the link stays") {
+  Mesh mesh;
+  mesh.start(1, {.password = "p"});
+  mesh.start(2, {.password = "p"}, {"10.99.0.1"});
+  mesh.run_for(10s);
+  const LinkId link = mesh.host(1).ready.begin()->first;
+  for (int i = 0; i < 100; ++i) {
+    mesh.run_for(7s);
+    const LinkStatus status = mesh.node(1).status(mesh.now()).links.at(0);
+    REQUIRE(status.link == link);
+    REQUIRE(status.keys_since.has_value());
+    CHECK(mesh.now() - *status.keys_since <= 121s);
+  }
+}

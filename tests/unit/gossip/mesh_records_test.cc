@@ -269,3 +269,29 @@ TEST_CASE("records: one that came unsigned first is completed, also far away") {
   CHECK(mesh.run_until([&] { return mesh.node(4).pairing_hosts().contains(name_of(3)); }, 30s));
   CHECK(mesh.run_until([&] { return mesh.node(3).pairing_hosts().contains(name_of(4)); }, 30s));
 }
+
+TEST_CASE("records: a member that strips a signature does not turn end-to-end encryption off") {
+  for (const auto join_policy : {trust::JoinPolicy::weave, trust::JoinPolicy::secret}) {
+    Mesh mesh;
+    const gossip::testing::HostOptions options{.password = "p", .discovery = false, .pairs = true};
+    mesh.start(1, options);
+    mesh.start(2, options, {"10.99.0.1"});
+    mesh.start(3, options, {"10.99.0.2"});
+    REQUIRE(mesh.run_until([&] { return mesh.converged(); }, 30s));
+    require_invitations(mesh, join_policy);
+    mesh.run_for(5s);
+    PeerRecord stripped = *mesh.node(1).topology().find(name_of(3));
+    const Signer genuine = *stripped.signer;
+    stripped.uid = PeerUid{2};
+    stripped.version += 100;
+    stripped.signer.reset();
+    stripped.signature.reset();
+    mesh.cut(2, 3);  // or host 3 would correct its record
+    Member(mesh, 1, "p").say(whole(stripped));
+    mesh.run_for(2s);
+    CHECK(mesh.node(1).topology().find(name_of(3))->signer.has_value() ==
+          (join_policy == trust::JoinPolicy::secret));
+    REQUIRE(mesh.node(1).pairing_hosts().contains(name_of(3)));
+    CHECK(mesh.node(1).pairing_hosts().at(name_of(3)) == genuine);
+  }
+}

@@ -26,7 +26,7 @@ class Host {
         routes_(name_of(1)),
         trust_({.name = name_of(1), .host = &key_, .given = {crypto::Password("first")}}, rng_,
                topology_, routes_),
-        signing_({.host = &key_, .pairs = true}, trust_, topology_) {
+        signing_({.host = &key_}, trust_, topology_) {
     trust_.on_neighbour(
         now,
         {.link = LinkId{2},
@@ -145,14 +145,4 @@ TEST_CASE("record signing: ours is signed once for each version") {
   host->sign_own();
   CHECK(host.topology().self().signature != first);
   CHECK(is_signed(host.topology().self()));
-}
-
-TEST_CASE("record signing: hosts that can agree on keys are those that say so under their name") {
-  Host host;
-  CHECK_FALSE(host->find_pairing_hosts());
-  (void)host.topology().apply({signed_by(3, record_of(3)), record_of(4)});
-  CHECK(host->find_pairing_hosts());
-  CHECK(host->pairing_hosts().contains(name_of(3)));
-  CHECK(host->pairing_hosts().size() == 1);
-  CHECK_FALSE(host->find_pairing_hosts());
 }

@@ -266,3 +266,39 @@ TEST_CASE("sleeve: tunnel: special frames of others, for others and for older li
   CHECK(sink.effects.controls.size() == 1);
   CHECK(sink.effects.datagrams.size() == 1);
 }
+
+TEST_CASE("sleeve: key renewal survives loss and reordering, and erases old keys") {
+  Outbox outbox(kUs, crypto::FrameBox(counting_key(), true));
+  Opener opener(crypto::FrameBox(counting_key(), false), true);
+  const auto datagram = [&](int renewals) {
+    Sink sink;
+    outbox.set_remote({Ipv4Addr{1}, 6783}, sink.effects);
+    for (int i = 0; i < renewals; ++i)
+      outbox.renew_key();
+    put(outbox, Path::df, Bytes(20), sink);
+    outbox.flush(sink.effects);
+    return *from_hex(sink.hex(0));
+  };
+  const auto open = [&](Bytes copy) {
+    return opener.open(copy);
+  };
+  // The epoch on the wire wraps around several times.
+  for (int round = 0; round < 100; ++round) {
+    const Bytes late = datagram(0);
+    const Bytes too_late = datagram(0);
+    const Bytes renewed = datagram(1);
+    Bytes altered = renewed;
+    altered.back() ^= Byte{1};
+    CHECK(open(altered) == Opened::forged);
+    CHECK_FALSE(opener.on_heartbeat());
+    CHECK(open(renewed) == Opened::ok);
+    CHECK(opener.on_heartbeat());
+    CHECK(open(late) == Opened::ok);
+    CHECK(open(late) == Opened::replayed);
+    CHECK_FALSE(opener.on_heartbeat());
+    CHECK(open(too_late) == Opened::forged);
+    CHECK(open(datagram(Opener::kEpochsAheadMax)) == Opened::ok);
+    CHECK(opener.on_heartbeat());
+  }
+  CHECK(open(datagram(Opener::kEpochsAheadMax + 1)) == Opened::forged);
+}
