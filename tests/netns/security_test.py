@@ -13,7 +13,7 @@ import time
 from harness import check, main, netns, require, wait_for
 from faultlab import network  # by the path that harness has set
 from faultlab.machine import ADMIN_KEY, CONFIG
-from sites import pings, sites
+from sites import RANGE, pings, sites
 
 TRUST = ("curl", "-sS", "--noproxy", "*", "--unix-socket", "/var/lib/weave/trust.sock")
 
@@ -111,6 +111,9 @@ def unlisted_host():
         lab["h2"].must(*TRUST, "-f", f"-dsecret={invitation}", "-dseconds=60",
                        "http://weft/trust/invitation")
         exposed = {name: lab[name].weave("expose") for name in ("h1", "h2")}
+        # A restart for the mesh's options would end its only connection.
+        lab["h3"].must("sed", "-i", "/ipalloc-range/d", CONFIG)
+        lab["h3"].configure(f'ipalloc-range = "{RANGE}"', 'api-access = "root"')
         lab["h3"].weave("join", f"{invitation}@{address(lab, 'h2')}")
         lab["h3"].must("ip", "address", "add", "172.30.200.200/16", "dev", "weave")
         wait_for("a member's guest reaches that member", 10,
@@ -169,8 +172,8 @@ def strangers():
                     start + size.to_bytes(4, "big") + bytes(size - 1))
             time.sleep(0.05)
         after = h1.processes()["weaver"]
-        check("256 unfinished connections are kept",
-              240 < after.descriptors - before.descriptors < 270, f"{before} {after}")
+        wait_for("256 unfinished connections are kept", 10,
+                 lambda: 250 < h1.processes()["weaver"].descriptors - before.descriptors < 262)
         check("in under 2 MB", after.resident_kb - before.resident_kb < 2048, f"{before} {after}")
         lab["h2"].weave("launch")
         wait_for("a member reconnects meanwhile", 2, lambda: secret(h1)["connections"] == 1)
