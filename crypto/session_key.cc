@@ -65,7 +65,8 @@ Result<SessionKey> SessionKey::agree(const KeyPair& ours, const PublicKey& their
 
 SessionKey SessionKey::derive(std::string_view label) const {
   Secret<32> derived;
-  hkdf_sha256(reveal(), {}, as_bytes(label), derived.fill());
+  constexpr std::array<Byte, 32> kNoSalt{};
+  hkdf_sha256(reveal(), kNoSalt, as_bytes(label), derived.fill());
   return SessionKey(std::move(derived));
 }
 

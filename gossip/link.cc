@@ -196,7 +196,7 @@ void Link::choose_version(ByteView theirs, Bytes& out) {
   const auto min = std::to_integer<std::uint8_t>(theirs[5]);
   const auto max = std::to_integer<std::uint8_t>(theirs[6]);
   const std::uint8_t ours = greatest_version();
-  if (min == kProvenVersion && min <= max && !options_.security) return fail(kPasswordRequired);
+  if (min == kProvenVersion && min == max && !options_.security) return fail(kPasswordRequired);
   if (max == kWeaveVersion && max < least_version()) return fail(kKeylessRefused);
   if (min > ours || max < kWeaveVersion || min > max) {
     return fail("remote version range " + version_range(min, max) + " is incompatible with ours " +
@@ -370,7 +370,7 @@ std::optional<Link::Event> Link::on_frame(TimePoint now, Bytes frame, Bytes& out
   if (state_ == State::open) {
     // An empty message is legal and means nothing.
     if (frame.empty()) return std::nullopt;
-    if (box_ && static_cast<Tag>(frame.front()) == Tag::next_key) {
+    if (renewal_interval_ && static_cast<Tag>(frame.front()) == Tag::next_key) {
       box_->renew_receive_key();
       receive_key_since_ = now;
     }

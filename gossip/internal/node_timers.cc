@@ -135,6 +135,8 @@ void Node::collect_peers() {
   auto gone = topology_.collect(kept);
   if (gone.empty()) return;
   for (auto peer : gone) {
+    // Others' records still name an excluded host, and each name needs an entry.
+    if (routes_.unicast_all().contains(peer)) topology_.introduce({.name = peer});
     trust_.on_peer_gone(peer);
     plan_.forget(peer);
     out_->emplace_back(

@@ -257,7 +257,7 @@ TEST_CASE("invite: an invite-only mesh ignores a member's guest until the admin 
   start_pair(mesh, trust::JoinPolicy::invited);
   mesh.start(3, joining(invite(mesh, 2), 3), {"10.99.0.2"});
   const auto routed = [&] {
-    return mesh.node(1).reachable(name_of(3));
+    return mesh.node(1).routes().unicast().contains(name_of(3));
   };
   CHECK_FALSE(mesh.run_until(routed, 70s));
   CHECK(mesh.node(1).status(mesh.now()).forged_records == 0);
@@ -277,7 +277,7 @@ TEST_CASE("invite: after an upgrade, an unlisted host is reported, and stays unt
   mesh.kill(1);
   mesh.start(1, upgraded, {"10.99.0.2"});
   const auto routed = [&] {
-    return mesh.node(1).reachable(name_of(3));
+    return mesh.node(1).routes().unicast().contains(name_of(3));
   };
   REQUIRE(mesh.run_until(routed, 10s));
   CHECK(mesh.node(1).status(mesh.now()).unlisted == std::vector{name_of(3)});
