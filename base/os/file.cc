@@ -7,9 +7,11 @@
 #include <cstdio>
 #include <filesystem>
 
+#include <dirent.h>
 #include <fcntl.h>
 #include <sys/stat.h>
 
+#include "base/os/root_helper.h"
 #include "base/os/unique_fd.h"
 
 namespace weft::os {
@@ -34,15 +36,14 @@ bool write_all(int fd, std::string_view text) {
 
 Error discard(const std::string& unfinished) {
   const Error error = last_error("cannot be written");
-  ::unlink(unfinished.c_str());
+  remove_file(unfinished);
   return error;
 }
 
 }  // namespace
 
 Result<std::string> read_file(const std::string& path, std::size_t size_max, Pipe pipe) {
-  const UniqueFd in(
-      ::open(path.c_str(), O_RDONLY | O_CLOEXEC | (pipe == Pipe::skip ? O_NONBLOCK : 0)));
+  const UniqueFd in = open_file(path, O_RDONLY | (pipe == Pipe::skip ? O_NONBLOCK : 0));
   if (!in.valid()) return last_error("cannot be read");
   std::string out;
   std::array<char, 16UL * 1024> piece{};
@@ -70,12 +71,14 @@ Result<> replace_file(const std::string& path, std::string_view text, const Writ
   const mode_t mode = keep ? before.st_mode & 07777 : options.mode;
   const std::string suffix = options.concurrent ? ":" + std::to_string(::getpid()) : ".new";
   const std::string temporary = target.parent_path() / ("." + target.filename().string() + suffix);
-  ::unlink(temporary.c_str());
-  UniqueFd out(::open(temporary.c_str(), kCreateNew, mode));
+  remove_file(temporary);
+  UniqueFd out = open_file(temporary, kCreateNew, mode);
   const int fd = out.value();
+  // The root helper sets the mode of the files that it creates.
   if (!out.valid() || (keep && ::fchown(fd, before.st_uid, before.st_gid) != 0) ||
-      ::fchmod(fd, mode) != 0 || !write_all(fd, text) || (options.sync && ::fsync(fd) != 0) ||
-      ::close(out.release()) != 0 || std::rename(temporary.c_str(), target.c_str()) != 0) {
+      (!has_root_helper() && ::fchmod(fd, mode) != 0) || !write_all(fd, text) ||
+      (options.sync && ::fsync(fd) != 0) || ::close(out.release()) != 0 ||
+      !rename_file(temporary, target)) {
     return discard(temporary);
   }
   if (options.sync) sync_directory(target.parent_path());
@@ -83,7 +86,7 @@ Result<> replace_file(const std::string& path, std::string_view text, const Writ
 }
 
 Result<> create_file(const std::string& path, std::string_view text, mode_t mode) {
-  const UniqueFd out(::open(path.c_str(), kCreateNew, mode));
+  const UniqueFd out = open_file(path, kCreateNew, mode);
   if (!out.valid()) return last_error("cannot be written");
   if (!write_all(out.value(), text) || ::fsync(out.value()) != 0) return discard(path);
   sync_directory(fs::path(path).parent_path());
@@ -91,16 +94,21 @@ Result<> create_file(const std::string& path, std::string_view text, mode_t mode
 }
 
 void sync_directory(const std::string& path) {
-  const UniqueFd directory(
-      ::open(path.empty() ? "." : path.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC));
+  const UniqueFd directory = open_file(path.empty() ? "." : path, O_RDONLY | O_DIRECTORY);
   if (directory.valid()) ::fsync(directory.value());
 }
 
 std::vector<std::string> names_in(const std::string& directory) {
   std::vector<std::string> out;
-  std::error_code error;
-  for (fs::directory_iterator at(directory, error), end; !error && at != end; at.increment(error))
-    out.push_back(at->path().filename());
+  UniqueFd fd = open_file(directory, O_RDONLY | O_DIRECTORY);
+  DIR* listing = fd.valid() ? ::fdopendir(fd.value()) : nullptr;
+  if (listing == nullptr) return out;
+  fd.release();
+  while (const dirent* entry = ::readdir(listing)) {
+    const std::string_view name = entry->d_name;
+    if (name != "." && name != "..") out.emplace_back(name);
+  }
+  ::closedir(listing);
   std::ranges::sort(out);
   return out;
 }

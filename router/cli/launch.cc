@@ -79,11 +79,33 @@ void make_absolute(std::vector<std::string>& arguments, const fs::path& folder) 
   settle("--db-prefix", prefix);
 }
 
+// weaver's root helper, or weaver itself if it has none. Both have the same arguments, directory
+// and namespaces, but weaver could forge its own, and reading them takes CAP_SYS_PTRACE.
+pid_t trusted_process(pid_t weaver) {
+  const std::string parent = "\nPPid:\t" + std::to_string(weaver) + "\n";
+  const std::string task = "/proc/" + std::to_string(weaver) + "/task/" + std::to_string(weaver);
+  // Not every kernel lists a process's children.
+  const auto children = os::read_file(task + "/children", 1UL << 20U);
+  const std::string candidates = children ? *children : join(os::names_in("/proc"), " ");
+  for (const std::string_view name : split(candidates, ' ')) {
+    const auto pid = parse_u64(name);
+    if (!pid) continue;
+    const std::string status = os::text_or_empty("/proc/" + std::string(name) + "/status");
+    if (status.starts_with("Name:\tweft-helper\n") && status.find(parent) != std::string::npos &&
+        status.find("\nUid:\t0\t") != std::string::npos) {
+      return static_cast<pid_t>(*pid);
+    }
+  }
+  return weaver;
+}
+
 std::optional<RunningWeaver> running(pid_t pid, bool under_systemd) {
-  auto command = command_line(pid);
-  if (!is_weaver(command)) return std::nullopt;
+  if (!is_weaver(command_line(pid))) return std::nullopt;
+  const pid_t trusted = trusted_process(pid);
+  auto command = command_line(trusted);
+  if (command.empty()) return std::nullopt;
   command.erase(command.begin());
-  make_absolute(command, link_target("/proc/" + std::to_string(pid) + "/cwd"));
+  make_absolute(command, link_target("/proc/" + std::to_string(trusted) + "/cwd"));
   return RunningWeaver{pid, under_systemd, std::move(command), under_systemd};
 }
 
@@ -105,7 +127,9 @@ std::optional<RunningWeaver> in_this_network() {
   for (const auto& entry : fs::directory_iterator("/proc", error)) {
     auto pid = parse_u64(entry.path().filename().string());
     if (!pid || !is_weaver(command_line(static_cast<pid_t>(*pid)))) continue;
-    if (link_target(entry.path() / "ns/net") != network || !has_state_open(entry.path())) continue;
+    const pid_t trusted = trusted_process(static_cast<pid_t>(*pid));
+    if (link_target("/proc/" + std::to_string(trusted) + "/ns/net") != network) continue;
+    if (trusted == static_cast<pid_t>(*pid) && !has_state_open(entry.path())) continue;
     return running(static_cast<pid_t>(*pid), false);
   }
   return std::nullopt;

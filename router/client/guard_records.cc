@@ -2,17 +2,16 @@
 #include "router/client/guard_records.h"
 
 #include <algorithm>
-#include <filesystem>
 #include <utility>
 
 #include "base/address_mapping.h"
 #include "base/json/parse.h"
 #include "base/os/file.h"
+#include "base/os/root_helper.h"
 
 namespace weft::attachments {
 namespace {
 
-namespace fs = std::filesystem;
 using nlohmann::json;
 
 // The plugin writes some 300 bytes, and 20 for each address.
@@ -77,15 +76,14 @@ std::optional<GuardRecord> parse_guard_record(const std::string& text) {
 }
 
 std::vector<GuardRecord> read_guard_records(const std::string& directory) {
-  std::vector<std::pair<fs::file_time_type, GuardRecord>> found;
-  std::error_code error;
-  for (fs::directory_iterator at(directory + "/attached", error), end; !error && at != end;
-       at.increment(error)) {
-    if (at->path().filename().string().starts_with(".")) continue;  // unfinished
-    std::error_code gone;
-    const auto written = at->last_write_time(gone);
-    if (gone) continue;
-    if (auto record = parse_guard_record(os::text_or_empty(at->path(), kRecordBytesMax))) {
+  std::vector<std::pair<std::pair<time_t, long>, GuardRecord>> found;
+  const std::string attached = directory + "/attached/";
+  for (const std::string& name : os::names_in(attached)) {
+    if (name.starts_with(".")) continue;  // unfinished
+    const auto info = os::stat_file(attached + name);
+    if (!info) continue;
+    const std::pair written(info->st_mtim.tv_sec, info->st_mtim.tv_nsec);
+    if (auto record = parse_guard_record(os::text_or_empty(attached + name, kRecordBytesMax))) {
       found.emplace_back(written, std::move(*record));
     }
   }

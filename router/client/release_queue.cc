@@ -12,6 +12,7 @@
 #include <unistd.h>
 
 #include "base/os/file.h"
+#include "base/os/root_helper.h"
 
 namespace weft::releases {
 namespace {
@@ -26,19 +27,14 @@ constexpr std::size_t kAtOnceMax = 1000;
 }  // namespace
 
 std::vector<std::string> ReleaseQueue::Work::idents() const {
-  std::vector<std::string> out;
-  std::error_code error;
-  for (fs::directory_iterator at(folder_, error), end;
-       !error && at != end && out.size() < kAtOnceMax; at.increment(error)) {
-    std::string name = at->path().filename();
-    if (!name.starts_with(".")) out.push_back(std::move(name));
-  }
-  std::sort(out.begin(), out.end());
+  std::vector<std::string> out = os::names_in(folder_);
+  std::erase_if(out, [](const std::string& name) { return name.starts_with("."); });
+  out.resize(std::min(out.size(), kAtOnceMax));
   return out;
 }
 
 void ReleaseQueue::Work::done(const std::string& ident) const {
-  ::unlink((folder_ + ident).c_str());
+  os::remove_file(folder_ + ident);
 }
 
 // An empty file is complete as soon as it exists.
@@ -57,15 +53,13 @@ bool ReleaseQueue::holds(const std::string& ident) const {
 }
 
 bool ReleaseQueue::empty() const {
-  std::error_code error;
-  return fs::directory_iterator(pending(), error) == fs::directory_iterator();
+  return os::names_in(pending()).empty();
 }
 
 std::optional<ReleaseQueue::Work> ReleaseQueue::take(Duration patience) const {
   std::error_code error;
   fs::create_directories(folder_, error);
-  const int fd =
-      ::open((folder_ + "/pending.lock").c_str(), O_RDWR | O_CREAT | O_CLOEXEC, kFileMode);
+  const int fd = os::open_file(folder_ + "/pending.lock", O_RDWR | O_CREAT, kFileMode).release();
   if (fd < 0) return std::nullopt;
   Work work(pending(), fd);
   const auto end = std::chrono::steady_clock::now() + patience;

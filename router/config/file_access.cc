@@ -11,6 +11,7 @@
 #include <unistd.h>
 
 #include "base/os/file.h"
+#include "base/os/root_helper.h"
 
 namespace weft::config {
 namespace {
@@ -42,7 +43,8 @@ std::string unit_in(const std::string& cgroups) {
 }
 
 std::optional<Obstacle> find_obstacle(const std::string& path, int sys_errno) {
-  if (::geteuid() != 0 || (sys_errno != EACCES && sys_errno != EROFS)) return std::nullopt;
+  const bool as_root = ::geteuid() == 0 || os::has_root_helper();
+  if (!as_root || (sys_errno != EACCES && sys_errno != EROFS)) return std::nullopt;
   std::error_code ignored;
   fs::path at = fs::absolute(path, ignored);
   struct stat info {};

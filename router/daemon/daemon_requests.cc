@@ -66,10 +66,9 @@ void Daemon::open_ipv6_if_asked() {
 }
 
 TrafficReader::Sources Daemon::traffic_sources() const {
-  const std::string directory = options_.db_prefix.substr(0, options_.db_prefix.rfind('/') + 1);
   return {.bridge = options_.bridge,
           .range = options_.ipam ? std::optional(options_.ipam->range) : std::nullopt,
-          .policy_socket = directory + "npc.sock",
+          .policy_socket = policy_socket_path(options_.db_prefix),
           .mapping = mapping_of(options_)};
 }
 

@@ -2,6 +2,7 @@
 // The part of Daemon that gathers what status, report, metrics and map are made from.
 #include <unistd.h>
 
+#include "base/os/root_helper.h"
 #include "base/version.h"
 #include "router/daemon/daemon.h"
 #include "router/daemon/status/degraded.h"
@@ -70,12 +71,17 @@ void Daemon::add_own_conditions(Conditions& out) const {
   const std::string& marker = options_.joined_marker;
   const bool invited =
       options_.passwords.empty() && encrypts() && peer_->node().members().document().number != 0;
-  if (invited && options_.join_file.empty() && !marker.empty() &&
-      ::access(marker.c_str(), F_OK) != 0) {
+  if (invited && options_.join_file.empty() && !marker.empty() && !os::stat_file(marker)) {
     out.push_back(Condition::advice(
         "joined-marker-missing"_code,
         "this host would start unencrypted if its state directory were lost; run: touch " +
             marker));
+  }
+  if (!options_.root_obstacle.empty()) {
+    out.push_back(Condition::advice(
+        "runs-as-root"_code,
+        "weaver handles network traffic as root, because " + options_.root_obstacle +
+            "; update its systemd unit or Kubernetes manifest, or set user = \"root\""));
   }
   // A unix socket is root's already.
   if (!options_.api_access_given && options_.http_addr.find(':') != std::string::npos) {

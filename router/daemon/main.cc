@@ -9,14 +9,18 @@
 #include <sys/resource.h>
 #include <unistd.h>
 
+#include "base/os/root_helper.h"
 #include "base/result.h"
 #include "base/version.h"
 #include "router/daemon/control/log.h"
 #include "router/daemon/daemon.h"
 #include "router/daemon/membership/token_join.h"
+#include "router/daemon/privsep/weaver_service.h"
 #include "router/daemon/state/joined_note.h"
+#include "router/daemon/state/sqlite_files.h"
 #include "router/daemon/state/weave_migration.h"
 #include "router/host/linux/dump_retry.h"
+#include "router/host/privsep/drop_root.h"
 #include "router/io/hang_up.h"
 
 namespace weft::daemon {
@@ -171,6 +175,8 @@ int serve(Options options, const std::vector<std::string>& arguments, OpenState 
   for (bool first = true;; first = false) {
     auto in_force = with_adopted_options(options, arguments, state.stored);
     if (!in_force) return fail(in_force.error());
+    in_force->user = options.user;
+    in_force->root_obstacle = options.root_obstacle;
     if (first || !in_force->adopted.empty()) log_start(*in_force, state);
     log_encryption(options, state.stored);
     {
@@ -198,16 +204,30 @@ void raise_descriptor_limit() {
   (void)::setrlimit(RLIMIT_NOFILE, &limit);
 }
 
-int run(const Options& options, const std::vector<std::string>& arguments) {
+// Before the state file is opened, because it holds what other hosts have sent.
+Result<void, Failure> drop_root(Options& options, const std::string& path) {
+  if (options.user.empty()) options.user = take_variable(privsep::kUserVariable).value_or("");
+  const std::string database = resolved_state_path(path);
+  // The helper ends weave-npc, and weave-kube ends weaver.
+  const auto dropped = privsep::drop_root({.user = options.user, .needs_kill = true},
+                                          weaver_service(options, database));
+  if (!dropped) return dropped.error();
+  options.root_obstacle = dropped->obstacle;
+  if (os::has_root_helper()) open_database_by_helper(database);
+  return {};
+}
+
+int run(Options options, const std::vector<std::string>& arguments) {
   raise_descriptor_limit();
   start_log(options.log_level);
   // At boot, a runtime may be creating interfaces. `weave launch` waits for 30 s.
   const linux_net::DumpPatience patience(std::chrono::seconds(20));
   std::string path = options.db_prefix + "weft.db";
+  if (const auto dropped = drop_root(options, path); !dropped) return fail(dropped.error());
   if (options.print_peer_name) return print_peer_name(options, path);
   auto opened = open_state(options, path);
   if (!opened) return fail(opened.error());
-  return serve(options, arguments, std::move(*opened), path);
+  return serve(std::move(options), arguments, std::move(*opened), path);
 }
 
 }  // namespace
@@ -219,7 +239,7 @@ int main(int argc, char** argv) {
   weft::io::hold_hang_up();
   const std::vector<std::string> arguments(argv + 1, argv + argc);
   auto parsed = parse_options(arguments, environment());
-  if (parsed) return run(*parsed, arguments);
+  if (parsed) return run(std::move(*parsed), arguments);
   const weft::EarlyExit early = parsed.error();
   std::fputs(early.text.c_str(), early.code == 0 ? stdout : stderr);
   return early.code;

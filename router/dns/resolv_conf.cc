@@ -6,6 +6,7 @@
 #include <sys/stat.h>
 
 #include "base/os/file.h"
+#include "base/os/root_helper.h"
 
 namespace weft::dns {
 namespace {
@@ -28,12 +29,12 @@ std::vector<io::StreamAddress> parse_resolv_conf(std::string_view text) {
 const std::vector<io::StreamAddress>& ResolvConf::servers(TimePoint now) {
   if (now < look_at_) return servers_;
   look_at_ = now + kLookEvery;
-  struct stat info {};
-  if (::stat(path_.c_str(), &info) != 0) {
+  const auto info = os::stat_file(path_);
+  if (!info) {
     trouble_ = errno;
     return servers_;  // it is just being replaced, or gone: the servers may be there all the same
   }
-  const std::int64_t changed = info.st_mtim.tv_sec * 1'000'000'000L + info.st_mtim.tv_nsec;
+  const std::int64_t changed = info->st_mtim.tv_sec * 1'000'000'000L + info->st_mtim.tv_nsec;
   if (changed == changed_) {
     trouble_ = 0;
     return servers_;

@@ -11,6 +11,8 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "base/os/root_helper.h"
+
 namespace weft::io {
 namespace {
 
@@ -52,11 +54,10 @@ OutputFile::OutputFile(int fd) : fd_(fd) {
 Result<bool> OutputFile::reopen() const {
   if (path_.empty()) return false;
   struct stat open {};
-  struct stat named {};
   if (::fstat(fd_, &open) != 0) return Error{Errc::system, errno, "cannot stat the log file"};
-  if (::stat(path_.c_str(), &named) == 0 && same_file(open, named)) return false;
+  if (const auto named = os::stat_file(path_); named && same_file(open, *named)) return false;
   const int flags = O_WRONLY | O_APPEND | O_CREAT | O_NOCTTY | O_CLOEXEC;
-  const int fresh = ::open(path_.c_str(), flags, open.st_mode & kPermissions);
+  const int fresh = os::open_file(path_, flags, open.st_mode & kPermissions).release();
   if (fresh < 0) return Error{Errc::system, errno, "cannot reopen the log file"};
   const bool done = ::dup2(fresh, fd_) >= 0;
   const int number = errno;

@@ -11,6 +11,7 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
+#include "base/os/root_helper.h"
 #include "router/io/http_message.h"
 #include "router/io/internal/socket.h"
 
@@ -29,6 +30,8 @@ Error timed_out() {
 // Blocks, since there is no other way to wait for a full unix backlog; SO_SNDTIMEO bounds
 // connect().
 Result<UniqueFd> connect_to(const HttpAddress& server, const std::optional<Duration>& timeout) {
+  const auto* path = std::get_if<UnixPath>(&server.where);
+  if (path != nullptr && os::has_root_helper()) return dial_unix(path->path);
   const SocketAddress address = to_socket_address(server);
   UniqueFd fd(::socket(address.family(), SOCK_STREAM | SOCK_CLOEXEC, 0));
   if (fd.value() < 0) return socket_error(errno, "cannot open a socket");

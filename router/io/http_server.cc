@@ -7,6 +7,7 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
+#include "base/os/root_helper.h"
 #include "router/io/internal/http_session.h"
 
 namespace weft::io {
@@ -81,7 +82,7 @@ HttpServer::HttpServer(std::shared_ptr<State> state) : state_(std::move(state)) 
 HttpServer::~HttpServer() {
   state_->sessions->close_all();
   if (const auto* path = std::get_if<UnixPath>(&state_->address.where)) {
-    ::unlink(path->path.c_str());
+    os::remove_file(path->path);
   }
 }
 

@@ -303,7 +303,8 @@ Result<> TcpConnector::State::begin(const Attempt& attempt,
     if (auto bound = bind_socket(fd, attempt.from); !bound) return bound;
   }
   const SocketAddress to = to_socket_address(attempt.to);
-  const int rc = ::connect(fd, to.get(), to.size);
+  // A Unix socket is connected already.
+  const int rc = to.family() == AF_UNIX ? 0 : ::connect(fd, to.get(), to.size);
   if (rc != 0 && errno != EINPROGRESS) return socket_error(errno, "cannot connect");
   under_way.insert(dialling);
   const auto shared_done = std::make_shared<OnDone>(std::move(done));
@@ -351,7 +352,9 @@ TcpConnector::~TcpConnector() {
 }
 
 void TcpConnector::connect(const Attempt& attempt, const OnDone& done) {
-  auto fd = open_socket(SOCK_STREAM, to_socket_address(attempt.to).family());
+  const auto* path = std::get_if<UnixPath>(&attempt.to.where);
+  auto fd = path != nullptr ? dial_unix(path->path)
+                            : open_socket(SOCK_STREAM, to_socket_address(attempt.to).family());
   Result<> begun = fd ? Result<>() : Result<>(fd.error());
   if (fd) {
     auto dialling = std::make_shared<Dialling>(state_->loop.context(), std::move(*fd));

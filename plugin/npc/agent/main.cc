@@ -10,9 +10,13 @@
 #include <sys/file.h>
 #include <unistd.h>
 
+#include "base/os/root_helper.h"
 #include "base/os/unique_fd.h"
 #include "plugin/npc/agent/mesh_agent.h"
 #include "plugin/npc/agent/pages.h"
+#include "router/host/netfilter/bridge_module.h"
+#include "router/host/netfilter/root_firewall.h"
+#include "router/host/privsep/drop_root.h"
 #include "router/io/hang_up.h"
 
 namespace {
@@ -53,7 +57,7 @@ void wait_for_lock(int lock, const kube::Log& log) {
 // The lock is held until this process ends, however it does.
 UniqueFd take_lock(const npc::Options& options, const kube::Log& log) {
   const std::string path = options.directory + "/npc.lock";
-  UniqueFd lock(::open(path.c_str(), O_RDWR | O_CREAT | O_CLOEXEC, 0600));
+  UniqueFd lock = os::open_file(path, O_RDWR | O_CREAT, 0600);
   if (!lock.valid()) return lock;
   wait_for_lock(lock.value(), log);
   const std::string& pod = options.pod_name;
@@ -61,6 +65,43 @@ UniqueFd take_lock(const npc::Options& options, const kube::Log& log) {
       ::ftruncate(lock.value(), 0) == 0 && ::pwrite(lock.value(), pod.data(), pod.size(), 0) >= 0;
   if (!named) log(kube::line(LogLevel::warning, "main", "cannot write to " + path));
   return lock;
+}
+
+// All that the root helper does for this program.
+privsep::RootService root_service(const npc::Options& options) {
+  using privsep::PathUse;
+  privsep::PathRules paths;
+  paths.allow(PathUse::state, options.directory + "/npc.lock");
+  paths.allow_state(options.directory + "/npc.state");
+  paths.allow(PathUse::listen, options.directory + "/npc.sock");
+  if (const auto* socket = std::get_if<io::UnixPath>(&options.metrics.where)) {
+    paths.allow(PathUse::listen, socket->path);
+  }
+  paths.allow(PathUse::connect, options.directory + "/weaver.sock");
+  paths.allow(PathUse::read, options.cluster.token_file);
+  paths.allow(PathUse::read, options.cluster.ca_file);
+  for (const int fd : {STDOUT_FILENO, STDERR_FILENO})
+    paths.allow(PathUse::log, io::OutputFile(fd).path());
+  privsep::RootService service(paths);
+  service.add(os::RootRequest::remove_weave, {.numbers = 1},
+              [bridge = options.policy.bridge](const os::RootMessage& request) {
+                return netfilter::serve_remove_weave(bridge, request);
+              });
+  service.add(os::RootRequest::load_bridge_module, {}, [](const os::RootMessage&) {
+    return os::RootMessage{.code = netfilter::request_bridge_module() ? 0 : EIO};
+  });
+  return service;
+}
+
+Result<void, Failure> drop_root(const npc::Options& options, const kube::Log& log) {
+  const char* user = std::getenv(privsep::kUserVariable);
+  const auto dropped =
+      privsep::drop_root({.user = user == nullptr ? "" : user}, root_service(options));
+  if (!dropped) return dropped.error();
+  if (dropped->obstacle.empty()) return {};
+  log(kube::line(LogLevel::warning, "main",
+                 "weave-npc runs as root, because " + dropped->obstacle + "; update its manifest"));
+  return {};
 }
 
 // Policies are not wanted here, so remove our rules: nobody would maintain them.
@@ -117,6 +158,9 @@ int main(int argc, char** argv) {
   }
   const auto& options = *parsed;
   const kube::Log log = kube::log_to_stderr(options.log_level);
+  // The first log line starts a thread, which must not be root.
+  if (const auto dropped = drop_root(options, log); !dropped)
+    return fail(log, dropped.error().text);
   for (const std::string& warning : options.warnings)
     log(kube::line(LogLevel::warning, "main", warning));
   end_when_asked();

@@ -9,5 +9,5 @@ npc_agent_lib = static_library('weft_npc_agent',
   include_directories: root_inc,
   dependencies: npc_agent_deps)
 npc_agent_dep = declare_dependency(link_with: npc_agent_lib, dependencies: npc_agent_deps)
-executable('weave-npc', 'main.cc', dependencies: npc_agent_dep, install: true,
+executable('weave-npc', 'main.cc', dependencies: [npc_agent_dep, privsep_dep], install: true,
   override_options: control_plane)

@@ -27,6 +27,7 @@ Environment:
   WEFT_NPC_ESTABLISHED  cut (default) or keep connections that a policy change denies
   WEFT_NPC_OWN_NODE     allow (default) egress from isolated pods to their own node, or enforce
   WEFT_NPC_DIR          Directory of the socket, lock and state (default: /var/lib/weave)
+  WEFT_USER             Run as this user after startup (default: weft)
   KUBERNETES_SERVICE_HOST, KUBERNETES_SERVICE_PORT  API server, unless --server is given
 
 Example:

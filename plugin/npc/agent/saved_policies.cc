@@ -7,6 +7,7 @@
 #include <unistd.h>
 
 #include "base/os/file.h"
+#include "base/os/root_helper.h"
 
 namespace weft::npc {
 namespace {
@@ -89,7 +90,7 @@ void SavedPolicies::save() {
   not_before_ = loop_.now() + std::chrono::microseconds(text.size() / 2);
   // Nodes and pods tell of themselves all day, mostly what has no part in this.
   const std::size_t hash = std::hash<std::string>{}(text);
-  if (written_ == hash && ::access(path_.c_str(), F_OK) == 0) return;
+  if (written_ == hash && os::stat_file(path_)) return;
   const auto done = os::replace_file(path_, text, {.mode = 0600});
   written_ = done ? std::optional(hash) : std::nullopt;
   const std::string problem = done ? "" : path_ + ": " + to_string(done.error());

@@ -2,17 +2,11 @@
 #include "router/daemon/access/rules_agent.h"
 
 #include <algorithm>
-#include <csignal>
-#include <filesystem>
 #include <utility>
-
-#include <sys/wait.h>
 
 #include "base/printable.h"
 #include "base/text.h"
 #include "router/daemon/control/log.h"
-#include "router/host/process/child.h"
-#include "router/io/http_address.h"
 
 namespace weft::daemon {
 namespace {
@@ -22,24 +16,13 @@ constexpr std::chrono::seconds kAgentRestartPause{1};
 // A request that waits this long is answered without news, so the next one shows that it is alive.
 constexpr std::chrono::seconds kAgentPoll{2};
 constexpr std::chrono::seconds kAgentHung{10};
-constexpr std::uint16_t kAgentMetricsPort = 6781;
 constexpr unsigned kViewIsCurrent = 204;
-
-// On the address that weaver's own metrics have, as on Kubernetes.
-std::vector<std::string> agent_arguments(const Options& options) {
-  std::vector<std::string> out{"--mesh"};
-  const auto own = io::HttpAddress::parse(options.metrics_addr);
-  if (const Endpoint* at = own ? std::get_if<Endpoint>(&own->where) : nullptr) {
-    out.push_back("--metrics-addr=" + at->with_port(kAgentMetricsPort).text());
-  }
-  return out;
-}
 
 }  // namespace
 
 RulesAgent::RulesAgent(io::EventLoop& loop, const Options& options, std::function<void()> on_change)
     : loop_(loop),
-      options_(options),
+      process_(options),
       on_change_(std::move(on_change)),
       timer_(loop, [this] { tend(); }) {}
 
@@ -92,43 +75,27 @@ void RulesAgent::tend() {
     answer();
     heard_at_ = now;
   }
-  int status = 0;
-  if (child_ && ::waitpid(*child_, &status, WNOHANG) != 0) {
-    child_.reset();
-    set_problem("weave-npc exited with status " + std::to_string(process::exit_code_of(status)) +
-                "; see weaver's log");
+  if (const auto status = process_.poll()) {
+    running_ = false;
+    set_problem("weave-npc exited with status " + std::to_string(*status) + "; see weaver's log");
   }
-  if (child_ && now >= heard_at_ + kAgentHung) {
+  if (running_ && now >= heard_at_ + kAgentHung) {
     end_child();
     set_problem("weave-npc does not answer; see weaver's log");
   }
-  if (!child_ && now >= start_at_) start();
+  if (!running_ && now >= start_at_) start();
 }
 
 void RulesAgent::start() {
   heard_at_ = loop_.now();
   start_at_ = heard_at_ + kAgentRestartPause;
-  std::vector<std::string> directories = process::path_folders();
-  const std::string path = join(directories, ":");
-  directories.insert(directories.begin(), process::own_folder());
-  const auto program = process::find_program(directories, "weave-npc");
-  if (!program) return set_problem("weave-npc is missing; install it beside weaver, or in PATH");
-  const std::string state =
-      std::filesystem::path(local_socket_path(options_.db_prefix)).parent_path();
-  // Not our own environment, which may hold the password.
-  const std::vector<std::string> environment{"PATH=" + path,
-                                             "WEFT_NPC_DIR=" + (state.empty() ? "." : state)};
-  const auto pid = process::start_child(*program, agent_arguments(options_), environment);
-  if (!pid) return set_problem("cannot start " + *program + ": " + to_string(pid.error()));
-  child_ = *pid;
+  const auto started = process_.start();
+  running_ = started.has_value();
+  if (!started) set_problem(started.error().text);
 }
 
-// Its changes are transactions, and it keeps no state, so it needs no time to finish.
 void RulesAgent::end_child() {
-  if (!child_) return;
-  ::kill(*child_, SIGKILL);
-  ::waitpid(*child_, nullptr, 0);
-  child_.reset();
+  if (std::exchange(running_, false)) process_.end();
 }
 
 void RulesAgent::set_problem(std::string problem) {

@@ -12,7 +12,7 @@
 #include <sys/types.h>
 
 #include "base/bytes.h"
-#include "router/daemon/options/options.h"
+#include "router/daemon/access/agent_process.h"
 #include "router/io/event_loop.h"
 #include "router/io/http.h"
 
@@ -20,7 +20,7 @@ namespace weft::daemon {
 
 class RulesAgent {
  public:
-  // Both references outlive this. `on_change` is called when the two queries below may have
+  // `loop` outlives this. `on_change` is called when the two queries below may have
   // another answer.
   RulesAgent(io::EventLoop& loop, const Options& options, std::function<void()> on_change);
   RulesAgent(const RulesAgent&) = delete;
@@ -46,12 +46,12 @@ class RulesAgent {
   void set_problem(std::string problem);
 
   io::EventLoop& loop_;
-  const Options& options_;
+  AgentProcess process_;
   std::function<void()> on_change_;
   Bytes view_;
   std::uint64_t edition_ = 0;
   std::shared_ptr<io::HttpExchange> waiting_;
-  std::optional<pid_t> child_;
+  bool running_ = false;
   TimePoint start_at_{};  // not before
   TimePoint heard_at_{};
   TimePoint tended_at_{};

@@ -3,6 +3,7 @@
 
 #include <vector>
 
+#include "base/os/root_helper.h"
 #include "base/text.h"
 #include "router/host/process/child.h"
 
@@ -31,6 +32,12 @@ Result<std::string, Failure> resolvectl(const std::vector<std::string>& argument
 // are signed by nobody.
 Result<void, Failure> keep_host_resolver(const HostResolver& desired) {
   const std::string server = desired.server.text();
+  if (os::has_root_helper()) {
+    const os::RootMessage reply =
+        os::ask_root(os::RootRequest::keep_resolver, {.texts = {server, desired.domain}});
+    if (reply.code == 0) return {};
+    return Failure{join(reply.texts, "")};
+  }
   const std::string domain = "~" + desired.domain.substr(0, desired.domain.size() - 1);
   const std::vector<std::vector<std::string>> settings{{"domain", desired.bridge, domain},
                                                        {"dnssec", desired.bridge, "no"},
@@ -49,7 +56,11 @@ Result<void, Failure> keep_host_resolver(const HostResolver& desired) {
 }
 
 void release_host_resolver(const std::string& bridge) {
-  (void)resolvectl({"revert", bridge});
+  if (os::has_root_helper()) {
+    os::ask_root(os::RootRequest::release_resolver);
+  } else {
+    (void)resolvectl({"revert", bridge});
+  }
 }
 
 }  // namespace weft::daemon

@@ -5,6 +5,7 @@
 
 #include "base/json/parse.h"
 #include "base/os/file.h"
+#include "base/os/root_helper.h"
 #include "router/client/docker_files.h"
 #include "router/config/settings.h"
 
@@ -13,6 +14,11 @@ namespace {
 
 std::string small_file(std::string_view path) {
   return os::text_or_empty(std::string(path), config::kSettingsFileMax);
+}
+
+bool dockerd_runs() {
+  if (os::has_root_helper()) return os::ask_root(os::RootRequest::find_dockerd).code == 0;
+  return docker_files::dockerd_arguments().has_value();
 }
 
 bool path_exists(const char* path) {
@@ -58,8 +64,7 @@ bool DockerProcess::is_stopped() {
     return false;
   }
   // Some packages keep that file elsewhere.
-  return wrote_pid_file_ ||
-         (path_exists("/run/systemd/system") && !docker_files::dockerd_arguments());
+  return wrote_pid_file_ || (path_exists("/run/systemd/system") && !dockerd_runs());
 }
 
 }  // namespace weft::daemon

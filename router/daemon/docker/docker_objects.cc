@@ -3,6 +3,8 @@
 
 #include <algorithm>
 
+#include "base/http/http_text.h"
+#include "base/json/dump.h"
 #include "base/json/parse.h"
 #include "router/dns/core/domain_name.h"
 
@@ -23,7 +25,8 @@ constexpr std::size_t kNetworksMax = 4096;
 // Leaves out what is large and not needed: a container may have megabytes of labels.
 DockerJson parse_lean(std::string_view text, bool with_labels = false) {
   static const std::set<std::string, std::less<>> kUnwanted{
-      "Mounts", "HostConfig", "GraphDriver", "Env", "Cmd", "Command", "Ports", "Args"};
+      "Mounts", "HostConfig", "GraphDriver", "Env",         "Cmd",    "Command", "Ports",
+      "Args",   "Path",       "Entrypoint",  "Healthcheck", "Health", "OnBuild"};
   bool in_labels = false;
   const auto keep = [&](int depth, DockerJson::parse_event_t event, const DockerJson& parsed) {
     if (event != DockerJson::parse_event_t::key) return true;
@@ -234,6 +237,22 @@ std::optional<std::vector<DockerNet>> parse_networks(std::string_view json_text)
   for (const DockerJson& network : list)
     if (out.size() < kNetworksMax) out.push_back(network_of(network));
   return out;
+}
+
+std::string docker_container_target(std::string_view id) {
+  return "/containers/" + std::string(id) + "/json";
+}
+
+std::string docker_events_target() {
+  constexpr std::string_view kEventFilters =
+      R"({"type":["network","container"],)"
+      R"("event":["connect","disconnect","create","start","die","rename","destroy"]})";
+  return "/events?filters=" + percent_encode(kEventFilters);
+}
+
+std::string without_secrets(std::string_view json_text) {
+  const DockerJson lean = parse_lean(json_text, true);
+  return lean.is_discarded() ? "" : dump_json(lean);
 }
 
 }  // namespace weft::daemon

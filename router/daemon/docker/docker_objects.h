@@ -81,4 +81,14 @@ std::optional<DockerContainer> parse_container(std::string_view json, const Name
 // Nothing: it is no list of networks.
 std::optional<std::vector<DockerNet>> parse_networks(std::string_view json);
 
+// All that weaver asks Docker.
+inline constexpr const char* kDockerNetworksTarget = "/networks";
+inline constexpr const char* kDockerContainersTarget = "/containers/json?all=1";
+std::string docker_container_target(std::string_view id);
+std::string docker_events_target();
+inline constexpr std::uint64_t kDockerAnswerMax = 16UL << 20;
+
+// An answer without environment variables, commands, mounts, and labels that weaver does not read.
+std::string without_secrets(std::string_view json);
+
 }  // namespace weft::daemon

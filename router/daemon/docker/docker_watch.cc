@@ -3,7 +3,6 @@
 
 #include <utility>
 
-#include "base/http/http_text.h"
 #include "base/text.h"
 #include "router/daemon/control/log.h"
 
@@ -11,12 +10,8 @@ namespace weft::daemon {
 namespace {
 
 constexpr std::size_t kAskedMax = 4;
-constexpr std::uint64_t kDockerAnswerMax = 16UL << 20;
 constexpr Duration kDockerPause = std::chrono::seconds(2);
 constexpr Duration kPauseAfterFailure = std::chrono::seconds(15);
-constexpr std::string_view kEventFilters =
-    R"({"type":["network","container"],)"
-    R"("event":["connect","disconnect","create","start","die","rename","destroy"]})";
 constexpr unsigned kDockerOk = 200, kDockerNotFound = 404;
 
 // Paths without a version mean the newest that this Docker has; it may refuse any older one.
@@ -43,7 +38,7 @@ DockerWatch::~DockerWatch() = default;
 void DockerWatch::listen() {
   docker_.cancel(stream_);
   if (parts_.is_stopped && parts_.is_stopped()) return on_lost("dockerd is not running");
-  io::HttpCaller::Call events = docker_call("/events?filters=" + percent_encode(kEventFilters));
+  io::HttpCaller::Call events = docker_call(docker_events_target());
   events.stream = true;
   events.what.timeout.reset();  // nothing may happen for days
   events_ = {};
@@ -115,10 +110,10 @@ void DockerWatch::compare() {
     if (compare_again_ && follows_) compare();
   };
   get(
-      "/networks", [this](const HttpResponse& answer) { on_network_list(answer); },
+      kDockerNetworksTarget, [this](const HttpResponse& answer) { on_network_list(answer); },
       [this, done] {
         get(
-            "/containers/json?all=1",
+            kDockerContainersTarget,
             [this](const HttpResponse& answer) { on_container_list(answer); }, done);
       });
 }
@@ -167,7 +162,7 @@ void DockerWatch::ask_next() {
     next = wait_.erase(next);
     asked_.insert(id);
     get(
-        "/containers/" + id + "/json",
+        docker_container_target(id),
         [this, id](const HttpResponse& answer) { on_container(id, answer); },
         [this, id] {
           asked_.erase(id);

@@ -2,9 +2,9 @@
 #include "router/daemon/membership/token_join.h"
 
 #include <cstdlib>
-#include <filesystem>
 #include <utility>
 
+#include "base/os/root_helper.h"
 #include "base/text.h"
 #include "router/config/joined_marker.h"
 #include "router/config/text_file.h"
@@ -45,11 +45,9 @@ Result<TokenJoin, Failure> read_join_file(const std::string& path, const StoredS
 // An interrupted `weave join` may leave the marker behind.
 bool is_about_to_join(const Options& options) {
   constexpr std::chrono::minutes kJoinTimeMax{12};
-  std::error_code error;
-  const auto written =
-      std::filesystem::last_write_time(config::joining_marker(options.joined_marker), error);
-  const bool marked =
-      !error && std::filesystem::file_time_type::clock::now() - written < kJoinTimeMax;
+  using Clock = std::chrono::system_clock;
+  const auto marker = os::stat_file(config::joining_marker(options.joined_marker));
+  const bool marked = marker && Clock::now() - Clock::from_time_t(marker->st_mtime) < kJoinTimeMax;
   return options.passwords.empty() && (marked || std::getenv(config::kJoiningVariable) != nullptr);
 }
 

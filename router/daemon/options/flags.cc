@@ -264,6 +264,8 @@ void declare_host(CLI::App& app, Options& options) {
   app.add_option("--cni-state-dir", options.cni_state_dir,
                  "State directory of the CNI plugin (its WEFT_CNI_STATE_DIR)")
       ->type_name("DIR");
+  app.add_option("--user", options.user, "Run as this user after startup (default: weft)")
+      ->type_name("USER");
   // `weave launch --help` searches for "--db-prefix PREFIX=".
   add(app, "--db-prefix", "Store state in <PREFIX>weft.db",
       [&options](const std::string& text) -> Result<void, Failure> {

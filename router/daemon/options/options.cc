@@ -430,6 +430,7 @@ Result<Options, EarlyExit> parse_options(const std::vector<std::string>& argumen
   if (options.http_proxy && !options.http_proxy->credentials.empty()) {
     protect_proxy_password(proxy_in_file ? given.config : "", options);
   }
+  options.config_file = given.config;
   options.joined_marker = config::joined_marker(given.config);
   options.dns = dns_options(given.dns);
   take_docker_api(given.docker_api, options);
@@ -442,6 +443,10 @@ Result<Options, EarlyExit> parse_options(const std::vector<std::string>& argumen
 
 std::string local_socket_path(const std::string& db_prefix) {
   return db_prefix.substr(0, db_prefix.find_last_of('/') + 1) + "weaver.sock";
+}
+
+std::string policy_socket_path(const std::string& db_prefix) {
+  return db_prefix.substr(0, db_prefix.find_last_of('/') + 1) + "npc.sock";
 }
 
 }  // namespace weft::daemon

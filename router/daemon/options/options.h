@@ -67,6 +67,9 @@ struct Options {
   std::string cni_state_dir{releases::kDefaultDirectory};
   std::string db_prefix = "/weavedb/weave";
   std::string bridge = "weave";
+  std::string config_file;    // empty: none
+  std::string user;           // empty: the default user, if the change is possible
+  std::string root_obstacle;  // why it was not; found at startup
   bool resume = false;
   LogLevel log_level = LogLevel::info;
   bool packet_debug = false;
@@ -119,5 +122,7 @@ Result<Options, EarlyExit> parse_options(const std::vector<std::string>& argumen
 
 // The path of the local API socket, beside the state file.
 std::string local_socket_path(const std::string& db_prefix);
+// The same for weave-npc's socket.
+std::string policy_socket_path(const std::string& db_prefix);
 
 }  // namespace weft::daemon

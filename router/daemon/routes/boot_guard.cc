@@ -6,6 +6,7 @@
 #include <unistd.h>
 
 #include "base/os/file.h"
+#include "base/os/root_helper.h"
 
 namespace weft::daemon {
 namespace {
@@ -13,7 +14,7 @@ namespace {
 Result<> store_guard(const std::string& path, const std::string& text) {
   if (os::text_or_empty(path) == text) return {};
   if (!text.empty()) return os::replace_file(path, text, {});
-  if (::unlink(path.c_str()) != 0) return Error{Errc::system, errno, "cannot be removed"};
+  if (!os::remove_file(path)) return Error{Errc::system, errno, "cannot be removed"};
   return {};
 }
 

@@ -88,7 +88,7 @@ bool leaves_another_way(const DockerContainer& container, const std::vector<IpNe
   for (const std::string& path : container.namespaces) {
     const auto ns = linux_net::NetNs::open(path);
     if (!ns) continue;
-    auto nl = linux_net::run_in(*ns, [] { return linux_net::Netlink::open(); });
+    auto nl = linux_net::Netlink::open(*ns);
     if (!nl) continue;
     const auto found = linux_net::select_routes(*nl, [&](const linux_net::Route& route) {
       return route.table == linux_net::kMainTable && route.is_default() && route.gateway &&

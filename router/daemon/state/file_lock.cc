@@ -10,6 +10,7 @@
 #include <unistd.h>
 
 #include "base/os/file.h"
+#include "base/os/root_helper.h"
 #include "base/os/unique_fd.h"
 #include "base/text.h"
 
@@ -23,7 +24,7 @@ constexpr useconds_t kLockPauseMicros = 20'000;
 
 Result<FileLock> FileLock::take(const std::string& path) {
   FileLock lock;
-  lock.fd_ = UniqueFd(::open(path.c_str(), O_RDWR | O_CREAT | O_CLOEXEC, 0600));
+  lock.fd_ = os::open_file(path, O_RDWR | O_CREAT, 0600);
   const int fd = lock.fd_.value();
   if (fd < 0) {
     return Error{.code = Errc::system, .sys_errno = errno, .what = "cannot open the lock file"};

@@ -2,20 +2,18 @@
 #include "router/daemon/state/joined_note.h"
 
 #include <cerrno>
-#include <filesystem>
 
 #include <fcntl.h>
 
+#include "base/os/root_helper.h"
 #include "base/os/unique_fd.h"
 #include "gossip/trust/secret_text.h"
 
 namespace weft::daemon {
 namespace {
 
-namespace fs = std::filesystem;
-
 Result<> write_note(const std::string& path) {
-  const UniqueFd note(::open(path.c_str(), O_WRONLY | O_CREAT | O_CLOEXEC, 0600));
+  const UniqueFd note = os::open_file(path, O_WRONLY | O_CREAT, 0600);
   if (note.valid()) return {};
   return Error{
       .code = Errc::system, .sys_errno = errno, .what = "the marker file cannot be written"};
@@ -28,14 +26,13 @@ Result<std::optional<LogLine>> keep_joined_note(const std::string& db_prefix,
   const std::string path = db_prefix + "weft.joined";
   const auto stored = store.load();
   if (!stored) return stored.error();
-  std::error_code ignored;
-  const bool noted = fs::exists(path, ignored);
+  const bool noted = os::stat_file(path).has_value();
   if (trust::has_joined(stored->trust)) {
     if (auto written = noted ? Result<>() : write_note(path); !written) return written.error();
     return std::optional<LogLine>();
   }
-  if (!fs::exists(marker, ignored) && (!noted || trust::has_left(stored->trust))) {
-    fs::remove(path, ignored);
+  if (!os::stat_file(marker) && (!noted || trust::has_left(stored->trust))) {
+    os::remove_file(path);
     return std::optional<LogLine>();
   }
   const auto nobody = crypto::HostKeyPair::generate(rng);

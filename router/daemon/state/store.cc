@@ -10,6 +10,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "base/os/root_helper.h"
 #include "base/os/unique_fd.h"
 #include "base/text.h"
 #include "router/config/file_access.h"
@@ -41,11 +42,10 @@ constexpr const char* kSchema =
 std::string put_aside(const std::string& path, const std::string& why) {
   std::string base = path + "." + why;
   std::string target = base;
-  std::error_code ignored;
-  for (int n = 2; fs::exists(target, ignored); ++n)
+  for (int n = 2; os::stat_file(target); ++n)
     target = base + "-" + std::to_string(n);
   for (const char* suffix : {"", "-wal", "-shm"}) {
-    fs::rename(path + suffix, target + suffix, ignored);
+    os::rename_file(path + suffix, target + suffix);
   }
   return target;
 }
@@ -53,7 +53,7 @@ std::string put_aside(const std::string& path, const std::string& why) {
 // The file holds the key by which other hosts know this one, so only root may read it; its journals
 // get the same mode.
 Result<Database> open_private(const std::string& path) {
-  UniqueFd(::open(path.c_str(), O_RDWR | O_CREAT | O_CLOEXEC, 0600)).reset();
+  os::open_file(path, O_RDWR | O_CREAT, 0600).reset();
   for (const char* suffix : {"", "-wal", "-shm"})
     (void)::chmod((path + suffix).c_str(), 0600);
   return Database::open(path);
@@ -66,11 +66,13 @@ std::string cure(const std::string& path, const Error& error, const std::string&
 
 // Whom the file is open to besides us; its mode can be mended by its owner alone.
 std::string readable_by(const std::string& path) {
-  struct stat info {};
-  if (::stat(path.c_str(), &info) != 0) return "";
-  if ((info.st_mode & S_IROTH) != 0) return "every user of this host";
-  if (info.st_uid != ::geteuid()) return "its owner, user " + std::to_string(info.st_uid) + ",";
-  return (info.st_mode & S_IRGRP) != 0 ? "its group" : "";
+  const auto info = os::stat_file(path);
+  if (!info) return "";
+  if ((info->st_mode & S_IROTH) != 0) return "every user of this host";
+  if (info->st_uid != 0 && info->st_uid != ::geteuid()) {
+    return "its owner, user " + std::to_string(info->st_uid) + ",";
+  }
+  return (info->st_mode & S_IRGRP) != 0 ? "its group" : "";
 }
 
 std::string addresses_text(const std::vector<Cidr>& addresses) {
@@ -293,7 +295,8 @@ Store::~Store() = default;
 
 Result<std::unique_ptr<Store>, Failure> Store::open(const std::string& path) {
   std::error_code not_made;
-  fs::create_directories(fs::path(path).parent_path(), not_made);
+  // The root helper creates the directory with the first file.
+  if (!os::has_root_helper()) fs::create_directories(fs::path(path).parent_path(), not_made);
   std::string lock_path = path + ".lock";
   auto lock = FileLock::take(lock_path);
   if (!lock) {

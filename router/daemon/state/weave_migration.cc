@@ -10,6 +10,7 @@
 #include <sys/stat.h>
 
 #include "base/os/file.h"
+#include "base/os/root_helper.h"
 #include "base/os/unique_fd.h"
 #include "ipam-crdt/boltdb.h"
 #include "ipam-crdt/weave_db.h"
@@ -29,27 +30,24 @@ std::string note_path(const std::string& db_prefix) {
 
 // Weave names its file after its --db-prefix, which its manifest and its script set differently.
 std::optional<std::string> find_database(const std::string& db_prefix) {
-  const fs::path folder = fs::path(db_prefix).parent_path();
-  std::error_code ignored;
-  for (const fs::path& path :
-       {fs::path(db_prefix + "data.db"), folder / "weave-netdata.db", folder / "weavedata.db"}) {
-    if (fs::is_regular_file(path, ignored)) return path.string();
+  for (const std::string& path : weave_database_paths(db_prefix)) {
+    if (const auto info = os::stat_file(path); info && S_ISREG(info->st_mode)) return path;
   }
   return std::nullopt;
 }
 
 // In nanoseconds since 1970; 0 if there is no such file.
 std::int64_t written_at(const std::string& path) {
-  struct stat info {};
-  if (::stat(path.c_str(), &info) != 0) return 0;
-  return std::int64_t{info.st_mtim.tv_sec} * 1'000'000'000 + info.st_mtim.tv_nsec;
+  const auto info = os::stat_file(path);
+  if (!info) return 0;
+  return std::int64_t{info->st_mtim.tv_sec} * 1'000'000'000 + info->st_mtim.tv_nsec;
 }
 
 constexpr Error kWeaveRuns{.code = Errc::conflict, .what = "Weave is running on this host"};
 
 // Takes Bolt's own lock, which is exclusive while Weave runs.
 Result<ipam::WeaveDatabase> read_database(const std::string& path) {
-  const UniqueFd lock(::open(path.c_str(), O_RDONLY | O_CLOEXEC));
+  const UniqueFd lock = os::open_file(path, O_RDONLY);
   if (lock.valid() && ::flock(lock.value(), LOCK_SH | LOCK_NB) != 0) {
     return kWeaveRuns;
   }
@@ -98,10 +96,9 @@ std::optional<ipam::WeaveDatabase> take(Result<ipam::WeaveDatabase> database,
 
 Result<MigratedState, Failure> migrate_weave_state(const MigrationSource& where, Store& store) {
   MigratedState out;
-  std::error_code ignored;
   auto stored = store.load();
   if (!stored) return Failure::of(stored.error(), store.path(), "check the disk");
-  if (stored->name || fs::exists(note_path(where.db_prefix), ignored)) return out;
+  if (stored->name || os::stat_file(note_path(where.db_prefix))) return out;
   auto path = find_database(where.db_prefix);
   if (!path) return out;
   auto read = read_database(*path);
@@ -152,11 +149,15 @@ Result<> WeaveTurn::note(const StoredState& stored, Store& store) const {
 
 Result<> end_migration(const std::string& db_prefix) {
   const std::string path = note_path(db_prefix);
-  std::error_code ignored;
-  if (fs::exists(path, ignored)) return {};
+  if (os::stat_file(path)) return {};
   const auto written = os::create_file(path, kNote, 0600);
   if (written) return {};
   return Error{Errc::system, written.error().sys_errno, "the marker file cannot be written"};
+}
+
+std::vector<std::string> weave_database_paths(const std::string& db_prefix) {
+  const fs::path folder = fs::path(db_prefix).parent_path();
+  return {db_prefix + "data.db", folder / "weave-netdata.db", folder / "weavedata.db"};
 }
 
 }  // namespace weft::daemon

@@ -44,4 +44,7 @@ ipam::OwnedMap given_by_weave(const std::string& db_prefix, PeerName us);
 // Call after the name was stored: from now on Weave's database is ignored.
 Result<> end_migration(const std::string& db_prefix);
 
+// Where Weave's database may be.
+std::vector<std::string> weave_database_paths(const std::string& db_prefix);
+
 }  // namespace weft::daemon

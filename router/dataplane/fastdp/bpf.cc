@@ -66,15 +66,9 @@ Result<FoundMap> find_map(std::uint32_t id) {
   attributes.map_id = id;
   auto fd = open_with(BPF_MAP_GET_FD_BY_ID, attributes, "cannot open a BPF map");
   if (!fd) return fd.error();
-  bpf_map_info info{};
-  if (auto done = describe(fd->value(), info); !done) return done.error();
-  return FoundMap{.fd = std::move(*fd),
-                  .name = info.name,
-                  .spec = {.type = info.type,
-                           .key_size = info.key_size,
-                           .value_size = info.value_size,
-                           .entries = info.max_entries,
-                           .flags = info.map_flags}};
+  auto found = describe_map(fd->value());
+  if (found) found->fd = std::move(*fd);
+  return found;
 }
 
 Result<> on_element(bpf_cmd command, int map, const void* key, const void* value,
@@ -118,6 +112,18 @@ Result<std::vector<FoundMap>> maps_of_program(std::uint32_t program) {
     maps.push_back(std::move(*map));
   }
   return maps;
+}
+
+Result<FoundMap> describe_map(int map) {
+  bpf_map_info info{};
+  if (auto done = describe(map, info); !done) return done.error();
+  return FoundMap{.fd = {},
+                  .name = info.name,
+                  .spec = {.type = info.type,
+                           .key_size = info.key_size,
+                           .value_size = info.value_size,
+                           .entries = info.max_entries,
+                           .flags = info.map_flags}};
 }
 
 Result<UniqueFd> load_program(std::string_view name, std::span<const std::uint64_t> instructions,

@@ -33,6 +33,8 @@ struct FoundMap {
   MapSpec spec;  // less its name
 };
 Result<std::vector<FoundMap>> maps_of_program(std::uint32_t program);
+// The result has no descriptor.
+Result<FoundMap> describe_map(int map);
 
 // `log` gets the verifier's message if it refuses. `bpftool prog` shows the name.
 Result<UniqueFd> load_program(std::string_view name, std::span<const std::uint64_t> instructions,

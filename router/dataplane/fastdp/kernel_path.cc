@@ -4,16 +4,15 @@
 #include <algorithm>
 #include <bit>
 #include <cerrno>
-#include <charconv>
+#include <cstring>
 #include <ctime>
-#include <fstream>
 #include <set>
 #include <utility>
 
-#include <linux/bpf.h>
 #include <sys/mman.h>
 #include <unistd.h>
 
+#include "router/dataplane/fastdp/kernel_objects.h"
 #include "router/dataplane/fastdp/programs.h"
 #include "router/host/linux/traffic_control.h"
 
@@ -29,10 +28,6 @@ constexpr std::size_t kOwnAndPort = 0;
 constexpr std::size_t kUserAndRelay = 1;
 constexpr std::size_t kNow = 2;
 
-// If the file is missing, too much room is better than too little.
-constexpr std::size_t kProcessorsMin = 1024;
-constexpr std::uint32_t kEntriesPerRead = 4096;
-
 constexpr std::uint64_t halves(std::uint64_t low, std::uint64_t high) {
   return (low & 0xffffffffU) | high << 32;
 }
@@ -41,47 +36,18 @@ std::size_t index(Map map) {
   return static_cast<std::size_t>(map);
 }
 
-// A hash table of an earlier version may have had another limit.
-bool same_layout(const bpf::MapSpec& a, const bpf::MapSpec& b) {
-  return a.type == b.type && a.key_size == b.key_size && a.value_size == b.value_size &&
-         (a.entries == b.entries || a.type == BPF_MAP_TYPE_HASH);
+template <class Value>
+ByteView bytes_of(const Value& value) {
+  return std::as_bytes(std::span(&value, 1));
 }
 
-// The number of values that the kernel returns for each entry of a per-CPU map, which includes
-// processors that may be plugged in later. The file reads "0-3".
-std::size_t possible_processors() {
-  std::ifstream file("/sys/devices/system/cpu/possible");
-  std::string text;
-  std::getline(file, text);
-  const std::size_t last = text.find_last_not_of("0123456789");
-  std::size_t highest = 0;
-  const char* end = text.data() + text.size();
-  std::from_chars(end - (text.size() - (last == std::string::npos ? 0 : last + 1)), end, highest);
-  return std::max(highest + 1, kProcessorsMin);
-}
-
-// The maps of the program that is attached to the port, if all exist and have our layout; else
-// none.
-std::vector<UniqueFd> find_maps(linux_net::Netlink& nl, linux_net::IfIndex port) {
-  const auto program = linux_net::attached_program(nl, port, Hook::ingress);
-  if (!program || !*program) return {};
-  auto found = bpf::maps_of_program(**program);
-  if (!found) return {};
-  std::vector<UniqueFd> maps;
-  for (const bpf::MapSpec& wanted : map_specs()) {
-    const auto at = std::ranges::find_if(*found, [&](const bpf::FoundMap& map) {
-      return map.name == wanted.name && same_layout(map.spec, wanted);
-    });
-    if (at == found->end()) return {};
-    if (at->spec.entries < wanted.entries) {  // what it holds is learnt again
-      auto larger = bpf::create_map(wanted);
-      if (!larger) return {};
-      maps.push_back(std::move(*larger));
-      continue;
-    }
-    maps.push_back(std::move(at->fd));
-  }
-  return maps;
+// Runs the operation, and splits its result into values. A failure gives none.
+template <class Value = Byte>
+std::vector<Value> on_map(const std::vector<UniqueFd>& maps, Map map, const MapAccess& access) {
+  const auto bytes = access_map(maps[index(map)].value(), map_specs()[index(map)], access);
+  std::vector<Value> out(bytes ? bytes->size() / sizeof(Value) : 0);
+  if (!out.empty()) std::memcpy(out.data(), bytes->data(), out.size() * sizeof(Value));
+  return out;
 }
 
 }  // namespace
@@ -116,18 +82,23 @@ Result<std::unique_ptr<KernelPath>> KernelPath::open(linux_net::Netlink& nl,
                                                      linux_net::IfIndex port, bool adopt,
                                                      std::string& log) {
   std::unique_ptr<KernelPath> path(new KernelPath());
-  if (auto done = path->make_or_adopt_maps(nl, port, adopt); !done) return done.error();
+  auto objects = load_objects(nl, adopt ? port : linux_net::IfIndex(), log);
+  if (!objects) return objects.error();
+  path->maps_ = std::move(objects->maps);
+  if (auto done = path->map_arrays(); !done) return done.error();
+  if (objects->adopted) path->note_held();
+  const auto take = [&](std::size_t at, const Program& program, Hook hook) {
+    KernelObjects::Loaded& loaded = objects->programs[at];
+    return Loaded{.name = program.name,
+                  .hook = hook,
+                  .program = std::move(loaded.fd),
+                  .number = loaded.number};
+  };
   // Ingress first: we must understand answers before we send.
-  for (const auto& [hook, name] :
-       {std::pair{Hook::ingress, "from_mesh"}, std::pair{Hook::egress, "to_mesh"}}) {
-    auto loaded = path->load(name, hook, log);
-    if (!loaded) return loaded.error();
-    path->of_port_.push_back(std::move(*loaded));
-  }
+  path->of_port_.push_back(take(0, from_mesh(), Hook::ingress));
+  path->of_port_.push_back(take(1, to_mesh(), Hook::egress));
+  path->from_user_ = take(2, from_user(), Hook::ingress);
   if (auto done = path->attach(nl, port); !done) return done.error();
-  auto from_user = path->load("from_user", Hook::ingress, log);
-  if (!from_user) return from_user.error();
-  path->from_user_ = std::move(*from_user);
   return path;
 }
 
@@ -161,19 +132,7 @@ Result<bool> KernelPath::attach(linux_net::Netlink& nl, linux_net::IfIndex link,
   return true;
 }
 
-Result<> KernelPath::make_or_adopt_maps(linux_net::Netlink& nl, linux_net::IfIndex port,
-                                        bool adopt) {
-  if (adopt) maps_ = find_maps(nl, port);
-  const bool adopted = !maps_.empty();
-  if (!adopted) {
-    for (const bpf::MapSpec& spec : map_specs()) {
-      auto made = bpf::create_map(spec);
-      if (!made) return made.error();
-      maps_.push_back(std::move(*made));
-    }
-  }
-  if (auto done = map_arrays(); !done) return done;
-  if (!adopted) return {};
+void KernelPath::note_held() {
   const auto own = ShortId::make(conf_.load(kOwnAndPort) & 0xffffffffU);
   if (own) {
     held_ = Maps::Held{.own = *own,
@@ -182,7 +141,6 @@ Result<> KernelPath::make_or_adopt_maps(linux_net::Netlink& nl, linux_net::IfInd
                        .tree = tree_.copy(WEFT_SHORT_IDS),
                        .hop = hop_.copy(WEFT_HOPS)};
   }
-  return {};
 }
 
 Result<> KernelPath::map_arrays() {
@@ -197,26 +155,6 @@ Result<> KernelPath::map_arrays() {
     *array = std::move(*mapped);
   }
   return {};
-}
-
-Result<KernelPath::Loaded> KernelPath::load(std::string_view name, Hook hook, std::string& log) {
-  const Program& program = name == "to_mesh"     ? to_mesh()
-                           : name == "from_mesh" ? from_mesh()
-                                                 : from_user();
-  std::vector<std::uint64_t> code(program.instructions.begin(), program.instructions.end());
-  for (const MapReference& reference : program.maps) {
-    // The source register marks the immediate number, the upper half, as a map's descriptor.
-    constexpr std::uint64_t kMapDescriptor = 1 << 12;
-    const auto map = static_cast<std::uint64_t>(maps_[index(reference.map)].value());
-    code[reference.instruction] =
-        (code[reference.instruction] & 0xffff0fffU) | kMapDescriptor | map << 32;
-  }
-  auto loaded = bpf::load_program(name, code, log);
-  if (!loaded) return loaded.error();
-  const auto number = bpf::number_of(loaded->value());
-  if (!number) return number.error();
-  return Loaded{
-      .name = program.name, .hook = hook, .program = std::move(*loaded), .number = *number};
 }
 
 Result<> KernelPath::set_user_space(linux_net::Netlink& nl, linux_net::IfIndex user,
@@ -270,7 +208,7 @@ void KernelPath::forget_macs(std::span<const Store> changes) {
   if (peers.empty()) return;
   for (const auto& [key, entry] : entries(Map::macs)) {
     if (peers.contains(entry.peer)) {
-      static_cast<void>(bpf::erase(maps_[index(Map::macs)].value(), &key));
+      on_map(maps_, Map::macs, {MapOperation::erase, bytes_of(key)});
     }
   }
 }
@@ -283,14 +221,15 @@ void KernelPath::update(Table table, std::uint64_t key, std::uint64_t value) {
   }
   if (table == Table::macs) {
     const weft_mac entry{.peer = static_cast<std::uint32_t>(value), .stamp = now()};
-    static_cast<void>(bpf::update(maps_[index(Map::macs)].value(), &key, &entry));
-    static_cast<void>(bpf::erase(maps_[index(Map::own)].value(), &key));
+    on_map(maps_, Map::macs, {MapOperation::update, bytes_of(key), bytes_of(entry)});
+    on_map(maps_, Map::own, {MapOperation::erase, bytes_of(key)});
     return;
   }
-  const int near = maps_[index(Map::near)].value();
   const auto address = static_cast<std::uint32_t>(key);
   const auto one = static_cast<std::uint32_t>(value);
-  static_cast<void>(value == 0 ? bpf::erase(near, &address) : bpf::update(near, &address, &one));
+  on_map(
+      maps_, Map::near,
+      {value == 0 ? MapOperation::erase : MapOperation::update, bytes_of(address), bytes_of(one)});
 }
 
 void KernelPath::tick(TimePoint now) {
@@ -319,16 +258,15 @@ Traffic KernelPath::traffic(ShortId peer) const {
 
 std::optional<ShortId> KernelPath::find(MacAddr mac) const {
   const std::uint64_t key = mac_key(mac);
-  weft_mac entry{};
-  if (!bpf::look_up(maps_[index(Map::macs)].value(), &key, &entry)) return std::nullopt;
-  return ShortId::make(entry.peer);
+  const auto found = on_map<weft_mac>(maps_, Map::macs, {MapOperation::look_up, bytes_of(key)});
+  return found.empty() ? std::nullopt : ShortId::make(found.front().peer);
 }
 
 weft_counters KernelPath::counters() const {
   const std::uint32_t zero = 0;
-  std::vector<weft_counters> each(possible_processors());
+  const auto each =
+      on_map<weft_counters>(maps_, Map::counters, {MapOperation::look_up, bytes_of(zero)});
   weft_counters sum{};
-  if (!bpf::look_up(maps_[index(Map::counters)].value(), &zero, each.data())) return sum;
   for (const weft_counters& one : each) {
     for (std::size_t i = 0; i < WEFT_COUNTERS; ++i)
       sum.of[i] += one.of[i];
@@ -338,17 +276,12 @@ weft_counters KernelPath::counters() const {
 
 std::vector<std::pair<std::uint64_t, weft_mac>> KernelPath::entries(Map map) const {
   std::vector<std::pair<std::uint64_t, weft_mac>> all;
-  std::vector<std::uint64_t> keys(kEntriesPerRead);
-  std::vector<weft_mac> values(kEntriesPerRead);
-  bpf::Position position;
-  // The table may change meanwhile, so the loop has a limit.
-  while (!position.at_end && all.size() < map_specs()[index(map)].entries) {
-    const auto count = bpf::read_entries(maps_[index(map)].value(), position, keys.data(),
-                                         values.data(), kEntriesPerRead);
-    if (!count) break;
-    for (std::size_t i = 0; i < *count; ++i)
-      all.emplace_back(keys[i], values[i]);
-  }
+  struct Entry {
+    std::uint64_t key;
+    weft_mac value;
+  };
+  for (const Entry& entry : on_map<Entry>(maps_, map, {MapOperation::list}))
+    all.emplace_back(entry.key, entry.value);
   return all;
 }
 
@@ -375,7 +308,7 @@ void KernelPath::sweep(std::chrono::seconds age_max) {
   for (const Map map : {Map::macs, Map::own}) {
     for (const auto& [key, entry] : entries(map)) {
       if (now() - entry.stamp > static_cast<std::uint64_t>(age_max.count())) {
-        static_cast<void>(bpf::erase(maps_[index(map)].value(), &key));
+        on_map(maps_, map, {MapOperation::erase, bytes_of(key)});
       }
     }
   }

@@ -88,7 +88,7 @@ class KernelPath final : public Kernel {
 
  private:
   KernelPath() = default;
-  Result<> make_or_adopt_maps(linux_net::Netlink& nl, linux_net::IfIndex port, bool adopt);
+  void note_held();
   Result<> map_arrays();
   struct Loaded {
     std::string_view name;
@@ -96,7 +96,6 @@ class KernelPath final : public Kernel {
     UniqueFd program;
     std::uint32_t number = 0;  // the kernel's
   };
-  Result<Loaded> load(std::string_view name, linux_net::Hook hook, std::string& log);
   // False: it was attached already.
   static Result<bool> attach(linux_net::Netlink& nl, linux_net::IfIndex link, const Loaded& loaded);
   void forget_macs(std::span<const Store> changes);

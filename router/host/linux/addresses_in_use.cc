@@ -9,6 +9,7 @@
 #include <sys/stat.h>
 
 #include "base/address_mapping.h"
+#include "base/os/root_helper.h"
 #include "base/text.h"
 #include "router/host/linux/addr.h"
 #include "router/host/linux/bridge.h"
@@ -78,6 +79,12 @@ std::size_t add_namespace(const std::string& netns, const std::string& bridge,
 
 std::map<unsigned long, std::string> all_namespaces() {
   std::map<unsigned long, std::string> out;
+  if (os::has_root_helper()) {
+    const os::RootMessage reply = os::ask_root(os::RootRequest::list_namespaces);
+    for (std::size_t i = 0; i < reply.texts.size(); ++i)
+      out.emplace(reply.numbers[i], reply.texts[i]);
+    return out;
+  }
   std::error_code error;
   for (fs::directory_iterator at(kNamedFolder, error), end; !error && at != end;
        at.increment(error)) {

@@ -6,6 +6,7 @@
 #include <netlink/netlink.h>
 #include <netlink/socket.h>
 
+#include "base/os/root_helper.h"
 #include "router/host/linux/internal/request.h"
 #include "router/host/linux/internal/sys_error.h"
 
@@ -76,7 +77,30 @@ Result<Netlink> Netlink::open_protocol(int protocol) {
 }
 
 Result<Netlink> Netlink::open(const NetNs& ns) {
-  return run_in(ns, [] { return Netlink::open(); });
+  return open_protocol(NETLINK_ROUTE, ns);
+}
+
+Result<Netlink> Netlink::open_sockets(const NetNs& ns) {
+  return open_protocol(NETLINK_SOCK_DIAG, ns);
+}
+
+Result<Netlink> Netlink::open_protocol(int protocol, const NetNs& ns) {
+  if (!os::has_root_helper()) return run_in(ns, [protocol] { return open_protocol(protocol); });
+  UniqueFd fd = os::ask_root(os::RootRequest::open_netlink,
+                             {.numbers = {static_cast<unsigned>(protocol)}}, ns.fd())
+                    .take_fd();
+  if (!fd.valid()) return sys_error(errno, "cannot enter the network namespace");
+  auto state = std::make_unique<State>();
+  state->socket = nl_socket_alloc();
+  const sockaddr_nl any{.nl_family = AF_NETLINK};
+  if (state->socket == nullptr ||
+      ::bind(fd.value(), reinterpret_cast<const sockaddr*>(&any), sizeof any) != 0 ||
+      nl_socket_set_fd(state->socket, protocol, fd.value()) < 0) {
+    return sys_error(errno, "cannot open a netlink socket");
+  }
+  fd.release();
+  nl_socket_modify_err_cb(state->socket, NL_CB_CUSTOM, &on_refusal, &state->kernel_errno);
+  return Netlink(std::move(state));
 }
 
 Error Netlink::failure(int nl_error, std::string_view what) const {

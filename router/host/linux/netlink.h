@@ -34,6 +34,7 @@ class Netlink {
   static Result<Netlink> open_netfilter();
   // For sock_diag: what sockets there are.
   static Result<Netlink> open_sockets();
+  static Result<Netlink> open_sockets(const NetNs& ns);
   Netlink(Netlink&&) noexcept;
   Netlink& operator=(Netlink&&) noexcept;
   ~Netlink();
@@ -50,6 +51,7 @@ class Netlink {
   struct State;
   explicit Netlink(std::unique_ptr<State> state);
   static Result<Netlink> open_protocol(int protocol);
+  static Result<Netlink> open_protocol(int protocol, const NetNs& ns);
   Error failure(int nl_error, std::string_view what) const;
   std::unique_ptr<State> state_;
 };

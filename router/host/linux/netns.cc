@@ -10,12 +10,17 @@
 #include <unistd.h>
 
 #include "base/ensure.h"
+#include "base/os/root_helper.h"
 #include "router/host/linux/internal/sys_error.h"
 
 namespace weft::linux_net {
 
 Result<NetNs> NetNs::open(const std::string& path) {
   UniqueFd fd(::open(path.c_str(), O_RDONLY | O_CLOEXEC));
+  // With hidepid, other users' processes seem not to exist, so any error counts.
+  if (!fd.valid() && os::has_root_helper()) {
+    fd = os::ask_root(os::RootRequest::open_namespace, {.texts = {path}}).take_fd();
+  }
   if (!fd.valid()) return sys_error(errno, "cannot open the network namespace");
   if (::ioctl(fd.value(), NS_GET_NSTYPE) != CLONE_NEWNET) {
     return Error{Errc::bad_value, 0, "not a network namespace"};

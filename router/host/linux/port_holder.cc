@@ -13,6 +13,7 @@
 
 #include <arpa/inet.h>
 
+#include "base/os/root_helper.h"
 #include "base/text.h"
 
 namespace weft::linux_net {
@@ -70,6 +71,9 @@ bool holds_one(const fs::path& process, const std::set<std::string>& sockets) {
 }  // namespace
 
 std::string port_holder(Endpoint at) {
+  if (os::has_root_helper()) {
+    return join(os::ask_root(os::RootRequest::find_port_holder, {.texts = {at.text()}}).texts, "");
+  }
   const std::set<std::string> sockets = inodes(at);
   if (sockets.empty()) return "";
   std::error_code error;

@@ -13,6 +13,7 @@
 #include <sys/ioctl.h>
 #include <sys/socket.h>
 
+#include "base/os/root_helper.h"
 #include "router/host/linux/internal/sys_error.h"
 #include "router/host/linux/link.h"
 
@@ -42,7 +43,7 @@ ifreq request_for(std::string_view name) {
 }
 
 Result<UniqueFd> open_queue(std::string_view name) {
-  UniqueFd fd(::open("/dev/net/tun", O_RDWR | O_NONBLOCK | O_CLOEXEC));
+  UniqueFd fd = os::open_file("/dev/net/tun", O_RDWR | O_NONBLOCK);
   if (!fd.valid() && errno == EPERM) {
     return sys_error(errno,
                      "this container may not open /dev/net/tun, as under runc 1.2.0 to 1.2.3: use "

@@ -68,7 +68,7 @@ std::optional<TcpSocket> parse_tcp_socket(ByteView message) {
 }
 
 Result<std::vector<TcpSocket>> list_tcp_sockets(const NetNs& ns) {
-  auto netlink = run_in(ns, [] { return Netlink::open_sockets(); });
+  auto netlink = Netlink::open_sockets(ns);
   if (!netlink) return netlink.error();
   // The older request lists both families in one walk.
   Request request(TCPDIAG_GETSOCK, NLM_F_REQUEST | NLM_F_DUMP);

@@ -6,6 +6,7 @@
 
 #include <sched.h>
 
+#include "base/os/root_helper.h"
 #include "router/host/netfilter/iptables.h"
 
 namespace weft::netfilter {
@@ -28,6 +29,10 @@ Result<void, Failure> make_rule() {
 }  // namespace
 
 Result<void, Failure> request_bridge_module() {
+  if (os::has_root_helper()) {
+    if (os::ask_root(os::RootRequest::load_bridge_module).code == 0) return {};
+    return Failure{"the root helper could not request br_netfilter"};
+  }
   Result<void, Failure> result;
   // The namespace belongs to the thread, and ends with it.
   std::thread([&] { result = make_rule(); }).join();

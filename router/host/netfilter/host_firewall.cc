@@ -4,6 +4,7 @@
 #include <cerrno>
 #include <optional>
 
+#include "base/os/root_helper.h"
 #include "base/text.h"
 #include "router/host/linux/link.h"
 #include "router/host/linux/nft.h"
@@ -12,6 +13,7 @@
 #include "router/host/netfilter/core/owned_filter.h"
 #include "router/host/netfilter/core/weave_leftovers.h"
 #include "router/host/netfilter/iptables.h"
+#include "router/host/netfilter/root_firewall.h"
 
 namespace weft::netfilter {
 namespace {
@@ -201,6 +203,7 @@ std::string WeaveRemoved::text() const {
 }
 
 WeaveRemoved remove_weave(std::string_view bridge, WeavePart part) {
+  if (os::has_root_helper()) return ask_remove_weave(part);
   WeaveRemoved out;
   for (const Iptables& iptables : Iptables::present(Family::ipv4))
     remove_rules(iptables, bridge, part, out);
@@ -210,6 +213,7 @@ WeaveRemoved remove_weave(std::string_view bridge, WeavePart part) {
 }
 
 Forwarding accept_forwarding(std::string_view bridge) {
+  if (os::has_root_helper()) return ask_accept_forwarding();
   Forwarding out;
   for (const Iptables& iptables : iptables_of_both_families()) {
     auto gate = read_gate(iptables, out.problems);

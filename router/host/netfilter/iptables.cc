@@ -2,7 +2,6 @@
 #include "router/host/netfilter/iptables.h"
 
 #include <cstring>
-#include <fstream>
 #include <iterator>
 #include <optional>
 
@@ -11,6 +10,7 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
+#include "base/os/file.h"
 #include "base/text.h"
 #include "router/host/netfilter/core/iptables_text.h"
 #include "router/host/process/child.h"
@@ -32,9 +32,8 @@ std::optional<std::string> program(std::string_view name) {
 
 // Tables that the legacy backend has loaded, in the calling thread's namespace.
 std::string legacy_tables(Family family) {
-  std::ifstream in(family == Family::ipv4 ? "/proc/thread-self/net/ip_tables_names"
-                                          : "/proc/thread-self/net/ip6_tables_names");
-  return {std::istreambuf_iterator<char>(in), std::istreambuf_iterator<char>()};
+  return os::text_or_empty(family == Family::ipv4 ? "/proc/thread-self/net/ip_tables_names"
+                                                  : "/proc/thread-self/net/ip6_tables_names");
 }
 
 bool has_legacy_table(Family family, std::string_view table) {

@@ -9,6 +9,8 @@
 #include <sys/un.h>
 #include <unistd.h>
 
+#include "router/io/unix_socket.h"
+
 namespace weft::io {
 
 Error socket_error(int sys_errno, std::string_view what) {
@@ -104,40 +106,21 @@ Result<UniqueFd> listen_tcp(Endpoint at) {
   return fd;
 }
 
-namespace {
-
-// True if a process serves this unix socket.
-bool is_served(const sockaddr_un& address) {
-  const UniqueFd probe(::socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0));
-  if (::connect(probe.value(), reinterpret_cast<const sockaddr*>(&address), sizeof address) == 0) {
-    return true;
+Result<UniqueFd> listen_unix(const std::string& path) {
+  UniqueFd fd = bind_unix(path);
+  if (fd.valid()) return fd;
+  if (errno == EEXIST) {
+    return Error{Errc::conflict, EEXIST, "a file with the socket's name is in the way"};
   }
-  return errno == EAGAIN;  // its backlog is full
+  if (errno == EADDRINUSE) {
+    return socket_error(EADDRINUSE, "another process is listening on that socket");
+  }
+  return Error{Errc::system, errno, "cannot bind the unix socket"};
 }
 
-}  // namespace
-
-Result<UniqueFd> listen_unix(const std::string& path) {
-  UniqueFd fd(::socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0));
-  if (fd.value() < 0) return socket_error(errno, "cannot open a socket");
-  const sockaddr_un address = unix_address(path);
-  struct stat there {};
-  if (::lstat(path.c_str(), &there) == 0) {
-    if (!S_ISSOCK(there.st_mode)) {
-      return Error{Errc::conflict, EEXIST, "a file with the socket's name is in the way"};
-    }
-    if (is_served(address))
-      return socket_error(EADDRINUSE, "another process is listening on that socket");
-    ::unlink(path.c_str());
-  }
-  // The socket has the right mode from the start. umask is per process, but only the loop's thread
-  // makes files.
-  const mode_t before = ::umask(0177);
-  const int rc = ::bind(fd.value(), reinterpret_cast<const sockaddr*>(&address), sizeof address);
-  const int failed = errno;
-  ::umask(before);
-  if (rc != 0) return Error{Errc::system, failed, "cannot bind the unix socket"};
-  if (::listen(fd.value(), kBacklog) != 0) return socket_error(errno, "cannot listen");
+Result<UniqueFd> dial_unix(const std::string& path) {
+  UniqueFd fd = connect_unix(path);
+  if (!fd.valid()) return socket_error(errno, "cannot connect");
   return fd;
 }
 

@@ -47,6 +47,7 @@ inline constexpr int kBacklog = 1024;
 Result<UniqueFd> listen_tcp(Endpoint at);
 // As http_server.h says: mode 0600, a stale socket is replaced, a served one refused.
 Result<UniqueFd> listen_unix(const std::string& path);
+Result<UniqueFd> dial_unix(const std::string& path);
 // Accepts one waiting connection, non-blocking and close-on-exec. The error EAGAIN: none waits.
 Result<UniqueFd> accept_one(int listener);
 
