@@ -73,7 +73,7 @@ Result<void, Failure> sign_join_policy(const Context& context, const InitOptions
   if (policy == trust::JoinPolicy::weave) return {};
   Signer signer(context, options.key_file);
   if (auto done = signer.prepare(); !done) return done;
-  signer.document().join_policy = policy;
+  signer.choose_join_policy(policy);
   return signer.hand_over();
 }
 

@@ -7,6 +7,7 @@
 
 #include "base/json/parse.h"
 #include "base/text.h"
+#include "router/cli/draft_review.h"
 #include "router/cli/state_directory.h"
 
 namespace weft::cli {
@@ -184,7 +185,11 @@ Result<void, Failure> Signer::prepare() {
   }
   auto answer = client_.draft();
   if (!answer) return answer.error();
-  document_ = std::move(*answer);
+  document_ = draft_ = std::move(*answer);
+  // An older weaver does not have this page.
+  if (const auto bytes = client_.ask({.target = "/trust/charter"})) {
+    if (auto parsed = trust::parse_document(as_bytes(*bytes))) in_force_ = std::move(*parsed);
+  }
   const auto wanted = expected_key();
   if (!wanted) {
     auto key = first_admin_key(context_, key_file_, ExistingKey::reuse);
@@ -199,9 +204,19 @@ Result<void, Failure> Signer::prepare() {
                  (admin_ ? ": " + key_file_ + " holds a different key" : " (" + key_file_ + ")")};
 }
 
+void Signer::choose_join_policy(trust::JoinPolicy policy) {
+  document_.join_policy = policy;
+  policy_chosen_ = true;
+}
+
 Result<void, Failure> Signer::hand_over() {
+  const std::string fingerprint = trust::to_string(trust::fingerprint(admin_->public_key()));
+  DraftReview review(admin_key_path(key_file_, fingerprint), *admin_);
+  if (in_force_) review.consider(*in_force_);
+  if (auto done = review.approve(context_, {draft_, document_, policy_chosen_}); !done) return done;
   trust::sign(document_, *admin_);
   if (auto answer = client_.hand_over(document_); !answer) return answer.error();
+  review.record(context_, document_);
   return settle();
 }
 
@@ -240,7 +255,7 @@ Result<void, Failure> Signer::insist(
     if (i > 0 && !prepare()) break;
     change(document_);
     done = hand_over();
-    if (done) break;
+    if (done || done.error().cause.code == Errc::refused) break;
   }
   return done;
 }

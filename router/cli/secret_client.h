@@ -93,6 +93,7 @@ class Signer {
   // Reads the draft and the key; creates the key if nobody has signed yet.
   Result<void, Failure> prepare();
   trust::MembershipDocument& document() { return document_; }
+  void choose_join_policy(trust::JoinPolicy policy);
   const crypto::HostKeyPair& admin() const { return *admin_; }
   const SecretClient& client() const { return client_; }
   // Signs and gives it to the daemon, and waits until the neighbors have it, for two admins may
@@ -116,7 +117,9 @@ class Signer {
   const Context& context_;
   const std::string& key_file_;
   SecretClient client_;
-  trust::MembershipDocument document_;
+  trust::MembershipDocument draft_, document_;
+  std::optional<trust::MembershipDocument> in_force_;
+  bool policy_chosen_ = false;
   std::optional<crypto::HostKeyPair> admin_;
   bool settled_ = false;
 };

@@ -13,6 +13,7 @@
 #include "gossip/trust/secret_text.h"
 #include "router/cli/admin_key.h"
 #include "router/cli/command.h"
+#include "router/cli/draft_review.h"
 #include "router/cli/secret_client.h"
 
 namespace weft::cli {
@@ -112,6 +113,7 @@ ExitCode make_first(const Context& context, const SecretOptions& options, Existi
   crypto::SodiumRng rng;
   const auto admin = first_admin_key(context, options.key_file, existing);
   if (!admin) return context.fail(admin.error());
+  forget_signed_document(options.key_file);
   context.out << trust::make_secret(admin->public_key(), rng) << "\n";
   return ExitCode::done;
 }
@@ -225,8 +227,8 @@ ExitCode set_join_policy(const Context& context, const SecretOptions& options) {
     return context.fail("this would disconnect " + labels_of(keyless) +
                         " (Weave or an older Weft). Use --force to accept that");
   }
-  signer.document().join_policy =
-      trust::parse_join_policy(options.join_policy).value_or(signer.document().join_policy);
+  signer.choose_join_policy(
+      trust::parse_join_policy(options.join_policy).value_or(signer.document().join_policy));
   if (auto done = signer.hand_over(); !done) return context.fail(done.error());
   if (cuts_off) context.err << "Disconnected: " << labels_of(keyless) << ".\n";
   print_newcomers(context, *before);

@@ -73,6 +73,10 @@ std::string Membership::trouble() const {
   return "";
 }
 
+const trust::MembershipDocument& Membership::document() const {
+  return node().members().document();
+}
+
 Result<trust::MembershipDocument> Membership::draft() const {
   if (node().members().document().secrets.empty()) {
     return Error{.code = Errc::refused,

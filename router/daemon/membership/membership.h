@@ -40,6 +40,7 @@ class Membership {
   // Why a peer that we were told to connect to does not let us in; empty: they do.
   std::string trouble() const;
 
+  const trust::MembershipDocument& document() const;
   // See trust::Members::draft.
   Result<trust::MembershipDocument> draft() const;
   // The next roster, without hosts that have left.

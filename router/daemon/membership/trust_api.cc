@@ -56,6 +56,7 @@ void TrustApi::answer(const Exchange& exchange) const {
   static constexpr std::array kRoutes{Route{"GET /trust", &TrustApi::serve_status},
                                       Route{"GET /trust/draft", &TrustApi::serve_draft},
                                       Route{"GET /trust/roster", &TrustApi::serve_roster},
+                                      Route{"GET /trust/charter", &TrustApi::serve_document},
                                       Route{"PUT /trust/charter", &TrustApi::take_document},
                                       Route{"DELETE /trust/undone", &TrustApi::forget_undone},
                                       Route{"POST /trust/forgotten-keys", &TrustApi::forget_keys},
@@ -115,6 +116,12 @@ void TrustApi::serve_status(const Exchange& exchange) const {
                        {"missingOptions", membership_.missing_options()},
                        {"trouble", printable(membership_.trouble())}};
   exchange->reply(json_reply(dump_json(body, 4) + "\n"));
+}
+
+void TrustApi::serve_document(const Exchange& exchange) const {
+  const trust::MembershipDocument& document = membership_.document();
+  if (document.admin == crypto::HostKey{}) return exchange->reply(not_found_reply());
+  exchange->reply(binary_reply(trust::write(document)));
 }
 
 void TrustApi::serve_draft(const Exchange& exchange) const {

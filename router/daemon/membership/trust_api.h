@@ -28,6 +28,7 @@ class TrustApi {
   void answer(const Exchange& exchange) const;
   void serve_status(const Exchange& exchange) const;
   void serve_roster(const Exchange& exchange) const;
+  void serve_document(const Exchange& exchange) const;
   void serve_draft(const Exchange& exchange) const;
   void take_document(const Exchange& exchange) const;
   void forget_keys(const Exchange& exchange) const;

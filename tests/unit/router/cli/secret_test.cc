@@ -88,6 +88,18 @@ TEST_CASE("cli secret change: the first makes the key, and only the secret is pr
   CHECK_FALSE(has(bench.run({"change"}).err, "admin key"));
 }
 
+TEST_CASE("cli secret: a draft that weakens the signed join policy is not signed") {
+  Bench bench;
+  bench.draft({}, {"old"});
+  bench.api.on("PUT /trust/charter", 204);
+  bench.api.on("GET /trust", 200, progress("2"));
+  CHECK(bench.run({"join-policy", "invited"}).code == 0);
+  CHECK(has(bench.run({"change"}).err, "nothing was signed"));
+  CHECK(std::ranges::count(bench.api.requests(), "PUT /trust/charter") == 1);
+  CHECK(bench.run({"join-policy", "weave"}).code == 0);
+  CHECK(bench.run({"change"}).code == 0);
+}
+
 TEST_CASE("cli secret: whoever was overtaken by another admin is told, and given no secret") {
   Bench bench;
   const auto admin = make_admin_key(bench.key_file);
@@ -96,7 +108,7 @@ TEST_CASE("cli secret: whoever was overtaken by another admin is told, and given
   bench.api.on("DELETE /trust/undone", 204);
   bench.api.on("GET /trust", 200, kUndone + progress("2").substr(1));
   for (const auto& words :
-       {std::vector<std::string>{"change"}, {"finish"}, {"join-policy", "secret"}}) {
+       {std::vector<std::string>{"change"}, {"finish"}, {"join-policy", "weave"}}) {
     const Ran ran = bench.run(words);
     CHECK(ran.code == 1);
     CHECK(ran.out.empty());
