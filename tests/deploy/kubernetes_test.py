@@ -285,7 +285,8 @@ class Rights(unittest.TestCase):
                 "privileged": False, "allowPrivilegeEscalation": False,
                 "readOnlyRootFilesystem": True,
                 "capabilities": {"drop": ["ALL"],
-                                 "add": ["NET_ADMIN", "NET_RAW", "SYS_ADMIN", "DAC_OVERRIDE"]}})
+                                 "add": ["NET_ADMIN", "NET_RAW", "NET_BIND_SERVICE", "SYS_ADMIN",
+                                         "DAC_OVERRIDE", "SETUID", "SETGID", "KILL"]}})
             self.assertEqual(spec["securityContext"],
                              {"seccompProfile": {"type": "RuntimeDefault"}})
             self.assertFalse({"hostPID", "hostIPC", "initContainers"} & set(spec))
@@ -293,7 +294,7 @@ class Rights(unittest.TestCase):
     def test_weave_npc_may_do_less(self):
         _, npc = pod()["containers"]
         self.assertEqual(npc["securityContext"]["capabilities"],
-                         {"drop": ["ALL"], "add": ["NET_ADMIN", "NET_RAW"]})
+                         {"drop": ["ALL"], "add": ["NET_ADMIN", "NET_RAW", "SETUID", "SETGID"]})
         self.assertEqual({m["name"] for m in npc["volumeMounts"]},
                          {"weavedb", "xtables-lock", "tmp"})
 

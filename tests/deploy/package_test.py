@@ -47,7 +47,7 @@ class Package(unittest.TestCase):
             "/usr/sbin/weaver", "/usr/sbin/weave-npc", "/usr/bin/weave", "/usr/lib/cni/weave-net",
             "/usr/lib/cni/weave-ipam", "/usr/lib/netavark/weave",
             "/lib/systemd/system/weaver.service",
-            "/usr/lib/tmpfiles.d/weft.conf",
+            "/usr/lib/sysusers.d/weft.conf", "/usr/lib/tmpfiles.d/weft.conf",
             "/usr/share/weft/weaver.conf", "/usr/share/man/man8/weaver.8.gz",
             "/usr/share/man/man1/weave.1.gz", "/usr/share/man/man8/weave-cni.8.gz",
             "/usr/share/man/man8/weave-net.8.gz", "/usr/share/man/man5/weaver.conf.5.gz",
@@ -221,9 +221,8 @@ class UnderSystemd(unittest.TestCase):
         pid = self.wait_serving()
         self.assertIn("via tap", self.host.run("weave", "status"))
         limits = self.host.sh(f"grep -E '^(CapEff|Seccomp|NoNewPrivs):' /proc/{pid}/status")
-        # CAP_DAC_OVERRIDE, CAP_NET_BIND_SERVICE, CAP_NET_ADMIN, CAP_NET_RAW, CAP_SYS_PTRACE and
-        # CAP_SYS_ADMIN, and a filter of calls.
-        capabilities = 1 << 1 | 1 << 10 | 1 << 12 | 1 << 13 | 1 << 19 | 1 << 21
+        # CAP_NET_BIND_SERVICE, CAP_NET_ADMIN and CAP_NET_RAW, and a filter of calls.
+        capabilities = 1 << 10 | 1 << 12 | 1 << 13
         self.assertEqual(limits.split(), ["CapEff:", f"{capabilities:016x}", "NoNewPrivs:", "1",
                                           "Seccomp:", "2"])
 

@@ -265,6 +265,7 @@ class Install(unittest.TestCase):
                 "usr/local/bin/weaver", "usr/local/bin/weave", "opt/cni/bin/weave-net",
                 "opt/cni/bin/weave-ipam", "usr/local/lib/netavark/weave",
                 "usr/local/lib/systemd/system/weaver.service",
+                "usr/local/lib/sysusers.d/weft.conf",
                 "usr/local/lib/tmpfiles.d/weft.conf", "usr/local/share/man/man8/weaver.8",
                 "usr/local/share/man/man8/weave-net.8", "usr/local/share/man/man5/weaver.conf.5",
                 "usr/local/share/man/man1/weave.1",

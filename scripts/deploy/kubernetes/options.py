@@ -140,6 +140,9 @@ OPTIONS = [
     Option("resources", {"requests": {"cpu": "50m", "memory": "64Mi"}}, TABLE,
            "Resources of the weave container. Avoid memory limits: an OOM kill interrupts the "
            "node's network."),
+    Option("user", "", TEXT,
+           "User of weaver and weave-npc after startup, by default `weft`. `root` turns privilege "
+           "separation off."),
     Option("seccompProfile", {"type": "RuntimeDefault"}, TEXTS, "Pod seccomp profile."),
     Option("seLinuxOptions", {}, TEXTS,
            "Container SELinux options, such as `type: spc_t` if SELinux blocks the host "

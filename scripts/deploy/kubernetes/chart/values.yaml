@@ -133,6 +133,9 @@ resources:
   requests:
     cpu: "50m"
     memory: "64Mi"
+# User of weaver and weave-npc after startup, by default `weft`. `root` turns privilege separation
+# off.
+user: ""
 # Pod seccomp profile.
 seccompProfile:
   type: RuntimeDefault

@@ -156,6 +156,10 @@ spec:
               value: {{ $.Values.trust.door }}
 {{- end }}
 {{- end }}
+{{- with $.Values.user }}
+            - name: WEFT_USER
+              value: {{ . | quote }}
+{{- end }}
 {{- with $.Values.mtu }}
             - name: WEAVE_MTU
               value: {{ . | quote }}
@@ -239,14 +243,15 @@ spec:
           # NET_ADMIN: create the bridge, veths, TAP device and firewall rules. NET_RAW: capture
           # packets if there is no TAP device. SYS_ADMIN: enter pod network namespaces to see which
           # addresses are in use. DAC_OVERRIDE: write to host directories that root does not own, as
-          # with Kubespray.
+          # with Kubespray. SETUID, SETGID and KILL: run weaver as another user, who keeps only the
+          # NET_ capabilities, and stop it.
           securityContext:
             privileged: false
             allowPrivilegeEscalation: false
             readOnlyRootFilesystem: true
             capabilities:
               drop: [ALL]
-              add: [NET_ADMIN, NET_RAW, SYS_ADMIN, DAC_OVERRIDE]
+              add: [NET_ADMIN, NET_RAW, NET_BIND_SERVICE, SYS_ADMIN, DAC_OVERRIDE, SETUID, SETGID, KILL]
 {{- with $.Values.seLinuxOptions }}
             seLinuxOptions:
 {{ toYaml . | indent 14 }}
@@ -305,6 +310,10 @@ spec:
             - name: WEFT_NPC_ESTABLISHED
               value: {{ $.Values.policy.established }}
 {{- end }}
+{{- with $.Values.user }}
+            - name: WEFT_USER
+              value: {{ . | quote }}
+{{- end }}
 {{- if ne $.Values.policy.ownNode "allow" }}
             - name: WEFT_NPC_OWN_NODE
               value: {{ $.Values.policy.ownNode }}
@@ -331,7 +340,8 @@ spec:
             capabilities:
               drop: [ALL]
               # iptables needs NET_RAW to list rules with ipsets, such as those that Weave left.
-              add: [NET_ADMIN, NET_RAW]
+              # SETUID and SETGID: change to an unprivileged user.
+              add: [NET_ADMIN, NET_RAW, SETUID, SETGID]
 {{- with $.Values.seLinuxOptions }}
             seLinuxOptions:
 {{ toYaml . | indent 14 }}
