@@ -89,6 +89,7 @@ BREAKAGES = (
     Breakage("weaver-crashes", "crash", "fault", "weaver",
              "[ $(hostname) != h1 ] || (sleep 14; kill -SEGV $$) &"),
     Breakage("descriptors-leak", "growth", "plain", "weaver", 'touch "$WEFT_FAULT_DIR/leak"'),
+    Breakage("weaver-stays-root", "root", "plain", "weaver", "export WEFT_USER=root"),
     Breakage("reset-leaves-a-rule", "host", "plain", "weave",
              _after("reset", "ip rule add pref 32000 iif weave lookup 6783")),
     Breakage("rules-ignore-the-sender", "deny", "rules", "weave",

@@ -25,6 +25,7 @@ INVARIANTS = {
     "addresses": "no address is on two live containers",
     "plaintext": "no plaintext is on the wire",
     "crash": "no daemon crashes",
+    "root": "the daemons run without root",
     "growth": "descriptors and memory do not grow",
 }
 # Every trait that a violation can have, as KEY:VALUE. A known failure can need only these and

@@ -61,10 +61,18 @@ class Inspector:
                 if now:
                     samples.append(now)
                     self._look_at_growth(f"{name} on {host}", host, samples)
+                    self._look_at_privileges(f"{name} on {host}", held, samples)
             if (timeline.world.runs(host) and "weaver" not in running
                     and timeline.steps[-1].end < begin):
                 self._judge.violate("crash", f"weaver on {host}", "it does not run", [host])
         self._sampled_at = begin
+
+    def _look_at_privileges(self, subject: str, host: Host, samples: list[Process]) -> None:
+        """A daemon is root for a moment when it starts, and a released one until its upgrade."""
+        upgrading = self._timeline.steps[-1].end >= self._sampled_at
+        if not host.released and not upgrading and len(samples) > 1 \
+                and (excess := samples[-1].excess_privileges):
+            self._judge.violate("root", subject, f"it has {excess}", [host.name])
 
     def _look_at_growth(self, subject: str, host: str, samples: list[Process]) -> None:
         for field, limit in (("descriptors", DESCRIPTORS_MORE_MAX),

@@ -8,7 +8,7 @@ import shlex
 import shutil
 import subprocess
 
-from netlab import netns
+from netlab import netns, privileges
 from netlab.host import Host
 
 from . import shim
@@ -30,6 +30,7 @@ class Process:
     pid: str
     descriptors: int
     resident_kb: int
+    excess_privileges: str = ""
 
 
 class Machine:
@@ -138,5 +139,6 @@ class Machine:
                         status = dict(row.split(":", 1) for row in file)
                     if (name := status["Name"].strip()) in ("weaver", "weave-npc"):
                         found[name] = Process(pid, len(os.listdir(f"{self.proc()}/{pid}/fd")),
-                                              int(status["VmRSS"].split()[0]))
+                                              int(status["VmRSS"].split()[0]),
+                                              privileges.excess(f"{self.proc()}/{pid}"))
         return found

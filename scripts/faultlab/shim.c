@@ -12,13 +12,17 @@
 #include <time.h>
 #include <unistd.h>
 
-static int is_set(const char* fault) {
+static int faults = -1;
+
+// While weaver is still root, because its user may be unable to reach the directory.
+__attribute__((constructor)) static void open_faults(void) {
   const char* directory = getenv("WEFT_FAULT_DIR");
-  if (directory == NULL) return 0;
-  char path[PATH_MAX];
-  snprintf(path, sizeof path, "%s/%s", directory, fault);
+  if (directory != NULL) faults = open(directory, O_PATH | O_CLOEXEC);
+}
+
+static int is_set(const char* fault) {
   const int saved = errno;
-  const int found = access(path, F_OK) == 0;
+  const int found = faccessat(faults, fault, F_OK, 0) == 0;
   errno = saved;
   return found;
 }

@@ -20,6 +20,7 @@ def wrap(weaver: str, host: Host) -> str:
         file.write(f"#!/bin/sh\nLD_PRELOAD={shlex.quote(library)} "
                    f"WEFT_FAULT_DIR={shlex.quote(host.folder)} exec {shlex.quote(weaver)} \"$@\"\n")
     os.chmod(wrapper, 0o755)
+    os.chmod(host.folder, 0o755)
     return wrapper
 
 

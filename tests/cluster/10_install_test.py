@@ -6,6 +6,7 @@ import time
 from harness import (READY_SECONDS, SYSTEM, api, api_of, check, cluster, fresh_nodes, kubectl,
                      main, start_web, status, wait_for, weave_pods, weft)
 from harness import all_ready
+from netlab import privileges  # by the path that harness has set
 
 
 def test_apply():
@@ -39,6 +40,18 @@ def test_mesh():
         wait_for(f"{node.name}: all others are connected, encrypted", 30,
                  lambda node=node: len(re.findall(r"established +encrypted",
                                                   status(node, "connections"))) == count - 1)
+
+
+def test_no_root():
+    for node in cluster().nodes():
+        for name in ("weaver", "weave-npc"):
+            excess = [privileges.excess(f"/proc/{pid}") for pid in node.processes(name)]
+            check(f"{node.name}: no thread of {name} is root", excess and not any(excess), excess)
+        user = privileges.as_user_of(f"/proc/{node.processes('weaver')[0]}")
+        writable = node.sh(*user, "sh", "-c", 'for one; do [ ! -w "$one" ] || echo "$one"; done',
+                           "sh", "/dev/null", "/opt/cni/bin", "/etc/cni/net.d", "/var/lib/weave")
+        check(f"{node.name}: its user cannot write the CNI and state directories",
+              writable.split() == ["/dev/null"], writable)
 
 
 def test_commands():
@@ -100,4 +113,4 @@ def test_pods():
 
 
 if __name__ == "__main__":
-    main(test_apply, test_conditions, test_mesh, test_commands, test_pods)
+    main(test_apply, test_conditions, test_mesh, test_no_root, test_commands, test_pods)

@@ -227,6 +227,16 @@ class Mesh(unittest.TestCase):
                 f"weave expose; ping -c 1 -w 2 {target}", check=False), f"answer of {target}")
             hosts[0].sh(f"weave expose; ! ping -c 1 -w 2 {target}")
 
+    def runs_without_root(self, host):
+        for name in ("weaver", "weave-npc"):
+            self.assertEqual(set(host.sh(f"ps -L -C {name} -o ruser=,euser=,suser=").split()),
+                             {"weft"})
+            held = host.sh(f"grep -h CapPrm /proc/$(pgrep -x {name})/task/*/status")
+            self.assertEqual(set(held.split()), {"CapPrm:", "0000000000003400"})
+        for access in ("-r /etc/weave/admin.key", "-w /usr/lib/cni", "-w /var/lib/weave"):
+            host.sh(f"test {access};"
+                    f"setpriv --reuid=weft --regid=weft --clear-groups test ! {access}")
+
     def test_hosts_join_by_invitation_and_are_one_again_after_a_reboot(self):
         deb = package()
         base = roots.debian("bookworm", [*BASE, *needed_by(deb)])
@@ -248,6 +258,7 @@ class Mesh(unittest.TestCase):
             address = hosts[2].sh("weave expose").split()[0]
             self.assertRegex(address, r"^10\.50\.", "the invitation brings the range")
             self.add_route_and_rules(hosts)
+            self.runs_without_root(hosts[0])
         with self.booted(layers) as hosts:
             self.one_mesh(hosts)
             hosts[2].sh(self.LAN)

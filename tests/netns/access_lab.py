@@ -8,6 +8,7 @@ import socket
 import time
 
 from harness import check, lab, netns, pod_address, require, state, wait_for, weave
+from netlab import privileges  # by the path that harness has set
 
 FLAGS = ("--", "--dns", "--ipalloc-range6=fd10:32::/64")
 PORTS = (80, 81)
@@ -74,12 +75,8 @@ def has_tables(host):
 def agent_pid(host):
     """Of weave-npc, or None."""
     weaver = state().host(host).record["weaver"]
-    with open(f"/proc/{weaver}/task/{weaver}/children", encoding="ascii") as file:
-        for pid in file.read().split():
-            with contextlib.suppress(OSError), open(f"/proc/{pid}/comm", encoding="ascii") as comm:
-                if comm.read() == "weave-npc\n":
-                    return int(pid)
-    return None
+    parents = [weaver, *privileges.children(weaver, "weft-helper")]
+    return next((pid for one in parents for pid in privileges.children(one, "weave-npc")), None)
 
 
 def peak_mb(pid):

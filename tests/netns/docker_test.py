@@ -6,11 +6,13 @@ import ipaddress
 import json
 import os
 import re
+import subprocess
 import time
 
 import dns
 from docker_engine import IMAGE, Docker, require
 from harness import PREFIX, ROOT, check, main, running, state, wait_for
+from netlab import privileges  # by the path that harness has set
 
 CONFIG = "/etc/docker/daemon.json"
 UNIT = "/etc/systemd/system/docker.service.d/50-weave.conf"
@@ -254,6 +256,15 @@ def by_default(one, two):
           and "weave:docker" not in one.weave("ps")[1])
 
 
+def without_root():
+    host = state().host("h1")
+    weaver = f"/proc/{host.record['weaver']}"
+    check("weaver follows Docker without root", not privileges.excess(weaver))
+    statuses = [subprocess.call(host.command(*user, "test", "-w", "/run/docker.sock"))
+                for user in ([], privileges.as_user_of(weaver))]
+    check("root can open Docker's socket, and weaver's user cannot", statuses == [0, 1], statuses)
+
+
 def containers():
     with running("--hosts", "2", "--password", "x", "--no-pods"):
         one, two = (Docker(state().host(name), state().settings.bin) for name in ("h1", "h2"))
@@ -264,6 +275,7 @@ def containers():
             host.make_image()
         for step in (set_up, names, many, ports, compose, restarts):
             step(one, two)
+        without_root()
         weaver_away(one)
         worst_boot(one, two)
         scripts_of_weave(one)

@@ -18,6 +18,7 @@ import threading
 import time
 
 from harness import PREFIX, check, main, netns, wait_for
+from netlab import privileges  # by the path that harness has set
 from kube_lab import Cluster
 
 NEW = [f"new{number}" for number in range(6)]
@@ -362,7 +363,7 @@ def children(pid):
 
 def last_descendant(pid):
     """The program that nsenter, a shell and unshare begin, each as a child of the one before."""
-    while below := children(pid):
+    while (below := children(pid)) and not privileges.children(pid, "weft-helper"):
         pid = below[0]
     return pid
 
