@@ -87,6 +87,8 @@ std::optional<Cipher> parse_cipher(std::uint8_t number) {
 
 std::string_view to_string(AeadProvider provider) {
   switch (provider) {
+    case AeadProvider::ipsec_mb_vaes:
+      return "ipsec-mb-vaes";
     case AeadProvider::ipsec_mb:
       return "ipsec-mb";
     case AeadProvider::openssl:
@@ -100,6 +102,8 @@ std::string_view to_string(AeadProvider provider) {
 std::unique_ptr<PacketAead> make_packet_aead(Cipher cipher, AeadProvider provider,
                                              const Secret<32>& key) {
   switch (provider) {
+    case AeadProvider::ipsec_mb_vaes:
+      return make_ipsec_mb_vaes_aead(cipher, key);
     case AeadProvider::ipsec_mb:
       return make_ipsec_mb_aead(cipher, key);
     case AeadProvider::openssl:
@@ -142,18 +146,25 @@ bool providers_agree(const PacketAead& one, const PacketAead& other) {
 std::vector<AeadChoice> usable_aeads() {
   std::vector<AeadChoice> usable;
   for (const Cipher cipher : {Cipher::aes_256_gcm, Cipher::chacha20_poly1305}) {
-    std::vector<AeadChoice> good;
-    std::vector<std::unique_ptr<PacketAead>> made;
-    for (const AeadProvider provider :
-         {AeadProvider::ipsec_mb, AeadProvider::openssl, AeadProvider::sodium}) {
+    const Secret<32> key = secret_of(Bytes(32, Byte{0x5a}));
+    const auto reference = make_sodium_aead(cipher, key);
+    for (const AeadProvider provider : {AeadProvider::ipsec_mb_vaes, AeadProvider::ipsec_mb,
+                                        AeadProvider::openssl, AeadProvider::sodium}) {
       if (!aead_self_test({cipher, provider})) continue;
-      good.push_back({cipher, provider});
-      made.push_back(make_packet_aead(cipher, provider, secret_of(Bytes(32, Byte{0x5a}))));
+      if (reference && !providers_agree(*make_packet_aead(cipher, provider, key), *reference))
+        continue;
+      usable.push_back({cipher, provider});
+      break;
     }
-    const bool agree = made.size() < 2 || providers_agree(*made[0], *made[1]);
-    if (!good.empty() && agree) usable.push_back(good.front());
   }
   return usable;
+}
+
+std::string describe(AeadChoice choice) {
+  const bool is_ipsec_mb =
+      choice.provider == AeadProvider::ipsec_mb || choice.provider == AeadProvider::ipsec_mb_vaes;
+  return std::string(to_string(choice.cipher)) + " (" + std::string(to_string(choice.provider)) +
+         (is_ipsec_mb ? " " + ipsec_mb_version() : "") + ")";
 }
 
 }  // namespace weft::crypto

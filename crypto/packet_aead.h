@@ -9,6 +9,7 @@
 #include <cstdint>
 #include <memory>
 #include <optional>
+#include <string>
 #include <string_view>
 #include <vector>
 
@@ -22,7 +23,7 @@ enum class Cipher : std::uint8_t { aes_256_gcm = 1, chacha20_poly1305 = 2 };
 std::string_view to_string(Cipher cipher);
 std::optional<Cipher> parse_cipher(std::uint8_t number);
 
-enum class AeadProvider : std::uint8_t { ipsec_mb, openssl, sodium };
+enum class AeadProvider : std::uint8_t { ipsec_mb_vaes, ipsec_mb, openssl, sodium };
 std::string_view to_string(AeadProvider provider);
 
 inline constexpr std::size_t kAeadTagSize = 16;
@@ -61,10 +62,12 @@ struct AeadChoice {
   friend bool operator==(const AeadChoice&, const AeadChoice&) = default;
 };
 
+// For the log: "aes-256-gcm (ipsec-mb-vaes 2.0.0)".
+std::string describe(AeadChoice choice);
+
 // The ciphers of this machine, each with its best provider, fastest first. Every entry has passed
-// its known-answer test and agrees with the other provider, if this machine can run both; a cipher
-// whose providers disagree is left out. These tests take microseconds. Never empty: libsodium's
-// ChaCha20-Poly1305 runs everywhere.
+// its known-answer test and agrees with libsodium, if this machine can run both. Never empty:
+// libsodium's ChaCha20-Poly1305 runs everywhere.
 std::vector<AeadChoice> usable_aeads();
 
 // Whether two providers of one cipher, with the same key, seal texts of many lengths to the same

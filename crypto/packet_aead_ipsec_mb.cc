@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// AEAD provider with intel-ipsec-mb's direct calls. One manager per process serves only as a table
-// of functions. It holds no state of a call, so all workers share it.
+// AEAD provider with intel-ipsec-mb's direct calls.
 #include <array>
 #include <cstring>
 
@@ -8,29 +7,10 @@
 #include <sodium.h>
 
 #include "crypto/internal/aead_makers.h"
+#include "crypto/internal/ipsec_mb_library.h"
 
 namespace weft::crypto {
 namespace {
-
-struct FreeManager {
-  void operator()(IMB_MGR* manager) const { free_mb_mgr(manager); }
-};
-
-// Null if the processor lacks AES-NI and PCLMULQDQ: without them the library is no faster than
-// libsodium, and its emulation is less tested.
-IMB_MGR* manager() {
-  static const std::unique_ptr<IMB_MGR, FreeManager> kManager = [] {
-    std::unique_ptr<IMB_MGR, FreeManager> made(alloc_mb_mgr(0));
-    if (!made) return made;
-    IMB_ARCH arch = IMB_ARCH_NONE;
-    init_mb_mgr_auto(made.get(), &arch);
-    constexpr std::uint64_t kNeeded = IMB_FEATURE_AESNI | IMB_FEATURE_PCLMULQDQ;
-    bool able = arch >= IMB_ARCH_SSE && (made->features & kNeeded) == kNeeded;
-    if (!able || imb_get_errno(made.get()) != 0) made.reset();
-    return made;
-  }();
-  return kManager.get();
-}
 
 // In constant time, as sodium_memcmp, whose byte after byte takes a seventh of what the cipher
 // takes.
@@ -49,14 +29,16 @@ const std::uint8_t* bytes(ByteView view) {
 
 class Gcm final : public PacketAead {
  public:
-  explicit Gcm(const Secret<32>& key) { IMB_AES256_GCM_PRE(manager(), key.reveal().data(), &key_); }
+  Gcm(const GcmFunctions& functions, const Secret<32>& key) : functions_(functions) {
+    functions_.expand_key(key.reveal().data(), &key_.expanded);
+  }
   ~Gcm() override { sodium_memzero(&key_, sizeof key_); }
 
   using PacketAead::seal;
   void seal(const AeadNonce& nonce, ByteView aad, ByteView text, ByteSpan box) const override {
     gcm_context_data context{};
     auto* out = reinterpret_cast<std::uint8_t*>(box.data());
-    IMB_AES256_GCM_ENC(manager(), &key_, &context, out, bytes(text), text.size(), bytes(nonce),
+    functions_.encrypt(&key_.expanded, &context, out, bytes(text), text.size(), bytes(nonce),
                        bytes(aad), aad.size(), out + text.size(), kAeadTagSize);
   }
 
@@ -66,13 +48,19 @@ class Gcm final : public PacketAead {
     std::array<std::uint8_t, kAeadTagSize> tag{};
     auto* text = reinterpret_cast<std::uint8_t*>(box.data());
     std::size_t size = box.size() - kAeadTagSize;
-    IMB_AES256_GCM_DEC(manager(), &key_, &context, text, text, size, bytes(nonce), bytes(aad),
+    functions_.decrypt(&key_.expanded, &context, text, text, size, bytes(nonce), bytes(aad),
                        aad.size(), tag.data(), tag.size());
     return same_tag(tag.data(), text + size);
   }
 
  private:
-  alignas(64) gcm_key_data key_{};
+  // It has 1,008 bytes in version 1.3 and 1,264 in 2.0, whichever header this is compiled with.
+  union alignas(64) Key {
+    std::array<std::uint8_t, 1536> room;
+    gcm_key_data expanded;
+  };
+  GcmFunctions functions_;
+  Key key_{};
 };
 
 class ChaChaPoly final : public PacketAead {
@@ -87,9 +75,9 @@ class ChaChaPoly final : public PacketAead {
   void seal(const AeadNonce& nonce, ByteView aad, ByteView text, ByteSpan box) const override {
     auto* out = reinterpret_cast<std::uint8_t*>(box.data());
     begin(nonce, aad);
-    IMB_CHACHA20_POLY1305_ENC_UPDATE(manager(), key_.data(), &context_, out, bytes(text),
+    IMB_CHACHA20_POLY1305_ENC_UPDATE(manager_, key_.data(), &context_, out, bytes(text),
                                      text.size());
-    IMB_CHACHA20_POLY1305_ENC_FINALIZE(manager(), &context_, out + text.size(), kAeadTagSize);
+    IMB_CHACHA20_POLY1305_ENC_FINALIZE(manager_, &context_, out + text.size(), kAeadTagSize);
   }
 
   bool open(const AeadNonce& nonce, ByteView aad, ByteSpan box) const override {
@@ -98,17 +86,18 @@ class ChaChaPoly final : public PacketAead {
     auto* text = reinterpret_cast<std::uint8_t*>(box.data());
     const std::size_t size = box.size() - kAeadTagSize;
     begin(nonce, aad);
-    IMB_CHACHA20_POLY1305_DEC_UPDATE(manager(), key_.data(), &context_, text, text, size);
-    IMB_CHACHA20_POLY1305_DEC_FINALIZE(manager(), &context_, tag.data(), tag.size());
+    IMB_CHACHA20_POLY1305_DEC_UPDATE(manager_, key_.data(), &context_, text, text, size);
+    IMB_CHACHA20_POLY1305_DEC_FINALIZE(manager_, &context_, tag.data(), tag.size());
     return same_tag(tag.data(), text + size);
   }
 
  private:
   void begin(const AeadNonce& nonce, ByteView aad) const {
-    IMB_CHACHA20_POLY1305_INIT(manager(), key_.data(), &context_, bytes(nonce), bytes(aad),
+    IMB_CHACHA20_POLY1305_INIT(manager_, key_.data(), &context_, bytes(nonce), bytes(aad),
                                aad.size());
   }
 
+  const IMB_MGR* manager_ = ipsec_mb_library()->manager;
   std::array<std::uint8_t, 32> key_{};
   // It holds a packet's key stream and Poly1305 key, so it is not left on the stack.
   mutable chacha20_poly1305_context_data context_{};
@@ -117,14 +106,25 @@ class ChaChaPoly final : public PacketAead {
 }  // namespace
 
 std::unique_ptr<PacketAead> make_ipsec_mb_aead(Cipher cipher, const Secret<32>& key) {
-  if (manager() == nullptr) return nullptr;
+  const IpsecMbLibrary* library = ipsec_mb_library();
+  if (library == nullptr) return nullptr;
   switch (cipher) {
     case Cipher::aes_256_gcm:
-      return std::make_unique<Gcm>(key);
+      return std::make_unique<Gcm>(library->gcm, key);
     case Cipher::chacha20_poly1305:
       return std::make_unique<ChaChaPoly>(key);
   }
   return nullptr;
+}
+
+std::unique_ptr<PacketAead> make_ipsec_mb_vaes_aead(Cipher cipher, const Secret<32>& key) {
+  const IpsecMbLibrary* library = ipsec_mb_library();
+  if (library == nullptr || !library->vaes_gcm || cipher != Cipher::aes_256_gcm) return nullptr;
+  return std::make_unique<Gcm>(*library->vaes_gcm, key);
+}
+
+std::string ipsec_mb_version() {
+  return ipsec_mb_library() == nullptr ? "" : ipsec_mb_library()->version;
 }
 
 }  // namespace weft::crypto

@@ -8,4 +8,12 @@ std::unique_ptr<PacketAead> make_ipsec_mb_aead(Cipher, const Secret<32>&) {
   return nullptr;
 }
 
+std::unique_ptr<PacketAead> make_ipsec_mb_vaes_aead(Cipher, const Secret<32>&) {
+  return nullptr;
+}
+
+std::string ipsec_mb_version() {
+  return "";
+}
+
 }  // namespace weft::crypto

@@ -264,6 +264,8 @@ Result<void, Failure> Daemon::start_packets() {
        .traces = options_.packet_debug},
       std::move(*edges_.tap), std::move(edges_.sockets));
   // The workers take all frames, whether or not swift is among the overlays.
+  for (const crypto::AeadChoice choice : allowed_aeads(options_))
+    log(LogLevel::info, "swift", "cipher " + crypto::describe(choice));
   dataplane_->enable_swift({.aeads = allowed_aeads(options_),
                             .stream_ports = packets_->workers()->ports(),
                             .mtu_ceiling = network_.underlay_mtu(families()),

@@ -28,7 +28,7 @@ def debian(release: str, extra_packages: Iterable[str] = ()) -> str:
         # Half a root never counts, so dpkg need not wait for the disk after each file.
         return made(release, lambda root: _run(
             "env", "DPKG_FORCE=unsafe-io", "debootstrap", "--variant=minbase", release, root,
-            _mirror()))
+            mirror()))
     packages = sorted(set(extra_packages))
     base = debian(release)
     digest = hashlib.sha256(" ".join(packages).encode()).hexdigest()[:12]
@@ -74,7 +74,7 @@ def layer(root: str, proc: bool = True) -> Iterator[str]:
         os.close(held)
 
 
-def _mirror() -> str:
+def mirror() -> str:
     """Where this machine has its own packages from."""
     for path in ("/etc/apt/sources.list.d/debian.sources", "/etc/apt/sources.list"):
         with contextlib.suppress(OSError), open(path, encoding="utf-8") as file:

@@ -73,14 +73,18 @@ TEST_CASE("packet aead: start: something is usable, each cipher once, and it pas
 TEST_CASE("packet aead: providers: they agree on every size and open each other's boxes") {
   SeededRng rng(3);
   Cipher cipher = Cipher::aes_256_gcm;
+  AeadProvider provider = AeadProvider::ipsec_mb;
   SUBCASE("AES-256-GCM") {}
+  SUBCASE("AES-256-GCM with VAES") {
+    provider = AeadProvider::ipsec_mb_vaes;
+  }
   SUBCASE("ChaCha20-Poly1305") {
     cipher = Cipher::chacha20_poly1305;
   }
   // Vectorized code has a case for nearly each remainder.
   for (unsigned size = 0; size <= 9000; size += size < 2100 ? 1 : 69) {
     Secret<32> key = random_key(rng);
-    auto one = make_packet_aead(cipher, AeadProvider::ipsec_mb, key);
+    auto one = make_packet_aead(cipher, provider, key);
     auto other = make_packet_aead(cipher, AeadProvider::sodium, key);
     if (!one || !other) {
       MESSAGE("skipped: this processor lacks one of the providers");
