@@ -20,6 +20,7 @@ inline constexpr std::uint8_t kHealthTag = 3;       // router/health/health_wire
 inline constexpr std::uint8_t kDeparturesTag = 4;   // likewise
 inline constexpr std::uint8_t kRulesSyntaxTag = 5;  // router/rules/rule_set.h
 inline constexpr std::uint8_t kLanTag = 6;          // router/peer/lan_addresses.h
+inline constexpr std::uint8_t kStationsTag = 7;     // router/rules/inventory.h
 constexpr std::uint8_t applied_tag(ConfigKind kind) {
   return static_cast<std::uint8_t>(128 + static_cast<std::uint8_t>(kind));
 }

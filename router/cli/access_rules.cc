@@ -39,17 +39,33 @@ Result<std::string, Failure> read_rules_file(const std::string& path) {
 
 // Nicknames prove nothing, so the signed rules have the peer names that they mean now.
 void bind_hosts(const ConfigState& state, rules::RuleSet& set) {
-  for (const rules::Rule& rule : set.file.rules) {
-    for (const auto* parties : {&rule.sources, &rule.targets}) {
-      for (const rules::Party& party : *parties) {
-        if (party.host.empty() || set.hosts.contains(party.host)) continue;
-        if (!set.tag(party.host).empty()) continue;
-        const auto host = state.find_host(party.host);
-        set.hosts[party.host] = host ? host->name : PeerName();
-        if (!host) set.file.wrong.push_back({rule.line, host.error().text});
-      }
-    }
+  for (const auto& [word, line] : set.file.host_words()) {
+    if (!set.tag(word).empty()) continue;
+    const auto host = state.find_host(word);
+    set.hosts[word] = host ? host->name : PeerName();
+    if (!host) set.file.wrong.push_back({line, host.error().text});
   }
+}
+
+bool is_cluster_node(const HostProgress& host) {
+  return host.online && host.applied.problem == rules::kInCluster;
+}
+
+// Any member could pose as a host that cannot enforce rules, so only --force adds to these.
+std::set<PeerName> exempt_hosts(const ConfigState& state, bool force) {
+  const std::set<PeerName> before = rules::parse_rule_set(state.document.text).exempt;
+  std::set<PeerName> out;
+  for (const HostProgress& host : state.hosts) {
+    const bool enforces = host.online && host.supported && !is_cluster_node(host);
+    if (!enforces && (before.contains(host.name) || (force && host.online))) out.insert(host.name);
+  }
+  return out;
+}
+
+std::string nodes_not_exempt(const ConfigState& state, const rules::RuleSet& set) {
+  return state.labels([&](const HostProgress& host) {
+    return is_cluster_node(host) && !set.exempt.contains(host.name);
+  });
 }
 
 Failure wrong_lines(const std::string& path, std::vector<rules::WrongLine> wrong) {
@@ -69,6 +85,10 @@ Result<void, Failure> check_intent(const RulesChange& change, const ConfigState&
                    " has no rules, which would deny all traffic within the mesh. To do that, add "
                    "--force; to allow all traffic, run weave policy remove"};
   }
+  if (const std::string nodes = nodes_not_exempt(state, set); !nodes.empty()) {
+    return Failure{"these hosts are Kubernetes nodes, which do not enforce access rules: " + nodes +
+                   ". Add --force to exempt them"};
+  }
   const std::string older =
       state.labels([](const HostProgress& host) { return host.online && !host.supported; });
   if (older.empty()) return {};
@@ -76,12 +96,21 @@ Result<void, Failure> check_intent(const RulesChange& change, const ConfigState&
                  older + ". Upgrade them, or add --force to leave their containers unprotected"};
 }
 
+Result<void, Failure> check_declarations(const RulesChange& change, const ConfigState& state,
+                                         const rules::RuleSet& set) {
+  const std::string older = state.labels([](const HostProgress& host) {
+    return host.online && host.supported && !host.reads_declarations;
+  });
+  if (older.empty() || set.file.declaration_count() == 0 || change.force) return {};
+  return Failure{"these hosts run an older Weft, which cannot read the lines name and floating: " +
+                 older + ". Upgrade them, or add --force to let them ignore those lines"};
+}
+
 // Older versions have always accepted these names, so they are no reason to refuse a file.
 Result<void, Failure> bind_names(const Context& context, const RulesChange& change,
                                  const ConfigState& state, rules::RuleSet& set) {
-  const std::string older = state.labels([](const HostProgress& host) {
-    return host.online && host.supported && !host.reads_newest_rules;
-  });
+  const std::string older = state.labels(
+      [](const HostProgress& host) { return host.online && host.supported && !host.reads_tags; });
   if (!older.empty() && (set.names_internet() || !set.tags().empty()) && !change.force) {
     return Failure{"these hosts run an older Weft, which cannot read net:internet or tags: " +
                    older + ". Upgrade them, or add --force to let those lines allow nothing there"};
@@ -107,7 +136,7 @@ Result<void, Failure> bind_names(const Context& context, const RulesChange& chan
 // Older versions skip the header's lines without a word.
 void note_ignored_names(const rules::RuleSet& set, ConfigState& state) {
   for (HostProgress& host : state.hosts) {
-    if (set.binds_names() && !host.reads_newest_rules && host.applied.problem.empty())
+    if (set.binds_names() && !host.reads_tags && host.applied.problem.empty())
       host.applied.problem = rules::kIgnoresNames;
   }
 }
@@ -181,12 +210,34 @@ Result<ConfigState, Failure> replace_rules(const ConfigClient& client, const Con
   return client.await(*document, kRulesSpreadTime);
 }
 
+// A Kubernetes node shows what it is only in its answer to the first rules.
+Result<ConfigState, Failure> publish_rules(const ConfigClient& client, const ConfigState& before,
+                                           rules::RuleSet& set, const RulesChange& change) {
+  auto after = replace_rules(client, before, rules::write_rule_set(set), change);
+  if (!after || !change.force || nodes_not_exempt(*after, set).empty()) return after;
+  set.exempt = exempt_hosts(*after, true);
+  return replace_rules(client, *after, rules::write_rule_set(set), change);
+}
+
+void print_exemptions(const Context& context, const ConfigState& state, const rules::RuleSet& set) {
+  if (!set.strict || set.mode == rules::Mode::audit) return;
+  std::vector<std::string> labels;
+  for (const PeerName name : set.exempt) {
+    const auto host = std::ranges::find(state.hosts, name, &HostProgress::name);
+    labels.push_back(host == state.hosts.end() ? name.text() : host->label);
+  }
+  if (!labels.empty()) context.err << "Exempt by --force: " << listed(std::move(labels)) << ".\n";
+  const std::string nodes = nodes_not_exempt(state, set);
+  if (!nodes.empty()) context.err << "Cut off until you apply with --force: " << nodes << ".\n";
+}
+
 }  // namespace
 
 ExitCode apply_access_rules(const Context& context, const RulesChange& change) {
   auto text = read_rules_file(change.file);
   if (!text) return context.fail(text.error());
   rules::RuleSet set{.mode = change.audit ? rules::Mode::audit : rules::Mode::enforce,
+                     .strict = true,
                      .text = std::move(*text)};
   set.file = rules::parse_rules(set.text);
   if (!set.file.wrong.empty()) return context.fail(wrong_lines(change.file, set.file.wrong));
@@ -195,13 +246,17 @@ ExitCode apply_access_rules(const Context& context, const RulesChange& change) {
   if (!before) return context.fail(before.error());
   bind_hosts(*before, set);
   if (!set.file.wrong.empty()) return context.fail(wrong_lines(change.file, set.file.wrong));
+  set.exempt = exempt_hosts(*before, change.force);
+  if (const auto readable = check_declarations(change, *before, set); !readable) {
+    return context.fail(readable.error());
+  }
   if (const auto meant = check_intent(change, *before, set); !meant) {
     return context.fail(meant.error());
   }
   if (const auto bound = bind_names(context, change, *before, set); !bound) {
     return context.fail(bound.error());
   }
-  auto after = replace_rules(client, *before, rules::write_rule_set(set), change);
+  auto after = publish_rules(client, *before, set, change);
   if (!after) return context.fail(after.error());
   note_ignored_names(set, *after);
   if (context.json) {
@@ -210,6 +265,7 @@ ExitCode apply_access_rules(const Context& context, const RulesChange& change) {
     context.out << rules_summary(*after, set);
   }
   print_stragglers(context, *after, "access rules");
+  print_exemptions(context, *after, set);
   print_bound_names(context, set);
   print_unmatched_names(context);
   print_unused_tags(context, set.tags());
@@ -255,6 +311,7 @@ ExitCode show_access_rules(const Context& context) {
     context.out << printable_lines(set.text) << std::flush;
     context.err << rules_summary(*state, set);
     print_stragglers(context, *state, "access rules");
+    print_exemptions(context, *state, set);
     print_bound_names(context, set);
     print_unmatched_names(context);
   }

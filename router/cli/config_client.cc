@@ -7,6 +7,7 @@
 
 #include "base/json/parse.h"
 #include "gossip/trust/config_history.h"
+#include "router/rules/rule_set.h"
 
 namespace weft::cli {
 namespace {
@@ -22,7 +23,8 @@ HostProgress host_progress_in(const nlohmann::json& one) {
           .self = one.at("self"),
           .online = one.at("online"),
           .supported = one.at("supported"),
-          .reads_newest_rules = one.value("readsNewestRules", false),
+          .reads_tags = one.value("readsNewestRules", false),
+          .reads_declarations = one.value("rulesSyntax", 0) >= rules::kDeclarationSyntax,
           .applied = {.number = one.at("number"),
                       .problem = one.at("problem"),
                       .detail = from_hex(one.at("detail").get<std::string>()).value_or(Bytes())}};

@@ -19,8 +19,9 @@ struct HostProgress {
   std::string label;  // its nickname, or its name if that is unknown
   bool self = false;
   bool online = false;
-  bool supported = false;  // false for Weave and older versions of Weft, and while it is offline
-  bool reads_newest_rules = false;
+  bool supported = false;   // false for Weave and older versions of Weft, and while it is offline
+  bool reads_tags = false;  // see rules::kTagSyntax
+  bool reads_declarations = false;
   trust::Applied applied;  // number 0: it has reported nothing
 };
 

@@ -51,7 +51,7 @@ Result<ConfigState, Failure> change_roster(const Context& context, const std::st
   auto after = client.await(*document, kRosterSpreadTime);
   if (!after) return after;
   for (HostProgress& host : after->hosts)
-    host.supported = host.reads_newest_rules;
+    host.supported = host.reads_tags;
   print_stragglers(context, *after, "tokens and tags");
   return after;
 }

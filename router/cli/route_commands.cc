@@ -179,9 +179,8 @@ Result<RouteLine, Failure> expand_last_route(const Context& context, const Confi
   }
   tags.erase("");
   if (tags.empty()) return lines.back();
-  const std::string older = state.labels([](const HostProgress& host) {
-    return host.online && host.supported && !host.reads_newest_rules;
-  });
+  const std::string older = state.labels(
+      [](const HostProgress& host) { return host.online && host.supported && !host.reads_tags; });
   if (!older.empty()) {
     return Failure{"these hosts run an older Weft, which has no tags: " + older +
                    ". Upgrade them first"};

@@ -34,6 +34,12 @@ void bind_dns_names(const nlohmann::json& report, rules::RuleSet& set) {
       }
     }
   }
+  // Any member can use dns-add, so it gives no address to a name that is bound to hosts.
+  for (const auto& [written, holders] : set.file.owned_names) {
+    const std::string name = zone.short_name(written);
+    if (name != written) set.domain = zone.domain;
+    mentioned.erase(name);
+  }
   const auto range = Cidr::parse(text_at(report, "/IPAM/Range"));
   for (const nlohmann::json& entry : report["DNS"].value("Entries", nlohmann::json())) {
     if (text_at(entry, "/ContainerID") != kExternalOwner || entry.value("Tombstone", 0L) != 0)

@@ -218,6 +218,7 @@ void Daemon::start_access_rules() {
                                                 .config = *config_,
                                                 .routes = *routes_,
                                                 .docker = *docker_,
+                                                .owned_names = names_->owned_names(),
                                                 .kernel_path = packets_->kernel() != nullptr});
   access_->watch(*watcher_);
 }

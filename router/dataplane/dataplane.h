@@ -71,6 +71,8 @@ class Dataplane {
   }
   // From the IPAM ring. Without shares, every ARP request and neighbor solicitation is flooded.
   void on_address_owners(overlay::AddressOwners owners);
+  // The unknown peer for an address outside the ring.
+  PeerName ring_owner(const IpAddr& address) const;
 
   // Tells whether the peer's kernel has acknowledged everything sent on a link's TCP connection.
   void find_stalls_by(std::function<bool(gossip::LinkId)> is_acknowledged) {
@@ -85,10 +87,10 @@ class Dataplane {
   // Another host misses this neighbor's heartbeats.
   void on_suspected(TimePoint now, PeerName peer);
   // Null: no access rules are enforced.
-  void on_sources(std::shared_ptr<const overlay::SourceCheck> check) {
-    forwarding_.check_sources(std::move(check));
-    spec_changed_ |= swift_.has_value();
-  }
+  void on_sources(std::shared_ptr<const overlay::SourceCheck> check);
+  // Gives the bridge a gratuitous ARP or neighbor advertisement on behalf of another host.
+  void announce(PeerName host, ByteView frame, Output& out);
+  const overlay::FalseClaims& false_claims() const { return false_claims_; }
   // The address from which this host sends to the IPv6 internet, if any. Direct paths try it, even
   // if all links are of IPv4.
   void on_global_address(const std::optional<IpAddr>& address) { global_address_ = address; }
@@ -323,6 +325,7 @@ class Dataplane {
   // Tells a sender that its frame was too big for the link, or logs it if there is no way to tell.
   void on_sent(TimePoint now, const Link& link, const sleeve::Frame& frame, sleeve::Sent sent,
                Output& out);
+  void on_false_claim(TimePoint now, const overlay::FalseClaim& claim);
   void log_conflict(TimePoint now, MacAddr mac, PeerName owner, Output& out);
   void return_answer(TimePoint now, Output& out);
 
@@ -367,6 +370,7 @@ class Dataplane {
   TimePoint ping_replies_since_;
   int ping_replies_ = 0;
 
+  overlay::FalseClaims false_claims_;
   overlay::LogLimiter conflict_log_;
   overlay::LogLimiter flood_log_;
 };

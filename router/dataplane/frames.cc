@@ -78,7 +78,11 @@ void Dataplane::on_frame(TimePoint now, Link& link, const sleeve::Frame& frame, 
   }
   const overlay::Forwarding::Names names{
       .sender = link.peer, .source = frame.source, .destination = frame.destination};
-  if (!forwarding_.admits(names, frame.bytes)) return;
+  if (!forwarding_.admits(names, frame.bytes)) {
+    const auto claim = forwarding_.false_claim_in(now, names, frame.bytes);
+    if (claim) on_false_claim(now, *claim);
+    return;
+  }
   const auto verdict = forwarding_.on_received(now, names, frame.bytes);
   if (verdict.learnt && swift_) {
     const MacAddr source = packet::source_mac(frame.bytes);

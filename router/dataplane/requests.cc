@@ -15,6 +15,11 @@ void Dataplane::on_address_owners(overlay::AddressOwners owners) {
   spec_changed_ |= swift_.has_value();
 }
 
+PeerName Dataplane::ring_owner(const IpAddr& address) const {
+  const auto& owners = forwarding_.requests().owners();
+  return owners ? owners->owner(address).value_or(PeerName()) : PeerName();
+}
+
 void Dataplane::on_directed_request(TimePoint now, ByteView frame) {
   const auto request = overlay::parse_address_request(frame);
   const auto& owners = forwarding_.requests().owners();

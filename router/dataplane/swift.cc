@@ -38,11 +38,8 @@ Dataplane::Link* Dataplane::find_tunnel(std::uint32_t index) const {
   return at == links_.end() ? nullptr : at->get();
 }
 
-// Applies the rules for captured frames, or those for frames from an overlay.
 void Dataplane::on_learnt(TimePoint now, const swift::Learnt& learnt, Output& out) {
-  auto& macs = forwarding_.macs();
-  const auto learning = learnt.peer == config_.name ? macs.add(now, learnt.mac, learnt.peer)
-                                                    : macs.add_forced(now, learnt.mac, learnt.peer);
+  const auto learning = forwarding_.learn(now, learnt.mac, learnt.peer);
   if (learning.outcome == overlay::MacTable::Outcome::conflict) {
     return log_conflict(now, learnt.mac, learning.previous, out);
   }
@@ -63,6 +60,9 @@ void Dataplane::on_swift_event(TimePoint now, const swift::Event& event, Output&
   }
   if (const auto* conflict = std::get_if<swift::MacConflict>(&event)) {
     return log_conflict(now, conflict->mac, conflict->peer, out);
+  }
+  if (const auto* claim = std::get_if<overlay::FalseClaim>(&event)) {
+    return on_false_claim(now, *claim);
   }
   if (const auto* use = std::get_if<overlay::InUse>(&event)) return on_use(now, *use, out);
   now_ = now;

@@ -51,6 +51,10 @@ Result<std::vector<End>, Failure> ends_meant(const RuleSet& rules, const Directo
     return Failure{"no host, or more than one, is called " + party->host +
                    "; see weave status peers"};
   }
+  if (one_host && !rules.may_name(party->name, host, directory.tags_of(host))) {
+    return Failure{"the rules bind the name " + party->name + " to other hosts than " +
+                   party->host + "; specify that container by its address"};
+  }
   RuleSet bound;
   if (one_host) bound.hosts[party->host] = host;
   const Judge judge(bound, directory);
@@ -104,12 +108,16 @@ std::string reason_for(const RuleSet& rules, const Judge& judge, const Attempt& 
 }
 
 // The rules decide within the mesh alone, and only for addresses that can be used there.
-std::string caveat(const Directory& directory, const Attempt& attempt, const Question& question) {
+std::string caveat(const RuleSet& rules, const Directory& directory, const Attempt& attempt,
+                   const Question& question) {
+  const auto is_unowned = [&](const End& end) {
+    return !end.host.known() && !rules.file.floating.contains(end.address);
+  };
   const auto outside = [&](const End& end) {
-    return !end.host.known() && is_reportable(end.address) && !directory.in_range(end.address);
+    return is_unowned(end) && is_reportable(end.address) && !directory.in_range(end.address);
   };
   const auto is_unreported = [&](const End& end) {
-    return !end.host.known() && directory.in_range(end.address);
+    return is_unowned(end) && directory.in_range(end.address);
   };
   if (is_imagined(attempt.from)) return ". " + question.from + kNoAddress;
   if (is_imagined(attempt.to)) return ". " + question.to + kNoAddress;
@@ -177,7 +185,7 @@ Result<Answer, Failure> test_connection(const RuleSet& rules, const Directory& d
     if (first) continue;
     first = Answer{verdict.allowed, verdict.line,
                    reason_for(rules, judge, attempt, verdict, question.to) +
-                       caveat(directory, attempt, question)};
+                       caveat(rules, directory, attempt, question)};
     if (!verdict.allowed) example = from->address.text() + " to " + to->address.text();
   }
   if (!allowed && !denied) {

@@ -61,6 +61,11 @@ class SuggestedNames {
   std::map<std::string, std::size_t> uses_;
 };
 
+bool has_floating_end(const RuleSet& rules, const Attempt& attempt) {
+  return rules.file.floating.contains(attempt.from.address) ||
+         rules.file.floating.contains(attempt.to.address);
+}
+
 // They come in order.
 void add_port(std::vector<Ports>& ports, Protocol protocol, std::uint16_t port) {
   if (protocol == Protocol::icmp) {
@@ -100,7 +105,7 @@ std::vector<std::string> Denials::suggest(const RuleSet& rules, const Directory&
     const std::string ends = names.of(seen.last.from) + " -> " + names.of(seen.last.to);
     if (kind.protocol) {
       wanted[ends].emplace(*kind.protocol, kind.port);
-      remarks[ends] = obstacle(directory, seen.last);
+      remarks[ends] = has_floating_end(rules, seen.last) ? "" : obstacle(directory, seen.last);
     } else {
       out.push_back("# " + ends +
                     "  # another IP protocol, which only a line without ports allows");

@@ -23,6 +23,7 @@ Directory::Directory(const MeshView& view)
     const bool plain = uses[host.nickname] == 1 && is_host_word(host.nickname) &&
                        !PeerName::parse(host.nickname) && tag_in(host.nickname).empty();
     words_[host.name] = plain ? host.nickname : host.name.text();
+    if (!host.tags.empty()) tags_[host.name] = host.tags;
     for (const IpAddr& address : host.inventory.bridge) {
       ends_.emplace(address,
                     End{.address = address, .host = host.name, .is_host = true, .tags = host.tags});
@@ -75,6 +76,11 @@ PeerName Directory::host_named(const std::string& word) const {
   const auto found =
       std::ranges::find_if(words_, [&](const auto& entry) { return entry.second == word; });
   return found == words_.end() ? PeerName() : found->first;
+}
+
+Tags Directory::tags_of(PeerName host) const {
+  const auto found = tags_.find(host);
+  return found == tags_.end() ? Tags() : found->second;
 }
 
 std::string Directory::word_for(const End& end) const {

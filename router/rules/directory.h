@@ -43,6 +43,7 @@ class Directory {
   std::string host_word(PeerName host) const;
   // The unknown peer if the word means none, or several.
   PeerName host_named(const std::string& word) const;
+  Tags tags_of(PeerName host) const;
   // "web", "@h1", or the address: as a rule would say it.
   std::string word_for(const End& end) const;
   // "web@h1", "@h1", "*@h1" for a container without a name; empty: no host reports it.
@@ -56,6 +57,7 @@ class Directory {
   std::vector<RoutedPrefix> routes_;
   std::map<IpAddr, End> ends_;
   std::map<PeerName, std::string> words_;
+  std::map<PeerName, Tags> tags_;
 };
 
 }  // namespace weft::rules

@@ -96,4 +96,34 @@ Result<Inventory> parse_inventory(ByteView in) {
   return out;
 }
 
+Bytes write_stations(const std::vector<Station>& stations) {
+  Bytes out;
+  Writer writer(out);
+  std::uint16_t count = 0;
+  writer.u16(count);
+  for (const Station& station : stations) {
+    const std::size_t before = out.size();
+    write_addresses(station.addresses, writer.u48(station.mac.value));
+    if (out.size() > kStationsBytesMax) {
+      out.resize(before);
+    } else {
+      ++count;
+    }
+  }
+  store_u16(out, count);
+  return out;
+}
+
+Result<std::vector<Station>> parse_stations(ByteView in) {
+  Reader reader(in.first(std::min(in.size(), kStationsBytesMax)));
+  std::size_t room = kInventoryAddressesMax;
+  std::vector<Station> out;
+  for (std::size_t left = reader.u16(); left > 0 && !reader.failed(); --left) {
+    Station station{.mac = {reader.u48()}, .addresses = read_addresses(reader, room)};
+    if (station.mac != MacAddr() && !station.mac.multicast()) out.push_back(std::move(station));
+  }
+  if (reader.failed()) return Error{.code = Errc::bad_value, .what = "invalid MAC addresses"};
+  return out;
+}
+
 }  // namespace weft::rules

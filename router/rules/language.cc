@@ -8,6 +8,7 @@
 #include "base/tag_name.h"
 #include "base/text.h"
 #include "base/word_lists.h"
+#include "router/rules/inventory.h"
 
 namespace weft::rules {
 
@@ -22,6 +23,9 @@ constexpr string_view kPartyForm =
     "write NAME, NAME@HOST, *@HOST, @HOST, an IP block, net:internet or *";
 constexpr string_view kInternet = "net:internet";
 constexpr string_view kPortForm = "write tcp/80, tcp/80,443, udp/5000-5100, tcp or icmp";
+constexpr string_view kNameForm = "write name NAME HOSTS, as in: name db @h1,@tag:prod";
+constexpr string_view kFloatingForm =
+    "write floating ADDRESS HOSTS, as in: floating 10.32.0.100 @h1,@h2";
 constexpr std::size_t kQuotedMax = 60;
 // Beyond it nobody reads on, and a file of another kind would give thousands.
 constexpr std::size_t kWrongMax = 100;
@@ -144,6 +148,44 @@ Result<Rule, Failure> parse_rule(string_view text) {
       .sources = std::move(*sources), .targets = std::move(*targets), .ports = std::move(*ports)};
 }
 
+Result<void, Failure> add_declaration(string_view text, std::size_t line, RuleFile& out) {
+  const std::vector<std::string> words = split_lists(text);
+  const bool of_name = lowered(words.front()) == "name";
+  const string_view form = of_name ? kNameForm : kFloatingForm;
+  if (words.size() != 3) return wrong_word(text, "does not have three parts", form);
+  const auto parties = parse_parties(words[2]);
+  if (!parties) return parties.error();
+  Holders holders{.line = line, .hosts = {}};
+  for (const Party& party : *parties) {
+    if (party.kind != Party::Kind::host) return wrong_word(party.text(), "is not @HOST", form);
+    holders.hosts.push_back(party.host);
+  }
+  if (of_name) {
+    if (!is_container_name(words[1])) return wrong_word(words[1], "is not one name", form);
+    out.owned_names.emplace(lowered(words[1]), std::move(holders));
+    return {};
+  }
+  const auto address = IpAddr::parse(words[1]);
+  if (!address || !is_reportable(*address)) {
+    return wrong_word(words[1], "is not one unicast address", form);
+  }
+  out.floating.emplace(*address, std::move(holders));
+  return {};
+}
+
+Result<void, Failure> add_line(string_view text, std::size_t line, RuleFile& out) {
+  const std::string first = lowered(text.substr(0, text.find(' ')));
+  // With an arrow, these words are the names of containers.
+  if ((first == "name" || first == "floating") && text.find(kArrow) == string_view::npos) {
+    return add_declaration(text, line, out);
+  }
+  auto rule = parse_rule(text);
+  if (!rule) return rule.error();
+  rule->line = line;
+  out.rules.push_back(std::move(*rule));
+  return {};
+}
+
 }  // namespace
 
 std::string_view to_string(Protocol protocol) {
@@ -206,6 +248,24 @@ std::string ports_text(const std::vector<Ports>& ports) {
 std::string Rule::text() const {
   const std::string ends = parties_text(sources) + " -> " + parties_text(targets);
   return ports.empty() ? ends : ends + " " + ports_text(ports);
+}
+
+std::map<std::string, std::size_t> RuleFile::host_words() const {
+  std::map<std::string, std::size_t> out;
+  for (const Rule& rule : rules) {
+    for (const auto* parties : {&rule.sources, &rule.targets}) {
+      for (const Party& party : *parties)
+        out.try_emplace(party.host, rule.line);
+    }
+  }
+  const auto add = [&out](const auto& declaration) {
+    for (const std::string& word : declaration.second.hosts)
+      out.try_emplace(word, declaration.second.line);
+  };
+  std::ranges::for_each(owned_names, add);
+  std::ranges::for_each(floating, add);
+  out.erase("");
+  return out;
 }
 
 bool is_container_name(std::string_view name) {
@@ -292,18 +352,13 @@ RuleFile parse_rules(std::string_view text) {
       out.multicast = true;
       continue;
     }
-    if (out.rules.size() == kRulesMax) {
+    if (out.rules.size() + out.declaration_count() == kRulesMax) {
       out.wrong.push_back({number, "more than " + std::to_string(kRulesMax) +
                                        " rules; join sources or targets with commas"});
       break;
     }
-    auto rule = parse_rule(said);
-    if (rule) {
-      rule->line = number;
-      out.rules.push_back(std::move(*rule));
-    } else if (out.wrong.size() < kWrongMax) {
-      out.wrong.push_back({number, rule.error().text});
-    }
+    const auto added = add_line(said, number, out);
+    if (!added && out.wrong.size() < kWrongMax) out.wrong.push_back({number, added.error().text});
   }
   return out;
 }

@@ -4,6 +4,7 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -60,10 +61,22 @@ struct WrongLine {
   std::string text() const { return "line " + std::to_string(line) + ": " + why; }
 };
 
+// The hosts of a line `name NAME @HOST,...` or `floating ADDRESS @HOST,...`.
+struct Holders {
+  std::size_t line = 0;
+  std::vector<std::string> hosts;  // the words behind '@'
+};
+
 struct RuleFile {
   std::vector<Rule> rules;
   bool multicast = false;
+  // Several lines for one name or address add up.
+  std::multimap<std::string, Holders> owned_names;
+  std::multimap<IpAddr, Holders> floating;
   std::vector<WrongLine> wrong;  // these allow nothing
+  std::size_t declaration_count() const { return owned_names.size() + floating.size(); }
+  // Each word behind an '@', with a line that has it.
+  std::map<std::string, std::size_t> host_words() const;
   std::size_t count() const { return rules.size() + (multicast ? 1 : 0); }
 };
 

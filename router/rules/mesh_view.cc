@@ -1,21 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "router/rules/mesh_view.h"
 
-#include <algorithm>
-#include <map>
+#include <utility>
 
 namespace weft::rules {
 
 namespace {
 
 constexpr std::uint8_t kViewFormat = 2;
-
-template <class Use>
-void each_address_list(Inventory& inventory, Use use) {
-  use(inventory.bridge);
-  for (Container& container : inventory.containers)
-    use(container.addresses);
-}
 
 Writer& write_counted(Writer& out, ByteView bytes) {
   return out.u32(static_cast<std::uint32_t>(bytes.size())).bytes(bytes);
@@ -68,42 +60,6 @@ Host read_host(Reader& in) {
 }
 
 }  // namespace
-
-std::vector<Conflict> settle_claims(MeshView& view) {
-  std::map<IpAddr, std::vector<PeerName>> claims;
-  const auto routed = [&](const IpAddr& address) {
-    const auto holds = [&](const IpNet& net) {
-      return net.contains(address);
-    };
-    if (std::ranges::any_of(view.range, holds)) return false;
-    return std::ranges::any_of(view.routes, [&](const RoutedPrefix& route) {
-      return route.prefix.prefix_len() != 0 && route.prefix.contains(address);
-    });
-  };
-  for (Host& host : view.hosts) {
-    each_address_list(host.inventory, [&](std::vector<IpAddr>& addresses) {
-      // Of a host that names an address twice, the first mention counts.
-      std::erase_if(addresses, [&](const IpAddr& address) {
-        if (routed(address)) return true;
-        std::vector<PeerName>& claimants = claims[address];
-        if (!claimants.empty() && claimants.back() == host.name) return true;
-        claimants.push_back(host.name);
-        return false;
-      });
-    });
-  }
-  std::erase_if(claims, [](const auto& claim) { return claim.second.size() == 1; });
-  for (Host& host : view.hosts) {
-    each_address_list(host.inventory, [&](std::vector<IpAddr>& addresses) {
-      std::erase_if(addresses, [&](const IpAddr& address) { return claims.contains(address); });
-    });
-  }
-  std::vector<Conflict> out;
-  out.reserve(claims.size());
-  for (auto& [address, hosts] : claims)
-    out.push_back({address, std::move(hosts)});
-  return out;
-}
 
 Bytes write_view(const MeshView& view) {
   Bytes bytes;

@@ -42,14 +42,6 @@ struct MeshView {
   friend bool operator==(const MeshView&, const MeshView&) = default;
 };
 
-struct Conflict {
-  IpAddr address;
-  std::vector<PeerName> hosts;
-};
-// Takes away what hosts cannot be believed: an address that several report, which is returned, and
-// one of a routed network, whose rights any member could otherwise claim.
-std::vector<Conflict> settle_claims(MeshView& view);
-
 Bytes write_view(const MeshView& view);
 Result<MeshView> parse_view(ByteView in);
 

@@ -2,6 +2,7 @@
 #include "router/rules/rule_set.h"
 
 #include <algorithm>
+#include <utility>
 
 #include "base/text.h"
 
@@ -11,21 +12,29 @@ namespace {
 
 constexpr std::string_view kAuditLine = "mode audit";
 constexpr std::string_view kEnforceLine = "mode enforce";
+constexpr std::string_view kStrictLine = "strict";
 constexpr std::string_view kEnforcingStamp = "on-";
 constexpr std::size_t kStampDigits = 12;  // with its prefix it fits an interface's name
+
+void read_binding(const std::vector<std::string_view>& words, RuleSet& out) {
+  const auto address = words[0] == "name" ? IpAddr::parse(words[2]) : std::nullopt;
+  if (address) out.addresses[std::string(words[1])].insert(*address);
+  const auto name = words[0] == "host" ? PeerName::parse(words[2]) : std::nullopt;
+  if (name && name->known()) out.hosts.emplace(words[1], *name);
+}
 
 void read_header(std::string_view header, RuleSet& out) {
   for (const std::string_view line : split(header, '\n')) {
     if (line == kAuditLine) out.mode = Mode::audit;
+    if (line == kStrictLine) out.strict = true;
     const std::vector<std::string_view> words = split(line, ' ');
     if (words.size() == 2 && words[0] == "domain") out.domain = words[1];
-    if (words.size() != 3) continue;
-    const auto address = words[0] == "name" ? IpAddr::parse(words[2]) : std::nullopt;
-    if (address) out.addresses[std::string(words[1])].insert(*address);
-    if (words[0] != "host") continue;
-    const auto name = PeerName::parse(words[2]);
-    if (name && name->known()) out.hosts.emplace(words[1], *name);
+    if (words.size() == 2 && words[0] == "exempt") {
+      out.exempt.insert(PeerName::parse(words[1]).value_or(PeerName()));
+    }
+    if (words.size() == 3) read_binding(words, out);
   }
+  out.exempt.erase(PeerName());
 }
 
 // Empty: all are bound.
@@ -58,6 +67,8 @@ void resolve_names(const RuleSet& set, std::vector<Party>& parties, std::size_t&
 }
 
 void resolve_names(RuleSet& set) {
+  for (auto& [name, holders] : std::exchange(set.file.owned_names, {}))
+    set.file.owned_names.emplace(set.short_name(name), std::move(holders));
   std::size_t count = 0;
   for (Rule& rule : set.file.rules) {
     const bool fitted = count <= kImpliedMax;
@@ -69,6 +80,19 @@ void resolve_names(RuleSet& set) {
                                                " addresses in all; write IP blocks"});
     }
   }
+}
+
+template <class Key>
+bool is_holder(const RuleSet& set, const std::multimap<Key, Holders>& lines, const Key& key,
+               PeerName peer, const Tags& tags) {
+  const auto means_peer = [&](const std::string& word) {
+    const std::string_view tag = set.tag(word);
+    return tag.empty() ? set.host(word) == peer : tags.contains(tag);
+  };
+  const auto [first, last] = lines.equal_range(key);
+  return std::any_of(first, last, [&](const auto& line) {
+    return std::ranges::any_of(line.second.hosts, means_peer);
+  });
 }
 
 }  // namespace
@@ -86,14 +110,19 @@ std::string RuleSet::short_name(std::string name) const {
 
 Tags RuleSet::tags() const {
   Tags out;
-  for (const Rule& rule : file.rules) {
-    for (const auto* parties : {&rule.sources, &rule.targets}) {
-      for (const Party& party : *parties)
-        out.emplace(tag(party.host));
-    }
-  }
+  for (const auto& [word, line] : file.host_words())
+    out.emplace(tag(word));
   out.erase("");
   return out;
+}
+
+bool RuleSet::may_name(const std::string& name, PeerName peer, const Tags& peer_tags) const {
+  return !file.owned_names.contains(name) ||
+         is_holder(*this, file.owned_names, name, peer, peer_tags);
+}
+
+bool RuleSet::may_float(const IpAddr& address, PeerName peer, const Tags& peer_tags) const {
+  return is_holder(*this, file.floating, address, peer, peer_tags);
 }
 
 bool RuleSet::names_internet() const {
@@ -107,6 +136,9 @@ std::string write_rule_set(const RuleSet& set) {
   std::string out = std::string(set.mode == Mode::audit ? kAuditLine : kEnforceLine) + "\n";
   for (const auto& [word, name] : set.hosts)
     out += "host " + word + " " + name.text() + "\n";
+  if (set.strict) out += std::string(kStrictLine) + "\n";
+  for (const PeerName name : set.exempt)
+    out += "exempt " + name.text() + "\n";
   if (!set.domain.empty()) out += "domain " + set.domain + "\n";
   for (const auto& [name, addresses] : set.addresses) {
     for (const IpAddr& address : addresses)

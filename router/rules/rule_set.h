@@ -17,9 +17,13 @@ namespace weft::rules {
 
 enum class Mode : std::uint8_t { enforce, audit };
 
-// Hosts report the syntax that they read. This one has net:internet, tags, `addresses` and
-// `domain`.
-inline constexpr std::uint8_t kSyntax = 2;
+// Hosts report the syntax that they read.
+inline constexpr std::uint8_t kTagSyntax = 2;  // net:internet, tags, `addresses` and `domain`
+inline constexpr std::uint8_t kDeclarationSyntax = 3;  // the lines `name` and `floating`
+inline constexpr std::uint8_t kSyntax = kDeclarationSyntax;
+// `weave` recognizes a node by this problem in its report, so the text must not change.
+inline constexpr std::string_view kInCluster =
+    "it belongs to a Kubernetes cluster; use NetworkPolicy";
 inline constexpr std::string_view kIgnoresNames =
     "its version ignores names of dns-add and names with the domain; upgrade";
 // Of bound addresses, counted for each mention of their name.
@@ -30,8 +34,11 @@ struct RuleSet {
   std::map<std::string, PeerName> hosts;                // by the word behind '@'
   std::map<std::string, std::set<IpAddr>> addresses{};  // that a name means beside its containers
   std::string domain{};  // "weave.local", which names may end with; empty: none does
-  std::string text;      // normalized
-  RuleFile file;         // parsed from it
+  // Hosts that report no containers are cut off, except the exempt ones.
+  bool strict = false;
+  std::set<PeerName> exempt{};
+  std::string text;  // normalized
+  RuleFile file;     // parsed from it
 
   // The unknown peer, which matches nothing, for a word that is not bound.
   PeerName host(const std::string& word) const;
@@ -41,6 +48,10 @@ struct RuleSet {
     return hosts.contains(word) ? "" : tag_in(word);
   }
   Tags tags() const;
+  // False if lines `name` give it to other hosts.
+  bool may_name(const std::string& name, PeerName peer, const Tags& peer_tags) const;
+  // Whether a line `floating` gives it to this host.
+  bool may_float(const IpAddr& address, PeerName peer, const Tags& peer_tags) const;
   bool names_internet() const;
   bool binds_names() const { return !addresses.empty() || !domain.empty(); }
 };

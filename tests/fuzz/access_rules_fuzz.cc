@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // A rule that was read is read again after being written, and so are an inventory and a view.
 #include "base/ensure.h"
-#include "router/rules/mesh_view.h"
+#include "router/rules/claims.h"
 #include "router/rules/rule_set.h"
 #include "tests/fuzz/input.h"
 
@@ -20,10 +20,16 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
     const auto again = parse_inventory(written);
     ensure(again && *again == *inventory, "an inventory changes when written");
   }
+  if (const auto stations = parse_stations(input)) {
+    const auto again = parse_stations(write_stations(*stations));
+    ensure(again && *again == *stations, "stations change when written");
+  }
   if (auto view = parse_view(input)) {
     const auto again = parse_view(write_view(*view));
     ensure(again && *again == *view, "a view changes when written");
-    (void)settle_claims(*view);
+    Claims().settle(*view, parse_rule_set(view->document), {.ring_owner = [&](const IpAddr&) {
+      return view->self;
+    }});
   }
   return 0;
 }

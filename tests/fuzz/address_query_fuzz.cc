@@ -21,6 +21,11 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   }
   const auto request = parse_address_request(frame);
   const auto reply = parse_address_reply(frame);
+  const AddressClaim claim = parse_address_claim(frame);
+  if (claim.kind == AddressClaim::Kind::plain && reply) {
+    ensure(claim.address == reply->target && addressee_of(frame), "a reply claims another address");
+  }
+  if (claim.kind == AddressClaim::Kind::none) static_cast<void>(addressee_of(frame));
   if (!request) return 0;
   ensure(!reply, "a request is also a reply");
   const TimePoint now{std::chrono::hours(1)};

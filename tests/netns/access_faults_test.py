@@ -228,10 +228,10 @@ def spoofing():
         check("the drops are counted", metric("h1", r'.*reason="source_check"') > 0)
         sh("h4", f"ip addr add {ends.at['web'][0]}/32 dev weave")
         wait_for("a host that claims web's address is named", 15,
-                 lambda: "h3, h4 each report the address" in problems("h1"))
+                 lambda: "h4 claims the address" in problems("h1"))
         check("and gains nothing", not spoof(ends, "h4"))
         sh("h4", f"ip addr del {ends.at['web'][0]}/32 dev weave")
-        allowed_again(ends, "afterwards web has its rights again", 45)
+        allowed_again(ends, "web keeps its rights")
 
 
 def beside(what, start, relays_encrypted):

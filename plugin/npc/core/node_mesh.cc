@@ -65,6 +65,7 @@ void NodePolicy::State::recompile_mesh() {
 
 bool NodePolicy::State::awaits_report(const IpAddr& address) const {
   const rules::Directory& directory = mesh->directory;
+  if (mesh->set.file.floating.contains(address)) return false;
   if (departed.contains(address)) return true;
   return mesh->settling && !directory.at(address).host.known() &&
          (directory.in_range(address) || directory.route_to(address) == nullptr);
@@ -114,12 +115,18 @@ bool NodePolicy::State::mesh_forbids(const Connection& connection) const {
     return std::ranges::count(route->gateways, directory.self()) != 0;
   };
   if (cluster.is_address_of(options.node_name, from.address)) return false;
-  const bool from_mesh = from.host.known() || directory.in_range(from.address);
+  const auto& floating = mesh->set.file.floating;
+  const bool from_mesh =
+      from.host.known() || directory.in_range(from.address) || floating.contains(from.address);
   const bool from_afar =
       from.host.known() ? from.host != directory.self() : gateway_is_here(from.address) == false;
   bool judged = from_afar && !to.host.known() && !directory.in_range(to.address);
   if (to.host == directory.self()) {
     judged = to.is_host ? from_afar || from_mesh : from_mesh || !connection.translated;
+  } else if (floating.contains(to.address)) {
+    const bool to_own_host =
+        from.host == directory.self() && cluster.is_address_of(options.node_name, to.address);
+    judged = from_afar || (from_mesh && !to_own_host);
   } else if (from.host == directory.self()) {
     judged = to.host.known();
   }

@@ -67,7 +67,7 @@ void AccessRules::follow_document() {
     enforcement_->set_rules(*document, *rules_);
   } else {
     end_enforcement();
-    const char* problem = rules_ ? "it belongs to a Kubernetes cluster; use NetworkPolicy" : "";
+    const std::string problem(rules_ ? rules::kInCluster : "");
     static_cast<void>(parts_.config.set_applied(trust::ConfigKind::rules,
                                                 {.number = document->number, .problem = problem}));
   }
@@ -80,6 +80,8 @@ void AccessRules::end_enforcement() {
     log(LogLevel::info, "rules", "the mesh has no access rules any more");
     parts_.engine.with_packets([this](TimePoint, auto&) { parts_.dataplane.on_sources(nullptr); });
     static_cast<void>(parts_.config.set_field(trust::kInventoryTag, std::nullopt));
+    static_cast<void>(parts_.config.set_field(trust::kStationsTag, std::nullopt));
+    parts_.owned_names = {};
     auto nft = linux_net::Nft::open();
     // The watcher tries again, and reports a failure.
     if (nft) static_cast<void>(remove_rules_from_kernel(*nft, parts_.options.bridge));
@@ -134,6 +136,8 @@ std::vector<std::string> AccessRules::unmatched_names() const {
         names.insert(party.name);
     }
   }
+  for (const auto& [name, holders] : rules_->file.owned_names)
+    names.insert(name);
   names.erase("");
   for (const auto& [name, addresses] : rules_->addresses)
     names.erase(name);
@@ -171,7 +175,7 @@ AccessRulesStatus AccessRules::status(gossip::Detail detail) const {
     if (!host.supported) problem = "Weave and older versions of Weft cannot enforce them; upgrade";
     if (host.applied && host.applied->number >= document->number) problem = host.applied->problem;
     // Older versions skip the header's lines without a word.
-    if (problem.empty() && has_bindings && !host.reads_newest_rules) {
+    if (problem.empty() && has_bindings && host.rules_syntax < rules::kTagSyntax) {
       problem = rules::kIgnoresNames;
     }
     if (host.name == parts_.config.self() && enforcement_) problem = enforcement_->problem();
@@ -180,10 +184,27 @@ AccessRulesStatus AccessRules::status(gossip::Detail detail) const {
                          .reports = host.applied.has_value(),
                          .problem = std::move(problem)});
   }
-  if (!enforcement_) return out;
-  for (const rules::Conflict& conflict : enforcement_->conflicts())
-    out.conflicts.emplace_back(conflict.address, conflict.hosts);
+  add_confinement(out);
   return out;
+}
+
+void AccessRules::add_confinement(AccessRulesStatus& out) const {
+  if (!enforcement_ || !rules_) return;
+  for (rules::Conflict& conflict : enforcement_->conflicts()) {
+    out.conflicts.push_back({.address = conflict.address,
+                             .owner = conflict.owner,
+                             .losers = std::move(conflict.losers),
+                             .floating = rules_->file.floating.contains(conflict.address)});
+  }
+  out.mac_conflicts = enforcement_->mac_conflicts();
+  if (!rules_->strict || out.audit) return;
+  const auto& reports = parts_.config.news().reports();
+  for (const AccessRulesStatus::Host& host : out.hosts) {
+    const auto held = reports.find(host.name);
+    if (held != reports.end() && held->second.report.fields.contains(trust::kInventoryTag))
+      continue;
+    if (!rules_->exempt.contains(host.name)) out.shut_out.push_back(host.name);
+  }
 }
 
 }  // namespace weft::daemon

@@ -37,6 +37,7 @@ class AccessRules {
   host_watch::Finding look_for_leftovers();
   void answer_waiting();
   std::vector<std::string> unmatched_names() const;
+  void add_confinement(AccessRulesStatus& out) const;
 
   AccessParts parts_;
   std::optional<crypto::Signature> signature_;  // of the document that was read

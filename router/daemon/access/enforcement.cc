@@ -11,6 +11,7 @@
 #include "router/host/linux/addr.h"
 #include "router/host/linux/attached_port.h"
 #include "router/host/linux/bridge.h"
+#include "router/host/linux/neighbour.h"
 #include "router/host/linux/pod_link.h"
 #include "router/host/linux/policy_tables.h"
 
@@ -23,6 +24,10 @@ constexpr std::chrono::milliseconds kUpdateInterval{500};
 constexpr int kRebuildPauseFactor = 5;
 // After a start, other hosts' reports have this long to arrive before connections are cut.
 constexpr std::chrono::seconds kReportsSettle{10};
+// A host that has left keeps a contested address this long, because its weaver may be restarting.
+constexpr std::chrono::seconds kYieldAfter{10};
+// Conflicts also depend on the IPAM ring and on that time, which change without a report.
+constexpr std::chrono::seconds kConflictsReviewedEvery{2};
 // Leaves room for the report's other fields.
 constexpr std::size_t kInventoryBytesMax = 200UL * 1024;
 constexpr std::string_view kNotAContainer = "weave:";  // begins such an owner of addresses
@@ -31,48 +36,52 @@ bool has_rules(const peer::StoreConfig& change) {
   return change.document.kind == trust::ConfigKind::rules;
 }
 
-// Hosts without a report are left out. One that has gone yields its addresses to those that remain.
+// Hosts without an inventory are left out.
 std::vector<rules::Host> reporting_hosts(const MeshConfig& config) {
   std::vector<rules::Host> out;
-  std::set<IpAddr> present;
-  for (const bool gone : {false, true}) {
-    const auto is_taken = [&](const IpAddr& address) {
-      if (!gone) present.insert(address);
-      return gone && present.contains(address);
-    };
-    for (const auto& [name, held] : config.news().reports()) {
-      const auto field = held.report.fields.find(trust::kInventoryTag);
-      if (held.stale_since.has_value() != gone || field == held.report.fields.end()) continue;
-      rules::Host host{.name = name, .nickname = config.nickname(name), .inventory = {}};
-      if (auto inventory = rules::parse_inventory(field->second)) {
-        host.inventory = std::move(*inventory);
-      }
-      std::erase_if(host.inventory.bridge, is_taken);
-      for (rules::Container& container : host.inventory.containers)
-        std::erase_if(container.addresses, is_taken);
-      out.push_back(std::move(host));
+  for (const auto& [name, held] : config.news().reports()) {
+    const auto field = held.report.fields.find(trust::kInventoryTag);
+    if (field == held.report.fields.end()) continue;
+    rules::Host host{.name = name, .nickname = config.nickname(name), .inventory = {}};
+    if (auto inventory = rules::parse_inventory(field->second)) {
+      host.inventory = std::move(*inventory);
     }
+    out.push_back(std::move(host));
   }
   return out;
 }
 
-overlay::SourceCheck::Config source_owners(const rules::MeshView& view,
-                                           const std::vector<rules::Conflict>& conflicts) {
-  overlay::SourceCheck::Config out{.range = view.range};
-  for (const rules::Host& host : view.hosts) {
-    out.reporting.push_back(host.name);
-    for (const IpAddr& address : host.inventory.bridge)
-      out.owners.emplace_back(address, host.name);
-    for (const rules::Container& container : host.inventory.containers) {
-      for (const IpAddr& address : container.addresses)
-        out.owners.emplace_back(address, host.name);
-    }
+HostStations reported_stations(const MeshConfig& config, const std::set<PeerName>& gone) {
+  HostStations out;
+  for (const auto& [name, held] : config.news().reports()) {
+    const auto field = held.report.fields.find(trust::kStationsTag);
+    if (field == held.report.fields.end() || gone.contains(name)) continue;
+    if (auto stations = rules::parse_stations(field->second)) out[name] = std::move(*stations);
   }
-  for (const rules::Conflict& conflict : conflicts)
-    out.owners.emplace_back(conflict.address, PeerName());
-  for (const rules::RoutedPrefix& route : view.routes)
-    out.routes.push_back({route.prefix, route.gateways});
   return out;
+}
+
+// Nothing for a port that does not lead to a container.
+std::optional<rules::Station> station_behind(linux_net::Netlink& nl, const linux_net::Link& port,
+                                             const linux_net::PodGuard* guard) {
+  if (guard != nullptr) return rules::Station{.mac = guard->mac, .addresses = guard->addresses};
+  if (!port.peer_is_elsewhere) return std::nullopt;
+  const auto inside = linux_net::find_peer_link(nl, port);
+  if (!inside) return std::nullopt;
+  const auto addresses = linux_net::attached_addresses(port).value_or(std::set<IpAddr>());
+  return rules::Station{.mac = inside->mac, .addresses = {addresses.begin(), addresses.end()}};
+}
+
+Bytes stations_field(linux_net::Netlink& nl, rules::Station bridge,
+                     const std::vector<linux_net::Link>& ports,
+                     const linux_net::GuardTable& guards) {
+  std::vector<rules::Station> stations;
+  stations.push_back(std::move(bridge));
+  for (const linux_net::Link& port : ports) {
+    auto station = station_behind(nl, port, guards.find(port.name));
+    if (station) stations.push_back(std::move(*station));
+  }
+  return rules::write_stations(stations);
 }
 
 }  // namespace
@@ -98,6 +107,7 @@ Enforcement::Enforcement(const AccessParts& parts, std::function<void()> on_open
 
 void Enforcement::set_rules(const trust::ConfigDocument& document, const rules::RuleSet& set) {
   number_ = document.number;
+  set_ = set;
   enforces_ = set.mode == rules::Mode::enforce;
   gate_.set_wanted(parts_.loop.now(), rules::stamp_of(document.text, set.mode));
   wrong_line_ = set.file.wrong.empty() ? "" : set.file.wrong.front().text();
@@ -120,6 +130,7 @@ void Enforcement::on_containers_change() {
 void Enforcement::on_reports_change() {
   // Most changes of reports only say what a host has applied, which is not part of the view.
   const std::uint64_t revision = parts_.config.news().revision(trust::kInventoryTag) +
+                                 parts_.config.news().revision(trust::kStationsTag) +
                                  parts_.peer.node().members().guests().revision();
   if (std::exchange(inventory_revision_, revision) == revision) return;
   view_stale_ = true;
@@ -156,7 +167,7 @@ void Enforcement::update() {
   }
   std::vector<rules::RoutedPrefix> routed = routed_prefixes();
   const bool settling = updated_at_ < started_ + kReportsSettle;
-  if (std::exchange(view_stale_, false) || routed != view_.routes || settling != view_.settling) {
+  if (is_view_due() || routed != view_.routes || settling != view_.settling) {
     const TimePoint began = parts_.loop.now();
     rebuild_view(std::move(routed), settling);
     set_source_check();
@@ -173,6 +184,26 @@ void Enforcement::update() {
   static_cast<void>(parts_.config.set_applied(trust::ConfigKind::rules,
                                               {.number = number_, .problem = problem()}));
   if (was_closed && !closed()) on_open_();
+}
+
+bool Enforcement::is_view_due() const {
+  const bool contested = !conflicts_.empty() || !mac_conflicts_.empty();
+  return view_stale_ || (contested && updated_at_ >= rebuilt_at_ + kConflictsReviewedEvery);
+}
+
+std::vector<rules::Conflict> Enforcement::conflicts() const {
+  std::vector<rules::Conflict> out = conflicts_;
+  if (!check_) return out;
+  for (const auto& claim : parts_.dataplane.false_claims().lasting(parts_.loop.now())) {
+    const auto known = std::ranges::find(out, claim.address, &rules::Conflict::address);
+    if (known == out.end()) {
+      const auto* owner = check_->owner_of(claim.address);
+      out.push_back({claim.address, owner != nullptr ? owner->host : PeerName(), {claim.host}});
+    } else if (std::ranges::count(known->losers, claim.host) == 0) {
+      known->losers.push_back(claim.host);
+    }
+  }
+  return out;
 }
 
 std::string Enforcement::problem() const {
@@ -221,6 +252,9 @@ Result<> Enforcement::report_containers(linux_net::Nft& nft) {
   Bytes field;
   rules::write_inventory(inventory, field);
   if (auto done = parts_.config.set_field(trust::kInventoryTag, std::move(field)); !done)
+    return done;
+  field = stations_field(*nl, {.mac = bridge->mac, .addresses = inventory.bridge}, *ports, *guards);
+  if (auto done = parts_.config.set_field(trust::kStationsTag, std::move(field)); !done)
     return done;
   if (left_out == 0) return {};
   return Error{.code = Errc::too_large, .what = "this host has too many containers or names"};
@@ -284,7 +318,20 @@ std::vector<rules::RoutedPrefix> Enforcement::routed_prefixes() const {
   return out;
 }
 
+rules::Claims::Context Enforcement::claims_context() const {
+  rules::Claims::Context out{.ring_owner = [this](const IpAddr& address) {
+    return parts_.dataplane.ring_owner(address);
+  }};
+  for (const auto& [name, held] : parts_.config.news().reports()) {
+    const bool has_left = held.stale_since && updated_at_ >= *held.stale_since + kYieldAfter;
+    if (has_left && !parts_.config.is_synced_by_path(name)) out.gone.insert(name);
+  }
+  return out;
+}
+
 void Enforcement::rebuild_view(std::vector<rules::RoutedPrefix> routed, bool settling) {
+  view_stale_ = false;
+  rebuilt_at_ = updated_at_;
   view_.routes = std::move(routed);
   view_.settling = settling;
   view_.hosts = reporting_hosts(parts_.config);
@@ -292,18 +339,30 @@ void Enforcement::rebuild_view(std::vector<rules::RoutedPrefix> routed, bool set
     if (const auto* guest = parts_.peer.node().members().guests().find(host.name))
       host.tags = guest->tags;
   }
-  conflicts_ = rules::settle_claims(view_);
+  const rules::Claims::Context context = claims_context();
+  conflicts_ = claims_.settle(view_, set_, context);
+  stations_ = reported_stations(parts_.config, context.gone);
+  mac_conflicts_ = duplicated_macs(stations_, view_.self);
+  parts_.owned_names =
+      enforces_ ? confirmed_names(view_, set_, parts_.options.dns.domain) : dns::OwnedNames();
   agent_.set_view(rules::write_view(view_));
 }
 
 void Enforcement::set_source_check() {
-  std::shared_ptr<const overlay::SourceCheck> check;
+  const auto before = std::exchange(check_, nullptr);
   if (enforces_) {
-    overlay::SourceCheck::Config config = source_owners(view_, conflicts_);
+    overlay::SourceCheck::Config config = source_owners(view_, set_, conflicts_, stations_);
     config.closed = closed();
-    check = std::make_shared<const overlay::SourceCheck>(std::move(config));
+    check_ = std::make_shared<const overlay::SourceCheck>(std::move(config));
   }
-  parts_.engine.with_packets([&](TimePoint, auto&) { parts_.dataplane.on_sources(check); });
+  parts_.engine.with_packets([&](TimePoint, auto& out) {
+    parts_.dataplane.on_sources(check_);
+    if (!before || !check_) return;
+    for (const auto& owner : owners_to_announce(*before, *check_, view_.self)) {
+      parts_.dataplane.announce(owner.host,
+                                linux_net::address_announcement(owner.mac, owner.address), out);
+    }
+  });
 }
 
 }  // namespace weft::daemon

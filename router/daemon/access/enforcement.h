@@ -11,6 +11,7 @@
 
 #include "router/daemon/access/docker_guards.h"
 #include "router/daemon/access/own_inventory.h"
+#include "router/daemon/access/ownership.h"
 #include "router/daemon/access/rules_agent.h"
 #include "router/daemon/docker/docker_service.h"
 #include "router/daemon/routes/mesh_routes.h"
@@ -32,6 +33,7 @@ struct AccessParts {  // all of them outlive their user
   MeshConfig& config;
   const MeshRoutes& routes;
   DockerService& docker;
+  dns::OwnedNames& owned_names;
   bool kernel_path = false;
 };
 
@@ -50,16 +52,20 @@ class Enforcement {
   // Why the rules are not in force as written; empty: they are.
   std::string problem() const;
   const rules::MeshView& view() const { return view_; }
-  const std::vector<rules::Conflict>& conflicts() const { return conflicts_; }
+  // Those between reports, and those that only ARP and neighbor discovery show.
+  std::vector<rules::Conflict> conflicts() const;
+  const std::map<PeerName, MacAddr>& mac_conflicts() const { return mac_conflicts_; }
 
  private:
   void update_soon();
   void update();
+  bool is_view_due() const;
   Result<> report_containers(linux_net::Nft& nft);
   void record_older_attachments(linux_net::Netlink& nl,
                                 const std::vector<linux_net::Link>& ports) const;
   void add_registered(OwnContainers& own) const;
   std::vector<rules::RoutedPrefix> routed_prefixes() const;
+  rules::Claims::Context claims_context() const;
   void rebuild_view(std::vector<rules::RoutedPrefix> routed, bool settling);
   void set_source_check();
 
@@ -70,10 +76,15 @@ class Enforcement {
   bool enforces_ = false;
   rules::Gate gate_;
   std::string wrong_line_, kernel_problem_, report_problem_;
-  TimePoint started_, updated_at_{};
+  TimePoint started_, updated_at_{}, rebuilt_at_{};
   Duration pause_{};  // from the last update to the next
   rules::MeshView view_;
+  rules::RuleSet set_;
+  rules::Claims claims_;
   std::vector<rules::Conflict> conflicts_;
+  HostStations stations_;
+  std::map<PeerName, MacAddr> mac_conflicts_;
+  std::shared_ptr<const overlay::SourceCheck> check_;  // null in audit mode
   bool containers_stale_ = true, view_stale_ = true, due_ = false;
   DockerGuards docker_guards_;
   RulesAgent agent_;

@@ -36,6 +36,7 @@ class DnsSockets {
     io::EventLoop& loop;
     Rng& rng;
     const dns::Directory& directory;
+    const dns::OwnedNames& owned;
     const DockerClients& docker;
     io::SocketStore& store;
     CurrentRoutes routes;

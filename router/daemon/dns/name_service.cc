@@ -185,6 +185,7 @@ void NameService::follow_addresses() {
                                                        .loop = loop_,
                                                        .rng = rng_,
                                                        .directory = peer_.names()->table().living(),
+                                                       .owned = owned_,
                                                        .docker = docker_,
                                                        .store = store_,
                                                        .routes = routes_});
@@ -255,7 +256,13 @@ std::optional<Endpoint> NameService::server() const {
 }
 
 std::vector<dns::Entry> NameService::entries() const {
-  return peer_.names()->entries();
+  std::vector<dns::Entry> out = peer_.names()->entries();
+  // This host's own stay, because callers remove them by this list.
+  std::erase_if(out, [this](const dns::Entry& entry) {
+    return entry.origin != peer_.node().name() &&
+           !owned_.allows(dns::lower_case(entry.name), entry.address);
+  });
+  return out;
 }
 
 Result<> NameService::add_name(const std::string& container, const IpAddr& address,

@@ -55,6 +55,7 @@ class NameService final : public NameControl {
   // there is none to have, and may come only when there are addresses.
   void need_address(std::function<void()> then);
   void set_docker_clients(DockerClients clients) { docker_ = std::move(clients); }
+  dns::OwnedNames& owned_names() { return owned_; }
   // Nothing while names are off, or nobody uses them. A brief status has no entries.
   std::optional<DnsStatus> status(gossip::Detail detail) const;
 
@@ -97,6 +98,7 @@ class NameService final : public NameControl {
   io::SocketStore& store_;
   CurrentRoutes routes_;
   DockerClients docker_;
+  dns::OwnedNames owned_;
   AddressMapping mapping_;
   std::string bridge_;
   NameServerSwitch switch_;

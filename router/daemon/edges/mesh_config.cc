@@ -11,9 +11,9 @@
 namespace weft::daemon {
 namespace {
 
-bool reads_newest_rules(const trust::HostReport& report) {
+std::uint8_t rules_syntax_in(const trust::HostReport& report) {
   const auto field = report.fields.find(trust::kRulesSyntaxTag);
-  return field != report.fields.end() && Reader(field->second).u8() >= rules::kSyntax;
+  return field != report.fields.end() ? Reader(field->second).u8() : 1;
 }
 
 std::set<PeerName> hosts_concerned(const gossip::Node& node, trust::ConfigKind kind,
@@ -69,8 +69,8 @@ std::vector<ConfigHost> MeshConfig::hosts(trust::ConfigKind kind) const {
                     .online = name == self() || by_path || node.reachable(name),
                     .supported = name == self() || reports ||
                                  (record != nullptr && peer::announces_config(*record))};
-    host.reads_newest_rules = name == self() || (held != news().reports().end() &&
-                                                 reads_newest_rules(held->second.report));
+    if (held != news().reports().end()) host.rules_syntax = rules_syntax_in(held->second.report);
+    if (name == self()) host.rules_syntax = rules::kSyntax;
     if (reports) host.applied = trust::applied_in(held->second.report.fields, kind);
     if (host.applied) host.applied->problem = printable(host.applied->problem);
     out.push_back(std::move(host));

@@ -24,7 +24,7 @@ struct ConfigHost {
   // It reads the channel. Weave and older versions of Weft do not; of an offline host it is
   // unknown.
   bool supported = false;
-  bool reads_newest_rules = false;        // see rules::kSyntax
+  std::uint8_t rules_syntax = 1;          // see rules::kSyntax
   std::optional<trust::Applied> applied;  // by its present run, with a printable problem
 };
 

@@ -25,7 +25,8 @@ nlohmann::json config_host_json(const ConfigHost& host, PeerName self) {
           {"number", applied.number},
           {"problem", applied.problem},
           {"detail", to_hex(applied.detail)},
-          {"readsNewestRules", host.reads_newest_rules}};
+          {"readsNewestRules", host.rules_syntax > 1},
+          {"rulesSyntax", host.rules_syntax}};
 }
 
 HttpResponse config_reply(const MeshConfig& config, const HttpRequest& request) {

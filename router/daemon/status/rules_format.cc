@@ -3,6 +3,7 @@
 
 #include <algorithm>
 #include <map>
+#include <utility>
 
 #include "base/text.h"
 
@@ -94,6 +95,50 @@ void add_unproven_hosts(const Snapshot& snapshot, Conditions& out) {
   if (status.audit) out.back().severity = Severity::advice;
 }
 
+std::string conflict_text(const AccessRulesStatus& status,
+                          const AccessRulesStatus::Conflict& conflict) {
+  const std::string losers = some_hosts(status, conflict.losers);
+  const std::string claim = losers + (conflict.losers.size() == 1 ? " claims" : " claim");
+  const std::string address = conflict.address.text();
+  if (conflict.floating) {
+    return claim + " the floating address " + address +
+           " without being listed for it, or as a container's own; remove it there, or change the "
+           "access rules";
+  }
+  if (!conflict.owner.known()) {
+    return losers + " each report the address " + address +
+           ", so the access rules grant it nothing; find it there with weave ps";
+  }
+  return claim + " the address " + address + ", which belongs to " +
+         rules_host_label(status, conflict.owner) +
+         "; remove the duplicate, declare the address as floating, or revoke the host";
+}
+
+// One condition for each set of hosts, so that a host with many conflicts does not hide another.
+void add_rules_conflicts(const AccessRulesStatus& status, Conditions& out) {
+  std::map<std::vector<PeerName>, std::vector<const AccessRulesStatus::Conflict*>> by_losers;
+  for (const AccessRulesStatus::Conflict& conflict : status.conflicts)
+    by_losers[conflict.losers].push_back(&conflict);
+  Conditions found;
+  for (const auto& [losers, conflicts] : by_losers) {
+    const std::size_t more = conflicts.size() - 1;
+    found.push_back(Condition::problem(
+        "rules-address-conflict"_code,
+        conflict_text(status, *conflicts.front()) +
+            (more == 0 ? "" : ". Further such addresses: " + std::to_string(more)),
+        conflicts.front()->address.text()));
+  }
+  append_some(out, std::exchange(found, {}), "address conflicts");
+  for (const auto& [host, mac] : status.mac_conflicts) {
+    found.push_back(Condition::problem(
+        "rules-mac-conflict"_code,
+        rules_host_label(status, host) + " also has the MAC address " + mac.text() +
+            ", so its container cannot reach this host's; find both with weave ps, and change one",
+        mac.text()));
+  }
+  append_some(out, std::move(found), "duplicate MAC addresses");
+}
+
 }  // namespace
 
 std::string access_rules_summary(const AccessRulesStatus& status) {
@@ -128,15 +173,13 @@ void add_access_rules_conditions(const Snapshot& snapshot, Conditions& out) {
   if (!status.count) return;
   add_host_problems(snapshot, out);
   add_unproven_hosts(snapshot, out);
-  if (!status.conflicts.empty()) {
-    const auto& [address, names] = status.conflicts.front();
-    const std::size_t more = status.conflicts.size() - 1;
+  add_rules_conflicts(status, out);
+  if (!status.shut_out.empty()) {
     out.push_back(Condition::problem(
-        "rules-address-conflict"_code,
-        some_hosts(status, names) + " each report the address " + address.text() +
-            ", so the access rules grant it nothing; find it there with weave ps" +
-            (more == 0 ? "" : ". Further such addresses: " + std::to_string(more)),
-        address.text()));
+        "rules-host-not-exempt"_code,
+        "the access rules drop all traffic from hosts that report no containers: " +
+            some_hosts(status, status.shut_out) +
+            "; upgrade them, or exempt them with weave policy apply --force"));
   }
   if (status.key_replaced) {
     out.push_back(Condition::advice(

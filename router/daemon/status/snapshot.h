@@ -76,16 +76,24 @@ struct AccessRulesStatus {
     bool reports = false;  // its containers
     std::string problem;   // why the rules are not in force there; empty: they are
   };
+  struct Conflict {
+    IpAddr address;
+    PeerName owner;  // unknown: the address is floating, or nobody's
+    std::vector<PeerName> losers;
+    bool floating = false;
+  };
   std::optional<std::size_t> count;  // none: this host knows of no rules
   bool missing = false;              // other hosts have some all the same
   bool audit = false;
   bool closed = false;        // to other hosts' packets, until the kernel has the rules
   bool key_replaced = false;  // a previous admin key has signed them
   std::vector<Host> hosts;    // those that are online
-  std::vector<std::pair<IpAddr, std::vector<PeerName>>> conflicts;  // and who reports the address
-  std::vector<std::string> unmatched_names;                         // that no container has now
-  std::size_t dropped_reports = 0;   // hosts whose newest report found no room here
-  bool too_large_for_older = false;  // a neighbor that cannot fetch reports gets only some
+  std::vector<Conflict> conflicts;
+  std::map<PeerName, MacAddr> mac_conflicts;  // who else reports a MAC address of this host
+  std::vector<PeerName> shut_out;             // they report no containers, and are not exempt
+  std::vector<std::string> unmatched_names;   // that no container has now
+  std::size_t dropped_reports = 0;            // hosts whose newest report found no room here
+  bool too_large_for_older = false;           // a neighbor that cannot fetch reports gets only some
   std::size_t report_bytes_max = 0, older_report_bytes_max = 0;  // the limits behind these two
 };
 

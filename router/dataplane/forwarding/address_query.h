@@ -3,6 +3,7 @@
 #pragma once
 
 #include <cstddef>
+#include <cstdint>
 #include <optional>
 
 #include "base/bytes.h"
@@ -32,5 +33,22 @@ struct AddressRequest {
 std::optional<AddressRequest> parse_address_request(ByteView frame);
 // A unicast ARP reply or neighbor advertisement.
 std::optional<AddressQuery> parse_address_reply(ByteView frame);
+
+// What a frame can write into its receivers' neighbor caches: that `address` has `mac`.
+struct AddressClaim {
+  enum class Kind : std::uint8_t {
+    none,  // the frame is neither ARP nor neighbor discovery
+    plain,
+    // Its effect cannot be checked: it is malformed, hides behind extension headers, or sets
+    // routes.
+    opaque,
+  };
+  Kind kind = Kind::none;
+  IpAddr address{};
+  MacAddr mac{};
+};
+AddressClaim parse_address_claim(ByteView frame);
+// The destination of an IP packet, or the target of an ARP message with a unicast MAC address.
+std::optional<IpAddr> addressee_of(ByteView frame);
 
 }  // namespace weft::overlay

@@ -33,7 +33,7 @@ Verdict Forwarding::on_captured(TimePoint now, ByteView frame) {
   if (!is_forwardable(frame)) return drop({.drop = Drop::malformed});
   const MacAddr source = packet::source_mac(frame);
   const MacAddr destination = packet::destination_mac(frame);
-  const auto learning = macs_.add(now, source, config_.us);
+  const auto learning = learn(now, source, config_.us);
   if (learning.outcome == MacTable::Outcome::conflict) {
     return drop({.drop = Drop::mac_conflict, .conflicting = learning.previous});
   }
@@ -43,10 +43,9 @@ Verdict Forwarding::on_captured(TimePoint now, ByteView frame) {
     return drop(verdict);
   }
   auto peer = macs_.find(destination);
-  // A relayed flood fails the receiver's source check, so no reply would teach us the address.
-  if (!peer && sources_) peer = sources_->host_for(frame);
-  if (peer == config_.us) {
-    verdict.drop = Drop::local;
+  if (sources_) peer = sources_->host_for(frame, peer);
+  if (peer == config_.us || peer == PeerName()) {
+    verdict.drop = peer == config_.us ? Drop::local : Drop::no_route;
     return drop(verdict);
   }
   if (const auto route = peer ? std::nullopt : requests_.route(now, frame, routes_)) {
@@ -68,15 +67,41 @@ Verdict Forwarding::on_received(TimePoint now, const Names& names, ByteView fram
   if (names.destination != config_.us) {
     return {.relay = true, .source = names.source, .destination = names.destination};
   }
-  const auto learning = macs_.add_forced(now, packet::source_mac(frame), names.source);
-  const auto peer = macs_.find(packet::destination_mac(frame));
+  const auto learning = learn(now, packet::source_mac(frame), names.source);
   const Verdict verdict{.learnt = is_news(learning),
                         .inject = true,
                         // A frame encrypted for us goes no further, whatever its address.
-                        .flood = peer != config_.us && !names.end_to_end,
+                        .flood = !names.end_to_end && !is_for_us(frame),
                         .report_reply = requests_.reports_reply(now, frame),
                         .source = names.source};
   return verdict.flood || names.mark.present() ? check_flood(now, names, frame, verdict) : verdict;
+}
+
+bool Forwarding::is_for_us(ByteView frame) const {
+  const auto peer = macs_.find(packet::destination_mac(frame));
+  return peer == config_.us || (sources_ && sources_->host_for(frame, peer) == config_.us);
+}
+
+MacTable::Learning Forwarding::learn(TimePoint now, MacAddr mac, PeerName peer) {
+  if (peer != config_.us) return macs_.add_forced(now, mac, peer);
+  const auto learning = macs_.add(now, mac, peer);
+  // Another host must not silence a container by using its MAC address before it starts.
+  const bool taken = learning.outcome == MacTable::Outcome::conflict;
+  return taken && sources_ && sources_->is_local(mac) ? macs_.add_forced(now, mac, peer) : learning;
+}
+
+std::optional<FalseClaim> Forwarding::false_claim_in(TimePoint now, const Names& names,
+                                                     ByteView frame) {
+  constexpr std::chrono::milliseconds kReportEvery{100};
+  // A relay could put the blame on any host.
+  if (!sources_ || names.source != names.sender || now < next_false_claim_) return std::nullopt;
+  const AddressClaim claim = parse_address_claim(frame);
+  if (claim.kind != AddressClaim::Kind::plain ||
+      !sources_->is_barred(names.source, claim.address)) {
+    return std::nullopt;
+  }
+  next_false_claim_ = now + kReportEvery;
+  return FalseClaim{.host = names.source, .address = claim.address};
 }
 
 Verdict Forwarding::direct_request(const RequestRouter::Route& route, Verdict verdict) {

@@ -14,6 +14,7 @@
 #include "base/peer_name.h"
 #include "base/time_point.h"
 #include "router/dataplane/forwarding/drops.h"
+#include "router/dataplane/forwarding/false_claims.h"
 #include "router/dataplane/forwarding/flood_filter.h"
 #include "router/dataplane/forwarding/flood_mark.h"
 #include "router/dataplane/forwarding/forward_table.h"
@@ -93,6 +94,11 @@ class Forwarding {
     ++dropped_[Drop::source_check];
     return false;
   }
+  // For a frame that admits() has refused. Returns at most ten a second.
+  std::optional<FalseClaim> false_claim_in(TimePoint now, const Names& names, ByteView frame);
+
+  // Enters the source of a frame from the bridge of `peer`, which may be this host.
+  MacTable::Learning learn(TimePoint now, MacAddr mac, PeerName peer);
 
   // Calls carry(hop, destination) for each neighbour that must get the frame next.
   template <class Carry>
@@ -118,6 +124,7 @@ class Forwarding {
   std::optional<Answer> take_answer(TimePoint now);
 
   RequestRouter& requests() { return requests_; }
+  const RequestRouter& requests() const { return requests_; }
   MacTable& macs() { return macs_; }
   const MacTable& macs() const { return macs_; }
   ForwardTable& routes() { return routes_; }
@@ -128,6 +135,7 @@ class Forwarding {
     ++dropped_[verdict.drop];
     return verdict;
   }
+  bool is_for_us(ByteView frame) const;
   FloodMark own_mark() const;
   Verdict direct_request(const RequestRouter::Route& route, Verdict verdict);
   Verdict check_flood(TimePoint now, const Names& names, ByteView frame, Verdict verdict);
@@ -139,6 +147,7 @@ class Forwarding {
   FloodFilter floods_;
   RequestRouter requests_;
   std::shared_ptr<const SourceCheck> sources_;
+  TimePoint next_false_claim_{};
   struct {
     bool ready = false;
     PeerName source;

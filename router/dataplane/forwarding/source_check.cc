@@ -9,10 +9,8 @@ namespace weft::overlay {
 
 namespace {
 
-template <class Key>
-const PeerName* owner_in(const std::vector<std::pair<Key, PeerName>>& owners, const Key& key) {
-  const auto found = std::ranges::lower_bound(owners, key, {}, &std::pair<Key, PeerName>::first);
-  return found != owners.end() && found->first == key ? &found->second : nullptr;
+std::pair<std::uint64_t, std::uint64_t> halves_of(ByteView ipv6_address) {
+  return {load_u64(ipv6_address), load_u64(ipv6_address.subspan(8))};
 }
 
 // Routers and relays send these from addresses that nobody reports.
@@ -25,13 +23,10 @@ bool is_fragmentation_needed(ByteView ipv4) {
          load_u16(ipv4.subspan(packet::kIpv4HeaderSizeMin)) == kTypeAndCode;
 }
 
-// "Packet too big" likewise, and neighbor discovery, which passes as ARP does.
-bool is_link_control(ByteView ipv6) {
-  if (ipv6[6] != Byte{packet::ip_protocol::kIcmpV6} || ipv6.size() <= packet::kIpv6HeaderSize) {
-    return false;
-  }
-  const Byte type = ipv6[packet::kIpv6HeaderSize];
-  return type == Byte{2} || type == Byte{135} || type == Byte{136};
+// Likewise.
+bool is_packet_too_big(ByteView ipv6) {
+  return ipv6[6] == Byte{packet::ip_protocol::kIcmpV6} && ipv6.size() > packet::kIpv6HeaderSize &&
+         ipv6[packet::kIpv6HeaderSize] == Byte{2};
 }
 
 // The destination of the packet that an ICMP "unreachable" or "time exceeded" quotes.
@@ -55,13 +50,17 @@ std::optional<IpAddr> quoted_destination(ByteView ip) {
 }  // namespace
 
 SourceCheck::SourceCheck(Config config) : config_(std::move(config)) {
-  for (const auto& [address, host] : std::exchange(config_.owners, {})) {
-    const ByteView octets(address.octets());
+  for (std::uint32_t i = 0; i < config_.owners.size(); ++i) {
+    const IpAddr& address = config_.owners[i].address;
     if (address.is_ipv4()) {
-      owners4_.emplace_back(address.last_32_bits().value, host);
+      owners4_.emplace_back(address.last_32_bits().value, i);
     } else {
-      owners6_.emplace_back(Key6{load_u64(octets), load_u64(octets.subspan(8))}, host);
+      owners6_.emplace_back(halves_of(address.octets()), i);
     }
+  }
+  std::ranges::sort(config_.stations);
+  for (const auto& [mac, host] : config_.stations) {
+    if (host == config_.us) local_.push_back(mac);
   }
   std::ranges::sort(owners4_);
   std::ranges::sort(owners6_);
@@ -70,40 +69,57 @@ SourceCheck::SourceCheck(Config config) : config_(std::move(config)) {
                            [](const Route& route) { return route.prefix.prefix_len(); });
 }
 
+template <class Key>
+const SourceCheck::Owner* SourceCheck::find(const Index<Key>& index, const Key& key) const {
+  const auto found = std::ranges::lower_bound(index, key, {}, &Index<Key>::value_type::first);
+  return found != index.end() && found->first == key ? &config_.owners[found->second] : nullptr;
+}
+
+const SourceCheck::Owner* SourceCheck::owner_of(const IpAddr& address) const {
+  return address.is_ipv4() ? find(owners4_, address.last_32_bits().value)
+                           : find(owners6_, halves_of(address.octets()));
+}
+
+bool SourceCheck::is_local(MacAddr mac) const {
+  return std::ranges::binary_search(local_, mac);
+}
+
+bool SourceCheck::is_barred(PeerName host, const IpAddr& address) const {
+  if (const Owner* owner = owner_of(address)) return owner->host != host;
+  const auto floating = config_.floating.find(address);
+  return floating != config_.floating.end() && std::ranges::count(floating->second, host) == 0;
+}
+
 bool SourceCheck::admits(ByteView frame, PeerName host, bool proven) const {
   namespace type = packet::ether_type;
   if (frame.size() < packet::kEthernetHeaderSize) return false;
+  // The bridge would learn that its own container is behind the overlay, and stop delivering to it.
+  if (is_local(packet::source_mac(frame))) return false;
   const ByteView packet = frame.subspan(packet::kEthernetHeaderSize);
   const std::uint16_t ether = load_u16(frame.subspan(12));
   if (ether == type::kIpv4) return !config_.closed && admits_ipv4(packet, host, proven);
-  if (ether == type::kIpv6) return !config_.closed && admits_ipv6(packet, host, proven);
+  if (ether == type::kIpv6 && config_.closed) return false;
+  const AddressClaim claim = parse_address_claim(frame);
+  if (claim.kind != AddressClaim::Kind::none) return admits_claim(claim, host, proven);
+  if (ether == type::kIpv6) return admits_ipv6(packet, host, proven);
   // A receiver strips a tag of VLAN 0, and the packet inside would have escaped the check.
   return ether != type::kVlan && ether != type::kServiceVlan;
 }
 
-std::optional<PeerName> SourceCheck::host_for(ByteView frame) const {
-  const MacAddr mac = packet::destination_mac(frame);
-  if (mac.multicast()) return std::nullopt;
-  // A bridge's MAC address is its host's name.
-  const PeerName gateway = PeerName::from_u48(mac.value);
-  if (std::ranges::binary_search(config_.reporting, gateway)) return gateway;
-  const ByteView ip = frame.subspan(packet::kEthernetHeaderSize);
-  const std::uint16_t ether = load_u16(frame.subspan(12));
-  const PeerName* owner = nullptr;
-  if (ether == packet::ether_type::kIpv4 && ip.size() >= packet::kIpv4HeaderSizeMin) {
-    owner = owner_in(owners4_, load_u32(ip.subspan(16)));
-  } else if (ether == packet::ether_type::kIpv6 && ip.size() >= packet::kIpv6HeaderSize) {
-    owner = owner_in(owners6_, Key6{load_u64(ip.subspan(24)), load_u64(ip.subspan(32))});
-  }
-  return owner != nullptr && owner->known() ? std::optional(*owner) : std::nullopt;
+// Broadcasts that cross a relay prove no sender, so they must agree with the owner's report.
+bool SourceCheck::admits_claim(const AddressClaim& claim, PeerName host, bool proven) const {
+  if (claim.kind == AddressClaim::Kind::opaque || is_barred(host, claim.address)) return false;
+  const Owner* owner = owner_of(claim.address);
+  return proven || owner == nullptr || owner->mac == MacAddr() || owner->mac == claim.mac;
 }
 
 // Multicast is flooded, which proves no sender. The rules allow all of it or none.
 bool SourceCheck::admits_ipv4(ByteView packet, PeerName host, bool proven) const {
   if (packet.size() < packet::kIpv4HeaderSizeMin) return false;
   const std::uint32_t source = load_u32(packet.subspan(12));
-  const PeerName* owner = owner_in(owners4_, source);
-  if (owner != nullptr && *owner == host && proven) return true;
+  const Owner* owner = find(owners4_, source);
+  if (owner != nullptr && owner->host == host && proven) return true;
+  if (is_shut_out(host)) return false;
   if ((packet[16] & Byte{0xf0}) == Byte{0xe0} || is_fragmentation_needed(packet)) return true;
   return owner == nullptr && (admits_unreported(Ipv4Addr{source}, host, proven) ||
                               (proven && is_error_from_beyond(packet, host)));
@@ -111,10 +127,10 @@ bool SourceCheck::admits_ipv4(ByteView packet, PeerName host, bool proven) const
 
 bool SourceCheck::admits_ipv6(ByteView packet, PeerName host, bool proven) const {
   if (packet.size() < packet::kIpv6HeaderSize) return false;
-  const PeerName* owner =
-      owner_in(owners6_, Key6{load_u64(packet.subspan(8)), load_u64(packet.subspan(16))});
-  if (owner != nullptr && *owner == host && proven) return true;
-  if (packet[24] == Byte{0xff} || is_link_control(packet)) return true;
+  const Owner* owner = find(owners6_, halves_of(packet.subspan(8)));
+  if (owner != nullptr && owner->host == host && proven) return true;
+  if (is_shut_out(host)) return false;
+  if (packet[24] == Byte{0xff} || is_packet_too_big(packet)) return true;
   const IpAddr source = *IpAddr::from_wire(packet.subspan(8, IpAddr::kSize));
   // A program with one socket for both families would take ::ffff:a.b.c.d for that IPv4 address.
   return owner == nullptr && !source.is_ipv4() &&
@@ -125,20 +141,93 @@ bool SourceCheck::admits_ipv6(ByteView packet, PeerName host, bool proven) const
 // A router between a gateway and its prefix may have any address.
 bool SourceCheck::is_error_from_beyond(ByteView packet, PeerName host) const {
   const auto quoted = quoted_destination(packet);
-  return quoted && std::ranges::binary_search(config_.reporting, host) &&
-         admits_unreported(*quoted, host, true);
+  return quoted && reports(host) && admits_unreported(*quoted, host, true);
 }
 
 bool SourceCheck::admits_unreported(const IpAddr& source, PeerName host, bool proven) const {
+  if (config_.floating.contains(source)) return proven && !is_barred(host, source);
   const auto holds = [&](const IpNet& net) {
     return net.contains(source);
   };
   const auto route = std::ranges::find_if(config_.routes, holds, &Route::prefix);
-  if (route != config_.routes.end() && std::ranges::none_of(config_.range, holds)) {
+  if (route != config_.routes.end() && !in_range(source)) {
     if (proven && std::ranges::count(route->gateways, host) != 0) return true;
     if (route->prefix.prefix_len() != 0) return false;
   }
-  return !std::ranges::binary_search(config_.reporting, host);
+  return !reports(host);
+}
+
+std::optional<PeerName> SourceCheck::host_for(ByteView frame,
+                                              std::optional<PeerName> learnt) const {
+  const auto address = addressee_of(frame);
+  if (const Owner* owner = address ? owner_of(*address) : nullptr) return owner->host;
+  const MacAddr mac = packet::destination_mac(frame);
+  if (!address || address->multicast()) return host_with(mac, learnt);
+  if (const auto floating = config_.floating.find(*address); floating != config_.floating.end()) {
+    return holder_among(floating->second, mac, learnt);
+  }
+  // A new container asks for its neighbors before its host's report has arrived.
+  if (mac.multicast() || parse_address_claim(frame).kind != AddressClaim::Kind::none) {
+    return host_with(mac, learnt);
+  }
+  if (!in_range(*address)) {
+    if (const auto gateway = gateway_for(*address, mac, learnt)) return gateway;
+  } else if (config_.strict && config_.exempt.empty()) {
+    // No host could answer. Its owner's report may be missing only because weaver has just started.
+    return PeerName();
+  }
+  return host_with(mac, learnt);
+}
+
+// Any member can move an entry of the MAC table, so reports come first.
+PeerName SourceCheck::holder_among(std::span<const PeerName> hosts, MacAddr mac,
+                                   std::optional<PeerName> learnt) const {
+  const auto holder = std::ranges::find_if(hosts, [&](PeerName host) {
+    return mac == MacAddr::of(host) ||
+           std::ranges::binary_search(config_.stations, Station{mac, host});
+  });
+  if (holder != hosts.end()) return *holder;
+  return learnt && std::ranges::count(hosts, *learnt) != 0 ? *learnt : PeerName();
+}
+
+// The kernel has chosen among the routes, and the MAC address shows its choice.
+std::optional<PeerName> SourceCheck::gateway_for(const IpAddr& address, MacAddr mac,
+                                                 std::optional<PeerName> learnt) const {
+  const PeerName named = PeerName::from_u48(mac.value);
+  const std::optional<PeerName> chosen = reports(named) ? named : learnt;
+  bool is_routed = false;
+  for (const Route& route : config_.routes) {
+    if (!route.prefix.contains(address)) continue;
+    if (chosen && std::ranges::count(route.gateways, *chosen) != 0) return chosen;
+    is_routed = is_routed || route.prefix.prefix_len() != 0;
+  }
+  return is_routed ? std::optional(PeerName()) : std::nullopt;
+}
+
+std::optional<PeerName> SourceCheck::host_with(MacAddr mac, std::optional<PeerName> learnt) const {
+  if (mac.multicast()) return std::nullopt;
+  if (is_local(mac)) return config_.us;
+  // A bridge's MAC address is its host's name.
+  if (const PeerName named = PeerName::from_u48(mac.value); reports(named)) return named;
+  const auto [first, last] =
+      std::equal_range(config_.stations.begin(), config_.stations.end(), Station{mac, {}},
+                       [](const Station& a, const Station& b) { return a.first < b.first; });
+  if (first == last) return learnt;
+  // If several hosts report it, a flood still brings neighbor discovery to the right one.
+  return last - first == 1 ? std::optional(first->second) : std::nullopt;
+}
+
+bool SourceCheck::reports(PeerName host) const {
+  return std::ranges::binary_search(config_.reporting, host);
+}
+
+bool SourceCheck::is_shut_out(PeerName host) const {
+  return config_.strict && !reports(host) && !config_.exempt.contains(host);
+}
+
+bool SourceCheck::in_range(const IpAddr& address) const {
+  return std::ranges::any_of(config_.range,
+                             [&](const IpNet& net) { return net.contains(address); });
 }
 
 }  // namespace weft::overlay

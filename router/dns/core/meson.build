@@ -1,5 +1,5 @@
 dns_core_lib = static_library('weft_dns_core',
-  ['directory.cc', 'domain_name.cc', 'forwarding.cc', 'marks.cc', 'message.cc', 'table.cc', 'table_wire.cc',
+  ['directory.cc', 'domain_name.cc', 'forwarding.cc', 'marks.cc', 'message.cc', 'owned_names.cc', 'table.cc', 'table_wire.cc',
    'zone.cc'],
   override_options: control_plane,
   include_directories: root_inc, dependencies: [base_dep, gob_dep])

@@ -105,7 +105,11 @@ std::optional<Records> Zone::look_up(const std::string& name, std::uint16_t type
                                      std::string zone) const {
   const Directory::Addresses* addresses = names_.addresses(name);
   if (addresses == nullptr) return std::nullopt;
-  auto found = shuffled(*addresses, type == kTypeA ? Family::ipv4 : Family::ipv6);
+  std::vector<IpAddr> allowed;
+  for (const auto& [address, holders] : *addresses)
+    if (is_allowed(name, address)) allowed.push_back(address);
+  if (allowed.empty()) return std::nullopt;
+  auto found = shuffled(std::move(allowed), type == kTypeA ? Family::ipv4 : Family::ipv6);
   if ((type != kTypeA && type != kTypeAaaa) || found.empty()) {
     return nothing(Rcode::ok, std::move(zone));
   }
@@ -123,6 +127,7 @@ std::optional<Records> Zone::reverse(const Question& question) const {
   const auto number = config_.mapping.number_of(*address);
   const bool in_range = config_.range && number && config_.range->contains(*number);
   const std::string* name = names_.name_of(*address);
+  if (name != nullptr && !is_allowed(*name, *address)) name = nullptr;
   if (name == nullptr && !in_range) return std::nullopt;
   const std::string zone =
       reverse_zone(in_range ? config_.mapping.in(address->family(), *config_.range)
@@ -133,13 +138,15 @@ std::optional<Records> Zone::reverse(const Question& question) const {
   return out;
 }
 
-std::vector<IpAddr> Zone::shuffled(const Directory::Addresses& addresses, Family family) const {
-  std::vector<IpAddr> out;
-  for (const auto& [address, holders] : addresses)
-    if (address.family() == family) out.push_back(address);
-  for (std::size_t left = out.size(); left > 1; --left)
-    std::swap(out[left - 1], out[rng_.below(left)]);
-  return out;
+bool Zone::is_allowed(const std::string& name, const IpAddr& address) const {
+  return config_.owned == nullptr || config_.owned->allows(name, address);
+}
+
+std::vector<IpAddr> Zone::shuffled(std::vector<IpAddr> addresses, Family family) const {
+  std::erase_if(addresses, [family](const IpAddr& address) { return address.family() != family; });
+  for (std::size_t left = addresses.size(); left > 1; --left)
+    std::swap(addresses[left - 1], addresses[rng_.below(left)]);
+  return addresses;
 }
 
 Zone::Verdict Zone::respond(ByteView message, bool stream, Bytes& out, Client client) const {

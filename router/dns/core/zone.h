@@ -10,6 +10,7 @@
 #include "base/rng.h"
 #include "router/dns/core/directory.h"
 #include "router/dns/core/message.h"
+#include "router/dns/core/owned_names.h"
 
 namespace weft::dns {
 
@@ -18,6 +19,7 @@ struct ZoneConfig {
   std::uint32_t ttl = 1;                // seconds
   std::optional<Cidr> range;            // whose addresses have names from us, or none
   AddressMapping mapping{};
+  const OwnedNames* owned = nullptr;  // outlives the zone; null: any host may give any name
 };
 
 // Who asks. Only a container on the mesh finds mesh names where it found others before.
@@ -64,7 +66,8 @@ class Zone {
                                  std::string zone) const;
   std::optional<Records> reverse(const Question& question) const;
   Records nothing(Rcode rcode, std::string zone) const;
-  std::vector<IpAddr> shuffled(const Directory::Addresses& addresses, Family family) const;
+  bool is_allowed(const std::string& name, const IpAddr& address) const;
+  std::vector<IpAddr> shuffled(std::vector<IpAddr> addresses, Family family) const;
 
   ZoneConfig config_;
   const Directory& names_;

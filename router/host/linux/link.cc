@@ -70,6 +70,13 @@ Result<Link> find_link(Netlink& nl, IfIndex index) {
   return find(nl, request);
 }
 
+Result<Link> find_peer_link(Netlink& nl, const Link& veth) {
+  if (!veth.peer_ns) return find_link(nl, veth.peer);
+  Request request(RTM_GETLINK, NLM_F_REQUEST);
+  request.fixed(ifinfomsg{.ifi_index = veth.peer.value}).i32(IFLA_TARGET_NETNSID, *veth.peer_ns);
+  return find(nl, request);
+}
+
 Result<std::vector<Link>> list_links(Netlink& nl) {
   Request request(RTM_GETLINK, NLM_F_REQUEST | NLM_F_DUMP);
   request.fixed(ifinfomsg{});

@@ -32,6 +32,8 @@ struct Link {
 // not_found if there is none of that name.
 Result<Link> find_link(Netlink& nl, std::string_view name);
 Result<Link> find_link(Netlink& nl, IfIndex index);
+// The other end of a veth, in whichever namespace it is.
+Result<Link> find_peer_link(Netlink& nl, const Link& veth);
 Result<std::vector<Link>> list_links(Netlink& nl);
 
 Result<> set_link_up(Netlink& nl, IfIndex link);

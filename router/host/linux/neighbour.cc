@@ -56,6 +56,11 @@ Bytes neighbour_advertisement(MacAddr mac, const IpAddr& address) {
 
 }  // namespace
 
+Bytes address_announcement(MacAddr mac, const IpAddr& address) {
+  const auto ipv4 = address.ipv4();
+  return ipv4 ? gratuitous_arp(mac, *ipv4) : neighbour_advertisement(mac, address);
+}
+
 Result<> announce_address(IfIndex link, MacAddr mac, const IpAddr& address) {
   // Protocol 0: this socket only sends.
   UniqueFd fd(::socket(AF_PACKET, SOCK_RAW | SOCK_CLOEXEC, 0));
@@ -63,8 +68,7 @@ Result<> announce_address(IfIndex link, MacAddr mac, const IpAddr& address) {
   sockaddr_ll to{};
   to.sll_family = AF_PACKET;
   to.sll_ifindex = link.value;
-  const auto ipv4 = address.ipv4();
-  const Bytes frame = ipv4 ? gratuitous_arp(mac, *ipv4) : neighbour_advertisement(mac, address);
+  const Bytes frame = address_announcement(mac, address);
   if (::sendto(fd.value(), frame.data(), frame.size(), 0, reinterpret_cast<const sockaddr*>(&to),
                sizeof to) < 0) {
     return sys_error(errno, "cannot announce the address");

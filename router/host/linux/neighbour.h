@@ -12,6 +12,7 @@
 
 namespace weft::linux_net {
 
+Bytes address_announcement(MacAddr mac, const IpAddr& address);
 // Sends one frame on an interface, which must be up, of the calling thread's namespace.
 Result<> announce_address(IfIndex link, MacAddr mac, const IpAddr& address);
 

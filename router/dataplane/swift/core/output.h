@@ -144,9 +144,10 @@ struct CounterHigh {  // so many datagrams that new keys are wanted; once per ep
   std::uint32_t tunnel = 0;
   std::uint32_t epoch = 0;
 };
-using Event = std::variant<Learnt, MacConflict, AddressReplied, ProbeReceived, RemoteMoved,
-                           FirstOfEpoch, FirstFrame, CandidatesReceived, UnknownKeys, CounterHigh,
-                           overlay::InUse, overlay::Decision>;  // decisions only if they are traced
+using Event =
+    std::variant<Learnt, MacConflict, AddressReplied, ProbeReceived, RemoteMoved, FirstOfEpoch,
+                 FirstFrame, CandidatesReceived, UnknownKeys, CounterHigh, overlay::InUse,
+                 overlay::FalseClaim, overlay::Decision>;  // decisions only if they are traced
 
 struct Output {
   Arena arena;

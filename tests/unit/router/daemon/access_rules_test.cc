@@ -2,6 +2,7 @@
 #include <doctest/doctest.h>
 
 #include "router/daemon/access/own_inventory.h"
+#include "router/daemon/access/ownership.h"
 #include "router/daemon/status/rules_format.h"
 
 namespace weft::daemon {
@@ -54,6 +55,27 @@ TEST_CASE("access rules: the status is degraded unless every online host enforce
   CHECK(access_rules_summary(snapshot.access_rules) == "3 (enforced on 1 of 2 hosts)");
   REQUIRE(rules_texts(snapshot).size() == 1);
   CHECK(rules_texts(snapshot)[0].ends_with("on h2: weave-npc is missing"));
+}
+
+TEST_CASE("ownership: changed addresses are announced before new ones, up to the limit") {
+  using overlay::SourceCheck;
+  const SourceCheck before({.owners = {{ip("10.40.0.1"), kSecond, MacAddr{2}}}});
+  SourceCheck::Config config;
+  for (std::uint32_t i = 0; i < kAnnouncementsMax; ++i)
+    config.owners.push_back({Ipv4Addr{0x0a200000 + i}, kSecond, MacAddr{4}});
+  config.owners.push_back({ip("10.40.0.1"), kSecond, MacAddr{6}});
+  const SourceCheck now(config);
+  const auto announced = owners_to_announce(before, now, kFirst);
+  REQUIRE(announced.size() == kAnnouncementsMax);
+  CHECK(announced[0].mac == MacAddr{6});
+  CHECK(owners_to_announce(now, now, kFirst).empty());
+  CHECK(owners_to_announce(before, now, kSecond).empty());
+}
+
+TEST_CASE("ownership: a floating address may be used by the hosts with its tag") {
+  const rules::MeshView view{.hosts = {{kFirst, "h1", {}}, {kSecond, "h2", {}, {"lb"}}}};
+  const auto set = rules::parse_rule_set("mode enforce\n\nfloating 10.47.0.1 @tag:lb\n");
+  CHECK(source_owners(view, set, {}, {}).floating.at(ip("10.47.0.1")) == std::vector{kSecond});
 }
 
 TEST_CASE("access rules: a host that lacks the rules of the others is degraded") {

@@ -7,6 +7,7 @@
 
 #include "base/rng.h"
 #include "router/rules/answers.h"
+#include "router/rules/claims.h"
 #include "router/rules/denials.h"
 
 namespace weft::rules {
@@ -74,14 +75,118 @@ TEST_CASE("rules: test: names, hosts and the default route") {
   CHECK_FALSE(allowed("cache", "db", "tcp/5432"));
 }
 
-TEST_CASE("rules: claims: an address of two hosts, or of a routed network, is nobody's") {
+Claims::Context ring_of(PeerName owner) {
+  return {.ring_owner = [owner](const IpAddr&) {
+    return owner;
+  }};
+}
+
+// h2 also reports the address of h1's container.
+MeshView contested() {
   MeshView view = two_hosts();
+  view.hosts[1].inventory.containers.push_back({{ip("10.32.0.2")}, {"x"}});
+  return view;
+}
+
+PeerName owner_after(Claims& claims, MeshView view, const Claims::Context& context) {
+  claims.settle(view, {}, context);
+  return Directory(view).at(ip("10.32.0.2")).host;
+}
+
+TEST_CASE("rules: claims: an address of a routed network, or of two hosts at once, is nobody's") {
+  MeshView view = contested();
   view.routes = {{*IpNet::parse("192.168.2.0/24"), {kH1}}};
-  view.hosts[1].inventory.containers.push_back({{ip("10.32.0.2"), ip("192.168.2.5")}, {"x"}});
+  view.hosts[1].inventory.bridge.push_back(ip("192.168.2.5"));
   CHECK(*parse_view(write_view(view)) == view);
-  CHECK(settle_claims(view).size() == 1);
+  CHECK(Claims().settle(view, {}, ring_of({})) ==
+        std::vector<Conflict>{{ip("10.32.0.2"), {}, {kH1, kH2}}});
   CHECK_FALSE(Directory(view).at(ip("10.32.0.2")).host.known());
   CHECK_FALSE(Directory(view).at(ip("192.168.2.5")).host.known());
+}
+
+TEST_CASE("rules: claims: the ring's owner wins, and elsewhere the first claim") {
+  MeshView early = contested();
+  early.hosts[0].inventory.containers.clear();
+  Claims claims;
+  CHECK(owner_after(claims, early, ring_of(kH1)) == kH2);
+  CHECK(owner_after(claims, contested(), ring_of({})) == kH2);
+  CHECK(owner_after(claims, contested(), ring_of(PeerName::from_u48(6))) == kH2);
+  CHECK(owner_after(claims, contested(), ring_of(kH1)) == kH1);
+
+  SUBCASE("a host that has gone yields") {
+    Claims::Context context = ring_of(kH1);
+    context.gone = {kH1};
+    CHECK(owner_after(claims, two_hosts(), context) == kH1);
+    CHECK(owner_after(claims, contested(), context) == kH2);
+  }
+  SUBCASE("the first report after a start is not the first claim") {
+    early.settling = true;
+    CHECK(owner_after(claims, early, ring_of({})) == kH2);
+    CHECK_FALSE(owner_after(claims, contested(), ring_of({})).known());
+  }
+}
+
+TEST_CASE("rules: claims: a floating address is a conflict except on a listed host's bridge") {
+  MeshView view = two_hosts();
+  for (Host& host : view.hosts)
+    host.inventory.bridge.push_back(ip("10.47.0.1"));
+  const RuleSet set = set_of("floating 10.47.0.1 @h1\nfloating 10.32.0.2 @h1\n");
+  CHECK(Claims().settle(view, set, ring_of(kH2)) ==
+        std::vector<Conflict>{{ip("10.32.0.2"), {}, {kH1}}, {ip("10.47.0.1"), {}, {kH2}}});
+  CHECK_FALSE(Directory(view).at(ip("10.47.0.1")).host.known());
+}
+
+TEST_CASE("rules: claims: a bound name counts only on its hosts and tags") {
+  const auto has_name = [](const std::string& text) {
+    MeshView view = two_hosts();
+    view.hosts[1].tags = {"prod"};
+    const RuleSet set{.hosts = {{"h1", kH1}, {"h2", kH2}}, .domain = "weave.local", .text = text};
+    Claims().settle(view, parse_rule_set(write_rule_set(set)), ring_of({}));
+    return !Directory(view).at(ip("10.40.0.3")).names.empty();
+  };
+  for (const char* text :
+       {"name db @h1", "name web @h1, @h2", "name web @tag:prod", "name web @h1\nname web @h2"})
+    CHECK(has_name(text));
+  for (const char* text :
+       {"Name WEB @h1", "name web.weave.local @h1", "name web @tag:test", "name web @h9"})
+    CHECK_FALSE(has_name(text));
+  CHECK_FALSE(test_connection(set_of("name db @h2\n* -> db"), Directory(two_hosts()),
+                              {"web", "db@h1", "tcp/80"}));
+}
+
+TEST_CASE("rules: language: name and floating have one subject and hosts, within the limits") {
+  for (const char* line : {"name", "name db", "name db h1", "name db,web @h1", "name db @h1 tcp",
+                           "name db *@h1", "floating db @h1", "floating 10.0.0.0/8 @h1",
+                           "floating 224.0.0.1 @h1", "floating fe80::1 @h1"}) {
+    CAPTURE(line);
+    CHECK(parse_rules(line).wrong.size() == 1);
+    CHECK(parse_rules(line).declaration_count() == 0);
+  }
+  CHECK(parse_rules("name -> floating\nfloating , db -> name\n").rules.size() == 2);
+  std::string many;
+  for (std::size_t i = 0; i < kRulesMax; ++i)
+    many += "name db @h1\n";
+  CHECK(parse_rules(many).wrong.empty());
+  CHECK(parse_rules(many + "a -> b\n").wrong.size() == 1);
+}
+
+TEST_CASE("rules: header: strict and its exemptions are kept, and older documents have neither") {
+  const RuleSet set = parse_rule_set(write_rule_set({.strict = true, .exempt = {kH2}}));
+  CHECK(set.strict);
+  CHECK(set.exempt == std::set{kH2});
+  CHECK_FALSE(parse_rule_set("mode enforce\n\n* -> *\n").strict);
+}
+
+TEST_CASE("rules: stations: a full bridge fits, and the excess is left out") {
+  const Bytes one = write_stations({{MacAddr{0x020000000001}, {ip("10.32.0.2")}}});
+  CHECK(to_hex(one) == "00010200000000010001040a200002");
+  CHECK_FALSE(parse_stations(ByteView(one).first(one.size() - 1)));
+  CHECK(parse_stations(write_stations({{MacAddr{0xffffffffffff}}}))->empty());
+  std::vector<Station> stations(1024, {MacAddr{2}, {ip("10.32.0.2"), ip("fd10::2")}});
+  CHECK(*parse_stations(write_stations(stations)) == stations);
+  stations.resize(2000, stations.front());
+  CHECK(write_stations(stations).size() <= kStationsBytesMax);
+  CHECK(parse_stations(write_stations(stations))->size() > 1024);
 }
 
 TEST_CASE("rules: suggest: its lines allow what was denied") {

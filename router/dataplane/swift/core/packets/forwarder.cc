@@ -42,11 +42,7 @@ void Forwarder::apply(const Spec& spec) {
 
 void Forwarder::learn(TimePoint now, MacAddr mac, PeerName peer) {
   last_ = {};
-  if (peer == config_.us) {
-    forwarding_.macs().add(now, mac, peer);
-  } else {
-    forwarding_.macs().add_forced(now, mac, peer);
-  }
+  forwarding_.learn(now, mac, peer);
 }
 
 void Forwarder::forget(PeerName peer) {

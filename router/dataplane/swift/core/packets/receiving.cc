@@ -246,7 +246,12 @@ void Forwarder::note_unknown_keys(TimePoint now, PeerName peer, Output& out) {
 void Forwarder::deliver(TimePoint now, const Channel& channel, const Names& names,
                         const Segment& segment, Output& out) {
   const ByteSpan frame = segment.frame();
-  if (!forwarding_.admits(names, frame)) return;
+  if (!forwarding_.admits(names, frame)) {
+    if (const auto claim = forwarding_.false_claim_in(now, names, frame)) {
+      out.events.emplace_back(*claim);
+    }
+    return;
+  }
   const bool has_macs = frame.size() >= packet::kEthernetHeaderSize;
   if (has_macs && repeats_last(now, channel, names, frame.data())) {
     inject(segment, names.source, out);

@@ -33,8 +33,12 @@ struct World {
     return records && !records->addresses.empty();
   }
   Directory names;
+  OwnedNames owned{.domain = "weave.local."};
   SeededRng rng{1};
-  Zone zone{{.domain = "weave.local.", .ttl = 1, .range = Cidr::parse("10.32.0.0/12")}, names, rng};
+  Zone zone{
+      {.domain = "weave.local.", .ttl = 1, .range = Cidr::parse("10.32.0.0/12"), .owned = &owned},
+      names,
+      rng};
 };
 
 }  // namespace
@@ -50,6 +54,19 @@ TEST_CASE("zone: each family is answered with its own addresses, and IPv6 has it
   CHECK(world.ask("1" + rest, kTypePtr).value().pointer == "web.weave.local.");
   CHECK_FALSE(world.ask("2" + rest, kTypePtr));
   CHECK_FALSE(world.ask("ip6.arpa.", kTypePtr));
+}
+
+TEST_CASE("zone: a name that is bound to hosts has only their addresses, in every form") {
+  World world;
+  world.names.add("web.weave.alias.weave.local.", kOther);
+  world.owned.addresses["web"] = {kWeb};
+  CHECK(world.ask("web.").value().addresses == std::vector{kWeb});
+  CHECK(world.ask("2.0.32.10.in-addr.arpa.", kTypePtr).value().rcode == Rcode::no_such_name);
+  CHECK(world.finds("web.weave.", Client::mesh, Unanswered::no_such_name));
+  world.owned.addresses["web"].clear();
+  CHECK(world.ask("web.weave.local.").value().rcode == Rcode::no_such_name);
+  CHECK_FALSE(world.finds("web.weave.", Client::mesh, Unanswered::no_such_name));
+  CHECK(world.finds("a.deep.weave.local.", Client::mesh));
 }
 
 TEST_CASE("zone: a name has its addresses, with the domain and without") {
