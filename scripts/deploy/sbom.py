@@ -8,6 +8,7 @@ import subprocess
 import urllib.parse
 
 FIELDS = ("Package", "Version", "Architecture", "Maintainer", "Homepage", "Source")
+RELEASES = {"libipsec-mb2": 13}  # of the packages that are not from Debian 12
 # Trivy skips Debian packages unless the document names their distribution.
 SYSTEM = {"SPDXID": "SPDXRef-OperatingSystem-debian", "name": "debian", "versionInfo": "12",
           "downloadLocation": "NOASSERTION", "filesAnalyzed": False,
@@ -47,7 +48,7 @@ def _purl(package):
     version, upstream = (urllib.parse.quote(text, safe="")
                          for text in (package["Version"], "@".join(_source(package))))
     return (f"pkg:deb/debian/{package['Package']}@{version}?arch={package['Architecture']}"
-            f"&distro=debian-12&upstream={upstream}")
+            f"&distro=debian-{RELEASES.get(package['Package'], 12)}&upstream={upstream}")
 
 
 def _entry(package, shipped=True):
