@@ -82,6 +82,7 @@ INSTANT = {
     "container": "SLOT NAME HOST RUNTIME [subnet]",
     "remove": "SLOT",
     "reuse": "SLOT NAME",
+    "duplicate": "SLOT HOST",
     "restart": "HOST...",
     "upgrade": "HOST",
     "reboot": "HOST...",

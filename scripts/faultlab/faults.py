@@ -5,7 +5,7 @@ import contextlib
 import threading
 import time
 
-from netlab import netns
+from netlab import duplicate, netns
 
 from . import shim, software
 from .deployment import Line
@@ -15,12 +15,16 @@ from .network import GATEWAY
 from .world import Host, World
 
 OF_THE_SHIM = ("stalled-disk", "full-disk", "clock-jump")
+DUPLICATE_SECONDS = 10  # more than a probe may fail for
 
 
 def perform(mesh: Mesh, one: Line, world: World) -> None:
     """`world` is the one after the line."""
     if one.kind in ("container", "remove", "reuse"):
         _change_container(mesh, one, world)
+        return
+    if one.kind == "duplicate":
+        _duplicate(mesh, one, world)
         return
     mesh.network.filter(world)
     hosts = [world.hosts[name] for name in one.hosts]
@@ -36,6 +40,14 @@ def _change_container(mesh: Mesh, one: Line, world: World) -> None:
             address = containers.remove(slot).addresses[0]
     if slot in world.containers:
         mesh.start_containers(world, world.containers[slot].host, address=address)
+
+
+def _duplicate(mesh: Mesh, one: Line, world: World) -> None:
+    slot, host = one.words
+    original = mesh.containers[world.containers[slot].host].running[slot]
+    with duplicate.running(mesh.machines[host].ns, f"{mesh.prefix}p99", original.addresses,
+                           duplicate.mac_in(original.ns)):
+        time.sleep(DUPLICATE_SECONDS)
 
 
 def _on_host(mesh: Mesh, one: Line, world: World, host: Host) -> None:

@@ -317,6 +317,17 @@ def _remove(world: World, one: Line) -> None:
         world.names.setdefault(one.words[1], set()).add(old.host)
 
 
+def _duplicate(world: World, one: Line) -> None:
+    slot, host = one.words
+    _need_calm(world)
+    _need(slot in world.containers, "there is no such container")
+    _need(world.containers[slot].host != host, "it must be another host's container")
+    members = [world.hosts[name] for name in world.members()]
+    _need(not any(member.released for member in members), "the release cuts such an address off")
+    _need(all(rules.content.mode == "enforce" for member in members for rules in member.rules),
+          "access rules must be enforced")
+
+
 def _instant(world: World, one: Line) -> None:
     _need(len({*one.hosts}) == len(one.hosts), "it names a host twice")
     for host in (world.hosts[name] for name in one.hosts):
@@ -370,7 +381,7 @@ _HANDLERS: dict[str, Callable[[World, Line], None]] = {
     "reinstall": _reinstall, "route": _route, "exit": _exit, "rules": _rules, "unrules": _rules,
     "unroute": lambda world, one: _sign_routes(world, one, one.words[0], None),
     "unexit": lambda world, one: _sign_routes(world, one, "default", None),
-    "conn-limit": _conn_limit, "crowd": _crowd,
+    "conn-limit": _conn_limit, "crowd": _crowd, "duplicate": _duplicate,
     "visitor": _visitor, "replace": _replace, "tag": _tag, "untag": _tag,
     "container": _container, "remove": _remove, "reuse": _remove, "repair": _repair,
 }
