@@ -8,6 +8,7 @@
 #include "router/daemon/status/degraded.h"
 #include "router/daemon/status/ipam_format.h"
 #include "router/daemon/status/kernel_format.h"
+#include "router/daemon/status/rules_format.h"
 #include "router/daemon/status/worker_format.h"
 
 namespace weft::daemon {
@@ -95,6 +96,7 @@ void Daemon::add_own_conditions(Conditions& out) const {
 Snapshot Daemon::snapshot(gossip::Detail detail) const {
   Snapshot s = diagnosed(detail);
   health_->add_own_health(s);
+  mark_address_claimants(s);
   s.version = version();
   s.ready = ready_;
   s.last_addresses = peer_->node().address_book().entries();

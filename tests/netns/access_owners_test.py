@@ -152,7 +152,9 @@ def duplicates_on_a_relay():
 
 
 def is_named(address):
-    return f"h3 claims the address {address}" in weave("h1", "hosts").stdout
+    rows = weave("h1", "hosts").stdout.splitlines()
+    return ([row[:2] for row in rows if "rules-address-claimant" in row] == ["h3"]
+            and f"h3 claims the address {address}" in weave("h1", "hosts", "h3").stdout)
 
 
 def contests():
@@ -173,7 +175,6 @@ def contests():
             ends.expect("until a container of h2 starts with it", (True, "web", "late", 80))
             check_harmless("an earlier claim", ends, "late")
             wait_for("weave hosts names h3", 10, lambda: is_named(late[0]))
-            print(weave("h1", "hosts").stdout)
             for host in ("h1", "h2"):
                 lab("stop", host)
                 lab("start", host)
@@ -323,9 +324,14 @@ def released_weft():
         os.environ["WEFT_LAB_WEAVER_h2"] = f"{state().settings.folder}/weaver"
         lab("start", "h2")
         del os.environ["WEFT_LAB_WEAVER_h2"]
-        wait_for("a host that was rolled back has traffic", 30, lambda: ends.reaches("db", "web"))
+        wait_for("the release connects", 30, lambda: "established" in status("h1", "connections"))
+        policy("apply", rules_file("* -> *"), "--force")
+        check("it has traffic under strict rules", ends.reaches("db", "web", seconds=10))
         for line in ("name db @h2", "floating 10.47.0.1 @h1"):
             done = policy("apply", rules_file(f"* -> *\n{line}"))
+            if done.returncode == 0:  # it is 3 if a host has not understood a line
+                print("SKIP: this release reads the lines name and floating")
+                return
             check(f"apply refuses {line!r}, and names the host", done.returncode == 1
                   and ": h2. Upgrade" in done.stderr, done.stderr)
 

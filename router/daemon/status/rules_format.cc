@@ -189,6 +189,23 @@ void add_access_rules_conditions(const Snapshot& snapshot, Conditions& out) {
   }
 }
 
+void mark_address_claimants(Snapshot& snapshot) {
+  std::map<PeerName, const AccessRulesStatus::Conflict*> first_of;
+  for (const AccessRulesStatus::Conflict& conflict : snapshot.access_rules.conflicts) {
+    for (const PeerName loser : conflict.losers)
+      first_of.emplace(loser, &conflict);
+  }
+  for (health::Host& host : snapshot.hosts) {
+    const auto found = first_of.find(host.name);
+    if (found == first_of.end()) continue;
+    health::HostHealth marked = host.health ? *host.health : health::HostHealth();
+    marked.conditions.push_back(Condition::problem(
+        "rules-address-claimant"_code, conflict_text(snapshot.access_rules, *found->second),
+        found->second->address.text()));
+    host.health = std::make_shared<const health::HostHealth>(std::move(marked));
+  }
+}
+
 void add_access_rules_metrics(const AccessRulesStatus& status, MetricsText& out) {
   if (!status.count) return;
   out.family("weft_access_rules", "gauge", "Access rules of the mesh, by their mode.");

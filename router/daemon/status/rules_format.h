@@ -15,6 +15,8 @@ namespace weft::daemon {
 std::string access_rules_summary(const AccessRulesStatus& status);
 nlohmann::ordered_json access_rules_report(const AccessRulesStatus& status);
 void add_access_rules_conditions(const Snapshot& snapshot, Conditions& out);
+// Adds a problem to each listed host that claims another's address, whatever its own report says.
+void mark_address_claimants(Snapshot& snapshot);
 void add_access_rules_metrics(const AccessRulesStatus& status, MetricsText& out);
 
 }  // namespace weft::daemon

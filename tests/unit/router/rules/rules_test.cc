@@ -151,7 +151,8 @@ TEST_CASE("rules: claims: a bound name counts only on its hosts and tags") {
        {"Name WEB @h1", "name web.weave.local @h1", "name web @tag:test", "name web @h9"})
     CHECK_FALSE(has_name(text));
   CHECK_FALSE(test_connection(set_of("name db @h2\n* -> db"), Directory(two_hosts()),
-                              {"web", "db@h1", "tcp/80"}));
+                              {"web", "db@h1", "tcp/80"})
+                  .has_value());
 }
 
 TEST_CASE("rules: language: name and floating have one subject and hosts, within the limits") {
@@ -180,7 +181,7 @@ TEST_CASE("rules: header: strict and its exemptions are kept, and older document
 TEST_CASE("rules: stations: a full bridge fits, and the excess is left out") {
   const Bytes one = write_stations({{MacAddr{0x020000000001}, {ip("10.32.0.2")}}});
   CHECK(to_hex(one) == "00010200000000010001040a200002");
-  CHECK_FALSE(parse_stations(ByteView(one).first(one.size() - 1)));
+  CHECK_FALSE(parse_stations(ByteView(one).first(one.size() - 1)).has_value());
   CHECK(parse_stations(write_stations({{MacAddr{0xffffffffffff}}}))->empty());
   std::vector<Station> stations(1024, {MacAddr{2}, {ip("10.32.0.2"), ip("fd10::2")}});
   CHECK(*parse_stations(write_stations(stations)) == stations);
