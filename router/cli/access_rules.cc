@@ -56,16 +56,16 @@ std::set<PeerName> exempt_hosts(const ConfigState& state, bool force) {
   const std::set<PeerName> before = rules::parse_rule_set(state.document.text).exempt;
   std::set<PeerName> out;
   for (const HostProgress& host : state.hosts) {
-    const bool enforces = host.online && host.supported && !is_cluster_node(host);
+    const bool enforces = host.online && host.supported;
     if (!enforces && (before.contains(host.name) || (force && host.online))) out.insert(host.name);
   }
   return out;
 }
 
-std::string nodes_not_exempt(const ConfigState& state, const rules::RuleSet& set) {
-  return state.labels([&](const HostProgress& host) {
-    return is_cluster_node(host) && !set.exempt.contains(host.name);
-  });
+// Kubernetes nodes enforce nothing, and come and go, so they cannot be listed. Any member could
+// pose as one, so rules that are strict stay so without --force.
+bool should_be_strict(const ConfigState& state, bool was_strict, bool force) {
+  return (was_strict && !force) || std::ranges::none_of(state.hosts, is_cluster_node);
 }
 
 Failure wrong_lines(const std::string& path, std::vector<rules::WrongLine> wrong) {
@@ -84,10 +84,6 @@ Result<void, Failure> check_intent(const RulesChange& change, const ConfigState&
     return Failure{change.file +
                    " has no rules, which would deny all traffic within the mesh. To do that, add "
                    "--force; to allow all traffic, run weave policy remove"};
-  }
-  if (const std::string nodes = nodes_not_exempt(state, set); !nodes.empty()) {
-    return Failure{"these hosts are Kubernetes nodes, which do not enforce access rules: " + nodes +
-                   ". Add --force to exempt them"};
   }
   const std::string older =
       state.labels([](const HostProgress& host) { return host.online && !host.supported; });
@@ -213,9 +209,11 @@ Result<ConfigState, Failure> replace_rules(const ConfigClient& client, const Con
 // A Kubernetes node shows what it is only in its answer to the first rules.
 Result<ConfigState, Failure> publish_rules(const ConfigClient& client, const ConfigState& before,
                                            rules::RuleSet& set, const RulesChange& change) {
+  const bool was_strict = rules::parse_rule_set(before.document.text).strict;
+  set.strict = should_be_strict(before, was_strict, change.force);
   auto after = replace_rules(client, before, rules::write_rule_set(set), change);
-  if (!after || !change.force || nodes_not_exempt(*after, set).empty()) return after;
-  set.exempt = exempt_hosts(*after, true);
+  if (!after || !set.strict || should_be_strict(*after, was_strict, change.force)) return after;
+  set.strict = false;
   return replace_rules(client, *after, rules::write_rule_set(set), change);
 }
 
@@ -227,7 +225,7 @@ void print_exemptions(const Context& context, const ConfigState& state, const ru
     labels.push_back(host == state.hosts.end() ? name.text() : host->label);
   }
   if (!labels.empty()) context.err << "Exempt by --force: " << listed(std::move(labels)) << ".\n";
-  const std::string nodes = nodes_not_exempt(state, set);
+  const std::string nodes = state.labels(is_cluster_node);
   if (!nodes.empty()) context.err << "Cut off until you apply with --force: " << nodes << ".\n";
 }
 
@@ -237,7 +235,6 @@ ExitCode apply_access_rules(const Context& context, const RulesChange& change) {
   auto text = read_rules_file(change.file);
   if (!text) return context.fail(text.error());
   rules::RuleSet set{.mode = change.audit ? rules::Mode::audit : rules::Mode::enforce,
-                     .strict = true,
                      .text = std::move(*text)};
   set.file = rules::parse_rules(set.text);
   if (!set.file.wrong.empty()) return context.fail(wrong_lines(change.file, set.file.wrong));
