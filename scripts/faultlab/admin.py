@@ -53,6 +53,8 @@ class Admin:
                               *[f'ipalloc-range6 = "{RANGE6}"'] * world.ipv6)
         if host.kind == "public" and any(one.kind == "proxy" for one in world.hosts.values()):
             machine.configure(f"extra-port = {EXTRA_PORT}")
+        if host.name == "h2":  # so that key renewals coincide with faults
+            machine.configure("rekey-interval = 30")
         if world.conn_limit:
             machine.configure(f"conn-limit = {world.conn_limit}")
         return machine

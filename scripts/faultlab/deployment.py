@@ -40,7 +40,7 @@ _PLACEHOLDERS = {
     "PREFIX": (_PREFIX, "192.168.1.0/24, 192.168.2.0/24, 192.168.3.0/24 or 192.168.0.0/16"),
     "KIND": _one_of("public", "nat", "symmetric-nat", "no-udp", "proxy"),
     "SOFTWARE": _one_of(*SOFTWARE),
-    "POLICY": _one_of("secret", "invited"),
+    "POLICY": _one_of("weave", "secret", "invited"),
     "MODE": _one_of("enforce", "audit"),
     "RUNTIME": _one_of("cni", "attach", "docker"),
     "RULES": (rf"{_RULE}(?: ; {_RULE})*",

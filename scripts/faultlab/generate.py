@@ -113,7 +113,7 @@ class _Generator:
         dice, hosts = self._dice, [*self._world.hosts]
         yield f"init h1 {self._flag(0.2, 'password-file')} {self._flag(0.25, 'ipv6')}"
         if self._chance(0.4):
-            yield f"join-policy {dice.choice(('secret', 'invited'))}"
+            yield f"join-policy {dice.choice(('weave', 'invited'))}"
         is_late = len(hosts) > 3 and not self._world.hosts[hosts[-1]].software and self._chance(0.2)
         for host in hosts[1:len(hosts) - is_late]:
             hub = "h2" if self._chance(0.3) else "h1"
