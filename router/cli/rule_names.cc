@@ -19,11 +19,8 @@ std::string relative_name(std::string name) {
   return lower_case(name);
 }
 
-}  // namespace
-
-void bind_dns_names(const nlohmann::json& report, rules::RuleSet& set) {
-  const rules::RuleSet zone{.domain = relative_name(text_at(report, "/DNS/Domain"))};
-  if (zone.domain.empty()) return;
+// Also sets the domain of `set`, if a name ends with it.
+std::set<std::string> bindable_names(const rules::RuleSet& zone, rules::RuleSet& set) {
   std::set<std::string> mentioned;
   for (const rules::Rule& rule : set.file.rules) {
     for (const auto* parties : {&rule.sources, &rule.targets}) {
@@ -40,6 +37,15 @@ void bind_dns_names(const nlohmann::json& report, rules::RuleSet& set) {
     if (name != written) set.domain = zone.domain;
     mentioned.erase(name);
   }
+  return mentioned;
+}
+
+}  // namespace
+
+void bind_dns_names(const nlohmann::json& report, rules::RuleSet& set) {
+  const rules::RuleSet zone{.domain = relative_name(text_at(report, "/DNS/Domain"))};
+  if (zone.domain.empty()) return;
+  const std::set<std::string> mentioned = bindable_names(zone, set);
   const auto range = Cidr::parse(text_at(report, "/IPAM/Range"));
   for (const nlohmann::json& entry : report["DNS"].value("Entries", nlohmann::json())) {
     if (text_at(entry, "/ContainerID") != kExternalOwner || entry.value("Tombstone", 0L) != 0)
