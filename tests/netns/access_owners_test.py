@@ -291,24 +291,29 @@ def names():
 def exemptions():
     """With --expect-npc, h2 acts as a Kubernetes node, which reports no containers."""
     with running("--hosts", "2", "--no-pods", *FLAGS):
-        lab("stop", "h2")
-        lab("start", "h2", *FLAGS, "--expect-npc")
         ends = Ends()
         ends.add_pod("web", "h1", "web")
         ends.add_host("h2")
-        ends.expect("without rules, h2 reaches web", (True, "h2", "web", 80))
+        apply("* -> *")
+        ends.expect("h2 reaches web", (True, "h2", "web", 80))
+        lab("stop", "h2")
+        lab("start", "h2", *FLAGS, "--expect-npc")
+        wait_for("the status names a host that stops reporting", 90,
+                 lambda: "report no containers: h2" in problems("h1"))
         done = policy("apply", rules_file("* -> *"))
         check("apply names the host that it cuts off", done.returncode == 3
               and "with --force: h2" in done.stderr, done.stderr)
-        check("so does the status", "report no containers: h2" in problems("h1"), problems("h1"))
         with udp_stream(ends, "h2", "web", 0, 90) as v4, udp_stream(ends, "h2", "web", 1, 91) as v6:
             check("it passes no packet", not v4.passes_after(0, 3) and not v6.arrived)
-            check("the next apply refuses", policy("apply", rules_file("* -> *")).returncode == 1)
+
+            def passes_after_apply(*options):
+                return policy("apply", rules_file("* -> *"), *options).returncode == 3 and all(
+                    one.passes_after(time.monotonic()) for one in (v4, v6))
+
+            check("--force exempts it", passes_after_apply("--force"))
+            check("it stays exempt", passes_after_apply())
             policy("remove")
-            for what, options in (("--force exempts it", ["--force"]), ("it stays exempt", [])):
-                done = policy("apply", rules_file("* -> *"), *options)
-                check(what, "Exempt by --force: h2" in done.stderr and all(
-                    one.passes_after(time.monotonic()) for one in (v4, v6)), done.stderr)
+            check("the first rules of a mesh leave its nodes connected", passes_after_apply())
 
 
 def released_weft():
