@@ -23,6 +23,8 @@ KNOWN = {
 # What any installation of any package leaves.
 DPKGS_OWN = ("var/lib/dpkg/", "var/log/", "var/cache/", "var/lib/systemd/deb-systemd", "tmp/",
              "etc/ld.so.cache", "var/lib/apt/", "dev/", "run/")
+# Debian keeps system accounts after a purge.
+ACCOUNTS = ("etc/passwd", "etc/group", "etc/shadow", "etc/gshadow", "etc/.pwd.lock")
 
 
 def run(*argv, **more):
@@ -88,7 +90,7 @@ class Package(unittest.TestCase):
         self.assertIn("bridge and rules stay: `weave reset`", by_name["removed"])
         self.assertNotIn("stay", by_name["reset"])
         left = [path for path in by_name["purged"].splitlines()[1:]
-                if not path.startswith(DPKGS_OWN)]
+                if not path.startswith(DPKGS_OWN + ACCOUNTS)]
         self.assertEqual(left, [])
 
 
