@@ -85,7 +85,12 @@ Result<KernelObjects> load_by_helper(linux_net::IfIndex adopt_from, std::string&
   os::RootMessage reply = os::ask_root(os::RootRequest::load_kernel_path,
                                        {.numbers = {static_cast<unsigned>(adopt_from.value)}});
   if (!reply.texts.empty()) log = reply.texts.front();
-  if (reply.code != 0) return Error{Errc::system, reply.code, "cannot load the BPF programs"};
+  if (reply.code != 0) {
+    // An Error's text must be a literal.
+    constexpr std::string_view kNoMap = "cannot create a BPF map";
+    const bool no_map = std::ranges::count(reply.texts, kNoMap) != 0;
+    return Error{Errc::system, reply.code, no_map ? kNoMap : "cannot load a BPF program"};
+  }
   KernelObjects out;
   out.adopted = reply.numbers.back() != 0;
   for (UniqueFd& fd : reply.fds) {
@@ -178,7 +183,9 @@ os::RootMessage serve_load_objects(const os::RootMessage& request) {
   if (!nl) return {.code = EIO};
   std::string log;
   auto objects = load_objects(*nl, {static_cast<int>(request.numbers[0])}, log);
-  if (!objects) return {.code = objects.error().sys_errno, .texts = {log}};
+  if (!objects) {
+    return {.code = objects.error().sys_errno, .texts = {log, std::string(objects.error().what)}};
+  }
   os::RootMessage reply{.fds = std::move(objects->maps)};
   for (KernelObjects::Loaded& program : objects->programs) {
     reply.fds.push_back(std::move(program.fd));
