@@ -205,7 +205,7 @@ void Forwarder::pass_up(const Segment& segment, const Passage& passage, Hand han
                              .from = passage.from,
                              .flood = passage.flood,
                              .unresolved = unresolved_,
-                             .first_hop = control_first_,
+                             .first_hop = control_count_ == 0 ? 0 : control_first_,
                              .hop_count = control_count_});
 }
 
