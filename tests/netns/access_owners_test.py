@@ -182,6 +182,21 @@ def contests():
         outside_the_ring(ends)
 
 
+def local_duplicate():
+    with running("--hosts", "2", "--no-pods", *FLAGS):
+        ends = shop()
+        apply("db -> web tcp/80")
+        ends.expect("db reaches web", (True, "db", "web", 80))
+        addresses = ends.at["db"]
+        with duplicate.running(state().host("h1").ns, f"{PREFIX}p98", addresses, OTHER_MAC):
+            ends.add("copy", f"{PREFIX}p98", addresses)
+            wait_for("h1 reports its duplicate of db", 10, lambda: "claims" in problems("h1"))
+            wait_for("which has none of db's rights there", 10,
+                     lambda: not ends.reaches("copy", "web"))
+            policy("remove")
+            check("without rules, it gets through", ends.reaches("copy", "web", seconds=10))
+
+
 def outside_the_ring(ends):
     addresses = ["172.20.0.2", "fd77::2"]
     sh("h2", "ip addr add 172.20.0.2/24 dev weave; ip addr add fd77::2/64 dev weave nodad")
@@ -341,4 +356,5 @@ def released_weft():
                   and ": h2. Upgrade" in done.stderr, done.stderr)
 
 
-main(duplicates, duplicates_on_a_relay, contests, floating, names, exemptions, released_weft)
+main(duplicates, duplicates_on_a_relay, contests, local_duplicate, floating, names, exemptions,
+     released_weft)

@@ -345,7 +345,8 @@ void Enforcement::rebuild_view(std::vector<rules::RoutedPrefix> routed, bool set
   mac_conflicts_ = duplicated_macs(stations_, view_.self);
   parts_.owned_names =
       enforces_ ? confirmed_names(view_, set_, parts_.options.dns.domain) : dns::OwnedNames();
-  agent_.set_view(rules::write_view(view_));
+  agent_.set_view(
+      rules::write_view(conflicts_.empty() ? view_ : without_local_duplicates(view_, conflicts_)));
 }
 
 void Enforcement::set_source_check() {

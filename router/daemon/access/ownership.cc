@@ -70,6 +70,23 @@ SourceCheck::Config source_owners(const rules::MeshView& view, const rules::Rule
   return out;
 }
 
+rules::MeshView without_local_duplicates(rules::MeshView view,
+                                         const std::vector<rules::Conflict>& conflicts) {
+  std::set<IpAddr> lost;
+  for (const rules::Conflict& conflict : conflicts) {
+    if (std::ranges::count(conflict.losers, view.self) != 0) lost.insert(conflict.address);
+  }
+  const auto is_lost = [&lost](const IpAddr& address) {
+    return lost.contains(address);
+  };
+  for (rules::Host& host : view.hosts) {
+    std::erase_if(host.inventory.bridge, is_lost);
+    for (rules::Container& container : host.inventory.containers)
+      std::erase_if(container.addresses, is_lost);
+  }
+  return view;
+}
+
 std::vector<SourceCheck::Owner> owners_to_announce(const SourceCheck& before,
                                                    const SourceCheck& now, PeerName self) {
   std::vector<SourceCheck::Owner> out, added;

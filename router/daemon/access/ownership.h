@@ -34,4 +34,8 @@ std::map<PeerName, MacAddr> duplicated_macs(const HostStations& stations, PeerNa
 dns::OwnedNames confirmed_names(const rules::MeshView& view, const rules::RuleSet& set,
                                 const std::string& domain);
 
+// The kernel's rules match addresses, so a duplicate on this host would get its owner's rights.
+rules::MeshView without_local_duplicates(rules::MeshView view,
+                                         const std::vector<rules::Conflict>& conflicts);
+
 }  // namespace weft::daemon
