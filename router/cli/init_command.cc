@@ -35,7 +35,9 @@ Result<std::string, Failure> configured(const std::string& path, const std::stri
       has_access = true;
     } else if (!setting.values.empty() && !setting.values.back().empty()) {
       return Failure{path + ": line " + std::to_string(setting.line) +
-                     " already sets a password; start weaver with `weave launch`"};
+                     " already sets a password; start weaver with `weave launch`. For a new mesh, "
+                     "run `weave reset`, delete that line, and move any " +
+                     password_file + " elsewhere"};
     }
   }
   *text = config::with_setting(*text, "password-file", password_file);

@@ -51,7 +51,8 @@ Result<NamedHost, Failure> chosen_host(const SecretProgress& progress, const Nam
 }
 
 // The host of that name or nickname; fails if there is not exactly one.
-Result<NamedHost, Failure> choose(const SecretProgress& progress, const std::string& wanted) {
+Result<NamedHost, Failure> choose(const Context& context, const SecretProgress& progress,
+                                  const std::string& wanted) {
   std::vector<NamedHost> hosts = progress.member_list;
   hosts.insert(hosts.end(), progress.newcomers.begin(), progress.newcomers.end());
   const auto is_in = [](const std::vector<NamedHost>& list, const std::string& name) {
@@ -69,9 +70,16 @@ Result<NamedHost, Failure> choose(const SecretProgress& progress, const std::str
     return Failure{"no host " + wanted +
                    " belongs to this mesh; its members are: " + labels_of(hosts)};
   }
+  // A host that has left the mesh is not listed as away.
+  const auto state = roster_state(context);
+  const auto is_offline = [&state](PeerName name) {
+    return state && std::ranges::none_of(state->hosts, [name](const HostProgress& one) {
+             return one.name == name && one.online;
+           });
+  };
   std::vector<Namesake> namesakes;
   for (const NamedHost& host : found) {
-    const bool away = is_in(progress.away, host.name);
+    const bool away = is_in(progress.away, host.name) || is_offline(peer_name_of(host));
     namesakes.push_back(
         {.name = peer_name_of(host), .alive = !away, .state = away ? "offline" : "connected"});
   }
@@ -126,8 +134,8 @@ Result<std::vector<NamedHost>, Failure> unwanted_newcomers(
   context.err << "Joined since the last change: " << labels_of(newcomers) << ". " << options.host
               << " may have brought them in, and those that you keep get the new password.\n";
   for (auto host = newcomers.begin(); host != newcomers.end();) {
-    context.err << "Keep " << full_name(*host)
-                << "? [y]es, [n]o, revoke it too, keep [a]ll: " << std::flush;
+    context.err << "Keep " << full_name(*host) << "? [y = keep, n = revoke, a = keep all] "
+                << std::flush;
     std::string line;
     if (!std::getline(*context.terminal, line)) return Failure{"no answer; nothing was changed"};
     const std::string_view answer = trim(line);
@@ -188,12 +196,12 @@ Result<void, Failure> sign_without(const Context& context, const RevokeOptions& 
   crypto::SodiumRng rng;
   const std::string secret = trust::make_secret(signer.admin().public_key(), rng);
   const auto changed = signer.insist([&](trust::MembershipDocument& document) {
-    const auto now = signer.client().progress();
-    for (const NamedHost& host : now ? now->newcomers : std::vector<NamedHost>()) {
-      const PeerName name = peer_name_of(host);
-      if (!contains_host(before.newcomers, name) && left_out.insert(name).second)
-        context.err << full_name(host)
-                    << " has joined just now, and is not added to the member list.\n";
+    for (const auto& [name, key] : document.member_list) {
+      const bool seen = contains_host(before.member_list, name) ||
+                        contains_host(before.newcomers, name) ||
+                        before.identity.starts_with(name.text());
+      if (!seen && left_out.insert(name).second)
+        context.err << name.text() << " has joined just now, and is left off the member list.\n";
     }
     std::erase_if(document.member_list,
                   [&](const auto& one) { return left_out.contains(one.first); });
@@ -221,7 +229,7 @@ ExitCode revoke(const Context& context, const RevokeOptions& options) {
   auto roster = read_roster(context);
   if (!roster && roster.error().status != kNotFound) return context.fail(roster.error());
   if (!roster) roster = trust::Roster{};
-  auto host = choose(with_ephemeral_hosts(context, *roster, *before), options.host);
+  auto host = choose(context, with_ephemeral_hosts(context, *roster, *before), options.host);
   if (!host) return context.fail(host.error());
   const bool cuts_off = !before->keyless.empty() && !options.keep_secret;
   if (cuts_off && !options.force) {
@@ -256,8 +264,8 @@ ExitCode revoke(const Context& context, const RevokeOptions& options) {
                 << ".\n";
   }
   for (const NamedHost& one : *revoked)
-    context.err << (revoked->size() > 1 ? one.label + ": " : "") << take_addresses(context, one)
-                << "\n";
+    context.err << (revoked->size() > 1 ? one.label + " is out. " : "")
+                << take_addresses(context, one) << "\n";
   return ExitCode::done;
 }
 

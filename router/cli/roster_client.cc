@@ -28,7 +28,7 @@ Result<ConfigState, Failure> roster_state(const Context& context) {
 }
 
 Result<ConfigState, Failure> change_roster(const Context& context, const std::string& key_file,
-                                           const RosterChange& change) {
+                                           const RosterChange& change, PeerName leaving) {
   Signer signer(context, key_file);
   if (auto done = signer.prepare(); !done) return done.error();
   const ConfigClient client(context, trust::ConfigKind::roster);
@@ -50,6 +50,7 @@ Result<ConfigState, Failure> change_roster(const Context& context, const std::st
   if (!document) return document.error();
   auto after = client.await(*document, kRosterSpreadTime);
   if (!after) return after;
+  std::erase_if(after->hosts, [leaving](const HostProgress& host) { return host.name == leaving; });
   for (HostProgress& host : after->hosts)
     host.supported = host.reads_tags;
   print_stragglers(context, *after, "tokens and tags");

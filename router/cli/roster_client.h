@@ -19,7 +19,7 @@ using RosterChange =
     std::function<Result<void, Failure>(trust::Roster&, const ConfigState&, Signer& signer)>;
 // Signs the changed roster, waits until the online hosts have it, and names those that lack it.
 Result<ConfigState, Failure> change_roster(const Context& context, const std::string& key_file,
-                                           const RosterChange& change);
+                                           const RosterChange& change, PeerName leaving = {});
 
 // Each word is NAME or tag:NAME.
 Result<Tags, Failure> parse_tags(const std::vector<std::string>& words);

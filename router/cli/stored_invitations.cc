@@ -235,7 +235,7 @@ Result<void, Failure> prepare_revocation(const Context& context, const std::stri
     }
     return {};
   };
-  if (const auto done = change_roster(context, key_file, change); !done) return done.error();
+  if (const auto done = change_roster(context, key_file, change, host); !done) return done.error();
   if (cancelled != 0) print_cancelled(context, trust::invitation_text(cancelled), guests);
   return {};
 }
