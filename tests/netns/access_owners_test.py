@@ -188,7 +188,8 @@ def local_duplicate():
         apply("db -> web tcp/80")
         ends.expect("db reaches web", (True, "db", "web", 80))
         addresses = ends.at["db"]
-        with duplicate.running(state().host("h1").ns, f"{PREFIX}p98", addresses, OTHER_MAC):
+        with duplicate.running(state().host("h1").ns, f"{PREFIX}p98",
+                               [f"{addresses[0]}/12", f"{addresses[1]}/64"], OTHER_MAC):
             ends.add("copy", f"{PREFIX}p98", addresses)
             wait_for("h1 reports its duplicate of db", 10, lambda: "claims" in problems("h1"))
             wait_for("which has none of db's rights there", 10,
