@@ -341,6 +341,11 @@ def rule_modes():
                for mode, prepare in modes.items()}
 
 
+def swift_rules():
+    """Weft's swift overlay, encrypted, with access rules enforced."""
+    return _weft("bench", prepare=_access_rules)
+
+
 def swift_filtered():
     """Weft's swift overlay, encrypted, frames on the bridges passing the IP hooks: br_netfilter."""
     return _weft("bench", prepare=_see_bridged)
@@ -389,7 +394,7 @@ def _other(build):
 ALL = {"direct": direct, "vxlan": vxlan, "vxlan-nat": vxlan_nat,
        "swift": swift, "swift-chacha": swift_chacha, "swift-ipv6": swift_ipv6,
        "swift-plain": swift_plain, "swift-behind": swift_behind, "fastdp": fastdp,
-       "fastdp-bare": fastdp_bare,
+       "fastdp-bare": fastdp_bare, "swift-rules": swift_rules,
        "swift-filtered": swift_filtered, "swift-policies": swift_policies,
        "sleeve": sleeve, "sleeve-plain": sleeve_plain, "sleeve-pcap": sleeve_pcap, "tcp": tcp,
        **{name: _other(build) for name, build in others.ALL.items()}}
@@ -399,4 +404,4 @@ OF_WEFT = {*ALL} - {"direct", "vxlan", "vxlan-nat", "swift-policies", *others.AL
 MEASURES = ("vxlan", "vxlan-nat", "swift-filtered")
 BY_DEFAULT = [name for name in ALL if name not in (
     "vxlan-nat", "fastdp-bare", "swift-behind", "sleeve-plain", "sleeve-pcap", "swift-filtered",
-    "swift-policies", "swift-ipv6", "tcp")]
+    "swift-policies", "swift-rules", "swift-ipv6", "tcp")]
