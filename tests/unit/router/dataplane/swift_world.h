@@ -293,6 +293,7 @@ class SwiftWorld {
       h.injected.push_back(std::move(frame));
     }
     for (const auto& frame : out.for_control) {
+      ensure(frame.first_hop + frame.hop_count <= out.hops.size(), "hops are of this batch");
       const auto hops = std::span(out.hops).subspan(frame.first_hop, frame.hop_count);
       on_hand(i, frame);
       h.plane.on_frame_for_control(now, frame, hops, h.out);
