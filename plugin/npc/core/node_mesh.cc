@@ -100,6 +100,18 @@ bool NodePolicy::allows_as_reply(const Connection& connection) const {
                              directory.range());
 }
 
+// Conntrack takes the server for the client if it has seen a reply first, as a standby gateway
+// does.
+bool NodePolicy::State::mesh_forbids_as_reply(Connection connection) const {
+  if (!connection.picked_up || connection.translated || !connection.masqueraded_as.any() ||
+      !is_client_port(connection.port, connection.source_port)) {
+    return false;
+  }
+  std::swap(connection.from, connection.to);
+  std::swap(connection.port, connection.source_port);
+  return mesh_forbids(connection);
+}
+
 // Conntrack does not tell the interfaces of a connection, so addresses have to show whether the
 // rules here judge it.
 bool NodePolicy::State::mesh_forbids(const Connection& connection) const {

@@ -14,6 +14,7 @@ NodePolicy& NodePolicy::operator=(NodePolicy&&) noexcept = default;
 bool NodePolicy::forbids(const Connection& connection) const {
   const State& s = *state_;
   if (s.options.mode == Mode::audit || !s.synced()) return false;
+  if (s.mesh && s.mesh_forbids_as_reply(connection)) return true;
   if (s.mesh)
     return s.mesh_forbids(connection) && !(connection.picked_up && allows_as_reply(connection));
   const EvaluatorOptions options{.own_node_open = s.options.own_node_open,

@@ -73,6 +73,7 @@ struct NodePolicy::State {
   // node_mesh.cc: access rules.
   void recompile_mesh();
   bool mesh_forbids(const Connection& connection) const;
+  bool mesh_forbids_as_reply(Connection connection) const;
   bool awaits_report(const IpAddr& address) const;
 
   // node_update.cc: outputs.
