@@ -110,7 +110,7 @@ TEST_CASE("members: the door for the invited: a secret and a name bring nobody o
   closed.join_policy = JoinPolicy::invited;
   sign(closed, admin());
   REQUIRE(host->offer(std::move(closed)));
-  CHECK(host->offer(Statements{.all = {statement(acceptor(), 9, 1, "s0")}}, everybody).size() == 1);
+  CHECK(host->offer(Statements{.all = {statement(acceptor(), 9, 1, "s0")}}, everybody).empty());
   CHECK(host->newcomers().empty());
   host->note(name_of(3), {.key = acceptor().public_key(), .secret = digest("s0")});  // invited
   CHECK(host->newcomers() == std::vector{name_of(3)});
