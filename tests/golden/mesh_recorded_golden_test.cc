@@ -99,6 +99,7 @@ void check_message(const nlohmann::json& c) {
     case Tag::delta:
     case Tag::trust:
     case Tag::suspicion:
+    case Tag::next_key:
       break;
   }
   FAIL("a tag that Weave does not send here");
