@@ -103,8 +103,19 @@ bool NodePolicy::allows_as_reply(const Connection& connection) const {
 // Conntrack takes the server for the client if it has seen a reply first, as a standby gateway
 // does.
 bool NodePolicy::State::mesh_forbids_as_reply(Connection connection) const {
-  if (!connection.picked_up || connection.translated || !connection.masqueraded_as.any() ||
-      !is_client_port(connection.port, connection.source_port)) {
+  if (connection.translated || !connection.masqueraded_as.any()) return false;
+  const rules::Directory& directory = mesh->directory;
+  const auto protocol = rules::protocol_of(connection.protocol, connection.to.family());
+  if (protocol == rules::Protocol::udp) {
+    // Nothing shows which end is the client, so either may be allowed.
+    const rules::RoutedPrefix* route = directory.route_to(connection.from);
+    if (route == nullptr || route->prefix.prefix_len() == 0 ||
+        rule_index.allows(
+            {directory.at(connection.from), directory.at(connection.to), protocol, connection.port},
+            directory.range())) {
+      return false;
+    }
+  } else if (!connection.picked_up || !is_client_port(connection.port, connection.source_port)) {
     return false;
   }
   std::swap(connection.from, connection.to);
