@@ -36,8 +36,7 @@ Result<std::string, Failure> configured(const std::string& path, const std::stri
     } else if (!setting.values.empty() && !setting.values.back().empty()) {
       return Failure{path + ": line " + std::to_string(setting.line) +
                      " already sets a password; start weaver with `weave launch`. For a new mesh, "
-                     "run `weave reset`, delete that line, and move any " +
-                     password_file + " elsewhere"};
+                     "run `weave reset`, delete that line, and move the password file elsewhere"};
     }
   }
   *text = config::with_setting(*text, "password-file", password_file);

@@ -263,9 +263,10 @@ ExitCode revoke(const Context& context, const RevokeOptions& options) {
     context.err << "Disconnected until they have the new secret: " << labels_of(before->keyless)
                 << ".\n";
   }
-  for (const NamedHost& one : *revoked)
+  for (const NamedHost& one : *revoked) {
     context.err << (revoked->size() > 1 ? one.label + " is out. " : "")
                 << take_addresses(context, one) << "\n";
+  }
   return ExitCode::done;
 }
 

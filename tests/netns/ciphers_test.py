@@ -23,7 +23,8 @@ def with_version_2():
             lab("stop", "h2")
             with mock.patch.dict(os.environ, LD_LIBRARY_PATH=library):
                 lab("start", "h2")
-            check(f"the log names {provider}", f"cipher {cipher} ({provider} 2." in lab("log", "h2"))
+            check(f"the log names {provider}",
+                  f"cipher {cipher} ({provider} 2." in lab("log", "h2"))
             wait_for(f"swift uses {cipher}", 20,
                      lambda: f"cipher={cipher}" in status("h2", "connections")
                      and ping("p1", pod_address("p2"), 1) == 100)
