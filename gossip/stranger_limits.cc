@@ -52,6 +52,7 @@ std::optional<TimePoint> GuessLimit::next() const {
 
 LinkId link_to_evict(const std::vector<UnfinishedLink>& links) {
   std::vector<std::size_t> counts;
+  counts.reserve(links.size());
   for (const UnfinishedLink& one : links)
     counts.push_back(count_from(links, one.from));
   return links[static_cast<std::size_t>(std::ranges::max_element(counts) - counts.begin())].link;
