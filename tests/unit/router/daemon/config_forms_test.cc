@@ -42,6 +42,7 @@ const std::vector<Row> kRows{
     {"weave-bridge", "br-weft"},
     {"bufsz", "16"},
     {"cni-state-dir", "/srv/my cni"},
+    {"user", "nobody"},
     {"db-prefix", "/srv/my state/w"},
     {"http-addr", "127.0.0.1:7784"},
     {"api-access", "root"},
