@@ -153,12 +153,8 @@ def arguments():
     return options
 
 
-def measure_paths(options):
-    """Text about a wire → variant → figures of each round."""
-    names = [name for name in variants.ALL if name in options.what]
-    if not names:
-        return {}
-    figures = [key for key in traffic.FIGURES if key in (options.figure or traffic.BY_DEFAULT)]
+def wires(options, figures):
+    """Each wire to measure over, with its rounds and figures."""
     extra = options.extra_rounds or options.rounds
     plan = [(variants.Wire(), options.rounds, figures)]
     if options.cut:
@@ -167,8 +163,17 @@ def measure_paths(options):
         plan.append((variants.Wire(cut=True, loss=percent), extra, traffic.LOSS_FIGURES))
     if options.slow:
         plan.append((variants.Wire(cut=True, slow=True), extra, ["tcp1"]))
+    return plan
+
+
+def measure_paths(options):
+    """Text about a wire → variant → figures of each round."""
+    names = [name for name in variants.ALL if name in options.what]
+    if not names:
+        return {}
+    figures = [key for key in traffic.FIGURES if key in (options.figure or traffic.BY_DEFAULT)]
     return {wire.text: run_traffic(names, rounds, wire, wanted, options.seconds)
-            for wire, rounds, wanted in plan}
+            for wire, rounds, wanted in wires(options, figures)}
 
 
 def show(options, versions, paths, alone):
@@ -190,9 +195,12 @@ def show(options, versions, paths, alone):
 
 
 def compare_builds(options):
-    figures = options.figure or compare.FIGURES
-    results = {name: compare.run(name, options.compare, figures, options.rounds,
-                                 TURNS_A_SECOND * options.seconds) for name in options.what}
+    results = {}
+    for wire, rounds, figures in wires(options, options.figure or compare.FIGURES):
+        for name in options.what:
+            title = name if wire == variants.Wire() else f"{name} ({wire.text})"
+            results[title] = compare.run(name, wire, options.compare, figures, max(2, rounds),
+                                         TURNS_A_SECOND * options.seconds)
     if options.output == "json":
         print(json.dumps({"machine": machine(), "ratios": results}, indent=2,
                          default=dataclasses.asdict))

@@ -33,23 +33,23 @@ def ratio(values: Sequence[float], bases: Sequence[float]) -> Ratio:
     return Ratio(math.exp(mean), math.exp(mean - margin), math.exp(mean + margin))
 
 
-def _round(variant: str, builds: Sequence[str], figures: Sequence[str],
+def _round(variant: str, wire: variants.Wire, builds: Sequence[str], figures: Sequence[str],
            turns: int) -> list[dict[str, float]]:
     with contextlib.ExitStack() as stack:
         meshes = {}
         for number, build in enumerate(builds):
             with variants.of_build(f"b{number}-", build):
-                meshes[number] = stack.enter_context(variants.ALL[variant]())
+                meshes[number] = stack.enter_context(variants.over(variant, wire))
         found = traffic.in_turn(meshes, turns, figures)
     return list(found.values())
 
 
-def run(variant: str, others: Sequence[str], figures: Sequence[str], rounds: int,
-        turns: int) -> dict[str, dict[str, Ratio]]:
+def run(variant: str, wire: variants.Wire, others: Sequence[str], figures: Sequence[str],
+        rounds: int, turns: int) -> dict[str, dict[str, Ratio]]:
     """Each figure of each of the other builds, relative to this tree's."""
     results = []
     for number in range(1, rounds + 1):
-        results.append(_round(variant, [variants.settings().bin, *others], figures, turns))
+        results.append(_round(variant, wire, [variants.settings().bin, *others], figures, turns))
         print(f"round {number} {variant}: " + " | ".join(
             "  ".join(f"{key} {found[key]:.3g}" for key in figures) for found in results[-1]),
             file=sys.stderr)

@@ -63,7 +63,7 @@ def over(name, wire):
         with ALL[name]() as pods, contextlib.ExitStack() as stack:
             if wire.slow:
                 stack.enter_context(
-                    slow_link.behind(f"{PREFIX}sw", 2, SLOW_MBITS, SLOW_ROUND_TRIP_MS))
+                    slow_link.behind(f"{settings().prefix}sw", 2, SLOW_MBITS, SLOW_ROUND_TRIP_MS))
             yield pods
     finally:
         _WIRE.pop()
