@@ -35,7 +35,7 @@ void Dataplane::run_check(TimePoint now, Link& link, Output& out) {
   };
   if (link.on_tcp() || link.silent_since) ping_tcp(link);
   if (!link.on_tcp()) {
-    return with_sleeve(link, out, [now](auto& tunnel, auto& effects) {
+    with_sleeve(link, out, [now](auto& tunnel, auto& effects) {
       tunnel.on_needed(now, effects);
       tunnel.probe(effects);
     });
@@ -43,7 +43,9 @@ void Dataplane::run_check(TimePoint now, Link& link, Output& out) {
   if (!link.silent_since) return;
   // Spare links have no other sign of life.
   for (const auto& other : links_) {
-    if (!other->on_swift() && !other->on_kernel()) ping_tcp(*other);
+    const bool is_checked =
+        link.on_tcp() ? other->on_swift() || other->on_kernel() : other->overlays.established();
+    if (!is_checked) ping_tcp(*other);
   }
 }
 
@@ -85,7 +87,9 @@ bool Dataplane::others_answer(const Link& link) const {
     if (other->peer == link.peer) return false;
     if (other->on_kernel()) return true;
     if (other->on_swift()) return other->swift->answers(now_);
-    if (link.on_tcp() && other->tcp && other->tcp->answers(now_)) return true;
+    // A spare link can take over, also from a neighbor that relays between it and UDP.
+    const bool tcp_counts = link.on_tcp() || (link.tcp && !other->overlays.established());
+    if (tcp_counts && other->tcp && other->tcp->answers(now_)) return true;
     if (other->swift || other->on_tcp()) return other->check && !other->check->silent();
     // Sleeve's heartbeats are rare, so only one that came during the silence counts.
     return other->sleeve_alive() && other->sleeve->established() &&

@@ -10,7 +10,7 @@ from faultlab import deployment  # found by the path that harness has set
 from netlab import release
 
 # Between them: each kind of site except no-udp, Docker, rules, routes and exit hosts.
-SEEDS = "2,9,13,14,15,3746"
+SEEDS = "2,9,11,13,14,15"
 
 
 def can_run(path):
