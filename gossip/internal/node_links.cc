@@ -64,6 +64,12 @@ bool is_redial(const PeerLink& link, const PeerLink& old, std::uint16_t extra_po
          link.local == old.local && now - old.ready_since > kOneAttempt;
 }
 
+// Its peer could have used the TCP fallback, and did not need to. If it is alive, it dials again.
+bool was_spare(const PeerLink& link, TimePoint now) {
+  return link.ready && now - link.ready_since >= kRefusedWithin &&
+         std::ranges::count(link.theirs->overlays, "tcp") != 0;
+}
+
 }  // namespace
 
 std::optional<LinkId> Node::on_accept(TimePoint now, Endpoint local, Endpoint remote,
@@ -183,6 +189,7 @@ void Node::close_link(LinkId id, LinkEnding ending) {
   if (trust_.revoked()) book_.clear();
   // Not a refusal: the peer has ended a connection, or has stopped answering on one that worked.
   const bool went_away = (link.ready && ending.by_peer) || ending.abandoned ||
+                         (ending.no_overlay && was_spare(link, now_)) ||
                          (link.established && (ending.no_overlay || link.silent));
   if (link.outbound) {
     if (!link.established) discovery_.on_dial_failed();
