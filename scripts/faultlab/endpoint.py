@@ -49,6 +49,7 @@ class Sighting:
     at: float
     is_stray: bool = False
     is_storm: bool = False  # too many copies of one broadcast have arrived
+    receiver: str = ""
 
 
 class Endpoint:
@@ -105,7 +106,8 @@ class Endpoint:
 
     def _note(self, message: bytes, source: str, is_stray: bool = False) -> bytes:
         number, sent, action = HEADER.unpack_from(message)
-        self._report(Sighting(number, source, sent, time.monotonic(), is_stray))
+        self._report(Sighting(number, source, sent, time.monotonic(), is_stray,
+                              receiver=self.place.name))
         return bytes(action)
 
     async def _echo(self, server: socket.socket, is_decoy: bool) -> None:

@@ -123,6 +123,8 @@ class Judge:
                 self._violate("leak", probe, f"it left by the default route of {seen.source}",
                               verdicts)
             return
+        if self._has_new_owner(probe, seen.receiver):
+            return
         possible = [one for one in verdicts if one.passes is not False]
         if not possible:
             if not seen.source and verdicts[-1].why != model.NO_RULE:
@@ -155,6 +157,18 @@ class Judge:
             self._violate("leak", probe, text, verdicts)
         elif not probe.lasts and seen.sent >= self._timeline.settled_at(hosts):
             self._violate("source", probe, text, verdicts)
+
+    def _has_new_owner(self, probe: Probe, receiver: str) -> bool:
+        """A packet for a revoked host's address may wait for ARP until a member has been given that
+        address. Later ones are not sent: see selection.unambiguous()."""
+        world = self._timeline.world
+
+        def is_revoked(endpoint: str) -> bool:
+            host = model.host_of(world, endpoint)
+            return bool(host) and world.hosts[host].revoked
+
+        return (bool(receiver) and is_revoked(probe.target) and not is_revoked(receiver)
+                and not is_revoked(probe.source))
 
     def _is_own_uplink(self, probe: Probe, address: str) -> bool:
         host = model.host_of(self._timeline.world, probe.source)

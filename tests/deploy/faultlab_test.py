@@ -224,6 +224,13 @@ class Judging(unittest.TestCase):
             judge.on_arrival(Arrival(probe, Sighting(0, "a4", sent, at)))
             self.assertEqual(self.found(judge), expected)
 
+    def test_a_revoked_hosts_address_may_be_reached_only_at_its_new_owner(self):
+        for receiver, expected in (("c2", ["deny"]), ("c4", [])):
+            judge = self.judge("revoke h2")
+            judge.on_arrival(Arrival(Probe("udp", "c1", "c2", 8000),
+                                     Sighting(0, "a1", 130, 130, receiver=receiver)))
+            self.assertEqual(self.found(judge), expected)
+
     def test_a_wrong_source_is_a_leak_if_it_is_the_own_uplink(self):
         for source, expected in (("w1", ["leak"]), ("a1", ["source"])):
             judge = self.judge("exit h2 for h1")
