@@ -9,6 +9,7 @@
 #include "router/config/file_access.h"
 #include "router/daemon/control/log.h"
 #include "router/daemon/edges/listening.h"
+#include "router/daemon/edges/port_tuner.h"
 #include "router/daemon/membership/config_api.h"
 #include "router/daemon/state/startup_memory.h"
 #include "router/host/netfilter/core/forward_gate.h"
@@ -117,6 +118,22 @@ Result<void, Failure> Daemon::start() {
 
 // Serving waits until other owners' filters accept the pods' traffic, but not for long: another
 // program may hold the lock of those filters.
+void Daemon::watch_ports() {
+  const auto tuner = std::make_shared<PortTuner>(PortTuner::Config{
+      .bridge = options_.bridge,
+      .big_tcp = big_tcp_.families.ipv4,
+      .fit_batches = packets_->workers() != nullptr && packets_->kernel() == nullptr});
+  watcher_->keep_slowly({.name = "GSO limits",
+                         .interval = std::chrono::seconds(10),
+                         .pause = std::chrono::milliseconds(300)},
+                        {.links = true}, [tuner] {
+                          tuner->run();
+                          return [] {
+                            return host_watch::Finding{};
+                          };
+                        });
+}
+
 void Daemon::watch_host() {
   watcher_ = std::make_unique<host_watch::HostWatcher>(loop_, std::string(netfilter::kOurComment),
                                                        [](const LogLine& line) { log(line); });
@@ -127,6 +144,7 @@ void Daemon::watch_host() {
         {.traffic_control = true}, [kernel] { return kernel->restore(); });
   }
   network_.watch(*watcher_);
+  watch_ports();
   route_table_.watch(*watcher_);
   routes_->watch(*watcher_);
   start_access_rules();
@@ -256,10 +274,13 @@ Result<void, Failure> Daemon::start_packets() {
     return Failure::of(opened.error(), capture_end, "weaver needs CAP_NET_RAW: run it as root");
   }
   tell_lacks(edges_);
+  big_tcp_ = choose_big_tcp(options_);
+  log(LogLevel::info, "swift", "BIG TCP: " + big_tcp_.text);
   const auto workers = edges_.sockets.size();
   packets_->start_workers(
       {.us = identity_.name,
        .bridge_mtu = static_cast<std::size_t>(network_.mtu()),
+       .big_tcp = big_tcp_.families,
        .ring_bytes = static_cast<std::size_t>(options_.capture_buffer_mb) * 1'000'000 / workers,
        .traces = options_.packet_debug},
       std::move(*edges_.tap), std::move(edges_.sockets));

@@ -116,6 +116,7 @@ class Daemon final : public Control {
   void keep_neighbors();
   void on_ring_change();
   void watch_host();
+  void watch_ports();
   host_watch::Finding check_capture();
   void serve();
   void on_upkeep();
@@ -136,6 +137,7 @@ class Daemon final : public Control {
   OldPrefixes old_prefixes_{options_.bridge, mapping_of(options_)};
   Endpoint listening_;
   PacketEdges edges_;  // until start_packets() hands them over
+  BigTcpChoice big_tcp_;
   KernelEdge kernel_;  // likewise
   std::vector<std::string> overlays_;
   std::string why_no_tap_;

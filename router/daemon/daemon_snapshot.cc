@@ -27,6 +27,7 @@ Snapshot Daemon::diagnosed(gossip::Detail detail) const {
   s.relayed = dataplane_->relayed();
   s.capture = packets_->capture_status();
   s.capture.why_no_tap = why_no_tap_;
+  s.capture.big_tcp = big_tcp_.text;
   s.no_kernel_path = kernel_.why_not;
   if (peer_->allocator() != nullptr) {
     s.ipam = peer_->allocator()->status();

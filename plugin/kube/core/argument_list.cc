@@ -9,13 +9,14 @@ namespace weft::kube {
 namespace {
 
 // weaver's flags that take no value, and Weave's that weaver accepts with a warning.
-constexpr std::array<std::string_view, 23> kSwitches{"--no-discovery",
+constexpr std::array<std::string_view, 24> kSwitches{"--no-discovery",
                                                      "--resume",
                                                      "--pkt-debug",
                                                      "--print-peer-name",
                                                      "--no-masq-local",
                                                      "--version",
                                                      "--no-fastdp",
+                                                     "--no-big-tcp",
                                                      "--expect-npc",
                                                      "--no-bridged-fastdp",
                                                      "--no-dns",

@@ -5,6 +5,8 @@
 #include <cerrno>
 #include <thread>
 
+#include "router/dataplane/swift/big_tcp_probe.h"
+
 namespace weft::daemon {
 namespace {
 
@@ -60,6 +62,15 @@ Result<PacketEdges, Failure> open_packet_edges(io::EventLoop& loop, const Option
   return Failure::of({.code = Errc::unsupported, .what = "--capture=tap is not possible here"},
                      edges.why_no_tap,
                      "--capture=auto falls back to libpcap; 'modprobe tun' loads the driver");
+}
+
+BigTcpChoice choose_big_tcp(const Options& options) {
+  if (options.no_big_tcp) return {.text = "off (--no-big-tcp)"};
+  const auto found = swift::probe_big_tcp();
+  if (!found) return {.text = "off (" + to_string(found.error()) + ")"};
+  if (!found->ipv4) return {.text = "off (needs a newer kernel)"};
+  return {.families = *found,
+          .text = found->ipv6 ? "IPv4, IPv6" : "IPv4 (IPv6 needs a newer kernel)"};
 }
 
 std::vector<crypto::AeadChoice> allowed_aeads(const Options& options) {

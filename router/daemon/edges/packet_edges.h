@@ -12,6 +12,7 @@
 #include "base/endpoint.h"
 #include "base/result.h"
 #include "router/daemon/options/options.h"
+#include "router/dataplane/swift/core/packets/big_tcp.h"
 #include "router/dataplane/swift/udp_group.h"
 #include "router/host/linux/tap.h"
 #include "router/io/udp.h"
@@ -41,6 +42,12 @@ int worker_count(int wanted, int cores);
 Result<PacketEdges, Failure> open_packet_edges(io::EventLoop& loop, const Options& options,
                                                Endpoint at, std::string_view tap,
                                                bool direct_paths);
+
+struct BigTcpChoice {
+  swift::BigTcp families;
+  std::string text;  // for the status and the log
+};
+BigTcpChoice choose_big_tcp(const Options& options);
 
 // The ciphers of this machine that --ciphers allows, fastest first. Empty: it has none of them.
 std::vector<crypto::AeadChoice> allowed_aeads(const Options& options);

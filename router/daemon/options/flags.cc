@@ -378,6 +378,7 @@ void declare_packets(CLI::App& app, Options& options, GivenTexts& given) {
       [&options](const std::string& word) { return take_overlay(word, options.overlays); })
       ->default_str(join(options.overlays, ","));
   app.add_flag("--no-fastdp", options.no_fastdp, "Disable fastdp, the kernel data path");
+  app.add_flag("--no-big-tcp", options.no_big_tcp, "Pass no packets over 64 KiB to containers");
   add_list(
       app, "--ciphers", "Allowed swift ciphers: aes-256-gcm, chacha20-poly1305 (default: both)",
       [&options] { options.ciphers.clear(); },

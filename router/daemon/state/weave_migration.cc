@@ -156,8 +156,8 @@ Result<> end_migration(const std::string& db_prefix) {
 }
 
 std::vector<std::string> weave_database_paths(const std::string& db_prefix) {
-  const fs::path folder = fs::path(db_prefix).parent_path();
-  return {db_prefix + "data.db", folder / "weave-netdata.db", folder / "weavedata.db"};
+  const fs::path directory = fs::path(db_prefix).parent_path();
+  return {db_prefix + "data.db", directory / "weave-netdata.db", directory / "weavedata.db"};
 }
 
 }  // namespace weft::daemon

@@ -178,6 +178,7 @@ Json router(const Snapshot& snapshot) {
               {"CaptureStats", capture_stats(snapshot.capture)},
               {"ForwardingAcceptedIn", strings(snapshot.forwarding_accepted_in)},
               {"MACs", macs(snapshot)}};
+  if (!snapshot.capture.big_tcp.empty()) out["BigTCP"] = snapshot.capture.big_tcp;
   if (mesh.encrypted && !snapshot.relayed.empty()) out["Relayed"] = relayed(snapshot);
   if (!snapshot.relayed.empty()) out["Paths"] = paths_report(snapshot);
   return out;

@@ -33,6 +33,7 @@ struct CaptureStatus {
   std::uint64_t packets_received = 0;
   std::uint64_t packets_dropped = 0;     // by the kernel's buffer
   std::uint64_t packets_if_dropped = 0;  // by the interface
+  std::string big_tcp{};                 // its families, or why it is off; empty without workers
 };
 
 // Datagrams of the overlays that one of our own sockets lost.

@@ -90,7 +90,8 @@ std::string router_section(const Snapshot& snapshot) {
 std::string capture_line(const CaptureStatus& capture) {
   if (!capture.ours) return "";
   const std::string& why = capture.why_no_tap;
-  return labelled("Capture", capture.interface + (why.empty() ? "" : ", no TAP device: " + why));
+  return labelled("Capture", capture.interface + (why.empty() ? "" : ", no TAP device: " + why)) +
+         (capture.big_tcp.empty() ? "" : labelled("BigTCP", capture.big_tcp));
 }
 
 // Empty while the buffers were large enough. Datagrams that the kernel refuses, for want of a route

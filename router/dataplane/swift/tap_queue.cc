@@ -38,28 +38,37 @@ std::optional<TapQueue::Frame> TapQueue::read() {
 }
 
 void TapQueue::write(const Injection& injection, const Output& output) {
-  std::array<Byte, VnetHeader::kSize> header{};
-  injection.header.write(header);
-  if (injection.count >= kPartsMax) {
+  const auto pieces = std::span(output.pieces).subspan(injection.first, injection.count);
+  if (write_frame(injection.header, {}, pieces)) return;
+  if (!BigPacketSplitter::is_big(injection)) {
     ++counters_.write_failed;
     return;
   }
-  parts_[0] = part_of(header);
-  for (std::size_t i = 0; i < injection.count; ++i) {
-    parts_[i + 1] = part_of(output.pieces[injection.first + i]);
-  }
-  ++counters_.writes;
-  if (::writev(fd_, parts_.data(), static_cast<int>(injection.count + 1)) < 0) {
-    ++counters_.write_failed;
+  // Above 64 KiB the kernel needs runs of adjacent pages, which fragmented memory may lack.
+  BigPacketSplitter splitter(injection, output);
+  for (BigPacketSplitter::Part part; splitter.next(part);) {
+    const std::array first{part.headers, part.first_payload};
+    if (!write_frame(injection.header, first, part.more_payload)) ++counters_.write_failed;
   }
 }
 
 void TapQueue::write_plain(ByteView frame) {
-  std::array<Byte, VnetHeader::kSize> header{};
-  VnetHeader{}.write(header);
-  const std::array parts{part_of(header), part_of(frame)};
+  if (!write_frame({}, std::array{frame}, {})) ++counters_.write_failed;
+}
+
+bool TapQueue::write_frame(const VnetHeader& header, std::span<const ByteView> first,
+                           std::span<const ByteView> rest) {
+  if (first.size() + rest.size() >= kPartsMax) return false;
+  std::array<Byte, VnetHeader::kSize> header_bytes{};
+  header.write(header_bytes);
+  std::size_t count = 0;
+  parts_[count++] = part_of(header_bytes);
+  for (const auto pieces : {first, rest}) {
+    for (const ByteView piece : pieces)
+      parts_[count++] = part_of(piece);
+  }
   ++counters_.writes;
-  if (::writev(fd_, parts.data(), static_cast<int>(parts.size())) < 0) ++counters_.write_failed;
+  return ::writev(fd_, parts_.data(), static_cast<int>(count)) >= 0;
 }
 
 }  // namespace weft::swift

@@ -44,6 +44,9 @@ class TapQueue {
   // Parts of one writev(), the header included: IOV_MAX.
   static constexpr std::size_t kPartsMax = 1024;
 
+  bool write_frame(const VnetHeader& header, std::span<const ByteView> first,
+                   std::span<const ByteView> rest);
+
   int fd_;
   std::unique_ptr<Byte[]> room_;
   std::array<iovec, kPartsMax> parts_{};

@@ -21,7 +21,6 @@ namespace {
 constexpr std::size_t kFramesPerTurn = 64;
 constexpr std::size_t kBytesPerTurn = 256 * 1024;
 constexpr std::size_t kOrdersPerTurn = 256;
-constexpr unsigned kTurnsWithoutDirect = 16;
 // At most one report of a datagram that was too big in this time.
 constexpr std::chrono::milliseconds kTooBigInterval{100};
 
@@ -88,40 +87,37 @@ void Worker::start() {
 void Worker::run() {
   ::pthread_setname_np(::pthread_self(), "swift");
   shorten_slice();
+  bool more_orders = true;
   while (!link_.stopped()) {
+    // The doorbell does not ring again for orders that a turn has left.
+    const Readable readable = wait(more_orders ? 0 : -1);
     now_ = monotonic_now();
-    bool busy = take_orders();
-    if (frames_wait_) busy = read_frames() || busy;
-    if (datagrams_wait_) busy = read_datagrams(source_) || busy;
-    const bool direct = direct_wait_ && direct_source_ && read_datagrams(*direct_source_);
-    busy = direct || busy;
-    // The result of the poll holds only for the turn after the sleep.
-    frames_wait_ = true;
-    datagrams_wait_ = true;
-    // Most hosts have no direct path: a busy worker looks there now and then.
-    direct_wait_ = direct || ++turns_ % kTurnsWithoutDirect == 0;
+    more_orders = take_orders();
+    if (readable.frames) read_frames();
+    if (readable.datagrams) read_datagrams(source_);
+    if (readable.direct) read_datagrams(*direct_source_);
     publish();
-    if (!busy) wait();
   }
 }
 
-void Worker::wait() {
+// One poll() in each turn is cheaper than reads that find nothing.
+Worker::Readable Worker::wait(int timeout_ms) {
   ++waits_;
   std::array wanted{pollfd{.fd = link_.bell().fd(), .events = POLLIN, .revents = 0},
                     pollfd{.fd = sockets_.common.value(), .events = POLLIN, .revents = 0},
                     pollfd{.fd = told_lost_ ? -1 : tap_fd_, .events = POLLIN, .revents = 0},
                     pollfd{.fd = sockets_.direct.value(), .events = POLLIN, .revents = 0}};
-  if (::poll(wanted.data(), wanted.size(), -1) < 0) return;
+  if (::poll(wanted.data(), wanted.size(), timeout_ms) < 0) return {};
   if (wanted[0].revents != 0) link_.bell().silence();
-  datagrams_wait_ = wanted[1].revents != 0;
-  frames_wait_ = wanted[2].revents != 0;
-  direct_wait_ = wanted[3].revents != 0;
+  return {.datagrams = wanted[1].revents != 0,
+          .frames = wanted[2].revents != 0,
+          .direct = wanted[3].revents != 0};
 }
 
 bool Worker::take_orders() {
   const std::size_t taken = link_.take_orders(kOrdersPerTurn, *this, [this] { look_for_spec(); });
   if (taken > 0) end_batch();
-  return taken > 0;
+  return taken == kOrdersPerTurn;
 }
 
 void Worker::look_for_spec() {
@@ -134,7 +130,7 @@ void Worker::look_for_spec() {
   link_.announce_spec();
 }
 
-bool Worker::read_frames() {
+void Worker::read_frames() {
   std::size_t frames = 0;
   while (frames < kFramesPerTurn && out_.arena.used() < kBytesPerTurn) {
     const auto frame = tap_.read();
@@ -144,17 +140,15 @@ bool Worker::read_frames() {
   }
   if (frames > 0) end_batch();
   note_refusals();
-  return frames > 0;
 }
 
-bool Worker::read_datagrams(DatagramSource& source) {
+void Worker::read_datagrams(DatagramSource& source) {
   const auto& datagrams = source.fetch();
   for (const DatagramSource::Datagram& datagram : datagrams) {
     forwarder_.on_datagram(now_, datagram.from, datagram.bytes, out_);
     if (out_.full()) end_batch();
   }
   if (!datagrams.empty()) end_batch();
-  return !datagrams.empty();
 }
 
 void Worker::end_batch() {

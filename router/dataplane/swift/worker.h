@@ -26,15 +26,21 @@ class Worker final : private OrderHandler {
   void start();
 
  private:
+  struct Readable {
+    bool datagrams = false;
+    bool frames = false;
+    bool direct = false;
+  };
+
   void run();
-  bool take_orders();
+  bool take_orders();  // true: some may be left
   void look_for_spec();
-  bool read_frames();
-  bool read_datagrams(DatagramSource& source);
+  void read_frames();
+  void read_datagrams(DatagramSource& source);
   void end_batch();
   void note_too_big(const Train& train);
   void note_refusals();
-  void wait();
+  Readable wait(int timeout_ms);
   void publish();
 
   void on_learn(const Learnt& learnt) override;
@@ -54,11 +60,6 @@ class Worker final : private OrderHandler {
   TrainSender sender_;
   Output out_;
   TimePoint now_;  // of this turn
-  // Set by the poll that woke the worker.
-  bool frames_wait_ = true;
-  bool datagrams_wait_ = true;
-  bool direct_wait_ = true;
-  unsigned turns_ = 0;
   std::uint64_t waits_ = 0;
   // State of reports that are sent once, or seldom.
   bool told_refused_ = false;

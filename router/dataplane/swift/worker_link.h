@@ -28,7 +28,7 @@ struct WorkerCounters {
   TapCounters tap;
   SendCounters sending;
   std::uint64_t receive_calls = 0;
-  std::uint64_t waits = 0;            // times it went to sleep
+  std::uint64_t waits = 0;            // for input
   std::uint64_t reports_dropped = 0;  // the control thread did not keep up
 };
 

@@ -38,6 +38,7 @@ WorkerPool::WorkerPool(const Config& config, linux_net::Tap tap, std::vector<Wor
                                     .workers = static_cast<std::uint8_t>(sockets.size()),
                                     .bridge_mtu = config.bridge_mtu,
                                     .joins_udp = tap_.offloads().udp_segments,
+                                    .big_tcp = config.big_tcp,
                                     .traces = config.traces,
                                     .counter_high = config.counter_high},
                       .tap_fd = tap_.fd(static_cast<int>(i)),

@@ -15,6 +15,7 @@ namespace weft::linux_net {
 struct Netlink::State {
   nl_sock* socket = nullptr;
   int kernel_errno = 0;  // of the last refusal
+  bool strict = false;
 
   State() = default;
   State(const State&) = delete;
@@ -123,6 +124,14 @@ Result<> Netlink::call(Request& request, std::string_view what) {
 Result<> Netlink::query(Request& request, std::string_view what, const Visit& visit) {
   if (request.failed()) return sys_error(EMSGSIZE, what);
   state_->kernel_errno = 0;
+  if (state_->strict != request.is_strict()) {
+    const int strict = request.is_strict() ? 1 : 0;
+    if (::setsockopt(nl_socket_get_fd(state_->socket), SOL_NETLINK, NETLINK_GET_STRICT_CHK, &strict,
+                     sizeof strict) != 0) {
+      return sys_error(errno, what);
+    }
+    state_->strict = request.is_strict();
+  }
   nlmsg_hdr(request.message())->nlmsg_seq = NL_AUTO_SEQ;
   nl_socket_modify_cb(state_->socket, NL_CB_VALID, NL_CB_CUSTOM, &on_answer,
                       const_cast<Visit*>(&visit));

@@ -10,10 +10,12 @@
 #include "router/host/linux/bridge.h"
 #include "router/host/linux/bridge_plumbing.h"
 #include "router/host/linux/ethtool.h"
+#include "router/host/linux/gso_limits.h"
 #include "router/host/linux/internal/settings.h"
 #include "router/host/linux/internal/sys_error.h"
 #include "router/host/linux/neighbour.h"
 #include "router/host/linux/route.h"
+#include "router/host/linux/tap.h"
 #include "router/host/linux/veth.h"
 
 namespace weft::linux_net {
@@ -180,6 +182,10 @@ Result<> Attachment::create() {
   const auto inside = find_link(pod_, spec_->ifname);
   if (!inside) return inside.error();
   inside_ = *inside;
+  // Only a matter of speed. With the kernel path, the bridge has another port.
+  if (find_link(host_, kTapEnd)) {
+    static_cast<void>(set_gso_limit(pod_, inside_.index, batch_gso_limit(inside_.mtu)));
+  }
   return {};
 }
 

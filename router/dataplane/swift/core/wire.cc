@@ -4,6 +4,7 @@
 #include <algorithm>
 
 #include "base/ensure.h"
+#include "router/dataplane/swift/core/packets/internal/fields.h"
 
 namespace weft::swift {
 namespace {
@@ -28,9 +29,9 @@ std::optional<Outer> Outer::parse(ByteView datagram) {
   }
   return Outer{.kind = static_cast<Kind>(kind),
                .stream = u8(datagram, 1),
-               .epoch = load_u16(datagram.subspan(2)),
-               .index = load_u32(datagram.subspan(4)),
-               .counter = load_u64(datagram.subspan(8))};
+               .epoch = fields::u16(datagram.data() + 2),
+               .index = fields::u32(datagram.data() + 4),
+               .counter = fields::u64(datagram.data() + 8)};
 }
 
 void Outer::write(ByteSpan out) const {

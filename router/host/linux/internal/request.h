@@ -61,6 +61,13 @@ class Request {
     return *this;
   }
 
+  // The kernel heeds the filters of some dumps only if it checks the request strictly.
+  Request& strict() {
+    strict_ = true;
+    return *this;
+  }
+
+  bool is_strict() const { return strict_; }
   bool failed() const { return failed_ || message_ == nullptr; }
   nl_msg* message() { return message_; }
 
@@ -72,6 +79,7 @@ class Request {
 
   nl_msg* message_;
   bool failed_ = false;
+  bool strict_ = false;
 };
 
 // The attributes of one message or nest, by number up to `Max`.

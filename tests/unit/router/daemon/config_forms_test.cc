@@ -60,6 +60,7 @@ const std::vector<Row> kRows{
     {"routes", "192.168.2.0/24 via h1"},
     {"expect-npc", "true"},
     {"no-fastdp", "true"},
+    {"no-big-tcp", "true"},
     {"log-level", "warning"},
     {"pkt-debug", "1", "true"},
     {"print-peer-name", "True", "true"},

@@ -10,14 +10,15 @@
 namespace weft::swift {
 namespace {
 
-// The largest packet that the length fields of IPv4 and IPv6 can describe.
-constexpr std::size_t kPacketMax = 65535;
+bool has_ending_flag(const FlowHeaders& headers, bool big) {
+  return (headers.flags & tcp_flag::kEnding & ~(big ? tcp_flag::kPush : 0)) != 0;
+}
 
 }  // namespace
 
 Coalescer::Coalescer(Options options) : options_(options) {
   for (Held& held : held_)
-    held.pieces.reserve(kJoinedMax);
+    held.pieces.reserve(kJoinedBigMax);
 }
 
 // IDs must be consecutive, or, with DF, may all be the same.
@@ -44,20 +45,27 @@ bool Coalescer::follows(Held& held, const FlowHeaders& next) {
   if (payload == 0 || payload > held.segment_size) return false;
   if (next.tcp && next.sequence != held.next_sequence) return false;
   if ((next.flags & tcp_flag::kCwr) != 0) return false;
-  const std::size_t most = next.tcp ? kJoinedMax : kJoinedUdpMax;
+  const std::size_t most = held.big ? kJoinedBigMax : next.tcp ? kJoinedMax : kJoinedUdpMax;
   if (held.pieces.size() >= most) return false;
-  if (held.size + payload - held.headers.network_at > kPacketMax) return false;
+  const std::size_t size_max = held.big ? kBigFrameMax : held.headers.network_at + kIpPacketMax;
+  if (held.size + payload > size_max) return false;
   return headers_match(held.headers, next) && id_follows(held, next);
 }
 
-bool Coalescer::may_be_first(const FlowHeaders& headers) {
+bool Coalescer::may_be_big(const FlowHeaders& headers) const {
+  return headers.tcp && (headers.v4 ? options_.big_tcp.ipv4 : options_.big_tcp.ipv6) &&
+         headers.network_at == packet::kEthernetHeaderSize &&
+         fields::u48(headers.frame) != options_.host.value;
+}
+
+bool Coalescer::may_be_first(const FlowHeaders& headers) const {
   return headers.payload() >= SegmentCutter::kPayloadMin &&
-         (headers.flags & tcp_flag::kEnding) == 0;
+         !has_ending_flag(headers, may_be_big(headers));
 }
 
 // True if nothing may follow `headers`, the segment that was joined last.
 bool Coalescer::ends(const Held& held, const FlowHeaders& headers) {
-  return headers.payload() < held.segment_size || (headers.flags & tcp_flag::kEnding) != 0;
+  return (!held.big && headers.payload() < held.segment_size) || has_ending_flag(headers, held.big);
 }
 
 std::size_t Coalescer::find(const FlowHeaders& headers) const {
@@ -102,6 +110,7 @@ void Coalescer::hold(const Segment& segment, const FlowHeaders& headers, Output&
   held.next_sequence = headers.sequence + static_cast<std::uint32_t>(headers.payload());
   held.next_id = static_cast<std::uint16_t>(headers.id + 1);
   held.id_kind = IdKind::undecided;
+  held.big = may_be_big(headers);
   held.pieces.clear();
   held.pieces.push_back(segment.frame());
 }
@@ -114,41 +123,14 @@ void Coalescer::join(Held& held, const FlowHeaders& headers) {
   held.headers.flags |= headers.flags & static_cast<std::uint8_t>(tcp_flag::kFin | tcp_flag::kPush);
 }
 
-// Writes lengths, IPv4 checksum, flags and the pseudo-header's sum of the joined packet.
-void Coalescer::finish_headers(Held& held) {
-  const FlowHeaders& h = held.headers;
-  Byte* network = h.frame + h.network_at;
-  Byte* transport = h.frame + h.transport_at;
-  const auto transport_size = static_cast<std::uint16_t>(held.size - h.transport_at);
-  std::uint32_t pseudo = transport_size;
-  if (h.v4) {
-    fields::put_u16(network + ipv4_field::kTotalLength,
-                    static_cast<std::uint16_t>(held.size - h.network_at));
-    fields::put_u16(network + ipv4_field::kChecksum, 0);
-    const std::uint32_t sum = fields::sum_of(network, packet::kIpv4HeaderSizeMin);
-    fields::put_u16(network + ipv4_field::kChecksum,
-                    static_cast<std::uint16_t>(~fields::folded(sum)));
-    pseudo += fields::sum_of(network + ipv4_field::kAddresses, 8);
-  } else {
-    fields::put_u16(network + ipv6_field::kPayloadLength, transport_size);
-    pseudo += fields::sum_of(network + ipv6_field::kAddresses, 32);
-  }
-  if (h.tcp) {
-    transport[tcp_field::kFlags] = Byte{h.flags};
-    pseudo += packet::ip_protocol::kTcp;
-  } else {
-    fields::put_u16(transport + udp_field::kLength, transport_size);
-    pseudo += packet::ip_protocol::kUdp;
-  }
-  fields::put_u16(transport + held.first.checksum_offset, fields::folded(pseudo));
-}
-
 void Coalescer::emit(std::size_t at, Output& out) {
   Held& held = held_[at];
   if (held.pieces.size() == 1) {
     emit_single(held.first, out);
   } else {
-    finish_headers(held);
+    const FlowHeaders& joined = held.headers;
+    write_lengths(joined, held.size);
+    if (joined.tcp) joined.frame[joined.transport_at + tcp_field::kFlags] = Byte{joined.flags};
     VnetHeader header{.needs_checksum = true,
                       .header_size = static_cast<std::uint16_t>(held.headers.payload_at),
                       .segment_size = static_cast<std::uint16_t>(held.segment_size),

@@ -4,6 +4,7 @@
 #include <cstring>
 
 #include "router/dataplane/packet/headers.h"
+#include "router/dataplane/swift/core/packets/big_tcp.h"
 #include "router/dataplane/swift/core/packets/internal/fields.h"
 
 namespace weft::swift {
@@ -21,6 +22,14 @@ constexpr std::size_t kIpv6Size = packet::kIpv6HeaderSize;
 // True if both headers have the same `size` bytes at `offset`.
 bool same(const Byte* a, const Byte* b, std::size_t offset, std::size_t size) {
   return std::memcmp(a + offset, b + offset, size) == 0;
+}
+
+// For sizes that are not constants. A call of memcmp would cost more than these few words.
+bool same_words(const Byte* a, const Byte* b, std::size_t begin, std::size_t end) {
+  for (std::size_t at = begin; at < end; at += 4) {
+    if (!same(a, b, at, 4)) return false;
+  }
+  return true;
 }
 
 bool parse_ipv4(FlowHeaders& h, std::size_t at) {
@@ -95,10 +104,10 @@ bool tcp_headers_match(const FlowHeaders& first, const FlowHeaders& next) {
   const Byte* b = next.frame + first.transport_at;
   constexpr auto kMayDiffer =
       static_cast<std::uint8_t>(tcp_flag::kFin | tcp_flag::kPush | tcp_flag::kCwr);
-  const std::size_t options = first.payload_at - first.transport_at - packet::kTcpHeaderSizeMin;
   return same(a, b, tcp_field::kAcknowledgement, 4) && same(a, b, tcp_field::kDataOffset, 1) &&
          ((first.flags ^ next.flags) & ~kMayDiffer) == 0 && same(a, b, tcp_field::kWindow, 2) &&
-         same(a, b, tcp_field::kUrgentPointer, 2 + options);
+         same(a, b, tcp_field::kUrgentPointer, 2) &&
+         same_words(a, b, packet::kTcpHeaderSizeMin, first.payload_at - first.transport_at);
 }
 
 }  // namespace
@@ -116,9 +125,9 @@ bool same_flow(const FlowHeaders& a, const FlowHeaders& b) {
   if (a.transport_at != b.transport_at || a.v4 != b.v4 || a.tcp != b.tcp) return false;
   const std::size_t addresses = a.v4 ? 8 : 32;
   constexpr std::size_t kPorts = 4;
-  return same(a.frame, b.frame, a.transport_at, kPorts) &&
-         same(a.frame, b.frame, a.transport_at - addresses, addresses) &&
-         same(a.frame, b.frame, 0, a.network_at);
+  // The last EtherType is that of the family.
+  return same_words(a.frame, b.frame, a.transport_at - addresses, a.transport_at + kPorts) &&
+         same_words(a.frame, b.frame, 0, a.network_at - 2);
 }
 
 bool headers_match(const FlowHeaders& first, const FlowHeaders& next) {
@@ -133,6 +142,31 @@ bool headers_match(const FlowHeaders& first, const FlowHeaders& next) {
     if (!same(a, b, 0, 4) || !same(a, b, ipv6_field::kHopLimit, 1)) return false;
   }
   return !first.tcp || tcp_headers_match(first, next);
+}
+
+void write_lengths(const FlowHeaders& headers, std::size_t size) {
+  const auto length_field = [](std::size_t length) {
+    return static_cast<std::uint16_t>(length > kIpPacketMax ? 0 : length);
+  };
+  Byte* network = headers.frame + headers.network_at;
+  Byte* transport = headers.frame + headers.transport_at;
+  const std::size_t transport_size = size - headers.transport_at;
+  auto pseudo = static_cast<std::uint32_t>(transport_size);
+  if (headers.v4) {
+    fields::put_u16(network + ipv4_field::kTotalLength, length_field(size - headers.network_at));
+    fields::put_u16(network + ipv4_field::kChecksum, 0);
+    fields::put_u16(
+        network + ipv4_field::kChecksum,
+        static_cast<std::uint16_t>(~fields::folded(fields::sum_of(network, kIpv4Size))));
+    pseudo += fields::sum_of(network + ipv4_field::kAddresses, 8);
+  } else {
+    fields::put_u16(network + ipv6_field::kPayloadLength, length_field(transport_size));
+    pseudo += fields::sum_of(network + ipv6_field::kAddresses, 32);
+  }
+  if (!headers.tcp) fields::put_u16(transport + udp_field::kLength, length_field(transport_size));
+  pseudo += headers.tcp ? packet::ip_protocol::kTcp : packet::ip_protocol::kUdp;
+  fields::put_u16(transport + (headers.tcp ? tcp_field::kChecksum : udp_field::kChecksum),
+                  fields::folded(pseudo));
 }
 
 }  // namespace weft::swift

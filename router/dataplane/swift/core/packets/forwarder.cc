@@ -19,7 +19,9 @@ Forwarder::Forwarder(const Config& config)
               .stream = config.stream,
               .workers = config.workers,
               .counter_high = config.counter_high}),
-      coalescer_({.joins_udp = config.joins_udp}) {
+      coalescer_({.joins_udp = config.joins_udp,
+                  .big_tcp = config.big_tcp,
+                  .host = MacAddr::of(config.us)}) {
   ensure(config.workers > 0 && config.stream < config.workers, "swift: a worker without a number");
 }
 

@@ -75,6 +75,7 @@ class Forwarder {
     std::size_t bridge_mtu = 65535;  // see overlay::Forwarding
     // The TAP device takes UDP super-frames.
     bool joins_udp = true;
+    BigTcp big_tcp{};
     // Report every decision as an event: slow, for --pkt-debug.
     bool traces = false;
     // Report CounterHigh after this many datagrams under one key.

@@ -38,4 +38,7 @@ bool same_flow(const FlowHeaders& a, const FlowHeaders& b);
 // checksum, sequence number, FIN, PSH, CWR and the TCP or UDP checksum.
 bool headers_match(const FlowHeaders& first, const FlowHeaders& next);
 
+// Writes the lengths, the IPv4 checksum and the pseudo-header's sum for a frame of `size` bytes.
+void write_lengths(const FlowHeaders& headers, std::size_t size);
+
 }  // namespace weft::swift
