@@ -38,6 +38,7 @@ DatagramSource::DatagramSource(int fd)
   }
   // The most that can come: every message a full train of the smallest datagrams seen in practice.
   datagrams_.reserve(kMessagesMax * 64);
+  prepare(kMessagesMax);
 }
 
 void DatagramSource::prepare(std::size_t count) {
@@ -55,7 +56,6 @@ void DatagramSource::prepare(std::size_t count) {
 
 const std::vector<DatagramSource::Datagram>& DatagramSource::fetch() {
   datagrams_.clear();
-  prepare(want_);
   ++calls_;
   const int n =
       ::recvmmsg(fd_, headers_.data(), static_cast<unsigned>(want_), MSG_DONTWAIT, nullptr);
@@ -66,6 +66,7 @@ const std::vector<DatagramSource::Datagram>& DatagramSource::fetch() {
     total += headers_[i].msg_len;
     split(i);
   }
+  prepare(static_cast<std::size_t>(n));  // the kernel has changed only these
   const std::size_t mean = std::max<std::size_t>(1, total / static_cast<std::size_t>(n));
   want_ = std::clamp(kBatchBytes / mean, kMessagesMin, kMessagesMax);
   return datagrams_;
