@@ -12,6 +12,8 @@ namespace {
 // The target size of a batch; a second-level cache holds a good part of it.
 constexpr std::size_t kBatchBytes = 256 * 1024;
 constexpr std::size_t kMessagesMin = 4;
+// A smaller batch is probably a request or a response, which must not wait for another call.
+constexpr std::size_t kBulkBytes = 32 * 1024;
 
 // The size of the datagrams that the kernel joined; the whole message if it joined none.
 std::size_t datagram_size(const msghdr& header, std::size_t size) {
@@ -56,20 +58,30 @@ void DatagramSource::prepare(std::size_t count) {
 
 const std::vector<DatagramSource::Datagram>& DatagramSource::fetch() {
   datagrams_.clear();
-  ++calls_;
-  const int n =
-      ::recvmmsg(fd_, headers_.data(), static_cast<unsigned>(want_), MSG_DONTWAIT, nullptr);
-  // Besides EAGAIN, this may be the error of an earlier datagram, which reading clears.
-  if (n <= 0) return datagrams_;
-  std::size_t total = 0;
-  for (std::size_t i = 0; i < static_cast<std::size_t>(n); ++i) {
-    total += headers_[i].msg_len;
-    split(i);
-  }
-  prepare(static_cast<std::size_t>(n));  // the kernel has changed only these
-  const std::size_t mean = std::max<std::size_t>(1, total / static_cast<std::size_t>(n));
-  want_ = std::clamp(kBatchBytes / mean, kMessagesMin, kMessagesMax);
+  prepare(batch_messages_);  // the kernel has changed only these
+  batch_messages_ = batch_bytes_ = 0;
+  receive();
   return datagrams_;
+}
+
+const std::vector<DatagramSource::Datagram>& DatagramSource::fetch_more() {
+  datagrams_.clear();
+  if (batch_bytes_ >= kBulkBytes && batch_messages_ < want_) receive();
+  return datagrams_;
+}
+
+void DatagramSource::receive() {
+  ++calls_;
+  const int n = ::recvmmsg(fd_, &headers_[batch_messages_],
+                           static_cast<unsigned>(want_ - batch_messages_), MSG_DONTWAIT, nullptr);
+  // Besides EAGAIN, this may be the error of an earlier datagram, which reading clears.
+  if (n <= 0) return;
+  for (int i = 0; i < n; ++i, ++batch_messages_) {
+    batch_bytes_ += headers_[batch_messages_].msg_len;
+    split(batch_messages_);
+  }
+  const std::size_t mean = std::max<std::size_t>(1, batch_bytes_ / batch_messages_);
+  want_ = std::clamp(kBatchBytes / mean, kMessagesMin, kMessagesMax);
 }
 
 void DatagramSource::split(std::size_t message) {

@@ -28,6 +28,9 @@ class DatagramSource {
   // Returns waiting datagrams, from at most kMessagesMax trains or single ones; empty if none wait.
   // Valid until the next call, which reuses the memory.
   const std::vector<Datagram>& fetch();
+  // Continues a batch of bulk data with what has arrived meanwhile, so that more can be joined.
+  // The bytes of its earlier datagrams stay valid. Empty if the batch is full, or small.
+  const std::vector<Datagram>& fetch_more();
   std::uint64_t calls() const { return calls_; }
 
   static constexpr std::size_t kMessagesMax = 64;
@@ -35,6 +38,7 @@ class DatagramSource {
  private:
   struct Message;
   void prepare(std::size_t count);
+  void receive();
   void split(std::size_t message);
 
   static constexpr std::size_t kMessageSize = 64 * 1024;
@@ -52,6 +56,8 @@ class DatagramSource {
   std::vector<Datagram> datagrams_;
   // Messages to ask for: few while trains come, so that the batch stays in the cache.
   std::size_t want_ = kMessagesMax;
+  std::size_t batch_messages_ = 0;
+  std::size_t batch_bytes_ = 0;
   std::uint64_t calls_ = 0;
 };
 

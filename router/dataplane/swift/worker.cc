@@ -7,8 +7,8 @@
 #include <string>
 #include <utility>
 
-#include <poll.h>
 #include <pthread.h>
+#include <sys/epoll.h>
 #include <sys/syscall.h>
 #include <unistd.h>
 
@@ -64,7 +64,14 @@ Worker::Worker(Parts parts)
       forwarder_(parts.forwarder),
       tap_(parts.tap_fd),
       source_(sockets_.common.value()),
-      sender_(sockets_) {
+      sender_(sockets_),
+      epoll_(::epoll_create1(EPOLL_CLOEXEC)) {
+  for (const int fd :
+       {link_.bell().fd(), sockets_.common.value(), tap_fd_, sockets_.direct.value()}) {
+    epoll_event wanted{.events = EPOLLIN, .data = {.fd = fd}};
+    ensure(fd < 0 || ::epoll_ctl(epoll_.value(), EPOLL_CTL_ADD, fd, &wanted) == 0,
+           "no file descriptor or memory left for a worker's epoll");
+  }
   if (sockets_.direct.valid()) direct_source_.emplace(sockets_.direct.value());
 }
 
@@ -100,18 +107,20 @@ void Worker::run() {
   }
 }
 
-// One poll() in each turn is cheaper than reads that find nothing.
+// One call in each turn is cheaper than reads that find nothing.
 Worker::Readable Worker::wait(int timeout_ms) {
   ++waits_;
-  std::array wanted{pollfd{.fd = link_.bell().fd(), .events = POLLIN, .revents = 0},
-                    pollfd{.fd = sockets_.common.value(), .events = POLLIN, .revents = 0},
-                    pollfd{.fd = told_lost_ ? -1 : tap_fd_, .events = POLLIN, .revents = 0},
-                    pollfd{.fd = sockets_.direct.value(), .events = POLLIN, .revents = 0}};
-  if (::poll(wanted.data(), wanted.size(), timeout_ms) < 0) return {};
-  if (wanted[0].revents != 0) link_.bell().silence();
-  return {.datagrams = wanted[1].revents != 0,
-          .frames = wanted[2].revents != 0,
-          .direct = wanted[3].revents != 0};
+  std::array<epoll_event, 4> events{};
+  const int count = ::epoll_wait(epoll_.value(), events.data(), events.size(), timeout_ms);
+  Readable readable;
+  for (int i = 0; i < count; ++i) {
+    const int fd = events[static_cast<std::size_t>(i)].data.fd;
+    if (fd == link_.bell().fd()) link_.bell().silence();
+    readable.datagrams |= fd == sockets_.common.value();
+    readable.frames |= fd == tap_fd_;
+    readable.direct |= fd == sockets_.direct.value();
+  }
+  return readable;
 }
 
 bool Worker::take_orders() {
@@ -143,12 +152,13 @@ void Worker::read_frames() {
 }
 
 void Worker::read_datagrams(DatagramSource& source) {
-  const auto& datagrams = source.fetch();
-  for (const DatagramSource::Datagram& datagram : datagrams) {
-    forwarder_.on_datagram(now_, datagram.from, datagram.bytes, out_);
-    if (out_.full()) end_batch();
+  for (std::span datagrams = source.fetch(); !datagrams.empty(); datagrams = source.fetch_more()) {
+    for (const DatagramSource::Datagram& datagram : datagrams) {
+      forwarder_.on_datagram(now_, datagram.from, datagram.bytes, out_);
+      if (out_.full()) end_batch();
+    }
   }
-  if (!datagrams.empty()) end_batch();
+  end_batch();
 }
 
 void Worker::end_batch() {
@@ -179,6 +189,7 @@ void Worker::note_refusals() {
     link_.announce();
   }
   if (tap_.lost() && !std::exchange(told_lost_, true)) {
+    static_cast<void>(::epoll_ctl(epoll_.value(), EPOLL_CTL_DEL, tap_fd_, nullptr));
     link_.report(TapLost{.sys_errno = *tap_.lost()});
     link_.announce();
   }

@@ -58,6 +58,7 @@ class Worker final : private OrderHandler {
   DatagramSource source_;
   std::optional<DatagramSource> direct_source_;
   TrainSender sender_;
+  UniqueFd epoll_;
   Output out_;
   TimePoint now_;  // of this turn
   std::uint64_t waits_ = 0;
