@@ -52,7 +52,10 @@ void list_guest(const Context& context, const std::string& key_file, const Named
   for (const NamedHost& other : progress->newcomers) {
     if (other.name != guest.name) signer.document().member_list.erase(peer_name_of(other));
   }
-  (void)signer.hand_over();
+  if (const auto done = signer.hand_over(); !done) {
+    context.err << "Warning: " << full_name(guest)
+                << " could not be added to the member list: " << done.error().text << '\n';
+  }
 }
 
 ExitCode invite(const Context& context, const InviteOptions& options) {
