@@ -52,6 +52,11 @@ def test_no_root():
                            "sh", "/dev/null", "/opt/cni/bin", "/etc/cni/net.d", "/var/lib/weave")
         check(f"{node.name}: its user cannot write the CNI and state directories",
               writable.split() == ["/dev/null"], writable)
+        root = f"/proc/{node.processes('weaver')[0]}/root"
+        readable = [path for path in ("home/weave", "host/opt/cni/bin", "host/etc/cni/net.d")
+                    if subprocess.run([*user, "test", "-r", path], cwd=root).returncode == 0]
+        check(f"{node.name}: or open the former in its container", readable == ["home/weave"],
+              readable)
 
 
 def test_commands():

@@ -200,6 +200,7 @@ class UnderSystemd(unittest.TestCase):
         cls.host.copy_in(deb, "/tmp/weft.deb")
         cls.host.sh(OTHERS_RULES)
         cls.host.sh(RUN_READ_ONLY)
+        cls.host.run("mkdir", "-p", "/etc/cni/net.d", "/opt/cni/bin")
         cls.links = cls.host.run("ip", "-o", "link")
         cls.host.run("dpkg", "-i", "/tmp/weft.deb")
         cls.host.run("systemctl", "enable", "--now", "weaver")
@@ -227,6 +228,9 @@ class UnderSystemd(unittest.TestCase):
         capabilities = 1 << 10 | 1 << 12 | 1 << 13
         self.assertEqual(limits.split(), ["CapEff:", f"{capabilities:016x}", "NoNewPrivs:", "1",
                                           "Seccomp:", "2"])
+        self.assertNotRegex(self.host.run("weave", "status"), r"BigTCP: off \((?!needs a newer)")
+        self.assertEqual(self.host.sh(f"cd /proc/{pid}/root && find etc/cni opt/cni").split(),
+                         ["etc/cni", "opt/cni"])
 
     def test_2_they_hinder_it_in_nothing(self):
         self.wait_serving()
