@@ -275,7 +275,7 @@ def _see_bridged(lab):
 
 
 @contextlib.contextmanager
-def _enforce_policies(lab):
+def enforce_policies(lab):
     """weave-npc on both hosts, and policies that close both pods but to each other. Gives the
     namespace and the weave-npc of each host."""
     _see_bridged(lab)
@@ -298,7 +298,7 @@ def _enforce_policies(lab):
         stack.enter_context(npc.api_server(fill, *(host.ns for host in lab.hosts())))
         agents = []
         for host in lab.hosts():
-            agent = npc.Npc(host.ns, host.name, f"{FOLDER}/npc-{host.name}")
+            agent = npc.Npc(host.ns, host.name, f"{lab.settings.folder}/npc-{host.name}")
             stack.enter_context(contextlib.closing(agent))
             agent.wait_closed(1)
             agents.append((host.ns, agent))
@@ -309,7 +309,7 @@ def _enforce_policies(lab):
 def switched_policies():
     """The pods of swift-policies, and a function that takes the policies out of the kernel (False)
     or puts them back."""
-    with running_lab(2, "bench") as lab, _enforce_policies(lab) as agents:
+    with running_lab(2, "bench") as lab, enforce_policies(lab) as agents:
         _wait_overlay(lab, "swift")
 
         def switch(wanted):
@@ -353,7 +353,7 @@ def swift_filtered():
 
 def swift_policies():
     """The same with weave-npc, which lets the two pods talk and closes them to others."""
-    return _weft("bench", prepare=_enforce_policies)
+    return _weft("bench", prepare=enforce_policies)
 
 
 def sleeve():

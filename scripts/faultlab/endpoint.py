@@ -20,8 +20,9 @@ from .selection import BROADCAST_PORT, OTHER_PORT, PORT
 
 # The probe's number, when this message was sent, and what the server is to do.
 HEADER = struct.Struct("!Idc")
-ECHO, BULK, STREAM = b"e", b"b", b"s"
-BULK_BYTES = 100_000
+ECHO, BULK, LONG_BULK, STREAM = b"e", b"b", b"l", b"s"
+# Only the longer one opens TCP's window far enough for BIG TCP packets.
+BULK_BYTES = {BULK: 100_000, LONG_BULK: 500_000}
 COPIES_MAX = 2
 TICK_SECONDS = 0.5
 IP_MTU_DISCOVER, IP_PMTUDISC_DONT = 10, 0
@@ -155,8 +156,8 @@ class Endpoint:
             while True:
                 message = await receive(connection, HEADER.size)
                 action = self._note(message, source)
-                if action == BULK:
-                    message = await receive(connection, BULK_BYTES)
+                if action in BULK_BYTES:
+                    message = await receive(connection, BULK_BYTES[action])
                 await loop.sock_sendall(connection, message)
                 while action == STREAM:
                     await asyncio.sleep(TICK_SECONDS)

@@ -14,7 +14,8 @@ import time
 from collections.abc import Callable, Collection, Iterator, Mapping
 
 from . import dns, endpoint
-from .endpoint import BULK, BULK_BYTES, ECHO, HEADER, STREAM, TICK_SECONDS, Endpoint, Place
+from .endpoint import (BULK, BULK_BYTES, ECHO, HEADER, LONG_BULK, STREAM, TICK_SECONDS, Endpoint,
+                       Place)
 from .model import OUTSIDE_NAME, Probe
 from .network import FILLER
 from .selection import PORT
@@ -23,6 +24,8 @@ from .software import PROXIED_SERVER
 INTERVAL_SECONDS = 2.0
 TIMEOUT_SECONDS = 2.0
 BULK_PER_SECOND = 10  # in all, which leaves most of a core to the daemons
+LONG_BULK_SHARE = 0.1
+BLOCK_BYTES = 1000  # a transfer's blocks are numbered, so that a misplaced one shows
 DATAGRAM_TRIES = 3
 FIRST_FIXED_PORT = 61000  # as high as real clients' ports, but beyond those that the kernel picks
 # All senders to one address take them in turn, since masquerading gives several the same source: a
@@ -176,10 +179,13 @@ class _Sender:
         return not error
 
     async def _bulk(self, client: socket.socket) -> None:
-        header, body = endpoint.message_of(self._number, BULK), FILLER * BULK_BYTES
+        action = LONG_BULK if random.random() < LONG_BULK_SHARE else BULK
+        header = endpoint.message_of(self._number, action)
+        body = b"".join((b"%d" % offset).ljust(BLOCK_BYTES, FILLER)
+                        for offset in range(0, BULK_BYTES[action], BLOCK_BYTES))
         await self._loop.sock_connect(client, self._target)
         await self._loop.sock_sendall(client, header + body)
-        if await endpoint.receive(client, BULK_BYTES) != body:
+        if await endpoint.receive(client, len(body)) != body:
             raise OSError("the data came back changed")
 
     def _bind_next_port(self, client: socket.socket) -> None:

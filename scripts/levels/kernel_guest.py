@@ -30,6 +30,7 @@ PROGRAMS = (
     Program("spoof"),
     Program("marks"),
     Program("swift_kernel", ("checksums", "other_frames")),
+    Program("big_tcp", ("containers",)),
     Program("ipvs_sctp"),
     Program("policy", ("test_constructs",)),
     Program("ipv6", ("both_families",)),

@@ -11,6 +11,7 @@ import concurrent.futures
 import dataclasses
 import glob
 import json
+import lzma
 import os
 import re
 import shutil
@@ -63,7 +64,7 @@ class Kernel:
     suite: str   # the release of Debian that has it
 
 
-KERNELS = (Kernel("6.1", "bookworm"), Kernel("5.10", "bullseye"))
+KERNELS = (Kernel("6.12", "trixie"), Kernel("6.1", "bookworm"), Kernel("5.10", "bullseye"))
 
 
 class Missing(Exception):
@@ -120,6 +121,8 @@ def unpacked(kernel: Kernel) -> str:
     package, = glob.glob(f"{making}/*.deb")
     subprocess.run(["dpkg-deb", "-x", package, making], check=True)
     os.remove(package)
+    if not os.path.exists(f"{making}/lib"):  # Debian 13 has merged /usr
+        os.symlink("usr/lib", f"{making}/lib")
     subprocess.run(["depmod", "-b", making, _release(making)], check=True)
     os.rename(making, target)
     return target
@@ -165,7 +168,9 @@ def _initramfs(files: str, target: str) -> None:
                                module], capture_output=True, text=True, check=True).stdout
         needed.update(dict.fromkeys(re.findall(r"^insmod (\S+)", text, re.MULTILINE)))
     for number, path in enumerate(needed):
-        shutil.copy(path, f"{tree}/modules/{number:02}-{os.path.basename(path)}")
+        with lzma.open(path) if path.endswith(".xz") else open(path, "rb") as source, \
+                open(f"{tree}/modules/{number:02}.ko", "wb") as copy:
+            copy.write(source.read())
     with open(os.open(f"{tree}/init", os.O_WRONLY | os.O_CREAT, 0o755), "w") as file:
         file.write(INIT.replace("MODULES", f"{files}/lib/modules").replace("ROOT", ROOT))
     with open(target, "wb") as out:

@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """kubectl apply of the one file, and what the commands of an operator's guide then show."""
 import re
+import subprocess
 import time
 
 from harness import (READY_SECONDS, SYSTEM, api, api_of, check, cluster, fresh_nodes, kubectl,

@@ -95,6 +95,32 @@ void recut(const swift::Output& out, const Kind& kind, std::map<Bytes, Frames>& 
   }
 }
 
+// BIG TCP moves the boundaries between segments, so only sizes and headers are checked.
+void join_big(std::vector<Bytes> rooms, std::vector<swift::Segment> segments) {
+  swift::Coalescer coalescer({.big_tcp = {.ipv4 = true, .ipv6 = true}});
+  swift::Output out;
+  for (std::size_t i = 0; i < segments.size(); ++i) {
+    segments[i].room = rooms[i];
+    coalescer.add(segments[i], out);
+  }
+  coalescer.flush(out);
+  ensure(out.pieces.size() == segments.size(), "no segment is lost");
+  for (const auto& injection : out.injections) {
+    if (!swift::BigPacketSplitter::is_big(injection)) continue;
+    swift::BigPacketSplitter splitter(injection, out);
+    std::size_t size = injection.header.header_size;
+    for (swift::BigPacketSplitter::Part part; splitter.next(part);) {
+      Bytes frame = to_bytes(part.headers);
+      append(frame, part.first_payload);
+      for (const ByteView piece : part.more_payload)
+        append(frame, piece);
+      ensure(packet::parse_layers(frame)->end == frame.size(), "a part is an IP packet");
+      size += frame.size() - part.headers.size();
+    }
+    ensure(size == injection.size, "the parts have the whole payload");
+  }
+}
+
 }  // namespace
 
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
@@ -102,7 +128,7 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   const std::uint8_t first = choices.byte();
   const test::Shape shape{.v6 = (first & 1) != 0,
                           .tcp = (first & 2) != 0,
-                          .payload = 8U + choices.byte(),
+                          .payload = 8U + choices.byte() * ((first & 0x40) != 0 ? 32U : 1U),
                           .vlan_tags = first / 4U % 3};
   const Bytes base = test::partial_frame(shape);
   const auto start = static_cast<std::uint8_t>(packet::parse_layers(base)->transport_at);
@@ -120,6 +146,7 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
                         .checksum_start = partial ? start : std::uint8_t{0},
                         .checksum_offset = partial ? offset : std::uint8_t{0}});
   }
+  join_big(rooms, segments);
   swift::Coalescer coalescer({.joins_udp = (first & 0x80) == 0});
   swift::Output out;
   for (std::size_t i = 0; i < segments.size(); ++i) {

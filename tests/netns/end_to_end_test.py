@@ -9,10 +9,11 @@ import socket
 import subprocess
 import tempfile
 import threading
+from unittest import mock
 
 import released
-from harness import (check, in_pod, lab, main, netns, ping, pod_address, running, state, status,
-                     wait_for)
+from harness import (check, in_pod, lab, main, netns, ping, pod_address, running, send_datagrams,
+                     state, status, wait_for)
 
 CANARY = b"weft-canary-that-no-relay-may-read"
 LINE = ("--topology", "line", "--password", "x")
@@ -151,4 +152,31 @@ def older_relay():
             del os.environ["WEFT_LAB_WEAVER_h2"]
 
 
-main(sealed, by_sleeve, no_cipher, older_relay)
+def unsigned_record():
+    """To others, a host that was rolled back to before host keys looks like one whose signature a
+    relay has stripped."""
+    with tempfile.TemporaryDirectory() as directory:
+        older = released.program("weaver", directory)
+        if not older:
+            return print("SKIP: an unsigned record: WEFT_RELEASED names no release")
+        with running("--hosts", "3", *LINE, "--", "--pkt-debug"):
+            wait_for("unsigned: the ends know each other's keys", 10,
+                     lambda: "h3" in relayed("h1") and not relayed("h1")["h3"]["Readable"])
+            lab("stop", "h3")
+            with mock.patch.dict(os.environ, WEFT_LAB_WEAVER_h3=older):
+                lab("start", "h3")
+            wait_for("unsigned: the older host is back", 20,
+                     lambda: ping("p2", pod_address("p3"), 1) == 100)
+            if "trust=keyless" not in status("h2", "connections"):
+                return print("SKIP: an unsigned record: that release has host keys")
+            check("unsigned: no datagram arrives", send_datagrams("p1", "p3", CANARY) == 0)
+            check("unsigned: the relay has seen none", canaries_in_memory("h2") == 0)
+            wait_for("unsigned: the status names the remedy", 30,
+                     lambda: ping("p1", pod_address("p3"), 1) == 0
+                     and "forget-keys" in status("h1"))
+            lab("weave", "h1", "secret", "forget-keys", "h3")
+            wait_for("unsigned: after it, traffic passes", 10,
+                     lambda: ping("p1", pod_address("p3"), 1) == 100)
+
+
+main(sealed, by_sleeve, no_cipher, older_relay, unsigned_record)

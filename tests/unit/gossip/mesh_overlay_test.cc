@@ -77,6 +77,22 @@ TEST_CASE("links: overlay failure: another connection is tried at once") {
   CHECK(failed.mesh.run_until([&] { return failed.mesh.linked(1, 2); }, 200ms));
 }
 
+TEST_CASE("links: overlay failure: an unused link with the TCP fallback is no refusal") {
+  for (const bool has_fallback : {true, false}) {
+    Mesh mesh;
+    mesh.overlays_work = false;
+    gossip::testing::HostOptions options{.discovery = false};
+    if (has_fallback) options.overlays.emplace_back("tcp");
+    mesh.start(1, options);
+    mesh.start(2, options, {"10.99.0.1"});
+    mesh.run_for(20s);
+    const LinkId link = mesh.host(1).ready.begin()->first;
+    Effects out;
+    mesh.node(1).on_overlay_failed(mesh.now(), link, "no heartbeat", out);
+    CHECK(mesh.node(1).status(mesh.now()).links.empty() == has_fallback);
+  }
+}
+
 TEST_CASE("mesh: the stream's keys are never older than two minutes, and the link stays") {
   Mesh mesh;
   mesh.start(1, {.password = "p"});
