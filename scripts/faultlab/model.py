@@ -310,6 +310,8 @@ def _has_port(word: str, probe: Probe) -> bool:
 def is_guarded(world: World, source: str, rules: Rules) -> bool:
     """Whether something drops packets of this endpoint that carry another's address."""
     container = world.containers.get(source)
+    if container and container.runtime == "attach" and world.hosts[container.host].released:
+        return False  # upgrading.md: older versions do not guard these
     return rules.mode == "enforce" or (container is not None and container.runtime == "cni")
 
 
