@@ -62,9 +62,11 @@ exec $busybox switch_root /new /bin/sh -c '
 class Kernel:
     series: str  # of Linux
     suite: str   # the release of Debian that has it
+    programs: tuple[str, ...] = ()  # that run unless others are named; none: all
 
 
-KERNELS = (Kernel("6.12", "trixie"), Kernel("6.1", "bookworm"), Kernel("5.10", "bullseye"))
+KERNELS = (Kernel("6.12", "trixie", ("big_tcp",)), Kernel("6.1", "bookworm"),
+           Kernel("5.10", "bullseye"))
 
 
 class Missing(Exception):
@@ -93,7 +95,7 @@ def run(tally: Tally, bin_dir: str, wanted: list[str]) -> None:
         except Missing as why:
             tally.add(Outcome("kernel", kernel.series, "boot", skipped=1, note=str(why)))
             return
-        for outcome in boot(kernel, files, bin_dir, names):
+        for outcome in boot(kernel, files, bin_dir, names or [*kernel.programs]):
             tally.add(outcome)
 
     with concurrent.futures.ThreadPoolExecutor(len(KERNELS)) as pool:
