@@ -24,6 +24,8 @@ ECHO, BULK, LONG_BULK, STREAM = b"e", b"b", b"l", b"s"
 # Only the longer one opens TCP's window far enough for BIG TCP packets.
 BULK_BYTES = {BULK: 100_000, LONG_BULK: 500_000}
 COPIES_MAX = 2
+# flooding.md: a host without the reverse-path check relays the copy of each neighbor.
+COPIES_MAX_WITH_RELEASE = 6
 TICK_SECONDS = 0.5
 IP_MTU_DISCOVER, IP_PMTUDISC_DONT = 10, 0
 _libc = ctypes.CDLL(None, use_errno=True)
@@ -49,7 +51,7 @@ class Sighting:
     sent: float
     at: float
     is_stray: bool = False
-    is_storm: bool = False  # too many copies of one broadcast have arrived
+    copies: int = 1  # of one broadcast; reported only when they exceed a maximum
     receiver: str = ""
 
 
@@ -128,9 +130,10 @@ class Endpoint:
                 with contextlib.suppress(OSError, struct.error):
                     message, sender = await _next_datagram(server)
                     copies[message] += 1
-                    if copies[message] == COPIES_MAX + 1:
+                    if copies[message] - 1 in (COPIES_MAX, COPIES_MAX_WITH_RELEASE):
                         number, sent, _ = HEADER.unpack_from(message)
-                        self._report(Sighting(number, sender[0], sent, sent, is_storm=True))
+                        self._report(Sighting(number, sender[0], sent, sent,
+                                              copies=copies[message]))
                     elif copies[message] == 1 and message[HEADER.size:] == self.place.name.encode():
                         self._note(message, sender[0])
                         server.sendto(message, sender)

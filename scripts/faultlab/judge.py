@@ -5,6 +5,7 @@ import math
 from collections.abc import Callable, Collection, Mapping
 
 from . import deployment, model
+from .endpoint import COPIES_MAX_WITH_RELEASE
 from .findings import Result, Violation
 from .model import Probe, Verdict
 from .prober import Arrival, Attempt
@@ -115,8 +116,11 @@ class Judge:
         probe, seen = arrival.probe, arrival.sighting
         verdicts = self._timeline.verdicts(probe, seen.sent, seen.at)
         hosts = frozenset(host for one in verdicts for host in one.hosts)
-        if seen.is_storm:
-            self._violate("storm", probe, "a container has received it three times", verdicts)
+        if seen.copies > 1:
+            has_release = any(host.released for host in self._timeline.world.hosts.values())
+            if not has_release or seen.copies > COPIES_MAX_WITH_RELEASE:
+                self._violate("storm", probe, f"a container has received it {seen.copies} times",
+                              verdicts)
             return
         if seen.is_stray:
             if not any(one.may_stray for one in verdicts):
