@@ -281,7 +281,7 @@ std::string fix_for_unreachable(const Snapshot& snapshot, PeerName peer) {
            "connect to";
   }
   if (is_alive(snapshot, peer)) {
-    return "it is alive: check why its connections with this host are closed";
+    return "it answered on its last connection with this host: check why that was closed";
   }
   if (is_cut_off(snapshot.mesh)) {
     return "it may well be alive: check why others close their connections with this host";
