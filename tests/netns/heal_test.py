@@ -8,8 +8,8 @@ import tempfile
 import time
 
 import released
-from harness import (PREFIX, check, empty_lab, lab, main, netns, ping, pod_address, running, state,
-                     status, wait_for, weave)
+from harness import (PREFIX, check, empty_lab, lab, main, metric, netns, ping, pod_address, running,
+                     state, status, wait_for, weave)
 from netlab import underlay
 from netlab.slow_link import DELAY_LINE
 
@@ -97,6 +97,19 @@ def black_hole():
                  lambda: "n99" in status("h1", "dns") and talk("p1", "p2"))
 
 
+def unequal_rekey_intervals():
+    """In the line, h2 dials h1. Of the ends, the one with the lower name offers keys."""
+    with running("--hosts", "3", "--topology", "line"):
+        for short, other in (("h1", "h3"), ("h3", "h1")):
+            for host, seconds in ((short, 1), (other, 120)):
+                lab("stop", host)
+                lab("start", host, "--", f"--rekey-interval={seconds}")
+            wait_for("rekeying: the ends talk", 15, lambda: talk("p1", "p3"))
+            answered = ping("p1", pod_address("p3"), 120, 0.1)
+            check(f"rekeying: a short interval on {short} alone loses neither swift nor packets",
+                  answered == 100 and metric(short, "weft_swift_paths_lost_total") == 0, answered)
+
+
 def new_address():
     with running("--hosts", "2"):
         netns.ip(state().host("h2").ns, "addr flush dev eth0 scope global",
@@ -149,4 +162,5 @@ def satellite():
                       "connection closed" not in since.replace("closed: Multiple", ""), since)
 
 
-main(without_the_first_host, dead_udp, black_hole, new_address, two_rings, satellite)
+main(without_the_first_host, dead_udp, black_hole, unequal_rekey_intervals, new_address, two_rings,
+     satellite)

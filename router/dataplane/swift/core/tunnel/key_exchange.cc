@@ -27,6 +27,11 @@ std::string_view words(Refusal reason) {
   return "no reason given";
 }
 
+// When the responder asks for new keys. An initiator with the same interval has offered by then.
+Duration request_delay(const KeyExchangeConfig& config) {
+  return config.rekey_interval + config.rekey_interval / 16;
+}
+
 }  // namespace
 
 KeyExchange::KeyExchange(KeyExchangeConfig config, Rng& rng)
@@ -60,6 +65,9 @@ void KeyExchange::on_used(TimePoint now, std::uint32_t epoch, TunnelEffects& out
   if (epoch != send_epoch_) return;
   used_ = true;
   if (std::exchange(renewal_skipped_, false)) offer(now, out);
+  if (!config_.we_dialled) {
+    timers_.arm(Timer::offer, std::max(now, *used_since_ + request_delay(config_)));
+  }
 }
 
 void KeyExchange::hurry(TimePoint now, TunnelEffects& out) {
@@ -264,12 +272,16 @@ void KeyExchange::use(TimePoint now, std::uint32_t epoch, TunnelEffects& out) {
   const TimePoint forget = now + (config_.we_dialled ? Duration(kOverlapMax) : kOverlap);
   for (auto old = epochs_.begin(); old != at; ++old)
     old->forget_at = earliest(old->forget_at, forget);
-  timers_.arm(Timer::expire, now + kIntervalsMax * config_.rekey_interval);
+  // The initiator may have a longer interval, and grants no request before kRenewAfter.
+  timers_.arm(Timer::expire, now + std::max<Duration>(kIntervalsMax * config_.rekey_interval,
+                                                      kRenewAfter + kRepeatInterval));
   // Spreads renewals, since other links may have begun together with this one.
   const auto spread = static_cast<std::uint64_t>(config_.rekey_interval.count() / 16) + 1;
   if (config_.we_dialled) {
     timers_.arm(Timer::offer, now + config_.rekey_interval -
                                   Duration(static_cast<Duration::rep>(rng_.below(spread))));
+  } else {
+    timers_.arm(Timer::offer, now + request_delay(config_));
   }
   out.spec_changed = true;
 }
@@ -331,6 +343,11 @@ void KeyExchange::on_timer(TimePoint now, Timer timer, TunnelEffects& out) {
     case Timer::repeat:
       return repeat(now, out);
     case Timer::offer:
+      if (!config_.we_dialled) {
+        if (!send_epoch_ || (!config_.renews_unused && !used_)) return;
+        timers_.arm(Timer::offer, now + kRepeatInterval);
+        return renew(now, *send_epoch_, out);
+      }
       // One at a time: workers that have not taken the last epoch yet would not take this one
       // sooner.
       if (installing_) return timers_.arm(Timer::offer, now + kRepeatInterval);
