@@ -225,9 +225,9 @@ class Judging(unittest.TestCase):
             self.assertEqual(self.found(judge), expected)
 
     def test_a_revoked_hosts_address_may_be_reached_only_at_its_new_owner(self):
-        for receiver, expected in (("c2", ["deny"]), ("c4", [])):
-            judge = self.judge("revoke h2")
-            judge.on_arrival(Arrival(Probe("udp", "c1", "c2", 8000),
+        for receiver, expected in (("c4", ["deny"]), ("c2", [])):
+            judge = self.judge("revoke h4")
+            judge.on_arrival(Arrival(Probe("udp", "c1", "c4", 8000),
                                      Sighting(0, "a1", 130, 130, receiver=receiver)))
             self.assertEqual(self.found(judge), expected)
 
