@@ -71,8 +71,8 @@ TEST_CASE("degraded: addresses of a peer that lives are never to be reclaimed") 
                    .error = "ring refused: we hold 10.32.0.0",
                    .answered = true}};
   CHECK(any_has(degraded(s),
-                "00:00:00:00:00:02 is unreachable and owns 4 addresses (50.0% of the range); it is "
-                "alive: check why"));
+                "00:00:00:00:00:02 is unreachable and owns 4 addresses (50.0% of the range); it "
+                "answered on its last connection with this host: check why"));
   CHECK(any_has(degraded(s), "it may well be alive"));  // we are cut off from all
   CHECK_FALSE(any_has(degraded(s), "rmpeer"));
   s.mesh.links.push_back({.link = gossip::LinkId{1},
