@@ -25,6 +25,8 @@ container c3 cache h2 cni
 DEPLOYMENTS = {
     "plain": f"{_MESH}{_CONTAINERS}wait 3\nremove c3\nwait 10",
     "rules": f"{_MESH}rules enforce * -> *\n{_CONTAINERS}wait 11\nrules enforce web -> db\nwait 8",
+    "names": f"{_MESH}{_CONTAINERS}container c4 db h1 cni\n"
+             "rules enforce web -> db ; name db @h2\nwait 12",
     "routes": f"{_MESH}{_CONTAINERS}route 192.168.1.0/24 h1\nexit h1 for h2\nwait 12",
     "fault": f"{_MESH}{_CONTAINERS}wait 1\nkill h2\nwait 16",
 }
@@ -98,6 +100,8 @@ BREAKAGES = (
              _on("policy apply", """(cat; echo '* -> * udp/8000') | "$real" "$@"; exit""")),
     Breakage("rules-break-flows", "flow", "rules", "weave",
              _after("policy apply", _drop(f"udp sport {FIRST_FIXED_PORT}-65535"))),
+    Breakage("namesake-resolves", "dns", "names", "weave",
+             _on("policy apply", """grep -v '^name ' | "$real" "$@"; exit""")),
     Breakage("policy-test-lies", "policy-test", "rules", "weave",
              _on("policy test", "echo allowed; exit")),
     Breakage("weave-npc-crashes", "crash", "rules", "weave",

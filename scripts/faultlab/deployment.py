@@ -20,7 +20,9 @@ _NAME = r"(?!(?:tcp|udp|sctp|icmp)(?![a-z-]))[a-z][a-z-]{1,20}"
 _END = (rf"(?:\*|(?:\*|{_NAME})?@(?:{_HOST}|{TAG})|"
         rf"{_NAME}|{_PREFIX}|0\.0\.0\.0/0|net:internet)")
 _PORTS = r"(?:tcp|udp)(?:/\d{1,9}(?:[-,]\d{1,9})?)?"
-_RULE = rf"{_END}(?:,{_END})* -> {_END}(?:,{_END})*(?: {_PORTS})*"
+_HOLDER = rf"@(?:{_HOST}|{TAG})"
+_RULE = (rf"(?:{_END}(?:,{_END})* -> {_END}(?:,{_END})*(?: {_PORTS})*|"
+         rf"name {_NAME} {_HOLDER}(?:,{_HOLDER})*)")
 
 
 def _one_of(*words: str) -> tuple[str, str]:
@@ -44,8 +46,8 @@ _PLACEHOLDERS = {
     "MODE": _one_of("enforce", "audit"),
     "RUNTIME": _one_of("cni", "attach", "docker"),
     "RULES": (rf"{_RULE}(?: ; {_RULE})*",
-              "a list such as 'web,@h1 -> db tcp/80,443 udp ; * -> 192.168.1.0/24', with spaces "
-              "around ';' and '->', and none around ','"),
+              "a list such as 'web,@h1 -> db tcp/80,443 udp ; * -> 192.168.1.0/24 ; name db @h2', "
+              "with spaces around ';' and '->', and none around ','"),
 }
 
 # The form of each line: [a] is optional, and A... is one or more.
@@ -178,6 +180,10 @@ def _pattern(form: str) -> re.Pattern[str]:
                               for part in re.split(r"([A-Z]+)", grouped)), re.ASCII)
 
 
+def binds_a_name(rule: str) -> bool:
+    return "->" not in rule
+
+
 def _check_limits(rule: str) -> None:
     """The product would refuse such a rule, and that would count as its failure."""
     sources, _, targets, *words = rule.split()
@@ -244,6 +250,7 @@ def options_of(one: Line) -> set[str]:
         "second-admin": bool(one.value("by")),
         "two-gateways": one.kind == "route" and len(one.hosts) > 1,
         "nested": "192.168.0.0/16" in one.words[:1],
+        "bound-name": one.kind == "rules" and any(map(binds_a_name, one.rules)),
     }
     return ({one.kind} - {"init"}) | {name for name, has in details.items() if has}
 
@@ -251,5 +258,5 @@ def options_of(one: Line) -> set[str]:
 OPTIONS = frozenset({
     *SYNTAX, *SOFTWARE, "nat", "symmetric-nat", "no-udp-site", "proxy", "attach", "subnet",
     "second-hub", "drops-icmp", "password-file", "ipv6", "no-masquerade", "enforce", "audit",
-    "route-back", "second-admin", "two-gateways", "nested", "token",
+    "route-back", "second-admin", "two-gateways", "nested", "token", "bound-name",
 } - {"site", "software", "container", "wait", "join", "init"})

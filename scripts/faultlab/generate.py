@@ -183,8 +183,12 @@ class _Generator:
         def ends() -> str:
             return ",".join(sorted({end() for _ in range(dice.choice((1, 1, 2)))}))
 
-        return " ; ".join(f"{ends()} -> {ends()} {dice.choice(PORTS)}"
-                          for _ in range(dice.randint(2, 6)))
+        rules = [f"{ends()} -> {ends()} {dice.choice(PORTS)}" for _ in range(dice.randint(2, 6))]
+        if is_current and self._chance(0.4, "bound-name"):
+            holders = [*world.members(), *[deployment.TAG] * ("tag" not in self._unwanted)]
+            rules += [f"name {name} {','.join(f'@{one}' for one in self._some(holders, 2))}"
+                      for name in self._some(NAMES, 2)]
+        return " ; ".join(rules)
 
     def _step(self) -> str:
         dice, world = self._dice, self._world

@@ -8,9 +8,10 @@ machine that uses a host's transparent proxy (h1:client), and "internet". A targ
 as the source, or a host's other address: h1:lan1, h1:wan or h1:vpn."""
 import dataclasses
 import ipaddress
+import itertools
 from collections.abc import Sequence
 
-from .deployment import TAG
+from .deployment import TAG, binds_a_name
 from .world import NO_UPLINK, Lan, Route, Routes, Rules, World, nickname
 
 OUTSIDE_NAME = "www.example.org"
@@ -269,7 +270,7 @@ def has_rule_for(world: World, rules: Rules, probe: Probe) -> bool:
     def matches(patterns: str, endpoint: str) -> bool:
         return any(_matches(world, rules, pattern, endpoint) for pattern in patterns.split(","))
 
-    for rule in rules.lines:
+    for rule in itertools.filterfalse(binds_a_name, rules.lines):
         sources, _, targets, *ports = rule.split()
         if matches(sources, probe.source) and matches(targets, probe.target) and (
                 not ports or any(_has_port(word, probe) for word in ports)):
@@ -297,7 +298,17 @@ def _matches(world: World, rules: Rules, pattern: str, endpoint: str) -> bool:
     if not name:
         return endpoint == host
     container = world.containers.get(endpoint)
-    return container is not None and name in ("*", container.name) and host in ("", container.host)
+    return container is not None and host in ("", container.host) and (
+        name == "*" or name == container.name and _may_use_its_name(world, rules, endpoint))
+
+
+def _may_use_its_name(world: World, rules: Rules, slot: str) -> bool:
+    """access-rules.md: a bound name counts only on the listed hosts. Several lines add up."""
+    container = world.containers[slot]
+    bindings = (rule.split() for rule in rules.lines if binds_a_name(rule))
+    holders = [holder for _, name, listed in bindings if name == container.name
+               for holder in listed.split(",")]
+    return not holders or any(_matches(world, rules, one, container.host) for one in holders)
 
 
 def _has_port(word: str, probe: Probe) -> bool:
@@ -334,9 +345,12 @@ def answer(world: World, probe: Probe) -> Answer:
     live = frozenset(slot for slot, one in world.containers.items()
                      if one.name == probe.target and one.host in online)
     offline = [name for name in world.names.get(probe.target, ()) if name not in online]
-    sure = frozenset(slot for slot in live
-                     if not _may_ignore_names(world, host, world.containers[slot].host))
-    return Answer(sure, None if offline else live)
+    held = world.hosts[host].rules | world.hosts[host].possible_rules
+    is_named = {slot: [one.content.mode != "enforce" or _may_use_its_name(world, one.content, slot)
+                       for one in held] for slot in live}
+    sure = frozenset(slot for slot in live if all(is_named[slot])
+                     and not _may_ignore_names(world, host, world.containers[slot].host))
+    return Answer(sure, None if offline else frozenset(one for one in live if any(is_named[one])))
 
 
 def _may_ignore_names(world: World, first: str, second: str) -> bool:

@@ -290,6 +290,9 @@ def _rules(world: World, one: Line) -> None:
         named = sorted({part[:2] for part in str(one).split("@")[1:]
                         if not part.startswith(deployment.TAG)})
         _need(all(name in world.hosts for name in named), "a rule names an unknown host")
+        _need(not any(map(deployment.binds_a_name, one.rules))
+              or not any(host.released for host in world.hosts.values()),
+              "the release has no bound names")
         rules = Rules(one.words[0], tuple(one.rules),
                       frozenset(_identities(world, admin.name, named)))
     admin.rules = frozenset(Document(old.history | {len(world.done)}, rules) for old in admin.rules)

@@ -79,6 +79,23 @@ class Model(unittest.TestCase):
         self.assertTrue(verdict(rules, "h2", "c2").passes)
         self.assertTrue(verdict(rules, "c2", "internet").passes)
 
+    def test_a_bound_name_counts_only_on_its_hosts(self):
+        def resolved(more):
+            world = transitions.check(deployment.parse(MESH + more))
+            found = model.answer(world, Probe("dns", "c1", "db"))
+            self.assertEqual(found.must, found.may)
+            return found.must
+
+        rules = ("container c3 db h3 cni\n"
+                 "rules enforce web -> db ; cache -> *@h3 ; name db @h2,@tag:edge\n")
+        self.assertTrue(verdict(rules, "c1", "c2").passes)
+        self.assertIs(verdict(rules, "c1", "c3").passes, False)
+        self.assertTrue(verdict(rules, "c4", "c3").passes)
+        self.assertTrue(verdict(rules + "tag h3", "c1", "c3").passes)
+        self.assertIs(verdict(rules + "reinstall h2", "c1", "c2").passes, False)
+        self.assertEqual(resolved(rules), {"c2"})
+        self.assertEqual(resolved(rules.replace("enforce", "audit")), {"c2", "c3"})
+
     def test_audit_mode_and_a_rule_for_everything_change_no_verdict(self):
         for seed in range(40):
             lines = generate.make(seed, 1, unwanted=["rules"])
