@@ -116,8 +116,6 @@ Result<void, Failure> Daemon::start() {
   return {};
 }
 
-// Serving waits until other owners' filters accept the pods' traffic, but not for long: another
-// program may hold the lock of those filters.
 void Daemon::watch_ports() {
   const auto tuner = std::make_shared<PortTuner>(PortTuner::Config{
       .bridge = options_.bridge,
@@ -134,6 +132,8 @@ void Daemon::watch_ports() {
                         });
 }
 
+// Serving waits until other owners' filters accept the pods' traffic, but not for long: another
+// program may hold the lock of those filters.
 void Daemon::watch_host() {
   watcher_ = std::make_unique<host_watch::HostWatcher>(loop_, std::string(netfilter::kOurComment),
                                                        [](const LogLine& line) { log(line); });
