@@ -14,8 +14,10 @@ from .tally import ROOT, Outcome
 TIMEOUT_SECONDS = 900
 # Most of them wait most of the time; these run by themselves. They measure, but for cni_parallel:
 # while it removes its 200 pods, changes to nftables wait in all namespaces of the machine.
+# policy_agent needs seconds of CPU time within its deadlines.
 ALONE = ("access_limits", "chaos", "cni_parallel", "cni_status", "overload", "pods",
-         "policy_timing", "reference", "swift", "swift_kernel", "swift_peers", "thousand")
+         "policy_agent", "policy_timing", "reference", "swift", "swift_kernel", "swift_peers",
+         "thousand")
 AT_ONCE = int(os.environ.get("WEFT_TESTS_AT_ONCE", "6"))
 # Minutes of a core, or a Debian 13 of its own: only with --all, or by name.
 LARGE = ("access_limits", "access_runtimes", "docker_firewalls", "fastdp_product", "firewalld",
