@@ -235,6 +235,7 @@ void Dataplane::flush(TimePoint now, Output& out) {
     link->queued = false;
     link->sleeve->flush(effects_for(out));
     take_datagrams(*link, out);
+    if (link->sleeve->on_use(now)) reschedule(*link);
   }
   open_.clear();
   counters_.unlearnt_macs = forwarding_.macs().refused();

@@ -55,6 +55,8 @@ class Admin:
             machine.configure(f"extra-port = {EXTRA_PORT}")
         if host.name == "h2":  # so that key renewals coincide with faults
             machine.configure("rekey-interval = 30")
+        if host.sleeve:
+            machine.configure('overlays = "sleeve,tcp"')
         if world.conn_limit:
             machine.configure(f"conn-limit = {world.conn_limit}")
         return machine

@@ -57,6 +57,7 @@ LAYOUT = {
     "lan": "N HOST... [via=HOST] [drops-icmp]",
     "software": "HOST SOFTWARE",
     "release": "HOST",
+    "sleeve": "HOST",
     "conn-limit": "LIMIT",
 }
 ADMIN = {
@@ -259,4 +260,4 @@ OPTIONS = frozenset({
     *SYNTAX, *SOFTWARE, "nat", "symmetric-nat", "no-udp-site", "proxy", "attach", "subnet",
     "second-hub", "drops-icmp", "password-file", "ipv6", "no-masquerade", "enforce", "audit",
     "route-back", "second-admin", "two-gateways", "nested", "token", "bound-name",
-} - {"site", "software", "container", "wait", "join", "init"})
+} - {"site", "software", "sleeve", "container", "wait", "join", "init"})

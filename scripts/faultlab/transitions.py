@@ -135,6 +135,10 @@ def _release(world: World, one: Line) -> None:
     world.hosts[one.words[0]].released = True
 
 
+def _sleeve(world: World, one: Line) -> None:
+    world.hosts[one.words[0]].sleeve = True
+
+
 def _conn_limit(world: World, one: Line) -> None:
     _need(not world.conn_limit, "there is one already")
     _need(not any(host.released for host in world.hosts.values()), RELEASE_AT_A_LIMIT)
@@ -384,7 +388,7 @@ _HANDLERS: dict[str, Callable[[World, Line], None]] = {
     "reinstall": _reinstall, "route": _route, "exit": _exit, "rules": _rules, "unrules": _rules,
     "unroute": lambda world, one: _sign_routes(world, one, one.words[0], None),
     "unexit": lambda world, one: _sign_routes(world, one, "default", None),
-    "conn-limit": _conn_limit, "crowd": _crowd, "duplicate": _duplicate,
+    "sleeve": _sleeve, "conn-limit": _conn_limit, "crowd": _crowd, "duplicate": _duplicate,
     "visitor": _visitor, "replace": _replace, "tag": _tag, "untag": _tag,
     "container": _container, "remove": _remove, "reuse": _remove, "repair": _repair,
 }

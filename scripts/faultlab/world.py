@@ -47,6 +47,7 @@ class Host:
     kind: str  # of its site
     software: set[str] = dataclasses.field(default_factory=set)
     released: bool = False
+    sleeve: bool = False
     hub: str = ""  # through which it joined
     member: bool = False
     revoked: bool = False

@@ -97,6 +97,26 @@ def black_hole():
                  lambda: "n99" in status("h1", "dns") and talk("p1", "p2"))
 
 
+def late_black_hole():
+    def reported():
+        return [re.findall(r"mtu=(\d+)", status(name, "connections")) for name in ("h1", "h2")]
+
+    def large(size):
+        return ping("p1", pod_address("p2"), 1,
+                    options=("-W", "0.5", "-s", str(size), "-M", "dont")) == 100
+
+    with running("--hosts", "2", "--password", "x", "--", "--overlays=sleeve"):
+        underlay.disturb(SWITCH, {host.number: host.ns for host in state().hosts()})
+        wait_for("sleeve: large packets pass", 10,
+                 lambda: reported() == [["1414"]] * 2 and large(3000))
+        drop_on_switch("meta length > 1300")
+        wait_for("sleeve: after a black hole has begun, they pass again", 15, lambda: large(3000))
+        check("sleeve: the status has the smaller MTU", reported() == [["1214"]] * 2, reported())
+        drop_on_switch("meta l4proto udp meta length > 500")
+        wait_for("sleeve: a path that is too narrow is a problem", 15, lambda: talk("p1", "p2") and
+                 "packets of only 414" in weave("h1", "status", "--check").stderr)
+
+
 def unequal_rekey_intervals():
     """In the line, h2 dials h1. Of the ends, the one with the lower name offers keys."""
     with running("--hosts", "3", "--topology", "line"):
@@ -162,5 +182,5 @@ def satellite():
                       "connection closed" not in since.replace("closed: Multiple", ""), since)
 
 
-main(without_the_first_host, dead_udp, black_hole, unequal_rekey_intervals, new_address, two_rings,
-     satellite)
+main(without_the_first_host, dead_udp, black_hole, late_black_hole, unequal_rekey_intervals,
+     new_address, two_rings, satellite)

@@ -28,7 +28,27 @@ std::optional<ByteSpan> Outbox::add(Path path, const Names& names, std::size_t s
   if (s.frames > 0 && (s.frames == kFramesPerDatagramMax || s.size + needed > s.capacity)) {
     close(path, out);
   }
-  if (s.frames == 0 && !begin(path, needed, out)) return std::nullopt;
+  if (s.frames == 0) {
+    if (overhead() + needed > (path == Path::df ? max_payload_ : kUdpPayloadMax)) {
+      return std::nullopt;
+    }
+    begin(path, needed, out);
+  }
+  return append(path, names, size, out);
+}
+
+std::optional<ByteSpan> Outbox::add_alone(Path path, const Names& names, std::size_t size,
+                                          Effects& out) {
+  const std::size_t needed = kFrameHeaderSize + size;
+  if (overhead() + needed > kUdpPayloadMax) return std::nullopt;
+  close(path, out);
+  begin(path, needed, out);
+  return append(path, names, size, out);
+}
+
+ByteSpan Outbox::append(Path path, const Names& names, std::size_t size, Effects& out) {
+  const std::size_t needed = kFrameHeaderSize + size;
+  Stream& s = stream(path);
   ByteSpan at = out.arena.at(s.offset + s.size, needed);
   write_frame_header(at, names.source, names.destination, size);
   s.size += needed;
@@ -36,16 +56,14 @@ std::optional<ByteSpan> Outbox::add(Path path, const Names& names, std::size_t s
   return at.subspan(kFrameHeaderSize);
 }
 
-bool Outbox::begin(Path path, std::size_t first_frame, Effects& out) {
+void Outbox::begin(Path path, std::size_t first_frame, Effects& out) {
   const std::size_t first = overhead() + first_frame;
-  if (first > (path == Path::df ? max_payload_ : kUdpPayloadMax)) return false;
   Stream& s = stream(path);
   s.size = overhead();
   const std::size_t shared = max_payload_ == kUdpPayloadMax ? kAggregateUnknown : kAggregateMax;
   s.capacity = std::max(first, std::min(max_payload_, shared));
   s.offset = out.arena.reserve(s.capacity);
   packet::store_u48(out.arena.at(s.offset, kSenderSize), us_.value());
-  return true;
 }
 
 void Outbox::close(Path path, Effects& out) {

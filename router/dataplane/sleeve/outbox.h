@@ -45,6 +45,9 @@ class Outbox {
     PeerName destination;
   };
   std::optional<ByteSpan> add(Path path, const Names& names, std::size_t size, Effects& out);
+  // The same in a datagram that the frame shares with no earlier one, and that may exceed the
+  // largest payload, as a test for a larger MTU must. Close it next.
+  std::optional<ByteSpan> add_alone(Path path, const Names& names, std::size_t size, Effects& out);
 
   // Seals the open datagrams and appends them to `out`.
   void flush(Effects& out);
@@ -64,7 +67,8 @@ class Outbox {
     std::size_t capacity = 0;
   };
   Stream& stream(Path path) { return streams_[static_cast<std::size_t>(path)]; }
-  bool begin(Path path, std::size_t first_frame, Effects& out);
+  void begin(Path path, std::size_t first_frame, Effects& out);
+  ByteSpan append(Path path, const Names& names, std::size_t size, Effects& out);
 
   PeerName us_;
   std::optional<crypto::FrameBox> box_;

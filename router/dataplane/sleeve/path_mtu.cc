@@ -8,63 +8,90 @@
 
 namespace weft::sleeve {
 
+static_assert(PathMtu::kWitnessMin + PathMtu::kWitnessSizes <= PathMtu::kMin);
+
 PathMtu::PathMtu(std::size_t packet_overhead, Family family)
     : ip_udp_size_(ip_udp_size(family)),
       overhead_(
-          static_cast<int>(ip_udp_size_ + packet_overhead + kFrameHeaderSize + kEthernetSize)),
-      max_payload_(kUdpPayloadMax) {}
+          static_cast<int>(ip_udp_size_ + packet_overhead + kFrameHeaderSize + kEthernetSize)) {}
 
 void PathMtu::on_path_mtu(TimePoint now, int path_mtu) {
-  const int mtu = std::max(std::clamp(path_mtu, 0, kUnknown) - overhead_, kMin);
-  if (searching() && mtu >= candidate_) return;
-  good_ = std::min(kFloor, mtu);
-  bad_ = mtu + 1;
-  candidate_ = mtu;
-  tests_ = 0;
-  mtu_ = mtu;
-  max_payload_ = static_cast<std::size_t>(mtu + overhead_) - ip_udp_size_;
-  test(now);
-}
-
-bool PathMtu::on_verified(TimePoint now, int mtu) {
-  if (!searching() || mtu != candidate_) return false;
-  good_ = candidate_;
-  return search(now);
-}
-
-bool PathMtu::on_deadline(TimePoint now) {
-  if (!deadline_ || now < *deadline_) return false;
-  if (tests_ < kTestsPerCandidate) {
-    test(now);
-    return false;
+  const int limit = std::max(std::clamp(path_mtu, 0, kUnknown) - overhead_, kMin);
+  if (!searching() || limit < std::max(mtu_, candidate_)) {
+    mtu_ = std::min(mtu_, limit);
+    start(now, limit);
+  } else if (candidate_ == mtu_) {
+    bad_ = limit + 1;  // the search has only begun, and may still go upwards
   }
-  bad_ = candidate_;
-  return search(now);
+}
+
+bool PathMtu::on_verified(TimePoint now, int size) {
+  if (!searching()) return false;
+  if (size == candidate_) {
+    good_ = candidate_;
+    return search(now);
+  }
+  if (size != witness()) return false;
+  if (++losses_ == kLossesPerCandidate) {
+    bad_ = candidate_;
+    return search(now);
+  }
+  doublings_ = 0;
+  deadline_ = earliest(deadline_, now + kRetryInterval);
+  return false;
+}
+
+bool PathMtu::on_use(TimePoint now) {
+  if (deadline_ || mtu_ == kUnknown) return false;
+  deadline_ = std::max(now, settled_at_ + kCheckInterval);
+  return true;
+}
+
+void PathMtu::on_deadline(TimePoint now) {
+  if (!deadline_ || now < *deadline_) return;
+  if (!searching()) return start(now, mtu_);
+  test_due_ = witness_due_ = true;
+  deadline_ = now + (kRetryInterval * (1 << doublings_));
+  doublings_ = std::min(doublings_ + 1, kDoublingsMax);
 }
 
 std::optional<int> PathMtu::take_test() {
-  if (!std::exchange(test_due_, false)) return std::nullopt;
-  return candidate_;
+  if (std::exchange(test_due_, false)) return candidate_;
+  if (std::exchange(witness_due_, false)) return witness();
+  return std::nullopt;
 }
 
-void PathMtu::test(TimePoint now) {
+std::size_t PathMtu::max_payload() const {
+  if (mtu_ == kUnknown) return kUdpPayloadMax;
+  return static_cast<std::size_t>(mtu_ + overhead_) - ip_udp_size_;
+}
+
+void PathMtu::start(TimePoint now, int limit) {
+  good_ = kMin;
+  bad_ = limit + 1;
+  try_candidate(now, mtu_);
+}
+
+void PathMtu::try_candidate(TimePoint now, int candidate) {
+  candidate_ = candidate;
+  witness_offset_ = (witness_offset_ + 1) % kWitnessSizes;
+  losses_ = doublings_ = 0;
   test_due_ = true;
-  deadline_ = now + (kFirstTimeout * (1 << tests_));
-  ++tests_;
+  witness_due_ = false;
+  deadline_ = now + kRetryInterval;
 }
 
+// The MTU changes only at the end: containers remember a lower one for ten minutes.
 bool PathMtu::search(TimePoint now) {
   if (good_ + 1 < bad_) {
-    candidate_ = (good_ + bad_) / 2;
-    tests_ = 0;
-    test(now);
+    try_candidate(now, (good_ + bad_) / 2);
     return false;
   }
   mtu_ = good_;
-  max_payload_ = static_cast<std::size_t>(good_ + overhead_) - ip_udp_size_;
   candidate_ = 0;
+  test_due_ = witness_due_ = false;
+  settled_at_ = now;
   deadline_.reset();
-  test_due_ = false;
   return true;
 }
 

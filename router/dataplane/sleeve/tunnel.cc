@@ -15,7 +15,7 @@ namespace {
 
 // Payload of a probe: no heartbeat has this size, and no MTU search tries it.
 constexpr std::size_t kProbeSize = 32;
-static_assert(kProbeSize < PathMtu::kMin && kEthernetSize + kProbeSize != kHeartbeatSize);
+static_assert(kProbeSize < PathMtu::kWitnessMin && kEthernetSize + kProbeSize != kHeartbeatSize);
 
 std::optional<crypto::FrameBox> make_box(const TunnelConfig& config) {
   if (!config.key) return std::nullopt;
@@ -78,8 +78,7 @@ bool Tunnel::answers_probe(std::uint8_t tag, ByteView body) {
 }
 
 void Tunnel::send_special(Path path, std::size_t size, ByteView body, Effects& out) {
-  outbox_.close(path, out);
-  const auto room = outbox_.add(path, {config_.us, config_.them}, size, out);
+  const auto room = outbox_.add_alone(path, {config_.us, config_.them}, size, out);
   if (!room) return;
   std::ranges::fill(*room, Byte{0});
   std::ranges::copy(body, room->subspan(kEthernetSize).begin());
@@ -93,8 +92,8 @@ void Tunnel::on_control(TimePoint now, std::uint8_t tag, ByteView body, Effects&
   } else if (tag == kControlFragmentsArrive) {
     stack_fragments_ = true;
   } else if (tag == kControlMtuVerified && body.size() == 2) {
-    const bool settled = path_mtu_.on_verified(now, load_u16(body));
-    after_mtu_step(out, settled);
+    if (path_mtu_.on_verified(now, load_u16(body))) on_mtu_settled(out);
+    after_mtu_step(out);
   } else if (const auto count = control_log_.admit(now)) {
     log(out, LogLevel::warning,
         "ignored a control message with tag " + std::to_string(tag) + " and " +
@@ -113,17 +112,19 @@ void Tunnel::on_acknowledged(TimePoint now, Effects& out) {
 
 // The probe is larger than any path's MTU: the kernel refuses it and reports that MTU.
 void Tunnel::start_tests(TimePoint now, Effects& out) {
-  if (!config_.standby) send_fragmentation_test(now, out);
+  if (!config_.standby) {
+    timers_.arm(Timer::path_tests, now + kPathTestInterval);
+    send_fragmentation_test(out);
+  }
   send_special(Path::df, kPathMtuProbeSize, {}, out);
 }
 
 void Tunnel::on_needed(TimePoint now, Effects& out) {
   if (!std::exchange(config_.standby, false)) return;
-  if (alive_ && acknowledged_ && outbox_.remote()) send_fragmentation_test(now, out);
+  if (alive_ && acknowledged_ && outbox_.remote()) start_tests(now, out);
 }
 
-void Tunnel::send_fragmentation_test(TimePoint now, Effects& out) {
-  timers_.arm(Timer::fragmentation_test, now + kFragmentationTestInterval);
+void Tunnel::send_fragmentation_test(Effects& out) {
   stack_fragments_ = false;
   send_special(Path::non_df, kFragmentationTestSize, {}, out);
 }
@@ -131,17 +132,23 @@ void Tunnel::send_fragmentation_test(TimePoint now, Effects& out) {
 void Tunnel::on_path_mtu(TimePoint now, int path_mtu, Effects& out) {
   if (!alive_) return;
   path_mtu_.on_path_mtu(now, path_mtu);
-  after_mtu_step(out, false);
+  after_mtu_step(out);
 }
 
-void Tunnel::after_mtu_step(Effects& out, bool settled) {
+void Tunnel::on_mtu_settled(Effects& out) {
+  const auto before = std::exchange(settled_mtu_, path_mtu_.mtu());
+  if (before == settled_mtu_) return;
+  log(out, LogLevel::info, "effective MTU verified at " + std::to_string(path_mtu_.mtu()));
+  // The kernel's fragments are as large as its path MTU, so a black hole drops them too.
+  if (before && !config_.standby && outbox_.remote()) send_fragmentation_test(out);
+}
+
+void Tunnel::after_mtu_step(Effects& out) {
   outbox_.set_max_payload(path_mtu_.max_payload(), out);
-  if (settled) {
-    log(out, LogLevel::info, "effective MTU verified at " + std::to_string(path_mtu_.mtu()));
+  while (const auto size = path_mtu_.take_test()) {
+    if (!outbox_.remote()) continue;
+    send_special(Path::df, static_cast<std::size_t>(*size) + kEthernetSize, {}, out);
   }
-  const auto candidate = path_mtu_.take_test();
-  if (!candidate || !outbox_.remote()) return;
-  send_special(Path::df, static_cast<std::size_t>(*candidate) + kEthernetSize, {}, out);
 }
 
 void Tunnel::on_deadline(TimePoint now, Effects& out) {
@@ -150,8 +157,8 @@ void Tunnel::on_deadline(TimePoint now, Effects& out) {
     if (alive_) on_timer(now, timer, out);
   });
   if (!alive_) return;
-  const bool settled = path_mtu_.on_deadline(now);
-  after_mtu_step(out, settled);
+  path_mtu_.on_deadline(now);
+  after_mtu_step(out);
 }
 
 void Tunnel::on_timer(TimePoint now, Timer timer, Effects& out) {
@@ -161,8 +168,8 @@ void Tunnel::on_timer(TimePoint now, Timer timer, Effects& out) {
       return fail();
     case Timer::heartbeat:
       return send_heartbeat(now, out);
-    case Timer::fragmentation_test:
-      return send_fragmentation_test(now, out);
+    case Timer::path_tests:
+      return start_tests(now, out);
     case Timer::count:
       return;
   }

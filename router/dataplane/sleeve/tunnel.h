@@ -37,7 +37,8 @@ inline constexpr std::chrono::seconds kHeartbeatTimeout{60};
 // Time for a far end that may have forgotten the connection to answer the first heartbeat, which
 // takes a round trip.
 inline constexpr std::chrono::seconds kForgottenAfter{5};
-inline constexpr std::chrono::minutes kFragmentationTestInterval{5};
+// Between the tests for fragmentation, and for a larger path MTU.
+inline constexpr std::chrono::minutes kPathTestInterval{5};
 // Answers to test frames per second. A search sends a few; a higher rate is an attempt to make us
 // flood our own TCP connection.
 inline constexpr int kTestAnswersMax = 32;
@@ -87,6 +88,8 @@ class Tunnel {
   // The kernel refused a DF datagram of ours.
   void on_path_mtu(TimePoint now, int path_mtu, Effects& out);
 
+  // Call this after each batch of frames. True if that has changed next_deadline().
+  bool on_use(TimePoint now) { return path_mtu_.on_use(now); }
   // Frames use this tunnel after all.
   void on_needed(TimePoint now, Effects& out);
   // Sends a small MTU test, which every peer answers over TCP.
@@ -129,7 +132,7 @@ class Tunnel {
     timeout,
     forgotten,  // until they acknowledge
     heartbeat,
-    fragmentation_test,
+    path_tests,
     count
   };
 
@@ -139,8 +142,9 @@ class Tunnel {
   // Sends zero bytes as a datagram of its own; `body` replaces those after the first 14.
   void send_special(Path path, std::size_t size, ByteView body, Effects& out);
   void start_tests(TimePoint now, Effects& out);
-  void send_fragmentation_test(TimePoint now, Effects& out);
-  void after_mtu_step(Effects& out, bool settled);
+  void send_fragmentation_test(Effects& out);
+  void on_mtu_settled(Effects& out);
+  void after_mtu_step(Effects& out);
   void on_heartbeat(TimePoint now, Endpoint from, Effects& out);
   void learn_remote(TimePoint now, Endpoint from, Effects& out);
   void on_acknowledged(TimePoint now, Effects& out);
@@ -156,6 +160,7 @@ class Tunnel {
   std::optional<Opener> opener_;
   Outbox outbox_;
   PathMtu path_mtu_;
+  std::optional<int> settled_mtu_;
   TimePoint send_key_since_, receive_key_since_;
 
   bool alive_ = true;

@@ -161,5 +161,5 @@ TEST_CASE("pace: sleeve: the 60 kB fragmentation test waits until swift fails") 
   CHECK(before == 2 * kLeaves);
   star.cut(kWatched);
   star.world.run_for(5s);
-  CHECK(tests() == before + 2);
+  CHECK(tests() == before + 4);  // that datagram again, and the test
 }

@@ -133,7 +133,7 @@ TEST_CASE(
   for (int round = 0; round < 400; ++round) {
     const int overhead = round % 2 == 0 ? 62 : 86;
     const int claimed = 576 + static_cast<int>(rng.below(8500));
-    const int real = std::min(claimed, 640 + static_cast<int>(rng.below(9000)));
+    const int real = std::min(claimed, 160 + static_cast<int>(rng.below(9000)));
     PathMtu path(round % 2 == 0 ? kPlainOverhead : kSealedOverhead);
     TimePoint now{1h};
     path.on_path_mtu(now, claimed);
@@ -141,7 +141,7 @@ TEST_CASE(
     while (path.searching()) {
       if (const auto test = path.take_test()) {
         ++sent;
-        // Half of the tests that fit are lost as well; eight in a row hardly ever.
+        // Some tests that fit are lost as well; eight in a row hardly ever.
         const bool arrives = *test + overhead <= real && rng.below(8) != 0;
         if (arrives) path.on_verified(now, *test);
         continue;
@@ -149,10 +149,10 @@ TEST_CASE(
       REQUIRE(path.next_deadline().has_value());
       now = *path.next_deadline();
       path.on_deadline(now);
-      REQUIRE(sent < 200);
+      REQUIRE(sent < 400);
     }
     CHECK_FALSE(path.next_deadline().has_value());
-    CHECK(path.mtu() == std::max(std::min(552, claimed - overhead), real - overhead));
+    CHECK(path.mtu() == real - overhead);
     CHECK(path.max_payload() == static_cast<std::size_t>(path.mtu() + overhead - 28));
   }
 }
@@ -170,6 +170,39 @@ TEST_CASE("sleeve: path MTU: a larger claim during a search changes nothing, a s
   CHECK_FALSE(path.on_verified(now, 1414));
   CHECK(path.on_verified(now, 1314));
   CHECK(path.mtu() == 1314);
+}
+
+TEST_CASE("sleeve: path MTU: late witnesses of one candidate do not count against the next") {
+  PathMtu path(kSealedOverhead);
+  const TimePoint now{1h};
+  path.on_path_mtu(now, 1500);
+  path.on_deadline(now + PathMtu::kRetryInterval);
+  CHECK(path.take_test() == 1414);
+  const int witness = path.take_test().value_or(0);
+  for (int i = 0; i < PathMtu::kLossesPerCandidate; ++i)
+    path.on_verified(now, witness);
+  CHECK(path.take_test() == (PathMtu::kMin + 1414) / 2);
+  for (int i = 0; i < 100; ++i)
+    path.on_verified(now, witness);
+  CHECK_FALSE(path.take_test().has_value());
+  CHECK(path.mtu() == 1414);
+}
+
+TEST_CASE("sleeve: path MTU: a larger claim during a check is not lost") {
+  PathMtu path(kSealedOverhead);
+  TimePoint now{1h};
+  path.on_path_mtu(now, 1300);
+  CHECK(path.on_verified(now, 1214));
+  CHECK(path.on_use(now));
+  CHECK_FALSE(path.on_use(now));
+  now += PathMtu::kCheckInterval;
+  path.on_deadline(now);
+  path.on_path_mtu(now, 1500);
+  while (const auto test = path.take_test()) {
+    CHECK(path.mtu() == 1214);
+    path.on_verified(now, *test);
+  }
+  CHECK(path.mtu() == 1414);
 }
 
 TEST_CASE("sleeve: path MTU: senseless claims leave a usable MTU") {
