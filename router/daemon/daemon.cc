@@ -8,6 +8,7 @@
 #include "base/text.h"
 #include "router/config/file_access.h"
 #include "router/daemon/control/log.h"
+#include "router/daemon/edges/container_macs.h"
 #include "router/daemon/edges/listening.h"
 #include "router/daemon/edges/port_tuner.h"
 #include "router/daemon/membership/config_api.h"
@@ -130,6 +131,12 @@ void Daemon::watch_ports() {
                             return host_watch::Finding{};
                           };
                         });
+  watch_container_macs(loop_, *watcher_, options_.bridge, [this](const auto& macs) {
+    std::vector<MacAddr> moved;
+    engine_->with_packets(
+        [&](TimePoint now, dataplane::Output& out) { moved = dataplane_->claim(now, macs, out); });
+    return moved;
+  });
 }
 
 // Serving waits until other owners' filters accept the pods' traffic, but not for long: another

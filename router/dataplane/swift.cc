@@ -48,6 +48,21 @@ void Dataplane::on_learnt(TimePoint now, const swift::Learnt& learnt, Output& ou
   if (kernel_) kernel_->learn(learnt.mac, learnt.peer, out.stores);
 }
 
+std::vector<MacAddr> Dataplane::claim(TimePoint now, const std::vector<MacAddr>& macs,
+                                      Output& out) {
+  std::vector<MacAddr> moved;
+  for (const MacAddr mac : macs) {
+    const bool is_elsewhere = forwarding_.macs().find(mac).value_or(config_.name) != config_.name ||
+                              (kernel_ && kernel_->find(mac));
+    if (!is_elsewhere) continue;
+    moved.push_back(mac);
+    forwarding_.macs().add_forced(now, mac, config_.name);
+    if (swift_) out.learnt.push_back({.mac = mac, .peer = config_.name});
+    if (kernel_) out.stores.push_back({fastdp::Table::mac_here, fastdp::mac_key(mac)});
+  }
+  return moved;
+}
+
 void Dataplane::on_swift_event(TimePoint now, const swift::Event& event, Output& out) {
   if (const auto* learnt = std::get_if<swift::Learnt>(&event)) {
     return on_learnt(now, *learnt, out);

@@ -27,7 +27,7 @@ class Containers:
         self._lost: list[Instance] = []
         self.running: dict[str, Instance] = {}
 
-    def start(self, slot: str, container: Container, address: str = "") -> None:
+    def start(self, slot: str, container: Container, address: str = "", mac: str = "") -> None:
         self._delete_lost()
         if self._docker and container.runtime == "docker":
             identifier, ns = slot, self._docker.run(slot, container.name)
@@ -35,7 +35,7 @@ class Containers:
             identifier, ns = pod.container_id(slot), f"{self._prefix}p{slot[1:]}"
             netns.add(ns)
             if container.runtime == "cni":
-                self._cni("ADD", container, identifier, ns, address)
+                self._cni("ADD", container, identifier, ns, address, mac)
             else:
                 self._attach(container, ns, address)
         self.running[slot] = Instance(container, identifier, ns, *_interface(ns))
@@ -67,10 +67,11 @@ class Containers:
                 self._cni("DEL", instance.container, instance.id, instance.ns)
 
     def _cni(self, verb: str, container: Container, identifier: str, ns: str,
-             address: str = "") -> None:
+             address: str = "", mac: str = "") -> None:
         config = {"cniVersion": "1.0.0", "name": "weave", "type": "weave-net",
                   "runtimeConfig": {"aliases": {"weave": [container.name]},
-                                    "ips": [address] if address else []},
+                                    "ips": [address] if address else [],
+                                    **({"mac": mac} if mac else {})},
                   **({"ipam": {"subnet": OTHER_SUBNET}} if container.subnet else {})}
         self._machine.must("weave-net", stdin=json.dumps(config), accepted=(0,), CNI_COMMAND=verb,
                            CNI_CONTAINERID=identifier, CNI_IFNAME="eth0", CNI_NETNS=netns.path(ns),

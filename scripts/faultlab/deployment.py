@@ -85,6 +85,7 @@ INSTANT = {
     "container": "SLOT NAME HOST RUNTIME [subnet]",
     "remove": "SLOT",
     "reuse": "SLOT NAME",
+    "move": "SLOT HOST",
     "duplicate": "SLOT HOST",
     "restart": "HOST...",
     "upgrade": "HOST",
@@ -260,4 +261,4 @@ OPTIONS = frozenset({
     *SYNTAX, *SOFTWARE, "nat", "symmetric-nat", "no-udp-site", "proxy", "attach", "subnet",
     "second-hub", "drops-icmp", "password-file", "ipv6", "no-masquerade", "enforce", "audit",
     "route-back", "second-admin", "two-gateways", "nested", "token", "bound-name",
-} - {"site", "software", "sleeve", "container", "wait", "join", "init"})
+} - {"site", "software", "sleeve", "move", "container", "wait", "join", "init"})

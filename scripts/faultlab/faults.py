@@ -20,7 +20,7 @@ DUPLICATE_SECONDS = 10  # more than a probe may fail for
 
 def perform(mesh: Mesh, one: Line, world: World) -> None:
     """`world` is the one after the line."""
-    if one.kind in ("container", "remove", "reuse"):
+    if one.kind in ("container", "remove", "reuse", "move"):
         _change_container(mesh, one, world)
         return
     if one.kind == "duplicate":
@@ -33,13 +33,15 @@ def perform(mesh: Mesh, one: Line, world: World) -> None:
 
 
 def _change_container(mesh: Mesh, one: Line, world: World) -> None:
-    slot, address = one.words[0], ""
+    slot, address, mac = one.words[0], "", ""
     for containers in mesh.containers.values():
         if slot in containers.running:
             mesh.disappear(world, slot)
+            if one.kind == "move":
+                mac = duplicate.mac_in(containers.running[slot].ns)
             address = containers.remove(slot).addresses[0]
     if slot in world.containers:
-        mesh.start_containers(world, world.containers[slot].host, address=address)
+        mesh.start_containers(world, world.containers[slot].host, address=address, mac=mac)
 
 
 def _duplicate(mesh: Mesh, one: Line, world: World) -> None:

@@ -122,12 +122,12 @@ class Mesh:
 
     def start_containers(self, world: World, host: str,
                          runtimes: tuple[str, ...] = ("cni", "attach", "docker"),
-                         address: str = "") -> None:
+                         address: str = "", mac: str = "") -> None:
         """Those that the world has and that do not run."""
         containers = self.containers[host]
         for slot, one in world.containers.items():
             if one.host == host and one.runtime in runtimes and slot not in containers.running:
-                containers.start(slot, one, address)
+                containers.start(slot, one, address, mac)
                 instance = containers.running[slot]
                 self._appear(Place(slot, instance.ns,
                                    tuple(cidr.split("/")[0] for cidr in instance.addresses),

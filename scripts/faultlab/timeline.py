@@ -16,12 +16,12 @@ CHANGE_SECONDS = 5  # access-rules.md: removing a line cuts its connections
 FLUSH_SECONDS = 1  # access-rules.md: flushed tables return
 # These change what is allowed or where it goes, but no path.
 CHANGES = ("rules", "unrules", "route", "unroute", "exit", "unexit", "container", "remove", "reuse",
-           "vpn", "flushed-rules", "deleted-ip-rules", "tag", "untag")
+           "move", "vpn", "flushed-rules", "deleted-ip-rules", "tag", "untag")
 JOINS = ("init", "join", "crowd")
 HARMLESS = ("wait", "password", "join-policy", *deployment.LAYOUT)
 # A connection that stays allowed, and keeps its addresses, must outlive these.
 KEEP_FLOWS = (*HARMLESS, "rules", "unrules", "container", "remove", "reuse", "restart", "upgrade",
-              "join", "crowd", "revoke", "clock-jump", "tag", "untag")
+              "move", "join", "crowd", "revoke", "clock-jump", "tag", "untag")
 
 
 @dataclasses.dataclass(eq=False)

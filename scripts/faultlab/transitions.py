@@ -324,6 +324,17 @@ def _remove(world: World, one: Line) -> None:
         world.names.setdefault(one.words[1], set()).add(old.host)
 
 
+def _move(world: World, one: Line) -> None:
+    slot, host = one.words
+    _need_calm(world)
+    _need(slot in world.containers, "there is no such container")
+    old = world.containers[slot]
+    _need(old.runtime == "cni", "only a CNI container can be given its addresses")
+    _need(old.host != host, "it is on that host already")
+    world.containers[slot] = Container(old.name, host, old.runtime, old.subnet)
+    world.names[old.name].add(host)
+
+
 def _duplicate(world: World, one: Line) -> None:
     slot, host = one.words
     _need_calm(world)
@@ -391,4 +402,5 @@ _HANDLERS: dict[str, Callable[[World, Line], None]] = {
     "sleeve": _sleeve, "conn-limit": _conn_limit, "crowd": _crowd, "duplicate": _duplicate,
     "visitor": _visitor, "replace": _replace, "tag": _tag, "untag": _tag,
     "container": _container, "remove": _remove, "reuse": _remove, "repair": _repair,
+    "move": _move,
 }

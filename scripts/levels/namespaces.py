@@ -29,7 +29,7 @@ LARGE_TIMEOUT_SECONDS = 3600
 LONG = ("invitations", "kube_turns", "kube", "cni_cycles", "fastdp", "swift_paths", "members",
         "nat", "heal", "policy", "underlay6", "docker", "docker_dns", "relay", "secret", "paths",
         "tcp", "routes", "routes_faults", "routes_rules", "access", "access_faults",
-        "access_owners", "security")
+        "access_owners", "security", "moved_mac")
 # The product's programs, and what makes each in a build folder.
 PROGRAMS = {"weaver": "router/daemon/weaver", "weave": "router/cli/weave",
             "weave-net": "plugin/cni/weave-net", "weave-ipam": "plugin/cni/weave-net",

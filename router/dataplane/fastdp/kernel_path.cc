@@ -182,6 +182,7 @@ MappedArray* KernelPath::array_of(Table table) {
     case Table::near:
     case Table::macs:
     case Table::macs_of:
+    case Table::mac_here:
       return nullptr;
   }
   return nullptr;
@@ -218,6 +219,10 @@ void KernelPath::forget_macs(std::span<const Store> changes) {
 void KernelPath::update(Table table, std::uint64_t key, std::uint64_t value) {
   if (table == Table::own_id) {
     return conf_.store(kOwnAndPort, halves(value, conf_.load(kOwnAndPort) >> 32));
+  }
+  if (table == Table::mac_here) {
+    on_map(maps_, Map::macs, {MapOperation::erase, bytes_of(key)});
+    return;
   }
   if (table == Table::macs) {
     const weft_mac entry{.peer = static_cast<std::uint32_t>(value), .stamp = now()};

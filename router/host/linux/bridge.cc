@@ -4,6 +4,7 @@
 #include <thread>
 
 #include <linux/if_bridge.h>
+#include <linux/neighbour.h>
 
 #include "router/host/linux/internal/link_request.h"
 #include "router/host/linux/internal/sys_error.h"
@@ -62,6 +63,13 @@ Result<> set_port_hairpin(Netlink& nl, IfIndex port, bool on) {
 Result<> set_multicast_router_port(Netlink& nl, IfIndex port) {
   return set_port(nl, port, IFLA_BRPORT_MULTICAST_ROUTER, MDB_RTR_TYPE_PERM,
                   "cannot enable multicast flooding to the port");
+}
+
+Result<> forget_bridge_mac(Netlink& nl, IfIndex port, MacAddr mac) {
+  Request request(RTM_DELNEIGH, NLM_F_REQUEST);
+  request.fixed(ndmsg{.ndm_family = AF_BRIDGE, .ndm_ifindex = port.value, .ndm_flags = NTF_MASTER})
+      .mac(NDA_LLADDR, mac);
+  return nl.call(request, "cannot remove a MAC address from the bridge");
 }
 
 Result<bool> wait_until_forwarding(Netlink& nl, IfIndex port, std::chrono::milliseconds limit) {

@@ -20,6 +20,8 @@ Result<> set_port_hairpin(Netlink& nl, IfIndex port, bool on);
 // Makes the port a multicast router port, which gets all multicast. If somebody sends IGMP or MLD
 // queries, a bridge passes multicast to other ports only if a member has joined behind them.
 Result<> set_multicast_router_port(Netlink& nl, IfIndex port);
+// Removes what the bridge has learned about `mac`. not_found unless it is behind this port.
+Result<> forget_bridge_mac(Netlink& nl, IfIndex port, MacAddr mac);
 // Waits at most `limit` until the port forwards; false: it does not yet. The kernel enables that in
 // a work queue after the carrier is there, and until then the bridge drops incoming frames.
 Result<bool> wait_until_forwarding(Netlink& nl, IfIndex port, std::chrono::milliseconds limit);

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "router/host/linux/neighbour.h"
 
+#include <vector>
+
 #include <arpa/inet.h>
 #include <linux/if_ether.h>
 #include <linux/if_packet.h>
@@ -54,6 +56,30 @@ Bytes neighbour_advertisement(MacAddr mac, const IpAddr& address) {
   return frame;
 }
 
+Bytes reverse_arp(MacAddr mac) {
+  Bytes frame;
+  Writer(frame).u48(kBroadcastMac).u48(mac.value).u16(ETH_P_RARP);
+  Writer(frame).u16(ARPHRD_ETHER).u16(ETH_P_IP).u8(6).u8(4).u16(ARPOP_RREQUEST);
+  Writer(frame).u48(mac.value).u32(0).u48(mac.value).u32(0);
+  return frame;
+}
+
+Result<> send_frames(IfIndex link, const std::vector<Bytes>& frames) {
+  // Protocol 0: this socket only sends.
+  UniqueFd fd(::socket(AF_PACKET, SOCK_RAW | SOCK_CLOEXEC, 0));
+  if (!fd.valid()) return sys_error(errno, "cannot open a packet socket");
+  sockaddr_ll to{};
+  to.sll_family = AF_PACKET;
+  to.sll_ifindex = link.value;
+  for (const Bytes& frame : frames) {
+    if (::sendto(fd.value(), frame.data(), frame.size(), 0, reinterpret_cast<const sockaddr*>(&to),
+                 sizeof to) < 0) {
+      return sys_error(errno, "cannot announce the address");
+    }
+  }
+  return {};
+}
+
 }  // namespace
 
 Bytes address_announcement(MacAddr mac, const IpAddr& address) {
@@ -62,18 +88,15 @@ Bytes address_announcement(MacAddr mac, const IpAddr& address) {
 }
 
 Result<> announce_address(IfIndex link, MacAddr mac, const IpAddr& address) {
-  // Protocol 0: this socket only sends.
-  UniqueFd fd(::socket(AF_PACKET, SOCK_RAW | SOCK_CLOEXEC, 0));
-  if (!fd.valid()) return sys_error(errno, "cannot open a packet socket");
-  sockaddr_ll to{};
-  to.sll_family = AF_PACKET;
-  to.sll_ifindex = link.value;
-  const Bytes frame = address_announcement(mac, address);
-  if (::sendto(fd.value(), frame.data(), frame.size(), 0, reinterpret_cast<const sockaddr*>(&to),
-               sizeof to) < 0) {
-    return sys_error(errno, "cannot announce the address");
-  }
-  return {};
+  return send_frames(link, {address_announcement(mac, address)});
+}
+
+Result<> announce_macs(IfIndex link, const std::set<MacAddr>& macs) {
+  std::vector<Bytes> frames;
+  frames.reserve(macs.size());
+  for (const MacAddr mac : macs)
+    frames.push_back(reverse_arp(mac));
+  return send_frames(link, frames);
 }
 
 }  // namespace weft::linux_net

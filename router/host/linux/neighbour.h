@@ -3,6 +3,7 @@
 // new owner to neighbours.
 #pragma once
 
+#include <set>
 #include <string_view>
 
 #include "base/ip_addr.h"
@@ -15,5 +16,8 @@ namespace weft::linux_net {
 Bytes address_announcement(MacAddr mac, const IpAddr& address);
 // Sends one frame on an interface, which must be up, of the calling thread's namespace.
 Result<> announce_address(IfIndex link, MacAddr mac, const IpAddr& address);
+// Sends a RARP request from each address, as hypervisors do after a migration. Only switches learn
+// from it.
+Result<> announce_macs(IfIndex link, const std::set<MacAddr>& macs);
 
 }  // namespace weft::linux_net

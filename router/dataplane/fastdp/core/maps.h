@@ -21,8 +21,19 @@
 namespace weft::fastdp {
 
 // Layouts: router/dataplane/fastdp/programs/layout.h. `macs_of` is no table: all addresses behind
-// the peer with the ID `key` are to be forgotten.
-enum class Table : std::uint8_t { own_id, link, route, tree, hop, want, near, macs, macs_of };
+// the peer with the ID `key` are to be forgotten. `mac_here` forgets the address `key`.
+enum class Table : std::uint8_t {
+  own_id,
+  link,
+  route,
+  tree,
+  hop,
+  want,
+  near,
+  macs,
+  macs_of,
+  mac_here
+};
 
 struct Store {
   Table table = Table::link;

@@ -44,7 +44,9 @@ void Forwarder::apply(const Spec& spec) {
 
 void Forwarder::learn(TimePoint now, MacAddr mac, PeerName peer) {
   last_ = {};
-  forwarding_.learn(now, mac, peer);
+  if (forwarding_.learn(now, mac, peer).outcome == overlay::MacTable::Outcome::conflict) {
+    forwarding_.macs().add_forced(now, mac, peer);
+  }
 }
 
 void Forwarder::forget(PeerName peer) {

@@ -89,7 +89,7 @@ class Forwarder {
   // Call between batches: after flush(), before the next input. Tunnels and keys that the new Spec
   // lacks are removed, keys wiped; the others keep their counters.
   void apply(const Spec& spec);
-  // MACs that other workers or sleeve learnt, and peers that left the mesh.
+  // MACs as the control thread has them, which settles conflicts, and peers that left the mesh.
   void learn(TimePoint now, MacAddr mac, PeerName peer);
   void forget(PeerName peer);
 

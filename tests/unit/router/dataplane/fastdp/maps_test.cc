@@ -57,6 +57,7 @@ struct Kernel {
         near[s.key] = s.value;
         return;
       case Table::macs:
+      case Table::mac_here:
         return;
       case Table::macs_of:
         forgotten.push_back(s.key);

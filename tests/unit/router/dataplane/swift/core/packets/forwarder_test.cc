@@ -130,6 +130,16 @@ TEST_CASE("swift: forwarder: a MAC of another peer is a conflict, and its frame 
   CHECK(a.flush().size() == 1);
 }
 
+TEST_CASE("swift: forwarder: the control thread can take a MAC from another peer") {
+  SeededRng rng(5);
+  Host a(1), b(2);
+  join(a, b, rng);
+  a.forwarder.learn(kStart, kSourceMac, b.name);
+  a.forwarder.learn(kStart, kSourceMac, a.name);
+  a.capture(plain_frame(kDestinationMac, kSourceMac));
+  CHECK(a.flush().size() == 1);
+}
+
 TEST_CASE("swift: forwarder: a relay passes frames on with both names, sealed anew") {
   SeededRng rng(6);
   Host a(1), b(2), c(3);

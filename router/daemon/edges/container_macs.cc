@@ -1,0 +1,142 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "router/daemon/edges/container_macs.h"
+
+#include <algorithm>
+#include <map>
+#include <memory>
+#include <optional>
+#include <set>
+#include <utility>
+
+#include "router/host/linux/bridge.h"
+#include "router/host/linux/bridge_plumbing.h"
+#include "router/host/linux/neighbour.h"
+#include "router/host/linux/pod_guard.h"
+#include "router/host/linux/tap.h"
+
+namespace weft::daemon {
+namespace {
+
+namespace net = linux_net;
+using MacsByPort = std::map<net::IfIndex, MacAddr>;
+
+constexpr Duration kClaimInterval = std::chrono::seconds(10);
+// Two hosts with the same address take it from each other in turn, each within an interval.
+constexpr Duration kContestedWithin = 2 * kClaimInterval + std::chrono::seconds(2);
+
+// Anti-spoofing rules have the last word, or a container could take another's address by changing
+// its own. They are read last, because they exist before the container's programs start.
+std::optional<MacsByPort> macs_behind(net::Netlink& nl, const std::vector<net::Link>& ports) {
+  MacsByPort macs;
+  for (const net::Link& port : ports) {
+    if (!port.peer_is_elsewhere || !port.running) continue;
+    if (const auto inside = net::find_peer_link(nl, port)) macs[port.index] = inside->mac;
+  }
+  if (macs.empty()) return macs;
+  auto nft = net::Nft::open();
+  if (!nft) return std::nullopt;
+  const auto guards = net::list_guards(*nft);
+  if (!guards) return std::nullopt;
+  for (const net::Link& port : ports) {
+    const net::PodGuard* guard = guards->find(port.name);
+    if (guard != nullptr && macs.contains(port.index)) macs[port.index] = guard->mac;
+  }
+  return macs;
+}
+
+// The watcher calls look() and claim() in turn, never at once.
+class ContainerMacs {
+ public:
+  ContainerMacs(std::string bridge, ClaimMacs claim)
+      : bridge_(std::move(bridge)), claim_(std::move(claim)) {}
+
+  void look();
+  host_watch::Finding claim(TimePoint now);
+
+ private:
+  struct Taken {
+    TimePoint at;
+    bool again = false;
+  };
+  void announce(net::Netlink& nl, const net::Link& bridge, const std::vector<net::Link>& ports);
+
+  std::string bridge_;
+  ClaimMacs claim_;
+  std::optional<MacsByPort> known_;
+  std::vector<MacAddr> present_;
+  // These wait for the next look, by when the packet workers have taken the claim.
+  std::set<MacAddr> unannounced_;
+  std::map<MacAddr, Taken> taken_;  // lately, from another host
+};
+
+void ContainerMacs::look() {
+  present_.clear();
+  auto nl = net::Netlink::open();
+  if (!nl) return;
+  const auto bridge = net::find_link(*nl, bridge_);
+  if (!bridge) return;
+  const auto ports = net::bridge_ports(*nl, bridge->index);
+  if (!ports) return;
+  announce(*nl, *bridge, *ports);
+  auto macs = macs_behind(*nl, *ports);
+  if (!macs) return;
+  for (const auto& [port, mac] : *macs) {
+    present_.push_back(mac);
+    // A restart of weaver moves no container.
+    if (known_ && !known_->contains(port)) unannounced_.insert(mac);
+  }
+  known_ = std::move(macs);
+}
+
+host_watch::Finding ContainerMacs::claim(TimePoint now) {
+  std::erase_if(taken_, [&](const auto& entry) {
+    return now - entry.second.at > kContestedWithin ||
+           std::ranges::count(present_, entry.first) == 0;
+  });
+  for (const MacAddr mac : claim_(present_)) {
+    unannounced_.insert(mac);
+    const bool again = taken_.contains(mac);
+    taken_[mac] = {.at = now, .again = again};
+  }
+  host_watch::Finding finding;
+  finding.unsure = !present_.empty() && !unannounced_.empty();
+  const auto contested =
+      std::ranges::find_if(taken_, [](const auto& entry) { return entry.second.again; });
+  if (contested != taken_.end()) {
+    finding.wrong.push_back(contested->first.text() +
+                            " is also in use on another host, so both containers lose traffic; "
+                            "remove one of them, or give it another address");
+  }
+  return finding;
+}
+
+// After a failure, the container's own next broadcast has the same effect.
+void ContainerMacs::announce(net::Netlink& nl, const net::Link& bridge,
+                             const std::vector<net::Link>& ports) {
+  const auto macs = std::exchange(unannounced_, {});
+  if (macs.empty()) return;
+  for (const net::Link& port : ports) {
+    if (port.name != net::kTapEnd && port.name != net::kBridgeEnd) continue;
+    for (const MacAddr mac : macs)
+      static_cast<void>(net::forget_bridge_mac(nl, port.index, mac));
+  }
+  static_cast<void>(net::announce_macs(bridge.index, macs));
+}
+
+}  // namespace
+
+void watch_container_macs(io::EventLoop& loop, host_watch::HostWatcher& watcher, std::string bridge,
+                          ClaimMacs claim) {
+  const auto macs = std::make_shared<ContainerMacs>(std::move(bridge), std::move(claim));
+  watcher.keep_slowly({.name = "containers' MAC addresses",
+                       .interval = kClaimInterval,
+                       .pause = std::chrono::milliseconds(300)},
+                      {.links = true}, [macs, &loop] {
+                        macs->look();
+                        return [macs, &loop] {
+                          return macs->claim(loop.now());
+                        };
+                      });
+}
+
+}  // namespace weft::daemon

@@ -1,0 +1,86 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: Apache-2.0
+"""A container that moves to another host with its MAC address, and sends nothing, as Docker's do.
+Every pod has talked to it, so all hosts and their bridges have learned the old place."""
+import contextlib
+import time
+
+from harness import (PREFIX, check, main, netns, ping, pod_address, running, state, status,
+                     wait_for, weave)
+from netlab import duplicate
+
+ADDRESS, MAC = "10.40.7.7", "02:42:0a:28:07:07"
+PODS = ("p1", "p2", "p3")
+
+
+@contextlib.contextmanager
+def silent_container(host):
+    host_ns, ns = state().host(host).ns, f"{PREFIX}silent-{host}"
+    netns.add(ns)
+    try:
+        netns.sh(*netns.command(ns, "sysctl", "-qw", "net.ipv6.conf.default.disable_ipv6=1"))
+        netns.ip(host_ns, f"link add vethsilent type veth peer name eth0 address {MAC} netns {ns}",
+                 "link set vethsilent master weave up")
+        netns.ip(ns, f"addr add {ADDRESS}/12 dev eth0", "link set eth0 up")
+        yield
+        netns.ip(host_ns, "link del vethsilent")
+    finally:
+        netns.delete(ns)
+
+
+def reached(pod, address=ADDRESS):
+    return ping(pod, address, 1, options=("-W", "0.3")) == 100
+
+
+def reached_by_all():
+    return all(reached(pod) for pod in PODS)
+
+
+def is_healthy(host):
+    return weave(host, "status", "--check").returncode == 0
+
+
+def moves(overlay, *options):
+    with running("--hosts", "3", *options):
+        wait_for(f"all links use {overlay}", 20, lambda: all(
+            status(host, "connections").count(f" {overlay} ") == 2 for host in ("h1", "h2", "h3")))
+        for host in ("h1", "h2", "h1"):
+            with silent_container(host):
+                wait_for(f"{overlay}: all pods reach the container on {host}", 5, reached_by_all)
+                check(f"{overlay}: a move is no problem", is_healthy(host))
+        with silent_container("h1"):
+            wait_for(f"{overlay}: all pods reach it after a restart there", 5, reached_by_all)
+            with silent_container("h2"):
+                wait_for(f"{overlay}: a duplicate on another host is a problem", 25,
+                         lambda: f"{MAC} is also in use" in weave("h2", "status", "--check").stderr)
+            wait_for(f"{overlay}: all pods reach the original after that has gone", 15,
+                     reached_by_all)
+            wait_for(f"{overlay}: all hosts are healthy again", 30,
+                     lambda: is_healthy("h1") and is_healthy("h2"))
+
+
+def swift():
+    moves("swift", "--password", "x")
+
+
+def sleeve():
+    moves("sleeve", "--password", "x", "--", "--overlays=sleeve")
+
+
+def fastdp():
+    moves("fastdp", "--no-password")
+
+
+def anti_spoofing():
+    with running("--hosts", "3", "--password", "x"):
+        wait_for("pods talk", 10, lambda: reached("p3", pod_address("p1")))
+        victim = duplicate.mac_in(state().pod("p1")["netns"])
+        netns.ip(state().pod("p2")["netns"], "link set eth0 down",
+                 f"link set eth0 address {victim}")
+        time.sleep(1)
+        netns.ip(state().pod("p2")["netns"], "link set eth0 up")
+        check("a pod that takes another's MAC address does not get its traffic",
+              ping("p3", pod_address("p1"), 20) == 100)
+
+
+main(swift, sleeve, fastdp, anti_spoofing)
