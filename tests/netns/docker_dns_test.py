@@ -156,6 +156,8 @@ def new_resolver(host):
     host.weave("setup", "docker")
     check("setup renews it", json.loads(host.read(CONFIG))["dns"][1:] == [NEW_SITE]
           and "no longer uses" not in host.weave("status")[1], host.read(CONFIG))
+    wait_for("the restart that applies it is only advice", 15,
+             lambda: "has not been restarted" in host.weave("status")[1] and not problems(host))
 
 
 def ndots(host, before):

@@ -158,6 +158,7 @@ def reconciled():
         with dns.site(f"{PREFIX}sw", SITE, {}):
             code, out, said = host.weave("setup", "docker")
             check("setup succeeds", code == 0, out + said)
+            host.restart("Docker restarts")
             for step in (names, published_port, fixed_addresses, prune, docker_stops, lost_state):
                 step(host)
 

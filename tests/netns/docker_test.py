@@ -68,8 +68,11 @@ def set_up(one, two):
           code == 0 and "wrote" not in out and "created" not in out and one.read(CONFIG) == config,
           out + said)
     check("the other host, too", two.weave("setup", "docker")[0] == 0)
+    wait_for("until Docker restarts, that is a problem", 15,
+             lambda: "has not been restarted" in one.weave("status", "--check")[2])
     for host in (one, two):
         host.restart("Docker restarts")
+    check("the restart ends that at once", "restarted" not in one.weave("status", "--check")[2])
     known = one.docker("network", "ls", "--filter", "name=weave", "--format", "{{.Driver}}")
     check("Docker has the network", known == "bridge", known)
 

@@ -147,6 +147,24 @@ void compare_search(const DockerFacts& facts, Conditions& out) {
   }
 }
 
+void compare_applied(const DockerFacts& facts, Conditions& out) {
+  if (!facts.applied) return;
+  const DockerSettings& applied = *facts.applied;
+  const DockerSettings& settings = facts.settings;
+  if (!lists(applied.dns, facts.server)) {
+    out.push_back(Condition::problem(
+        "docker-dns-outdated"_code,
+        "Docker has not been restarted since weave setup docker, so its containers cannot resolve "
+        "names on other hosts; run: systemctl restart docker"));
+  } else if (applied.dns != settings.dns || applied.search != settings.search ||
+             applied.options != settings.options) {
+    out.push_back(Condition::advice(
+        "docker-dns-outdated"_code,
+        "Docker has not been restarted since its DNS settings changed; run: systemctl restart "
+        "docker"));
+  }
+}
+
 void compare_dns(const DockerFacts& facts, Conditions& out) {
   if (facts.server.empty()) return;
   if (facts.queries_dropped) {
@@ -156,6 +174,7 @@ void compare_dns(const DockerFacts& facts, Conditions& out) {
                                          " port 53, so their lookups are slow or fail; weave setup "
                                          "docker prints the rule to add"));
   }
+  compare_applied(facts, out);
   compare_search(facts, out);
   const auto is_fallback = [&](const std::string& server) {
     return lists(facts.added_servers, server);

@@ -30,6 +30,7 @@ struct DockerFacts {
   SearchRules host_search;
   std::string domain;  // without a final dot
   bool queries_dropped = false;
+  std::optional<DockerSettings> applied{};  // by the running Docker, if known
 };
 
 Conditions docker_findings(const DockerFacts& facts);

@@ -2,6 +2,7 @@
 #include "router/daemon/docker/docker_host.h"
 
 #include <filesystem>
+#include <utility>
 
 #include "base/json/parse.h"
 #include "base/os/file.h"
@@ -11,6 +12,8 @@
 
 namespace weft::daemon {
 namespace {
+
+constexpr const char* kDockerPidFile = "/run/docker.pid";
 
 std::string small_file(std::string_view path) {
   return os::text_or_empty(std::string(path), config::kSettingsFileMax);
@@ -59,12 +62,29 @@ DockerProcess::DockerProcess(const std::string& api)
 
 bool DockerProcess::is_stopped() {
   if (!usual_socket_) return false;
-  if (path_exists("/run/docker.pid")) {
+  if (path_exists(kDockerPidFile)) {
     wrote_pid_file_ = true;
     return false;
   }
   // Some packages keep that file elsewhere.
   return wrote_pid_file_ || (path_exists("/run/systemd/system") && !dockerd_runs());
+}
+
+std::optional<std::filesystem::file_time_type> DockerProcess::start_time() const {
+  if (!usual_socket_) return std::nullopt;
+  std::error_code error;
+  const auto started = std::filesystem::last_write_time(kDockerPidFile, error);
+  return error ? std::nullopt : std::optional(started);
+}
+
+void DockerProcess::note(const DockerSettings& settings) {
+  const auto started = start_time();
+  if (std::exchange(started_, started) != started) at_start_ = settings;
+}
+
+std::optional<DockerSettings> DockerProcess::applied_settings() const {
+  if (!started_ || start_time() != started_) return std::nullopt;
+  return at_start_;
 }
 
 }  // namespace weft::daemon

@@ -2,6 +2,8 @@
 // What this host's files and processes say about Docker, without asking it.
 #pragma once
 
+#include <filesystem>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -27,10 +29,18 @@ class DockerProcess {
  public:
   explicit DockerProcess(const std::string& api);
   bool is_stopped();
+  // Docker reads its DNS settings only when it starts. It is taken to have the first that are noted
+  // after that.
+  void note(const DockerSettings& settings);
+  std::optional<DockerSettings> applied_settings() const;
 
  private:
+  std::optional<std::filesystem::file_time_type> start_time() const;
+
   bool usual_socket_;
   bool wrote_pid_file_ = false;
+  std::optional<std::filesystem::file_time_type> started_;
+  DockerSettings at_start_;
 };
 
 }  // namespace weft::daemon

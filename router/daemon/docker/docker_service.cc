@@ -180,6 +180,7 @@ std::string DockerService::own_server() const {
 
 void DockerService::steer_queries() {
   settings_ = watch_ ? read_docker_settings(options_.bridge) : DockerSettings();
+  if (watch_) process_.note(settings_);
   host_servers_.clear();
   for (const Ipv4Addr server : watch_ ? host_servers::read() : std::vector<Ipv4Addr>())
     host_servers_.push_back(server.text());
@@ -243,7 +244,8 @@ std::optional<DockerStatus> DockerService::status() const {
                     .host_servers = host_servers_,
                     .host_search = host_servers::search_rules(),
                     .domain = bare_domain(options_),
-                    .queries_dropped = queries_.dropped()};
+                    .queries_dropped = queries_.dropped(),
+                    .applied = process_.applied_settings()};
   for (const Exposed& own : network_.exposed())
     facts.exposed.push_back(own.address);
   const IpamOptions& ipam = *options_.ipam;
