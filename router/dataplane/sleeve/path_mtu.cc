@@ -33,7 +33,7 @@ bool PathMtu::on_verified(TimePoint now, int size) {
   }
   if (size != witness()) return false;
   if (++losses_ == kLossesPerCandidate) {
-    bad_ = candidate_;
+    bad_ = std::min(bad_, candidate_);
     return search(now);
   }
   doublings_ = 0;
@@ -85,6 +85,11 @@ void PathMtu::try_candidate(TimePoint now, int candidate) {
 bool PathMtu::search(TimePoint now) {
   if (good_ + 1 < bad_) {
     try_candidate(now, (good_ + bad_) / 2);
+    return false;
+  }
+  // A full queue drops large packets more often than small ones, so the old MTU gets another try.
+  if (good_ < mtu_ && candidate_ != mtu_) {
+    try_candidate(now, mtu_);
     return false;
   }
   mtu_ = good_;

@@ -138,7 +138,9 @@ void Tunnel::on_path_mtu(TimePoint now, int path_mtu, Effects& out) {
 void Tunnel::on_mtu_settled(Effects& out) {
   const auto before = std::exchange(settled_mtu_, path_mtu_.mtu());
   if (before == settled_mtu_) return;
-  log(out, LogLevel::info, "effective MTU verified at " + std::to_string(path_mtu_.mtu()));
+  log(out, LogLevel::info,
+      "effective MTU verified at " + std::to_string(path_mtu_.mtu()) +
+          (before ? "; it was " + std::to_string(*before) : ""));
   // The kernel's fragments are as large as its path MTU, so a black hole drops them too.
   if (before && !config_.standby && outbox_.remote()) send_fragmentation_test(out);
 }

@@ -188,6 +188,23 @@ TEST_CASE("sleeve: path MTU: late witnesses of one candidate do not count agains
   CHECK(path.mtu() == 1414);
 }
 
+TEST_CASE("sleeve: path MTU: a burst in which only large packets are lost does not lower it") {
+  PathMtu path(kSealedOverhead);
+  TimePoint now{1h};
+  path.on_path_mtu(now, 1500);
+  for (int witnesses = 0; path.searching();) {
+    if (const auto test = path.take_test()) {
+      const bool is_witness = *test < PathMtu::kMin;
+      if (is_witness || witnesses >= 3 * PathMtu::kLossesPerCandidate) path.on_verified(now, *test);
+      witnesses += is_witness ? 1 : 0;
+    } else {
+      now = path.next_deadline().value_or(now);
+      path.on_deadline(now);
+    }
+  }
+  CHECK(path.mtu() == 1414);
+}
+
 TEST_CASE("sleeve: path MTU: a larger claim during a check is not lost") {
   PathMtu path(kSealedOverhead);
   TimePoint now{1h};
