@@ -261,8 +261,8 @@ void Dataplane::log_conflict(TimePoint now, MacAddr mac, PeerName owner, Output&
                      .peer = owner.text(),
                      .address = {},
                      .text = "captured a frame from " + mac.text() +
-                             ", which belongs to this peer; dropped " + std::to_string(*occasions) +
-                             " since the last report"});
+                             ", which was last seen on this other host; dropped " +
+                             std::to_string(*occasions) + " since the last report"});
 }
 
 }  // namespace weft::dataplane
