@@ -41,7 +41,6 @@ std::optional<Bytes> NameNews::set_clock(TimePoint now, WallOffset wall) {
   if (std::abs(step) < kClockStepMin) return std::nullopt;
   if (skew_) skew_->seconds -= step;
   if (skew_ && std::abs(skew_->seconds) <= kClockDifferenceMax.count()) skew_.reset();
-  compare_soon(now);  // for the names that this host has ignored
   if (table_.size() == 0) return std::nullopt;
   return message(now, table_.entries_of(self_));
 }

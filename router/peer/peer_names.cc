@@ -29,9 +29,22 @@ void Peer::remove_names(TimePoint now, const dns::Selection& which, PeerEffects&
 }
 
 void Peer::set_clock(TimePoint now, WallOffset wall, PeerEffects& out) {
-  auto names = name_news_ ? name_news_->set_clock(now, wall) : std::nullopt;
-  if (!names) return;
-  on_mesh(now, out, &gossip::Node::broadcast_message, kNames, node_.name(), std::move(*names));
+  if (!name_news_) return;
+  if (auto names = name_news_->set_clock(now, wall)) {
+    on_mesh(now, out, &gossip::Node::broadcast_message, kNames, node_.name(), std::move(*names));
+  }
+  if (!reconciles(kNames)) return;
+  // Names that were ignored because of the clock are worth fetching again.
+  MeshTurn turn{*this, now, out};
+  Reconciler& reconciler = reconcilers_.at(kNames);
+  Reconciler::Effects effects;
+  reconciler.on_mesh_change(now, effects);
+  const std::uint64_t not_ours = ~name_news_->hash().value_or(0);
+  for (const auto& [neighbor, comparison] : node_.comparisons(kNames)) {
+    if (comparison == gossip::Comparison::parts)
+      reconciler.on_difference(now, neighbor, not_ours, effects);
+  }
+  carry_reconciliation(now, kNames, effects, turn.raised);
 }
 
 void Peer::hear_of_names(TimePoint now, const gossip::ChannelMessage& message,

@@ -119,7 +119,6 @@ TEST_CASE("name news: a clock that is corrected ends the complaint on both hosts
   b.on_message(kStart, kA, *broadcast, kAll);
   CHECK_FALSE(b.skew().has_value());
   CHECK(living(b) == 1);
-  CHECK(a.on_deadline(kStart + 1s).compare);
 }
 
 TEST_CASE("name news: names that come before their host are taken when it has come") {
