@@ -92,7 +92,7 @@ def pair_counts(deployments: Iterable[Sequence[Line]]) -> dict[tuple[str, str], 
     counts = dict.fromkeys(itertools.combinations(sorted(deployment.OPTIONS), 2), 0)
     for lines in deployments:
         options = {option for one in lines for option in deployment.options_of(one)}
-        for pair in itertools.combinations(sorted(options), 2):
+        for pair in itertools.combinations(sorted(options & deployment.OPTIONS), 2):
             counts[pair] += 1
     return counts
 

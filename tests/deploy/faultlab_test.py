@@ -56,6 +56,10 @@ class Generator(unittest.TestCase):
                          deployment.OPTIONS)
         self.assertGreater(sum(map(bool, counts.values())), 0.9 * len(counts))
 
+    def test_lines_that_no_seed_has_are_not_counted(self):
+        lines = deployment.parse("sleeve h2\nmove c1 h2\nblack-hole h2")
+        self.assertFalse(any(report.pair_counts([lines]).values()))
+
     def test_every_option_can_be_switched_off(self):
         for seed, option in enumerate(sorted(deployment.OPTIONS)):
             lines = generate.make(seed, 60, unwanted=[option])
