@@ -140,7 +140,7 @@ TEST_CASE(
     int sent = 0;
     while (path.searching()) {
       if (const auto test = path.take_test()) {
-        ++sent;
+        if (*test >= PathMtu::kMin) ++sent;  // not the witnesses
         // Some tests that fit are lost as well; eight in a row hardly ever.
         const bool arrives = *test + overhead <= real && rng.below(8) != 0;
         if (arrives) path.on_verified(now, *test);
@@ -149,7 +149,7 @@ TEST_CASE(
       REQUIRE(path.next_deadline().has_value());
       now = *path.next_deadline();
       path.on_deadline(now);
-      REQUIRE(sent < 400);
+      REQUIRE(sent < 200);
     }
     CHECK_FALSE(path.next_deadline().has_value());
     CHECK(path.mtu() == real - overhead);
