@@ -11,7 +11,7 @@ import time
 
 import dns
 from docker_engine import IMAGE, Docker, require
-from harness import PREFIX, ROOT, check, main, running, state, wait_for
+from harness import PREFIX, ROOT, check, lab, main, running, state, wait_for
 from netlab import privileges  # by the path that harness has set
 
 CONFIG = "/etc/docker/daemon.json"
@@ -69,6 +69,10 @@ def set_up(one, two):
           out + said)
     check("the other host, too", two.weave("setup", "docker")[0] == 0)
     wait_for("until Docker restarts, that is a problem", 15,
+             lambda: "has not been restarted" in one.weave("status", "--check")[2])
+    lab("stop", "h1")
+    lab("start", "h1")
+    wait_for("also after weaver has restarted", 15,
              lambda: "has not been restarted" in one.weave("status", "--check")[2])
     for host in (one, two):
         host.restart("Docker restarts")

@@ -1,8 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "router/daemon/docker/docker_host.h"
 
+#include <chrono>
 #include <filesystem>
 #include <utility>
+
+#include <sys/sysinfo.h>
 
 #include "base/json/parse.h"
 #include "base/os/file.h"
@@ -27,6 +30,22 @@ bool dockerd_runs() {
 bool path_exists(const char* path) {
   std::error_code error;
   return std::filesystem::exists(path, error);
+}
+
+// Only within this boot, because a clock that is wrong at first makes Docker seem older than files.
+bool was_written_after(std::string_view path, std::filesystem::file_time_type start) {
+  std::error_code error;
+  const auto written = std::filesystem::last_write_time(path, error);
+  struct sysinfo system {};
+  if (error || ::sysinfo(&system) != 0) return false;
+  const auto now = std::filesystem::file_time_type::clock::now();
+  return start < written && written <= now && now - written < std::chrono::seconds(system.uptime);
+}
+
+// Only the first `weave setup docker` writes the plugin's file.
+bool predates_setup(std::filesystem::file_time_type start) {
+  return was_written_after(docker_files::kPluginSpecs[0], start) &&
+         was_written_after(docker_files::kConfiguration, start);
 }
 
 }  // namespace
@@ -79,7 +98,8 @@ std::optional<std::filesystem::file_time_type> DockerProcess::start_time() const
 
 void DockerProcess::note(const DockerSettings& settings) {
   const auto started = start_time();
-  if (std::exchange(started_, started) != started) at_start_ = settings;
+  if (std::exchange(started_, started) == started) return;
+  at_start_ = started && predates_setup(*started) ? DockerSettings() : settings;
 }
 
 std::optional<DockerSettings> DockerProcess::applied_settings() const {

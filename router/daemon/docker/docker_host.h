@@ -30,7 +30,7 @@ class DockerProcess {
   explicit DockerProcess(const std::string& api);
   bool is_stopped();
   // Docker reads its DNS settings only when it starts. It is taken to have the first that are noted
-  // after that.
+  // after that, or none if it was started before it was set up.
   void note(const DockerSettings& settings);
   std::optional<DockerSettings> applied_settings() const;
 
