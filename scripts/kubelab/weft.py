@@ -23,19 +23,22 @@ def image(cluster):
 
 
 def manifest(cluster):
-    """$WEFT_CLUSTER_MANIFEST, or the one that was made with the image, or this tree's."""
+    """$WEFT_CLUSTER_MANIFEST, or the one that goes with the image."""
     if cluster.settings.manifest:
         return os.path.abspath(cluster.settings.manifest)
-    made = f"{MADE}/{os.path.basename(MANIFEST)}"
-    return made if not cluster.settings.image and os.path.exists(made) else MANIFEST
+    return _beside_image(cluster, os.path.basename(MANIFEST))
 
 
 def uninstaller(cluster):
     """The manifest that removes the rest from the nodes, of the same image."""
-    name = "weave-uninstall-k8s.yaml"
-    made = f"{MADE}/{name}"
-    return made if not cluster.settings.image and os.path.exists(made) else (
-        f"{DEPLOY}/kubernetes/{name}")
+    return _beside_image(cluster, "weave-uninstall-k8s.yaml")
+
+
+def _beside_image(cluster, name):
+    """The manifest that was made with the image and has its tag, or else this tree's."""
+    image_folder = os.path.dirname(image(cluster)) if cluster.settings.image else MADE
+    made = f"{image_folder}/{name}"
+    return made if os.path.exists(made) else f"{DEPLOY}/kubernetes/{name}"
 
 
 def apply(cluster):
