@@ -132,10 +132,13 @@ void Daemon::watch_ports() {
                           };
                         });
   watch_container_macs(loop_, *watcher_, options_.bridge, [this](const auto& macs) {
-    std::vector<MacAddr> moved;
+    std::map<MacAddr, PeerName> moved;
     engine_->with_packets(
         [&](TimePoint now, dataplane::Output& out) { moved = dataplane_->claim(now, macs, out); });
-    return moved;
+    std::map<MacAddr, std::string> named;
+    for (const auto& [mac, host] : moved)
+      named[mac] = display_name(host, nickname(host));
+    return named;
   });
 }
 

@@ -87,8 +87,8 @@ class Dataplane {
   // Another host misses this neighbor's heartbeats.
   void on_suspected(TimePoint now, PeerName peer);
   // These are the addresses of this host's containers, whatever frames have said. Returns those
-  // that were behind another host.
-  std::vector<MacAddr> claim(TimePoint now, const std::vector<MacAddr>& macs, Output& out);
+  // that were behind another host, with that host.
+  std::map<MacAddr, PeerName> claim(TimePoint now, const std::vector<MacAddr>& macs, Output& out);
   // Null: no access rules are enforced.
   void on_sources(std::shared_ptr<const overlay::SourceCheck> check);
   // Gives the bridge a gratuitous ARP or neighbor advertisement on behalf of another host.

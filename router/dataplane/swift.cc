@@ -48,14 +48,14 @@ void Dataplane::on_learnt(TimePoint now, const swift::Learnt& learnt, Output& ou
   if (kernel_) kernel_->learn(learnt.mac, learnt.peer, out.stores);
 }
 
-std::vector<MacAddr> Dataplane::claim(TimePoint now, const std::vector<MacAddr>& macs,
-                                      Output& out) {
-  std::vector<MacAddr> moved;
+std::map<MacAddr, PeerName> Dataplane::claim(TimePoint now, const std::vector<MacAddr>& macs,
+                                             Output& out) {
+  std::map<MacAddr, PeerName> moved;
   for (const MacAddr mac : macs) {
-    const bool is_elsewhere = forwarding_.macs().find(mac).value_or(config_.name) != config_.name ||
-                              (kernel_ && kernel_->find(mac));
-    if (!is_elsewhere) continue;
-    moved.push_back(mac);
+    auto host = kernel_ ? kernel_->find(mac) : std::nullopt;
+    if (!host) host = forwarding_.macs().find(mac);
+    if (!host || host == config_.name) continue;
+    moved[mac] = *host;
     forwarding_.macs().add_forced(now, mac, config_.name);
     if (swift_) out.learnt.push_back({.mac = mac, .peer = config_.name});
     if (kernel_) out.stores.push_back({fastdp::Table::mac_here, fastdp::mac_key(mac)});

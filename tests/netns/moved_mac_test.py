@@ -1,8 +1,10 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
 """A container that moves to another host with its MAC address, and sends nothing, as Docker's do.
-Every pod has talked to it, so all hosts and their bridges have learned the old place."""
+Every pod has talked to it, so all hosts and their bridges have learned the old place. Also a
+virtual router's MAC address, which moves between containers that stay."""
 import contextlib
+import re
 import time
 
 from harness import (PREFIX, check, main, netns, ping, pod_address, running, state, status,
@@ -10,6 +12,7 @@ from harness import (PREFIX, check, main, netns, ping, pod_address, running, sta
 from netlab import duplicate
 
 ADDRESS, MAC = "10.40.7.7", "02:42:0a:28:07:07"
+VIRTUAL_ADDRESS, VIRTUAL_MAC = "10.40.7.8", "00:00:5e:00:01:07"
 PODS = ("p1", "p2", "p3")
 
 
@@ -52,11 +55,45 @@ def moves(overlay, *options):
             wait_for(f"{overlay}: all pods reach it after a restart there", 5, reached_by_all)
             with silent_container("h2"):
                 wait_for(f"{overlay}: a duplicate on another host is a problem", 25,
-                         lambda: f"{MAC} is also in use" in weave("h2", "status", "--check").stderr)
+                         lambda: re.search(rf"{MAC} is also in use on another host, \S+\(h1\)",
+                                           weave("h2", "status", "--check").stderr))
             wait_for(f"{overlay}: all pods reach the original after that has gone", 15,
                      reached_by_all)
             wait_for(f"{overlay}: all hosts are healthy again", 30,
                      lambda: is_healthy("h1") and is_healthy("h2"))
+        fail_over(overlay)
+
+
+@contextlib.contextmanager
+def virtual_router(host):
+    """As keepalived's use_vmac makes it. Yields a function that makes it active or not."""
+    host_ns, ns = state().host(host).ns, f"{PREFIX}router-{host}"
+
+    def set_active(active):
+        netns.ip(ns, f"addr {'add' if active else 'del'} {VIRTUAL_ADDRESS}/12 dev vrrp")
+        if active:  # the kernel's gratuitous ARP
+            netns.ip(ns, "link set vrrp down", "link set vrrp up")
+
+    netns.add(ns)
+    try:
+        netns.sh(*netns.command(ns, "sysctl", "-qw", "net.ipv6.conf.default.disable_ipv6=1",
+                                "net.ipv4.conf.all.arp_ignore=1", "net.ipv4.conf.all.arp_notify=1"))
+        netns.ip(host_ns, f"link add vethrouter type veth peer name eth0 netns {ns}",
+                 "link set vethrouter master weave up")
+        netns.ip(ns, "link set eth0 up",
+                 f"link add link eth0 name vrrp address {VIRTUAL_MAC} up type macvlan")
+        yield set_active
+    finally:
+        netns.delete(ns)
+
+
+def fail_over(overlay):
+    with virtual_router("h1") as first, virtual_router("h2") as second:
+        for host, set_active in (("h1", first), ("h2", second), ("h1", first)):
+            set_active(True)
+            wait_for(f"{overlay}: all pods reach the virtual router on {host}", 3,
+                     lambda: all(reached(pod, VIRTUAL_ADDRESS) for pod in PODS))
+            set_active(False)
 
 
 def swift():

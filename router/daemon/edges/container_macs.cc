@@ -26,7 +26,7 @@ constexpr Duration kContestedWithin = 2 * kClaimInterval + std::chrono::seconds(
 
 // Anti-spoofing rules have the last word, or a container could take another's address by changing
 // its own. They are read last, because they exist before the container's programs start.
-std::optional<MacsByPort> macs_behind(net::Netlink& nl, const std::vector<net::Link>& ports) {
+Result<MacsByPort> macs_behind(net::Netlink& nl, const std::vector<net::Link>& ports) {
   MacsByPort macs;
   for (const net::Link& port : ports) {
     if (!port.peer_is_elsewhere || !port.running) continue;
@@ -34,9 +34,9 @@ std::optional<MacsByPort> macs_behind(net::Netlink& nl, const std::vector<net::L
   }
   if (macs.empty()) return macs;
   auto nft = net::Nft::open();
-  if (!nft) return std::nullopt;
+  if (!nft) return nft.error();
   const auto guards = net::list_guards(*nft);
-  if (!guards) return std::nullopt;
+  if (!guards) return guards.error();
   for (const net::Link& port : ports) {
     const net::PodGuard* guard = guards->find(port.name);
     if (guard != nullptr && macs.contains(port.index)) macs[port.index] = guard->mac;
@@ -50,18 +50,21 @@ class ContainerMacs {
   ContainerMacs(std::string bridge, ClaimMacs claim)
       : bridge_(std::move(bridge)), claim_(std::move(claim)) {}
 
-  void look();
+  void look() { looked_ = read_ports(); }
   host_watch::Finding claim(TimePoint now);
 
  private:
   struct Taken {
     TimePoint at;
+    std::string from;
     bool again = false;
   };
+  Result<void> read_ports();
   void announce(net::Netlink& nl, const net::Link& bridge, const std::vector<net::Link>& ports);
 
   std::string bridge_;
   ClaimMacs claim_;
+  Result<void> looked_;
   std::optional<MacsByPort> known_;
   std::vector<MacAddr> present_;
   // These wait for the next look, by when the packet workers have taken the claim.
@@ -69,23 +72,25 @@ class ContainerMacs {
   std::map<MacAddr, Taken> taken_;  // lately, from another host
 };
 
-void ContainerMacs::look() {
+Result<void> ContainerMacs::read_ports() {
   present_.clear();
   auto nl = net::Netlink::open();
-  if (!nl) return;
+  if (!nl) return nl.error();
   const auto bridge = net::find_link(*nl, bridge_);
-  if (!bridge) return;
+  // The bridge has a check of its own.
+  if (!bridge) return {};
   const auto ports = net::bridge_ports(*nl, bridge->index);
-  if (!ports) return;
+  if (!ports) return ports.error();
   announce(*nl, *bridge, *ports);
   auto macs = macs_behind(*nl, *ports);
-  if (!macs) return;
+  if (!macs) return macs.error();
   for (const auto& [port, mac] : *macs) {
     present_.push_back(mac);
     // A restart of weaver moves no container.
     if (known_ && !known_->contains(port)) unannounced_.insert(mac);
   }
-  known_ = std::move(macs);
+  known_ = std::move(*macs);
+  return {};
 }
 
 host_watch::Finding ContainerMacs::claim(TimePoint now) {
@@ -93,19 +98,27 @@ host_watch::Finding ContainerMacs::claim(TimePoint now) {
     return now - entry.second.at > kContestedWithin ||
            std::ranges::count(present_, entry.first) == 0;
   });
-  for (const MacAddr mac : claim_(present_)) {
+  for (const auto& [mac, from] : claim_(present_)) {
     unannounced_.insert(mac);
     const bool again = taken_.contains(mac);
-    taken_[mac] = {.at = now, .again = again};
+    taken_[mac] = {.at = now, .from = from, .again = again};
   }
   host_watch::Finding finding;
   finding.unsure = !present_.empty() && !unannounced_.empty();
   const auto contested =
       std::ranges::find_if(taken_, [](const auto& entry) { return entry.second.again; });
   if (contested != taken_.end()) {
-    finding.wrong.push_back(contested->first.text() +
-                            " is also in use on another host, so both containers lose traffic; "
-                            "remove one of them, or give it another address");
+    finding.wrong.push_back(contested->first.text() + " is also in use on another host, " +
+                            contested->second.from +
+                            ", so both containers lose traffic; find them with 'weave ps', and "
+                            "remove one or give it another address");
+  }
+  if (!looked_) {
+    finding.advice.push_back(Condition::advice(
+        "container-macs-unread"_code,
+        "cannot read the containers' MAC addresses (" + to_string(looked_.error()) +
+            "), so one that brings its address from another host can be unreachable for 10 "
+            "minutes"));
   }
   return finding;
 }

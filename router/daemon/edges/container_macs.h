@@ -5,6 +5,7 @@
 #pragma once
 
 #include <functional>
+#include <map>
 #include <string>
 #include <vector>
 
@@ -14,8 +15,9 @@
 
 namespace weft::daemon {
 
-// Returns the addresses among those given that the data plane had learned from another host.
-using ClaimMacs = std::function<std::vector<MacAddr>(const std::vector<MacAddr>&)>;
+// Returns the addresses among those given that the data plane had learned from another host, each
+// with that host's name.
+using ClaimMacs = std::function<std::map<MacAddr, std::string>(const std::vector<MacAddr>&)>;
 
 void watch_container_macs(io::EventLoop& loop, host_watch::HostWatcher& watcher, std::string bridge,
                           ClaimMacs claim);

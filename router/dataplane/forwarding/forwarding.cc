@@ -11,6 +11,13 @@ namespace {
 // 01:80:c2:00:00:00, the bridge group address of IEEE 802.1D.
 constexpr MacAddr kSpanningTree{0x0180c2000000U};
 
+// VRRP's addresses for IPv4 and IPv6 (RFC 9568, 7.3). Whichever router sends from one is the active
+// router now, and all routers have an interface with it.
+bool is_virtual_router(MacAddr mac) {
+  const std::uint64_t prefix = mac.value >> 8U;
+  return prefix == 0x00005e0001U || prefix == 0x00005e0002U;
+}
+
 bool is_news(const MacTable::Learning& learning) {
   return learning.refreshed || learning.outcome == MacTable::Outcome::learnt ||
          learning.outcome == MacTable::Outcome::moved;
@@ -85,9 +92,10 @@ bool Forwarding::is_for_us(ByteView frame) const {
 MacTable::Learning Forwarding::learn(TimePoint now, MacAddr mac, PeerName peer) {
   if (peer != config_.us) return macs_.add_forced(now, mac, peer);
   const auto learning = macs_.add(now, mac, peer);
+  if (learning.outcome != MacTable::Outcome::conflict) return learning;
   // Another host must not silence a container by using its MAC address before it starts.
-  const bool taken = learning.outcome == MacTable::Outcome::conflict;
-  return taken && sources_ && sources_->is_local(mac) ? macs_.add_forced(now, mac, peer) : learning;
+  const bool is_ours = is_virtual_router(mac) || (sources_ && sources_->is_local(mac));
+  return is_ours ? macs_.add_forced(now, mac, peer) : learning;
 }
 
 std::optional<FalseClaim> Forwarding::false_claim_in(TimePoint now, const Names& names,

@@ -59,6 +59,12 @@ INLINE int is_multicast(__u64 mac) {
   return mac & 1;
 }
 
+/* As in forwarding.cc: 00:00:5e:00:01:xx and 00:00:5e:00:02:xx. */
+INLINE int is_virtual_router(__u64 mac) {
+  const __u64 prefix = mac & 0xffffffffff;
+  return prefix == 0x01005e0000 || prefix == 0x02005e0000;
+}
+
 /* Two bytes at a time, since some machines' verifiers want them aligned. */
 INLINE int read_addresses(struct __sk_buff* skb, struct addresses* a) {
   void *data = (void*)(long)skb->data, *end = (void*)(long)skb->data_end;
@@ -191,7 +197,10 @@ INLINE int learn_own(const struct weft_conf* c, __u64 mac) {
     if (c->now - known->stamp > WEFT_STAMP_INTERVAL) known->stamp = c->now;
     return 1;
   }
-  if (lookup(&macs, &mac)) return 0;
+  if (lookup(&macs, &mac)) {
+    if (!is_virtual_router(mac)) return 0;
+    erase(&macs, &mac);
+  }
   const struct weft_mac made = {.peer = c->own, .stamp = c->now};
   update(&own, &mac, &made, BPF_ANY);
   return 1;

@@ -206,6 +206,20 @@ TEST_CASE("kernel path: frames: each goes where it should, once") {
   CHECK(mesh.host(1).path->find(pod_mac(2)) == short_id(2));
 }
 
+TEST_CASE("kernel path: frames: only a VRRP address moves with its first frame") {
+  if (!can_make_namespaces()) return;
+  Mesh mesh(3);
+  const auto moves = [&](MacAddr source) {
+    CHECK(mesh.copies(3, kBroadcast, source) == Copies{1, 1, 0});
+    return mesh.copies(1, kBroadcast, source) == Copies{0, 1, 1} &&
+           mesh.copies(2, source) == Copies{1, 0, 0} && mesh.copies(3, source) == Copies{1, 0, 0};
+  };
+  CHECK(moves(MacAddr{0x00005e000107}));
+  CHECK(moves(MacAddr{0x00005e0002ff}));
+  CHECK_FALSE(moves(MacAddr{0x00005e000307}));
+  CHECK_FALSE(moves(MacAddr{0x02005e000107}));
+}
+
 TEST_CASE("kernel path: relays: over a line, the ends talk and a broadcast arrives once") {
   if (!can_make_namespaces()) return;
   Mesh mesh(3, true);

@@ -238,6 +238,24 @@ TEST_CASE("overlay: forwarding: frames that would harm are dropped, each for its
   CHECK(dropped[Drop::unknown_source] == 1);
 }
 
+TEST_CASE("overlay: forwarding: only a VRRP address moves here with its first frame") {
+  const PeerName us = peer(1), other = peer(2);
+  DropCounts dropped;
+  Forwarding f({.us = us}, dropped);
+  f.routes().assign({{other, other}}, {});
+  const auto moves = [&](MacAddr source) {
+    const Bytes broadcast = frame(MacAddr{0xffffffffffff}, source);
+    f.on_received(TimePoint{1h}, {other, other, us}, broadcast);
+    const Verdict verdict = f.on_captured(TimePoint{1h}, broadcast);
+    return verdict.drop == Drop::none && verdict.learnt && f.macs().find(source) == us;
+  };
+  CHECK(moves(MacAddr{0x00005e000107}));
+  CHECK(moves(MacAddr{0x00005e0002ff}));
+  CHECK_FALSE(moves(MacAddr{0x00005e000007}));
+  CHECK_FALSE(moves(MacAddr{0x00005e000307}));
+  CHECK_FALSE(moves(MacAddr{0x02005e000107}));
+}
+
 TEST_CASE("overlay: forwarding: a verdict says when there is news of the frame's source") {
   const PeerName us = peer(1), other = peer(2), third = peer(3);
   DropCounts dropped;

@@ -102,3 +102,14 @@ TEST_CASE("upkeep: long look: a program that waits for a lock is told of") {
   bench.finds();
   CHECK(bench.upkeep.problems(bench.now + 31s).empty());
 }
+
+TEST_CASE("upkeep: advice: it holds until the next check") {
+  Bench bench;
+  const Conditions advice{Condition::advice("container-macs-unread"_code, "no netlink")};
+  CHECK(bench.looks(0s));
+  bench.finds({.advice = advice});
+  CHECK(bench.upkeep.problems(bench.now) == advice);
+  CHECK(bench.looks(10s));
+  bench.finds();
+  CHECK(bench.upkeep.problems(bench.now).empty());
+}
