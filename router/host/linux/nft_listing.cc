@@ -5,6 +5,8 @@
 #include <array>
 #include <utility>
 
+#include <linux/netfilter/nf_tables_compat.h>
+
 #include "router/host/linux/internal/netfilter.h"
 
 namespace weft::linux_net {
@@ -28,6 +30,13 @@ nlmsghdr* nftables_object(ByteView message, int type) {
 // Statements that neither match nor decide.
 bool is_passive(std::string_view expression) {
   return expression == "counter" || expression == "log";
+}
+
+// iptables-nft keeps its REJECT as an xtables target.
+bool rejects(const Attributes<NFTA_EXPR_MAX>& expression, std::string_view name) {
+  if (name != "target") return name == "reject";
+  const Attributes<NFTA_TARGET_MAX> target(expression.find(NFTA_EXPR_DATA));
+  return target.text(NFTA_TARGET_NAME) == "REJECT";
 }
 
 void read_verdict(const Attributes<NFTA_EXPR_MAX>& expression, NftRule& into) {
@@ -129,7 +138,7 @@ std::optional<NftRule> parse_nft_rule(ByteView message) {
     if (compared != nullptr) return;
     settled = true;
     if (name == "immediate") read_verdict(expression, out);
-    if (name == "reject") out.verdict = NftVerdict::drop;
+    if (rejects(expression, name)) out.verdict = NftVerdict::drop;
   });
   return out;
 }

@@ -169,6 +169,12 @@ TEST_CASE("change monitor: rules: a filter that may drop what is forwarded, and 
   CHECK_FALSE(
       heard("add table ip kube-proxy; add chain ip kube-proxy firewall-a; "
             "add rule ip kube-proxy firewall-a drop"));
+  shell("iptables-nft -A FORWARD -j ACCEPT");
+  CHECK(monitor->take().other_rules);  // the new chain
+  shell("iptables-nft -I FORWARD -s 10.0.0.1 -j REJECT");
+  CHECK_FALSE(monitor->take().other_rules);
+  shell("iptables-nft -I FORWARD -j REJECT");
+  CHECK(monitor->take().other_rules);
 }
 
 TEST_CASE("change monitor: rules: what did not fit into the socket counts as a change") {
