@@ -12,6 +12,7 @@
 #include "router/daemon/edges/listening.h"
 #include "router/daemon/edges/port_tuner.h"
 #include "router/daemon/membership/config_api.h"
+#include "router/daemon/routes/route_check.h"
 #include "router/daemon/state/startup_memory.h"
 #include "router/host/netfilter/core/forward_gate.h"
 #include "router/io/hang_up.h"
@@ -154,6 +155,11 @@ void Daemon::watch_host() {
         {.traffic_control = true}, [kernel] { return kernel->restore(); });
   }
   network_.watch(*watcher_);
+  watcher_->keep({.name = "bridge's routes", .interval = kUpkeepInterval, .pause = kUplinkPause},
+                 {.links = true, .addresses = true}, [this] {
+                   return host_watch::Finding{.conditions = find_diverted_subnets(
+                                                  options_.bridge, network_.exposed_addresses())};
+                 });
   watch_ports();
   route_table_.watch(*watcher_);
   routes_->watch(*watcher_);
@@ -312,7 +318,8 @@ Result<void, Failure> Daemon::start_packets() {
         loop_.now(),
         {.mtu = network_.mtu(), .direct_only = encrypts(), .held = kernel_.path->held()},
         *kernel_.path);
-    packets_->start_kernel_path(std::move(kernel_));
+    const auto started = packets_->start_kernel_path(std::move(kernel_));
+    if (!started) return Failure::of(started.error(), "kernel path");
   }
   return {};
 }
@@ -436,8 +443,9 @@ void Daemon::on_upkeep() {
   names_->on_upkeep();
   docker_->on_upkeep();
   dataplane_->on_global_address(global_address(listening_));
+  // A host may have very many routes, so they are read often only to end a problem.
+  if (loop_.now() >= routes_at_ || !range_overlaps_.empty()) look_at_routes();
   if (loop_.now() >= routes_at_) {
-    look_at_routes();
     if (packets_->kernel() != nullptr) packets_->kernel()->sweep();
     routes_at_ = loop_.now() + kRoutesInterval;
   }

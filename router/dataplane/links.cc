@@ -261,8 +261,8 @@ void Dataplane::take_kernel(Link& link, const fastdp::Tunnel::Effects& effects, 
     heartbeat.write(arena.at(offset, size));
     out.datagrams.push_back({.link = link.id,
                              .to = link.fastdp->remote(),
-                             .local = link.local.ip,
                              .df = true,
+                             .as_kernel = true,
                              .offset = offset,
                              .size = size});
     ++counters_.sent_datagrams;

@@ -28,6 +28,8 @@ struct Datagram {
   Endpoint to;
   IpAddr local;
   bool df = false;
+  // VXLAN. It must leave as the kernel path's frames do, so `local` is not set.
+  bool as_kernel = false;
   std::size_t offset = 0;  // in Output::arena
   std::size_t size = 0;
 };

@@ -89,8 +89,8 @@ bool Dataplane::send_as_kernel(const Link& link, ByteView frame, Output& out) {
   std::ranges::copy(frame, datagram.last(frame.size()).begin());
   out.datagrams.push_back({.link = link.id,
                            .to = link.fastdp->remote(),
-                           .local = link.local.ip,
                            .df = true,
+                           .as_kernel = true,
                            .offset = offset,
                            .size = datagram.size()});
   ++counters_.sent_datagrams;

@@ -46,6 +46,10 @@ def restored():
               "tc", "qdisc", "add", "dev", PORT, "root", "pfifo")
         taken("the port's place", f"restored: {PORT} as a port",
               "ip", "link", "set", PORT, "nomaster")
+        for device in ("vethwe-user", "vethwe-relay"):
+            in_host("h1", "ip", "link", "set", device, "down")
+            wait_for(f"{device}: is up again", 3, lambda name=device: name in in_host(
+                "h1", "ip", "-o", "link", "show", "up"))
         taken("the device", f"restored: {PORT}", "ip", "link", "del", PORT)
         user_space()
 
@@ -91,6 +95,37 @@ def filters():
                       counted == expected, f"{counted}")
 
 
+def falls_back(what):
+    wait_for(f"{what}: swift takes the link", 8, lambda: all_by("swift"))
+    wait_for(f"{what}: pods talk", 12, lambda: ping("p1", pod_address("p2"), 3, 0.05) == 100)
+
+
+def returns(what):
+    wait_for(f"{what}: the kernel has the link", 10, lambda: all_by("fastdp"))
+    check(f"{what}: pods talk by the kernel", ping("p1", pod_address("p2"), 3, 0.05) == 100)
+
+
+def sources():
+    """Heartbeats must not pass where frames do not, which have the route's source address and
+    other source ports than the mesh."""
+    with running("--hosts", "2", *PLAIN):
+        returns("sources")
+        in_host("h1", "ip", "addr", "add", "10.99.0.11/24", "dev", "eth0")
+        route = ("ip", "route", "replace", "10.99.0.0/24", "dev", "eth0", "src")
+        in_host("h1", *route, "10.99.0.11")
+        falls_back("another source address")
+        in_host("h1", *route, "10.99.0.1")
+        returns("the link's source address")
+        in_host("h1", "nft", "add table inet f; add chain inet f c { type filter hook input "
+                "priority 0; }; add rule inet f c udp dport 6784 udp sport != 6783 drop")
+        falls_back("a filter on source ports")
+        in_host("h1", "nft", "delete table inet f")
+        returns("without that filter")
+        lab("stop", "h1")
+        lab("start", "h1", "--", "--host", "10.99.0.11")
+        falls_back("--host with a secondary address")
+
+
 def reset():
     with running("--hosts", "2", *PLAIN):
         wait_for("reset: the link is the kernel's", 10, lambda: all_by("fastdp"))
@@ -103,4 +138,4 @@ def reset():
         check("reset: leaves no device", not left, " ".join(left))
 
 
-main(restored, filters, reset)
+main(restored, filters, sources, reset)

@@ -3,12 +3,13 @@
 """Whatever others take from a running host is back within ten seconds, for pods and for operators:
 bridge, settings, ports, addresses, rules, and the device that the packet workers read."""
 import json
+import re
 import subprocess
 import tempfile
 import time
 
 from harness import (PREFIX, ROOT, check, host_end, lab, main, netns, ping, pod_address, running,
-                     state, wait_for)
+                     state, wait_for, weave)
 
 H1 = f"{PREFIX}h1"
 WITHIN = 10
@@ -47,7 +48,7 @@ def taken(what, take):
     start = time.monotonic()
 
     def is_back():
-        return bridge() == before and ping("p1", GATEWAY[0], 1) == 100
+        return bridge() == before and ping("p1", gateway(), 1) == 100
 
     wait_for(f"{what}: the bridge is as it was, and pods reach their gateway", WITHIN, is_back)
     left = WITHIN - (time.monotonic() - start)
@@ -56,13 +57,12 @@ def taken(what, take):
     wait_for(f"{what}: status finds nothing wrong any more", 5, healthy)
 
 
-GATEWAY = []
+def gateway():
+    return netns.sh("ip", "-n", state().pod("p1")["netns"], "route", "show", "default").split()[2]
 
 
 def host_watch():
     with running("--hosts", "2"):
-        routes = netns.sh("ip", "-n", state().pod("p1")["netns"], "route", "show", "default")
-        GATEWAY.append(routes.split()[2])
         taken("settings", lambda: ip("link", "set", "weave", "down", "mtu", "1300", "address",
                                      "02:00:00:00:00:99"))
         end = host_end("h1", "p1")
@@ -70,8 +70,32 @@ def host_watch():
         taken("the overlay's port", lambda: ip("link", "set", "vethwe-tap", "nomaster", "down"))
         taken("the bridge", lambda: ip("link", "del", "weave"))
         taken("the TAP device", lambda: ip("link", "del", "vethwe-tap"))
+        ip("link", "set", "vethwe-tap", "mtu", "1000")
+        wait_for("the MTU of the overlay's port: large packets pass again", WITHIN,
+                 lambda: ping("p1", pod_address("p2"), 1, options=("-s", "1300")) == 100)
         rules()
         saved_rules()
+
+
+def diverted(what):
+    """The status must say so, and its last words must be the command that ends it."""
+    def problem():
+        return weave("h1", "status", "--check").stderr
+
+    check(f"{what}: the pod does not reach its gateway", ping("p1", gateway(), 1) == 0)
+    wait_for(f"{what}: that is a problem", WITHIN + 2, lambda: "does not route" in problem())
+    ip(*re.search(r"does not route.*: ip (.*)", problem())[1].split())
+    check(f"{what}: the advice works", ping("p1", gateway(), 1) == 100)
+    wait_for(f"{what}: then the host is healthy", WITHIN + 2, healthy)
+
+
+def routes():
+    with running("--hosts", "2"):
+        ip("route", "del", "10.32.0.0/12")
+        diverted("a deleted route")
+        ip("route", "add", "10.0.0.0/8", "dev", "eth0", "table", "52")
+        ip("rule", "add", "priority", "5270", "lookup", "52")
+        diverted("a VPN's route")
 
 
 def our_tables():
@@ -169,4 +193,4 @@ def multicast():
         check("multicast: a member on another host gets all after a restart", got >= 35, str(got))
 
 
-main(host_watch, multicast)
+main(host_watch, routes, multicast)

@@ -3,7 +3,7 @@
 
 #include <algorithm>
 
-#include "router/host/linux/bridge_plumbing.h"
+#include "router/host/linux/tap.h"
 
 namespace weft::daemon {
 namespace {
@@ -25,14 +25,28 @@ std::vector<std::string> drift_of_bridge(const DesiredBridge& desired, const net
   return out;
 }
 
-std::vector<std::string> drift_of_port(const DesiredBridge& desired, const net::Link* port,
-                                       net::IfIndex bridge) {
-  const std::string name(desired.overlay_port);
-  if (port == nullptr) return {name};
-  std::vector<std::string> out;
-  if (port->master != bridge) out.push_back(name + " as a port");
-  if (!port->up) out.push_back(name + "'s up state");
-  return out;
+// The bridge's port to the data plane, and then the devices behind it.
+std::vector<std::string_view> devices_of(net::CapturePort capture) {
+  if (capture == net::CapturePort::tap) return {net::kTapEnd};
+  if (capture == net::CapturePort::pair) return {net::kBridgeEnd, net::kCaptureEnd};
+  return {net::kBridgeEnd, net::kUserEnd, net::kRelayEnd};
+}
+
+void add_drift_of_devices(const DesiredBridge& desired, const std::vector<net::Link>& links,
+                          net::IfIndex bridge, std::vector<std::string>& out) {
+  const auto devices = devices_of(desired.capture);
+  const net::Link* port = find(links, devices.front());
+  if (port == nullptr || port->master != bridge) {
+    out.push_back(std::string(devices.front()) + (port == nullptr ? "" : " as a port"));
+  }
+  for (const std::string_view name : devices) {
+    // The reader of a deleted device restarts weaver.
+    const net::Link* device = find(links, name);
+    if (device == nullptr) continue;
+    if (!device->up) out.push_back(device->name + "'s up state");
+    if (device->mtu < std::min(desired.mtu, net::kTapMtuMax))
+      out.push_back(device->name + "'s MTU");
+  }
 }
 
 // A container's interface is down until it is plugged in, so one that is up without a bridge was
@@ -49,8 +63,7 @@ BridgeDrift compare_bridge(const DesiredBridge& desired, const std::vector<net::
   const net::Link* bridge = find(links, desired.name);
   const net::IfIndex index = bridge == nullptr ? net::IfIndex{} : bridge->index;
   out.texts = drift_of_bridge(desired, bridge);
-  for (std::string& text : drift_of_port(desired, find(links, desired.overlay_port), index))
-    out.texts.push_back(std::move(text));
+  add_drift_of_devices(desired, links, index, out.texts);
   out.plumbing = !out.texts.empty();
   for (const IpNet& address : desired.addresses) {
     const bool there = std::any_of(addresses.begin(), addresses.end(), [&](const net::IfAddr& a) {

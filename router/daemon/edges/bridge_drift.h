@@ -5,10 +5,10 @@
 
 #include <map>
 #include <string>
-#include <string_view>
 #include <vector>
 
 #include "router/host/linux/addr.h"
+#include "router/host/linux/bridge_plumbing.h"
 #include "router/host/linux/link.h"
 
 namespace weft::daemon {
@@ -17,12 +17,12 @@ struct DesiredBridge {
   std::string name;
   MacAddr mac;
   int mtu = 0;
-  std::string_view overlay_port;  // kTapEnd or kBridgeEnd
+  linux_net::CapturePort capture = linux_net::CapturePort::tap;
   std::vector<IpNet> addresses;
 };
 
 struct BridgeDrift {
-  bool plumbing = false;                       // the bridge itself or its overlay port differs
+  bool plumbing = false;                       // the bridge, or a device of the data plane, differs
   std::vector<IpNet> addresses;                // missing on the bridge
   std::vector<linux_net::Link> pod_ends;       // unplugged, or set down
   std::vector<std::string> texts;              // everything that is wrong, a few words each

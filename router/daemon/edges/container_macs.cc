@@ -114,7 +114,7 @@ host_watch::Finding ContainerMacs::claim(TimePoint now) {
                             "remove one or give it another address");
   }
   if (!looked_) {
-    finding.advice.push_back(Condition::advice(
+    finding.conditions.push_back(Condition::advice(
         "container-macs-unread"_code,
         "cannot read the containers' MAC addresses (" + to_string(looked_.error()) +
             "), so one that brings its address from another host can be unreachable for 10 "

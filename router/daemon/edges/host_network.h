@@ -70,6 +70,8 @@ class HostNetwork {
   int mtu() const { return mtu_; }
   // The largest IP packet that the underlay carries on its first hop, in bytes.
   int underlay_mtu(SocketFamilies families) const;
+  // Those of the exposed numbers, in each family.
+  std::vector<IpNet> exposed_addresses() const;
   const std::vector<Exposed>& exposed() const { return exposed_; }
   // Whether the bridge has this number as IPv4. Where new containers get IPv6 alone, it keeps what
   // it had for those of before.

@@ -76,15 +76,19 @@ Result<BridgeDrift> HostNetwork::bridge_drift(net::Netlink& nl) const {
   if (!links) return links.error();
   const auto addresses = net::list_addrs(nl);
   if (!addresses) return addresses.error();
-  const bool tap = capture_ == net::CapturePort::tap;
-  DesiredBridge desired{.name = options_.bridge,
-                        .mac = MacAddr::of(name_),
-                        .mtu = mtu_,
-                        .overlay_port = tap ? net::kTapEnd : net::kBridgeEnd,
-                        .addresses = {}};
+  return compare_bridge({.name = options_.bridge,
+                         .mac = MacAddr::of(name_),
+                         .mtu = mtu_,
+                         .capture = capture_,
+                         .addresses = exposed_addresses()},
+                        *links, *addresses);
+}
+
+std::vector<IpNet> HostNetwork::exposed_addresses() const {
+  std::vector<IpNet> out;
   for (const Exposed& e : exposed_)
-    std::ranges::copy(mapping_.of(e.address), std::back_inserter(desired.addresses));
-  return compare_bridge(desired, *links, *addresses);
+    std::ranges::copy(mapping_.of(e.address), std::back_inserter(out));
+  return out;
 }
 
 Finding HostNetwork::restore_bridge() {

@@ -5,6 +5,8 @@
 #include <cerrno>
 #include <utility>
 
+#include <sys/socket.h>
+
 #include "router/daemon/control/log.h"
 #include "router/dataplane/fastdp/core/tunnel.h"
 #include "router/host/linux/bridge_plumbing.h"
@@ -102,6 +104,20 @@ Result<> join_user_space(KernelEdge& edge) {
   const auto relay = linux_net::find_link(*nl, linux_net::kRelayEnd);
   if (!relay) return relay.error();
   return edge.path->set_user_space(*nl, user->index, relay->index);
+}
+
+Result<std::unique_ptr<io::UdpSocket>> open_vxlan_sender(io::EventLoop& loop) {
+  // Other programs get these ports as ephemeral ones, so all may be taken; 0 then is any.
+  for (unsigned tried = 0;; ++tried) {
+    const bool is_last = tried == linux_net::kVxlanSources;
+    const auto port =
+        static_cast<std::uint16_t>(is_last ? 0 : linux_net::kVxlanSourceFirst + tried);
+    auto udp = io::UdpSocket::open(loop, {.ip = IpAddr::unspecified(Family::ipv4), .port = port});
+    if (!udp && !is_last) continue;
+    const int least = 0;  // nobody reads it
+    if (udp) ::setsockopt((*udp)->fd(), SOL_SOCKET, SO_RCVBUF, &least, sizeof least);
+    return udp;
+  }
 }
 
 }  // namespace weft::daemon

@@ -10,6 +10,7 @@
 #include "router/daemon/options/options.h"
 #include "router/dataplane/fastdp/kernel_path.h"
 #include "router/host/linux/tap.h"
+#include "router/io/udp.h"
 
 namespace weft::daemon {
 
@@ -28,5 +29,9 @@ KernelEdge open_kernel_edge(const Options& options, bool encrypted);
 
 // Puts the workers' TAP device, which must be open, behind the path's port.
 Result<> join_user_space(KernelEdge& edge);
+
+// A socket whose datagrams leave as the VXLAN device's do: from the address that the route chooses,
+// and from one of its ports. Heartbeats from the mesh's socket could pass where frames do not.
+Result<std::unique_ptr<io::UdpSocket>> open_vxlan_sender(io::EventLoop& loop);
 
 }  // namespace weft::daemon

@@ -28,8 +28,12 @@ void PacketDriver::start_workers(const swift::WorkerPool::Config& config, linux_
                                          std::move(sockets));
 }
 
-void PacketDriver::start_kernel_path(KernelEdge edge) {
+Result<> PacketDriver::start_kernel_path(KernelEdge edge) {
+  auto udp = open_vxlan_sender(loop_);
+  if (!udp) return udp.error();
+  vxlan_udp_ = std::move(*udp);
   kernel_ = std::make_unique<KernelDriver>(loop_, engine_, dataplane_, std::move(edge));
+  return {};
 }
 
 void PacketDriver::forget(PeerName peer) {
@@ -115,13 +119,23 @@ void PacketDriver::send(const dataplane::Output& out, std::vector<PathMtu>& news
       frames_.push_back(out.bytes(frame));
     capture_->inject(frames_);
   }
-  if (out.datagrams.empty() || !udp_) return;
+  for (const bool as_kernel : {false, true})
+    send_datagrams(out, as_kernel, news);
+}
+
+void PacketDriver::send_datagrams(const dataplane::Output& out, bool as_kernel,
+                                  std::vector<PathMtu>& news) {
+  io::UdpSocket* const udp = (as_kernel ? vxlan_udp_ : udp_).get();
+  if (out.datagrams.empty() || udp == nullptr) return;
   datagrams_.clear();
+  datagram_links_.clear();
   for (const dataplane::Datagram& d : out.datagrams) {
+    if (d.as_kernel != as_kernel) continue;
     datagrams_.push_back({.to = d.to, .from = d.local, .df = d.df, .bytes = out.bytes(d)});
+    datagram_links_.push_back(d.link);
   }
-  udp_->send(datagrams_, [&](std::size_t index, int path_mtu) {
-    news.push_back({.link = out.datagrams[index].link, .mtu = path_mtu});
+  udp->send(datagrams_, [&](std::size_t index, int path_mtu) {
+    news.push_back({.link = datagram_links_[index], .mtu = path_mtu});
   });
 }
 

@@ -40,7 +40,7 @@ class PacketDriver {
   void start_workers(const swift::WorkerPool::Config& config, linux_net::Tap tap,
                      std::vector<swift::WorkerSockets> sockets);
   // Call after the data plane was told of the path, and after start_workers().
-  void start_kernel_path(KernelEdge edge);
+  Result<> start_kernel_path(KernelEdge edge);
   // None if there is no kernel path.
   KernelDriver* kernel() const { return kernel_.get(); }
   // None without workers.
@@ -56,6 +56,7 @@ class PacketDriver {
   CaptureStatus tap_status() const;
   void on_frames();
   void on_datagrams(std::span<const io::ReceivedDatagram> batch);
+  void send_datagrams(const dataplane::Output& out, bool as_kernel, std::vector<PathMtu>& news);
   void debug(const dataplane::Output& out) const;
 
   io::EventLoop& loop_;
@@ -63,6 +64,7 @@ class PacketDriver {
   dataplane::Dataplane& dataplane_;
   bool packet_debug_;
   std::unique_ptr<io::UdpSocket> udp_;
+  std::unique_ptr<io::UdpSocket> vxlan_udp_;  // only sends
   std::optional<capture::Capture> capture_;
   std::optional<io::ReadableFd> readable_;
   std::string lost_;  // why libpcap reads no more
@@ -70,6 +72,7 @@ class PacketDriver {
   std::unique_ptr<KernelDriver> kernel_;
   // Reused between batches, so that a packet costs no allocation.
   std::vector<io::OutgoingDatagram> datagrams_;
+  std::vector<gossip::LinkId> datagram_links_;
   std::vector<ByteView> frames_;
 };
 

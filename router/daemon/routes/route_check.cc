@@ -5,6 +5,9 @@
 #include <optional>
 
 #include "base/printable.h"
+#include "base/text.h"
+#include "router/host/linux/addr.h"
+#include "router/host/linux/link.h"
 #include "router/host/linux/mesh_routing.h"
 #include "router/host/linux/netns.h"
 #include "router/routes/prefixes.h"
@@ -84,6 +87,21 @@ std::string obstacle_of(linux_net::Netlink& nl, const routes::Decision& decision
   return "";
 }
 
+// Empty: the host's own packets for the subnet reach the bridge.
+std::string diversion_of(linux_net::Netlink& nl, const linux_net::Link& bridge, const IpNet& subnet,
+                         const IpAddr& sample) {
+  const auto taken = linux_net::look_up_route(nl, {}, IpAddr::unspecified(sample.family()), sample);
+  if (taken && (taken->link == bridge.index || taken->table == linux_net::kLocalTable)) return "";
+  const std::string ip = sample.is_ipv4() ? "ip" : "ip -6";
+  if (taken && taken->table != linux_net::kMainTable) {
+    return name_diversion(nl, *taken) + ", and exempt the subnet before that rule: " + ip +
+           " rule add to " + subnet.text() + " lookup main priority 1";
+  }
+  if (taken && !taken->is_default()) return "";
+  return "its route is missing, or a routing rule rejects it; see ip rule, or run: " + ip +
+         " route add " + subnet.text() + " dev " + bridge.name;
+}
+
 bool leaves_another_way(const DockerContainer& container, const std::vector<IpNet>& ranges) {
   for (const std::string& path : container.namespaces) {
     const auto ns = linux_net::NetNs::open(path);
@@ -117,6 +135,32 @@ std::map<IpNet, std::string> find_route_obstacles(const std::vector<routes::Deci
                                ? routes::forwarding_hint(table->second.bridge)
                                : obstacle_of(*nl, decision, plan, around);
     if (!obstacle.empty()) out[decision.wanted.prefix] = std::move(obstacle);
+  }
+  return out;
+}
+
+Conditions find_diverted_subnets(const std::string& bridge, const std::vector<IpNet>& addresses) {
+  if (addresses.empty()) return {};
+  // The check of the bridge reports these failures, and restores its state and addresses.
+  auto nl = linux_net::Netlink::open();
+  if (!nl) return {};
+  const auto link = linux_net::find_link(*nl, bridge);
+  if (!link || !link->running) return {};
+  const auto present = linux_net::link_addrs(*nl, link->index);
+  if (!present) return {};
+  Conditions out;
+  for (const IpNet& own : addresses) {
+    const auto sample = sample_source(own.family(), {own});
+    if (!sample || std::ranges::count(*present, own) == 0) continue;
+    const std::string why = diversion_of(*nl, *link, own.subnet(), *sample);
+    if (why.empty()) continue;
+    const std::string subnet = own.subnet().text();
+    out.push_back(Condition::problem(
+        "range-overlap"_code,
+        join({"this host does not route", subnet, "to the bridge,",
+              "so containers cannot reach the host, its DNS server or the internet:", why},
+             " "),
+        subnet));
   }
   return out;
 }

@@ -6,6 +6,7 @@
 #include <string>
 #include <vector>
 
+#include "base/condition.h"
 #include "router/daemon/docker/docker_objects.h"
 #include "router/daemon/routes/route_plan.h"
 
@@ -15,6 +16,10 @@ namespace weft::daemon {
 std::map<IpNet, std::string> find_route_obstacles(const std::vector<routes::Decision>& decisions,
                                                   const RoutePlan& plan,
                                                   const RouteSurroundings& around);
+
+// The problems of those of the bridge's subnets that this host does not route to the bridge.
+// Overlapping routes of the main table are left to HostNetwork::range_overlaps().
+Conditions find_diverted_subnets(const std::string& bridge, const std::vector<IpNet>& addresses);
 
 // The names of containers that have got their default route from another of Docker's networks.
 std::vector<std::string> find_bypassing_containers(

@@ -76,7 +76,7 @@ std::vector<LogLine> Reconciler::on_finding(TimePoint now, Id id, Finding findin
       out.push_back(line(state.part.name + ": " + wrong));
   }
   state.wrong = std::move(finding.wrong);
-  state.advice = std::move(finding.advice);
+  state.conditions = std::move(finding.conditions);
   state.seen = true;
   state.due = now + (state.wrong.empty() ? state.part.interval
                                          : std::min(state.part.interval, kRetryAfter));
@@ -98,7 +98,7 @@ Conditions Reconciler::problems(TimePoint now) const {
     for (const std::string& wrong : state.wrong)
       out.push_back(Condition::problem("host-setup-wrong"_code, state.part.name + ": " + wrong,
                                        state.part.name));
-    append(out, state.advice);
+    append(out, state.conditions);
     const auto recent = static_cast<std::size_t>(
         std::count_if(state.repairs.begin(), state.repairs.end(),
                       [&](TimePoint at) { return now < at + kFightWithin; }));

@@ -21,7 +21,7 @@ struct Finding {
   std::vector<std::string> wrong;     // could not be restored, and why
   // What was found may be somebody's half-done work: look again in a moment.
   bool unsure = false;
-  Conditions advice{};  // holds until the next check
+  Conditions conditions{};  // with codes of their own; they hold until the next check
 };
 
 struct Part {
@@ -43,7 +43,8 @@ class Reconciler {
   std::vector<LogLine> on_finding(TimePoint now, Id id, Finding finding);
   std::optional<TimePoint> next_deadline() const;
 
-  // Parts that could not be restored, or that somebody changes again and again; and their advice.
+  // Parts that could not be restored, or that somebody changes again and again, and those
+  // of the findings.
   Conditions problems(TimePoint now) const;
   // True if every part has been checked.
   bool settled() const;
@@ -57,7 +58,7 @@ class Reconciler {
     bool heard = false;    // during the look
     bool seen = false;
     std::vector<std::string> wrong;
-    Conditions advice;
+    Conditions conditions;
     std::string last_put_back;
     std::deque<TimePoint> repairs;  // of the last minute
   };

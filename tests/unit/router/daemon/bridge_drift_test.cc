@@ -3,8 +3,6 @@
 
 #include <doctest/doctest.h>
 
-#include "router/host/linux/tap.h"
-
 using namespace weft;
 using namespace weft::daemon;
 using linux_net::Link;
@@ -28,14 +26,12 @@ struct Host {
        .peer = {2},
        .peer_is_elsewhere = true}};
   std::vector<linux_net::IfAddr> addresses{{.link = {4}, .address = kGateway}};
+  linux_net::CapturePort capture = linux_net::CapturePort::tap;
 
   BridgeDrift drift() const {
-    return compare_bridge({.name = "weave",
-                           .mac = kMac,
-                           .mtu = 1410,
-                           .overlay_port = linux_net::kTapEnd,
-                           .addresses = {kGateway}},
-                          links, addresses);
+    return compare_bridge(
+        {.name = "weave", .mac = kMac, .mtu = 1410, .capture = capture, .addresses = {kGateway}},
+        links, addresses);
   }
 };
 
@@ -69,12 +65,30 @@ TEST_CASE("bridge drift: settings of the bridge and its port to the overlay") {
   SUBCASE("port down") {
     host.links[2].up = false, expected = "vethwe-tap's up state";
   }
+  SUBCASE("port's MTU") {
+    host.links[2].mtu = 1409, expected = "vethwe-tap's MTU";
+  }
   SUBCASE("port unplugged") {
     host.links[2].master = {}, expected = "vethwe-tap as a port";
   }
   const BridgeDrift drift = host.drift();
   CHECK(drift.plumbing);
   CHECK(drift.texts == std::vector{expected});
+}
+
+TEST_CASE("bridge drift: the devices behind the kernel path's port") {
+  Host host;
+  host.capture = linux_net::CapturePort::kernel;
+  host.links[2].name = "vethwe-bridge";
+  host.links[2].mtu = 65521;
+  host.links.push_back({.index = {8}, .name = "vethwe-user", .mtu = 1410, .up = true});
+  host.links.push_back({.index = {9}, .name = "vethwe-relay", .mtu = 1410, .up = true});
+  CHECK(host.drift().texts.empty());
+  host.links[4].up = false;
+  host.links[5].mtu = 1000;
+  CHECK(host.drift().plumbing);
+  CHECK(host.drift().texts ==
+        std::vector<std::string>{"vethwe-user's up state", "vethwe-relay's MTU"});
 }
 
 TEST_CASE("bridge drift: addresses and containers' ends that were taken are named one by one") {

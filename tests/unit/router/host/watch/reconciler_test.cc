@@ -103,11 +103,11 @@ TEST_CASE("upkeep: long look: a program that waits for a lock is told of") {
   CHECK(bench.upkeep.problems(bench.now + 31s).empty());
 }
 
-TEST_CASE("upkeep: advice: it holds until the next check") {
+TEST_CASE("upkeep: conditions: they hold until the next check") {
   Bench bench;
   const Conditions advice{Condition::advice("container-macs-unread"_code, "no netlink")};
   CHECK(bench.looks(0s));
-  bench.finds({.advice = advice});
+  bench.finds({.conditions = advice});
   CHECK(bench.upkeep.problems(bench.now) == advice);
   CHECK(bench.looks(10s));
   bench.finds();
