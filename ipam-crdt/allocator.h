@@ -172,6 +172,7 @@ class Allocator {
     PeerName asked;
     std::optional<TimePoint> tried;
     std::string waits_for;
+    bool denied = false;  // and held here, so it is repeated until the owner has it free
   };
   // One space request in flight, for all requests that wait for an address in the same subnet.
   struct Ask {
@@ -272,6 +273,7 @@ class Allocator {
   void drop_unused_asks();
   void donate(PeerName to, IpRange range);
   void on_denied(PeerName source, IpRange range);
+  bool keep_as_stray(PendingClaim& claim);
   PeerName heir() const;
   std::vector<PeerName> find_peers(std::string_view peer) const;
   effect::Refused ask_which(std::string_view nickname, const std::vector<PeerName>& peers) const;
@@ -333,6 +335,7 @@ class Allocator {
     TimePoint heard;
     Nicknames nicknames;  // of the holder and both seeds, as far as they were known
   };
+  std::optional<RefusedRing> refused_ring_;
   std::map<PeerName, OtherSeeds> seed_conflicts_;  // by the peer that reported them
 
   std::vector<RequestId> primes_;

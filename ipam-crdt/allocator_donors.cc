@@ -197,15 +197,32 @@ void Allocator::on_denied(PeerName source, IpRange range) {
   std::vector<PendingClaim> waiting;
   for (PendingClaim& claim : claims_) {
     Ipv4Addr addr = claim.wanted.address.addr();
-    if (range.contains(addr) && ring_.owner(addr) == source) {
+    if (range.contains(addr) && ring_.owner(addr) == source && !claim.denied) {
       refuse(claim, "address " + claim.wanted.address.text() + " is owned by other peer " +
                         display(source));
-    } else {
-      waiting.push_back(std::move(claim));
+      if (!keep_as_stray(claim)) continue;
     }
+    waiting.push_back(std::move(claim));
   }
   claims_ = std::move(waiting);
   retry_pending();
+}
+
+// Returns whether the address is in use here although its claim was denied. The owner must then not
+// give it to yet another container, so the claim goes on, once for each address.
+bool Allocator::keep_as_stray(PendingClaim& claim) {
+  const Ipv4Addr addr = claim.wanted.address.addr();
+  if (owned_.holder(addr) == nullptr && claim.wanted.in_use) {
+    record(claim.wanted.owner, claim.wanted.address);
+  }
+  const std::string* holder = owned_.holder(addr);
+  const auto is_kept = [addr](const PendingClaim& other) {
+    return other.denied && other.wanted.address.addr() == addr;
+  };
+  if (holder == nullptr || std::ranges::any_of(claims_, is_kept)) return false;
+  claim.wanted.owner = *holder;
+  claim.answered = claim.denied = true;
+  return true;
 }
 
 // A peer that hears of it; one that owns a part already, if possible.

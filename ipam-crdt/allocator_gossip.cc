@@ -83,6 +83,7 @@ Refusal Allocator::update_ring(const RingData& theirs) {
       broadcast();
     }
     if (merged.other_seeds) note_seeds(theirs);
+    if (ring_.empty()) refused_ring_ = {.why = merged.why, .heard = now_};
     log(LogLevel::warning, "ring refused: " + merged.why, theirs.holder);
     return std::move(merged.why);
   }

@@ -40,6 +40,7 @@ AllocatorStatus Allocator::status() const {
         {.ident = p.wanted.owner, .what = p.wanted.subnet.text(), .reason = p.waits_for});
   }
   for (const PendingClaim& p : claims_) {
+    if (p.denied) continue;  // it is among the strays
     out.pending_claims.push_back(
         {.ident = p.wanted.owner, .what = p.wanted.address.text(), .reason = p.waits_for});
   }
@@ -50,6 +51,7 @@ AllocatorStatus Allocator::status() const {
                                   .ours = ring_.seeds(),
                                   .heard = other.heard});
   }
+  if (ring_.empty()) out.refused_ring = refused_ring_;
   out.shortages = shortages();
   out.reserved = owned_.addresses(kReservedOwner);
   out.pending_prime = !primes_.empty();

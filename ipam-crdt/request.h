@@ -31,6 +31,9 @@ struct Claim {
   // Reply Done at once if there is no peer to ask for it; the claim then continues without its
   // client.
   bool no_error_on_unknown = false;
+  // An interface of this host has the address already. If another peer refuses it, it is recorded
+  // all the same, so that the status shows the duplicate.
+  bool in_use = false;
 };
 // Releases one address of the owner, or all, and cancels its pending requests. Replies: Done,
 // Refused.

@@ -125,7 +125,8 @@ class Merge {
     if (!mine_is_used()) return yield();
     return refuse({.code = Errc::conflict, .what = "received update for range I own"},
                   "we hold " + what_of(mine) + " with addresses in use, but " +
-                      theirs_.holder.text() + " says it is " + what_of(theirs));
+                      theirs_.holder.text() + " says it is " + what_of(theirs) +
+                      ", as after weave rmpeer; restart weaver here to claim them back");
   }
 
   bool keep() {

@@ -56,6 +56,12 @@ struct SeedConflictStatus {
   TimePoint heard;  // last
 };
 
+// The last ring that was refused while this peer had none, as when --ipalloc-range differs.
+struct RefusedRing {
+  std::string why;
+  TimePoint heard;
+};
+
 // A subnet in which the last request found no free address, and in which none has come free since.
 struct ShortageStatus {
   Cidr subnet;
@@ -85,6 +91,7 @@ struct AllocatorStatus {
   std::vector<PendingStatus> pending_allocates;
   std::vector<PendingStatus> pending_claims;
   std::vector<StrayStatus> strays;
+  std::optional<RefusedRing> refused_ring;
   std::vector<Cidr> reserved;  // on this host
   std::vector<SeedConflictStatus> seed_conflicts;
   std::vector<ShortageStatus> shortages;

@@ -264,15 +264,17 @@ void Daemon::claim_bridge_addresses() {
   if (!options_.ipam) return;
   const auto claim = [this](std::string_view owner, Cidr address) {
     if (!options_.ipam->range.contains(address.addr())) return;
-    (void)ask(
-        ipam::Claim{.owner = std::string(owner), .address = address, .no_error_on_unknown = true},
-        [address](const ipam::Outcome& outcome) {
-          const auto* refused = std::get_if<ipam::effect::Refused>(&outcome);
-          if (refused == nullptr) return;
-          log(LogLevel::warning, "ipam",
-              "the bridge's address " + address.text() + " cannot be claimed: " + refused->reason +
-                  "; run 'weave hide' and 'weave expose' to get another");
-        });
+    (void)ask(ipam::Claim{.owner = std::string(owner),
+                          .address = address,
+                          .no_error_on_unknown = true,
+                          .in_use = owner == kExposeIdent},
+              [address](const ipam::Outcome& outcome) {
+                const auto* refused = std::get_if<ipam::effect::Refused>(&outcome);
+                if (refused == nullptr) return;
+                log(LogLevel::warning, "ipam",
+                    "the bridge's address " + address.text() + " cannot be claimed: " +
+                        refused->reason + "; run 'weave hide' and 'weave expose' to get another");
+              });
   };
   for (const Exposed& e : network_.exposed())
     claim(kExposeIdent, e.address);

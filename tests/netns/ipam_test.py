@@ -110,6 +110,36 @@ def lost_state(damage):
             claimed_go(mine, pod_address("q1"))
 
 
+def problems(host):
+    return weave(host, "status", "--check").stderr
+
+
+def given_twice():
+    """A host is removed while its pod runs, and returns without its state."""
+    with running("--hosts", "2", "--", "--ipalloc-range", APART):
+        address = pod_address("p1")
+        lab("kill", "h1")
+        for file in files_of("h1"):
+            os.remove(file)
+        wait_for("twice: h1 is removed", 30, lambda: weave("h2", "rmpeer", "h1").returncode == 0)
+        code, said = state().host("h2").http("PUT", f"/ip/second/{address}/12")
+        check("twice: h2 gives the address to another container", code == 204, said)
+        lab("start", "h1")
+        wait_for("twice: h1 reports the duplicate", 20,
+                 lambda: f"a container holds {address}/12" in problems("h1"))
+        state().host("h2").http("DELETE", "/ip/second")
+        wait_for("twice: h1 gets the address once it is free", 15, lambda: not problems("h1"))
+        check("twice: and holds it", holds("h1", address))
+
+
+def other_range():
+    with running("--hosts", "2", "--", "--ipalloc-range", APART):
+        lab("stop", "h1")
+        lab("start", "h1", "--", "--ipalloc-range", "10.64.0.0/16")
+        wait_for("another range: that is a problem before any container needs an address", 40,
+                 lambda: "the same --ipalloc-range" in problems("h1"))
+
+
 def away():
     with running("--hosts", "3"):
         wait_for("away: the others store its nickname", 15,
@@ -224,4 +254,5 @@ def full_subnet():
         wait_for("a full subnet: a release on another host ends that", 75, lambda: is_green("h2"))
 
 
-main(leaks, in_the_way, away, lost, damaged, moved_in, full_range, full_subnet)
+main(leaks, in_the_way, away, lost, damaged, given_twice, other_range, moved_in, full_range,
+     full_subnet)

@@ -146,15 +146,16 @@ void IpamInspector::claim(const IpamFinding& finding, std::function<void(bool)> 
       finding.text + ": claiming it" +
           (given == given_.end() ? ""
                                  : " for " + printable(owner) + ", to which Weave assigned it"));
-  (void)control_.ask(ipam::Claim{.owner = owner, .address = *address, .no_error_on_unknown = true},
-                     [text = finding.text, ended = std::move(ended)](const ipam::Outcome& outcome) {
-                       if (const auto* refused = std::get_if<ipam::effect::Refused>(&outcome)) {
-                         log(LogLevel::warning, "ipam",
-                             text + ", and it cannot be claimed: " + refused->reason +
-                                 "; restart that container to get another address");
-                       }
-                       ended(std::holds_alternative<ipam::effect::Done>(outcome));
-                     });
+  (void)control_.ask(
+      ipam::Claim{.owner = owner, .address = *address, .no_error_on_unknown = true, .in_use = true},
+      [text = finding.text, ended = std::move(ended)](const ipam::Outcome& outcome) {
+        if (const auto* refused = std::get_if<ipam::effect::Refused>(&outcome)) {
+          log(LogLevel::warning, "ipam",
+              text + ", and it cannot be claimed: " + refused->reason +
+                  "; restart that container to get another address");
+        }
+        ended(std::holds_alternative<ipam::effect::Done>(outcome));
+      });
 }
 
 void IpamInspector::store_again(const RepairPtr& repair, std::size_t at) {

@@ -1,9 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "router/daemon/status/degraded.h"
 
+#include "base/ident.h"
+#include "base/text.h"
 #include "router/daemon/status/format.h"
 #include "router/daemon/status/ipam_format.h"
 #include "router/daemon/status/link_format.h"
+#include "router/daemon/status/living_claims.h"
 #include "router/daemon/status/mesh_conditions.h"
 #include "router/daemon/status/routes_format.h"
 #include "router/daemon/status/rules_format.h"
@@ -15,13 +18,18 @@ namespace {
 void add_strays(const ipam::AllocatorStatus& ipam, Conditions& out) {
   Conditions found;
   for (const ipam::StrayStatus& stray : ipam.strays) {
-    found.push_back(Condition::problem("address-not-owned"_code,
-                                       printable(stray.ident) + " holds " + stray.address.text() +
-                                           ", which " +
-                                           (stray.owner ? stray.owner->text() : "nobody") +
-                                           " owns and may give to another container; restart " +
-                                           printable(stray.ident) + " to get a new address",
-                                       stray.address.addr().text()));
+    const bool unnamed = filed_under_itself(stray.ident, stray.address);
+    const std::string holder = unnamed ? "a container" : printable(stray.ident);
+    const std::string cure = stray.ident == kExposeIdent ? "run weave hide and weave expose"
+                             : unnamed                   ? "find it with weave ps, and restart it"
+                                                         : "restart " + holder;
+    found.push_back(Condition::problem(
+        "address-not-owned"_code,
+        join({holder, " holds ", stray.address.text(), ", which ",
+              stray.owner ? stray.owner->text() : "nobody",
+              " owns and may give to another container; ", cure, " to get a new address"},
+             ""),
+        stray.address.addr().text()));
   }
   append_some(out, std::move(found), "addresses are in use here but owned by other peers");
 }
@@ -89,6 +97,12 @@ void add_ipam(const Snapshot& snapshot, Conditions& out) {
                                        conflict.holder.text()));
   }
   append_some(out, std::move(rings), "peers have conflicting address rings");
+  // Neighbors repeat their ring more often.
+  constexpr std::chrono::minutes kRefusalLasts{2};
+  if (ipam.refused_ring && snapshot.now < ipam.refused_ring->heard + kRefusalLasts) {
+    out.push_back(Condition::problem(
+        "ring-conflict"_code, "no address can be allocated, because " + ipam.refused_ring->why));
+  }
   add_strays(ipam, out);
   append_some(out, waiting_requests(ipam.pending_allocates, " waits for an address in "),
               "requests wait for an address");

@@ -211,6 +211,31 @@ TEST_CASE("allocator: a tie: an address in use is kept, its version raised, and 
   CHECK(rival->entries().at(0).peer == kSelf);
 }
 
+TEST_CASE("allocator: an address in use that its owner denies is a stray, and is asked for again") {
+  Solo solo({.init = "seed=7a:0:0:0:0:2"});
+  solo.reachable = {kOther};
+  for (const bool in_use : {false, true}) {
+    solo.ask(Claim{.owner = "_", .address = *Cidr::parse("10.32.0.9/24"), .in_use = in_use});
+    solo.deny(single("10.32.0.9"));
+    CHECK(solo.answer().starts_with("refused"));
+    CHECK(solo->status().strays.size() == (in_use ? 1 : 0));
+  }
+  CHECK(solo->status().pending_claims.empty());
+  solo.ask(Claim{.owner = "_", .address = *Cidr::parse("10.32.0.9/24"), .in_use = true});
+  solo.deny(single("10.32.0.9"));
+  solo.pass(std::chrono::minutes(1));
+  CHECK(solo->load().claims == 1);
+  SUBCASE("the owner hands it over at last") {
+    CHECK(solo.hear(given(solo.ring(), kOther, single("10.32.0.9"), kSelf)).empty());
+    CHECK(solo->status().active == 1);
+  }
+  SUBCASE("its container ends") {
+    CHECK(solo.release("10.32.0.9", "10.32.0.9").empty());
+  }
+  CHECK(solo->status().strays.empty());
+  CHECK(solo->load().claims == 0);
+}
+
 TEST_CASE("allocator: two seeds: both lists are named, and it goes on serving") {
   Solo self({.init = kAlone});
   self.allocate("a");
