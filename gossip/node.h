@@ -366,6 +366,7 @@ class Node {
     TimePoint at;
     std::string text;
     PeerName name;
+    std::vector<std::pair<IpAddr, std::string>> hosts{};  // by address and nickname, if known
   };
 
   NodeConfig config_;

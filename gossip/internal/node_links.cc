@@ -339,7 +339,9 @@ std::optional<LinkEnding> Node::refuse(PeerLink& link, const Introduction& their
   auto refusal =
       check_encounter({.ours = ours, .theirs = theirs, .local = link.local, .remote = link.remote});
   if (refusal) {
-    if (refusal->collision) collision_ = {now_, refusal->reason, config_.name};
+    if (refusal->collision) {
+      collision_ = {now_, refusal->reason, config_.name, {{link.remote.ip, theirs.nickname}}};
+    }
     return LinkEnding{.reason = refusal->reason, .ourselves = refusal->ourselves};
   }
   if (config_.host_key && link.stream->peer() == config_.host_key->public_key()) {
@@ -389,7 +391,11 @@ void Node::refuse_double(PeerLink& link, PeerLink& other) {
   auto reason = "peer names collision: " + link.theirs->name.text() + " is used by both " +
                 who(other) + " and " + who(link) + "; " + kCollisionCure +
                 " (or wait, if the host has moved)";
-  collision_ = {now_, reason, link.theirs->name};
+  collision_ = {
+      now_,
+      reason,
+      link.theirs->name,
+      {{link.remote.ip, link.theirs->nickname}, {other.remote.ip, other.theirs->nickname}}};
   // If the old process is gone, its host answers this with a reset.
   outbox_.send(other, Tag::heartbeat, {});
   close_link(link.id, LinkEnding{.reason = reason});
@@ -426,7 +432,12 @@ void Node::add_to_table(PeerLink& link) {
     connector_.on_came(link.remote.with_port(config_.port));
   }
   failed_inbound_.forget(link.remote.ip, theirs.name);
-  if (collision_ && collision_->name == theirs.name) collision_.reset();  // the other one left
+  // The other host has left, or one of the two has a new name.
+  if (collision_ &&
+      (collision_->name == theirs.name ||
+       std::ranges::count(collision_->hosts, std::pair(link.remote.ip, theirs.nickname)) != 0)) {
+    collision_.reset();
+  }
   connector_due_ = true;
   trust_.on_neighbour(now_, as_trusted(link));
   carry_out_trust();

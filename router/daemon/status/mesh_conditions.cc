@@ -126,6 +126,15 @@ bool is_target(const gossip::MeshStatus& mesh, const gossip::LinkStatus& refused
   });
 }
 
+// The peer that answers at the target has dialed us. The target is still dialed if it is
+// remembered as the address of another peer, as after a reinstallation.
+bool is_connected_inbound(const gossip::MeshStatus& mesh, const gossip::LinkStatus& target) {
+  return target.answered && std::ranges::any_of(mesh.links, [&](const gossip::LinkStatus& link) {
+           return link.link && !link.outbound && link.peer == target.peer &&
+                  link.address.ip == target.address.ip;
+         });
+}
+
 // Nothing answers at the target, and it is the address of a host that is known to be absent.
 bool leads_to_absent_host(const Snapshot& snapshot, const gossip::LinkStatus& link) {
   if (link.greeted) return false;
@@ -171,6 +180,7 @@ bool add_links(const Snapshot& snapshot, Conditions& out) {
                                            subject));
       pending.back().secondhand = is_listed_unreachable(snapshot, link.peer);
     } else if (!link.target.empty() && !link.retry_never) {
+      if (is_connected_inbound(mesh, link)) continue;
       const bool absent = leads_to_absent_host(snapshot, link);
       if (absent && snapshot.uptime < kStartGrace) {
         waits = true;

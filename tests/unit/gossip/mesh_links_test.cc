@@ -87,8 +87,7 @@ TEST_CASE("links: name collision: both hosts are named on both sides; a new name
   mesh.kill(1);
   mesh.start(1, {.name = name_of(9)});
   CHECK(mesh.run_until([&] { return mesh.linked(2, 1); }, 6min));
-  CHECK(mesh.run_until([&] { return !mesh.node(2).status(mesh.now()).name_collision.has_value(); },
-                       11min));
+  CHECK_FALSE(mesh.node(2).status(mesh.now()).name_collision.has_value());
 }
 
 TEST_CASE("links: name collision: a third host names both, and keeps the one it had") {
@@ -111,6 +110,22 @@ TEST_CASE("links: name collision: a third host names both, and keeps the one it 
   // The first one leaves: the second is let in, and all is well.
   mesh.kill(2);
   CHECK(mesh.run_until([&] { return mesh.linked(3, 1); }, 1min));
+  CHECK_FALSE(mesh.node(1).status(mesh.now()).name_collision.has_value());
+}
+
+TEST_CASE("links: name collision: a third host sees it end when the copy has a new name") {
+  Mesh mesh;
+  mesh.start(1);
+  mesh.start(2, {.discovery = false}, {"10.99.0.1"});
+  mesh.run_for(1s);
+  mesh.start(3, {.discovery = false, .name = name_of(2)}, {"10.99.0.1"});
+  mesh.run_for(30s);
+  mesh.start(4, {.discovery = false}, {"10.99.0.1"});
+  REQUIRE(mesh.run_until([&] { return mesh.linked(4, 1); }, 1s));
+  CHECK(mesh.node(1).status(mesh.now()).name_collision.has_value());
+  mesh.kill(3);
+  mesh.start(3, {.discovery = false}, {"10.99.0.1"});
+  REQUIRE(mesh.run_until([&] { return mesh.linked(3, 1) && mesh.linked(1, 3); }, 10s));
   CHECK_FALSE(mesh.node(1).status(mesh.now()).name_collision.has_value());
 }
 

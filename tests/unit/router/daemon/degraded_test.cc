@@ -293,6 +293,25 @@ TEST_CASE("degraded: a name collision is told in its own words, of whichever hos
   CHECK(degraded(control.seen) == std::vector<std::string>{*mesh.name_collision});
 }
 
+TEST_CASE("degraded: a target whose host has dialed us is connected") {
+  fake::FakeControl control;
+  auto& links = control.seen.mesh.links;
+  links = {{.address = *Endpoint::parse("10.0.0.2:40000"),
+            .state = gossip::LinkState::established,
+            .peer = PeerName::from_u48(2)},
+           {.outbound = true,
+            .address = *Endpoint::parse("10.0.0.2:6783"),
+            .state = gossip::LinkState::failed,
+            .peer = PeerName::from_u48(2),
+            .error = "Multiple connections"}};
+  links[0].link = gossip::LinkId{1};
+  links[1].target = "10.0.0.2";
+  links[1].answered = true;
+  CHECK(degraded(control.seen).empty());
+  links[1].peer = PeerName::from_u48(3);  // another host behind the same router
+  CHECK(degraded(control.seen).size() == 1);
+}
+
 TEST_CASE("degraded: a refused password: what this host can tell of it, in one sentence a host") {
   fake::FakeControl control;
   auto& links = control.seen.mesh.links;
