@@ -57,6 +57,8 @@ class Admin:
             machine.configure("rekey-interval = 30")
         if host.sleeve:
             machine.configure('overlays = "sleeve,tcp"')
+        if world.trusted:
+            machine.configure(f'trusted-subnets = "{network.PUBLIC_SUBNET}"')
         if world.conn_limit:
             machine.configure(f"conn-limit = {world.conn_limit}")
         return machine

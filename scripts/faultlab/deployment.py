@@ -58,6 +58,7 @@ LAYOUT = {
     "software": "HOST SOFTWARE",
     "release": "HOST",
     "sleeve": "HOST",
+    "trusted": "",
     "conn-limit": "LIMIT",
 }
 ADMIN = {
@@ -93,6 +94,8 @@ INSTANT = {
     "vpn": "HOST",
     "flushed-rules": "HOST",
     "deleted-ip-rules": "HOST",
+    "downed-devices": "HOST",
+    "source-address": "HOST",
     "stalled-proxy": "HOST",
     "docker-restart": "HOST",
     "docker-prune": "HOST",
@@ -261,4 +264,5 @@ OPTIONS = frozenset({
     *SYNTAX, *SOFTWARE, "nat", "symmetric-nat", "no-udp-site", "proxy", "attach", "subnet",
     "second-hub", "drops-icmp", "password-file", "ipv6", "no-masquerade", "enforce", "audit",
     "route-back", "second-admin", "two-gateways", "nested", "token", "bound-name",
-} - {"site", "software", "sleeve", "move", "container", "wait", "join", "init"})
+} - {"site", "software", "sleeve", "trusted", "source-address", "container", "wait", "join",
+     "init"})

@@ -102,6 +102,13 @@ def _change_host_network(mesh: Mesh, one: Line, world: World, host: Host) -> Non
         software.load_firewall(host, ns)
     elif kind == "deleted-ip-rules":
         software.delete_ip_rules(ns)
+    elif kind == "downed-devices":
+        for device in ("vethwe-tap", "vethwe-user", "vethwe-relay"):  # a host has some of them
+            netns.sh("ip", "-n", ns, "link", "set", device, "down", "mtu", "1000", check=False)
+    elif kind == "source-address":
+        before = software.state_of(ns)
+        mesh.network.change_source_address(host, ns)
+        mesh.before_weft[host.name] |= software.state_of(ns) - before
     elif kind == "stalled-proxy":
         mesh.network.stall_proxy(host)
 

@@ -27,6 +27,7 @@ STEPS = {
     "vpn": 3, "upgrade": 8, "join": 8, "password": 2, "revoke": 2, "reinstall": 3, "container": 1,
     "remove": 1, "reuse": 4, "rules": 7, "unrules": 1, "route": 4, "unroute": 1, "exit": 1,
     "unexit": 1, "pause": 4, "visitor": 4, "replace": 5, "tag": 3, "untag": 5, "duplicate": 12,
+    "move": 8, "downed-devices": 2,
 }
 
 
@@ -214,7 +215,7 @@ class _Generator:
             "container": lambda: self._container(host),
             "remove": lambda: f"remove {slot}",
             "reuse": lambda: f"reuse {slot} {dice.choice((*NAMES, 'guest', 'guest'))}",
-            "duplicate": lambda: f"duplicate {slot} {host}",
+            **dict.fromkeys(("duplicate", "move"), lambda: f"{kind} {slot} {host}"),
             "join": lambda: f"join {[*world.hosts][-1]} h1 {self._flag(0.5, 'token')}",
             "unplug": lambda: f"unplug {host} {dice.randint(1, 2)}",
             "udp-one-way": lambda: f"{kind} {host} {dice.choice(members)}",

@@ -211,7 +211,7 @@ class Inspector:
 
     def check_wire(self) -> None:
         packets = self._mesh.network.wiretap()
-        if packets["plain"]:
+        if packets["plain"] and not self._timeline.world.trusted:
             self._judge.violate("plaintext", "the wire", f"{packets['plain']} packets had it")
         if not packets["seen"] and len(self._timeline.world.members()) > 1:
             self._judge.violate("plaintext", "the wire", "no packet was seen, so none was checked")

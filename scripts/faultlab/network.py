@@ -11,6 +11,7 @@ from .deployment import Line
 from .world import Host, World
 
 GATEWAY = underlay.address(254)
+PUBLIC_SUBNET = f"{underlay.address(0)}/24"
 SERVER = "203.0.113.9"
 DNS_SERVER = "203.0.113.53"
 PROXY_PORT = 3128
@@ -110,6 +111,12 @@ class Network:
                  f"addr add {uplink_address(world, host)}/24 dev eth0",
                  *(["link set eth0 down"] if world.has(host.name, "lost-uplink") else
                    ["link set eth0 up", f"route replace default via {gateway}"]))
+
+    def change_source_address(self, host: Host, ns: str) -> None:
+        """The route to the other public hosts gets a secondary address as its source."""
+        address = underlay.address(150 + host.number)
+        netns.ip(ns, f"addr replace {address}/24 dev eth0",
+                 f"route replace {PUBLIC_SUBNET} dev eth0 src {address}")
 
     def filter(self, world: World) -> None:
         """Drops what the world's faults drop, on the switch and on the routers' bridges."""

@@ -139,6 +139,10 @@ def _sleeve(world: World, one: Line) -> None:
     world.hosts[one.words[0]].sleeve = True
 
 
+def _trusted(world: World, _: Line) -> None:
+    world.trusted = True
+
+
 def _conn_limit(world: World, one: Line) -> None:
     _need(not world.conn_limit, "there is one already")
     _need(not any(host.released for host in world.hosts.values()), RELEASE_AT_A_LIMIT)
@@ -291,6 +295,7 @@ def _rules(world: World, one: Line) -> None:
         _need(all(old.content.mode != "none" for old in admin.rules), "there are no rules")
         rules = Rules()
     else:
+        _need(one.words[0] == "audit" or not world.trusted, "the kernel path checks no addresses")
         named = sorted({part[:2] for part in str(one).split("@")[1:]
                         if not part.startswith(deployment.TAG)})
         _need(all(name in world.hosts for name in named), "a rule names an unknown host")
@@ -331,6 +336,7 @@ def _move(world: World, one: Line) -> None:
     old = world.containers[slot]
     _need(old.runtime == "cni", "only a CNI container can be given its addresses")
     _need(old.host != host, "it is on that host already")
+    _need(not any(one.released for one in world.hosts.values()), "the release does not follow it")
     world.containers[slot] = Container(old.name, host, old.runtime, old.subnet)
     world.names[old.name].add(host)
 
@@ -358,6 +364,11 @@ def _instant(world: World, one: Line) -> None:
             _need("tproxy" not in host.software, "wg-quick itself would break its proxy")
             _need(not world.has(host.name, *OF_AN_UPLINK), "its uplink has a fault")
             host.software.add("vpn")
+        elif one.kind == "downed-devices":
+            _need(not host.released, "the release does not restore them all")
+        elif one.kind == "source-address":
+            _need(host.kind == "public", "it must be public")
+            _need(not world.has(host.name, *OF_AN_UPLINK), "its uplink has a fault")
         elif one.kind == "stalled-proxy":
             _need(host.kind == "proxy", "it has no proxy")
             _need(not host.released, "a host of the release waits a minute for a stalled tunnel")
@@ -402,5 +413,5 @@ _HANDLERS: dict[str, Callable[[World, Line], None]] = {
     "sleeve": _sleeve, "conn-limit": _conn_limit, "crowd": _crowd, "duplicate": _duplicate,
     "visitor": _visitor, "replace": _replace, "tag": _tag, "untag": _tag,
     "container": _container, "remove": _remove, "reuse": _remove, "repair": _repair,
-    "move": _move,
+    "move": _move, "trusted": _trusted,
 }

@@ -101,6 +101,7 @@ class World:
     ipv6: bool = False
     password_file: bool = False
     conn_limit: int = 0
+    trusted: bool = False
     crowd_size: int = 0
     # No fault separates the hosts of the crowd, so one host stands for them all.
     crowd: Host = dataclasses.field(default_factory=lambda: Host(CROWD, 0, "public"))

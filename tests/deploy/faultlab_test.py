@@ -57,7 +57,7 @@ class Generator(unittest.TestCase):
         self.assertGreater(sum(map(bool, counts.values())), 0.9 * len(counts))
 
     def test_lines_that_no_seed_has_are_not_counted(self):
-        lines = deployment.parse("sleeve h2\nmove c1 h2\nblack-hole h2")
+        lines = deployment.parse("sleeve h2\ntrusted\nsource-address h2\nblack-hole h2")
         self.assertFalse(any(report.pair_counts([lines]).values()))
 
     def test_every_option_can_be_switched_off(self):
