@@ -382,6 +382,8 @@ def _fault(world: World, one: Line) -> None:
     for group in (OF_THE_MACHINE, OF_AN_UPLINK):
         _need(one.kind not in group or not any(world.has(host, *group) for host in one.hosts),
               "the host has such a fault already")
+    _need(not world.trusted or one.kind not in ("kill", "pause"),
+          "the model does not know that the kernel path outlasts weaver")
     # Two hosts that both have a new address cannot find each other.
     if one.kind in ("new-address", "partition"):
         _need(not any(fault.kind == one.kind for fault in world.faults), "there is one already")

@@ -133,11 +133,12 @@ def given_twice():
 
 
 def other_range():
-    with running("--hosts", "2", "--", "--ipalloc-range", APART):
+    with running("--hosts", "2", "--no-pods", "--", "--ipalloc-range", APART):
+        check("another range: there is a ring", state().host("h2").http("POST", "/ip/a")[0] == 200)
         lab("stop", "h1")
         lab("start", "h1", "--", "--ipalloc-range", "10.64.0.0/16")
         wait_for("another range: that is a problem before any container needs an address", 40,
-                 lambda: "the same --ipalloc-range" in problems("h1"))
+                 lambda: re.search("no address can be .* same --ipalloc-range", problems("h1")))
 
 
 def away():
