@@ -129,7 +129,8 @@ bool is_target(const gossip::MeshStatus& mesh, const gossip::LinkStatus& refused
 // The peer that answers at the target has dialed us. The target is still dialed if it is
 // remembered as the address of another peer, as after a reinstallation.
 bool is_connected_inbound(const gossip::MeshStatus& mesh, const gossip::LinkStatus& target) {
-  return target.answered && std::ranges::any_of(mesh.links, [&](const gossip::LinkStatus& link) {
+  return target.outbound && !target.link && target.answered &&
+         std::ranges::any_of(mesh.links, [&](const gossip::LinkStatus& link) {
            return link.link && !link.outbound && link.peer == target.peer &&
                   link.address.ip == target.address.ip;
          });
@@ -163,7 +164,8 @@ bool add_links(const Snapshot& snapshot, Conditions& out) {
   Conditions targets, pending, refused;
   bool waits = false;
   for (const gossip::LinkStatus& link : mesh.links) {
-    if (link.state == LinkState::established || link.at_limit || is_new_shortcut(snapshot, link)) {
+    if (link.state == LinkState::established || link.at_limit || is_new_shortcut(snapshot, link) ||
+        is_connected_inbound(mesh, link)) {
       continue;
     }
     const LinkText words = describe(snapshot, link);
@@ -180,7 +182,6 @@ bool add_links(const Snapshot& snapshot, Conditions& out) {
                                            subject));
       pending.back().secondhand = is_listed_unreachable(snapshot, link.peer);
     } else if (!link.target.empty() && !link.retry_never) {
-      if (is_connected_inbound(mesh, link)) continue;
       const bool absent = leads_to_absent_host(snapshot, link);
       if (absent && snapshot.uptime < kStartGrace) {
         waits = true;

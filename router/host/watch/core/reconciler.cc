@@ -95,9 +95,10 @@ std::optional<TimePoint> Reconciler::next_deadline() const {
 Conditions Reconciler::problems(TimePoint now) const {
   Conditions out;
   for (const State& state : parts_) {
-    for (const std::string& wrong : state.wrong)
+    for (const std::string& wrong : state.wrong) {
       out.push_back(Condition::problem("host-setup-wrong"_code, state.part.name + ": " + wrong,
                                        state.part.name));
+    }
     append(out, state.conditions);
     const auto recent = static_cast<std::size_t>(
         std::count_if(state.repairs.begin(), state.repairs.end(),
