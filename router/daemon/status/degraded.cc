@@ -1,12 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "router/daemon/status/degraded.h"
 
-#include "base/ident.h"
-#include "base/text.h"
 #include "router/daemon/status/format.h"
 #include "router/daemon/status/ipam_format.h"
 #include "router/daemon/status/link_format.h"
-#include "router/daemon/status/living_claims.h"
 #include "router/daemon/status/mesh_conditions.h"
 #include "router/daemon/status/routes_format.h"
 #include "router/daemon/status/rules_format.h"
@@ -18,18 +15,8 @@ namespace {
 void add_strays(const ipam::AllocatorStatus& ipam, Conditions& out) {
   Conditions found;
   for (const ipam::StrayStatus& stray : ipam.strays) {
-    const bool unnamed = filed_under_itself(stray.ident, stray.address);
-    const std::string holder = unnamed ? "a container" : printable(stray.ident);
-    const std::string cure = stray.ident == kExposeIdent ? "run weave hide and weave expose"
-                             : unnamed                   ? "find it with weave ps, and restart it"
-                                                         : "restart " + holder;
-    found.push_back(Condition::problem(
-        "address-not-owned"_code,
-        join({holder, " holds ", stray.address.text(), ", which ",
-              stray.owner ? stray.owner->text() : "nobody",
-              " owns and may give to another container; ", cure, " to get a new address"},
-             ""),
-        stray.address.addr().text()));
+    found.push_back(Condition::problem("address-not-owned"_code, stray_text(stray),
+                                       stray.address.addr().text()));
   }
   append_some(out, std::move(found), "addresses are in use here but owned by other peers");
 }

@@ -6,6 +6,7 @@
 #include <set>
 
 #include "router/daemon/status/format.h"
+#include "router/daemon/status/ipam_format.h"
 #include "router/daemon/status/living_claims.h"
 #include "router/dns/core/marks.h"
 
@@ -49,11 +50,7 @@ class Comparison {
 
   void look_at_strays() {
     for (const ipam::StrayStatus& stray : in_.strays) {
-      add(IpamFault::stray, stray.ident, stray.address.text(),
-          printable(stray.ident) + " holds " + stray.address.text() + ", whose range " +
-              (stray.owner ? stray.owner->text() + " owns" : "nobody owns") +
-              "; it has been requested from the owner, and if that fails, restart " +
-              printable(stray.ident));
+      add(IpamFault::stray, stray.ident, stray.address.text(), stray_text(stray));
     }
   }
 

@@ -4,8 +4,10 @@
 #include <algorithm>
 #include <map>
 
+#include "base/ident.h"
 #include "base/text.h"
 #include "router/daemon/status/format.h"
+#include "router/daemon/status/living_claims.h"
 
 namespace weft::daemon {
 
@@ -63,6 +65,22 @@ std::string seed_conflict_text(const ipam::SeedConflictStatus& conflict) {
          labels(conflict.theirs) + ", ours by " + labels(conflict.ours) +
          "; each side keeps its own ring, and the two do not connect; on every host of one side "
          "run: weave reset; then launch it there again with the other side's peers";
+}
+
+std::string stray_text(const ipam::StrayStatus& stray) {
+  std::string holder = printable(stray.ident);
+  std::string cure = "restart " + holder + " to get a new address";
+  if (stray.ident == kExposeIdent) {
+    cure =
+        "run weave hide and weave expose to get a new address, then restart this host's "
+        "containers, whose gateway it was";
+  } else if (filed_under_itself(stray.ident, stray.address)) {
+    holder = "a container";
+    cure = "find it with weave ps, and restart it to get a new address";
+  }
+  return holder + " holds " + stray.address.text() + ", which " +
+         (stray.owner ? stray.owner->text() : "nobody") +
+         " owns and may give to another container, or has given already; " + cure;
 }
 
 std::string ipam_state(const ipam::AllocatorStatus& status) {

@@ -34,6 +34,9 @@ std::string seeds_text(const std::vector<PeerName>& seeds);  // with commas betw
 // Names both seeds, says what it means, and gives the commands that fix it.
 std::string seed_conflict_text(const ipam::SeedConflictStatus& conflict);
 
+// Names the holder and the owner, and says how to get another address.
+std::string stray_text(const ipam::StrayStatus& stray);
+
 // The words after "Status:".
 std::string ipam_state(const ipam::AllocatorStatus& status);
 

@@ -130,8 +130,7 @@ TEST_CASE("ipam check: strays are told with their range's owner, and texts are p
   host.strays = {{.ident = "c\n", .address = cidr("10.32.0.2/12"), .owner = PeerName::from_u48(2)}};
   IpamCheckReport report = host.check();
   REQUIRE(report.findings.size() == 1);
-  CHECK(report.findings[0].text.starts_with(
-      "c? holds 10.32.0.2/12, whose range 00:00:00:00:00:02 owns"));
+  CHECK(report.findings[0].text.starts_with("c? holds 10.32.0.2/12, which 00:00:00:00:00:02 owns"));
   report.findings[0].fixed = true;
   auto json = ipam_check_json(report);
   CHECK(json["clean"] == true);
