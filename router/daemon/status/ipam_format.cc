@@ -69,18 +69,18 @@ std::string seed_conflict_text(const ipam::SeedConflictStatus& conflict) {
 
 std::string stray_text(const ipam::StrayStatus& stray) {
   std::string holder = printable(stray.ident);
-  std::string cure = "restart " + holder + " to get a new address";
+  std::string fix = "restart " + holder + " to get a new address";
   if (stray.ident == kExposeIdent) {
-    cure =
+    fix =
         "run weave hide and weave expose to get a new address, then restart this host's "
         "containers, whose gateway it was";
   } else if (filed_under_itself(stray.ident, stray.address)) {
     holder = "a container";
-    cure = "find it with weave ps, and restart it to get a new address";
+    fix = "find it with weave ps, and restart it to get a new address";
   }
   return holder + " holds " + stray.address.text() + ", which " +
          (stray.owner ? stray.owner->text() : "nobody") +
-         " owns and may give to another container, or has given already; " + cure;
+         " owns and may give to another container, or has given already; " + fix;
 }
 
 std::string ipam_state(const ipam::AllocatorStatus& status) {
