@@ -95,9 +95,9 @@ def filters():
                       counted == expected, f"{counted}")
 
 
-def falls_back(what):
+def falls_back(what, seconds=3):
     wait_for(f"{what}: swift takes the link", 8, lambda: all_by("swift"))
-    wait_for(f"{what}: pods talk", 12, lambda: ping("p1", pod_address("p2"), 3, 0.05) == 100)
+    wait_for(f"{what}: pods talk", seconds, lambda: ping("p1", pod_address("p2"), 3, 0.05) == 100)
 
 
 def returns(what):
@@ -123,7 +123,8 @@ def sources():
         returns("without that filter")
         lab("stop", "h1")
         lab("start", "h1", "--", "--host", "10.99.0.11")
-        falls_back("--host with a secondary address")
+        # The kernel keeps its links for 8 s after a restart (Maps::kReturnMax).
+        falls_back("--host with a secondary address", 12)
 
 
 def reset():
