@@ -82,6 +82,12 @@ class Lab:
             return self.host(where).command(*argv)
         return netns.command(self.pod(where)["netns"], *argv)
 
+    def weave_command(self, name, words):
+        """An argv that runs the weave command on a host."""
+        host = self.host(name)
+        return host.command("env", f"WEAVE_HTTP_ADDR={host.record['http']}",
+                            f"{self.settings.bin}/weave", *words)
+
     # Up and down.
 
     def up(self, count, password, topology, flags, pods=True, routers=(), families="ipv4"):

@@ -25,6 +25,8 @@ from netlab import netns, pod  # noqa: E402, F401  (pod: for the tests that call
 PREFIX = os.environ["WEFT_LAB_PREFIX"]  # of every namespace
 UNIVERSE = 1 << 20  # addresses in 10.32.0.0/12
 KNOWN_FAILURES = f"{ROOT}/tests/known_failures.toml"
+# Set by scripts/test --all: a case may then repeat more often, or wait for a long real timer.
+FULL_SIZE = os.environ.get("WEFT_TEST_SIZE") == "full"
 _failures = []
 _known = None  # during a case that is listed in KNOWN_FAILURES: the statements that did not hold
 
@@ -55,8 +57,7 @@ def failures():
 
 def lab(*arguments, fails=False):
     """One scripts/lab command: its output. It must succeed unless `fails`."""
-    done = subprocess.run([f"{ROOT}/scripts/lab", *arguments], capture_output=True, text=True,
-                          timeout=180)
+    done = _run_lab(arguments, timeout=180)
     if done.returncode != 0 and not fails:
         raise AssertionError(f"lab {' '.join(arguments)}: {done.stdout}{done.stderr}")
     return done.stdout
@@ -64,8 +65,18 @@ def lab(*arguments, fails=False):
 
 def weave(host, *words):
     """The weave command on a host, whatever its exit status."""
-    return subprocess.run([f"{ROOT}/scripts/lab", "weave", host, *words], capture_output=True,
-                          text=True, errors="replace", timeout=90)
+    return _run_lab(("weave", host, *words), errors="replace", timeout=90)
+
+
+def _run_lab(arguments, **options):
+    """Tests poll with `exec` and `weave`, so those do not start another Python."""
+    argv = [f"{ROOT}/scripts/lab", *arguments]
+    with contextlib.suppress(netns.LabError):  # the script then reports it
+        if arguments[0] == "exec":
+            argv = state().command(arguments[1], arguments[2:])
+        elif arguments[0] == "weave":
+            argv = state().weave_command(arguments[1], arguments[2:])
+    return subprocess.run(argv, capture_output=True, text=True, **options)
 
 
 def state():
@@ -121,7 +132,9 @@ def wait_for(statement, seconds, condition, explain=None):
         with contextlib.suppress(OSError):
             if condition():
                 return check(statement, True, f"after {time.monotonic() - start:.1f} s")
-        time.sleep(0.05)
+        # A long wait polls less often, but never misses its deadline by more than a short one.
+        waited = time.monotonic() - start
+        time.sleep(max(0.05, min(waited / 10, (seconds - waited) / 2, 0.5)))
     return check(statement, False,
                  f"not within {seconds} s" + (f": {explain()}" if explain else ""))
 
@@ -321,10 +334,29 @@ def _expect_failure(test, name, bug):
           bug if failed else "it passes: remove it from tests/known_failures.toml")
 
 
+def _mark(word):
+    def decorate(test):
+        test.marks = (*getattr(test, "marks", ()), word)
+        return test
+    return decorate
+
+
+# Decorators of cases, which scripts/test reads with --list.
+slow = _mark("slow")  # runs only with --all, or by name
+alone = _mark("alone")  # checks a time that load would spoil, so nothing else runs meanwhile
+
+
 def main(*tests):
-    """Runs the tests of one file, or those that the command line names; the exit code says whether
-    all held."""
+    """Runs the cases of one file, or those that the command line names; the exit code says whether
+    all held. scripts/test runs each case in a process and a lab of its own."""
     wanted, known = sys.argv[1:], known_failures()
+    if wanted == ["--list"]:
+        for test in tests:
+            print(test.__name__, *getattr(test, "marks", ()))
+        sys.exit(0)
+    unknown = sorted({*wanted} - {test.__name__ for test in tests})
+    if unknown:
+        sys.exit(f"no case is named {', '.join(unknown)}; --list prints the names")
     program = os.path.basename(sys.argv[0]).removesuffix("_test.py")
     for test in tests:
         if wanted and test.__name__ not in wanted:
