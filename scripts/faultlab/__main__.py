@@ -63,11 +63,11 @@ def argument_parser() -> argparse.ArgumentParser:
     what.add_argument("--seed", type=int, metavar="N", help="run this seed's deployment (1)")
     what.add_argument("--seeds", type=seed_range, metavar="LIST",
                       help="run these seeds, as in 1..20 or 3,7,9, and print one result for each")
-    parser.add_argument("--replay", nargs="+", default=[], metavar="FILE",
+    parser.add_argument("--replay", nargs="+", action="extend", default=[], metavar="FILE",
                         help="run these deployment files")
-    parser.add_argument("--known", nargs="*", metavar="NAME",
+    parser.add_argument("--known", nargs="*", action="extend", metavar="NAME",
                         help="check that these known failures, or all, still fail")
-    parser.add_argument("--breakages", nargs="*", metavar="NAME",
+    parser.add_argument("--breakages", nargs="*", action="extend", metavar="NAME",
                         help="check that these deliberate breakages, or all, are caught")
     parser.add_argument("--seconds", type=positive, default=120, metavar="N",
                         help="of pauses between a seed's steps, in all (120)")
@@ -81,6 +81,9 @@ def argument_parser() -> argparse.ArgumentParser:
                         help="time for reducing the first failure; 0 skips that (600)")
     parser.add_argument("--strict", action="store_true", help="fail on known failures too")
     parser.add_argument("--dry-run", action="store_true", help="only print the deployments")
+    parser.add_argument("--brief", action="store_true",
+                        help="print one result for a deployment, not one for each invariant")
+    parser.add_argument("--no-build", action="store_true", help="install and build nothing")
     return parser
 
 
@@ -109,12 +112,15 @@ def deployments(options: argparse.Namespace) -> dict[str, list[Line]]:
     return found
 
 
-def prepare(directory: str) -> Programs:
+def build() -> None:
     """Installs and builds what a run needs."""
     subprocess.run([f"{ROOT}/scripts/install-deps", "build", "chaos"], check=True)
     if not os.environ.get("WEFT_BIN"):
         subprocess.run([f"{ROOT}/scripts/progress", "building", f"{ROOT}/scripts/build", *BUILT],
                        check=True)
+
+
+def prepare(directory: str) -> Programs:
     current = Settings().bin
     if missing := [name for name in BUILT if not os.path.exists(f"{current}/{name}")]:
         raise Invalid(f"{current} lacks {', '.join(missing)}")
@@ -126,8 +132,8 @@ def prepare(directory: str) -> Programs:
     return Programs(current, released)
 
 
-def run(parser: argparse.ArgumentParser) -> int:
-    options = parser.parse_args()
+def run(parser: argparse.ArgumentParser, arguments: list[str] | None) -> int:
+    options = parser.parse_args(arguments)
     chosen = deployments(options)
     with open(KNOWN_FAILURES, encoding="utf-8-sig", errors="replace") as file:
         campaign = Campaign(known.parse(file.read(), KNOWN_FAILURES), options)
@@ -137,6 +143,8 @@ def run(parser: argparse.ArgumentParser) -> int:
     campaign.fit_to_release(chosen)
     if os.geteuid() != 0:
         parser.error("needs root (it makes network namespaces)")
+    if not options.no_build:
+        build()
     with tempfile.TemporaryDirectory(prefix="weft-programs-") as directory:
         return 0 if campaign.run(chosen, prepare(directory), directory) else 1
 
@@ -146,11 +154,11 @@ def interrupted(by: signal.Signals) -> int:
     return 128 + by
 
 
-def main() -> int:
+def main(arguments: list[str] | None = None) -> int:
     pool.exit_on_sigterm()
     try:
         try:
-            return run(argument_parser())
+            return run(argument_parser(), arguments)
         finally:
             sys.stdout.flush()  # so that a closed pipe is noticed here, also after --help
     except BrokenPipeError:

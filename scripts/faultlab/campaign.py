@@ -85,7 +85,7 @@ class Campaign:
     def _on_deployment(self, job: Job, result: Result) -> bool:
         self._results.append((job, result))
         is_ok = not job.unknown(result) and not result.error
-        if self._options.seeds or len(self._options.replay) > 1:
+        if self._options.brief or self._options.seeds or len(self._options.replay) > 1:
             self._print(is_ok, _title(job.name), result)
         else:
             print(*report.by_invariant(result, self._excuses), sep="\n")
@@ -98,10 +98,11 @@ class Campaign:
         return self._print(is_ok, f"{job.name} passes", result)
 
     def _on_known(self, job: Job, result: Result) -> bool:
+        assert isinstance(job.sought, Known)
         if job.has_found(result):
             is_ok = not job.unknown(result)
+            print(f"KNOWN: {job.sought.bug}")
             return self._print(is_ok, f"known failure {job.name} still fails", result, is_ok)
-        assert isinstance(job.sought, Known)
         why = report.why_not_reproduced(job.sought, result, self._entries)
         return self._print(False, f"known failure {job.name} {why}", result)
 

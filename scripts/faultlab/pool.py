@@ -30,6 +30,9 @@ SAMPLE_SECONDS = 1.0
 def results(jobs: Iterable[Job], at_once: int) -> Iterator[Result]:
     """In the jobs' order."""
     _remove_abandoned_labs()
+    if at_once == 1:
+        yield from map(_run, jobs)
+        return
     # Leaving the block terminates the workers, which then remove their labs.
     with multiprocessing.get_context("spawn").Pool(at_once, _leave_signals_to_the_parent) as pool:
         started: collections.deque[AsyncResult[Result]] = collections.deque()

@@ -37,6 +37,7 @@ class Command(unittest.TestCase):
         for module, name, value in (
                 (command, "KNOWN_FAILURES", self.file("", "known.toml")),
                 (command, "prepare", lambda _: Programs("new", release.DIRECTORY or "new")),
+                (command, "build", lambda: None),
                 (campaign, "LOGS", self.directory), (release, "DIRECTORY", ""),
                 (pool, "results", self.results), (os, "geteuid", lambda: 0)):
             self.enterContext(mock.patch.object(module, name, value))

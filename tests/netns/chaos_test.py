@@ -1,28 +1,49 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
-"""scripts/chaos: three minutes of fixed seeds, the deployments of fixed bugs, the known failures,
-and the breakages that the judge must catch."""
-import glob
-import os
+"""The chaos test's cases: each deployment of tests/chaos, each known failure, and each breakage
+with its control. usage: chaos_test.py --list | [CASE]..."""
+import collections
+import sys
 
-from harness import ROOT
-from faultlab import deployment  # found by the path that harness has set
+from harness import KNOWN_FAILURES
+from faultlab import __main__ as chaos  # found by the path that harness has set
+from faultlab import breakages, deployment, known, stored
 from netlab import release
 
-# Between them: each kind of site except no-udp, Docker, rules, routes and exit hosts.
-SEEDS = "2,9,11,13,14,15"
+Case = collections.namedtuple("Case", "arguments lines marks")
+AT_ONCE = 4
 
 
-def can_run(path):
-    with open(path, "rb") as file:
-        lines = deployment.parse(deployment.decode(file.read(), path), path)
-    if deployment.needs_release(lines) and not release.DIRECTORY:
-        print(f"SKIP: {os.path.basename(path)} needs WEFT_RELEASED", flush=True)
-        return False
-    return True
+def all_cases():
+    cases = {name: Case(["--replay", one.path], one.lines, ["slow"] * one.is_slow)
+             for name, one in stored.deployments().items()}
+    with open(KNOWN_FAILURES, encoding="utf-8") as file:
+        for one in known.parse(file.read(), KNOWN_FAILURES):
+            cases[f"known-{one.name}"] = Case(["--known", one.name], one.lines, [])
+    for one in breakages.BREAKAGES:
+        cases[f"breakage-{one.name}"] = Case(["--breakages", one.name], one.lines(), ["judge"])
+    return cases
 
 
-os.execv(f"{ROOT}/scripts/chaos", [
-    "chaos", "--seeds", SEEDS, "--seconds", "90", "--known", "--breakages", "--reduce", "0",
-    "--jobs", "6", "--replay",
-    *filter(can_run, sorted(glob.glob(f"{ROOT}/tests/chaos/*.deployment")))])
+def main(names):
+    cases = all_cases()
+    if names == ["--list"]:
+        for name, case in cases.items():
+            print(name, *case.marks)
+        return 0
+    if unknown := sorted({*names} - {*cases}):
+        sys.exit(f"no case is named {', '.join(unknown)}; --list prints the names")
+    arguments = []
+    for name in names or cases:
+        if deployment.needs_release(cases[name].lines) and not release.DIRECTORY:
+            print(f"SKIP: {name} needs WEFT_RELEASED", flush=True)
+        else:
+            arguments += cases[name].arguments
+    if not arguments:
+        return 0
+    jobs = min(len(names or cases), AT_ONCE)
+    return min(chaos.main(["--no-build", "--brief", "--reduce=0", f"--jobs={jobs}", *arguments]), 1)
+
+
+if __name__ == "__main__":
+    sys.exit(main(sys.argv[1:]))
