@@ -15,8 +15,8 @@ meson.add_install_script('systemd/install-options')
 
 custom_target('man-pages', command: [files('man/make'), '@OUTDIR@'],
   output: ['weaver.8', 'weave-cni.8', 'weave.1', 'weaver.conf.5'],
-  depend_files: files('man/roff.py', 'systemd/weaver.conf', '../../docs/cli.md', '../../docs/cni.md',
-                      '../../docs/reference/weaver.md'),
+  depend_files: files('man/roff.py', 'systemd/weaver.conf', '../../docs/cni.md',
+                      '../../docs/reference/cli.md', '../../docs/reference/weaver.md'),
   install: true,
   install_dir: [man_dir / 'man8', man_dir / 'man8', man_dir / 'man1', man_dir / 'man5'])
 foreach name : ['weave-net.8', 'weave-ipam.8']

@@ -21,7 +21,10 @@ import weaves  # noqa: E402
 
 BIN = os.environ.get("WEFT_BIN", f"{ROOT}/build/bin")
 NAME = r"[A-Z][A-Z0-9_]+[A-Z0-9]"
-# Words of others, in docs/troubleshooting.md.
+CLI = "docs/reference/cli.md"
+CONDITIONS = "docs/reference/conditions.md"
+TROUBLESHOOTING = ("docs/troubleshooting.md", "docs/kubernetes-troubleshooting.md", CONDITIONS)
+# Words of others, on those pages.
 OTHERS = {"--field-selector", "--network", "ContainerCreating", "NotReady",
           "--as", "--subresource", "FailedCreatePodSandBox"}
 
@@ -102,7 +105,7 @@ class Variables(unittest.TestCase):
         self.assertLessEqual(names, self.core | self.agent | self.cluster | read_by_weave())
 
     def test_weave_has_each_on_its_page(self):
-        self.assertEqual(read_by_weave(), set(spans(section("docs/cli.md", "Environment"))))
+        self.assertEqual(read_by_weave(), set(spans(section(CLI, "Environment"))))
 
     def test_weaver_has_each_on_its_page(self):
         read_here = (named("router/daemon/main.cc", rf'(?:getenv|take_variable)\("({NAME})"')
@@ -183,7 +186,7 @@ class Programs(unittest.TestCase):
             for words in ("ipam check", "ipam reserve", "policy apply", "route add")) + "".join(
             helped("help", command) for command in commands - {"help"})
         program = set(re.findall(r"^  (?:-\w,)?(--[a-z][a-z-]*)", text, re.MULTILINE))
-        page = set(re.findall(r"(?<![\w-])(--[a-z][a-z-]*)", read("docs/cli.md")))
+        page = set(re.findall(r"(?<![\w-])(--[a-z][a-z-]*)", read(CLI)))
         self.assertEqual(program - page, set())
         weavers = set(re.findall(r"`(--[a-z-]+)`", read("docs/reference/weaver.md")))
         self.assertEqual(page - program - weavers, set())
@@ -192,7 +195,7 @@ class Programs(unittest.TestCase):
         flags = set(re.findall(r"--([a-z][a-z0-9-]*)", read("docs/reference/weaver.md")))
         self.assertEqual(set(weaves.FLAGS) - flags, set())
         commands = set(re.findall(r"[a-z][a-z-]*", " ".join(
-            re.findall(r"`([^`]+)`", read("docs/cli.md")))))
+            re.findall(r"`([^`]+)`", read(CLI)))))
         self.assertEqual(set(weaves.COMMANDS) - commands, set())
 
     def test_the_plugins_configuration_has_the_fields_that_are_on_its_page(self):
@@ -220,10 +223,10 @@ class Words(unittest.TestCase):
 
     def test_troubleshooting_names_metrics_flags_variables_and_events_that_there_are(self):
         reference = "".join(read(f"docs/{name}") for name in (
-            "reference/metrics.md", "reference/weave-kube.md", "reference/weaver.md", "cli.md",
-            "monitoring.md"))
+            "reference/metrics.md", "reference/weave-kube.md", "reference/weaver.md",
+            "reference/cli.md", "monitoring.md"))
         known = set(re.findall(r"[\w-]+", reference))
-        page = read("docs/troubleshooting.md")
+        page = "".join(map(read, TROUBLESHOOTING))
         for pattern in (r"\b(?:weft|weave|process)_\w+", r"(?<![\w-])--[a-z][a-z-]+",
                         r"\b[A-Z]+(?:_[A-Z]+)+\b", r"`((?:[A-Z][a-z]+){2,})`"):
             words = set(re.findall(pattern, " ".join(re.findall(r"`[^`]+`", page))))
@@ -235,7 +238,7 @@ class Words(unittest.TestCase):
             "router/host/watch/core/reconciler.cc", "router/daemon/edges/host_upkeep.cc",
             "router/daemon/edges/host_network.cc",
             "plugin/kube/agent/notices.cc"))
-        page = read("docs/troubleshooting.md")
+        page = "".join(map(read, TROUBLESHOOTING))
         for words in ("another program changed the ",
                       "restored the ACCEPT rules for ", "overlaps the host's route",
                       "adopted ", "weave-kube: "):
@@ -244,14 +247,14 @@ class Words(unittest.TestCase):
 
 
 class Codes(unittest.TestCase):
-    def test_each_condition_has_an_entry_in_the_troubleshooting_page(self):
+    def test_each_condition_has_an_entry_on_its_page(self):
         codes = {code for top in ("base", "router", "plugin") for end in ("h", "cc")
                  for file in glob.glob(f"{top}/**/*.{end}", root_dir=ROOT, recursive=True)
                  for code in named(file, r'"([^"]*)"_code\b')} - {""}
         self.assertGreater(len(codes), 60)
         self.assertEqual({code for code in codes if not re.fullmatch("[a-z][a-z0-9-]{0,39}", code)},
                          set())
-        self.assertEqual(codes, set(spans(section("docs/troubleshooting.md", "Conditions"))))
+        self.assertEqual(codes, set(spans(read(CONDITIONS))))
 
     def test_the_metrics_service_keeps_pods_that_are_not_ready(self):
         service, = (part for part in yaml.safe_load_all(read(os.path.relpath(MANIFEST, ROOT)))
@@ -271,7 +274,7 @@ class Codes(unittest.TestCase):
         enum = re.search(r"enum class ExitCode[^{]*\{(.*?)\};", read("router/cli/context.h"),
                          re.DOTALL)[1]
         codes = {int(code) for code in re.findall(r"= (\d+)", enum)}
-        rows = {int(cell) for cell in first_cells(section("docs/cli.md", "Exit codes"))
+        rows = {int(cell) for cell in first_cells(section(CLI, "Exit codes"))
                 if cell.strip().isdigit()}
         self.assertEqual(codes, rows)
 
@@ -316,7 +319,8 @@ class Roles(unittest.TestCase):
         for right in rights_of([part for part in yaml.safe_load_all(
                 read(os.path.relpath(MANIFEST, ROOT))) if part]):
             granted.setdefault(right.resource, set()).add(right.verb)
-        rows = [line.split("|") for line in section("docs/kubernetes.md", "Permissions and RBAC")
+        page = "docs/reference/weave-kube.md"
+        rows = [line.split("|") for line in section(page, "Permissions and RBAC")
                 .splitlines() if line.startswith("| API: ")]
         documented = {resource: set(re.findall(r"[a-z]+", row[2].split(":")[0]))
                       for row in rows for resource in re.findall(r"`([a-z/]+)`", row[1])}
