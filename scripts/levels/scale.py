@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Runs weft-scale for each size of mesh and writes the table of docs/scale.md."""
+"""Runs weft-scale for each mesh size and writes its table in docs/internals/benchmarks.md."""
 import math
 import os
 import subprocess
@@ -7,7 +7,7 @@ import subprocess
 from . import sim
 from .tally import ROOT
 
-TARGET = f"{ROOT}/docs/scale.md"
+TARGET = f"{ROOT}/docs/internals/benchmarks.md"
 # Peers, connection limit (0: none, a full mesh), and whether delta gossip is on.
 ROWS = [(10, 0, True), (10, 0, False), (100, 0, True), (100, 0, False), (300, 0, True),
         (1000, 30, True)]

@@ -25,7 +25,7 @@ def main():
     parser.add_argument("--mutants", action="store_true",
                         help="put faults into the product, each of which must be found")
     parser.add_argument("--table", action="store_true",
-                        help="measure meshes of 10 to 1,000 peers and write docs/scale.md")
+                        help="measure 10 to 1,000 peers for docs/internals/benchmarks.md")
     options = parser.parse_args()
     tally = Tally()
     try:

@@ -16,7 +16,7 @@ from route_lab import LAN, MACHINE, add, installed, listed, make_lan, ns, reache
 from route_lab import sh
 from stream import Stream
 
-FAILOVER_SECONDS = 4  # docs/routes.md: "replaced 3 to 4 s after it stops answering"
+FAILOVER_SECONDS = 4  # docs/routes.md: "Failover takes 3 to 4 s."
 STRICT = """sysctl -qw net.ipv4.conf.all.rp_filter=1
 nft 'add table inet strict; add chain inet strict f { type filter hook forward priority 0; }
      add rule inet strict f ct state invalid drop'"""

@@ -13,7 +13,7 @@ if get_option('tests')
     link_with: sim_world, dependencies: [peer_dep, test_dep]), suite: 'sim', timeout: 600)
 endif
 
-# Measures instead of checking: a row of docs/scale.md.
+# Measures instead of checking: a row of docs/internals/benchmarks.md.
 executable('weft-scale', ['scale_main.cc', 'scale_world.cc'], include_directories: root_inc,
   dependencies: [peer_dep], build_by_default: false)
 # A mesh that real weavers join; see tests/netns/thousand_test.py.
