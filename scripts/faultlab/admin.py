@@ -156,7 +156,7 @@ class Admin:
         self._signer().sign("revoke", one.words[0])
 
     def _reinstall(self, one: Line, world: World) -> None:
-        """As install.md has it under "Replace a host or recover from a lost disk"."""
+        """As remove-host.md has it."""
         host = world.hosts[one.words[0]]
         self._lose(world, host)
         self._mesh.machines["h1"].weave("rmpeer", self._mesh.machines[host.name].peer_name)
