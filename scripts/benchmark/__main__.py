@@ -18,11 +18,12 @@ from levels import builds
 from netlab import netns
 from netlab.lab import ROOT
 
-from . import compare, daemon, peers, policies, traffic, variants
+from . import cni, compare, daemon, peers, policies, traffic, variants
 
 # What is measured of programs alone, and of what each figure is.
 DAEMON_RUNS = {**dict.fromkeys(daemon.IDLE, "three hosts; worst host"),
                "connect": "three hosts; median",
+               "cni": f"{cni.CYCLES} containers in a row on one host; medians",
                "policies": f"weave-npc: {policies.POLICIES} policies, {policies.PODS} pods, "
                            f"{policies.CHANGES_PER_SECOND} changes of pods a second",
                "policies-tcp": "one TCP stream of swift-policies with and without its policies, in "
@@ -30,7 +31,7 @@ DAEMON_RUNS = {**dict.fromkeys(daemon.IDLE, "three hosts; worst host"),
                "rules-tcp": "TCP through swift with access rules, relative to none; medians",
                "ipv6-tcp": "TCP through swift with equal MTUs: with IPv6 in pods, on links, or in "
                            "both, relative to IPv4; medians"}
-DAEMON_BY_DEFAULT = ["idle", "connect", "policies"]
+DAEMON_BY_DEFAULT = ["idle", "connect", "cni", "policies"]
 SWITCHES = 3
 TURNS_A_SECOND = 4  # of ipv6-tcp, rules-tcp and --compare
 
@@ -86,6 +87,8 @@ def run_daemon(names, rounds, idle_seconds, seconds):
     results = {name: [daemon.idle(idle_seconds, name)] for name in daemon.IDLE if name in names}
     if "connect" in names:
         results["connect"] = [daemon.connect() for _ in range(rounds)]
+    if "cni" in names:
+        results["cni"] = [cni.measure() for _ in range(rounds)]
     if "policies" in names:
         results["policies"] = [policies.measure(idle_seconds)]
     if "policies-tcp" in names:
