@@ -234,7 +234,8 @@ def spoofing():
         allowed_again(ends, "web keeps its rights")
 
 
-def beside(what, start, relays_encrypted):
+def beside(what, start):
+    """The relay is replaced by a program without access rules."""
     with running("--hosts", "3", "--no-pods", "--topology", "line", "--", "--dns"):
         ends = shop(db="h3")
         apply("* -> *")  # tells h3 the admin key, which Weave would not pass on
@@ -250,29 +251,40 @@ def beside(what, start, relays_encrypted):
         check(f"{what}: so does status --check", weave("h1", "status", "--check").returncode == 3
               and "not fully in force on h2" in problems("h1"), problems("h1"))
         wait_for(f"{what}: the rules cross it", 20, lambda: has_tables("h3"))
-        if relays_encrypted:
-            allowed_again(ends, f"{what}: so does what they allow")
-        else:
-            wait_for(f"{what}: the status says that what it relays is dropped", 20,
-                     lambda: "drop all traffic from h1" in problems("h3"))
+        # The ends keep the end-to-end keys that they have from before.
+        allowed_again(ends, f"{what}: so does what they allow")
         check(f"{what}: and they are enforced", not ends.reaches("h1", "db"))
 
 
-def released_weft():
-    def start(host):
-        os.environ[f"WEFT_LAB_WEAVER_{host}"] = released.program("weaver", state().settings.folder)
-        lab("start", host)
-        del os.environ[f"WEFT_LAB_WEAVER_{host}"]
+def rollback_and_upgrade():
+    """The target's host, the relay and the source's host change their version in turn."""
+    with running("--hosts", "3", "--no-pods", "--topology", "line", *FLAGS):
+        ends = shop(db="h3")
+        apply(RULES)
+        for what, start in (("rollback", released.start), ("upgrade", lambda h: lab("start", h))):
+            with nothing_forbidden(ends, what):
+                for host in ("h3", "h2", "h1"):
+                    lab("stop", host)
+                    start(host)
+                    allowed_again(ends, f"{what} of {host}: allowed traffic passes")
+                    wait_for(f"{what} of {host}: all hosts enforce the rules", 20,
+                             lambda: "enforced on 3 of 3 hosts" in status("h1"))
+                    ends.expect(f"{what} of {host}: the rules hold", (True, "web", "db", 80),
+                                (False, "web", "db", 81), (False, "other", "db", 80))
 
+
+def released_weft():
     if not released.DIRECTORY:
         return print("SKIP: access rules beside a released version need WEFT_RELEASED")
-    return beside("a released Weft", start, True)
+    if released.has_command("policy", "apply"):
+        return rollback_and_upgrade()
+    return beside("a released Weft", released.start)
 
 
 def weave_net():
     if not real_weave.PROGRAM:
         return print("SKIP: access rules beside Weave need WEFT_REAL_WEAVE")
-    return beside("Weave", lambda host: real_weave.start(host, []), False)
+    return beside("Weave", lambda host: real_weave.start(host, []))
 
 
 main(failures, kernel_path, spoofing, released_weft, weave_net)

@@ -4,7 +4,6 @@
 names, and hosts that report no containers."""
 import contextlib
 import json
-import os
 import shutil
 import socket
 import subprocess
@@ -13,8 +12,8 @@ import time
 import released
 from access_lab import FAMILIES, FLAGS, Ends, apply, both, check_cut, healthy, policy, problems
 from access_lab import rules_file, udp_address, udp_listener
-from harness import PREFIX, check, lab, main, netns, require, running, state, status, wait_for
-from harness import weave
+from harness import (FULL_SIZE, PREFIX, check, lab, main, netns, require, running, state, status,
+                     wait_for, weave)
 from netlab import duplicate, pod
 from route_lab import sh
 from stream import Stream
@@ -313,6 +312,9 @@ def exemptions():
         apply("* -> *")
         ends.expect("h2 reaches web", (True, "h2", "web", 80))
         lab("stop", "h2")
+        if not FULL_SIZE:  # h1 would keep h2's last report for a minute
+            lab("stop", "h1")
+            lab("start", "h1")
         lab("start", "h2", *FLAGS, "--expect-npc")
         wait_for("the status names a host that stops reporting", 90,
                  lambda: "report no containers: h2" in problems("h1"))
@@ -340,21 +342,18 @@ def released_weft():
         ends = shop()
         apply("* -> *")
         lab("stop", "h2")
-        for name in ("weaver", "weave-npc"):
-            released.unpack(name, f"{state().settings.folder}/{name}")
-        os.environ["WEFT_LAB_WEAVER_h2"] = f"{state().settings.folder}/weaver"
-        lab("start", "h2")
-        del os.environ["WEFT_LAB_WEAVER_h2"]
+        released.start("h2")
         wait_for("the release connects", 30, lambda: "established" in status("h1", "connections"))
         policy("apply", rules_file("* -> *"), "--force")
         check("it has traffic under strict rules", ends.reaches("db", "web", seconds=10))
         for line in ("name db @h2", "floating 10.47.0.1 @h1"):
             done = policy("apply", rules_file(f"* -> *\n{line}"))
-            if done.returncode == 0:  # it is 3 if a host has not understood a line
-                print("SKIP: this release reads the lines name and floating")
-                return
-            check(f"apply refuses {line!r}, and names the host", done.returncode == 1
-                  and ": h2. Upgrade" in done.stderr, done.stderr)
+            if released.has_rule_keyword("floating"):  # both lines came with one release
+                check(f"both hosts apply {line!r}", done.returncode == 0, done.stderr)
+                ends.expect("traffic passes", (True, "db", "web", 80), (True, "web", "db", 80))
+            else:
+                check(f"apply refuses {line!r}, and names the host", done.returncode == 1
+                      and ": h2. Upgrade" in done.stderr, done.stderr)
 
 
 main(duplicates, duplicates_on_a_relay, contests, local_duplicate, floating, names, exemptions,

@@ -152,6 +152,15 @@ def older_relay():
             del os.environ["WEFT_LAB_WEAVER_h2"]
 
 
+def still_encrypted():
+    """After a rollback of h3 to a release that has host keys."""
+    wait_for("rollback: the ends reach each other", 12,
+             lambda: ping("p1", pod_address("p3"), 1) == 100)
+    check("rollback: datagrams arrive", send_datagrams("p1", "p3", CANARY) > 0)
+    check("rollback: the relay has seen none", canaries_in_memory("h2") == 0)
+    check("rollback: the status agrees", not relayed("h1")["h3"]["Readable"])
+
+
 def unsigned_record():
     """To others, a host that was rolled back to before host keys looks like one whose signature a
     relay has stripped."""
@@ -168,7 +177,7 @@ def unsigned_record():
             wait_for("unsigned: the older host is back", 20,
                      lambda: ping("p2", pod_address("p3"), 1) == 100)
             if "trust=keyless" not in status("h2", "connections"):
-                return print("SKIP: an unsigned record: that release has host keys")
+                return still_encrypted()
             check("unsigned: no datagram arrives", send_datagrams("p1", "p3", CANARY) == 0)
             check("unsigned: the relay has seen none", canaries_in_memory("h2") == 0)
             wait_for("unsigned: the status names the remedy", 30,

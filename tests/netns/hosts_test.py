@@ -188,6 +188,7 @@ def rolling_upgrade():
         old = released.program("weaver", directory)
         if not old:
             return print("SKIP: rolling upgrade: WEFT_RELEASED names no released version")
+        older = "ok" if released.has_command("hosts") else "unknown"
         with harness.empty_lab():
             state().prepare(len(names), "x", "full", [])
             for name in names:
@@ -200,12 +201,12 @@ def rolling_upgrade():
                     done = weave(name, command, "--check", "--wait", "30s")
                     check(f"upgrade of {name}: {command} --check --wait passes",
                           done.returncode == 0, done.stderr)
-                wanted = {other: "ok" if other in names[:at + 1] else "unknown" for other in names}
-                wait_for(f"upgrade of {name}: older hosts are unknown", SHOWN_WITHIN,
+                wanted = {other: "ok" if other in names[:at + 1] else older for other in names}
+                wait_for(f"upgrade of {name}: older hosts are {older}", SHOWN_WITHIN,
                          lambda w=wanted: states("h1") == w)
             replace_weaver("h3", old)
-            wait_for("rollback: h3 is unknown again, and reachable", 20,
-                     lambda: states("h1")["h3"] == "unknown"
+            wait_for(f"rollback: h3 is {older}, and reachable", 20,
+                     lambda: states("h1")["h3"] == older
                      and harness.ping("p1", harness.pod_address("p3"), 1) == 100)
             done = weave("h1", "hosts", "--check", "--wait", "30s")
             check("rollback: the check passes", done.returncode == 0, done.stderr)

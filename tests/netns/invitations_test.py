@@ -13,7 +13,7 @@ import tarfile
 import time
 
 import released
-from harness import check, main, netns, require, wait_for
+from harness import FULL_SIZE, check, main, netns, require, wait_for
 from faultlab import dns, network  # by the path that harness has set
 from faultlab.machine import ADMIN_KEY
 from sites import BIN, pings, sites
@@ -244,7 +244,8 @@ def direct_path_without_relay():
         wait_for("two sites have a direct path", 40, lambda: pings(lab["h2"], address)
                  and "rtt=" in lab["h2"].weave("status", "paths"))
         lab["h1"].weave("stop")
-        lab["h2"].run("ping", "-c", "75", address, seconds=100)  # a report's grace time is 60 s
+        # Keys are renewed and names expire after 10 s, and a report's grace time is 60 s.
+        lab["h2"].run("ping", "-c", "75" if FULL_SIZE else "25", address, seconds=100)
         lab["h2"].must("ip", "neigh", "flush", "dev", "weave")
         wait_for("without the relay, keys, ARP, rules and names work", 5, lambda: (
             pings(lab["h2"], address) and resolve(lab["h2"], "printer") == {"192.0.2.1"}))
@@ -279,35 +280,53 @@ def _changes_without_relay(lab, address):
         machine.weave("status", "dns").count("printer") == 1 for machine in (near, far)))
 
 
+def _join_beside_release_without_tokens(lab):
+    first = lab["h1"]
+    time.sleep(65)  # until the report of its previous run has expired
+    done = first.run("weave", "invite", "--reusable", ADMIN_KEY)
+    check("invite names it", "Upgrade these hosts" in done.stderr, done.stderr)
+    check_refused("it admits no token", lab["h3"], done.stdout.strip()[:-1] + "2", "older Weft")
+    lab["h3"].weave("join", done.stdout.strip())
+    done = first.run("weave", "policy", "apply", "-", ADMIN_KEY, stdin="@tag:web -> *")
+    check("tags in rules are refused", done.returncode == 1 and "h2" in done.stderr)
+
+
+def _join_through_release(lab, cancelled):
+    """A token ends with the address to dial, whose last digit is the host's number."""
+    check_refused("it refuses a cancelled token", lab["h3"], cancelled[:-1] + "2", "cancelled")
+    done = lab["h3"].run("weave", "join", lab.token()[:-1] + "2")
+    check("it admits a host with a new token", done.returncode == 0, done.stderr)
+    done = lab["h1"].run("weave", "policy", "apply", "-", ADMIN_KEY, stdin="@tag:db -> @tag:web")
+    check("it applies rules with tags", done.returncode == 0, done.stderr)
+    lab["h3"].weave("expose")
+    check("they deny a host without the tag", not pings(lab["h3"], lab["h2"].weave("expose")))
+
+
 def older_members():
-    """WEFT_RELEASED must have routes, but no tokens."""
-    if not released.DIRECTORY:
-        print("SKIP: older members need WEFT_RELEASED")
+    if not released.DIRECTORY or not released.has_command("route"):
+        print("SKIP: older members need WEFT_RELEASED, with routes")
         return
     with sites("site public h1 h2 h3") as lab:
-        first, older, old_bin = lab["h1"], lab["h2"], f"{lab.mesh.directory}/released"
-        os.makedirs(old_bin)
+        first, older = lab["h1"], lab["h2"]
         for name in ("weave", "weaver", "weave-npc"):
-            released.unpack(name, f"{old_bin}/{name}")
+            old_bin = os.path.dirname(released.program(name, lab.mesh.directory))
 
         def run_version(programs):
             older.weave("stop")
             older.install(programs)
             older.weave("launch")
 
-        older.weave("join", lab.token("--tag", "web"))
+        token = lab.token("--tag", "web")
+        older.weave("join", token)
         address = older.weave("expose")
         first.sign("invite", "--cancel", invitations(first)[0]["ID"])
         run_version(old_bin)
         lab.all_healthy("a host that joined with a token can be rolled back", "h1", "h2")
-        time.sleep(65)  # until the report of its previous run has expired
-        done = first.run("weave", "invite", "--reusable", ADMIN_KEY)
-        check("invite names it", "Upgrade these hosts" in done.stderr, done.stderr)
-        check_refused("it admits no token", lab["h3"], done.stdout.strip()[:-1] + "2", "older Weft")
-        lab["h3"].weave("join", done.stdout.strip())
+        if released.has_option("--join-file"):
+            _join_through_release(lab, token)
+        else:
+            _join_beside_release_without_tokens(lab)
         lab["h3"].weave("expose")
-        done = first.run("weave", "policy", "apply", "-", ADMIN_KEY, stdin="@tag:web -> *")
-        check("tags in rules are refused", done.returncode == 1 and "h2" in done.stderr)
         first.sign("tag", "add", "h3", "db")
         wait_for("it accepts a guest that is listed", 60, lambda: pings(lab["h3"], address))
         run_version(BIN)

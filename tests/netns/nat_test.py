@@ -229,7 +229,7 @@ def versions():
         if old is None:
             print("SKIP: versions: WEFT_RELEASED names no directory of a released version")
             return
-        direct = released.has_ipv6_and_direct_paths(directory)
+        direct = released.has_ipv6_and_direct_paths()
         os.environ["WEFT_LAB_WEAVER_h2"] = old
         with running("--hosts", "3", "--nat", NAT):
             check("an older host: no ping is lost", ping("p1", pod_address("p2"), 20, 0.1) == 100)

@@ -239,7 +239,7 @@ def test_versions():
         lab.api.stop()
         npc.program = older
         restart(npc)
-        if released.has_ipv6_and_direct_paths(lab.directory):
+        if released.has_ipv6_and_direct_paths():
             holds(lab, "the older version goes on with that file", ipv4 + ipv6, refused)
             check("its sets and its chains of policies are ours", _names(npc) == ours)
             lab.api_up()

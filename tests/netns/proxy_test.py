@@ -52,8 +52,11 @@ def old_dialer():
             return print("SKIP: old dialer: WEFT_RELEASED names no released version")
         lab("stop", "h3")
         start("h3", ["10.99.0.1:443"], "--no-discovery", program=old)
-        wait_for("port 443: a released version is refused, with the reason", 10,
-                 lambda: "cannot use the extra port" in weave("h1", "status", "--check").stderr)
+        if released.has_option("--extra-port"):
+            wait_for("port 443: a released version connects", 10, lambda: talk("p3", "p1"))
+        else:
+            wait_for("port 443: a released version is refused, with the reason", 10,
+                     lambda: "cannot use the extra port" in weave("h1", "status", "--check").stderr)
 
 
 def join(directory, line, proxy):

@@ -1,11 +1,17 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Programs of a released version, for tests of versions that meet. WEFT_RELEASED names a directory
-with bin/weaver, or bin/weaver.xz; without it such tests say that they are skipped."""
+"""Programs of a released version, for tests of upgrades, rollbacks and mixed meshes. WEFT_RELEASED
+names a directory with bin/weaver, or bin/weaver.xz; without it such tests say that they are
+skipped. It may be any release, so a test asks what the release can do before it judges it."""
+import functools
 import os
+import pathlib
+import re
 import subprocess
+import tempfile
+from unittest import mock
 
-import harness  # noqa: F401 (it puts netlab on the path)
-from netlab.release import DIRECTORY, unpack
+from harness import lab, state
+from netlab.release import DIRECTORY, unpack  # found by the path that harness has set
 
 
 def has(name):
@@ -13,15 +19,50 @@ def has(name):
 
 
 def program(name, to):
-    """The program, unpacked into the directory `to`; None without a release."""
+    """The program, unpacked below the directory `to`; None without a release."""
     if not DIRECTORY:
         return None
-    path = f"{to}/released-{name}"
-    unpack(name, path)
+    path = f"{to}/released/{name}"
+    if not os.path.exists(path):
+        os.makedirs(os.path.dirname(path), exist_ok=True)
+        unpack(name, path)
     return path
 
 
-def has_ipv6_and_direct_paths(directory):
+def start(host):
+    """Starts a stopped host of the lab with the release's weaver, and its weave-npc beside it."""
+    directory = state().settings.folder
+    if has("weave-npc"):
+        program("weave-npc", directory)
+    with mock.patch.dict(os.environ, {f"WEFT_LAB_WEAVER_{host}": program("weaver", directory)}):
+        lab("start", host)
+
+
+@functools.cache
+def _help(name, *words):
+    with tempfile.TemporaryDirectory() as directory:
+        return subprocess.run([program(name, directory), *words, "--help"], capture_output=True,
+                              text=True, check=True).stdout
+
+
+def has_option(option):
+    """Whether the release's weaver has this option."""
+    return option in re.findall(r"--[\w-]+", _help("weaver"))
+
+
+def has_command(*words):
+    """Whether the release's weave has this command, such as ("policy", "apply")."""
+    return all(re.search(rf"^ +{word}\s", _help("weave", *words[:at]), re.MULTILINE)
+               for at, word in enumerate(words))
+
+
+@functools.cache
+def has_rule_keyword(keyword):
+    """No help text lists the keywords of access rules, so this searches the program."""
+    with tempfile.TemporaryDirectory() as directory:
+        return keyword.encode() in pathlib.Path(program("weaver", directory)).read_bytes()
+
+
+def has_ipv6_and_direct_paths():
     """Both came with one release."""
-    return "--ipalloc-range6" in subprocess.run(
-        [program("weaver", directory), "--help"], capture_output=True, text=True).stdout
+    return has_option("--ipalloc-range6")

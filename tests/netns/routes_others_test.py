@@ -2,7 +2,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """Subnet routes beside other software: older versions, Weave, Docker, ufw, firewalld, WireGuard."""
 import contextlib
-import os
 import re
 import socket
 import subprocess
@@ -18,13 +17,7 @@ from route_lab import LAN, MACHINE, add, listed, make_lan, ns, reaches, route, s
 import roots  # found by the path that harness has set
 
 
-def start_released(host):
-    os.environ[f"WEFT_LAB_WEAVER_{host}"] = released.program("weaver", state().settings.folder)
-    lab("start", host)
-    del os.environ[f"WEFT_LAB_WEAVER_{host}"]
-
-
-def across(what, start):
+def across(what, start, has_routes=False):
     with running("--hosts", "3", "--topology", "line"):
         office = make_lan(2, 3)
         sh("h1", "ip route add default dev eth0")
@@ -36,16 +29,21 @@ def across(what, start):
         wait_for(f"{what}: it is connected", 30, lambda: all(
             " established " in status(host, "connections") for host in ("h1", "h3")))
         done = route("add", LAN, "via", "h3")
-        check(f"{what}: the command names it", "older Weft: h2" in done.stderr, done.stderr)
+        check(f"{what}: the command names it only if it has no routes",
+              ("older Weft: h2" in done.stderr) != has_routes, done.stderr)
         reaches(f"{what}: the route crosses it", "p1", office, seconds=45)
-        check(f"{what}: it is refused as a gateway", route("add", LAN, "via", "h2").returncode == 1
-              and len(listed("h3")) == 2)
+        if has_routes:
+            reaches(f"{what}: its own container uses the route", "p2", office)
+        else:
+            check(f"{what}: it is refused as a gateway",
+                  route("add", LAN, "via", "h2").returncode == 1 and len(listed("h3")) == 2)
 
 
 def released_weft():
     if not released.DIRECTORY:
         return print("SKIP: routes across a released version need WEFT_RELEASED")
-    return across("a released Weft, on a state file with routes", start_released)
+    return across("a released Weft, on a state file with routes", released.start,
+                  released.has_command("route"))
 
 
 def weave_net():

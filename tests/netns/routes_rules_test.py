@@ -10,7 +10,7 @@ import time
 import released
 from access_lab import FLAGS, Ends, apply, carries, healthy, policy, rules_file, udp_address
 from access_lab import udp_listener
-from harness import check, lab, main, netns, require, running, state, wait_for, weave
+from harness import check, lab, main, netns, require, running, wait_for, weave
 from faultlab import dns, model  # found by the path that harness has set
 from route_lab import EXIT, LAN, MACHINE, SERVER, add, make_lan, ns, reaches, reports, restart
 from route_lab import seen_as, sh, use_exit_host
@@ -223,19 +223,21 @@ def lost_change():
 
 
 def run_release(host):
-    os.environ[f"WEFT_LAB_WEAVER_{host}"] = f"{state().settings.folder}/weaver"
-    restart(host)
-    del os.environ[f"WEFT_LAB_WEAVER_{host}"]
+    lab("stop", host)
+    released.start(host)
+
+
+def _check_internet_keyword(all_read_it):
+    done = policy("apply", rules_file("*@h1 -> 0.0.0.0/0 tcp/80\na -> net:internet"))
+    check("net:internet is accepted exactly if all hosts can read it",
+          done.returncode == 0 if all_read_it else "cannot read" in done.stderr, done.stderr)
 
 
 def rollback_and_upgrade():
-    """WEFT_RELEASED must have routes and access rules, but not net:internet."""
-    if not released.DIRECTORY:
-        print("SKIP: a rollback needs WEFT_RELEASED")
+    if not released.DIRECTORY or not released.has_command("policy", "apply"):
+        print("SKIP: a rollback needs WEFT_RELEASED, with routes and access rules")
         return
     with running("--hosts", "3"):
-        for name in ("weaver", "weave-npc"):
-            released.unpack(name, f"{state().settings.folder}/{name}")
         internet, office = use_exit_host(), make_lan(2, 2, 3)
         add(LAN, "via", "h2,h3")
         apply("*@h1 -> 0.0.0.0/0 tcp/80")
@@ -248,9 +250,8 @@ def rollback_and_upgrade():
                     and seen_as(ns("p1"), internet, SERVER, 80) == EXIT))
                 check("the rules deny the rest", is_denied("p1", office, MACHINE, 81))
                 apply(f"*@h1 -> 0.0.0.0/0 tcp/80  # after the {what} of {host}")
-                refused = "cannot read" in policy("apply", rules_file("a -> net:internet")).stderr
-                require("net:internet needs all hosts upgraded",
-                        refused == ((what, host) != ("upgrade", "h1")))
+                _check_internet_keyword(released.has_rule_keyword("net:internet")
+                                        or (what, host) == ("upgrade", "h1"))
         rules = sh("h1", "ip rule")
         check("the older version's routing rules are gone", rules.count("iif weave") == 2, rules)
 

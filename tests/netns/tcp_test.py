@@ -190,11 +190,14 @@ def old_version():
             block('iifname "h3" meta l4proto udp', 'oifname "h3" meta l4proto udp')
             start("h2", [1, 3], program=old)
             lab("start", "h3")
-            wait_for("a released version reaches a host without UDP through its neighbor", 20,
-                     lambda: talk("p2", "p3") and "tcp" in overlays("h1"))
+            wait_for("a released version reaches a host without UDP", 20,
+                     lambda: talk("p2", "p3") and "tcp" in overlays("h3"))
             done = weave("h1", "ping", "-c", "1", "h2")
-            check("ping: says that the peer is too old",
-                  done.returncode == 1 and "too old" in done.stdout, done.stdout)
+            if released.has_command("ping"):
+                check("ping: the released version answers", done.returncode == 0, done.stdout)
+            else:
+                check("ping: says that the peer is too old",
+                      done.returncode == 1 and "too old" in done.stdout, done.stdout)
 
 
 harness.main(without_udp, udp_stops, with_a_relay, a_relay_appears, outage, old_version)
