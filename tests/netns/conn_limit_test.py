@@ -10,7 +10,7 @@ HOSTS = [f"h{n}" for n in range(1, 6)]
 
 def limit():
     with running("--hosts", "5", "--password", "x", "--", "--conn-limit=2"):
-        wait_for("limit of 2: every host knows all five", 90,
+        wait_for("limit of 2: every host knows all five", 12,
                  lambda: all("Peers: 5" in status(h) for h in HOSTS))
         counts = {}
 
@@ -23,7 +23,7 @@ def limit():
         check("limit of 2: status says why some are not connected",
               any("connection limit (2)" in text for text in texts), " / ".join(texts))
         for target in range(2, 6):
-            wait_for(f"limit of 2: the first pod reaches pod {target}", 60,
+            wait_for(f"limit of 2: the first pod reaches pod {target}", 12,
                      lambda t=target: ping("p1", pod_address(f"p{t}"), 1) > 0)
         wait_for("limit of 2: hosts without a connection talk directly", 30, lambda: all(
             ping("p1", pod_address(f"p{target}"), 1) > 0 for target in range(2, 6))

@@ -1,15 +1,16 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
-"""Seven hosts, so that each has links that rest: their failure is still noticed in time, and a
-paused weaver loses neither paths nor connections."""
+"""Ten hosts, so that some links rest at both ends: traffic wakes them, their failure is still
+noticed in time, and a paused weaver loses neither paths nor connections."""
+import re
 import signal
 import time
 
-from harness import (PREFIX, check, lab, main, ping, pod_address, require, running, state, status,
-                     wait_for, weave)
+from harness import (PREFIX, check, lab, main, netns, ping, pod_address, require, running, state,
+                     status, wait_for, weave)
 from stream import Stream
 
-HOSTS = [f"h{n}" for n in range(1, 8)]
+HOSTS = [f"h{n}" for n in range(1, 11)]
 MESH = ("--hosts", str(len(HOSTS)), "--password", "x")
 WATCHED = 4
 
@@ -24,7 +25,7 @@ def logged(text):
 
 
 def resting_pairs():
-    """Two pairs of hosts whose first host does not watch the second."""
+    """Two pairs of hosts of which neither watches the other."""
     ring = sorted(HOSTS, key=lambda host: weave(host, "report", "-f", "/Router/Name").stdout)
     return (ring[0], ring[WATCHED + 1]), (ring[1], ring[WATCHED + 2])
 
@@ -44,10 +45,31 @@ def outage(source, target, port):
         return min(at for at in stream.arrived.copy() if at > cut) - cut
 
 
+def datagrams_in_five_seconds(source, target):
+    nft = netns.command(f"{PREFIX}sw", "nft")
+    netns.sh(*nft, "add table bridge count; "
+             "add chain bridge count c { type filter hook forward priority 0; }; "
+             f"add rule bridge count c iifname {source} oifname {target} meta l4proto udp counter")
+    time.sleep(5)
+    listing = netns.sh(*nft, "list table bridge count")
+    netns.sh(*nft, "delete table bridge count")
+    return int(re.search(r"packets (\d+)", listing)[1])
+
+
+def traffic_wakes(source, target):
+    """In 5 s, each end sends one heartbeat and one echo at rest, and five of each when busy."""
+    wait_for("a link rests at both ends", 45,
+             lambda: 0 < datagrams_in_five_seconds(source, target) <= 4)
+    require("a ping crosses it", ping(pod(source), pod_address(pod(target)), 1) == 100)
+    count = datagrams_in_five_seconds(source, target)
+    check("one ping wakes it", count >= 10, f"{count} datagrams in 5 s")
+
+
 def failures():
     with running(*MESH):
         wait_for("the mesh is healthy", 30, healthy)
         (source, target), busy = resting_pairs()
+        traffic_wakes(*busy)
         lab("cut", source, target)
         cut = time.monotonic()
         wait_for("an idle path that died is given up", 12,
@@ -85,14 +107,14 @@ def pauses():
 
         def while_paused():
             wait_for("all other hosts report the paused one", 6, lambda: all(
-                any("Degraded" in row and "(h7)" in row for row in status(host).splitlines())
+                any("Degraded" in row and "(h10)" in row for row in status(host).splitlines())
                 for host in HOSTS[:-1]))
             wait_for("they route around it", 6,
                      lambda: logged("routing around it") == len(HOSTS) - 1)
 
-        pause(["h7"], 10, while_paused)
+        pause(["h10"], 10, while_paused)
         wait_for("it is reachable soon after its pause", 5,
-                 lambda: ping("p1", pod_address("p7"), 1) > 0)
+                 lambda: ping("p1", pod_address("p10"), 1) > 0)
         wait_for("the mesh is healthy again", 10, healthy)
         check("no connection was closed", logged("connection closed") == closed)
 

@@ -10,8 +10,8 @@ import tempfile
 import urllib.parse
 
 import released
-from harness import (Transfer, check, lab, main, ping, pod_address, running, status,
-                     state, wait_for)
+from harness import (Transfer, alone, check, lab, main, ping, pod_address, running, state, status,
+                     wait_for)
 
 
 LINE = ("--hosts", "4", "--topology", "line", "--password", "x")
@@ -32,10 +32,10 @@ def line():
     with running(*LINE):
         ends_talk("line", 10)
         lab("cut", "h2", "h3")
-        wait_for("cut: the first host sees the far half go", 40, lambda: "Peers: 2" in status("h1"))
+        wait_for("cut: the first host sees the far half go", 12, lambda: "Peers: 2" in status("h1"))
         check("cut: the ends no longer reach each other", ping("p1", pod_address("p4"), 2) == 0)
         lab("heal")
-        wait_for("heal: the ends reach each other again", 90,
+        wait_for("heal: the ends reach each other again", 12,
                  lambda: ping("p1", pod_address("p4"), 1) > 0)
 
 
@@ -61,7 +61,7 @@ def weaver_socket(host, method, path, **form):
 def announced(what):
     """A pod of h1 is announced to h3, and h2 between them passes that on."""
     with running("--hosts", "3", "--topology", "line", "--password", "x"):
-        wait_for(f"{what}: the ends know each other", 30, lambda: "Peers: 3" in status("h1"))
+        wait_for(f"{what}: the ends know each other", 12, lambda: "Peers: 3" in status("h1"))
         pod = {"uid": "u1", "namespace": "shop", "name": "cart"}
         code, text = weaver_socket("h1", "POST", "/pods", address=pod_address("p3"), **pod)
         check(f"{what}: a host may not announce another's address", code == 409, text)
@@ -72,6 +72,7 @@ def announced(what):
             weaver_socket("h3", "GET", "/pods")[1])["pods"] == wanted)
 
 
+@alone
 def announcements():
     announced("relay")
     with tempfile.TemporaryDirectory() as folder:

@@ -2,10 +2,12 @@
 # SPDX-License-Identifier: Apache-2.0
 """Peers come and go while two others carry traffic at full load: nothing of it is lost, and no
 weaver dies of it. With thread-sanitized binaries a data race ends the weaver that has it."""
-from harness import (Transfer, check, lab, main, ping, pod_address, running, state, status,
-                     wait_for)
+import os
 
-ROUNDS = 3
+from harness import (FULL_SIZE, Transfer, check, lab, main, netns, ping, pod_address, running,
+                     state, status, wait_for)
+
+ROUNDS = 3 if FULL_SIZE else 2
 
 
 def on_swift(host, count):
@@ -14,6 +16,11 @@ def on_swift(host, count):
 
 def weavers():
     return {host.name: host.record["weaver"] for host in state().hosts()}
+
+
+def has_sanitizer(pid):
+    with open(f"/proc/{pid}/exe", "rb") as file:
+        return b"san_init" in file.read()  # __tsan_init or __asan_init
 
 
 def comes_back(how):
@@ -50,9 +57,11 @@ def come_and_go():
             good = transfer.finish(120)
             check(f"the transfer from {way} arrives unharmed", good, transfer.text)
         check("the weavers between them are those from before",
-              {name: weavers()[name] for name in before} == before)
-        reports = [host.name for host in state().hosts() if "Sanitizer" in host.log_tail(100000)]
-        check("no sanitizer has anything to say", not reports, " ".join(reports))
+              all(map(netns.alive, before.values())))
+        if os.environ.get("WEFT_TEST_SANITIZED"):
+            check("the weavers have a sanitizer", all(map(has_sanitizer, before.values())))
+            reports = [h.name for h in state().hosts() if "Sanitizer" in h.log_tail(100000)]
+            check("no sanitizer has anything to say", not reports, " ".join(reports))
 
 
 main(come_and_go)
