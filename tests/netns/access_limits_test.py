@@ -11,7 +11,7 @@ import time
 
 from access_lab import FLAGS, Ends, agent_pid, apply, check_cut, peak_mb, policy, problems
 from access_lab import both, rules_file
-from harness import check, main, netns, require, running, state, wait_for
+from harness import alone, check, main, netns, require, running, state, wait_for
 from benchmark.daemon import cpu_seconds  # found by the path that harness has set
 from route_lab import sh
 from stream import Stream
@@ -57,6 +57,7 @@ def applies_without_loss(stream, lines, cpu_max=2):
                  f"lost" + (f"; {done.stderr[-200:].strip()}" if done.returncode else ""))
 
 
+@alone
 def many_lines_for_one_container():
     with allowed_stream() as (_, stream):
         for count in (RULES_MAX // 4, RULES_MAX // 2, RULES_MAX):
@@ -88,6 +89,7 @@ def between_names(sources, targets):
         lambda n: f"{names(n, sources)} -> {names(n + RULES_MAX, targets)} tcp/{n + 1}")
 
 
+@alone
 def names_that_exist():
     """Lines about absent containers cost nothing, so all of these exist."""
     to_blocks = largest_file(lambda n: f"{names(n, 1)} -> 10.1.{n // 250}.{n % 250} tcp/{n + 1}")
@@ -100,6 +102,7 @@ def names_that_exist():
         wait_for("a new container gets its rights", 5, lambda: ends.reaches("new", "db"))
 
 
+@alone
 def many_lists_of_names():
     """Lists of 12 names cost the most kernel rules, and lists of 13 the most sets. A host
     keeps its previous rules for 5 s, and then closes."""
@@ -119,6 +122,7 @@ def widest_line(number):
     return f"{','.join(sources)} -> {','.join(targets)} tcp/{ports} udp/{ports} sctp/{ports}"
 
 
+@alone
 def widest_lines():
     most = (BYTES_MAX - 1024) // (len(widest_line(0)) + 1)
     with allowed_stream() as (ends, stream):
@@ -147,6 +151,7 @@ def fill_conntrack(ends):
     require(f"both hosts track {CONNECTIONS} connections: {counts}", min(counts) >= CONNECTIONS)
 
 
+@alone
 def cut_on_a_busy_host():
     # The line that allows the connections comes last, where a linear search finds it latest.
     rules = "\n".join([*(f"a{n} -> b{n}" for n in range(RULES_MAX - 2)), "web -> db udp/1-60000"])

@@ -1,27 +1,23 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
-"""Hundreds of ADD and DEL in a row: each ADD is quick, and no link, address, rule, file or
-descriptor is left over. WEFT_CNI_CYCLES sets how many."""
+"""Many ADD and DEL in a row: no link, address, rule, file or descriptor is left over.
+WEFT_CNI_CYCLES sets how many. `scripts/bench cni` measures how long they take."""
 import os
-import statistics
 import subprocess
 
 from cni_traces import Traces, settle
-from harness import PREFIX, check, main, netns, pod, resident_mb, running, state
+from harness import FULL_SIZE, PREFIX, check, main, netns, pod, resident_mb, running, state
 
-CYCLES = int(os.environ.get("WEFT_CNI_CYCLES", "1000"))
-ADD_SECONDS_MAX = 0.050  # the median
+CYCLES = int(os.environ.get("WEFT_CNI_CYCLES", 1000 if FULL_SIZE else 100))
 SANITIZED = bool(os.environ.get("WEFT_TEST_SANITIZED"))
 
-# Runs in the host: as little as possible besides the plugin. Prints the seconds of each ADD.
+# Runs in the host: as little as possible besides the plugin.
 LOOP = r"""
 export CNI_IFNAME=eth0
 for n in $(seq "$1"); do
   CNI_CONTAINERID=$(printf 'cafe%060x' "$n")
   export CNI_CONTAINERID
-  begin=$EPOCHREALTIME
   CNI_COMMAND=ADD "$2" <"$3" >"$3.out" || { cat "$3.out"; exit 1; }
-  echo $begin $EPOCHREALTIME
   CNI_COMMAND=DEL "$2" <"$3" >"$3.out" || { cat "$3.out"; exit 1; }
 done
 """
@@ -41,14 +37,6 @@ def in_a_row(host, bin_dir):
                           env=env, capture_output=True, text=True)
     check(f"in a row: {CYCLES} times ADD and DEL succeed", done.returncode == 0,
           (done.stdout + done.stderr)[-300:] if done.returncode else "")
-    times = [float(b) - float(a) for a, b in (line.split() for line in done.stdout.splitlines()
-                                              if line.count(" ") == 1)]
-    if times:
-        median = statistics.median(times)
-        worst = sorted(times)[int(len(times) * 0.99)]
-        check("in a row: the median ADD takes less than 50 ms",
-              median < ADD_SECONDS_MAX or SANITIZED,
-              f"median {median * 1e3:.1f} ms, 99 % in {worst * 1e3:.1f} ms")
     settle(host, before, "in a row: no link, address, rule, file or descriptor is left")
     grown = resident_mb(host.name) - memory
     check("in a row: the daemon has not grown by more than 3 MB", grown < 3 or SANITIZED,

@@ -7,8 +7,8 @@ import threading
 import time
 
 from cni_traces import Traces, settle
-from harness import (PREFIX, UNIVERSE, active, check, main, netns, pod, ring_total, running, state,
-                     status)
+from harness import (PREFIX, UNIVERSE, active, alone, check, main, netns, pod, ring_total, running,
+                     state, status)
 
 COUNT = 200
 AT_ONCE = 100
@@ -55,6 +55,7 @@ def everywhere(verb, containers):
         return list(pool.map(one, enumerate(containers)))
 
 
+@alone  # while its pods are removed, changes to nftables wait in all namespaces
 def parallel():
     with running("--hosts", "3", "--password", "x"):
         # One pod on each host, and the gateway's address: that is the state to return to.
@@ -110,6 +111,7 @@ def at_once(host, bin_dir):
     settle(host, before, "at once: DEL of all leaves nothing")
 
 
+@alone  # while its pods are removed, changes to nftables wait in all namespaces
 def one_host():
     with running("--hosts", "1", "--password", "x"):
         at_once(state().host("h1"), state().settings.bin)

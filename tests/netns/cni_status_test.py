@@ -10,7 +10,7 @@ import statistics
 import subprocess
 import time
 
-from harness import check, main, netns, running, state, wait_for
+from harness import alone, check, main, netns, running, state, wait_for
 from faultlab import shim  # found by the path that harness has set
 
 CONFIG = {"cniVersion": "1.1.0", "name": "weave", "type": "weave-net"}
@@ -36,7 +36,8 @@ def median(calls):
     return statistics.median(seconds for seconds, _, _ in calls)
 
 
-def answers():
+@alone
+def at_once():
     with running("--hosts", "1"):
         host, bin_dir = state().host("h1"), state().settings.bin
         up = [call(host, bin_dir) for _ in range(CALLS)]
@@ -44,6 +45,11 @@ def answers():
               all((code, printed) == (0, {}) for _, code, printed in up), up[0][1:])
         check("STATUS: answers in milliseconds", median(up) < QUICK_SECONDS,
               f"median of {CALLS}: {median(up) * 1000:.1f} ms")
+
+
+def answers():
+    with running("--hosts", "1"):
+        host, bin_dir = state().host("h1"), state().settings.bin
         no_npc = call(host, bin_dir, policySocket=f"{host.folder}/absent.sock")
         check("STATUS: succeeds without weave-npc", no_npc[1] == 0, no_npc[2])
         host.signal(signal.SIGSTOP)
@@ -84,4 +90,4 @@ def stalled_disk(host, bin_dir):
         check("STATUS: succeeds while the disk stalls", code == 0, printed)
 
 
-main(answers)
+main(at_once, answers)

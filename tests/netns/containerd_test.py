@@ -4,7 +4,6 @@
 port published through portmap answers, and what ends leaves nothing."""
 import contextlib
 import json
-import sys
 import time
 
 from harness import check, main, running, state, wait_for
@@ -76,6 +75,9 @@ class Containerd(Machine):
 
 
 def containers():
+    if why := missing("containerd", "ctr", "runc", "busybox", "iptables"):
+        print(f"SKIP: containerd: {why}")
+        return
     with running("--hosts", "2", "--password", "x"), contextlib.ExitStack() as stack:
         bin_dir, image = state().settings.bin, f"{state().settings.folder}/image.tar"
         make_image(image)
@@ -105,7 +107,4 @@ def containers():
                 print(json.dumps([earlier, machine.traces()]))
 
 
-if why := missing("containerd", "ctr", "runc", "busybox", "iptables"):
-    print(f"SKIP: containerd: {why}")
-    sys.exit(0)
 main(containers)

@@ -3,9 +3,8 @@
 """A host whose disk takes nothing: links and pods go on, also over a crash and a restart; what
 needs a new address is refused with the reason; all is stored when there is room, and no address is
 given twice."""
-import subprocess
 
-from harness import ROOT, check, lab, main, netns, ping, pod_address, running, state, wait_for
+from harness import check, lab, main, netns, ping, pod_address, running, state, wait_for, weave
 
 
 def refusal(name):
@@ -18,8 +17,7 @@ def refusal(name):
 
 
 def status():
-    done = subprocess.run([f"{ROOT}/scripts/lab", "weave", "h1", "status", "--check"],
-                          capture_output=True, text=True, check=False)
+    done = weave("h1", "status", "--check")
     return done.returncode, done.stdout + done.stderr
 
 

@@ -12,6 +12,8 @@ __all__ = ["IMAGE", "SOCKET", "Docker", "programs", "require"]
 
 def require(test, *more):
     """Ends a test on a machine that lacks what Docker or the test needs."""
+    if "--list" in sys.argv:
+        return
     if why := missing("busybox", "iptables", "curl", *more):
         print(f"{'FAIL' if os.environ.get('CI') else 'SKIP'}: {test}: {why}")
         sys.exit(0)

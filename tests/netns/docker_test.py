@@ -273,6 +273,8 @@ def without_root():
 
 
 def containers():
+    if "WEFT_DOCKER" not in os.environ:
+        print("SKIP: docker: a newer one than this Debian's: WEFT_DOCKER=trixie")
     with running("--hosts", "2", "--password", "x", "--no-pods"):
         one, two = (Docker(state().host(name), state().settings.bin) for name in ("h1", "h2"))
         for host in (one, two):
@@ -291,6 +293,4 @@ def containers():
 
 
 require("docker")
-if "WEFT_DOCKER" not in os.environ:
-    print("SKIP: docker: a newer one than this Debian's: WEFT_DOCKER=trixie")
 main(containers)

@@ -10,8 +10,8 @@ import sys
 from harness import ROOT, check, main
 
 PROGRAMS = ("spoof", "relay", "pods")
-# Does not hold of plain links, or is measured in a lab of its own, which is encrypted.
-OF_ENCRYPTION = re.compile(r"canary: is not on the underlay|encrypted connections|connect: ")
+# Does not hold of plain links.
+OF_ENCRYPTION = re.compile(r"canary: is not on the underlay|encrypted connections")
 SECONDS_MAX = 840
 
 

@@ -9,7 +9,7 @@ import time
 
 import released
 from harness import (PREFIX, check, empty_lab, lab, main, metric, netns, ping, pod_address, running,
-                     state, status, wait_for, weave)
+                     slow, state, status, wait_for, weave)
 from netlab import underlay
 from netlab.slow_link import DELAY_LINE
 
@@ -158,6 +158,7 @@ def two_rings():
         check("two rings: the status says so", "rings have met" in status("h1"))
 
 
+@slow
 def satellite():
     """h2 is behind a round trip of 640 ms that loses 5 % each way. h1 and h3 answer each other
     quickly, so either may blame h2."""

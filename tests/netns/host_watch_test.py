@@ -8,8 +8,8 @@ import subprocess
 import tempfile
 import time
 
-from harness import (PREFIX, ROOT, check, host_end, lab, main, netns, ping, pod_address, running,
-                     state, wait_for, weave)
+from harness import (PREFIX, check, host_end, lab, main, netns, ping, pod_address, running, state,
+                     wait_for, weave)
 
 H1 = f"{PREFIX}h1"
 WITHIN = 10
@@ -24,8 +24,7 @@ def nft(*words, check_code=True):
 
 
 def healthy():
-    done = subprocess.run([f"{ROOT}/scripts/lab", "weave", "h1", "status", "--check"],
-                          capture_output=True, text=True, check=False)
+    done = weave("h1", "status", "--check")
     return done.returncode == 0
 
 

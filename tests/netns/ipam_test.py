@@ -10,9 +10,8 @@ import os
 import re
 import shutil
 import sqlite3
-import subprocess
 
-from harness import (ROOT, check, lab, main, netns, pod_address, running, state, status,
+from harness import (FULL_SIZE, ROOT, check, lab, main, netns, pod_address, running, state, status,
                      wait_for, weave)
 
 RANGE = "10.32.0.0/12"
@@ -20,8 +19,7 @@ RANGE = "10.32.0.0/12"
 
 def ipam_check(host, *options):
     """What `weave ipam check` says: exit code and report."""
-    done = subprocess.run([f"{ROOT}/scripts/lab", "weave", host, "ipam", "check", "-o", "json",
-                           *options], capture_output=True, text=True, timeout=60)
+    done = weave(host, "ipam", "check", "-o", "json", *options)
     return done.returncode, json.loads(done.stdout)
 
 
@@ -74,6 +72,8 @@ def claimed_go(mine, other):
     """Addresses that were claimed for living interfaces, of containers that nobody named."""
     lab("pod", "del", "p1")
     check("lost: a container's DEL releases what was claimed for it", not holds("h1", mine))
+    if not FULL_SIZE:  # the rest waits for the periodic inspection
+        return
     netns.ip(state().pod("q1")["netns"], "link del eth0")
     wait_for("lost: without a DEL it is released when the interface is gone", 60,
              lambda: not holds("h1", other))
@@ -250,6 +250,8 @@ def full_subnet():
         check("a full subnet: status --check says so where a container was refused",
               "no free address was found in 10.32.0.0/29"
               in weave("h2", "status", "--check").stderr and is_green("h1"))
+        if not FULL_SIZE:
+            return
         state().del_pod("p1")
         # Free counts travel with the periodic gossip, every 30 s.
         wait_for("a full subnet: a release on another host ends that", 75, lambda: is_green("h2"))

@@ -5,7 +5,7 @@ import re
 import signal
 import time
 
-from harness import UNIVERSE, check, main, ring_total, wait_for
+from harness import UNIVERSE, check, main, ring_total, slow, wait_for
 from kube_lab import Cluster
 
 NODES = 8
@@ -25,6 +25,7 @@ def listed_count(api):
     return annotations(api)["kube-peers.weave.works/peers"].count("PeerName")
 
 
+@slow
 def five_nodes_gone():
     with Cluster(NODES, tls=False) as cluster:
         api = cluster.api

@@ -13,7 +13,7 @@ import signal
 import subprocess
 import time
 
-from harness import ROOT, check, main, netns, wait_for
+from harness import FULL_SIZE, ROOT, check, main, netns, wait_for
 from kube_lab import Cluster, clean, seed_of
 from netlab import underlay
 
@@ -299,8 +299,10 @@ def rights(api):
     is reclaimed (kube_reclaim_test)."""
     check("RBAC: nothing was asked that the manifest does not grant", not api.rights.refused,
           sorted(map(str, api.rights.refused)))
-    check("RBAC: nothing is granted that is not used", api.rights.unused() == {"get nodes"},
-          sorted(api.rights.unused()))
+    unused = api.rights.unused()
+    if not FULL_SIZE:  # these are first used after a minute or more
+        unused -= {"patch events", "update leases weave-net"}
+    check("RBAC: nothing is granted that is not used", unused == {"get nodes"}, sorted(unused))
 
 
 def story():
@@ -315,12 +317,13 @@ def story():
         crash(hosts[0], made)
         ends(hosts[1])
         begins_without_api(cluster, hosts[1])
-        goes_silent(cluster.api, hosts[0])
         refuses(cluster, hosts[2])
-        repeated(cluster.api, hosts[0])
-        not_deaf(hosts[0])
-        wait_for("Events: what weaver's status says for long is told", 130,
-                 lambda: "WeaverDegraded" in cluster.api.reasons(hosts[0].name))
+        if FULL_SIZE:
+            goes_silent(cluster.api, hosts[0])
+            repeated(cluster.api, hosts[0])
+            not_deaf(hosts[0])
+            wait_for("Events: what weaver's status says for long is told", 130,
+                     lambda: "WeaverDegraded" in cluster.api.reasons(hosts[0].name))
         rights(cluster.api)
         metrics = set(re.findall(r"^# TYPE (\w+)", hosts[0].get("/metrics")[1], re.MULTILINE))
         page = read(f"{ROOT}/docs/reference/weave-kube.md")

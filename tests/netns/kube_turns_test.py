@@ -9,7 +9,7 @@ import signal
 import subprocess
 import time
 
-from harness import check, main, netns, wait_for
+from harness import FULL_SIZE, check, main, netns, wait_for
 from kube_lab import Cluster, KubeHost
 
 STANDBY_PORT = 6786
@@ -246,6 +246,8 @@ def story():
         host.start(WEAVE_PASSWORD="a new one")
         wait_for("password: the new pod serves", 20, host.ready)
         without_api(cluster, host, standby, pod, address)
+        if not FULL_SIZE:  # the rest waits for timers of 30, 60 and 40 s
+            return
         restarted(host, standby)
         long_away(standby, host)
         shut(host)

@@ -5,12 +5,13 @@ import contextlib
 import os
 import subprocess
 
-from harness import check, in_pod, lab, main, ping, pod_address, running
+from harness import alone, check, in_pod, lab, main, ping, pod_address, running
 
 SECONDS = 40
 BUSY_LOOPS_PER_CORE = 16
 
 
+@alone
 def overloaded():
     with running("--hosts", "3", "--password", "x"), contextlib.ExitStack() as stack:
         check("before: pods talk", ping("p1", pod_address("p2")) == 100)

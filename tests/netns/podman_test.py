@@ -4,8 +4,6 @@
 a published port answers, and removal leaves nothing."""
 import os
 import json
-import sys
-import time
 
 from harness import check, main, running, state, wait_for
 from conflist import shipped
@@ -50,6 +48,9 @@ class Podman(Machine):
 
 
 def containers():
+    if why := missing("podman", "crun", "busybox", "iptables"):
+        print(f"{'FAIL' if os.environ.get('CI') else 'SKIP'}: podman: {why}")
+        return
     with running("--hosts", "2", "--password", "x"):
         bin_dir, image = state().settings.bin, f"{state().settings.folder}/image.tar"
         make_image(image)
@@ -101,7 +102,4 @@ def address_of(machine):
     return known["NetworkSettings"]["Networks"]["weave"]["IPAddress"]
 
 
-if why := missing("podman", "crun", "busybox", "iptables"):
-    print(f"{'FAIL' if os.environ.get('CI') else 'SKIP'}: podman: {why}")
-    sys.exit(0)
 main(containers)

@@ -7,15 +7,13 @@ import re
 import tempfile
 import time
 
-from harness import (PREFIX, Transfer, capture, check, cpu_seconds, lab, main, netns, ping,
-                     pod_address, resident_mb, running, send_datagrams, state, status, wait_for,
+from harness import (PREFIX, Transfer, alone, capture, check, lab, main, netns, ping, pod_address,
+                     resident_mb, running, send_datagrams, state, status, wait_for,
                      wakeups_per_thread)
-
-os.environ["WEFT_BENCH_PREFIX"], os.environ["WEFT_BENCH_DIR"] = PREFIX, os.environ["WEFT_LAB_DIR"]
-from benchmark import daemon  # noqa: E402  (it reads where its labs are to be)
 
 CANARY = b"weft-canary-5f2c17e09ab4-the-wire-must-not-show-this"
 MB = 1_000_000
+IDLE_SECONDS = 10
 
 
 def transfer(statement, source, target, size, seconds):
@@ -35,24 +33,20 @@ def canary_on_the_wire():
     return arrived, CANARY in seen, len(seen)
 
 
-def idle(hosts, seconds):
-    """The cost of a wakeup differs between machines by a factor of two; their number does not."""
-    before = {host: (cpu_seconds(host), wakeups_per_thread(host)) for host in hosts}
-    time.sleep(seconds)
-    for host in hosts:
-        percent = (cpu_seconds(host) - before[host][0]) / seconds * 100
-        rate = (wakeups_per_thread(host) - before[host][1]) / seconds
-        check(f"idle: {host} wakes a thread at most 13 times a second", rate <= 13, f"{rate:.1f}")
-        check(f"idle: {host} uses at most 0.2 % of a core", percent <= 0.2, f"{percent:.3f} %")
-        check(f"idle: {host} is under 20 MB", resident_mb(host) < 20, f"{resident_mb(host):.1f} MB")
-
-
-def connected():
-    """From the last launch until every link is established. Other work on the machine only slows
-    it down, so the best of three counts."""
-    took = [daemon.connect()["connect_s"] for _ in range(3)]
-    check("connect: three hosts within 0.5 s of the last launch", min(took) < 0.5,
-          ", ".join(f"{seconds:.2f} s" for seconds in took))
+@alone
+def idle():
+    """The cost of a wakeup differs between machines by a factor of two; their number does not.
+    `scripts/bench idle` measures the CPU time."""
+    with running("--hosts", "3", "--password", "x") as seconds:
+        check("up: three hosts and pods are ready within 15 s", seconds < 15, f"{seconds:.1f} s")
+        time.sleep(3)  # for MTU discovery, and the multicasts of new interfaces
+        before = {host: wakeups_per_thread(host) for host in ("h1", "h2", "h3")}
+        time.sleep(IDLE_SECONDS)
+        for host, wakeups in before.items():
+            rate, size = (wakeups_per_thread(host) - wakeups) / IDLE_SECONDS, resident_mb(host)
+            check(f"idle: {host} wakes a thread at most 13 times a second", rate <= 13,
+                  f"{rate:.1f}")
+            check(f"idle: {host} is under 20 MB", size < 20, f"{size:.1f} MB")
 
 
 def canary_is_hidden():
@@ -62,8 +56,7 @@ def canary_is_hidden():
 
 
 def encrypted():
-    with running("--hosts", "3", "--password", "x") as seconds:
-        check("up: three hosts and pods are ready within 15 s", seconds < 15, f"{seconds:.1f} s")
+    with running("--hosts", "3", "--password", "x"):
         pods = ("p1", "p2", "p3")
         addresses = {pod_address(pod) for pod in pods}
         check("up: three pods have three addresses", len(addresses) == 3, str(sorted(addresses)))
@@ -76,7 +69,6 @@ def encrypted():
             text = status(host, "connections")
             good = text.count("established encrypted") == 2
             check(f"status: {host} shows two encrypted connections", good)
-        idle(("h1", "h2", "h3"), 10)
         canary_is_hidden()
         transfer("tcp: 100 MB arrive with the right SHA-256", "p1", "p2", 100 * MB, 120)
         lab("loss", "2")
@@ -115,4 +107,4 @@ def plain():
         check("status: says that encryption is disabled", good)
 
 
-main(connected, encrypted, encrypted_by_sleeve, plain)
+main(idle, encrypted, encrypted_by_sleeve, plain)

@@ -103,9 +103,14 @@ def many_pods(lab):
 
 def agent():
     with Lab() as lab:
-        for part in (only_living_connections_count, hangup, older_api, odd_objects, many_pods):
+        for part in (only_living_connections_count, hangup, older_api, odd_objects):
             part(lab)
 
 
+def large_cluster():
+    with Lab() as lab:
+        many_pods(lab)
+
+
 if __name__ == "__main__":
-    main(agent)
+    main(agent, large_cluster)

@@ -7,13 +7,12 @@ import json
 import os
 import shutil
 import socket
-import subprocess
 import tempfile
 import threading
 import time
 
 import mesh_peer
-from harness import (ROOT, check, lab, main, netns, pod_address, running, state, status, wait_for)
+from harness import check, lab, main, netns, pod_address, running, state, status, wait_for, weave
 
 H1 = "10.99.0.1"
 OLD = "the older password"
@@ -66,9 +65,7 @@ class Secrets:
         self.directory = directory
 
     def run(self, host, *words):
-        return subprocess.run([f"{ROOT}/scripts/lab", "weave", host, "secret",
-                               f"--admin-key={self.directory}/{host}.key", *words],
-                              capture_output=True, text=True, timeout=60)
+        return weave(host, "secret", f"--admin-key={self.directory}/{host}.key", *words)
 
     def do(self, *words):
         done = self.run("h1", *words)

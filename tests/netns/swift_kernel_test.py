@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
 """The kernels of the pods agree with swift: right checksums and lengths for TCP and UDP over IPv4
-and IPv6 whatever is offloaded, other frames whole, trains of datagrams, and a gigabyte over a wire
+and IPv6 whatever is offloaded, other frames whole, trains of datagrams, and a transfer over a wire
 that loses and reorders."""
 import contextlib
 import errno
@@ -12,8 +12,8 @@ import subprocess
 import tempfile
 import time
 
-from harness import (PREFIX, Transfer, check, host_end, in_pod, main, metric, netns, ping,
-                     pod_address, running, state, status, wait_for)
+from harness import (FULL_SIZE, PREFIX, Transfer, check, host_end, in_pod, main, metric, netns,
+                     ping, pod_address, running, state, status, wait_for)
 from netlab import underlay
 
 SOL_UDP, UDP_SEGMENT, UDP_GRO = 17, 103, 104
@@ -22,6 +22,7 @@ V6 = {"p1": "fd00:77::1", "p2": "fd00:77::2"}
 DATAGRAM = 1200
 TRAIN = 40
 TRAINS = 500
+ROUGH_MB = 1000 if FULL_SIZE else 200
 
 
 def inside_pod(name, work):
@@ -257,9 +258,9 @@ def rough_wire():
         all_on_swift()
         hosts = {n: f"{PREFIX}h{n}" for n in (1, 2)}
         underlay.lose_and_reorder(f"{PREFIX}sw", hosts, loss=1, late=0.3)
-        moving = Transfer("p1", "p2", 1_000_000_000, 7, 9700)
+        moving = Transfer("p1", "p2", ROUGH_MB * 1_000_000, 7, 9700)
         good = moving.finish(300)
-        check("1 % loss, and reordering: a gigabyte arrives unharmed", good, moving.text)
+        check(f"1 % loss, and reordering: {ROUGH_MB} MB arrive unharmed", good, moving.text)
         counts = netns.sh(*in_pod("p1", "nstat", "-az", "TcpExtTCPSACKReorder",
                                   "TcpExtTCPTSReorder", "TcpExtTCPLostRetransmit",
                                   "TcpRetransSegs"))

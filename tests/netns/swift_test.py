@@ -10,12 +10,12 @@ import tempfile
 import time
 
 import order
-from harness import (PREFIX, Transfer, check, in_pod, lab, main, metric, netns, ping,
+from harness import (FULL_SIZE, PREFIX, Transfer, check, in_pod, lab, main, metric, netns, ping,
                      pod_address, running, send_datagrams, state, status, wait_for)
 
 CANARY = b"weft-canary-swift-71c0d9-not-on-the-wire"
 PORT = 6783
-KEYS_SECONDS = 56
+KEYS_SECONDS, EPOCHS = (56, 50) if FULL_SIZE else (10, 9)
 # In the hosts: what swift sends and takes, which sleeve does not.
 CUT_SWIFT = f"""table inet cut_swift {{
   chain arrival {{
@@ -125,8 +125,8 @@ def new_keys():
             check("new keys under full load: the canary arrives, and the wire does not show it",
                   shown > 0 and CANARY not in captured.read(), f"{shown} datagrams")
         epochs = epochs_in(file)
-        check("new keys under full load: the wire shows fifty epochs and more", len(epochs) > 50,
-              f"{len(epochs)}")
+        check(f"new keys under full load: the wire shows more than {EPOCHS} epochs",
+              len(epochs) > EPOCHS, f"{len(epochs)}")
         for reason in ("tampered", "stale_epoch", "no_key", "counter_exhausted"):
             lost = sum(metric(h, f'weft_worker_dropped_total.*"{reason}"') for h in ("h1", "h2"))
             check(f"new keys under full load: nothing is lost as {reason}", lost == 0, str(lost))

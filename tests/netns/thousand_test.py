@@ -7,8 +7,8 @@ import os
 import subprocess
 import time
 
-from harness import (PREFIX, check, cpu_seconds, lab, main, netns, resident_mb, running, state,
-                     status, wait_for)
+from harness import (PREFIX, alone, check, cpu_seconds, lab, main, netns, resident_mb, running,
+                     state, status, wait_for)
 
 from levels import scale, sim
 
@@ -67,6 +67,7 @@ def established():
     return status("h1", "connections").count("established")
 
 
+@alone
 def thousand():
     program, = sim.build("weft-feed")
     with running("--hosts", "1", "--no-password", "--no-pods", "--", f"--conn-limit={LIMIT}",

@@ -9,7 +9,7 @@ import tempfile
 
 import released
 from harness import (PREFIX, ROOT, Transfer, check, empty_lab, lab, main, netns, ping, pod_address,
-                     running, state, status, wait_for)
+                     running, state, status, wait_for, weave)
 
 PATIENCE = 40  # seconds
 FIREWALL = """\
@@ -20,11 +20,6 @@ table ip6 filter {
   }
 }
 """
-
-
-def weave(host, *arguments):
-    return subprocess.run([f"{ROOT}/scripts/lab", "weave", host, *arguments], capture_output=True,
-                          text=True, timeout=120)
 
 
 def link(host, pattern, statement):

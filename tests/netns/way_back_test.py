@@ -13,8 +13,8 @@ import subprocess
 import time
 
 import real_weave
-from harness import (ROOT, UNIVERSE, check, empty_lab, lab, main, netns, ping, pod_address,
-                     ring_total, state, status, wait_for)
+from harness import (UNIVERSE, check, empty_lab, lab, main, netns, ping, pod_address, ring_total,
+                     state, status, wait_for, weave)
 
 NAME = real_weave.name_of("h1")  # of the host that moves
 HEADING = "Command line options:"
@@ -83,8 +83,7 @@ def reach(when):
 
 
 def ipam_is_well():
-    done = subprocess.run([f"{ROOT}/scripts/lab", "weave", "h1", "ipam", "check", "-o", "json"],
-                          capture_output=True, text=True, timeout=60)
+    done = weave("h1", "ipam", "check", "-o", "json")
     return done.returncode == 0 and json.loads(done.stdout)["clean"]
 
 
