@@ -6,6 +6,8 @@
 #include "gossip/link.h"
 #include "tests/golden/golden.h"
 
+namespace crypto_golden_test {
+
 using namespace weft;
 using namespace weft::crypto;
 
@@ -87,3 +89,5 @@ TEST_CASE("golden: TCP messages: frames are Weave's, in the clear and sealed in 
   check_direction(*vectors, "encrypted_outbound_wire", true);
   check_direction(*vectors, "encrypted_inbound_wire", false);
 }
+
+}  // namespace crypto_golden_test

@@ -8,6 +8,8 @@
 #include "gossip/gob/encoder.h"
 #include "tests/golden/golden.h"
 
+namespace gob_golden_test {
+
 using namespace weft;
 using namespace weft::gob;
 
@@ -288,3 +290,5 @@ TEST_CASE("golden: gob: two structs of one type share its definition") {
   CHECK(read(out) == values);
   CHECK(out.size() == in.size());
 }
+
+}  // namespace gob_golden_test

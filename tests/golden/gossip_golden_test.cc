@@ -6,6 +6,8 @@
 #include "gossip/topology_wire.h"
 #include "tests/golden/golden.h"
 
+namespace gossip_golden_test {
+
 using namespace weft;
 using namespace weft::gossip;
 
@@ -169,3 +171,5 @@ TEST_CASE("golden: topology: payloads are read to the stated peers and written t
   for (const auto& c : *vectors)
     check_topology(c);
 }
+
+}  // namespace gossip_golden_test

@@ -6,6 +6,8 @@
 #include "gossip/link.h"
 #include "tests/golden/golden.h"
 
+namespace handshake_golden_test {
+
 using namespace weft;
 using namespace weft::gossip;
 
@@ -149,3 +151,5 @@ TEST_CASE("golden: handshake: each side of a Weave handshake can be ours; versio
     check_side({c, keys, "outbound", "inbound"});
   }
 }
+
+}  // namespace handshake_golden_test

@@ -7,6 +7,8 @@
 #include "ipam-crdt/weave_db.h"
 #include "tests/golden/ipam_json.h"
 
+namespace ipam_wire_golden_test {
+
 using namespace weft;
 using namespace weft::ipam;
 
@@ -219,3 +221,5 @@ TEST_CASE("golden: weave's database: every value is read") {
     CHECK(*targets == std::vector<std::string>{"192.168.77.11", "192.168.77.12:6783"});
   }
 }
+
+}  // namespace ipam_wire_golden_test

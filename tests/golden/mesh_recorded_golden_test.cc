@@ -13,6 +13,8 @@
 #include "ipam-crdt/range_wire.h"
 #include "tests/golden/recorded_streams.h"
 
+namespace mesh_recorded_golden_test {
+
 using namespace weft;
 using namespace weft::gossip;
 
@@ -171,3 +173,5 @@ TEST_CASE("golden: recorded mesh: our links read from the captured bytes all tha
     }
   }
 }
+
+}  // namespace mesh_recorded_golden_test

@@ -17,6 +17,8 @@
 #include "ipam-crdt/range_wire.h"
 #include "tests/golden/stand_in.h"
 
+namespace mesh_replay_golden_test {
+
 using namespace weft;
 using namespace weft::gossip;
 
@@ -149,3 +151,5 @@ TEST_CASE("golden: recorded sessions: our peer in the place of each host gives W
     if (auto session = golden::load_session(name)) replay(*session);
   }
 }
+
+}  // namespace mesh_replay_golden_test

@@ -19,6 +19,5 @@ golden_sources = ['peer_name_golden_test.cc',
 golden_deps = [base_dep, crypto_dep, gob_dep, gossip_dep, ipam_dep, packet_dep, overlay_dep,
   sleeve_dep, dataplane_dep, dns_core_dep, peer_dep, json_dep, pcap_dep, golden_folder_dep, test_dep]
 test('golden', executable('test_golden', golden_sources, dependencies: golden_deps,
-  override_options: one_by_one,
-  cpp_pch: '../pch/json_test_pch.h'),
+  override_options: small_groups),
   suite: 'golden', timeout: 300)

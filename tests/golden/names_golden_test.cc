@@ -12,6 +12,8 @@
 #include "router/dns/core/zone.h"
 #include "tests/golden/golden.h"
 
+namespace names_golden_test {
+
 using namespace weft;
 using namespace weft::dns;
 
@@ -141,3 +143,5 @@ TEST_CASE("golden: names: questions get the answers that Weave gave") {
     if (one.flags.find("aa") != std::string::npos) CHECK(records->authoritative);
   }
 }
+
+}  // namespace names_golden_test

@@ -2,6 +2,8 @@
 #include "base/peer_name.h"
 #include "tests/golden/golden.h"
 
+namespace peer_name_golden_test {
+
 using namespace weft;
 
 TEST_CASE("golden: peer names: text, bytes and number agree with Weave") {
@@ -23,3 +25,5 @@ TEST_CASE("golden: peer names: text, bytes and number agree with Weave") {
     CHECK(PeerName::from_bytes(golden::hex(c["bytes"])).text() == c["string"].get<std::string>());
   }
 }
+
+}  // namespace peer_name_golden_test

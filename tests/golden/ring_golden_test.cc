@@ -4,6 +4,8 @@
 #include "ipam-crdt/ring.h"
 #include "tests/golden/ipam_json.h"
 
+namespace ring_golden_test {
+
 using namespace weft;
 using ipam::Ring;
 using ipam::RingData;
@@ -204,3 +206,5 @@ TEST_CASE("golden: ring: histories of grants and merges end as in Weave") {
     }
   }
 }
+
+}  // namespace ring_golden_test

@@ -6,6 +6,8 @@
 #include "gossip/routes.h"
 #include "tests/golden/golden.h"
 
+namespace routes_golden_test {
+
 using namespace weft;
 using namespace weft::gossip;
 
@@ -74,3 +76,5 @@ TEST_CASE("golden: routes: unicast and broadcast hops are those of Weave") {
     }
   }
 }
+
+}  // namespace routes_golden_test

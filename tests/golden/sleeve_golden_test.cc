@@ -7,6 +7,8 @@
 #include "router/dataplane/sleeve/tunnel.h"
 #include "tests/golden/golden.h"
 
+namespace sleeve_golden_test {
+
 using namespace weft;
 using nlohmann::json;
 
@@ -238,3 +240,5 @@ TEST_CASE("golden: sleeve frames: the sizes of special frames agree with Weave")
   CHECK(sizes["frag_test"].get<std::size_t>() == sleeve::kFragmentationTestSize);
   CHECK(sizes["pmtu_probe_trigger"].get<std::size_t>() == sleeve::kPathMtuProbeSize);
 }
+
+}  // namespace sleeve_golden_test

@@ -6,6 +6,8 @@
 #include "router/dataplane/sleeve/tunnel.h"
 #include "tests/golden/golden.h"
 
+namespace sleeve_recorded_golden_test {
+
 using namespace weft;
 using nlohmann::json;
 
@@ -101,3 +103,5 @@ TEST_CASE("golden: sleeve recordings: every datagram is read, and written again,
     CHECK(to_hex(rebuilt(recorded, *sender, plain)) == to_hex(recorded.datagram));
   }
 }
+
+}  // namespace sleeve_recorded_golden_test

@@ -6,6 +6,8 @@
 #include "ipam-crdt/space.h"
 #include "tests/golden/ipam_json.h"
 
+namespace space_golden_test {
+
 using namespace weft;
 using ipam::Space;
 
@@ -134,3 +136,5 @@ TEST_CASE("golden: address: ranges have Weave's texts, CIDRs and biggest blocks"
     CHECK(short_form == c["as_cidr_string"].get<std::string>());
   }
 }
+
+}  // namespace space_golden_test

@@ -9,6 +9,8 @@
 #include "ipam-crdt/weave_db.h"
 #include "tests/golden/golden.h"
 
+namespace weave_database_golden_test {
+
 using namespace weft;
 using namespace weft::ipam;
 
@@ -81,3 +83,5 @@ TEST_CASE("golden: weave database: an allocator goes on from it, and gives nothi
     CHECK(std::get<effect::Allocated>(reply.outcome).address == addresses.at(0));
   }
 }
+
+}  // namespace weave_database_golden_test

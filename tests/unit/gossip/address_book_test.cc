@@ -4,6 +4,8 @@
 
 #include "tests/unit/gossip/mesh_harness.h"
 
+namespace address_book_test {
+
 using namespace weft;
 using namespace weft::gossip;
 using namespace weft::gossip::testing;
@@ -130,3 +132,5 @@ TEST_CASE("connector: network change: a long back-off ends at once") {
   mesh.act(1, [&](Node& node, Effects& out) { node.on_network_change(mesh.now(), out); });
   CHECK(mesh.run_until([&] { return mesh.linked(1, 2); }, 100ms));
 }
+
+}  // namespace address_book_test

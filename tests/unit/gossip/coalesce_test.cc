@@ -3,7 +3,7 @@
 
 #include <doctest/doctest.h>
 
-namespace weft::gossip {
+namespace weft::gossip::coalesce_test {
 namespace {
 
 Send send_of(std::uint64_t link, std::string_view text) {
@@ -28,4 +28,4 @@ TEST_CASE("coalesce: a link gets one write before it is closed, and routes are c
 }
 
 }  // namespace
-}  // namespace weft::gossip
+}  // namespace weft::gossip::coalesce_test

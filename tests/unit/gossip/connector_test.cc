@@ -5,6 +5,8 @@
 
 #include <doctest/doctest.h>
 
+namespace connector_test {
+
 using namespace weft;
 using namespace weft::gossip;
 using namespace std::chrono_literals;
@@ -285,3 +287,5 @@ TEST_CASE("connector: names: IPv6 is dialled when IPv4 has failed, and then serv
   const auto plan = f.connector.plan(later + 1h, f.around);
   CHECK((plan.dial.empty() && plan.resolve.empty()));
 }
+
+}  // namespace connector_test

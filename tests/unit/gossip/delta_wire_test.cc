@@ -4,6 +4,8 @@
 
 #include <doctest/doctest.h>
 
+namespace delta_wire_test {
+
 using namespace weft;
 using namespace weft::gossip;
 
@@ -104,3 +106,5 @@ TEST_CASE("delta: order: records and changes come in the order of their names, e
   records.records[0].changes[1] = records.records[0].changes[0];
   CHECK_FALSE(parse_delta(write_delta(records)).has_value());
 }
+
+}  // namespace delta_wire_test

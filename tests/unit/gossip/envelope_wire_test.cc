@@ -3,6 +3,8 @@
 
 #include <doctest/doctest.h>
 
+namespace envelope_wire_test {
+
 using namespace weft;
 using namespace weft::gossip;
 
@@ -63,3 +65,5 @@ TEST_CASE("envelope: definitions: a stream of built-in values has no business wi
   append(in, *from_hex(kGossipHex));
   CHECK(parse_envelope(in).error().code == Errc::too_large);
 }
+
+}  // namespace envelope_wire_test

@@ -3,6 +3,8 @@
 
 #include <doctest/doctest.h>
 
+namespace features_wire_test {
+
 using namespace weft;
 using namespace weft::gossip;
 
@@ -65,3 +67,5 @@ TEST_CASE("features: limits: too many keys, too long texts, cut and padded input
   whole.push_back(Byte{0});
   CHECK_FALSE(parse_features(whole).has_value());
 }
+
+}  // namespace features_wire_test

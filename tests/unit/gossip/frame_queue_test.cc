@@ -3,6 +3,8 @@
 
 #include <doctest/doctest.h>
 
+namespace frame_queue_test {
+
 TEST_CASE("frame queue: refuses frames when the oldest has waited too long, or too many wait") {
   using weft::gossip::FrameQueue;
   const weft::TimePoint start{std::chrono::hours(1)};
@@ -21,3 +23,5 @@ TEST_CASE("frame queue: refuses frames when the oldest has waited too long, or t
   CHECK(queue.take(start).size() == 4);
   CHECK(queue.take(start + FrameQueue::kQuickly).size() == 1);
 }
+
+}  // namespace frame_queue_test

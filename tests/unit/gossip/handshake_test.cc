@@ -10,6 +10,8 @@
 
 #include "gossip/stranger_limits.h"
 
+namespace handshake_test {
+
 using namespace weft;
 using namespace weft::gossip;
 using namespace std::chrono_literals;
@@ -268,3 +270,5 @@ TEST_CASE("guess limit: rate: ten unproved answers a second, five to one address
   CHECK_FALSE(answer(start + 999ms, Ipv4Addr{9}));
   CHECK(answer(start + 1s, Ipv4Addr{9}));
 }
+
+}  // namespace handshake_test

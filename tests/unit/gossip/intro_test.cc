@@ -3,6 +3,8 @@
 
 #include <doctest/doctest.h>
 
+namespace intro_test {
+
 using namespace weft;
 using namespace weft::gossip;
 
@@ -170,3 +172,5 @@ TEST_CASE("intro: options: come back as sent; those that would need quoting are 
     features["WeftExtensions"] += " option:o" + std::to_string(i) + "=1";
   CHECK(std::get<Introduction>(read_introduction(features)).options.size() == kMeshOptionsMax);
 }
+
+}  // namespace intro_test

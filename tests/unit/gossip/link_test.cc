@@ -5,6 +5,8 @@
 
 #include <doctest/doctest.h>
 
+namespace link_test {
+
 using namespace weft;
 using namespace weft::gossip;
 using namespace std::chrono_literals;
@@ -362,3 +364,5 @@ TEST_CASE("link: heartbeats: one every 30 s, and an empty message means nothing"
   CHECK(std::get<Link::Message>(pair.heard_by_b[1]).body == Bytes{Byte{0}});
   CHECK(pair.a.next_deadline() == kStart + 60s);
 }
+
+}  // namespace link_test

@@ -8,6 +8,8 @@
 #include "tests/unit/gossip/mesh_harness.h"
 #include "tests/unit/result_text.h"
 
+namespace mesh_delta_test {
+
 using namespace weft;
 using namespace weft::gossip;
 using namespace weft::gossip::testing;
@@ -165,3 +167,5 @@ TEST_CASE("delta: steady changes: cost a peer one comparison in two seconds") {
   CHECK(summaries < 50 * kHosts);
   CHECK(mesh.run_until([&] { return all_agree(mesh, kHosts); }, 10s));
 }
+
+}  // namespace mesh_delta_test

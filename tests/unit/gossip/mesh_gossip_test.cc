@@ -6,6 +6,8 @@
 #include "gossip/link.h"
 #include "tests/unit/gossip/mesh_harness.h"
 
+namespace mesh_gossip_test {
+
 using namespace weft;
 using namespace weft::gossip;
 using weft::gossip::testing::HostOptions;
@@ -347,3 +349,5 @@ TEST_CASE("gossip: overlay control: a peer that names no overlays is spoken to w
   REQUIRE(mesh.host(1).controls.size() == 1);
   CHECK(mesh.host(1).controls[0].payload == *from_hex("01"));
 }
+
+}  // namespace mesh_gossip_test

@@ -7,6 +7,8 @@
 #include "tests/unit/gossip/mesh_harness.h"
 #include "tests/unit/result_text.h"
 
+namespace mesh_invite_test {
+
 using namespace weft;
 using namespace weft::gossip;
 using weft::gossip::testing::HostOptions;
@@ -286,3 +288,5 @@ TEST_CASE("invite: after an upgrade, an unlisted host is reported, and stays unt
   CHECK_FALSE(mesh.run_until(routed, 70s));
   CHECK_FALSE(mesh.host(1).stored.document->tolerates_unlisted);
 }
+
+}  // namespace mesh_invite_test

@@ -4,6 +4,8 @@
 
 #include "tests/unit/gossip/mesh_harness.h"
 
+namespace mesh_links_test {
+
 using namespace weft;
 using namespace weft::gossip;
 using weft::gossip::testing::address_of;
@@ -466,3 +468,5 @@ TEST_CASE("links: refused: a peer that answered is known to be alive until a dia
   mesh.kill(2);
   CHECK(mesh.run_until([&] { return !answered(); }, 1min));
 }
+
+}  // namespace mesh_links_test

@@ -4,6 +4,8 @@
 
 #include "tests/unit/gossip/mesh_harness.h"
 
+namespace mesh_overlay_test {
+
 using namespace weft;
 using namespace weft::gossip;
 using weft::gossip::testing::Mesh;
@@ -107,3 +109,5 @@ TEST_CASE("mesh: the stream's keys are never older than two minutes, and the lin
     CHECK(mesh.now() - *status.keys_since <= 121s);
   }
 }
+
+}  // namespace mesh_overlay_test

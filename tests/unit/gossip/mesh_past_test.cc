@@ -9,6 +9,8 @@
 #include "tests/unit/gossip/mesh_harness.h"
 #include "tests/unit/result_text.h"
 
+namespace mesh_past_test {
+
 using namespace weft;
 using namespace weft::gossip;
 using weft::gossip::testing::HostOptions;
@@ -227,3 +229,5 @@ TEST_CASE("past: a refused host's password: the member knows an earlier one from
     CHECK(mesh.error(stranger, 1) == kNoCommonSecret);
   }
 }
+
+}  // namespace mesh_past_test

@@ -7,6 +7,8 @@
 #include "tests/unit/gossip/mesh_harness.h"
 #include "tests/unit/result_text.h"
 
+namespace mesh_records_test {
+
 using namespace weft;
 using namespace weft::gossip;
 using weft::gossip::testing::address_of;
@@ -295,3 +297,5 @@ TEST_CASE("records: a member that strips a signature does not turn end-to-end en
     CHECK(mesh.node(1).pairing_hosts().at(name_of(3)) == genuine);
   }
 }
+
+}  // namespace mesh_records_test

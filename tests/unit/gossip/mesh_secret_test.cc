@@ -8,6 +8,8 @@
 #include "tests/unit/gossip/mesh_harness.h"
 #include "tests/unit/result_text.h"
 
+namespace mesh_secret_test {
+
 using namespace weft;
 using namespace weft::gossip;
 using weft::gossip::testing::address_of;
@@ -264,3 +266,5 @@ TEST_CASE("secret: halves that meet know of each host what it has, in whichever 
     CHECK(mesh.run_until([&] { return all_hold(mesh, kHosts, 0); }, 5min));
   }
 }
+
+}  // namespace mesh_secret_test

@@ -4,6 +4,8 @@
 
 #include "tests/unit/gossip/mesh_harness.h"
 
+namespace mesh_strangers_test {
+
 using namespace weft;
 using namespace weft::gossip;
 using weft::gossip::testing::address_of;
@@ -61,3 +63,5 @@ TEST_CASE("strangers: the busiest address or IPv6 subnet loses its oldest connec
   CHECK(link_to_evict({from(1, "10.0.0.1"), from(2, "fd00::1"), from(3, "fd00::2")}) == LinkId{2});
   CHECK(link_to_evict({from(1, "10.0.0.1"), from(2, "10.0.0.2")}) == LinkId{1});
 }
+
+}  // namespace mesh_strangers_test

@@ -4,6 +4,8 @@
 
 #include "tests/unit/gossip/mesh_harness.h"
 
+namespace mesh_test {
+
 using namespace weft;
 using namespace weft::gossip;
 using weft::gossip::testing::HostOptions;
@@ -207,3 +209,5 @@ TEST_CASE("mesh: star: all learn of all within seconds, and short IDs are distin
   }
   CHECK(ids.size() == 30);
 }
+
+}  // namespace mesh_test

@@ -32,6 +32,6 @@ test('gossip', executable('test_gossip',
    'topology_wire_test.cc',
    'trust_exchange_test.cc'],
   dependencies: [gossip_dep, test_dep],
-  override_options: one_by_one, cpp_pch: '../../pch/test_pch.h'), suite: 'unit', timeout: 300)
+  override_options: small_groups), suite: 'unit', timeout: 300)
 test('gossip_size', executable('test_gossip_size', 'mesh_size_test.cc',
   dependencies: [gossip_dep, test_dep]), suite: 'unit', timeout: 300)

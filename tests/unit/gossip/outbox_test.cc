@@ -7,6 +7,8 @@
 #include "gossip/envelope_wire.h"
 #include "tests/unit/gossip/trust/hosts.h"
 
+namespace outbox_test {
+
 using namespace weft;
 using namespace weft::gossip;
 using weft::trust::testing::name_of;
@@ -103,3 +105,5 @@ TEST_CASE("outbox: what is larger than a peer accepts is not sent") {
   REQUIRE(host.sent.size() == 1);
   CHECK(std::get<LogLine>(host.sent[0]).text == "gossip on IPallocation is too large: not sent");
 }
+
+}  // namespace outbox_test

@@ -4,6 +4,8 @@
 
 #include <doctest/doctest.h>
 
+namespace pairing_hosts_test {
+
 using namespace weft;
 using namespace weft::gossip;
 
@@ -84,3 +86,5 @@ TEST_CASE("pairing hosts: behind Weave, only an older host is exempt") {
     CHECK(line.encrypts() == (abilities == kCurrent));
   }
 }
+
+}  // namespace pairing_hosts_test

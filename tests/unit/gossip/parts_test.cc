@@ -15,6 +15,8 @@
 #include "gossip/token_bucket.h"
 #include "gossip/topology.h"
 
+namespace parts_test {
+
 using namespace weft;
 using namespace weft::gossip;
 using namespace std::chrono_literals;
@@ -240,3 +242,5 @@ TEST_CASE("remote address: IPv6: is dialled as an address, but signed and summed
   Writer(text).bytes(crypto::sha256(connections).reveal());
   CHECK(crypto::has_signed(host.public_key(), text, *record.signature));
 }
+
+}  // namespace parts_test

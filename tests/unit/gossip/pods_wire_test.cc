@@ -3,6 +3,8 @@
 
 #include <doctest/doctest.h>
 
+namespace pods_wire_test {
+
 using namespace weft;
 using namespace weft::gossip;
 
@@ -94,3 +96,5 @@ TEST_CASE("pods: limits: long or odd texts, too many entries, cut and padded inp
   whole.push_back(Byte{0});
   CHECK_FALSE(parse_pod_addresses(whole).has_value());
 }
+
+}  // namespace pods_wire_test

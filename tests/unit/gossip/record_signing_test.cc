@@ -7,6 +7,8 @@
 #include "gossip/signed_record.h"
 #include "tests/unit/gossip/trust/hosts.h"
 
+namespace record_signing_test {
+
 using namespace weft;
 using namespace weft::gossip;
 using weft::trust::testing::admin;
@@ -146,3 +148,5 @@ TEST_CASE("record signing: ours is signed once for each version") {
   CHECK(host.topology().self().signature != first);
   CHECK(is_signed(host.topology().self()));
 }
+
+}  // namespace record_signing_test

@@ -8,6 +8,8 @@
 
 #include <doctest/doctest.h>
 
+namespace routes_test {
+
 using namespace weft;
 using namespace weft::gossip;
 
@@ -352,3 +354,5 @@ TEST_CASE("routes: random neighbours: whoever has more behind it is chosen more 
   CHECK(first > 900);  // 16 of 17
   CHECK(first < 975);
 }
+
+}  // namespace routes_test

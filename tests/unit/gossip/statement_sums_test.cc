@@ -7,6 +7,8 @@
 #include "gossip/trust/members.h"
 #include "tests/unit/result_text.h"
 
+namespace statement_sums_test {
+
 using namespace weft;
 using namespace weft::trust;
 
@@ -94,3 +96,5 @@ TEST_CASE("statement sums: on the wire they are as many as they say, and not too
   many[1] = Byte{Sums::kBitsMax + 1};
   CHECK_FALSE(parse_message(many));
 }
+
+}  // namespace statement_sums_test

@@ -7,6 +7,8 @@
 #include "gossip/summary.h"
 #include "gossip/topology.h"
 
+namespace topology_delta_test {
+
 using namespace weft;
 using namespace weft::gossip;
 
@@ -172,3 +174,5 @@ TEST_CASE("summary: differences: exactly the buckets of what differs are listed"
           summarize(a.peers(), all(a), {.bits = bits}));
   }
 }
+
+}  // namespace topology_delta_test

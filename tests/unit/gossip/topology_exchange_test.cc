@@ -9,6 +9,8 @@
 #include "gossip/summary.h"
 #include "tests/unit/gossip/trust/hosts.h"
 
+namespace topology_exchange_test {
+
 using namespace weft;
 using namespace weft::gossip;
 using weft::trust::testing::name_of;
@@ -289,3 +291,5 @@ TEST_CASE("topology encoder: whole records for some, differences for others, as 
   CHECK(parse_topology(host->encode_whole({.everything = true}).at(0))->size() == 3);
   CHECK(host->encode_whole({.everything = true}) != whole);
 }
+
+}  // namespace topology_exchange_test

@@ -6,6 +6,8 @@
 
 #include <doctest/doctest.h>
 
+namespace topology_test {
+
 using namespace weft;
 using namespace weft::gossip;
 
@@ -225,3 +227,5 @@ TEST_CASE("topology: hostile records: the unknown name and repeated connections 
   CHECK(connections[0].peer == name(1));
   CHECK(connections[1].established);
 }
+
+}  // namespace topology_test

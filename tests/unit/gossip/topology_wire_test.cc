@@ -6,6 +6,8 @@
 #include "base/rng.h"
 #include "gossip/envelope_wire.h"
 
+namespace topology_wire_test {
+
 using namespace weft;
 using namespace weft::gossip;
 
@@ -209,3 +211,5 @@ TEST_CASE("topology: limits: a connection count beyond the limit is refused befo
   Bytes wire = write_topology({peer});
   CHECK(parse_topology(wire).error().code == Errc::too_large);
 }
+
+}  // namespace topology_wire_test

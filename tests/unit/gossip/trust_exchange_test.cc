@@ -9,6 +9,8 @@
 
 #include "tests/unit/gossip/trust/hosts.h"
 
+namespace trust_exchange_test {
+
 using namespace weft;
 using namespace weft::gossip;
 using weft::trust::testing::admin;
@@ -334,3 +336,5 @@ TEST_CASE("refused hosts: calls back are few, and offer no secret that counts") 
   CHECK(trust::digest_of(security->secrets[0]) != trust::digest_of(crypto::Password("second")));
   CHECK_FALSE(security->recognises);
 }
+
+}  // namespace trust_exchange_test

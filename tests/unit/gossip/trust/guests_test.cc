@@ -6,7 +6,7 @@
 #include "gossip/trust/members.h"
 #include "tests/unit/gossip/trust/hosts.h"
 
-namespace weft::trust::testing::invitations {
+namespace weft::trust::testing::invitations::guests_test {
 namespace {
 
 crypto::HostKeyPair keys_of(unsigned host) {
@@ -182,4 +182,4 @@ TEST_CASE_FIXTURE(Inviter, "guests: a new one refuses documents that are older t
 }
 
 }  // namespace
-}  // namespace weft::trust::testing::invitations
+}  // namespace weft::trust::testing::invitations::guests_test

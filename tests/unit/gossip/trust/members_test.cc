@@ -8,6 +8,8 @@
 
 #include "tests/unit/gossip/trust/hosts.h"
 
+namespace members_test {
+
 using namespace weft;
 using namespace weft::trust;
 using namespace weft::trust::testing;
@@ -130,3 +132,5 @@ TEST_CASE("members: a cluster's word takes the place of strikes that somebody ha
   CHECK(host->document().join_policy == JoinPolicy::secret);
   CHECK(host->may_have(name_of(2), acceptor().public_key()));
 }
+
+}  // namespace members_test

@@ -9,6 +9,8 @@
 #include "gossip/trust/secret_text.h"
 #include "tests/unit/gossip/trust/hosts.h"
 
+namespace membership_document_test {
+
 using namespace weft;
 using namespace weft::trust;
 using namespace weft::trust::testing;
@@ -133,3 +135,5 @@ TEST_CASE("messages: each kind comes back as it was") {
   // A reason of a newer version is a refusal all the same.
   CHECK(std::get<Refused>(*parse_message(Bytes{Byte{0}, Byte{77}})).why == Verdict::no_secret);
 }
+
+}  // namespace membership_document_test

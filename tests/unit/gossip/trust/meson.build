@@ -1,4 +1,4 @@
 test('trust', executable('test_trust', ['guests_test.cc',
   'membership_document_test.cc', 'members_test.cc', 'past_test.cc',
   'rules_test.cc'],
-  dependencies: [trust_dep, test_dep], override_options: one_by_one), suite: 'unit')
+  dependencies: [trust_dep, test_dep]), suite: 'unit')

@@ -6,6 +6,8 @@
 
 #include "tests/unit/gossip/trust/hosts.h"
 
+namespace past_test {
+
 using namespace weft;
 using namespace weft::trust;
 using namespace weft::trust::testing;
@@ -123,3 +125,5 @@ TEST_CASE("traces: the message comes back as it was, and longer ones are refused
   CHECK_FALSE(parse_message(ByteView(bytes).first(bytes.size() - 1)));
   CHECK_FALSE(parse_message(write_message(numbered(0, 201))));
 }
+
+}  // namespace past_test

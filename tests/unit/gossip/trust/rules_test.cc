@@ -6,6 +6,8 @@
 
 #include "tests/unit/gossip/trust/hosts.h"
 
+namespace rules_test {
+
 using namespace weft;
 using namespace weft::trust;
 using namespace weft::trust::testing;
@@ -147,3 +149,5 @@ TEST_CASE("next roll: who has proved the newest secret joins, the struck leave")
   host.struck = {kH1};
   CHECK(next_member_list(host.knowledge(), newest) == MemberList{{name_of(2), kH2}});
 }
+
+}  // namespace rules_test

@@ -5,7 +5,7 @@
 #include "router/daemon/access/ownership.h"
 #include "router/daemon/status/rules_format.h"
 
-namespace weft::daemon {
+namespace weft::daemon::access_rules_test {
 namespace {
 
 constexpr PeerName kFirst = PeerName::from_u48(2), kSecond = PeerName::from_u48(4);
@@ -106,4 +106,4 @@ TEST_CASE("access rules: traffic that relays can read is reported as dropped") {
 }
 
 }  // namespace
-}  // namespace weft::daemon
+}  // namespace weft::daemon::access_rules_test

@@ -6,7 +6,7 @@
 #include "router/daemon/api/api.h"
 #include "tests/unit/router/daemon/fake_control.h"
 
-namespace weft::daemon {
+namespace weft::daemon::api_ipam_test {
 namespace {
 
 using fake::FakeExchange;
@@ -205,4 +205,4 @@ TEST_CASE("ipam api: reset: a host whose name another one has gives no addresses
   CHECK(w.ask("DELETE", "/peer").status == 204);
 }
 
-}  // namespace weft::daemon
+}  // namespace weft::daemon::api_ipam_test

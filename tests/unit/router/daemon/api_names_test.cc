@@ -9,7 +9,7 @@
 #include "tests/unit/router/daemon/fake_control.h"
 #include "tests/unit/router/daemon/recorded.h"
 
-namespace weft::daemon {
+namespace weft::daemon::api_names_test {
 namespace {
 
 struct Named {
@@ -118,4 +118,4 @@ TEST_CASE("api: names: bad input: long ids and names beyond the limit are refuse
   CHECK(refused.body.find("too many names") != std::string::npos);
 }
 
-}  // namespace weft::daemon
+}  // namespace weft::daemon::api_names_test

@@ -12,7 +12,7 @@
 #include "tests/unit/router/daemon/fake_control.h"
 #include "tests/unit/router/daemon/recorded.h"
 
-namespace weft::daemon {
+namespace weft::daemon::api_recorded_test {
 namespace {
 
 using recorded::Exchange;
@@ -129,4 +129,4 @@ TEST_CASE("api: recorded: rmpeer and reset are answered as Weave does") {
   CHECK(control.shut_down);
 }
 
-}  // namespace weft::daemon
+}  // namespace weft::daemon::api_recorded_test

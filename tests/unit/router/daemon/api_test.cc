@@ -6,7 +6,7 @@
 #include "base/json/json.h"
 #include "tests/unit/router/daemon/fake_control.h"
 
-namespace weft::daemon {
+namespace weft::daemon::api_test {
 namespace {
 
 using fake::request;
@@ -248,4 +248,4 @@ TEST_CASE("api: expose: addresses, skipNAT and failures of the bridge") {
   CHECK(w.ask("DELETE", "/expose/10.32.0.1/12").body == "no bridge weave\n");
 }
 
-}  // namespace weft::daemon
+}  // namespace weft::daemon::api_test

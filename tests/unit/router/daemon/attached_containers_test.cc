@@ -3,6 +3,8 @@
 
 #include <doctest/doctest.h>
 
+namespace attached_containers_test {
+
 using namespace weft;
 using namespace weft::daemon;
 using namespace std::chrono_literals;
@@ -73,3 +75,5 @@ TEST_CASE("attached containers: an interface with another last character may be 
   CHECK(containers.on_look(kStart, {"c1"}, {"veth-c0"}).now.empty());
   CHECK(containers.on_look(kStart + 1s, {"c1"}, {"veth-d1"}).now == Texts{"c1"});
 }
+
+}  // namespace attached_containers_test

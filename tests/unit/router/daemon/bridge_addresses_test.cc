@@ -3,6 +3,8 @@
 
 #include <doctest/doctest.h>
 
+namespace bridge_addresses_test {
+
 using namespace weft;
 using namespace weft::daemon;
 
@@ -60,3 +62,5 @@ TEST_CASE("bridge addresses: where nothing is known all count as exposed") {
   // Our own state says that nothing was exposed.
   CHECK(sort_addresses(both, stored, true).foreign == both);
 }
+
+}  // namespace bridge_addresses_test

@@ -3,6 +3,8 @@
 
 #include <doctest/doctest.h>
 
+namespace bridge_drift_test {
+
 using namespace weft;
 using namespace weft::daemon;
 using linux_net::Link;
@@ -120,3 +122,5 @@ TEST_CASE("bridge drift: a deleted bridge gets all back") {
   CHECK(drift.addresses.size() == 1);
   CHECK(drift.pod_ends.size() == 1);
 }
+
+}  // namespace bridge_drift_test

@@ -12,6 +12,8 @@
 #include "base/text.h"
 #include "router/daemon/options/options.h"
 
+namespace config_forms_test {
+
 using namespace weft;
 using namespace weft::daemon;
 
@@ -290,3 +292,5 @@ TEST_CASE("config: several routes are read in full, or the loss is reported") {
   CHECK(read("http-proxy = http://proxy:80/x.pac").error().text.find("PAC") != std::string::npos);
   CHECK(read("http-proxy = “http://proxy”").error().text.find("quote") != std::string::npos);
 }
+
+}  // namespace config_forms_test

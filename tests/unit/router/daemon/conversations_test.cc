@@ -3,6 +3,8 @@
 
 #include <doctest/doctest.h>
 
+namespace conversations_test {
+
 using namespace weft;
 using namespace weft::daemon;
 using linux_net::TcpSocket;
@@ -103,3 +105,5 @@ TEST_CASE("conversations: a client that repeats its first packet has no answer")
   CHECK(compare({}, {container("a", "10.32.0.5", 1, {waits})})[0].state ==
         Conversation::State::unanswered);
 }
+
+}  // namespace conversations_test

@@ -9,7 +9,7 @@
 #include "tests/unit/router/daemon/fake_control.h"
 #include "tests/unit/router/daemon/recorded.h"
 
-namespace weft::daemon {
+namespace weft::daemon::degraded_test {
 namespace {
 
 std::vector<std::string> degraded(const Snapshot& snapshot) {
@@ -446,4 +446,4 @@ TEST_CASE("degraded: a subnet without a free address, for ten minutes after a re
   CHECK(degraded(snapshot).empty());
 }
 
-}  // namespace weft::daemon
+}  // namespace weft::daemon::degraded_test

@@ -5,6 +5,8 @@
 
 #include "router/daemon/options/options.h"
 
+namespace dns_options_test {
+
 using namespace weft;
 using namespace weft::daemon;
 using namespace std::chrono_literals;
@@ -68,3 +70,5 @@ TEST_CASE("dns options: a value that cannot be used is told, and no reason not t
     CHECK(problem(bad).find("is not used") != std::string::npos);
   }
 }
+
+}  // namespace dns_options_test

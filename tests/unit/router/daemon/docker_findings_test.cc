@@ -7,7 +7,7 @@
 #include "base/text.h"
 #include "router/daemon/dns/compose_names.h"
 
-namespace weft::daemon {
+namespace weft::daemon::docker_findings_test {
 namespace {
 
 DockerFacts healthy_docker() {
@@ -112,4 +112,4 @@ TEST_CASE("docker: compose: advice only if different projects share a service na
   CHECK(start("c", "blog").ends_with("use blog-db or my-shop-db instead of db"));
 }
 
-}  // namespace weft::daemon
+}  // namespace weft::daemon::docker_findings_test

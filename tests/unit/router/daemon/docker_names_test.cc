@@ -16,7 +16,7 @@
 #include "tests/unit/router/daemon/fake_names.h"
 #include "tests/unit/router/io/io_test.h"
 
-namespace weft::daemon {
+namespace weft::daemon::docker_names_test {
 namespace {
 
 const PeerName kSelf = PeerName::from_u48(0x7a0000000001);
@@ -147,4 +147,4 @@ TEST_CASE("docker: following: hostile: senseless answers change nothing") {
   CHECK(docker.living() == std::vector<std::string>{"a.weave.local. 10.40.1.9"});
 }
 
-}  // namespace weft::daemon
+}  // namespace weft::daemon::docker_names_test

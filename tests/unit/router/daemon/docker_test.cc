@@ -9,7 +9,7 @@
 #include "router/daemon/docker/free_block.h"
 #include "tests/unit/router/daemon/fake_control.h"
 
-namespace weft::daemon {
+namespace weft::daemon::docker_test {
 namespace {
 
 Ipv4Addr ip(std::string_view text) {
@@ -163,4 +163,4 @@ TEST_CASE("docker: api: a block is asked for and given back; sizes have bounds")
   CHECK(ask("GET", "").status == 404);
 }
 
-}  // namespace weft::daemon
+}  // namespace weft::daemon::docker_test

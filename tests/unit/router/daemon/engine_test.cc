@@ -12,6 +12,8 @@
 #include "tests/unit/router/daemon/recording_vfs.h"
 #include "tests/unit/router/daemon/settle.h"
 
+namespace engine_test {
+
 using namespace weft;
 using namespace weft::daemon;
 
@@ -158,3 +160,5 @@ TEST_CASE("engine: stall: if the commit then fails, the requests behind it fail 
   CHECK(bench.held() == 0);
   CHECK(bench.store->load()->allocator.owned.empty());
 }
+
+}  // namespace engine_test

@@ -3,6 +3,8 @@
 
 #include <doctest/doctest.h>
 
+namespace guard_drift_test {
+
 using namespace weft;
 using namespace weft::daemon;
 using attachments::GuardRecord;
@@ -154,3 +156,5 @@ TEST_CASE("guard drift: of two records for one interface the newer one counts") 
                                              .guard = guard("vethwepl1", 0x0e99, 0x0a200009)});
   CHECK_FALSE(host.look().unsure);
 }
+
+}  // namespace guard_drift_test

@@ -3,6 +3,8 @@
 
 #include <doctest/doctest.h>
 
+namespace ipam_check_test {
+
 using namespace weft;
 using namespace weft::daemon;
 
@@ -136,3 +138,5 @@ TEST_CASE("ipam check: strays are told with their range's owner, and texts are p
   CHECK(json["clean"] == true);
   CHECK(json["findings"][0]["fault"] == "stray");
 }
+
+}  // namespace ipam_check_test

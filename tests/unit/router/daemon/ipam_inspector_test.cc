@@ -10,6 +10,8 @@
 
 #include "tests/unit/router/daemon/fake_control.h"
 
+namespace ipam_inspector_test {
+
 using namespace weft;
 using namespace weft::daemon;
 using namespace std::chrono_literals;
@@ -238,3 +240,5 @@ TEST_CASE(
   CHECK(held.contains("late"));
   CHECK(held.contains("10.32.0.8"));
 }
+
+}  // namespace ipam_inspector_test

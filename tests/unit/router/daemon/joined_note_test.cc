@@ -11,6 +11,8 @@
 
 #include "base/bytes.h"
 
+namespace joined_note_test {
+
 using namespace weft;
 using namespace weft::daemon;
 
@@ -115,3 +117,5 @@ TEST_CASE("joined note: goes when the host has taken its joining back, or had a 
   CHECK_FALSE(host.start());
   CHECK_FALSE(host.noted());
 }
+
+}  // namespace joined_note_test

@@ -7,6 +7,8 @@
 
 #include "base/rng.h"
 
+namespace living_claims_test {
+
 using namespace weft;
 using namespace weft::daemon;
 
@@ -123,3 +125,5 @@ TEST_CASE("living claims: played at random: no address in use is released, and a
     CHECK(held.empty());
   }
 }
+
+}  // namespace living_claims_test

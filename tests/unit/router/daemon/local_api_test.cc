@@ -6,6 +6,8 @@
 #include "router/daemon/options/options.h"
 #include "tests/unit/router/daemon/fake_control.h"
 
+namespace local_api_test {
+
 using namespace weft;
 using namespace weft::daemon;
 
@@ -88,3 +90,5 @@ TEST_CASE("local api: other requests: they are refused") {
   CHECK(f.ask("DELETE", "/pods")->response()->status == 405);
   CHECK(local_socket_path("/weavedb/weave") == "/weavedb/weaver.sock");
 }
+
+}  // namespace local_api_test

@@ -8,6 +8,8 @@
 #include "router/daemon/api/api.h"
 #include "tests/unit/router/daemon/fake_control.h"
 
+namespace map_json_test {
+
 using namespace weft;
 using namespace weft::daemon;
 
@@ -314,3 +316,5 @@ TEST_CASE("api: host: a name that is not this host's is refused on the control a
   const Api by_socket(control, {.any_host = true});
   CHECK(w.ask(by_socket.control_handler(), request).status == 200);
 }
+
+}  // namespace map_json_test

@@ -44,7 +44,7 @@ test('daemon', executable('test_daemon', [
   'weave_migration_test.cc',
   'worker_format_test.cc',
   ], dependencies: [daemon_dep, golden_folder_dep, test_dep],
-  override_options: one_by_one, cpp_pch: '../../../pch/json_test_pch.h'),
+  override_options: small_groups),
   suite: 'unit', timeout: 120)
 test('daemon-netns', executable('test_daemon_netns', ['netns_range_test.cc'],
   dependencies: [daemon_dep, test_dep]), suite: 'netns', timeout: 120)

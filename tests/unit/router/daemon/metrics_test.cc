@@ -12,7 +12,7 @@
 #include "tests/unit/router/daemon/fake_control.h"
 #include "tests/unit/router/daemon/recorded.h"
 
-namespace weft::daemon {
+namespace weft::daemon::metrics_test {
 namespace {
 
 // "name{labels}" → value, of a Prometheus text.
@@ -158,4 +158,4 @@ TEST_CASE("process stats: this process: has memory, threads and open files") {
   CHECK(stats.start_time_seconds > 1e9);
 }
 
-}  // namespace weft::daemon
+}  // namespace weft::daemon::metrics_test

@@ -7,6 +7,8 @@
 #include <doctest/doctest.h>
 #include <unistd.h>
 
+namespace options_test {
+
 using namespace weft;
 using namespace weft::daemon;
 
@@ -312,3 +314,5 @@ TEST_CASE("options: passwords: a file that every user can read is warned of, not
   CHECK(open_secrets(written).size() == 1);
   fs::remove_all(folder);
 }
+
+}  // namespace options_test

@@ -9,6 +9,8 @@
 
 #include "fake_control.h"
 
+namespace owed_releases_test {
+
 using namespace weft;
 using namespace weft::daemon;
 using releases::ReleaseQueue;
@@ -79,3 +81,5 @@ TEST_CASE("owed releases: nothing is done while the plugin works, or without add
   desk.owed.work();
   CHECK(desk.queue.empty());
 }
+
+}  // namespace owed_releases_test

@@ -3,6 +3,8 @@
 
 #include <doctest/doctest.h>
 
+namespace passwords_test {
+
 using namespace weft;
 using namespace weft::daemon;
 using namespace std::string_literals;
@@ -98,3 +100,5 @@ TEST_CASE("passwords: several: where second forms make too many, older ones keep
                         .value();
   CHECK(forms(both) == Forms{"x", "x\n", "y\n"});
 }
+
+}  // namespace passwords_test

@@ -9,7 +9,7 @@
 #include "router/daemon/status/report_json.h"
 #include "router/daemon/status/status_text.h"
 
-namespace weft::daemon {
+namespace weft::daemon::paths_format_test {
 namespace {
 
 using namespace std::chrono_literals;
@@ -76,4 +76,4 @@ TEST_CASE("paths: overview, report and metrics: relayed are those without a dire
 }
 
 }  // namespace
-}  // namespace weft::daemon
+}  // namespace weft::daemon::paths_format_test

@@ -3,7 +3,7 @@
 
 #include <doctest/doctest.h>
 
-namespace weft::daemon {
+namespace weft::daemon::reach_test {
 namespace {
 
 TEST_CASE("reach: an offline owner has its stored nickname, although the ring has none") {
@@ -18,4 +18,4 @@ TEST_CASE("reach: an offline owner has its stored nickname, although the ring ha
 }
 
 }  // namespace
-}  // namespace weft::daemon
+}  // namespace weft::daemon::reach_test

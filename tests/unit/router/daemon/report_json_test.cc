@@ -9,7 +9,7 @@
 #include "tests/unit/router/daemon/fake_control.h"
 #include "tests/unit/router/daemon/recorded.h"
 
-namespace weft::daemon {
+namespace weft::daemon::report_json_test {
 namespace {
 
 using Json = nlohmann::ordered_json;
@@ -163,4 +163,4 @@ TEST_CASE("overview: counts and words of the text are there for programs") {
   CHECK(json["Degraded"][0] == "x");
 }
 
-}  // namespace weft::daemon
+}  // namespace weft::daemon::report_json_test

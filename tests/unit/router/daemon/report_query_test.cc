@@ -6,7 +6,7 @@
 #include "base/json/json.h"
 #include "base/rng.h"
 
-namespace weft::daemon {
+namespace weft::daemon::report_query_test {
 namespace {
 
 using Json = nlohmann::ordered_json;
@@ -94,4 +94,4 @@ TEST_CASE("report query: noise: every format is answered with one of three state
   }
 }
 
-}  // namespace weft::daemon
+}  // namespace weft::daemon::report_query_test

@@ -6,7 +6,7 @@
 #include "router/host/linux/nft_language.h"
 #include "router/routes/prefixes.h"
 
-namespace weft::daemon {
+namespace weft::daemon::route_plan_test {
 namespace {
 
 IpNet prefix_of(std::string_view text) {
@@ -163,4 +163,4 @@ TEST_CASE("route plan: under rules each gateway has a reply path, which outlasts
 }
 
 }  // namespace
-}  // namespace weft::daemon
+}  // namespace weft::daemon::route_plan_test

@@ -13,7 +13,7 @@
 #include "tests/unit/router/daemon/fake_control.h"
 #include "tests/unit/router/daemon/recorded.h"
 
-namespace weft::daemon {
+namespace weft::daemon::status_recorded_test {
 namespace {
 
 using recorded::Exchange;
@@ -157,4 +157,4 @@ TEST_CASE("status: recorded: rmpeer of a living peer is refused unless it is ins
   CHECK(removals == (all.empty() ? 0 : 2));
 }
 
-}  // namespace weft::daemon
+}  // namespace weft::daemon::status_recorded_test

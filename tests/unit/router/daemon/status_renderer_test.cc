@@ -9,6 +9,8 @@
 #include "tests/unit/router/daemon/fake_control.h"
 #include "tests/unit/router/daemon/settle.h"
 
+namespace status_renderer_test {
+
 using namespace weft;
 using namespace weft::daemon;
 
@@ -109,3 +111,5 @@ TEST_CASE("status renderer: an exception fails its request only") {
   CHECK(clients.wait() == 200);
   CHECK(clients.all.front()->got->body == "internal error: why\n");
 }
+
+}  // namespace status_renderer_test

@@ -14,7 +14,7 @@
 #include "tests/unit/router/daemon/fake_control.h"
 #include "tests/unit/router/daemon/recorded.h"
 
-namespace weft::daemon {
+namespace weft::daemon::status_text_test {
 namespace {
 
 std::vector<std::string> sorted_lines(const std::string& text) {
@@ -410,4 +410,4 @@ TEST_CASE("status text: ipam state: each of Weave's words has its situation") {
   CHECK(says("waiting for IP(s) to become available"));
 }
 
-}  // namespace weft::daemon
+}  // namespace weft::daemon::status_text_test

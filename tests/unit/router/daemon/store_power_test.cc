@@ -11,6 +11,8 @@
 #include "router/daemon/state/store.h"
 #include "tests/unit/router/daemon/recording_vfs.h"
 
+namespace store_power_test {
+
 using namespace weft;
 using namespace weft::daemon;
 using namespace weft::daemon::test;
@@ -174,3 +176,5 @@ TEST_CASE("store: power failure: the test sees it if the disk only pretends to s
   }
   CHECK(losses > history.models.size() / 2);
 }
+
+}  // namespace store_power_test

@@ -15,6 +15,8 @@
 #include "tests/unit/router/daemon/recording_vfs.h"
 #include "tests/unit/router/daemon/settle.h"
 
+namespace store_test {
+
 using namespace weft;
 using namespace weft::daemon;
 
@@ -386,3 +388,5 @@ TEST_CASE("store: names: those that live are there again, with the switch and wh
   REQUIRE(store->set_docker({}).has_value());
   CHECK(store->load()->docker == DockerSetup{});
 }
+
+}  // namespace store_test

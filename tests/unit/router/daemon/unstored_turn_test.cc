@@ -6,6 +6,8 @@
 #include "ipam-crdt/gossip_state_wire.h"
 #include "ipam-crdt/ring_wire.h"
 
+namespace unstored_turn_test {
+
 using namespace weft;
 using namespace weft::daemon;
 
@@ -117,3 +119,5 @@ TEST_CASE("unstored turn: who gives all addresses away is told that it failed, a
   CHECK(std::holds_alternative<ipam::effect::Done>(effects.replies[0].outcome));
   CHECK(std::get<ipam::effect::Refused>(effects.replies[1].outcome).unstored);
 }
+
+}  // namespace unstored_turn_test

@@ -4,6 +4,8 @@
 
 #include <doctest/doctest.h>
 
+namespace uplink_watch_test {
+
 using namespace weft;
 using namespace weft::daemon;
 
@@ -28,3 +30,5 @@ TEST_CASE("uplink watch: a new address or carrier counts, and the bridge and its
   CHECK(moved.gained);
   CHECK(moved.gone == std::set{*IpAddr::parse("192.0.2.1")});
 }
+
+}  // namespace uplink_watch_test

@@ -14,6 +14,8 @@
 
 #include "tests/golden/default_folder.h"
 
+namespace weave_migration_test {
+
 using namespace weft;
 using namespace weft::daemon;
 
@@ -258,3 +260,5 @@ TEST_CASE("weave migration: back from Weave: whom it has given addresses is told
   fs::remove(host.weave);
   CHECK(given_by_weave(host.prefix(), kWeaveName).empty());
 }
+
+}  // namespace weave_migration_test

@@ -9,7 +9,7 @@
 #include "router/daemon/status/kernel_format.h"
 #include "router/daemon/status/metrics.h"
 
-namespace weft::daemon {
+namespace weft::daemon::worker_format_test {
 namespace {
 
 bool contains(const std::string& text, const std::string& part) {
@@ -98,4 +98,4 @@ TEST_CASE("packet edges: degraded: falling back to libpcap is told with its reas
 }
 
 }  // namespace
-}  // namespace weft::daemon
+}  // namespace weft::daemon::worker_format_test

@@ -7,6 +7,8 @@
 
 #include <doctest/doctest.h>
 
+namespace resolv_conf_test {
+
 using namespace weft;
 using namespace weft::dns;
 using namespace std::chrono_literals;
@@ -66,3 +68,5 @@ TEST_CASE("resolv.conf: a new file counts within seconds, and a missing one chan
   CHECK(conf.trouble() == ENOENT);
   std::filesystem::remove_all(directory);
 }
+
+}  // namespace resolv_conf_test

@@ -3,6 +3,8 @@
 
 #include "world.h"
 
+namespace server_test {
+
 using namespace weft;
 using namespace weft::dns;
 using namespace std::chrono_literals;
@@ -136,3 +138,5 @@ TEST_CASE("name server: an address that is taken is not opened, and one that was
   const auto opened = second.open(world.at, std::nullopt);
   CHECK_MESSAGE(opened.has_value(), to_string(opened.error()));
 }
+
+}  // namespace server_test

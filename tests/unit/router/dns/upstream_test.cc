@@ -3,6 +3,8 @@
 
 #include "world.h"
 
+namespace upstream_test {
+
 using namespace weft;
 using namespace weft::dns;
 using namespace std::chrono_literals;
@@ -113,3 +115,5 @@ TEST_CASE("upstream: limits: a query beyond a client's places and queue is refus
   world.servers.clear();
   CHECK_FALSE(world.upstream.ask(kClient + 2, false, question(kExample), ignore));
 }
+
+}  // namespace upstream_test

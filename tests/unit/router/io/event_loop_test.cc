@@ -14,6 +14,8 @@
 #include "router/io/readable_fd.h"
 #include "router/io/resolver.h"
 
+namespace event_loop_test {
+
 using namespace weft;
 using namespace weft::io;
 using std::chrono::milliseconds;
@@ -191,3 +193,5 @@ TEST_CASE("resolver: destruction: lookups under way are dropped without a callba
   loop.run_for(milliseconds(50));
   CHECK_FALSE(called);
 }
+
+}  // namespace event_loop_test

@@ -13,6 +13,8 @@
 
 #include "io_test.h"
 
+namespace hang_up_test {
+
 using namespace weft;
 using namespace weft::io;
 namespace fs = std::filesystem;
@@ -105,3 +107,5 @@ TEST_CASE("hang-up: held back until a loop takes it, and told each time") {
   CHECK(run_until(loop, [&] { return told.size() == 2; }));
   CHECK(told.back().find("SIGHUP") != std::string::npos);
 }
+
+}  // namespace hang_up_test

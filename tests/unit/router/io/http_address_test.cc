@@ -3,6 +3,8 @@
 
 #include "io_test.h"
 
+namespace http_address_test {
+
 using namespace weft;
 using namespace weft::io;
 
@@ -18,3 +20,5 @@ TEST_CASE("http address: parse: TCP and unix forms, and what is neither") {
   }
   CHECK(HttpAddress::parse("/" + std::string(200, 'a')).error().code == Errc::too_large);
 }
+
+}  // namespace http_address_test

@@ -11,6 +11,8 @@
 #include "router/io/http_server.h"
 #include "router/io/tcp.h"
 
+namespace http_caller_test {
+
 using namespace weft;
 using namespace weft::io;
 using std::chrono::milliseconds;
@@ -201,3 +203,5 @@ TEST_CASE("stream address: literals of both families, names are none") {
   CHECK_FALSE(StreamAddress::literal("fe80::1%nosuchlink", 443));
   CHECK(HostAndPort{"fd00::1", 443}.text() == "[fd00::1]:443");
 }
+
+}  // namespace http_caller_test

@@ -5,6 +5,8 @@
 
 #include "io_test.h"
 
+namespace http_message_test {
+
 using namespace weft;
 using namespace weft::io;
 
@@ -115,3 +117,5 @@ TEST_CASE("http response: written as it is read, without a body where there must
   CHECK(write_response_head({.status = 204, .body = {}, .headers = {}}, true) ==
         "HTTP/1.1 204 No Content\r\n\r\n");
 }
+
+}  // namespace http_message_test

@@ -8,6 +8,8 @@
 #include "base/http/http_text.h"
 #include "io_test.h"
 
+namespace http_request_reader_test {
+
 using namespace weft;
 using namespace weft::io;
 
@@ -118,3 +120,5 @@ TEST_CASE("http request reader: a head that comes field by field has the same li
   CHECK(reader.refusal() == 431);
   CHECK(taken == 11);
 }
+
+}  // namespace http_request_reader_test

@@ -17,6 +17,8 @@
 #include "router/io/http_client.h"
 #include "router/io/http_server.h"
 
+namespace http_test {
+
 using namespace weft;
 using namespace weft::io;
 using std::chrono::milliseconds;
@@ -388,3 +390,5 @@ TEST_CASE("http: server: destroyed while requests wait, it hurts nobody") {
   kept.front()->reply({.body = "too late", .headers = {}});
   loop.run_for(milliseconds(5));
 }
+
+}  // namespace http_test

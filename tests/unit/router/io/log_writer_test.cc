@@ -8,6 +8,8 @@
 
 #include "base/log_text.h"
 
+namespace log_writer_test {
+
 using namespace weft;
 
 namespace {
@@ -47,3 +49,5 @@ TEST_CASE("log writer: a peer's text cannot forge fields or lines") {
                .text = "x\ny"};
   CHECK(format_log_line(line) == R"x(component=mesh peer="::1(a\" level=error)" msg="x\x0ay")x");
 }
+
+}  // namespace log_writer_test

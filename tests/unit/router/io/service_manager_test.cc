@@ -11,6 +11,8 @@
 #include <sys/un.h>
 #include <unistd.h>
 
+namespace service_manager_test {
+
 using namespace weft;
 using namespace weft::io;
 
@@ -103,3 +105,5 @@ TEST_CASE("service manager: a path too long, or to nowhere, reaches nobody and l
   CHECK(manager.heard().empty());
   CHECK(open_files() == before);
 }
+
+}  // namespace service_manager_test

@@ -6,7 +6,7 @@
 #include "router/io/udp.h"
 #include "tests/unit/router/io/io_test.h"
 
-namespace weft::io {
+namespace weft::io::socket_store_test {
 
 TEST_CASE("socket store: a kept port stays bound between two users, until it is dropped") {
   EventLoop loop;
@@ -22,4 +22,4 @@ TEST_CASE("socket store: a kept port stays bound between two users, until it is 
   CHECK(UdpSocket::open(loop, at).has_value());
 }
 
-}  // namespace weft::io
+}  // namespace weft::io::socket_store_test

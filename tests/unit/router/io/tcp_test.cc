@@ -12,6 +12,8 @@
 
 #include "io_test.h"
 
+namespace tcp_test {
+
 using namespace weft;
 using namespace weft::io;
 
@@ -224,3 +226,5 @@ TEST_CASE("sockets: close-on-exec: no descriptor of ours leaks into child proces
   }
   CHECK(checked >= 3);
 }
+
+}  // namespace tcp_test

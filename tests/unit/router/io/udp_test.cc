@@ -8,6 +8,8 @@
 
 #include "io_test.h"
 
+namespace udp_test {
+
 using namespace weft;
 using namespace weft::io;
 
@@ -111,3 +113,5 @@ TEST_CASE("udp: listen: a port in use is a conflict") {
 TEST_CASE("udp: path MTU: of loopback it is what the kernel says") {
   CHECK(path_mtu({}, {.ip = Ipv4Addr{0x7f000001}, .port = 9}) == 65536 - 1);
 }
+
+}  // namespace udp_test

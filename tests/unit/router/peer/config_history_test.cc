@@ -5,7 +5,7 @@
 
 #include "base/rng.h"
 
-namespace weft::trust {
+namespace weft::trust::config_history_test {
 namespace {
 
 // The documents of one side of a partition.
@@ -60,4 +60,4 @@ TEST_CASE("config history: neither the same text nor an unknown history is a los
 }
 
 }  // namespace
-}  // namespace weft::trust
+}  // namespace weft::trust::config_history_test

@@ -5,6 +5,8 @@
 
 #include "tests/unit/gossip/trust/hosts.h"
 
+namespace config_news_test {
+
 using namespace weft;
 using namespace weft::peer;
 using namespace weft::trust::testing;
@@ -105,6 +107,24 @@ TEST_CASE("config news: reports: one waits for its run, and outlives it by a min
   CHECK(world.news.reports().empty());
 }
 
+TEST_CASE("config news: reports: a stale one stays for as long as a direct path retains it") {
+  ConfigWorld world;
+  world.sign_members();
+  world.hear(report_by(acceptor(), 7, 1));
+  world.meet(7);
+  world.meet(8);
+  ConfigNews::Effects out;
+  TimePoint now{};
+  for (int i = 0; i < 5; ++i) {
+    now += kReportGrace / 2;
+    world.news.on_deadline(now, out);
+    REQUIRE(world.news.reports().contains(name_of(2)));
+    world.news.retain(now, name_of(2));
+  }
+  world.news.on_deadline(now + kReportGrace, out);
+  CHECK_FALSE(world.news.reports().contains(name_of(2)));
+}
+
 TEST_CASE("config news: reports: a field's revision ignores changes of other fields") {
   ConfigWorld world;
   world.sign_members();
@@ -200,3 +220,5 @@ TEST_CASE("config news: a neighbor that relays unread gets the state only for ho
   CHECK_FALSE(world.news.is_needed_by(name_of(2)));
   CHECK(world.news.is_needed_by(name_of(3)));
 }
+
+}  // namespace config_news_test

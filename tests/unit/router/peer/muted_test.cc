@@ -4,6 +4,8 @@
 #include "base/rng.h"
 #include "router/peer/peer.h"
 
+namespace muted_test {
+
 using namespace weft;
 
 TEST_CASE("peer: muted: what is nothing unless other peers hear of it is refused") {
@@ -38,3 +40,5 @@ TEST_CASE("peer: muted: what is nothing unless other peers hear of it is refused
   CHECK(std::holds_alternative<ipam::effect::Done>(out.replies.at(0).outcome));
   CHECK(out.departure == ipam::RequestId{2});
 }
+
+}  // namespace muted_test

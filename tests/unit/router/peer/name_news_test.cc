@@ -7,6 +7,8 @@
 
 #include "router/dns/core/table_wire.h"
 
+namespace name_news_test {
+
 using namespace weft;
 using namespace weft::peer;
 using namespace std::chrono_literals;
@@ -253,3 +255,5 @@ TEST_CASE("name news: limits: the state for older hosts stays within their limit
   CHECK(state->entries.size() == 1 + 3 * dns::kEntriesOfOnePeerMax);
   CHECK(state->entries.back().name == "own.x.");
 }
+
+}  // namespace name_news_test

@@ -4,6 +4,8 @@
 
 #include "router/peer/peer.h"
 
+namespace nicknames_test {
+
 using namespace weft;
 using namespace weft::peer;
 
@@ -93,3 +95,5 @@ TEST_CASE(
   host.peer.on_request(kNow, {2}, ipam::TakeOver{.peer = observer.text()}, host.out);
   CHECK(host.stored_books() == std::vector<gossip::PeerAddresses>{{{observer, there}}, {}});
 }
+
+}  // namespace nicknames_test

@@ -9,6 +9,8 @@
 #include "base/mix.h"
 #include "router/peer/path_snapshot.h"
 
+namespace path_sync_test {
+
 using namespace weft;
 using namespace weft::peer;
 using namespace std::chrono_literals;
@@ -139,3 +141,5 @@ TEST_CASE("path sync: a snapshot is bound to its host, run, serial and content")
   }
   CHECK_FALSE(open_snapshot(snapshot, PeerUid{7}, host.public_key()).has_value());
 }
+
+}  // namespace path_sync_test

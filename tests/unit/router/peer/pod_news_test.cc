@@ -3,6 +3,8 @@
 
 #include <doctest/doctest.h>
 
+namespace pod_news_test {
+
 using namespace weft;
 using namespace weft::peer;
 using namespace std::chrono_literals;
@@ -152,3 +154,5 @@ TEST_CASE(
   CHECK_FALSE(a.on_broadcast(kStart, as_bytes("what is this")));
   CHECK_FALSE(a.state(kStart).has_value());
 }
+
+}  // namespace pod_news_test

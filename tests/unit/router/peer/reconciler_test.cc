@@ -10,6 +10,8 @@
 #include "router/dns/core/table_wire.h"
 #include "router/peer/name_news.h"
 
+namespace reconciler_test {
+
 using namespace weft;
 using namespace weft::peer;
 using namespace std::chrono_literals;
@@ -245,3 +247,5 @@ TEST_CASE("reconcile wire: messages beyond a limit or out of order are refused")
     CHECK_FALSE(parse_reconcile_message(write(message)).has_value());
   CHECK_FALSE(parse_reconcile_message(from_hex("0600000000").value()).has_value());
 }
+
+}  // namespace reconciler_test

@@ -3,6 +3,8 @@
 
 #include "router/peer/peer.h"
 
+namespace seed_conflict_test {
+
 using namespace weft;
 using namespace std::chrono_literals;
 
@@ -21,3 +23,5 @@ TEST_CASE("seed conflict: stands while the other peer answers, and is settled wh
   // Whom we do not dial may come again after nine minutes.
   CHECK_FALSE(peer::is_settled(conflict, {renamed}, heard + 6min));
 }
+
+}  // namespace seed_conflict_test

@@ -20,6 +20,8 @@
 #include "tests/unit/ipam-crdt/bolt_file.h"
 #include "tests/unit/result_text.h"
 
+namespace host_test {
+
 using namespace weft;
 using namespace weft::kube;
 namespace fs = std::filesystem;
@@ -340,3 +342,5 @@ TEST_CASE("leftovers: what cannot be removed is told") {
                                 .cni_bin_dir = folder.path + "/bin",
                                 .db_prefix = folder.path + "/w"}));
 }
+
+}  // namespace host_test

@@ -5,6 +5,8 @@
 
 #include "base/json/json.h"
 
+namespace notices_test {
+
 using namespace weft;
 using namespace weft::kube;
 
@@ -88,3 +90,5 @@ TEST_CASE("stand-in: status and report are JSON for programs, as weaver's are") 
     CHECK(json["Conditions"][0]["Code"] == "kube-cni");
   }
 }
+
+}  // namespace notices_test

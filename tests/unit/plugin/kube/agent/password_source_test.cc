@@ -11,7 +11,7 @@
 
 #include "base/rng.h"
 
-namespace weft::kube {
+namespace weft::kube::password_source_test {
 namespace {
 
 using Texts = std::vector<std::string>;
@@ -78,4 +78,4 @@ TEST_CASE("password source: without files the environment counts, or that none i
   CHECK(b.source->known());
 }
 
-}  // namespace weft::kube
+}  // namespace weft::kube::password_source_test

@@ -5,6 +5,8 @@
 #include "plugin/kube/agent/password.h"
 #include "plugin/kube/agent/restart_policy.h"
 
+namespace policy_test {
+
 using namespace weft;
 using namespace weft::kube;
 using std::chrono::milliseconds;
@@ -99,3 +101,5 @@ TEST_CASE("password: one that is there is taken; else ours goes in, once") {
     CHECK(known == "secret");
   }
 }
+
+}  // namespace policy_test

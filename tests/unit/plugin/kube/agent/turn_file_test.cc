@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "plugin/kube/files/turn_file.h"
 
+#include <csignal>
 #include <cstdlib>
 #include <filesystem>
 #include <optional>
@@ -10,7 +11,10 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "plugin/kube/agent/leader_elector.h"
 #include "tests/unit/result_text.h"
+
+namespace turn_file_test {
 
 using namespace weft;
 using namespace weft::kube;
@@ -79,8 +83,32 @@ TEST_CASE("file of turns: one that was removed is known to be") {
   CHECK_FALSE(another->stale());
 }
 
+TEST_CASE("leader elector: a standby reports the missing pod after serving for a minute") {
+  const Folder folder;
+  const auto primary = TurnFile::open(turn_file_of(folder.file()));
+  REQUIRE(primary.has_value());
+  REQUIRE(primary->take(Slot::serving));
+  // The primary stops as soon as the standby logs that it is waiting.
+  LeaderElector standby(
+      {.role = Role::standby, .db_prefix = folder.file(), .node = "n1", .status = {}},
+      [&](const LogLine&) { primary->leave(Slot::serving); });
+  const TimePoint before = io::EventLoop().now();
+  CHECK(standby.bridging(before + std::chrono::hours(1)).empty());
+
+  sigset_t mask{};  // run() leaves signals blocked
+  ::sigprocmask(SIG_SETMASK, nullptr, &mask);
+  CHECK(standby.run([] { return 0; }) == 0);
+  ::sigprocmask(SIG_SETMASK, &mask, nullptr);
+
+  const TimePoint after = io::EventLoop().now();
+  CHECK(standby.bridging(before + std::chrono::seconds(59)).empty());
+  CHECK(standby.bridging(after + std::chrono::minutes(1)).starts_with("the weave-net pod is not"));
+}
+
 TEST_CASE("file of turns: a folder that is not there is an error that says so") {
   const auto file = TurnFile::open("/nowhere/at/all");
   REQUIRE_FALSE(file.has_value());
   CHECK(file.error().sys_errno == ENOENT);
 }
+
+}  // namespace turn_file_test

@@ -10,6 +10,8 @@
 #include "plugin/kube/core/objects.h"
 #include "plugin/kube/core/watch_event.h"
 
+namespace decode_test {
+
 using namespace weft;
 using namespace weft::kube;
 
@@ -242,3 +244,5 @@ TEST_CASE("kube: report: owners and living peers are read from the daemon's repo
   CHECK(!parse_report(R"({"Router": {"Name": "x"}})"));
   CHECK(!parse_report(R"({"Router": {"Name": "7a:00:00:00:00:01", "Peers": [{"Name": "?"}]}})"));
 }
+
+}  // namespace decode_test

@@ -8,6 +8,8 @@
 
 #include "plugin/kube/core/argument_list.h"
 
+namespace launch_environment_test {
+
 using namespace weft;
 using namespace weft::kube;
 
@@ -216,3 +218,5 @@ TEST_CASE("argument list: values may follow their flag, switches take none, one 
   CHECK(list.has("--no-discovery"));
   CHECK(words_of("  a\tb\n\nc ") == Texts{"a", "b", "c"});
 }
+
+}  // namespace launch_environment_test

@@ -9,6 +9,8 @@
 
 #include "base/rng.h"
 
+namespace leadership_test {
+
 using namespace weft;
 using namespace weft::kube;
 using std::chrono::milliseconds;
@@ -273,3 +275,5 @@ TEST_CASE(
     CHECK(node.primary_serves());
   }
 }
+
+}  // namespace leadership_test

@@ -6,6 +6,8 @@
 #include "plugin/kube/core/list_watch.h"
 #include "tests/unit/plugin/kube/core/api_model.h"
 
+namespace list_watch_property_test {
+
 using namespace weft;
 using namespace weft::kube;
 using namespace weft::kube::test;
@@ -233,3 +235,5 @@ TEST_CASE("list-watch: property: after any misfortunes the copy equals the serve
     CHECK(play.copy() == play.server());
   }
 }
+
+}  // namespace list_watch_property_test

@@ -8,6 +8,8 @@
 
 #include "tests/unit/plugin/kube/core/api_model.h"
 
+namespace list_watch_test {
+
 using namespace weft;
 using namespace weft::kube;
 using namespace weft::kube::test;
@@ -428,3 +430,5 @@ TEST_CASE("list-watch: answers to what is no longer asked change nothing") {
   b.wait();
   CHECK(b.lists());
 }
+
+}  // namespace list_watch_test

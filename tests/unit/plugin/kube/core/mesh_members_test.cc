@@ -6,6 +6,8 @@
 
 #include "tests/unit/plugin/kube/core/api_model.h"
 
+namespace mesh_members_test {
+
 using namespace weft;
 using namespace weft::kube;
 using namespace weft::kube::test;
@@ -118,3 +120,5 @@ TEST_CASE("mesh members: what the daemon did not take is told again, and only th
   REQUIRE(out.size() == 2);
   CHECK(std::get<Admit>(out[1]).passwords == Texts{"two", "one"});
 }
+
+}  // namespace mesh_members_test

@@ -3,5 +3,4 @@ test('kube-core', executable('test_kube_core',
    'list_watch_test.cc', 'mesh_members_test.cc', 'node_words_test.cc', 'peers_test.cc', 'reclaim_test.cc',
    'reclaim_world.cc', 'seed_test.cc', 'shared_objects_test.cc', 'troubles_test.cc',
    'leadership_test.cc'],
-  override_options: one_by_one, cpp_pch: '../../../../../base/pch/json_pch.h',
   dependencies: [kube_core_dep, test_dep]), suite: 'unit', timeout: 240)

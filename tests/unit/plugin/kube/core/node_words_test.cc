@@ -10,6 +10,8 @@
 #include "plugin/kube/core/takeover.h"
 #include "tests/unit/plugin/kube/core/api_model.h"
 
+namespace node_words_test {
+
 using namespace weft;
 using namespace weft::kube;
 using namespace weft::kube::test;
@@ -324,3 +326,5 @@ TEST_CASE("events: one that could not be raised is raised the next time") {
   server.say("R");
   CHECK(server.taken() == Lines{"POST R 1", "PATCH  2", "PATCH  3"});
 }
+
+}  // namespace node_words_test

@@ -6,6 +6,8 @@
 
 #include "tests/unit/plugin/kube/core/api_model.h"
 
+namespace peers_test {
+
 using namespace weft;
 using namespace weft::kube;
 using namespace weft::kube::test;
@@ -127,3 +129,5 @@ TEST_CASE("peers: choice: IPv6 only where two nodes do not both have IPv4") {
   CHECK(peers_of("both") == Texts{"10.0.0.1", "fd99::3"});
   CHECK(peers_of("six") == Texts{"fd99::2"});
 }
+
+}  // namespace peers_test

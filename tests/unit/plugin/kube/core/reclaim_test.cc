@@ -4,6 +4,8 @@
 
 #include "tests/unit/plugin/kube/core/reclaim_world.h"
 
+namespace reclaim_test {
+
 using namespace weft;
 using namespace weft::kube;
 using namespace weft::kube::test;
@@ -314,3 +316,5 @@ TEST_CASE("reclaim: quiet: without departed peers an agent asks twice a minute a
   CHECK(c.world.api.find("/apis/coordination.k8s.io/v1/namespaces/kube-system/leases/weave-net") ==
         nullptr);
 }
+
+}  // namespace reclaim_test

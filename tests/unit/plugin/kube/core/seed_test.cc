@@ -7,6 +7,8 @@
 #include "plugin/kube/core/peer_list.h"
 #include "tests/unit/plugin/kube/core/api_model.h"
 
+namespace seed_test {
+
 using namespace weft;
 using namespace weft::kube;
 using namespace weft::kube::test;
@@ -276,3 +278,5 @@ TEST_CASE("seed: loss: a ConfigMap that is deleted gets its record back while th
   REQUIRE(world.api.find(kPath) != nullptr);
   CHECK((*read_seed(*world.api.find(kPath), kRange))->formed);
 }
+
+}  // namespace seed_test

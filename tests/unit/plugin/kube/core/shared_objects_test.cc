@@ -6,6 +6,8 @@
 #include "plugin/kube/core/peer_list.h"
 #include "tests/unit/plugin/kube/core/api_model.h"
 
+namespace shared_objects_test {
+
 using namespace weft;
 using namespace weft::kube;
 using namespace weft::kube::test;
@@ -285,3 +287,5 @@ TEST_CASE("peer list: a lock of somebody who is not listed is taken over") {
   CHECK(take_lock(map, PeerList{}, "x", "b") == LockOutcome::taken);
   CHECK(lock_holder(map, "x") == "b");
 }
+
+}  // namespace shared_objects_test

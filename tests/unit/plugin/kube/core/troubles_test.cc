@@ -5,6 +5,8 @@
 
 #include "tests/unit/plugin/kube/core/api_model.h"
 
+namespace troubles_test {
+
 using namespace weft;
 using namespace weft::kube;
 using namespace weft::kube::test;
@@ -70,3 +72,5 @@ TEST_CASE("troubles: of many at once ten are told in an hour") {
   CHECK(troubles.on_report(now + minutes(59), many).empty());
   CHECK(troubles.on_report(now + minutes(62), many).size() == kTroublesTold);
 }
+
+}  // namespace troubles_test

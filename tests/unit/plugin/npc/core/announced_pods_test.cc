@@ -6,6 +6,8 @@
 
 #include "tests/unit/plugin/npc/core/letters.h"
 
+namespace announced_pods_test {
+
 using namespace weft;
 using namespace weft::npc;
 using namespace weft::npc::test;
@@ -141,3 +143,5 @@ TEST_CASE("announced pods: weaver's words: they are read, and anything else is r
     CHECK_FALSE(parse_announced_pods(bad).has_value());
   }
 }
+
+}  // namespace announced_pods_test

@@ -5,6 +5,8 @@
 
 #include "tests/unit/plugin/npc/core/letters.h"
 
+namespace attachments_test {
+
 using namespace weft;
 using namespace weft::npc;
 using namespace weft::npc::test;
@@ -163,3 +165,5 @@ TEST_CASE("evaluator: all of a host's addresses are its own, not only those that
   w.host.policy->on_host_addresses({ip("127.0.0.1"), ip("172.16.0.9")});
   CHECK_FALSE(w.host.policy->forbids(probe));
 }
+
+}  // namespace attachments_test

@@ -5,6 +5,8 @@
 
 #include "tests/unit/plugin/npc/core/world.h"
 
+namespace cluster_policy_test {
+
 using namespace weft;
 using namespace weft::npc;
 using namespace weft::npc::test;
@@ -372,3 +374,5 @@ TEST_CASE("cluster policy: unknown: one whose subject is not understood concerns
   w.expect("red", 80, Protocol::tcp, true);
   CHECK(w.world.host(0).notices.size() == 1);
 }
+
+}  // namespace cluster_policy_test

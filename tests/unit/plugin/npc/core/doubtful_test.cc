@@ -5,6 +5,8 @@
 
 #include "tests/unit/plugin/npc/core/letters.h"
 
+namespace doubtful_test {
+
 using namespace weft;
 using namespace weft::npc;
 using namespace weft::npc::test;
@@ -167,3 +169,5 @@ TEST_CASE("doubtful: egress without DNS: is told once, on every policy that isol
   w.world.settle();
   CHECK(notices.empty());
 }
+
+}  // namespace doubtful_test

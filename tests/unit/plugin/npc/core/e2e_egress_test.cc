@@ -4,6 +4,8 @@
 
 #include "tests/unit/plugin/npc/core/letters.h"
 
+namespace e2e_egress_test {
+
 using namespace weft;
 using namespace weft::npc;
 using namespace weft::npc::test;
@@ -120,3 +122,5 @@ TEST_CASE("e2e: egress: not to a namespace, by the label that all have") {
                       "]"));
   w.expect(80, [](L f, L t) { return !f.is("x/a") || !t.in("y"); });
 }
+
+}  // namespace e2e_egress_test

@@ -5,6 +5,8 @@
 
 #include "tests/unit/plugin/npc/core/letters.h"
 
+namespace e2e_ingress_test {
+
 using namespace weft;
 using namespace weft::npc;
 using namespace weft::npc::test;
@@ -226,3 +228,5 @@ TEST_CASE("e2e: ingress: namespaces by the label that all have") {
               "[" + from(namespaces("{'matchLabels':{'kubernetes.io/metadata.name':'y'}}")) + "]"));
   w.expect(80, [](L f, L t) { return !t.is("x/a") || f.in("y"); });
 }
+
+}  // namespace e2e_ingress_test

@@ -7,6 +7,8 @@
 
 #include "tests/unit/plugin/npc/core/letters.h"
 
+namespace foreign_changes_test {
+
 using namespace weft;
 using namespace weft::npc;
 using namespace weft::npc::test;
@@ -172,3 +174,5 @@ TEST_CASE("foreign changes: refused: tables that do not take our rules are recre
   m.w.world.settle(m.host);
   CHECK(m.open("x/b"));
 }
+
+}  // namespace foreign_changes_test

@@ -10,6 +10,8 @@
 #include "tests/unit/plugin/npc/core/generator.h"
 #include "tests/unit/plugin/npc/core/letters.h"
 
+namespace generated_test {
+
 using namespace weft;
 using namespace weft::npc;
 using namespace weft::npc::test;
@@ -76,3 +78,5 @@ TEST_CASE("compiler: clusters: rules of generated clusters do what the evaluator
     play(seed);
   }
 }
+
+}  // namespace generated_test

@@ -9,6 +9,8 @@
 #include "plugin/npc/core/policy_words.h"
 #include "tests/unit/plugin/npc/core/letters.h"
 
+namespace ipv6_test {
+
 using namespace weft;
 using namespace weft::npc;
 using namespace weft::npc::test;
@@ -314,3 +316,5 @@ TEST_CASE("IPv6: words: an address chooses the family, and pods are asked about 
   CHECK(show_policies(d.world.cluster(), "x/b")
             ->text.starts_with("x/b on n1, 10.32.0.3, fd10::a20:3\n"));
 }
+
+}  // namespace ipv6_test

@@ -12,7 +12,7 @@
 #include "plugin/npc/core/mesh_matches.h"
 #include "tests/unit/plugin/npc/core/kernel_model.h"
 
-namespace weft::npc::test {
+namespace weft::npc::test::mesh_compiler_test {
 namespace {
 
 using std::to_string;
@@ -236,4 +236,4 @@ TEST_CASE("mesh compiler: the number of sets does not grow with the lines") {
 }
 
 }  // namespace
-}  // namespace weft::npc::test
+}  // namespace weft::npc::test::mesh_compiler_test

@@ -5,5 +5,5 @@ test('npc', executable('test_npc',
    'kernel_model.cc', 'letters.cc', 'mesh_compiler_test.cc',
    'node_policy_test.cc', 'policy_limits_test.cc', 'policy_words_test.cc',
    'rule_parser.cc', 'world.cc'],
-  override_options: one_by_one, cpp_pch: '../../../../../base/pch/json_pch.h',
+  override_options: small_groups,
   dependencies: [linux_dep, npc_core_dep, test_dep]), suite: 'unit', timeout: 480)

@@ -7,6 +7,8 @@
 
 #include "tests/unit/plugin/npc/core/letters.h"
 
+namespace node_policy_test {
+
 using namespace weft;
 using namespace weft::npc;
 using namespace weft::npc::test;
@@ -357,3 +359,5 @@ TEST_CASE("node policy: saved: what was cut short or is something else is refuse
   CHECK(next.restore(w.world.now(), "{\"format\":2}\n{\"objects\":0}\n").error().code ==
         Errc::unsupported);
 }
+
+}  // namespace node_policy_test

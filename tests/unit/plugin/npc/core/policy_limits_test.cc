@@ -6,6 +6,8 @@
 #include "plugin/npc/core/policy_api.h"
 #include "tests/unit/plugin/npc/core/world.h"
 
+namespace policy_limits_test {
+
 using namespace weft;
 using namespace weft::npc;
 
@@ -122,3 +124,5 @@ TEST_CASE("policy versions: the newest that is known comes first, the others are
   CHECK(versions_text("[]") == "| ");
   CHECK(policy_versions(Json()).known.size() == kPolicyVersions.size());
 }
+
+}  // namespace policy_limits_test

@@ -6,6 +6,8 @@
 
 #include "tests/unit/plugin/npc/core/letters.h"
 
+namespace policy_words_test {
+
 using namespace weft;
 using namespace weft::npc;
 using namespace weft::npc::test;
@@ -85,3 +87,5 @@ TEST_CASE("policy words: test: the verdict, and what decided at either end") {
     CHECK_MESSAGE(ask("x/a", "x/b", wrong).error().code == Errc::bad_value, wrong);
   CHECK(ask("x/q", "x/b", "tcp/80").error().code == Errc::not_found);
 }
+
+}  // namespace policy_words_test

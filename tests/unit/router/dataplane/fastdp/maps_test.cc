@@ -9,6 +9,8 @@
 #include "base/rng.h"
 #include "router/dataplane/fastdp/programs/layout.h"
 
+namespace maps_test {
+
 using namespace weft;
 using namespace weft::fastdp;
 using namespace std::chrono_literals;
@@ -481,3 +483,5 @@ TEST_CASE("fastdp: maps: a route names the one neighbor whose floods go on") {
   s.kernel.route[4] = WEFT_ROUTE | 3;
   CHECK(s.kernel.on_tree(4, 3));
 }
+
+}  // namespace maps_test

@@ -3,6 +3,8 @@
 
 #include <doctest/doctest.h>
 
+namespace one_way_test {
+
 using namespace weft;
 using namespace weft::fastdp;
 using namespace std::chrono_literals;
@@ -130,3 +132,5 @@ TEST_CASE("fastdp: one way: a path that is avoided stays so once the peer gives 
   path.run({.other_overlay = true}, 1);
   CHECK(path.until(false, kNothing, 600) == 0);
 }
+
+}  // namespace one_way_test

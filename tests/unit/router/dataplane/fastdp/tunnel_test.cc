@@ -3,6 +3,8 @@
 
 #include <doctest/doctest.h>
 
+namespace tunnel_test {
+
 using namespace weft;
 using namespace weft::fastdp;
 using namespace std::chrono_literals;
@@ -184,3 +186,5 @@ TEST_CASE(
   second(true);
   CHECK(end.out.heartbeats.size() <= 1);  // as while it is well
 }
+
+}  // namespace tunnel_test

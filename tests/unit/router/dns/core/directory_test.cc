@@ -3,6 +3,8 @@
 
 #include <doctest/doctest.h>
 
+namespace directory_test {
+
 using namespace weft;
 using namespace weft::dns;
 
@@ -50,3 +52,5 @@ TEST_CASE("directory: a name exists as long as there are names below it") {
   CHECK_FALSE(all.has_below("b.x."));
   CHECK(all.has_below("x."));
 }
+
+}  // namespace directory_test

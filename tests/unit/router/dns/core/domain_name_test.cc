@@ -3,6 +3,8 @@
 
 #include <doctest/doctest.h>
 
+namespace domain_name_test {
+
 using namespace weft::dns;
 
 TEST_CASE("domain name: what can be asked for is one, and nothing else") {
@@ -36,3 +38,5 @@ TEST_CASE("domain name: forms: a dot ends it, case does not matter, one label is
   for (const char* other : {".", "a.b.", ""})
     CHECK_FALSE(has_one_label(other));
 }
+
+}  // namespace domain_name_test

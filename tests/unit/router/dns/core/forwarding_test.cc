@@ -3,6 +3,8 @@
 
 #include <doctest/doctest.h>
 
+namespace forwarding_test {
+
 using namespace weft;
 using namespace weft::dns;
 using namespace std::chrono_literals;
@@ -120,3 +122,5 @@ TEST_CASE("forwarding: limits: clients that fill all places and the queue do not
   CHECK(steps.back().question == question);
   CHECK(steps.back().server == 0);
 }
+
+}  // namespace forwarding_test

@@ -6,6 +6,8 @@
 #include <doctest/doctest.h>
 #include <resolv.h>
 
+namespace message_test {
+
 using namespace weft;
 using namespace weft::dns;
 
@@ -179,3 +181,5 @@ TEST_CASE("dns message: an answer is one to its question alone") {
   CHECK(answers(one, refusal));
   CHECK(rcode_of(refusal) == Rcode::refused);
 }
+
+}  // namespace message_test

@@ -6,6 +6,8 @@
 #include "base/rng.h"
 #include "router/dns/core/table_wire.h"
 
+namespace table_test {
+
 using namespace weft;
 using namespace weft::dns;
 
@@ -243,3 +245,5 @@ TEST_CASE("names table: limits: living names take the places of removed ones") {
   CHECK(asked(table, "b.x.").size() == 1);
   CHECK(table.ignored() == 0);
 }
+
+}  // namespace table_test

@@ -7,6 +7,8 @@
 
 #include "router/dns/core/domain_name.h"
 
+namespace zone_test {
+
 using namespace weft;
 using namespace weft::dns;
 
@@ -187,3 +189,5 @@ TEST_CASE("marks: they survive as suffixes of a container id") {
   CHECK_FALSE(marks_of("c1:alias").internal);
   CHECK_FALSE(marks_of("alias").alias);
 }
+
+}  // namespace zone_test

@@ -7,5 +7,4 @@ test('linux-netns', executable('test_linux_netns',
   ['netns_bridge_test.cc', 'netns_capture_test.cc', 'netns_guard_test.cc',
    'netns_language_test.cc', 'netns_link_test.cc', 'netns_netfilter_test.cc', 'netns_nft_test.cc',
    'netns_pod_test.cc', 'netns_tap_test.cc'],
-  override_options: one_by_one,
   dependencies: [capture_dep, linux_dep, packet_dep, test_dep]), suite: 'netns', timeout: 300)

@@ -9,6 +9,8 @@
 #include "router/host/linux/vxlan.h"
 #include "test_netns.h"
 
+namespace netns_bridge_test {
+
 using namespace weft;
 using namespace weft::linux_net;
 
@@ -259,3 +261,5 @@ TEST_CASE("bridge plumbing: address: added and announced, taken away, both repea
   CHECK_FALSE(delete_bridge_address("weave", address).value());
   CHECK(add_bridge_address("nosuch", address).error().code == Errc::not_found);
 }
+
+}  // namespace netns_bridge_test

@@ -20,6 +20,8 @@
 #include "router/host/linux/pod_link.h"
 #include "test_netns.h"
 
+namespace netns_capture_test {
+
 using namespace weft;
 using namespace weft::linux_net;
 
@@ -206,3 +208,5 @@ TEST_CASE("capture: errors: no interface, a senseless buffer, and an interface t
   host.tap->inject(frames);
   CHECK(host.tap->counters().inject_failed == 2);
 }
+
+}  // namespace netns_capture_test

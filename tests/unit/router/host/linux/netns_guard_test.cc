@@ -4,6 +4,8 @@
 #include "router/host/linux/pod_guard.h"
 #include "test_netns.h"
 
+namespace netns_guard_test {
+
 using namespace weft;
 using namespace weft::linux_net;
 
@@ -102,3 +104,5 @@ TEST_CASE("pod guard: names that would leave their quotes are refused") {
   }
   CHECK(host.guards().empty());
 }
+
+}  // namespace netns_guard_test

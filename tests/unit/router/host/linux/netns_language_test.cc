@@ -13,6 +13,8 @@
 #include "test_netns.h"
 #include "tests/unit/router/host/linux/nft_vectors.h"
 
+namespace netns_language_test {
+
 using namespace weft;
 using namespace weft::linux_net;
 
@@ -142,3 +144,5 @@ TEST_CASE("nft language: kernel: others' rules are no matter, whatever made them
   REQUIRE(remove_guards(host.nft));
   REQUIRE(remove_host_rules(host.nft));
 }
+
+}  // namespace netns_language_test

@@ -13,6 +13,8 @@
 #include "router/host/linux/veth.h"
 #include "test_netns.h"
 
+namespace netns_link_test {
+
 using namespace weft;
 using namespace weft::linux_net;
 
@@ -269,3 +271,5 @@ TEST_CASE("ethtool: offloads: what is switched off stays off, and not knowing an
   });
   CHECK(done);
 }
+
+}  // namespace netns_link_test

@@ -12,6 +12,8 @@
 #include "router/host/linux/packet_log.h"
 #include "test_netns.h"
 
+namespace netns_netfilter_test {
+
 using namespace weft;
 using namespace weft::linux_net;
 
@@ -260,3 +262,5 @@ TEST_CASE("bridge hosts: kernel: whoever has answered is behind the port that he
   CHECK(bridge_hosts(nl, "weave").value() == both);
   CHECK(bridge_hosts(nl, "absent").error().code == Errc::not_found);
 }
+
+}  // namespace netns_netfilter_test

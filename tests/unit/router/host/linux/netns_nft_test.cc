@@ -8,6 +8,8 @@
 #include "router/host/linux/nft_watch.h"
 #include "test_netns.h"
 
+namespace netns_nft_test {
+
 using namespace weft;
 using namespace weft::linux_net;
 
@@ -310,3 +312,5 @@ TEST_CASE("host rules: kernel: ten thousand ranges are taken in one transaction"
   INFO((done ? "" : done.error().text));
   CHECK(done);
 }
+
+}  // namespace netns_nft_test

@@ -9,6 +9,8 @@
 #include "router/host/linux/sysctl.h"
 #include "test_netns.h"
 
+namespace netns_pod_test {
+
 using namespace weft;
 using namespace weft::linux_net;
 
@@ -235,3 +237,5 @@ TEST_CASE("pod link: interfaces: another host's pod with equal numbers is not ta
   CHECK_FALSE(namespace_number(host.nl, other_pod.open()).value());
   CHECK(namespace_number(host.nl, host.pod_ns.open()).value());
 }
+
+}  // namespace netns_pod_test

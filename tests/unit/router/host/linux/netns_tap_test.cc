@@ -7,6 +7,8 @@
 #include "router/host/linux/veth.h"
 #include "test_netns.h"
 
+namespace netns_tap_test {
+
 using namespace weft;
 using namespace weft::linux_net;
 
@@ -124,3 +126,5 @@ TEST_CASE("tap: reset: the device goes with the bridge") {
   REQUIRE(remove_bridge("weave"));
   CHECK(find_link(host.nl, kTapEnd).error().code == Errc::not_found);
 }
+
+}  // namespace netns_tap_test

@@ -9,7 +9,7 @@
 
 #include "tests/unit/router/dataplane/swift/core/packets/recut.h"
 
-namespace weft::test {
+namespace weft::test::coalesce_test {
 namespace {
 
 swift::Segment partial_segment(ByteSpan room, const Shape& shape) {
@@ -291,4 +291,4 @@ TEST_CASE("swift: coalesce: many flows at once, lossy and reordered: each keeps 
 }
 
 }  // namespace
-}  // namespace weft::test
+}  // namespace weft::test::coalesce_test

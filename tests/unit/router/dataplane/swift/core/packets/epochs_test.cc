@@ -7,7 +7,7 @@
 
 #include "tests/unit/router/dataplane/swift/core/packets/hosts.h"
 
-namespace weft::test {
+namespace weft::test::epochs_test {
 namespace {
 
 // Number of datagrams that leave for `frames` frames.
@@ -172,4 +172,4 @@ TEST_CASE("swift: epochs: what a Spec keeps goes on where it was") {
 }
 
 }  // namespace
-}  // namespace weft::test
+}  // namespace weft::test::epochs_test

@@ -6,7 +6,7 @@
 
 #include "tests/unit/router/dataplane/swift/core/packets/hosts.h"
 
-namespace weft::test {
+namespace weft::test::forwarder_test {
 namespace {
 
 using swift::VnetHeader;
@@ -294,4 +294,4 @@ TEST_CASE("swift: tracing: every decision of a worker is an event, and none othe
   }
 }
 
-}  // namespace weft::test
+}  // namespace weft::test::forwarder_test

@@ -6,7 +6,7 @@
 #include "router/dataplane/swift/core/packets/replay_window.h"
 #include "tests/unit/router/dataplane/swift/core/packets/hosts.h"
 
-namespace weft::test {
+namespace weft::test::hostile_test {
 namespace {
 
 using swift::Counters;
@@ -214,4 +214,4 @@ TEST_CASE("swift: hostile: an address is reported after an authenticated, newest
 }
 
 }  // namespace
-}  // namespace weft::test
+}  // namespace weft::test::hostile_test

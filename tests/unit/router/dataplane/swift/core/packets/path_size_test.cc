@@ -5,7 +5,7 @@
 
 #include "tests/unit/router/dataplane/swift/core/packets/hosts.h"
 
-namespace weft::test {
+namespace weft::test::path_size_test {
 namespace {
 
 constexpr MacAddr kSourceMac{0x020000000001};
@@ -258,4 +258,4 @@ TEST_CASE("swift: path size: a probe stands alone between trains, and order is k
 }
 
 }  // namespace
-}  // namespace weft::test
+}  // namespace weft::test::path_size_test

@@ -8,7 +8,7 @@
 
 #include "base/rng.h"
 
-namespace weft::swift {
+namespace weft::swift::reassembly_test {
 namespace {
 
 constexpr TimePoint kNow{std::chrono::hours{1}};
@@ -150,4 +150,4 @@ TEST_CASE("swift: reassembly: one tunnel cannot push out more than its share") {
 }
 
 }  // namespace
-}  // namespace weft::swift
+}  // namespace weft::swift::reassembly_test

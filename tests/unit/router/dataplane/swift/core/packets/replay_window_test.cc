@@ -7,7 +7,7 @@
 
 #include "base/rng.h"
 
-namespace weft::swift {
+namespace weft::swift::replay_window_test {
 namespace {
 
 // All that was ever accepted.
@@ -69,4 +69,4 @@ TEST_CASE("swift: replay window: the ends of the number line do not confuse it")
 }
 
 }  // namespace
-}  // namespace weft::swift
+}  // namespace weft::swift::replay_window_test

@@ -10,7 +10,7 @@
 #include "tests/unit/router/dataplane/swift/core/packets/hosts.h"
 #include "tests/unit/router/dataplane/swift/core/packets/recut.h"
 
-namespace weft::test {
+namespace weft::test::segment_test {
 namespace {
 
 Shape random_shape(Rng& rng) {
@@ -131,4 +131,4 @@ TEST_CASE("swift: segment: a checksum too far in for our header is completed at 
 }
 
 }  // namespace
-}  // namespace weft::test
+}  // namespace weft::test::segment_test

@@ -6,7 +6,7 @@
 #include "base/rng.h"
 #include "router/dataplane/swift/core/vnet_header.h"
 
-namespace weft::swift {
+namespace weft::swift::wire_test {
 namespace {
 
 TEST_CASE("swift: wire: the outer header stands to the byte") {
@@ -122,4 +122,4 @@ TEST_CASE("swift: vnet header: segmentation that was never asked for is refused"
 }
 
 }  // namespace
-}  // namespace weft::swift
+}  // namespace weft::swift::wire_test
