@@ -1,12 +1,13 @@
 # SPDX-License-Identifier: Apache-2.0
 """Builds Weft and runs its tests. The last line is "N passed, N failed".
 
-Without options: style checks, unit and golden tests with ASan and UBSan, a short simulation, and
-a few end-to-end tests in network namespaces. Time per test goes to build/logs/times.tsv."""
+Without options: style checks, unit and golden tests, a short simulation, and a few end-to-end
+tests in network namespaces. Time per test goes to build/logs/times.tsv."""
 import argparse
 import collections
 import os
 import sys
+import time
 
 from . import builds, journal, progress, selection, style
 from .jobs import Runner
@@ -21,11 +22,11 @@ def arguments() -> argparse.Namespace:
     parser = argparse.ArgumentParser(prog="test", description=__doc__,
                                      formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--ci", action="store_true",
-                        help="then also clang-tidy, longer simulations, fuzzing, packaging and "
-                             "the other namespace tests: what every change must pass")
+                        help="also sanitizers, clang-tidy, the fuzz corpora, packaging, the other "
+                             "namespace tests and the last release: what every change must pass")
     parser.add_argument("--all", action="store_true",
-                        help="that at greater length, and clang, optimized and TSan builds, and "
-                             "bare Debian roots (hours)")
+                        help="also fuzzing, the slow and large tests, clang, optimized and TSan "
+                             "builds, and bare Debian roots (hours)")
     parser.add_argument("--resume", action="store_true",
                         help="with --all: skip what has already passed on the same sources")
     parser.add_argument("--only", action="append", choices=LEVELS + BY_HAND, metavar="LEVEL",
@@ -33,7 +34,8 @@ def arguments() -> argparse.Namespace:
                              + " ".join(LEVELS + BY_HAND))
     parser.add_argument("tests", nargs="*", metavar="NAME",
                         help="with --only style, unit, deploy, netns, fresh or kernels: build and "
-                             "run only these tests; an unknown name lists the known ones")
+                             "run only these tests; an unknown name lists the known ones. "
+                             "netns also accepts PROGRAM.CASE")
     options = parser.parse_intermixed_args()
     if options.resume and not options.all:
         parser.error("--resume needs --all")
@@ -56,7 +58,7 @@ def open_journal(resume: bool) -> journal.Journal:
     return opened
 
 
-def report_times(stages: list[tuple[str, float]], outcomes: list[Outcome]) -> None:
+def report_times(stages: list[tuple[str, float]], outcomes: list[Outcome], total: float) -> None:
     os.makedirs(os.path.dirname(TIMES), exist_ok=True)
     with open(TIMES, "w", encoding="utf-8") as file:
         file.writelines(f"{one.seconds:.1f}\t{one.level}\t{one.config}\t{one.name}\n"
@@ -64,24 +66,28 @@ def report_times(stages: list[tuple[str, float]], outcomes: list[Outcome]) -> No
     totals: dict[str, float] = collections.defaultdict(float)
     for name, seconds in stages:
         totals[name] += seconds
-    totals["total"] = sum(totals.values())
+    totals["total"] = total
     progress.say("\n".join(f"time   {name:30}{progress.clock(seconds):>7}"
                            for name, seconds in totals.items()))
 
 
 def main() -> int:
     options = arguments()
+    start = time.monotonic()
     progress.start()
     tally = Tally()
     tiers = Tiers(Runner(tally, open_journal(options.resume) if options.all else None),
                   options.selected)
-    if options.all:
-        tiers.all()
-    elif options.only or options.ci:
-        tiers.ci()
-    else:
-        tiers.quick()
-    report_times(tiers.stages, tally.outcomes)
+    try:
+        if options.all:
+            tiers.all()
+        elif options.only or options.ci:
+            tiers.ci()
+        else:
+            tiers.quick()
+    except builds.BuildFailed as failure:
+        tally.add(Outcome("build", "", "meson", failed=1, log=str(failure)))
+    report_times(tiers.stages, tally.outcomes, time.monotonic() - start)
     progress.say(tally.failures() + tally.closing_line())
     return 1 if tally.failed else 0
 

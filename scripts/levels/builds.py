@@ -46,8 +46,10 @@ FUZZ = Config("fuzz", "clang++-14",
                "-Db_lundef=false", "-Dfuzz=true"))
 # The release build with the unit tests.
 GCC_RELEASE = Config("gcc-release", "g++", ("--buildtype=release",))
-# Only set up, for clang-tidy, which looks at each file by itself.
-TIDY = Config("tidy", "clang++-14", (*SANITIZED, *CLANG, "-Dunity=off"))
+# The same with the tests' own code at -O0. The compiler cache supplies the product from RELEASE.
+QUICK = Config("quick", "g++", ("--buildtype=release", "-Doptimize_tests=false"))
+# Only set up, for clang-tidy.
+TIDY = Config("lint", "clang++-14", (*SANITIZED, *CLANG, "-Dbench=true"))
 BENCH = Config("bench", "g++", ("--buildtype=release", "-Dbench=true"))
 TSAN = Config("tsan", "g++", (*SANITIZED, "-Db_sanitize=thread"))
 
@@ -69,29 +71,28 @@ def configure(config):
 
 def _ninja(config, targets, activity=None):
     if config in BY_SCRIPT:
-        _run([f"{ROOT}/scripts/build", *BY_SCRIPT[config], *targets], activity=activity)
+        run([f"{ROOT}/scripts/build", *BY_SCRIPT[config], *targets], activity=activity)
         return
     if not os.path.exists(f"{config.folder}/build.ninja"):
         _set_up(config)
-    _run([*LOCKED, "ninja", "-C", config.folder, "-j", JOBS, *targets], activity=activity)
+    run([*LOCKED, "ninja", "-C", config.folder, "-j", JOBS, *targets], activity=activity)
 
 
 def _set_up(config):
     options = config.options
     # Warnings are fixed for one version of g++, as in scripts/build.
-    if config.compiler == "g++" and _run(["g++", "-dumpversion"]).strip() != "12":
+    if config.compiler == "g++" and run(["g++", "-dumpversion"]).strip() != "12":
         options += ("-Dwerror=false",)
-    _run([*LOCKED, "meson", "setup", config.folder, ROOT, *options],
-         dict(os.environ, CXX=f"ccache {config.compiler}"))
+    run([*LOCKED, "meson", "setup", config.folder, ROOT, *options],
+        dict(os.environ, CXX=f"ccache {config.compiler}"))
 
 
 def build(config, targets=()):
     """Builds everything, or only some targets (paths inside the build folder)."""
     start = time.monotonic()
-    with progress.activity(f"build {config.name}") as activity:
-        # Without a target, scripts/build --debug would leave out the test programs.
-        _ninja(config, targets or (["all"] if config is ASAN else []), activity)
-    progress.say(f"{'build':7}{config.name:14}{'':48}{time.monotonic() - start:7.1f} s")
+    with progress.activity(f"ninja {config.name}") as activity:
+        _ninja(config, targets, activity)
+    progress.say(f"{'build':7}{config.name:78}{time.monotonic() - start:7.1f} s")
 
 
 def executables(config):
@@ -107,7 +108,7 @@ def introspect(config, what):
         return json.load(file)
 
 
-def _run(argv, env=None, activity=None):
+def run(argv, env=None, activity=None):
     lines = []
     with subprocess.Popen(argv, cwd=ROOT, env=env, stdout=subprocess.PIPE,
                           stderr=subprocess.STDOUT, text=True, errors="replace") as process:

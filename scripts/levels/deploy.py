@@ -9,7 +9,7 @@ import subprocess
 import sys
 import time
 
-from .jobs import Job
+from .jobs import Job, Mode
 from .tally import ROOT, Outcome
 
 TIMEOUT_SECONDS = 900
@@ -22,7 +22,8 @@ def names(level):
 
 
 def jobs(bin_dir):
-    return [Job("deploy", "", _name(path), functools.partial(_run_one, "deploy", path, bin_dir))
+    return [Job("deploy", "", _name(path), functools.partial(_run_one, "deploy", path, bin_dir),
+                Mode.BACKGROUND)
             for path in _paths("deploy", ())]
 
 
@@ -34,7 +35,8 @@ def fresh_jobs(bin_dir, wanted=(), whole=False):
             classes = () if whole else QUICK.findall(file.read())
         if whole or classes:
             found.append(Job("fresh", "", _name(path),
-                             functools.partial(_run_fresh, path, bin_dir, classes)))
+                             functools.partial(_run_fresh, path, bin_dir, classes),
+                             Mode.ALONE if whole else Mode.SHARED))
     return found
 
 

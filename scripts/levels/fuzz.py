@@ -1,37 +1,55 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Builds and runs the libFuzzer targets: executables named fuzz_*, seeds in tests/fuzz/corpus/*."""
+"""Builds and runs the fuzz targets: executables named fuzz_*, seeds in tests/fuzz/corpus/*."""
 import functools
+import glob
 import os
 import subprocess
 import time
 
 from . import builds
-from .jobs import Job
+from .jobs import Job, Mode, after, build_job
 from .programs import SANITIZERS
 from .tally import ROOT, Outcome
 
+REPLAY_TIMEOUT_SECONDS = 900
 
-def build(wanted=()):
-    """Builds the targets (all, or those named with or without fuzz_) and gives their paths."""
-    known = {name: path for name, path in builds.executables(builds.FUZZ).items()
+
+def jobs(seconds, wanted=()):
+    """Fuzzes all targets with libFuzzer, or those named with or without fuzz_."""
+    return _jobs(builds.FUZZ, wanted, functools.partial(_fuzz, seconds), Mode.SHARED)
+
+
+def replay_jobs():
+    """Replays each target's corpus in the sanitizer build, which needs no clang."""
+    return _jobs(builds.ASAN, (), _replay, Mode.BACKGROUND)
+
+
+def _jobs(config, wanted, work, mode):
+    known = {name.removeprefix("fuzz_"): path for name, path in builds.executables(config).items()
              if name.startswith("fuzz_")}
-    names = [name if name.startswith("fuzz_") else f"fuzz_{name}" for name in wanted] or [*known]
+    names = [name.removeprefix("fuzz_") for name in wanted] or [*known]
     unknown = [name for name in names if name not in known]
     if unknown:
         raise SystemExit(f"fuzz: no target {', '.join(unknown)}; there are: {' '.join(known)}")
-    if names:
-        builds.build(builds.FUZZ, [known[name] for name in names])
-    return {name: f"{builds.FUZZ.folder}/{known[name]}" for name in names}
+    return after(build_job(config, "fuzz targets", [known[name] for name in names]),
+                 [Job("fuzz", config.name, name,
+                      functools.partial(work, name, f"{config.folder}/{known[name]}"), mode)
+                  for name in names])
 
 
-def jobs(targets, seconds):
-    return [Job("fuzz", builds.FUZZ.name, name.removeprefix("fuzz_"),
-                functools.partial(_run_one, name, program, seconds))
-            for name, program in targets.items()]
+def _replay(name, program):
+    files = sorted(glob.glob(f"{ROOT}/tests/fuzz/corpus/{name}/*"))
+    start = time.monotonic()
+    done = subprocess.run([program, *files], env=dict(os.environ, **SANITIZERS),
+                          stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True,
+                          errors="replace", timeout=REPLAY_TIMEOUT_SECONDS)
+    good = done.returncode == 0 and bool(files)
+    return Outcome("fuzz", builds.ASAN.name, name, int(good), int(not good),
+                   seconds=time.monotonic() - start, log=done.stdout,
+                   note=f"{len(files)} files in its corpus")
 
 
-def _run_one(name, program, seconds):
-    short = name.removeprefix("fuzz_")
+def _fuzz(seconds, short, program):
     found = f"{builds.FUZZ.folder}/corpus/{short}"
     crashes = f"{builds.FUZZ.folder}/crashes/"
     seeds = f"{ROOT}/tests/fuzz/corpus/{short}"

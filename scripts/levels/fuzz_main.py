@@ -14,12 +14,12 @@ def main():
     parser.add_argument("targets", nargs="*", metavar="TARGET", help="all unless named")
     options = parser.parse_args()
     try:
-        targets = fuzz.build(options.targets)
+        jobs = fuzz.jobs(options.seconds, options.targets)
     except builds.BuildFailed as failure:
         print(str(failure), file=sys.stderr)
         return 1
     tally = Tally()
-    Runner(tally).run(fuzz.jobs(targets, options.seconds), int(builds.JOBS))
+    Runner(tally).run(jobs, int(builds.JOBS))
     print(tally.closing_line())
     return 1 if tally.failed else 0
 

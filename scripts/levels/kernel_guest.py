@@ -3,14 +3,12 @@
 import dataclasses
 import json
 import os
-import re
 import subprocess
 import sys
 
 from . import namespaces
 from .tally import ROOT
 
-SKIPPED = re.compile(r"^SKIP: (.*)", re.MULTILINE)
 # What the programs take from the environment.
 HANDED_ON = ("WEFT_REAL_WEAVE", "WEFT_RELEASED", "WEFT_POLICY_CASES", "WEFT_POLICY_SEED")
 
@@ -62,7 +60,6 @@ def main(directory: str) -> None:
         outcome = namespaces.run_one(f"{ROOT}/tests/netns/{program.name}_test.py", plan["series"],
                                      plan["bin"], program.tests)
         outcome.level = "kernel"
-        outcome.note = outcome.note or "; ".join(SKIPPED.findall(outcome.log))
         with open(f"{directory}/outcomes", "a", encoding="utf-8") as out:
             out.write(json.dumps(dataclasses.asdict(outcome)) + "\n")
     with open(f"{directory}/ended", "w", encoding="utf-8"):

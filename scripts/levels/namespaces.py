@@ -1,35 +1,32 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Level netns: the programs tests/netns/*_test.py, several at a time, against real binaries."""
+"""Level netns: the cases of tests/netns/*_test.py, each in its own lab, against real binaries."""
+import concurrent.futures
 import functools
 import glob
+import itertools
 import os
 import re
 import subprocess
 import sys
+import tempfile
 import time
 
-from .jobs import Job
+from .jobs import CORES, Job, Mode
 from .tally import ROOT, Outcome
 
 TIMEOUT_SECONDS = 900
-# Most of them wait most of the time; these run by themselves. They measure, but for cni_parallel:
-# while it removes its 200 pods, changes to nftables wait in all namespaces of the machine.
-# policy_agent needs seconds of CPU time within its deadlines.
-ALONE = ("access_limits", "chaos", "cni_parallel", "cni_status", "overload", "pods",
-         "policy_agent", "policy_timing", "reference", "swift", "swift_kernel", "swift_peers",
-         "thousand")
-AT_ONCE = int(os.environ.get("WEFT_TESTS_AT_ONCE", "6"))
+# A case gets its own /run/netns, because weaver counts the addresses in all named namespaces as in
+# use. With its own PID namespace, no daemon or namespace outlives it, even after a timeout.
+ISOLATED = ("unshare", "--pid", "--kill-child", "--mount-proc", "--propagation=slave", "bash",
+            "-ec", 'mkdir -p /run/netns; mount -t tmpfs --make-shared netns /run/netns; "$@"; exit',
+            "bash")
 # Minutes of a core, or a Debian 13 of its own: only with --all, or by name.
 LARGE = ("access_limits", "access_runtimes", "docker_firewalls", "fastdp_product", "firewalld",
          "netavark", "overload", "partial_mesh", "routes_others", "thousand")
 # What makes others take as long, with --all.
-LARGE_VARIABLES = {"WEFT_NAT": "all", "WEFT_NODES": "all", "WEFT_POLICY_CASES": "all"}
+LARGE_VARIABLES = {"WEFT_NAT": "all", "WEFT_NODES": "all", "WEFT_POLICY_CASES": "all",
+                   "WEFT_TEST_SIZE": "full"}
 LARGE_TIMEOUT_SECONDS = 3600
-# Begun first, so that none is left to run alone.
-LONG = ("invitations", "kube_turns", "kube", "cni_cycles", "fastdp", "swift_paths", "members",
-        "nat", "heal", "policy", "underlay6", "docker", "docker_dns", "relay", "secret", "paths",
-        "tcp", "routes", "routes_faults", "routes_rules", "access", "access_faults",
-        "access_owners", "security", "moved_mac")
 # The product's programs, and what makes each in a build folder.
 PROGRAMS = {"weaver": "router/daemon/weaver", "weave": "router/cli/weave",
             "weave-net": "plugin/cni/weave-net", "weave-ipam": "plugin/cni/weave-net",
@@ -37,9 +34,12 @@ PROGRAMS = {"weaver": "router/daemon/weaver", "weave": "router/cli/weave",
             "weave-npc": "plugin/npc/agent/weave-npc"}
 LOGS = f"{ROOT}/build/logs"
 MARK = re.compile(r"^(PASS|FAIL|SKIP|KNOWN): ", re.MULTILINE)
+_lab_numbers = itertools.count()
 
 
 def programs(wanted=()):
+    """`wanted` has names of the form PROGRAM or PROGRAM.CASE."""
+    wanted = [name.partition(".")[0] for name in wanted]
     paths = sorted(glob.glob(f"{ROOT}/tests/netns/*_test.py"))
     return [p for p in paths if not wanted or _name(p) in wanted]
 
@@ -59,23 +59,36 @@ def sanitized_binaries(config):
     return folder
 
 
-def jobs(config_name, bin_dir, wanted=(), with_large=False, env=None):
-    """`env`: more variables for the programs."""
+def case_names(wanted):
+    return [f"{_name(path)}.{case}" for path in programs(wanted) if wanted for case in _cases(path)]
+
+
+def _cases(path):
+    """The marks of each case. A program that cannot list them has one case without a name, whose
+    run shows why."""
+    done = subprocess.run([sys.executable, path, "--list"], capture_output=True, text=True)
+    lines = done.stdout.splitlines()
+    if done.returncode != 0 or not lines or MARK.search(done.stdout):
+        return {"": []}
+    return {case: marks for case, *marks in map(str.split, lines)}
+
+
+def jobs(config_name, bin_dir, wanted=(), left_out=(), env=None):
+    """One for each case that has no mark of `left_out`. `env`: more variables for the programs."""
     paths = [path for path in programs(wanted)
-             if wanted or with_large or _name(path) not in LARGE]
-    env = {**(LARGE_VARIABLES if with_large else {}), **(env or {})}
-    return [Job("netns", config_name, _name(path),
-                functools.partial(run_one, path, config_name, bin_dir, env=env),
-                alone=_name(path) in ALONE)
-            for path in sorted(paths, key=_turn)]
+             if "slow" not in left_out or _name(path) not in LARGE]
+    with concurrent.futures.ThreadPoolExecutor(CORES) as pool:
+        listed = zip(paths, pool.map(_cases, paths))
+    return [Job("netns", config_name, f"{_name(path)}.{case}",
+                functools.partial(run_one, path, config_name, bin_dir, case.split(), env),
+                Mode.ALONE if "alone" in marks else Mode.SHARED)
+            for path, cases in listed for case, marks in cases.items()
+            if not {*marks} & {*left_out}
+            and (not wanted or {_name(path), f"{_name(path)}.{case}"} & {*wanted})]
 
 
 def _is_large(path, env):
     return _name(path) in LARGE or LARGE_VARIABLES.keys() <= env.keys()
-
-
-def _turn(path):
-    return LONG.index(_name(path)) if _name(path) in LONG else len(LONG)
 
 
 def _name(path):
@@ -85,23 +98,24 @@ def _name(path):
 def run_one(path, config_name, bin_dir, tests=(), env=None):
     """A program whole, or only some of its tests. What it prints is kept, also if all is well: its
     figures are among it."""
+    name = ".".join([_name(path), *tests]) if len(tests) == 1 else _name(path)
     if os.geteuid() != 0:
-        return Outcome("netns", config_name, _name(path), skipped=1, note="needs root")
+        return Outcome("netns", config_name, name, skipped=1, note="needs root")
     start = time.monotonic()
-    # A lab of its own for each: short, since names of interfaces and namespaces come from it. Two
-    # clones that test at once need each their own variables.
-    number = programs().index(path)
-    folder = os.environ.get("WEFT_LAB_DIR", "/tmp/weft-lab-test")
-    prefix = os.environ.get("WEFT_LAB_PREFIX", "wf-t")
+    # Short, since names of interfaces and namespaces come from it.
+    prefix = f"{os.environ.get('WEFT_LAB_PREFIX', 'wf-t')}{next(_lab_numbers)}-"
     env = dict(os.environ | (env or {}), WEFT_BIN=bin_dir, PYTHONUNBUFFERED="1",
-               WEFT_LAB_DIR=f"{folder}-{number}", WEFT_LAB_PREFIX=f"{prefix}{number}-")
+               WEFT_LAB_PREFIX=prefix)
     os.makedirs(LOGS, exist_ok=True)
-    kept, code, note = f"{LOGS}/netns-{config_name}-{_name(path)}.log", 1, ""
+    kept, code, note = f"{LOGS}/netns-{config_name}-{name}.log", 1, ""
     limit = LARGE_TIMEOUT_SECONDS if _is_large(path, env) else TIMEOUT_SECONDS
-    with open(kept, "w", encoding="utf-8") as out:
+    with open(kept, "w", encoding="utf-8") as out, tempfile.TemporaryDirectory(
+            prefix="weft-", dir="/tmp", ignore_cleanup_errors=True) as directory:
+        os.chmod(directory, 0o755)  # weaver drops root
         try:
-            code = subprocess.run([sys.executable, path, *tests], env=env, stdout=out,
-                                  stderr=subprocess.STDOUT, timeout=limit).returncode
+            code = subprocess.run([*ISOLATED, sys.executable, path, *tests], timeout=limit,
+                                  env=dict(env, WEFT_LAB_DIR=f"{directory}/lab"), stdout=out,
+                                  stdin=subprocess.DEVNULL, stderr=subprocess.STDOUT).returncode
         except subprocess.TimeoutExpired:
             note = f"over {limit} s"
     with open(kept, encoding="utf-8", errors="replace") as file:
@@ -109,7 +123,9 @@ def run_one(path, config_name, bin_dir, tests=(), env=None):
     marks = MARK.findall(log)
     if "KNOWN" in marks:
         note = note or f"{marks.count('KNOWN')} known failures"
-    outcome = Outcome("netns", config_name, _name(path), marks.count("PASS"), marks.count("FAIL"),
+    if "SKIP" in marks:
+        note = note or "; ".join(re.findall(r"^SKIP: (.*)", log, re.MULTILINE))
+    outcome = Outcome("netns", config_name, name, marks.count("PASS"), marks.count("FAIL"),
                       marks.count("SKIP"), time.monotonic() - start, log, note)
     if outcome.failed == 0 and (code != 0 or not marks):
         outcome.failed = 1

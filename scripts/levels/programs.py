@@ -7,7 +7,7 @@ import subprocess
 import time
 
 from . import builds
-from .jobs import Job
+from .jobs import Job, Mode
 from .tally import Outcome
 
 DOCTEST_TOTALS = re.compile(
@@ -29,7 +29,6 @@ def names(config, suite):
 
 def targets(config, suite, wanted=()):
     """What ninja must build for the wanted tests of a suite, or for all of them."""
-    builds.configure(config)
     needed = {one for test in _tests(config, suite, wanted) for one in test["depends"]}
     return [os.path.relpath(target["filename"][0], config.folder)
             for target in builds.introspect(config, "targets") if target["id"] in needed]
@@ -42,12 +41,10 @@ def _tests(config, suite, wanted=()):
 
 
 def jobs(config, suite, wanted=()):
-    """The tests of one meson suite, on a configuration that has been built. Those with the longest
-    time limit come first, so that none is left to run alone."""
-    tests = _tests(config, suite, wanted)
+    """The tests of one meson suite, in a configured build directory."""
     return [Job(suite, config.name, test["name"], functools.partial(_run, test, config, suite),
-                alone=not test["is_parallel"])
-            for test in sorted(tests, key=lambda test: -test["timeout"])]
+                Mode.SHARED if test["is_parallel"] else Mode.ALONE)
+            for test in _tests(config, suite, wanted)]
 
 
 def cases_without_file(log):

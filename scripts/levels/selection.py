@@ -25,7 +25,7 @@ def _names_of(level: str, wanted: Sequence[str]) -> list[str]:
     if level == "unit":
         return programs.names(builds.ASAN, level)
     if level == "netns":
-        names = namespaces.names()
+        names = namespaces.names() + namespaces.case_names([one for one in wanted if "." in one])
         # Listing the C++ programs needs a build directory, which the Python programs do not use.
         return names if {*wanted} <= {*names} else names + programs.names(builds.ASAN, level)
     if level in ("deploy", "fresh"):

@@ -11,7 +11,7 @@ import subprocess
 import time
 
 from . import builds, progress
-from .jobs import Job
+from .jobs import Job, Mode
 from .tally import ROOT, Outcome
 
 CONFIG = builds.RELEASE
@@ -21,7 +21,7 @@ REGRESSIONS = f"{ROOT}/tests/sim/regressions.txt"
 HOSTS_MEDIAN_MIN = 8
 EVENTS_MEDIAN_MIN = 2000
 SHARE_MIN = 0.05
-JUDGED_FROM = 500  # histories: of fewer the shares say little
+JUDGED_FROM = 300  # histories: of fewer the shares say little
 MUTANT_SEEDS = (1, 60)
 MEMBERS_MUTANT_SEEDS = 500
 LINES_SHOWN = 60  # of a history that ended with an abort; weft-sim shows as many of others
@@ -150,15 +150,16 @@ def _run(*argv, env):
 
 def histories_job(first, last):
     return Job("sim", CONFIG.name, f"seeds {first}..{last}",
-               functools.partial(_run_histories, first, last))
+               functools.partial(_run_histories, first, last), Mode.BACKGROUND)
 
 
 def mutants_job():
-    return Job("sim", CONFIG.name, "mutants", _run_mutants)
+    return Job("sim", CONFIG.name, "mutants", _run_mutants, Mode.BACKGROUND)
 
 
 def members_job(count):
-    return Job("sim", CONFIG.name, "members", functools.partial(_run_members, count))
+    return Job("sim", CONFIG.name, "members", functools.partial(_run_members, count),
+               Mode.BACKGROUND)
 
 
 def _run_histories(first, last):

@@ -7,15 +7,13 @@ import re
 import subprocess
 import time
 
-from . import builds, lint, prose
-from .jobs import Job
+from . import builds, lint, prose, tidy
+from .jobs import Job, Mode
 from .tally import ROOT, Outcome
 
 FILE_LINES_MAX = 500
 LINE_COLUMNS_MAX = 100
 FORMATTED_AT_ONCE = 40  # files
-# What has passed is not looked at again, so only a run on a new machine needs more.
-TIDY_CPU_SECONDS = 200
 # Other versions of these give other results.
 EXACT_TOOLS = {"format": ["clang-format-14"], "bytecode": ["clang-14"],
                "clang-tidy": ["clang-tidy-14", "clang++-14"]}
@@ -40,12 +38,13 @@ def jobs():
 
 
 def tidy_job(whole):
-    """All files, or the new ones for a limited time."""
-    return _job("clang-tidy", lambda: _clang_tidy(whole))
+    """All files, or those that have changed."""
+    return _job("clang-tidy", lambda: tidy.check(tracked(".h", ".cc"), whole, _in_parallel),
+                Mode.BACKGROUND)
 
 
-def _job(name, check):
-    return Job("style", "", name, functools.partial(_outcome, name, check))
+def _job(name, check, mode=Mode.SHARED):
+    return Job("style", "", name, functools.partial(_outcome, name, check), mode)
 
 
 def _outcome(name, check):
@@ -82,13 +81,6 @@ def _in_parallel(check, items):
     """The faults of all items, in order."""
     with concurrent.futures.ThreadPoolExecutor(int(builds.JOBS)) as pool:
         return [fault for faults in pool.map(check, items) for fault in faults]
-
-
-def _clang_tidy(whole):
-    if whole:
-        return lint.clang_tidy(tracked(".cc"), _in_parallel)
-    return lint.clang_tidy(lint.newest_first(lint.new_only(tracked(".cc"))), _in_parallel,
-                           TIDY_CPU_SECONDS)
 
 
 def _format():

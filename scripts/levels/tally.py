@@ -73,7 +73,7 @@ class Tally:
         if outcome.skipped:
             words.append(f"{outcome.skipped} skipped")
         note = f"  ({outcome.note})" if outcome.note else ""
-        lines = [f"{outcome.level:7}{outcome.config:14}{outcome.name:24}{', '.join(words):24}"
+        lines = [f"{outcome.level:7}{outcome.config:12}{outcome.name:43} {', '.join(words):22}"
                  f"{outcome.seconds:7.1f} s{note}"]
         if outcome.failed:
             lines += ["    | " + line for line in outcome.log.rstrip().splitlines()[-TAIL_LINES:]]

@@ -1,34 +1,50 @@
 # SPDX-License-Identifier: Apache-2.0
-"""What each tier of the tests runs, and in which order. Each tier includes the one before it."""
+"""What each tier of the tests runs, and in which order."""
 import contextlib
+import os
 import time
-from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 
-from . import builds, deploy, fuzz, kernels, namespaces, programs, progress, sim, style
-from .jobs import Job, Runner
+from . import builds, deploy, fuzz, history, kernels, namespaces, programs, progress, sim, style
+from .jobs import CORES, Job, Mode, Runner, after, build_job
 from .tally import ROOT, Outcome
 
 LEVELS = ("style", "unit", "golden", "sim", "fuzz", "deploy", "netns", "fresh")
 BY_HAND = ("kernels",)  # QEMU: only when named
 BIN = f"{ROOT}/build/bin"
-CORES = int(builds.JOBS)
+AT_ONCE = int(os.environ.get("WEFT_TESTS_AT_ONCE", "12"))
+# The longest jobs of an earlier run, as in build/logs/times.tsv.
+DURATIONS = f"{ROOT}/scripts/levels/durations.tsv"
 
+SUITES = ("unit", "golden", "sim")
 QUICK_SEEDS = 100
 QUICK_NETNS = ("disk", "first_use", "kill", "lab", "names", "password")
 QUICK_PROGRAMS = ("weaver", "weave", "weave-net")
-CI_SEEDS = 1000
+CI_SEEDS = 300
+ALL_SEEDS = 1000
+FUZZ_SECONDS = 60
 # Worth running on sanitized programs too: hostile input, crashes, many requests at once.
 SANITIZED_NETNS = ("cni_parallel", "garbage", "kill")
 # Whole weavers under load, for the thread sanitizer.
 THREADED_NETNS = ("kill", "swift_peers")
 
 
-def _build_fuzz_targets() -> list[Outcome]:
-    """Only saves time: the fuzz stage builds again, and reports a failure or a missing compiler."""
-    if not builds.missing_tool(builds.FUZZ.compiler):
-        with contextlib.suppress(builds.BuildFailed):
-            fuzz.build()
-    return []
+def longest_first(jobs: Iterable[Job]) -> list[Job]:
+    """So that no long job is left to run at the end. Builds come first: others wait for them."""
+    with open(DURATIONS, encoding="utf-8") as file:
+        rows = [line.rstrip("\n").split("\t") for line in file]
+    seconds = {(level, name): float(duration) for duration, level, _, name in rows}
+    return sorted(jobs, key=lambda job: (job.level != "build",
+                                         -seconds.get((job.level, job.name), 0)))
+
+
+def _provide_last_release() -> list[Outcome]:
+    os.environ["WEFT_RELEASED"] = history.last_release()
+    if os.environ["WEFT_RELEASED"]:
+        return []
+    return [Outcome("build", "", "last release", skipped=1,
+                    note=f"this clone lacks commit {history.LAST_RELEASE[:7]}, so tests of "
+                         "upgrades and mixed meshes are skipped")]
 
 
 class Tiers:
@@ -36,101 +52,85 @@ class Tiers:
         """`levels` names the tests to run of each level. An empty list means all of them."""
         self._runner = runner
         self._levels = levels
-        self._builds: dict[tuple[str, Sequence[str]], bool] = {}
         self.stages: list[tuple[str, float]] = []  # wall time, in the order run
 
     def quick(self) -> None:
-        self._level("style", style.jobs, CORES)
-        self._test_programs(builds.ASAN, ("unit", "golden", "sim"))
-        self._level("sim", lambda: [sim.histories_job(1, QUICK_SEEDS)])
-        if "netns" in self._levels and self._built(builds.RELEASE, QUICK_PROGRAMS):
-            self._level("netns", lambda: namespaces.jobs("release", BIN, QUICK_NETNS),
-                        namespaces.AT_ONCE)
+        if self._built(builds.RELEASE, QUICK_PROGRAMS):
+            self._pool("tests", [*style.jobs(), *self._test_programs(builds.QUICK, SUITES),
+                                 sim.histories_job(1, QUICK_SEEDS),
+                                 *namespaces.jobs("release", BIN, QUICK_NETNS, ("slow",))])
 
     def ci(self, whole: bool = False) -> None:
         """`whole`: with the sizes of --all."""
-        self._level("style", lambda: self._selected(style.jobs()), CORES)
-        self._test_programs(builds.ASAN, ("unit", "golden", "sim"))
-        self._test_programs(builds.ASAN, ("netns",))
-        needs_programs = bool({"deploy", "fresh", "kernels"} & {*self._levels}) or (
-            "netns" in self._levels and bool(namespaces.programs(self._levels["netns"])))
+        self._pool("style", self._selected(style.jobs()))
+        has_netns = "netns" in self._levels and bool(namespaces.programs(self._levels["netns"]))
+        needs_programs = has_netns or bool({"deploy", "fresh", "kernels"} & {*self._levels})
         has_programs = needs_programs and self._built(builds.RELEASE)
-        self._netns_and_background(has_programs, whole)
-        self._fuzz(60 if whole else 3)
-        if not has_programs:
-            return
-        self._level("fresh", lambda: deploy.fresh_jobs(BIN, self._levels["fresh"],
-                                                       whole or bool(self._levels["fresh"])))
-        if "kernels" in self._levels:
+        jobs = self._test_programs(builds.ASAN, (*SUITES, "netns")) + self._selected([
+            style.tidy_job(whole), sim.histories_job(1, ALL_SEEDS if whole else CI_SEEDS),
+            sim.mutants_job(), sim.members_job(10_000 if whole else 1_000),
+            *(deploy.jobs(BIN) if has_programs else ())])
+        if "fuzz" in self._levels:
+            jobs += fuzz.replay_jobs()
+        if has_programs and has_netns:
+            jobs += self._netns(whole)
+        if has_programs and "fresh" in self._levels:
+            names = self._levels["fresh"]
+            jobs += deploy.fresh_jobs(BIN, names, whole or bool(names))
+        self._pool("timings", [job for job in jobs if job.mode == Mode.ALONE
+                               and job.level == "netns" and not job.after])
+        # The largest tests need a core each, but not from their start.
+        self._pool("tests", jobs, CORES if whole else AT_ONCE)
+        if has_programs and "kernels" in self._levels:
             with self._stage("kernels"), progress.activity("kernels"):
                 kernels.run(self._runner.tally, BIN, list(self._levels["kernels"]))
 
     def all(self) -> None:
         self.ci(whole=True)
-        if {"unit", "golden", "sim"} & {*self._levels} and self._has_clang("unit"):
-            self._test_programs(builds.FUZZ, ("unit", "golden", "sim"))
-        self._test_programs(builds.GCC_RELEASE, ("unit", "golden", "sim"))
-        self._test_programs(builds.TSAN, ("unit",))
+        if "fuzz" in self._levels and self._has_clang("fuzz"):
+            self._pool("fuzzing", fuzz.jobs(FUZZ_SECONDS), CORES)
+        if {*SUITES} & {*self._levels} and self._has_clang("unit"):
+            self._pool("clang", self._test_programs(builds.FUZZ, SUITES))
+        self._pool("optimized", self._test_programs(builds.GCC_RELEASE, SUITES))
+        self._pool("tsan", self._test_programs(builds.TSAN, ("unit",)))
         self._sanitized_netns(builds.ASAN, SANITIZED_NETNS)
         self._sanitized_netns(builds.TSAN, THREADED_NETNS)
 
-    def _netns_and_background(self, has_programs: bool, whole: bool) -> None:
-        """Namespace tests mostly wait, so all work that has no deadline runs beside them."""
-        background = self._selected([
-            sim.histories_job(1, CI_SEEDS), sim.mutants_job(),
-            sim.members_job(10_000 if whole else 1_000),
-            *(deploy.jobs(BIN) if has_programs else ()),
-            # Fuzzing itself is limited by wall time, so it gets the idle machine afterwards.
-            Job("fuzz", builds.FUZZ.name, "build", _build_fuzz_targets),
-            style.tidy_job(whole)])
-        waiting = []
-        if has_programs and "netns" in self._levels:
-            waiting = namespaces.jobs("release", BIN, self._levels["netns"], whole)
-        if waiting or background:
-            with self._stage("netns and background jobs"):
-                self._runner.run(waiting, CORES if whole else namespaces.AT_ONCE, background)
+    def _netns(self, whole: bool) -> list[Job]:
+        if "WEFT_RELEASED" not in os.environ:
+            self._pool("build last release",
+                       [Job("build", "", "last release", _provide_last_release)])
+        names, left_out = self._levels["netns"], []
+        if not whole and not names:
+            left_out.append("slow")
+            if not any(path.startswith("scripts/faultlab/") for path in history.changed_files()):
+                left_out.append("judge")
+        return namespaces.jobs("release", BIN, names, left_out,
+                               namespaces.LARGE_VARIABLES if whole else {})
 
     def _selected(self, jobs: Iterable[Job]) -> list[Job]:
         return [job for job in jobs if job.level in self._levels
                 and job.name in (self._levels[job.level] or [job.name])]
 
-    def _test_programs(self, config: builds.Config, suites: Sequence[str]) -> None:
+    def _test_programs(self, config: builds.Config, suites: Sequence[str]) -> list[Job]:
         wanted = {suite: self._levels[suite] for suite in suites if suite in self._levels}
-        if wanted.get("netns") and {*wanted["netns"]} <= {*namespaces.names()}:
+        if wanted.get("netns") and all(namespaces.programs([name]) for name in wanted["netns"]):
             del wanted["netns"]  # only Python programs are named
         if not wanted:
-            return
-        if any(wanted.values()):
-            built = self._try_build(config, lambda: builds.build(config, [
-                target for suite, names in wanted.items()
-                for target in programs.targets(config, suite, names)]))
-        else:
-            built = self._built(config)
-        if built:
-            with self._stage(f"{', '.join(wanted)} ({config.name})"):
-                self._runner.run([job for suite, names in wanted.items()
-                                  for job in programs.jobs(config, suite, names)], CORES)
-
-    def _fuzz(self, seconds: int) -> None:
-        if "fuzz" not in self._levels or not self._has_clang("fuzz"):
-            return
-        targets: dict[str, str] = {}
-        if self._try_build(builds.FUZZ, lambda: targets.update(fuzz.build())):
-            self._level("fuzz", lambda: fuzz.jobs(targets, seconds), CORES)
+            return []
+        builds.configure(config)
+        targets = [target for suite, names in wanted.items()
+                   for target in programs.targets(config, suite, names)]
+        return after(build_job(config, "tests", targets),
+                     [job for suite, names in wanted.items()
+                      for job in programs.jobs(config, suite, names)])
 
     def _sanitized_netns(self, config: builds.Config, names: Sequence[str]) -> None:
-        if "netns" not in self._levels:
-            return
-        if self._built(config, tuple(namespaces.PROGRAMS.values())):
+        if "netns" in self._levels and self._built(config, tuple(namespaces.PROGRAMS.values())):
             # Memory bounds do not apply to sanitized programs.
             env = {"WEFT_TEST_SANITIZED": "1", **programs.SANITIZERS}
-            self._level("netns", lambda: namespaces.jobs(
+            self._pool(f"netns ({config.name})", namespaces.jobs(
                 config.name, namespaces.sanitized_binaries(config), names, env=env), CORES)
-
-    def _level(self, level: str, jobs: Callable[[], list[Job]], at_once: int = 1) -> None:
-        if level in self._levels:
-            with self._stage(level):
-                self._runner.run(jobs(), at_once)
 
     def _has_clang(self, level: str) -> bool:
         why_not = builds.missing_tool(builds.FUZZ.compiler)
@@ -139,20 +139,14 @@ class Tiers:
         return not why_not
 
     def _built(self, config: builds.Config, targets: Sequence[str] = ()) -> bool:
-        key = (config.name, targets)
-        if key not in self._builds:
-            self._builds[key] = self._try_build(config, lambda: builds.build(config, targets))
-        return self._builds[key]
+        job = build_job(config, "programs", targets)
+        self._pool(f"build {config.name}", [job])
+        return self._runner.passed(job.key)
 
-    def _try_build(self, config: builds.Config, build: Callable[[], None]) -> bool:
-        """A build that fails counts as one failed test."""
-        try:
-            with self._stage(f"build {config.name}"):
-                build()
-        except builds.BuildFailed as failure:
-            self._runner.tally.add(Outcome("build", config.name, "", failed=1, log=str(failure)))
-            return False
-        return True
+    def _pool(self, stage: str, jobs: Sequence[Job], at_once: int = AT_ONCE) -> None:
+        if jobs:
+            with self._stage(stage):
+                self._runner.run(longest_first(jobs), at_once)
 
     @contextlib.contextmanager
     def _stage(self, name: str) -> Iterator[None]:

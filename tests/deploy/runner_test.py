@@ -8,14 +8,16 @@ import os
 import subprocess
 import sys
 import tempfile
+import threading
 import tomllib
 import unittest
+from unittest import mock
 
 ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 sys.path.insert(0, f"{ROOT}/scripts")
 
-from levels import journal, lint, namespaces, tiers  # noqa: E402  (the path comes first)
-from levels.jobs import Job, Runner  # noqa: E402
+from levels import journal, namespaces, tiers  # noqa: E402  (the path comes first)
+from levels.jobs import CORES, Job, Mode, Runner, after, next_job  # noqa: E402
 from levels.tally import Outcome, Tally  # noqa: E402
 
 BIN = os.environ.get("WEFT_BIN", f"{ROOT}/build/bin")
@@ -27,11 +29,11 @@ class Jobs(unittest.TestCase):
         self.enterContext(contextlib.redirect_stdout(io.StringIO()))
         self.ran = []
 
-    def job(self, name, failed=0, alone=False):
+    def job(self, name, failed=0, mode=Mode.SHARED):
         def work():
             self.ran.append(name)
             return Outcome("unit", "asan", name, passed=3, failed=failed)
-        return Job("unit", "asan", name, work, alone)
+        return Job("unit", "asan", name, work, mode)
 
     def run_all(self, jobs, sources="first", resume=True):
         self.ran.clear()
@@ -87,20 +89,86 @@ class Jobs(unittest.TestCase):
 
     def test_a_job_runs_once_and_those_that_run_alone_come_first(self):
         runner = Runner(Tally())
-        runner.run([self.job("a"), self.job("b", alone=True)])
+        runner.run([self.job("a"), self.job("b", mode=Mode.ALONE)])
         runner.run([self.job("a"), self.job("c")])
         self.assertEqual(self.ran, ["b", "a", "c"])
 
-    def test_clang_tidy_is_charged_its_cpu_time_and_not_its_waiting(self):
-        work = "import time\ntime.sleep(1)\nwhile time.process_time() < 0.3: pass\nexit(3)"
-        status, _, seconds = lint.timed(sys.executable, "-c", work)
-        self.assertEqual(status, 3)
-        self.assertTrue(0.29 < seconds < 1, seconds)
+    def test_a_job_that_runs_alone_shares_the_machine_with_nothing(self):
+        shared, alone, background = (self.job(mode.name, mode=mode) for mode in Mode)
+        self.assertIsNone(next_job([shared, alone, background], [alone], 12))
+        for other in (shared, background):
+            self.assertIsNone(next_job([alone], [other], 12))
+
+    def test_background_jobs_have_their_own_limit(self):
+        shared, background = self.job("a"), self.job("b", mode=Mode.BACKGROUND)
+        self.assertIs(next_job([shared, background], [shared] * 3, 3), background)
+        self.assertIs(next_job([background, shared], [background] * CORES, 1), shared)
+
+    def test_more_jobs_than_cores_run_only_while_cpu_time_is_free(self):
+        for free_share, seconds, failed in ((1.0, 120, 0), (0.1, 3, CORES + 1)):
+            meeting, tally = threading.Barrier(CORES + 1, timeout=seconds), Tally()
+            jobs = [Job("unit", "", str(n), lambda: Outcome("unit", "", str(meeting.wait())))
+                    for n in range(CORES + 1)]
+            with mock.patch("levels.load.Load.free_share", return_value=free_share):
+                Runner(tally).run(jobs, CORES + 1)
+            self.assertEqual(tally.failed, failed)
+
+    def test_a_job_runs_only_after_the_one_that_it_needs_has_passed(self):
+        jobs = [*after(self.job("good"), [self.job("a")]),
+                *after(self.job("bad", failed=1), [self.job("b")])]
+        self.assertEqual(self.run_all(jobs[::-1]), "9 passed, 1 failed")
+        self.assertEqual(self.ran, ["bad", "good", "a"])
+
+    def test_a_job_that_needs_an_unknown_one_is_an_error(self):
+        with self.assertRaises(ValueError):
+            self.run_all(after(self.job("absent"), [self.job("a")])[1:])
 
     def test_every_program_that_a_tier_names_exists(self):
         named = {*tiers.QUICK_NETNS, *tiers.SANITIZED_NETNS, *tiers.THREADED_NETNS,
-                 *namespaces.ALONE, *namespaces.LARGE, *namespaces.LONG}
+                 *namespaces.LARGE}
         self.assertEqual(len(namespaces.programs(named)), len(named))
+
+
+@unittest.skipUnless(os.geteuid() == 0, "needs root")
+class Cases(unittest.TestCase):
+    SAMPLE = ("import harness\ndef plain(): harness.check('x', True)\n"
+              "@harness.slow\ndef long(): pass\n@harness.alone\ndef timed(): pass\n"
+              "harness.main(plain, long, timed)\n")
+
+    def jobs(self, text, **options):
+        self.root = self.enterContext(tempfile.TemporaryDirectory())
+        os.makedirs(f"{self.root}/tests/netns")
+        with open(f"{self.root}/tests/netns/sample_test.py", "w", encoding="utf-8") as file:
+            file.write(text)
+        self.enterContext(mock.patch.multiple(namespaces, ROOT=self.root, LOGS=self.root))
+        self.enterContext(mock.patch.dict(os.environ, PYTHONPATH=f"{ROOT}/tests/netns"))
+        return namespaces.jobs("release", BIN, **options)
+
+    def test_marks_select_and_schedule_cases(self):
+        jobs = self.jobs(self.SAMPLE, left_out=["slow"])
+        self.assertEqual([(job.name, job.mode) for job in jobs],
+                         [("sample.plain", Mode.SHARED), ("sample.timed", Mode.ALONE)])
+
+    def test_a_case_that_checks_nothing_fails(self):
+        jobs = self.jobs(self.SAMPLE, wanted=["sample.plain", "sample.long"])
+        self.assertEqual([job.work().failed for job in jobs], [0, 1])
+
+    def test_a_program_that_cannot_list_its_cases_fails(self):
+        job, = self.jobs("import missing_module")
+        outcome = job.work()
+        self.assertEqual(outcome.failed, 1)
+        self.assertIn("missing_module", outcome.log)
+
+    def test_no_process_or_namespace_outlives_a_case(self):
+        job, = self.jobs("import fcntl, harness, subprocess\ndef case():\n"
+                         " harness.netns.add('wf-left-over')\n"
+                         " file = open(__file__)\n fcntl.flock(file, fcntl.LOCK_EX)\n"
+                         " subprocess.Popen(['sleep', '60'], stdin=file, start_new_session=True)\n"
+                         " harness.check('x', True)\nharness.main(case)\n")
+        self.assertEqual(job.work().passed, 1)
+        self.assertFalse(os.path.exists("/run/netns/wf-left-over"))
+        subprocess.run(["flock", "-n", f"{self.root}/tests/netns/sample_test.py", "true"],
+                       check=True)
 
 
 class KnownFailures(unittest.TestCase):

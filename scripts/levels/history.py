@@ -1,0 +1,55 @@
+# SPDX-License-Identifier: Apache-2.0
+"""What the tests take from the repository's history: the last release, and what has changed."""
+import os
+import shutil
+import subprocess
+import tempfile
+
+from . import builds
+from .tally import ROOT
+
+LAST_RELEASE = "469d93531ac728a09a1e3ffcca145d7189c98358"
+# At this commit, clang-tidy passed on every file, and the chaos test caught all its breakages.
+# CI repeats these checks for what differs from it. Move it to any commit on which CI has passed.
+CHECKED = "0000000"
+CACHE = os.path.join(os.environ.get("XDG_CACHE_HOME") or os.path.expanduser("~/.cache"),
+                     "weft-releases")
+
+
+def _git(*words: str) -> str | None:
+    done = subprocess.run(["git", "-c", "safe.directory=*", "-C", ROOT, *words],
+                          capture_output=True, text=True)
+    return done.stdout if done.returncode == 0 else None
+
+
+def checked_text(path: str) -> str:
+    """A file as it was at CHECKED; empty if that is unknown."""
+    return _git("show", f"{CHECKED}:{path}") or ""
+
+
+def changed_files() -> set[str]:
+    """Those that differ from CHECKED, committed or not. Without that commit, all files."""
+    changed = _git("diff", "-z", "--name-only", "--no-renames", CHECKED, "--")
+    others = _git("ls-files", "-z", "--exclude-standard", "-co" if changed is None else "-o")
+    if others is None:
+        raise RuntimeError(f"{ROOT} is not a git checkout")
+    return set(((changed or "") + others).split("\0")) - {""}
+
+
+def last_release() -> str:
+    """A directory whose bin/ has the programs of LAST_RELEASE, which are built once for each
+    machine. Empty if this clone lacks the commit."""
+    directory = f"{CACHE}/{LAST_RELEASE}"
+    if os.path.isdir(f"{directory}/bin"):
+        return directory
+    if _git("cat-file", "-e", LAST_RELEASE) is None:
+        return ""
+    os.makedirs(directory, exist_ok=True)
+    with tempfile.TemporaryDirectory(dir=CACHE) as clone:
+        # A clone rather than an archive, because the version number comes from the history.
+        builds.run(["git", "-c", "safe.directory=*", "clone", "-qns", ROOT, clone])
+        builds.run(["git", "-C", clone, "checkout", "-q", LAST_RELEASE])
+        builds.run([f"{clone}/scripts/build"])
+        if not os.path.isdir(f"{directory}/bin"):  # another checkout may have been faster
+            shutil.move(f"{clone}/build/bin", directory)
+    return directory
