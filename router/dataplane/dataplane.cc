@@ -61,6 +61,7 @@ void Dataplane::on_deadline(TimePoint now, Output& out) {
   now_ = now;
   forwarding_.macs().sweep(now);
   flood_unanswered(now, out);
+  ask_for_macs(now, out);
   if (pairs_) on_pairs_deadline(now, out);
   if (!links_deadline_ || now < *links_deadline_) return;
   health_.on_timer(*links_deadline_, now);
@@ -97,8 +98,9 @@ void Dataplane::run_tunnels(TimePoint now, Link& link, Output& out) {
 }
 
 std::optional<TimePoint> Dataplane::next_deadline() const {
-  const auto next = earliest(earliest(links_deadline_, forwarding_.macs().next_sweep()),
-                             request_fallback_.next_deadline());
+  const auto next =
+      earliest(earliest(links_deadline_, forwarding_.macs().next_sweep()),
+               earliest(request_fallback_.next_deadline(), mac_lookups_.next_deadline()));
   return pairs_ ? earliest(next, pairs_->next_deadline()) : next;
 }
 

@@ -31,6 +31,7 @@
 #include "router/dataplane/forwarding/forwarding.h"
 #include "router/dataplane/forwarding/local_health.h"
 #include "router/dataplane/forwarding/log_limiter.h"
+#include "router/dataplane/forwarding/mac_lookups.h"
 #include "router/dataplane/forwarding/overlay_switch.h"
 #include "router/dataplane/forwarding/ping_frame.h"
 #include "router/dataplane/forwarding/request_fallback.h"
@@ -262,6 +263,10 @@ class Dataplane {
   // requests.cc
   void on_directed_request(TimePoint now, ByteView frame);
   void flood_unanswered(TimePoint now, Output& out);
+  void look_up(TimePoint now, ByteView frame, Output& out);
+  void ask_for_macs(TimePoint now, Output& out);
+  void release_located(TimePoint now, Output& out);
+  void send_located(TimePoint now, ByteView frame, Output& out);
 
   // kernel.cc
   void on_kernel_link_gone(TimePoint now, const Link& link);
@@ -368,6 +373,7 @@ class Dataplane {
   std::function<bool(gossip::LinkId)> is_acknowledged_;
 
   overlay::RequestFallback request_fallback_;
+  overlay::MacLookups mac_lookups_{counters_.dropped};
   std::function<bool(Ipv4Addr)> is_local_address_;
 
   TimePoint ping_replies_since_;

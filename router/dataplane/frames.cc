@@ -23,6 +23,7 @@ void Dataplane::on_captured(TimePoint now, ByteView frame, Output& out) {
   }
   const auto verdict = forwarding_.on_captured(now, frame);
   if (config_.traces) trace(overlay::describe(frame, config_.name, verdict), out);
+  if (verdict.look_up) return look_up(now, frame, out);
   carry_out(now, verdict, frame, {}, out);
   return_answer(now, out);
 }
@@ -222,6 +223,7 @@ void Dataplane::on_sent(TimePoint now, const Link& link, const sleeve::Frame& fr
 }
 
 void Dataplane::flush(TimePoint now, Output& out) {
+  release_located(now, out);
   if (pairs_) look_outside(now, out);
   if (links_changed_) {
     links_changed_ = false;

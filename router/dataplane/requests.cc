@@ -1,9 +1,20 @@
 // SPDX-License-Identifier: Apache-2.0
 // The control thread's part in ARP and neighbor discovery suppression: it shares the IPAM ring with
-// the packet workers, and floods the requests that their owner has not answered.
+// the packet workers, floods the requests that their owner has not answered, and looks up unknown
+// MAC addresses.
+#include <algorithm>
+
 #include "router/dataplane/dataplane.h"
 
 namespace weft::dataplane {
+namespace {
+
+// A late frame in the name of a container that has moved would take its address back everywhere.
+bool has_sender_left(const overlay::MacTable& macs, ByteView frame, PeerName us) {
+  return macs.find(packet::source_mac(frame)).value_or(us) != us;
+}
+
+}  // namespace
 
 void Dataplane::on_address_owners(overlay::AddressOwners owners) {
   owners.direct_only = outliving_;
@@ -35,6 +46,51 @@ void Dataplane::flood_unanswered(TimePoint now, Output& out) {
     ++counters_.fallback_requests;
     carry_out(now, {.flood = true, .source = config_.name}, request->frame(), {}, out);
   }
+}
+
+void Dataplane::look_up(TimePoint now, ByteView frame, Output& out) {
+  const MacAddr mac = packet::destination_mac(frame);
+  auto host = forwarding_.macs().find(mac);
+  if (!host && kernel_) host = kernel_->find(mac);
+  if (!host) {
+    mac_lookups_.hold(now, frame);
+    return ask_for_macs(now, out);
+  }
+  // Only the packet worker did not know it.
+  forwarding_.macs().add_forced(now, mac, *host);
+  out.learnt.push_back({mac, *host});
+  release_located(now, out);
+  send_located(now, frame, out);
+}
+
+void Dataplane::ask_for_macs(TimePoint now, Output& out) {
+  mac_lookups_.on_deadline(now, [&](ByteView question, ByteView waiting) {
+    if (has_sender_left(forwarding_.macs(), waiting, config_.name)) return;
+    carry_out(now, {.flood = true, .source = config_.name}, question, {}, out);
+    // A copy for the likely host starts the key exchange, which its answer and the frames need.
+    const PeerName owner = forwarding_.requests().destination_owner(waiting);
+    if (must_seal(owner)) send_by_workers(owner, question, out);
+  });
+}
+
+void Dataplane::release_located(TimePoint now, Output& out) {
+  mac_lookups_.release(forwarding_.macs(), [&](ByteView frame) {
+    if (has_sender_left(forwarding_.macs(), frame, config_.name)) return;
+    const auto host = forwarding_.macs().find(packet::destination_mac(frame));
+    const auto hop = forwarding_.routes().next_hop(host.value_or(PeerName()));
+    // The kernel has flooded it over its own links before a worker saw it.
+    if (hop && kernel_ && std::ranges::binary_search(kernel_->flooded(), *hop)) return;
+    send_located(now, frame, out);
+  });
+}
+
+void Dataplane::send_located(TimePoint now, ByteView frame, Output& out) {
+  const auto verdict = forwarding_.on_captured(now, frame);
+  // Under access rules, the MAC table does not decide between hosts that report one address.
+  if (verdict.look_up) ++counters_.dropped[overlay::Drop::no_route];
+  if (verdict.learnt) out.learnt.push_back({packet::source_mac(frame), config_.name});
+  carry_out(now, verdict, frame, {}, out);
+  return_answer(now, out);
 }
 
 }  // namespace weft::dataplane

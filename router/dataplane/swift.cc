@@ -18,6 +18,7 @@ void Dataplane::enable_swift(SwiftConfig config, Rng& rng) {
                                         .rekey_interval = swift_->rekey_interval,
                                         .direct = direct_paths()},
                    rng);
+    forwarding_.keep_unicast_private(true);
   }
   spec_changed_ = true;
 }
@@ -54,7 +55,15 @@ std::map<MacAddr, PeerName> Dataplane::claim(TimePoint now, const std::vector<Ma
   for (const MacAddr mac : macs) {
     auto host = kernel_ ? kernel_->find(mac) : std::nullopt;
     if (!host) host = forwarding_.macs().find(mac);
-    if (!host || host == config_.name) continue;
+    if (!host || host == config_.name) {
+      // We answer lookups for silent containers too, so their entries must not expire.
+      if (!pairs_) continue;
+      const auto learning = forwarding_.macs().add(now, mac, config_.name);
+      if (learning.refreshed || learning.outcome == overlay::MacTable::Outcome::learnt) {
+        out.learnt.push_back({.mac = mac, .peer = config_.name});
+      }
+      continue;
+    }
     moved[mac] = *host;
     forwarding_.macs().add_forced(now, mac, config_.name);
     if (swift_) out.learnt.push_back({.mac = mac, .peer = config_.name});
@@ -138,6 +147,7 @@ void Dataplane::publish_spec(Output& out) {
   if (spec->kernel_hops.empty()) spec->owners = forwarding_.requests().owners();
   spec->sealed = sealed_destinations();
   if (pairs_) {
+    spec->private_unicast = true;
     spec->pairs = pairs_->spec();
     pairs_->on_published(spec_version_);
   }
@@ -160,6 +170,7 @@ void Dataplane::on_frame_for_control(TimePoint now, const swift::FrameForControl
   }
   if (frame.hand == swift::Hand::over) return hand_over(now, frame.source, frame.bytes, out);
   if (frame.hand == swift::Hand::directed) return on_directed_request(now, frame.bytes);
+  if (frame.hand == swift::Hand::look_up) return look_up(now, frame.bytes, out);
   if (frame.hand == swift::Hand::off_tree) {
     return inject_off_tree(now, frame.source, frame.bytes, frame.from, out);
   }

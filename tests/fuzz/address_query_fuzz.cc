@@ -4,6 +4,7 @@
 #include <algorithm>
 
 #include "base/ensure.h"
+#include "router/dataplane/forwarding/lookup_wire.h"
 #include "router/dataplane/forwarding/request_fallback.h"
 #include "tests/fuzz/input.h"
 
@@ -26,6 +27,10 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
     ensure(claim.address == reply->target && addressee_of(frame), "a reply claims another address");
   }
   if (claim.kind == AddressClaim::Kind::none) static_cast<void>(addressee_of(frame));
+  if (Bytes probe;
+      loopback_kind(frame) == Loopback::none && write_neighbor_probe(frame, 0, probe)) {
+    ensure(parse_address_claim(probe).kind == AddressClaim::Kind::plain, "a probe is malformed");
+  }
   if (!request) return 0;
   ensure(!reply, "a request is also a reply");
   const TimePoint now{std::chrono::hours(1)};

@@ -45,6 +45,7 @@ std::string verdict_text(const Verdict& verdict) {
   if (verdict.inject) text += ", inject";
   if (verdict.relay) text += ", relay to " + verdict.destination.text();
   if (verdict.flood && !verdict.off_tree) text += ", flood";
+  if (verdict.look_up) text += ", look up its destination";
   if (verdict.off_tree) text += ", off its source's tree";
   if (verdict.learnt) text += ", learnt its source";
   return text.empty() ? "nothing to do" : text.substr(2);

@@ -3,6 +3,7 @@
 
 #include <algorithm>
 
+#include "router/dataplane/forwarding/lookup_wire.h"
 #include "router/dataplane/packet/headers.h"
 
 namespace weft::overlay {
@@ -58,6 +59,11 @@ Verdict Forwarding::on_captured(TimePoint now, ByteView frame) {
   if (const auto route = peer ? std::nullopt : requests_.route(now, frame, routes_)) {
     return direct_request(*route, verdict);
   }
+  // ARP and neighbor discovery tell no more than the broadcasts that every host reads.
+  if (!peer && private_unicast_ && !destination.multicast() &&
+      parse_address_claim(frame).kind != AddressClaim::Kind::plain) {
+    return resolve_unknown(now, frame, verdict);
+  }
   verdict.flood = !peer;
   if (verdict.flood) verdict.mark = own_mark();
   verdict.relay = peer.has_value();
@@ -75,13 +81,54 @@ Verdict Forwarding::on_received(TimePoint now, const Names& names, ByteView fram
     return {.relay = true, .source = names.source, .destination = names.destination};
   }
   const auto learning = learn(now, packet::source_mac(frame), names.source);
-  const Verdict verdict{.learnt = is_news(learning),
-                        .inject = true,
-                        // A frame encrypted for us goes no further, whatever its address.
-                        .flood = !names.end_to_end && !is_for_us(frame),
-                        .report_reply = requests_.reports_reply(now, frame),
-                        .source = names.source};
-  return verdict.flood || names.mark.present() ? check_flood(now, names, frame, verdict) : verdict;
+  // A frame that was sent to us alone goes no further, whatever its address.
+  const bool to_us_alone =
+      names.end_to_end || (private_unicast_ && names.marks_floods && !names.mark.present() &&
+                           !packet::destination_mac(frame).multicast());
+  Verdict verdict{.learnt = is_news(learning),
+                  .inject = true,
+                  .flood = !to_us_alone && !is_for_us(frame),
+                  .report_reply = requests_.reports_reply(now, frame),
+                  .source = names.source};
+  if (verdict.flood || names.mark.present()) verdict = check_flood(now, names, frame, verdict);
+  const bool is_loopback = verdict.drop == Drop::none && loopback_kind(frame) != Loopback::none;
+  return is_loopback ? on_loopback(names, frame, verdict) : verdict;
+}
+
+Verdict Forwarding::resolve_unknown(TimePoint now, ByteView frame, Verdict verdict) {
+  const MacAddr mac = packet::destination_mac(frame);
+  // A bridge's MAC address is its host's name.
+  PeerName host = PeerName::from_u48(mac.value);
+  // The owner of an IP address need not have it, so that is only the last resort: a full table
+  // could not keep the answer to a lookup.
+  if (!routes_.next_hop(host) && macs_.entries().size() >= MacTable::kRemoteMacsMax) {
+    host = requests_.destination_owner(frame);
+  }
+  if (routes_.next_hop(host)) {
+    verdict.relay = true;
+    verdict.destination = host;
+    return verdict;
+  }
+  verdict.look_up = lookup_limits_[mac.value % kLookupGroups].take(now);
+  if (verdict.look_up) return verdict;
+  verdict.drop = Drop::no_route;
+  return drop(verdict);
+}
+
+// Daemons exchange these on behalf of their containers, so no bridge gets them.
+Verdict Forwarding::on_loopback(const Names& names, ByteView frame, Verdict verdict) {
+  verdict.inject = false;
+  verdict.off_tree = false;
+  if (loopback_kind(frame) == Loopback::reply) {
+    // The control thread waits for it, even if this thread knew the address.
+    verdict.learnt = true;
+  } else if (is_for_us(frame)) {
+    write_loopback_reply(frame, answer_.frame);
+    answer_.ready = true;
+    answer_.source = config_.us;
+    answer_.destination = names.source;
+  }
+  return verdict;
 }
 
 bool Forwarding::is_for_us(ByteView frame) const {

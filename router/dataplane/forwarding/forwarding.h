@@ -9,6 +9,7 @@
 #include <cstdint>
 #include <memory>
 #include <optional>
+#include <vector>
 
 #include "base/bytes.h"
 #include "base/peer_name.h"
@@ -34,6 +35,8 @@ struct Verdict {
   bool inject = false;  // into our bridge
   bool relay = false;   // (source, destination) to the next hop
   bool flood = false;   // (source, each next hop) along the broadcast tree of `source`
+  // Its destination is unknown, and other hosts must not read it: it waits in MacLookups.
+  bool look_up = false;
   // With flood: it goes to no next hop.
   bool ends_here = false;
   // With inject: a flood that our parent did not bring. Other copies may reach other threads, so a
@@ -78,11 +81,15 @@ class Forwarding {
     PeerName source;
     PeerName destination;
     FloodMark mark{};
-    bool end_to_end = false;  // it came under the keys that we share with `source` alone
+    bool end_to_end = false;    // it came under the keys that we share with `source` alone
+    bool marks_floods = false;  // it came by a tunnel in which every flood has a mark
   };
   Verdict on_received(TimePoint now, const Names& names, ByteView frame);
   // A flood that a packet worker or the kernel received off its source's tree. True: inject it.
   bool admits_off_tree(TimePoint now, PeerName source, ByteView frame, PeerName sender);
+
+  // In an encrypted mesh, a unicast frame is not flooded, since every host could then read it.
+  void keep_unicast_private(bool on) { private_unicast_ = on; }
 
   // For access rules; null: every source passes.
   void check_sources(std::shared_ptr<const SourceCheck> check) { sources_ = std::move(check); }
@@ -116,7 +123,7 @@ class Forwarding {
   bool answer_too_big(ByteView frame, std::size_t mtu, PeerName source, PeerName destination);
   // An answer on its way back, as if the frame's destination had sent it.
   struct Answer {
-    ByteView frame;  // valid until the next answer_too_big()
+    ByteView frame;  // valid until the next answer_too_big() or on_received()
     PeerName from;
     Verdict verdict;
   };
@@ -131,12 +138,20 @@ class Forwarding {
   const ForwardTable& routes() const { return routes_; }
 
  private:
+  // The limit on frames that wait for a lookup, for each group of addresses. They share the control
+  // thread's queue with heartbeats, and a stream to an absent container must not fill it.
+  static constexpr std::size_t kLookupGroups = 31;
+  static constexpr std::uint32_t kLookupBurst = 256;
+  static constexpr std::chrono::milliseconds kLookupEvery{5};
+
   Verdict drop(Verdict verdict) {
     ++dropped_[verdict.drop];
     return verdict;
   }
   bool is_for_us(ByteView frame) const;
   FloodMark own_mark() const;
+  Verdict resolve_unknown(TimePoint now, ByteView frame, Verdict verdict);
+  Verdict on_loopback(const Names& names, ByteView frame, Verdict verdict);
   Verdict direct_request(const RequestRouter::Route& route, Verdict verdict);
   Verdict check_flood(TimePoint now, const Names& names, ByteView frame, Verdict verdict);
 
@@ -148,6 +163,8 @@ class Forwarding {
   RequestRouter requests_;
   std::shared_ptr<const SourceCheck> sources_;
   TimePoint next_false_claim_{};
+  bool private_unicast_ = false;
+  std::vector<gossip::TokenBucket> lookup_limits_{kLookupGroups, {kLookupBurst, kLookupEvery}};
   struct {
     bool ready = false;
     PeerName source;

@@ -21,7 +21,7 @@ class MacTable {
   static constexpr std::chrono::minutes kAgeMax{10};
   // The minimum time between updates of an entry, and the interval of removing stale ones.
   static constexpr std::chrono::minutes kRefreshInterval{1};
-  // 1000 hosts with 110 pods each, 3 MB. Frames to a MAC that found no room are flooded, not lost.
+  // 1000 hosts with 110 pods each, 3 MB. A MAC that finds no room stays unknown.
   static constexpr std::size_t kMacsMax = 131072;
   // The part for other peers' MACs, so that they cannot keep us from learning our own.
   static constexpr std::size_t kRemoteMacsMax = kMacsMax / 8 * 7;

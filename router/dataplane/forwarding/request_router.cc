@@ -35,6 +35,11 @@ bool RequestRouter::reports_reply(TimePoint now, ByteView frame) {
   return owners_ && parse_address_reply(frame) && reply_reports_.take(now);
 }
 
+PeerName RequestRouter::destination_owner(ByteView frame) const {
+  const auto address = addressee_of(frame);
+  return address && owners_ ? owners_->owner(*address).value_or(PeerName()) : PeerName();
+}
+
 std::optional<PeerName> RequestRouter::owner_for(const AddressRequest& request,
                                                  const ForwardTable& routes) const {
   if (!owners_) return std::nullopt;

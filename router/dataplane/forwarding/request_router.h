@@ -51,6 +51,9 @@ class RequestRouter {
   // Whether a frame for the bridge is a reply to report to RequestFallback.
   bool reports_reply(TimePoint now, ByteView frame);
 
+  // The owner of a packet's destination address in the ring, or the unknown peer.
+  PeerName destination_owner(ByteView frame) const;
+
   const RequestCounts& counts() const { return counts_; }
 
  private:

@@ -83,6 +83,7 @@ enum class Hand : std::uint8_t {
   over,      // it is sealed for us (sealed_frame.h), in a stream of another worker; or a ping
   off_tree,  // it is for our bridge, unless another copy was: see overlay::Verdict
   directed,  // it is an ARP request or neighbor solicitation that was not flooded
+  look_up,   // its destination MAC address is unknown: see overlay::Verdict
 };
 
 // A frame for the control thread: whole, MTU-sized, checksums complete.

@@ -65,6 +65,7 @@ struct Spec {
   std::vector<TunnelSpec> pairs;
   // Destinations behind relays for which frames must be sealed, sorted.
   std::vector<PeerName> sealed;
+  bool private_unicast = false;  // see Forwarding::keep_unicast_private
   // Neighbours to which the kernel floods the frames of our bridge, sorted: workers must skip them.
   std::vector<PeerName> kernel_hops;
   std::shared_ptr<const overlay::SourceCheck> sources;   // null: no access rules are enforced

@@ -4,6 +4,7 @@
 #include <doctest/doctest.h>
 
 #include "gossip/routes.h"
+#include "tests/unit/router/dataplane/address_frames.h"
 #include "tests/unit/router/dataplane/swift_world.h"
 
 namespace weft::test {
@@ -78,7 +79,10 @@ class Network {
       world_.host(host).injected.clear();
     world_.recorded.clear();
     ++sent_;
-    world_.capture(source, opaque_frame(to, mac(source + 1), std::to_string(sent_)), sent_ % 2);
+    // ARP is flooded even if it is unicast.
+    Bytes frame = is_at(ipv4_on(1), mac(source + 1), ipv4_on(2), to);
+    Writer(frame).u64(sent_);
+    world_.capture(source, frame, sent_ % 2);
     world_.run_until([this] { return std::ranges::max(copies()) > 2; }, 20ms);
     return copies();
   }

@@ -26,6 +26,24 @@ std::size_t readable_at(Line& line, const std::vector<std::size_t>& relays) {
   return readable;
 }
 
+// Host 0 sends a frame of IPv4, IPv6 and another protocol. A host gets each once, or none.
+Hosts readers_of(Line& line, MacAddr to) {
+  const std::vector frames{sized_ipv4_frame(to, mac(1), 100), ipv6_frame(to, mac(1), 100),
+                           ethernet(to, mac(1), 0x88b5, as_bytes("private"))};
+  for (const Bytes& frame : frames)
+    line.world.capture(0, frame);
+  line.world.run_for(50ms);
+  Hosts readers;
+  for (std::size_t i = 0; i < line.world.size(); ++i) {
+    auto got = std::exchange(line.world.host(i).injected, {});
+    std::erase_if(got, [&](const Bytes& frame) { return std::ranges::count(frames, frame) == 0; });
+    if (got.empty()) continue;
+    CHECK(std::ranges::is_permutation(got, frames));
+    readers.push_back(i);
+  }
+  return readers;
+}
+
 }  // namespace
 
 TEST_CASE("pairs: relays pass on what they cannot read, over swift and sleeve") {
@@ -84,6 +102,33 @@ TEST_CASE("pairs: a frame waits for keys, and is dropped rather than sent readab
   }
   CHECK(answered);
   CHECK(readable_at(line, {1}) == 0);
+}
+
+TEST_CASE("pairs: only its own host gets a frame for a MAC address that is not in the table") {
+  for (const bool relay_has_workers : {true, false}) {
+    Line line({true, relay_has_workers, true, true});
+    line.world.introduce_all();
+    const auto readers = [&](MacAddr to) {
+      auto& host = line.world.host(2);
+      host.plane.claim(line.world.now, {mac(3)}, host.out);
+      line.world.settle(2);
+      return readers_of(line, to);
+    };
+    CHECK(readers(mac(3)) == Hosts{2});
+    line.world.run_for(12min);
+    line.say(0, kBroadcast);  // each worker removes old entries after a batch
+    line.say(0, kBroadcast);
+    CHECK(readers(mac(3)) == Hosts{2});
+    CHECK(readers(MacAddr::of(peer_name(4))) == Hosts{3});
+    CHECK(readers(mac(77)).empty());
+  }
+}
+
+TEST_CASE("pairs: a neighbor does not flood on a frame for a container that it has forgotten") {
+  Line line({true, true, true});
+  for (const auto& worker : line.world.host(0).workers)
+    worker->forwarder.learn(line.world.now, mac(2), peer_name(2));
+  CHECK(readers_of(line, mac(2)) == Hosts{1});
 }
 
 TEST_CASE("pairs: what workers hand back unsealed is not sent readable either") {

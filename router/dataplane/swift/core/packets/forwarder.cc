@@ -37,6 +37,7 @@ void Forwarder::apply(const Spec& spec) {
   }
   forwarding_.routes() = spec.routes;
   forwarding_.check_sources(spec.sources);
+  forwarding_.keep_unicast_private(spec.private_unicast);
   forwarding_.requests().set_owners(spec.owners);
   kernel_hops_ = spec.kernel_hops;
   last_ = {};
@@ -68,6 +69,12 @@ void Forwarder::on_super_frame(TimePoint now, const VnetHeader& header, ByteSpan
   note(verdict, config_.us, frame, out);
   if (verdict.report_request) hand_over({.room = room}, config_.us, Hand::directed, out);
   if (verdict.drop != overlay::Drop::none) return;
+  Segment segment;
+  if (verdict.look_up) {
+    while (cutter->next(segment))
+      hand_over(segment, config_.us, Hand::look_up, out);
+    return;
+  }
   if (!verdict.flood) note_use(now, {.peer = verdict.destination, .own = true}, out);
   const Passage passage{.source = verdict.source,
                         .destination = verdict.destination,
@@ -77,7 +84,6 @@ void Forwarder::on_super_frame(TimePoint now, const VnetHeader& header, ByteSpan
   unresolved_ =
       verdict.flood && !kernel_hops_.empty() && !packet::destination_mac(frame).multicast();
   if (legs_.empty() && control_count_ == 0 && !unresolved_) return;
-  Segment segment;
   while (cutter->next(segment) && forward(segment, passage, out)) {
   }
   return_answer(now, out);

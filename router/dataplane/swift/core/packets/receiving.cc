@@ -87,7 +87,8 @@ void Forwarder::on_text(const Arrival& arrival, Output& out) {
               .source = arrival.channel->peer(),
               .destination = config_.us,
               .mark = arrival.pair ? overlay::FloodMark() : inner->mark,
-              .end_to_end = arrival.pair};
+              .end_to_end = arrival.pair,
+              .marks_floods = arrival.channel->marks_floods()};
   if (inner->relayed) {
     names.source = PeerName::from_u48(fields::u48(text.data() + kInnerSize));
     names.destination = PeerName::from_u48(fields::u48(text.data() + kInnerSize + kNamesSize / 2));

@@ -3,6 +3,7 @@
 #include <doctest/doctest.h>
 
 #include "router/dataplane/forwarding/forwarding.h"
+#include "router/dataplane/forwarding/mac_lookups.h"
 #include "router/dataplane/forwarding/request_fallback.h"
 #include "tests/unit/router/dataplane/address_frames.h"
 
@@ -58,6 +59,70 @@ struct Fallback {
   RequestFallback fallback;
   TimePoint now{1h};
 };
+
+TEST_CASE("MAC lookups: ARP is still flooded, and a stream for one address delays no other") {
+  Requester here;
+  here.forwarding.keep_unicast_private(true);
+  const auto send_to = [&](std::uint64_t to) {
+    return here.forwarding.on_captured(here.now, test::ipv6_frame(test::mac(to), test::mac(1), 99));
+  };
+  const Bytes reply = test::is_at(ipv4_on(1), test::mac(1), ipv4_on(3), test::mac(3));
+  CHECK(here.forwarding.on_captured(here.now, reply).flood);
+  for (int i = 0; i < 1000; ++i)
+    REQUIRE_FALSE(send_to(3).goes_on());
+  CHECK(send_to(3).drop == Drop::no_route);
+  CHECK(send_to(4).look_up);
+}
+
+TEST_CASE("MAC lookups: with a full table, a packet goes to the owner of its address") {
+  Requester here;
+  here.forwarding.keep_unicast_private(true);
+  for (std::uint64_t i = 0; i < MacTable::kRemoteMacsMax; ++i)
+    here.forwarding.learn(here.now, test::mac(100 + i), host(2));
+  Bytes frame = test::sized_ipv4_frame(test::mac(3), test::mac(1), 100);
+  store_u32(ByteSpan(frame).subspan(30), ipv4_on(3).last_32_bits().value);
+  CHECK(here.forwarding.on_captured(here.now, frame).destination == host(3));
+}
+
+TEST_CASE("MAC lookups: questions have no payload, slow down, and end") {
+  DropCounts dropped;
+  MacLookups lookups(dropped);
+  lookups.hold(TimePoint{1h}, test::sized_ipv4_frame(test::mac(3), test::mac(1), 100));
+  std::vector<Bytes> questions;
+  while (const auto due = lookups.next_deadline()) {
+    lookups.on_deadline(*due, [&](ByteView question, ByteView) {
+      CHECK_FALSE(test::contains(question, "canary"));
+      questions.push_back(to_bytes(question));
+    });
+  }
+  REQUIRE(questions.size() == 10);
+  Bytes body;
+  Writer(body)
+      .u32(0x0200)
+      .u48(test::mac(1).value)
+      .u32(0x01000001)
+      .bytes(as_bytes("weft"))
+      .zeros(28);
+  CHECK(questions.front() == test::ethernet(test::mac(3), test::mac(1), 0x9000, body));
+  CHECK(dropped[Drop::no_route] == 1);
+}
+
+TEST_CASE("MAC lookups: addresses and bytes are limited, and the excess is counted") {
+  DropCounts dropped;
+  MacLookups lookups(dropped);
+  MacTable macs;
+  for (std::uint64_t i = 0; i <= MacLookups::kLookupsMax; ++i) {
+    const Bytes frame = test::ipv6_frame(test::mac(2 + i), test::mac(1), 60'000);
+    lookups.hold({}, frame);
+    lookups.hold({}, frame);
+    macs.add_forced({}, test::mac(2 + i), host(2));
+  }
+  std::size_t sent = 0;
+  lookups.release(macs, [&](ByteView) { ++sent; });
+  CHECK(sent == MacLookups::kLookupsMax);
+  CHECK(dropped[Drop::no_route] == MacLookups::kLookupsMax + 2);
+  CHECK_FALSE(lookups.next_deadline());
+}
 
 }  // namespace
 
