@@ -4,6 +4,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "router/rules/directory.h"
+
 namespace weft::rules {
 namespace {
 
@@ -16,22 +18,20 @@ void erase_addresses(Inventory& inventory, Predicate is_void) {
     std::erase_if(container.addresses, is_void);
 }
 
-// Any member could otherwise claim the rights of a routed network.
-bool is_of_routed_network(const MeshView& view, const IpAddr& address) {
-  const auto holds = [&](const IpNet& net) {
-    return net.prefix_len() != 0 && net.contains(address);
-  };
-  return std::ranges::none_of(view.range, holds) &&
-         std::ranges::any_of(view.routes, holds, &RoutedPrefix::prefix);
+// Any member could otherwise claim the rights and the traffic of a routed network. That of an exit
+// host is the internet: containers may have private addresses outside the range.
+bool is_of_routed_network(const Directory& networks, const IpAddr& address) {
+  const RoutedPrefix* route = networks.route_to(address);
+  return route != nullptr && (route->prefix.prefix_len() != 0 || networks.at(address).on_internet);
 }
 
-void collect_claims(const MeshView& view, const RuleSet& set, Host& host, Claimants& out) {
+void collect_claims(const Directory& networks, const RuleSet& set, Host& host, Claimants& out) {
   // A container that was given a floating address as its own is a conflict even on a listed host.
   std::erase_if(host.inventory.bridge, [&](const IpAddr& address) {
     return set.may_float(address, host.name, host.tags);
   });
   erase_addresses(host.inventory, [&](const IpAddr& address) {
-    if (is_of_routed_network(view, address)) return true;
+    if (is_of_routed_network(networks, address)) return true;
     std::vector<PeerName>& claimants = out[address];
     // Of a host that names an address twice, the first mention counts.
     if (!claimants.empty() && claimants.back() == host.name) return true;
@@ -51,9 +51,10 @@ void erase_foreign_names(const RuleSet& set, Host& host) {
 }  // namespace
 
 std::vector<Conflict> Claims::settle(MeshView& view, const RuleSet& set, const Context& context) {
+  const Directory networks(MeshView{.range = view.range, .routes = view.routes});
   Claimants claims;
   for (Host& host : view.hosts)
-    collect_claims(view, set, host, claims);
+    collect_claims(networks, set, host, claims);
   const auto is_gone = [&](PeerName host) {
     return context.gone.contains(host);
   };

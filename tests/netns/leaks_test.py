@@ -7,9 +7,9 @@ import socket
 import time
 from unittest import mock
 
-from access_lab import both
-from harness import check, lab, main, netns, running, state, wait_for
-from route_lab import ns, sh
+from access_lab import apply, both
+from harness import check, lab, main, netns, pod_address, running, state, wait_for
+from route_lab import SERVER, ns, seen_as, sh, use_exit_host
 
 ETH_P_ALL, EXPERIMENTAL = 3, b"\x88\xb5"
 MARK = b"weft-private:"
@@ -83,4 +83,23 @@ def unknown_mac():
             check("the relay reads only broadcasts", leaked == {"broadcast"}, str(leaked))
 
 
-main(unknown_mac)
+def reported_address():
+    private = "172.20.0.9"
+    with running("--hosts", "3", "--", "--dns"):
+        internet = use_exit_host()
+        for address in (SERVER, private):
+            lab("weave", "h3", "expose", f"{address}/30")
+        apply("*@h1 -> 0.0.0.0/0\n*@h1 -> *@h3")
+        wait_for("h1 has the report of h3", 15,
+                 lambda: seen_as(ns("p1"), ns("p3"), pod_address("p3")))
+        with packet_socket("h3", "vethwe-tap") as third, packet_socket(internet, "br0") as outside:
+            for address in (private, SERVER):
+                send_udp(address, address)
+            wait_for("a packet for the internet still leaves by the exit host", 5,
+                     lambda: SERVER in labels_at(outside))
+            diverted = labels_at(third)
+            check("h3 gets no packet for addresses that it reports", not diverted, str(diverted))
+        wait_for("the internet's replies arrive", 5, lambda: seen_as(ns("p1"), internet, SERVER))
+
+
+main(unknown_mac, reported_address)

@@ -160,8 +160,13 @@ bool SourceCheck::admits_unreported(const IpAddr& source, PeerName host, bool pr
 std::optional<PeerName> SourceCheck::host_for(ByteView frame,
                                               std::optional<PeerName> learnt) const {
   const auto address = addressee_of(frame);
-  if (const Owner* owner = address ? owner_of(*address) : nullptr) return owner->host;
   const MacAddr mac = packet::destination_mac(frame);
+  if (const Owner* owner = address ? owner_of(*address) : nullptr) {
+    if (config_.routes.empty() || in_range(*address)) return owner->host;
+    // Routes are signed, so no report takes a packet that the kernel has routed to a gateway.
+    const PeerName gateway = gateway_for(*address, mac, std::nullopt).value_or(PeerName());
+    return gateway.known() ? gateway : owner->host;
+  }
   if (!address || address->multicast()) return host_with(mac, learnt);
   if (const auto floating = config_.floating.find(*address); floating != config_.floating.end()) {
     return holder_among(floating->second, mac, learnt);

@@ -104,6 +104,22 @@ TEST_CASE("rules: claims: an address of a routed network, or of two hosts at onc
   CHECK_FALSE(Directory(view).at(ip("192.168.2.5")).host.known());
 }
 
+TEST_CASE("rules: claims: with an exit host, a public address outside the range is nobody's") {
+  const auto counts = [](const char* address, const char* route) {
+    MeshView view = two_hosts();
+    view.range.push_back(IpNet::single(ip("2001:db8:1::1")));
+    if (const auto prefix = IpNet::parse(route)) view.routes = {{*prefix, {kH1}}};
+    view.hosts[1].inventory.bridge.push_back(ip(address));
+    Claims().settle(view, {}, ring_of({}));
+    return Directory(view).at(ip(address)).host == kH2;
+  };
+  CHECK_FALSE(counts("198.51.100.6", "0.0.0.0/0"));
+  CHECK_FALSE(counts("2001:db8::6", "::/0"));
+  CHECK(counts("2001:db8:1::1", "::/0"));
+  CHECK(counts("192.168.9.6", "0.0.0.0/0"));
+  CHECK(counts("198.51.100.6", "192.168.2.0/24"));
+}
+
 TEST_CASE("rules: claims: the ring's owner wins, and elsewhere the first claim") {
   MeshView early = contested();
   early.hosts[0].inventory.containers.clear();

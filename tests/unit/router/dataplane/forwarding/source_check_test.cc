@@ -215,6 +215,21 @@ TEST_CASE("source check: a floating address moves only among its hosts") {
   CHECK(SourceCheck(config).host_for(to, kOlder) == kGateway);
 }
 
+TEST_CASE("source check: no report diverts a packet that is routed to an exit host") {
+  SourceCheck::Config config = checked_mesh();
+  config.owners = {{address("172.20.0.9"), kGateway}, {address("10.32.0.7"), kGateway}};
+  const SourceCheck check(config);
+  const auto via_exit = [](const char* to) {
+    Bytes frame = ip_frame("10.32.0.3", to);
+    packet::store_u48(frame, kOwner.value());
+    return frame;
+  };
+  CHECK(check.host_for(via_exit("172.20.0.9"), kGateway) == kOwner);
+  // Nor does the exit host get what is for a container.
+  CHECK(check.host_for(via_exit("10.32.0.7"), kOwner) == kGateway);
+  CHECK(check.host_for(ip_frame("10.32.0.3", "172.20.0.9"), kOwner) == kGateway);
+}
+
 TEST_CASE("source check: strict: a host without a report passes no IP packet unless exempt") {
   for (const bool exempt : {false, true}) {
     SourceCheck::Config config = checked_mesh();
