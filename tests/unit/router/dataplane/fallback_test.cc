@@ -77,6 +77,21 @@ TEST_CASE("fallback: loss: no link is given up in ten minutes at 30 % loss") {
   CHECK(fork.host().failed.empty());
 }
 
+TEST_CASE("fallback: satellite: a round trip of 640 ms with 5 % loss is kept beside a fast link") {
+  Fork fork;
+  SeededRng rng(7);
+  const IpAddr far = fork.world.host(1).address.ip;
+  fork.world.latency = [far](IpAddr from, IpAddr to) {
+    return from == far || to == far ? 320ms : 1ms;
+  };
+  fork.world.passes = [far, &rng](IpAddr from, IpAddr to) {
+    return (from != far && to != far) || rng.below(100) >= 5;
+  };
+  CHECK_FALSE(fork.world.run_until([&] { return !fork.host().silent.empty(); }, 10min));
+  CHECK(fork.host().failed.empty());
+  CHECK(fork.world.host(1).failed.empty());
+}
+
 TEST_CASE("fallback: stall: time that passes without probes is not held against the peer") {
   auto check = overlay::FallbackCheck::after_loss(TimePoint(1h));
   check.on_probe(TimePoint(1h), true);

@@ -64,6 +64,10 @@ class SwiftWorld {
   std::function<void(std::size_t, const swift::FrameForControl&)> on_hand =
       [](std::size_t, const swift::FrameForControl&) {
       };
+  // The time that a datagram takes, by sender and receiver.
+  std::function<Duration(IpAddr, IpAddr)> latency = [](IpAddr, IpAddr) {
+    return 1ms;
+  };
   bool traces = false;  // of hosts that are added from now on
   std::vector<Bytes> recorded;
   TimePoint now{1h};
@@ -322,7 +326,7 @@ class SwiftWorld {
       if (outside_of(i) != to.ip) continue;
       const auto at = host(i).nat ? host(i).nat->admit(now, from, to.port) : std::optional(to);
       if (!at || (at->port != 6783 && at->port != host(i).direct_port)) return;
-      later(1ms, [this, i, from, bytes = std::move(datagram)]() mutable {
+      later(latency(from.ip, to.ip), [this, i, from, bytes = std::move(datagram)]() mutable {
         arrive(i, from, std::move(bytes));
       });
       return;
