@@ -7,6 +7,9 @@ from .deployment import SYNTAX
 from .timeline import CHANGE_SECONDS, HEAL_SECONDS
 
 HEALTHY_SECONDS = 30
+# The bounds are the product's, so a timeout while the machine stood still this long proves nothing.
+STALL_SECONDS = 1.5
+Interval = tuple[float, float]
 INVARIANTS = {
     "reach": f"allowed traffic passes, within {HEAL_SECONDS} s of a fault that leaves a path",
     "source": "a target sees the documented source address",
@@ -53,6 +56,8 @@ class Violation:
     traits: frozenset[str]  # of the probe, such as to:lan
     options: frozenset[str]  # of the lines so far that concern its hosts, and the traits
     hosts: frozenset[str]
+    # Of a timeout: when the product should have acted. Load cannot cause any other violation.
+    waited: Interval | None = None
 
     def is_like(self, other: "Violation") -> bool:
         return (self.invariant, self.traits) == (other.invariant, other.traits)
@@ -67,6 +72,12 @@ class Result:
     pages: collections.Counter[str] = dataclasses.field(default_factory=collections.Counter)
     longest_silence: float = 0.0  # after a step, of traffic that had a path
     longest_stall: float = 0.0  # of this machine
+    stalls: list[Interval] = dataclasses.field(default_factory=list)  # of at least STALL_SECONDS
     is_complete: bool = False  # all lines ran, and all invariants were checked
     error: str = ""  # of the lab itself
     logs: str = ""
+
+    def overlaps_a_stall(self, violation: Violation) -> bool:
+        waited = violation.waited
+        return waited is not None and any(begin < waited[1] and waited[0] < end
+                                          for begin, end in self.stalls)

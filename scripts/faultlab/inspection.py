@@ -8,10 +8,11 @@ import time
 from collections.abc import Iterable
 
 from . import model, selection, software
+from .findings import Interval
 from .judge import Judge
 from .machine import Machine, Process
 from .mesh import Mesh
-from .timeline import Timeline
+from .timeline import HEAL_SECONDS, Timeline
 from .world import Host, World, nickname
 
 # Above what a daemon had soon after its start. Links, routes and rules need less than this.
@@ -106,7 +107,7 @@ class Inspector:
             elif self._timeline.world is world:
                 said = "; ".join(f"{host} says {problems[host] or 'nothing'!r}" for host, _ in ends)
                 self._judge.violate("truth", " and ".join(pair), f"no traffic passes, and {said}",
-                                    pair, ["status:unreachable"])
+                                    pair, ["status:unreachable"], _last(HEAL_SECONDS))
                 self._truthful[pair] = len(world.done)
         if time.monotonic() < self._timeline.settled_at():
             return
@@ -114,7 +115,7 @@ class Inspector:
             if self._truthful.get((host,)) != len(world.done) and not problems[host] \
                     and self._timeline.world is world:
                 self._judge.violate("truth", host, f"{why}, and its status is healthy", [host],
-                                    ["status:exit"])
+                                    ["status:exit"], _last(HEAL_SECONDS))
             self._truthful[host,] = len(world.done)
 
     def _look_at_host_lists(self, world: World, ends: list[tuple[str, str]]) -> None:
@@ -127,7 +128,7 @@ class Inspector:
             if state not in ("offline", "unreachable") and self._timeline.world is world:
                 self._judge.violate("truth", f"{host} and {other}", "no traffic passes, and weave "
                                     f"hosts on {host} says that {other} is {state}", (host, other),
-                                    ["status:unreachable"])
+                                    ["status:unreachable"], _last(HEAL_SECONDS))
 
     def wrong_host_lists(self) -> dict[str, str]:
         """Once all hosts are healthy, each lists them so, and lists no other."""
@@ -240,6 +241,11 @@ class _Problems(dict[str, str]):
 
     def __missing__(self, host: str) -> str:
         return self.setdefault(host, self._machines[host].problems())
+
+
+def _last(seconds: float) -> Interval:
+    now = time.monotonic()
+    return now - seconds, now
 
 
 def _everybody(world: World) -> list[Host]:

@@ -6,10 +6,10 @@ from collections.abc import Callable, Collection, Mapping
 
 from . import deployment, model
 from .endpoint import COPIES_MAX_WITH_RELEASE
-from .findings import Result, Violation
+from .findings import Interval, Result, Violation
 from .model import Probe, Verdict
-from .prober import Arrival, Attempt
-from .timeline import CHANGE_SECONDS, FLUSH_SECONDS, HEAL_SECONDS, Timeline
+from .prober import CORRUPTED, Arrival, Attempt
+from .timeline import CHANGE_SECONDS, FLUSH_SECONDS, HEAL_SECONDS, ROUTE_SECONDS, Timeline
 
 # UDP may lose a datagram, and a busy machine may delay one. Traffic fails when it fails this long.
 PATIENCE_SECONDS = 4
@@ -30,11 +30,13 @@ class Judge:
         self._overdue: set[Probe] = set()  # must pass, and its deadline is still ahead
 
     def violate(self, invariant: str, subject: str, text: str, hosts: Collection[str] = (),
-                traits: Collection[str] = ()) -> None:
-        """Only the first time for each subject and its traits, which known failures depend on."""
-        if (invariant, subject, *traits) in self._reported:
+                traits: Collection[str] = (), waited: Interval | None = None) -> None:
+        """Only the first time for each subject and its traits, which known failures depend on.
+        `waited` makes it a timeout."""
+        key = (invariant, subject, *traits, *["timeout"] * bool(waited))
+        if key in self._reported:
             return
-        self._reported.add((invariant, subject, *traits))
+        self._reported.add(key)
         self._log(f"FAIL {invariant}: {subject}: {text}")
         done = self._timeline.world.done
         options = {option for one in done for option in deployment.options_of(one)
@@ -42,7 +44,7 @@ class Judge:
                    or one.kind == "partition" or {*hosts} & {*one.hosts}}
         self.result.violations.append(Violation(
             invariant, f"{subject}: {text} (after line {len(done)}: {done[-1]})", len(done),
-            frozenset(traits), frozenset({*options, *traits}), frozenset(hosts)))
+            frozenset(traits), frozenset({*options, *traits}), frozenset(hosts), waited))
 
     def all_done(self, probes: Collection[Probe], since: float) -> bool:
         """Whether each probe has had a verdict since then, and none is about to fail."""
@@ -59,6 +61,8 @@ class Judge:
             return
         verdicts = self._timeline.verdicts(probe, attempt.begin, attempt.end)
         now = verdicts[-1]
+        if attempt.error == CORRUPTED:
+            self._violate("reach", probe, CORRUPTED, verdicts)
         if not attempt.error or not (now.passes or now.cut_off):
             self._note_recovery(attempt, now)
         else:
@@ -102,7 +106,9 @@ class Judge:
             return
         invariant = "flow" if probe.lasts else "host" if ":client" in probe.source else "reach"
         self._violate(invariant, probe, f"{attempt.error}, for "
-                      f"{attempt.end - self.failing[probe]:.0f} s", verdicts)
+                      f"{attempt.end - self.failing[probe]:.0f} s", verdicts,
+                      (max(self.failing[probe], deadline - HEAL_SECONDS - ROUTE_SECONDS),
+                       attempt.end))
 
     def _fails_alone(self, attempt: Attempt, new: Probe) -> bool:
         """Whether a flow fails while new connections work, and is not about to be replaced."""
@@ -201,7 +207,7 @@ class Judge:
         if attempt.begin >= max(since + PATIENCE_SECONDS, timeline.settled_at()):
             self._overdue.discard(probe)
             self._count(probe, "pass")
-            self.violate("dns", str(probe), wrong, (), ["probe:dns"])
+            self.violate("dns", str(probe), wrong, (), ["probe:dns"], (since, attempt.end))
 
     def cut_off_pairs(self, now: float) -> list[tuple[str, str]]:
         """Hosts between which a fault has stopped traffic for long enough to be reported."""
@@ -216,7 +222,8 @@ class Judge:
                            one.cut_off
                            for one in self._timeline.verdicts(probe, now - HEAL_SECONDS, now))})
 
-    def _violate(self, invariant: str, probe: Probe, text: str, verdicts: list[Verdict]) -> None:
+    def _violate(self, invariant: str, probe: Probe, text: str, verdicts: list[Verdict],
+                 waited: Interval | None = None) -> None:
         world = self._timeline.world
         traits = [f"probe:{probe.kind}", f"from:{_kind_of(probe.source)}",
                   f"to:{_kind_of(probe.target)}", *["probe:ipv6"] * probe.ipv6]
@@ -224,7 +231,7 @@ class Judge:
         if entry:
             traits += [f"rules:{one.content.mode}" for one in world.hosts[entry].rules]
         hosts = frozenset({entry, *(host for one in verdicts for host in one.hosts)} - {""})
-        self.violate(invariant, str(probe), text, hosts, traits)
+        self.violate(invariant, str(probe), text, hosts, traits, waited)
 
     def _count(self, probe: Probe, verdict: str, page: str = "") -> None:
         self.result.verdicts[probe.kind, verdict] += 1

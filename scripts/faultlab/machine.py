@@ -7,15 +7,18 @@ import os
 import shlex
 import shutil
 import subprocess
+import time
 
 from netlab import netns, privileges
 from netlab.host import Host
 
 from . import shim
+from .findings import Interval
 from .network import DNS_SERVER
 
 PROGRAMS = ("weave-net", "weave-npc")
 COMMAND_SECONDS = 45
+TIMEOUT_SECONDS_MIN = 5  # a command that fails sooner is not taken to have timed out
 # /run and /var/lib are each host's own, and only /var/lib outlives a boot.
 CONFIG = "/var/lib/weaver.conf"
 ADMIN_KEY = "--admin-key=/var/lib/admin.key"
@@ -23,6 +26,11 @@ ADMIN_KEY = "--admin-key=/var/lib/admin.key"
 
 class CommandFailed(Exception):
     """A command that the documentation says would work."""
+
+    def __init__(self, text: str, waited: Interval | None = None) -> None:
+        """`waited`: when it ran, if that was long enough for a timeout."""
+        super().__init__(text)
+        self.waited = waited
 
 
 @dataclasses.dataclass(frozen=True)
@@ -88,10 +96,13 @@ class Machine:
 
     def must(self, *argv: str, stdin: str = "", accepted: tuple[int, ...] = (0,),
              **variables: str) -> str:
+        begin = time.monotonic()
         done = self.run(*argv, stdin=stdin, seconds=COMMAND_SECONDS, **variables)
         if done.returncode not in accepted:
+            end = time.monotonic()
             raise CommandFailed(f"on {self.name}, `{shlex.join(argv)}` exited with "
-                                f"{done.returncode}: {(done.stderr or done.stdout).strip()}")
+                                f"{done.returncode}: {(done.stderr or done.stdout).strip()}",
+                                (begin, end) if end - begin >= TIMEOUT_SECONDS_MIN else None)
         return done.stdout.strip()
 
     def weave(self, *words: str) -> str:

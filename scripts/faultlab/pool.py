@@ -17,8 +17,6 @@ from .findings import Result
 from .known import Known
 from .run import Job
 
-# The bounds are the product's, so a failure while the machine stood still this long proves nothing.
-STALL_SECONDS = 1.5
 REPEATS_MAX = 2
 # A third or later deployment starts only while this share of the machine is idle. On a slow
 # machine, a fixed number of them would stall each other.
@@ -99,8 +97,12 @@ def _work(job: Job) -> Result:
 def _run(job: Job) -> Result:
     for _ in range(REPEATS_MAX):
         result = run.run(job, *_lab_of(os.getpid()))
-        if result.longest_stall >= STALL_SECONDS and job.unknown(result):
-            why = f"this machine stalled for {result.longest_stall:.1f} s"
+        unknown = job.unknown(result)
+        if not all(map(result.overlaps_a_stall, unknown)):
+            return result
+        if unknown:
+            why = (f"this machine stalled for up to {result.longest_stall:.1f} s during each "
+                   f"timeout, such as: {unknown[0].text}")
         elif isinstance(job.sought, Known) and not job.has_found(result):
             why = "it has not failed, but some bugs depend on timing"
         else:

@@ -16,6 +16,7 @@ from collections.abc import Callable, Collection, Iterator, Mapping
 from . import dns, endpoint
 from .endpoint import (BULK, BULK_BYTES, ECHO, HEADER, LONG_BULK, STREAM, TICK_SECONDS, Endpoint,
                        Place)
+from .findings import STALL_SECONDS, Interval
 from .model import OUTSIDE_NAME, Probe
 from .network import FILLER
 from .selection import PORT
@@ -27,6 +28,7 @@ BULK_PER_SECOND = 10  # in all, which leaves most of a core to the daemons
 LONG_BULK_SHARE = 0.1
 BLOCK_BYTES = 1000  # a transfer's blocks are numbered, so that a misplaced one shows
 DATAGRAM_TRIES = 3
+CORRUPTED = "the data came back changed"
 FIRST_FIXED_PORT = 61000  # as high as real clients' ports, but beyond those that the kernel picks
 # All senders to one address take them in turn, since masquerading gives several the same source: a
 # port that was used lately would make a new datagram part of a flow that conntrack remembers.
@@ -54,6 +56,7 @@ class Prober:
         """`may_reopen`: whether a failing flow that has worked since a time may start again."""
         self.results: queue.SimpleQueue[Attempt | Arrival] = queue.SimpleQueue()
         self.longest_stall = 0.0
+        self.stalls: list[Interval] = []
         self._may_reopen = may_reopen
         self._numbers: dict[Probe, int] = {}
         self._probes: list[Probe] = []
@@ -132,7 +135,10 @@ class Prober:
             before = time.monotonic()
             for _ in range(10):
                 await asyncio.sleep(0.05)
-            self.longest_stall = max(self.longest_stall, time.monotonic() - before - 0.5)
+            late = time.monotonic() - before - 0.5
+            self.longest_stall = max(self.longest_stall, late)
+            if late >= STALL_SECONDS:
+                self.stalls.append((before, time.monotonic()))
 
 
 def _address(probe: Probe, source: Place, known: Mapping[str, Place]) -> str:
@@ -186,7 +192,7 @@ class _Sender:
         await self._loop.sock_connect(client, self._target)
         await self._loop.sock_sendall(client, header + body)
         if await endpoint.receive(client, len(body)) != body:
-            raise OSError("the data came back changed")
+            raise OSError(CORRUPTED)
 
     def _bind_next_port(self, client: socket.socket) -> None:
         """Skips the ports that this sender's probes of other targets are using."""

@@ -82,7 +82,8 @@ class _Run:
             pass
         except CommandFailed as failure:
             kind = self._timeline.world.done[-1].subject.kind
-            self._judge.violate("command", "a command", str(failure), (), [f"failed:{kind}"])
+            self._judge.violate("command", "a command", str(failure), (), [f"failed:{kind}"],
+                                failure.waited)
         except (LabError, subprocess.TimeoutExpired) as error:
             result.error = str(error)
         except Exception:  # a bug of the lab must not stop the other deployments
@@ -93,7 +94,7 @@ class _Run:
             if self._job.logs and (result.violations or result.error):
                 result.logs = self._keep_logs()
             self._mesh.close()
-        result.longest_stall = self._prober.longest_stall
+        result.longest_stall, result.stalls = self._prober.longest_stall, self._prober.stalls
         return result
 
     def _play(self) -> None:
@@ -157,18 +158,19 @@ class _Run:
             self._sleep_until(time.monotonic() + 1)
         for host, text in unhealthy.items():
             self._judge.violate("healthy", host, text, (),
-                                ["status:refused"] * ("was refused" in text))
+                                ["status:refused"] * ("was refused" in text), (changed, asked))
         if not unhealthy:
             self._await_host_lists()
 
     def _await_host_lists(self) -> None:
         world = self._timeline.world
         is_slow = world.crowd_size > 40 or any(one.kind == "visitor" for one in world.done)
-        end = time.monotonic() + HOST_LIST_SECONDS * (2 if is_slow else 1)
+        begin = time.monotonic()
+        end = begin + HOST_LIST_SECONDS * (2 if is_slow else 1)
         while (wrong := self._inspector.wrong_host_lists()) and time.monotonic() < end:
             self._sleep_until(time.monotonic() + 1)
         for host, text in wrong.items():
-            self._judge.violate("hosts", f"weave hosts on {host}", text)
+            self._judge.violate("hosts", f"weave hosts on {host}", text, waited=(begin, end))
 
     def _sleep_until(self, end: float) -> None:
         while True:

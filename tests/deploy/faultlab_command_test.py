@@ -3,6 +3,7 @@
 """The command line of scripts/chaos: its options, output and exit status, with made-up results in
 place of a lab."""
 import contextlib
+import dataclasses
 import io
 import os
 import re
@@ -17,7 +18,7 @@ from faultlab_test import MESH, ROOT, violation
 
 sys.path.insert(0, f"{ROOT}/scripts")
 from faultlab import __main__ as command  # noqa: E402
-from faultlab import campaign, deployment, generate, pool  # noqa: E402
+from faultlab import campaign, deployment, generate, pool, run  # noqa: E402
 from faultlab.findings import Result  # noqa: E402
 from faultlab.mesh import Programs  # noqa: E402
 from netlab import release  # noqa: E402
@@ -100,6 +101,25 @@ class Interruptions(Command):
             done = subprocess.run([f"{ROOT}/scripts/chaos", *arguments], stdout=writer,
                                   stderr=subprocess.PIPE, env=dict(os.environ, PYTHONUNBUFFERED=""))
             self.assertEqual((done.returncode, done.stderr), (141, b""))
+
+
+class Stalls(unittest.TestCase):
+    def is_repeated(self, *waits):
+        first = Result([dataclasses.replace(violation(), waited=one) for one in waits],
+                       longest_stall=2, stalls=[(10, 12.5)])
+        with mock.patch.object(run, "run", side_effect=[first, Result()]), \
+                contextlib.redirect_stdout(io.StringIO()):
+            return pool._run(run.Job("a", [], Programs("", ""))) is not first
+
+    def test_a_run_is_repeated_if_all_violations_are_timeouts_during_a_stall(self):
+        self.assertTrue(self.is_repeated((5, 11), (12, 20)))
+
+    def test_any_other_violation_is_final(self):
+        for other in (None, (2, 9), (13, 20)):
+            self.assertFalse(self.is_repeated((5, 11), other))
+
+    def test_a_run_that_has_passed_is_not_repeated(self):
+        self.assertFalse(self.is_repeated())
 
 
 class Results(Command):
