@@ -136,7 +136,9 @@ def run(parser: argparse.ArgumentParser, arguments: list[str] | None) -> int:
     options = parser.parse_args(arguments)
     chosen = deployments(options)
     with open(KNOWN_FAILURES, encoding="utf-8-sig", errors="replace") as file:
-        campaign = Campaign(known.parse(file.read(), KNOWN_FAILURES), options)
+        text = file.read()
+    campaign = Campaign([*known.bugs_of_release(text, KNOWN_FAILURES),
+                         *known.parse(text, KNOWN_FAILURES)], options)
     if options.dry_run:
         campaign.print_deployments(chosen)
         return 0

@@ -8,6 +8,8 @@ import time
 from . import network
 from .containers import DEFAULT_SUBNET
 from .deployment import TAG, Line
+from .guests import Guests
+from .judge import Judge
 from .machine import ADMIN_KEY, CommandFailed, Machine
 from .mesh import Mesh
 from .world import Host, World
@@ -16,13 +18,13 @@ PASSWORD_FILE = "/var/lib/password"
 RANGE6 = "fd10:32::/64"
 EXTRA_PORT = 443
 FIXED_NAMES = 100  # enough for gossip messages that fill a TCP segment
-VISITOR = "h10"
 GONE_SECONDS = 60  # until all have noticed that a host is off
 
 
 class Admin:
-    def __init__(self, mesh: Mesh) -> None:
+    def __init__(self, mesh: Mesh, judge: Judge) -> None:
         self._mesh = mesh
+        self._guests = Guests(mesh, judge, self._configure)
 
     def perform(self, one: Line, world: World) -> None:
         """`world` is the one after the line."""
@@ -69,15 +71,10 @@ class Admin:
         self._finish_installation(world, host)
 
     def _visitor(self, one: Line, world: World) -> None:
-        host = Host(VISITOR, 0, "public", hub=one.words[0])
-        self._mesh.add_idle_machine(world, host)
-        machine = self._mesh.machines[VISITOR]
-        machine.configure(f'nickname = "visitor{len(world.done)}"')
-        self._enroll(world, host, "--reusable", "--ephemeral", "--lease", "20s")
-        machine.weave("expose")
-        self._mesh.network.unplug(world, host)
-        machine.power_off()
-        shutil.rmtree(machine.disk)
+        self._guests.visit(one, world)
+
+    def _cancel(self, one: Line, world: World) -> None:
+        self._guests.cancel(one, world)
 
     def _replace(self, one: Line, world: World) -> None:
         host = world.hosts[one.words[0]]
@@ -153,7 +150,7 @@ class Admin:
             self._signer().sign("secret", "finish")
 
     def _revoke(self, one: Line, world: World) -> None:
-        self._signer().sign("revoke", one.words[0])
+        self._signer().sign("revoke", one.words[0], *(f"--{flag}" for flag in one.words[1:]))
 
     def _reinstall(self, one: Line, world: World) -> None:
         """As remove-host.md has it."""

@@ -10,7 +10,7 @@ from .deployment import Line
 from .findings import Violation
 from .network import SERVER
 from .prober import FIRST_FIXED_PORT
-from .selection import BROADCAST_PORT
+from .selection import BROADCAST_PORT, OTHER_PORT
 
 _MESH = """site public h1 h2
 lan 1 h1
@@ -29,6 +29,11 @@ DEPLOYMENTS = {
              "rules enforce web -> db ; name db @h2\nwait 12",
     "routes": f"{_MESH}{_CONTAINERS}route 192.168.1.0/24 h1\nexit h1 for h2\nwait 12",
     "fault": f"{_MESH}{_CONTAINERS}wait 1\nkill h2\nwait 16",
+    "dead-route": f"{_MESH}route 192.168.1.0/24 h1\nunplug h1 1\nwait 24",
+    "bystander": f"site public h3\n{_MESH}join h3 h1\n{_CONTAINERS}",
+    "isolation": f"{_MESH}{_CONTAINERS}dead-uplink h2\nrestart h2",
+    "lease": f"{_MESH}visitor h1 partitioned",
+    "cancel": f"{_MESH}cancel h1",
 }
 
 
@@ -117,6 +122,19 @@ BREAKAGES = (
              _on("status --check", 'exec "$real" status')),
     Breakage("offline-host-is-ok", "truth", "fault", "weave",
              _on("hosts", """ "$real" "$@" | sed 's/"offline"/"ok"/'; exit""")),
+    Breakage("dead-route-is-not-reported", "truth", "dead-route", "weave",
+             _on("report", """ "$real" "$@" | sed s/route-down/other/; exit""")),
+    Breakage("unicast-is-flooded", "relay", "bystander", "weave-net",
+             '"$real" && nsenter --net="$CNI_NETNS" ip neigh add 10.32.9.9 dev eth0 lladdr '
+             'ff:ff:ff:ff:ff:ff && nsenter --net="$CNI_NETNS" nft "table ip broken { chain c { '
+             f'type filter hook output priority 0; udp dport {OTHER_PORT} '
+             'dup to 10.32.9.9 device eth0; }; }"; exit'),
+    Breakage("state-is-lost", "stored", "isolation", "weave",
+             _after("stop", "rm /var/lib/weave/weave*")),
+    Breakage("lease-lasts-too-long", "lease", "lease", "weave",
+             _on("invite", 'set -- $(echo "$@" | sed s/20s/60s/)')),
+    Breakage("token-is-not-cancelled", "invitation", "cancel", "weave",
+             _on("invite --cancel", "exit")),
     Breakage("hosts-are-missing", "hosts", "plain", "weave", _on("hosts", "echo []; exit")),
     Breakage("status-is-never-healthy", "healthy", "routes", "weave",
              _on("status --check", "exit 3")),

@@ -28,7 +28,7 @@ class Campaign:
         self._options = options
         self._entries = entries
         self._excuses = () if options.strict else tuple(entries)
-        self._known = _named(entries, options.known, "known failure")
+        self._known = _named((one for one in entries if one.lines), options.known, "known failure")
         self._breakages = _named(BREAKAGES, options.breakages, "breakage")
         self._results: list[tuple[Job, Result]] = []  # of seeds and files
 
@@ -50,7 +50,7 @@ class Campaign:
         named |= {one.name: list(one.lines) for one in self._known if self._options.known}
         for name, lines in named.items():
             if deployment.needs_release(lines):
-                raise Invalid(f"{name} has a 'release' line, but WEFT_RELEASED is not set. Set it "
+                raise Invalid(f"{name} needs a release, but WEFT_RELEASED is not set. Set it "
                               "to a directory whose bin/ has the programs of a release")
         for name, lines in chosen.items():
             if deployment.needs_release(lines):

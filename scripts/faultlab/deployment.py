@@ -64,14 +64,15 @@ LAYOUT = {
 ADMIN = {
     "init": "h1 [password-file] [ipv6]",
     "join": "HOST HOST [token]",
-    "visitor": "HOST",
+    "visitor": "HOST [partitioned]",
+    "cancel": "HOST",
     "replace": "HOST",
     "tag": "HOST",
     "untag": "HOST",
     "crowd": "COUNT",
     "join-policy": "POLICY",
     "password": "",
-    "revoke": "HOST",
+    "revoke": "HOST [keep-secret]",
     "reinstall": "HOST",
     "route": "PREFIX HOST... [no-masquerade] [by=HOST]",
     "unroute": "PREFIX [by=HOST]",
@@ -90,6 +91,7 @@ INSTANT = {
     "duplicate": "SLOT HOST",
     "restart": "HOST...",
     "upgrade": "HOST",
+    "rollback": "HOST",
     "reboot": "HOST...",
     "vpn": "HOST",
     "flushed-rules": "HOST",
@@ -113,12 +115,15 @@ FAULTS = {
     "new-address": "HOST",
     "black-hole": "HOST",
     "no-udp": "HOST",
+    "packet-loss": "HOST",
+    "foreign-address": "HOST",
     "udp-one-way": "HOST HOST",
     "udp-both-ways": "HOST HOST",
     "partition": "HOST...",
     "unplug": "HOST N",
 }
 SYNTAX = {**LAYOUT, **ADMIN, **INSTANT, **FAULTS}
+RESTARTS = ("restart", "upgrade", "rollback")  # weaver stops, and starts again at once
 
 
 class Invalid(Exception):
@@ -226,12 +231,12 @@ def text_of(lines: Iterable[Line]) -> str:
 
 
 def needs_release(lines: Iterable[Line]) -> bool:
-    return any(one.kind == "release" for one in lines)
+    return any(one.kind in ("release", "rollback") for one in lines)
 
 
 def without_release(lines: Iterable[Line]) -> list[Line]:
     """The same steps, with the current programs on all hosts."""
-    return [dataclasses.replace(one, kind="restart") if one.kind == "upgrade" else one
+    return [dataclasses.replace(one, kind="restart") if one.kind in RESTARTS else one
             for one in lines if one.kind != "release"]
 
 
@@ -250,7 +255,8 @@ def options_of(one: Line) -> set[str]:
         return {*one.words[2:], *["second-hub"] * (one.words[1] != "h1")}
     details = {
         **{flag: flag in one.words for flag in (
-            "drops-icmp", "password-file", "ipv6", "no-masquerade", "enforce", "audit")},
+            "drops-icmp", "password-file", "ipv6", "no-masquerade", "enforce", "audit",
+            "partitioned", "keep-secret")},
         "route-back": bool(one.value("via")),
         "second-admin": bool(one.value("by")),
         "two-gateways": one.kind == "route" and len(one.hosts) > 1,
@@ -260,9 +266,10 @@ def options_of(one: Line) -> set[str]:
     return ({one.kind} - {"init"}) | {name for name, has in details.items() if has}
 
 
+NEVER_GENERATED = ("sleeve", "source-address")
 OPTIONS = frozenset({
     *SYNTAX, *SOFTWARE, "nat", "symmetric-nat", "no-udp-site", "proxy", "attach", "subnet",
     "second-hub", "drops-icmp", "password-file", "ipv6", "no-masquerade", "enforce", "audit",
-    "route-back", "second-admin", "two-gateways", "nested", "token", "bound-name",
-} - {"site", "software", "sleeve", "trusted", "source-address", "container", "wait", "join",
-     "init"})
+    "route-back", "second-admin", "two-gateways", "nested", "token", "bound-name", "partitioned",
+    "keep-secret",
+} - {"site", "software", "container", "wait", "join", "init", *NEVER_GENERATED})

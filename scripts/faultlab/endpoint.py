@@ -14,7 +14,7 @@ from typing import Any
 
 from netlab import netns
 
-from . import dns
+from . import dns, eavesdropping
 from .network import FILLER
 from .selection import BROADCAST_PORT, OTHER_PORT, PORT
 
@@ -24,8 +24,6 @@ ECHO, BULK, LONG_BULK, STREAM = b"e", b"b", b"l", b"s"
 # Only the longer one opens TCP's window far enough for BIG TCP packets.
 BULK_BYTES = {BULK: 100_000, LONG_BULK: 500_000}
 COPIES_MAX = 2
-# flooding.md: a host without the reverse-path check relays the copy of each neighbor.
-COPIES_MAX_WITH_RELEASE = 6
 TICK_SECONDS = 0.5
 IP_MTU_DISCOVER, IP_PMTUDISC_DONT = 10, 0
 _libc = ctypes.CDLL(None, use_errno=True)
@@ -53,6 +51,7 @@ class Sighting:
     is_stray: bool = False
     copies: int = 1  # of one broadcast; reported only when they exceed a maximum
     receiver: str = ""
+    read_in: str = ""  # where a host has read it, whether or not it was the target
 
 
 class Endpoint:
@@ -68,6 +67,7 @@ class Endpoint:
             self.spawn(self._accept(self._bound(socket.SOCK_STREAM, address, PORT)))
         if place.name.startswith("h") and place.addresses:  # its transparent proxy
             self.spawn(self._accept(self._bound(socket.SOCK_STREAM, "127.0.0.1", PORT)))
+            self.spawn(self._eavesdrop())
         if place.name.startswith("c"):
             self.spawn(self._count_copies(self._bound(socket.SOCK_DGRAM, "", BROADCAST_PORT)))
         for address in place.decoys:
@@ -87,10 +87,13 @@ class Endpoint:
         self._tasks.add(task)
         task.add_done_callback(self._tasks.discard)
 
-    def open(self, kind: int, ipv6: bool) -> socket.socket:
+    def _enter(self) -> None:
         """A socket stays in the namespace in which its thread was when it was made."""
         if _libc.setns(self._ns, netns.CLONE_NEWNET) != 0:
             raise netns.LabError(f"cannot enter {self.place.ns}")
+
+    def open(self, kind: int, ipv6: bool) -> socket.socket:
+        self._enter()
         made = socket.socket(socket.AF_INET6 if ipv6 else socket.AF_INET, kind)
         made.setblocking(False)
         if kind == socket.SOCK_STREAM:
@@ -122,6 +125,15 @@ class Endpoint:
                     if not is_decoy:
                         server.sendto(message, sender)
 
+    async def _eavesdrop(self) -> None:
+        self._enter()
+        with eavesdropping.open_capture() as capture:
+            while True:
+                await asyncio.sleep(TICK_SECONDS)
+                for number, sent in eavesdropping.on_bridge(capture):
+                    self._report(Sighting(number, "", sent, sent, receiver=self.place.name,
+                                          read_in="a capture on its bridge"))
+
     async def _count_copies(self, server: socket.socket) -> None:
         """A broadcast ends with the name of the container that is to answer."""
         copies = collections.Counter[bytes]()
@@ -130,7 +142,7 @@ class Endpoint:
                 with contextlib.suppress(OSError, struct.error):
                     message, sender = await _next_datagram(server)
                     copies[message] += 1
-                    if copies[message] - 1 in (COPIES_MAX, COPIES_MAX_WITH_RELEASE):
+                    if copies[message] - 1 == COPIES_MAX:
                         number, sent, _ = HEADER.unpack_from(message)
                         self._report(Sighting(number, sender[0], sent, sent,
                                               copies=copies[message]))
@@ -182,5 +194,10 @@ async def receive(connection: socket.socket, size: int) -> bytes:
     return bytes(data)
 
 
-def message_of(number: int, action: bytes, size: int = HEADER.size) -> bytes:
-    return HEADER.pack(number, time.monotonic(), action).ljust(size, FILLER)
+def message_of(number: int, action: bytes) -> bytes:
+    return HEADER.pack(number, time.monotonic(), action)
+
+
+def filled(number: int, size: int) -> bytes:
+    """The canary is last, where smaller packets do not overwrite it in a buffer."""
+    return eavesdropping.canary(number, time.monotonic()).rjust(size, FILLER)

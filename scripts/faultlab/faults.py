@@ -8,10 +8,10 @@ import time
 from netlab import duplicate, netns
 
 from . import shim, software
-from .deployment import Line
+from .deployment import RESTARTS, Line
 from .machine import Machine
 from .mesh import Mesh
-from .network import GATEWAY
+from .network import GATEWAY, SERVER
 from .world import Host, World
 
 OF_THE_SHIM = ("stalled-disk", "full-disk", "clock-jump")
@@ -69,7 +69,9 @@ def _on_host(mesh: Mesh, one: Line, world: World, host: Host) -> None:
         mesh.power_off(world, host)
         time.sleep(1)
         mesh.boot(world, host)
-    elif kind in ("restart", "upgrade"):
+    elif kind == "foreign-address":
+        machine.weave("expose" if begins else "hide", f"{SERVER}/30")
+    elif kind in RESTARTS:
         machine.weave("stop")
         mesh.install(host)
         machine.weave("launch")

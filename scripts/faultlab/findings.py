@@ -27,10 +27,15 @@ INVARIANTS = {
     "host": "other software keeps working, and weave reset leaves the host as it was",
     "addresses": "no address is on two live containers",
     "plaintext": "no plaintext is on the wire",
+    "relay": "no host can read unicast traffic between others",
+    "stored": "a host that restarts in isolation has the same state as before",
+    "lease": "an ephemeral host works while it renews its lease, and stops after half of it",
+    "invitation": "a cancelled invitation admits no host, and gives no tag",
     "crash": "no daemon crashes",
     "root": "the daemons run without root",
     "growth": "descriptors and memory do not grow",
 }
+RELEASED = "version:released"  # a host that is involved runs the release
 # Every trait that a violation can have, as KEY:VALUE. A known failure can need only these and
 # deployment.OPTIONS.
 TRAITS = {
@@ -41,7 +46,8 @@ TRAITS = {
     "after": ("reset",),
     "left": ("rp_filter", "src_valid_mark", "forwarding", "bridge-nf-call-iptables",
              "bridge-nf-call-ip6tables", "bridge-nf-call-arptables", "other"),
-    "status": ("unreachable", "exit", "refused"),
+    "status": ("unreachable", "exit", "refused", "route"),
+    "version": ("released",),
     "missing": ("rules", "routes"),
     "lost": ("change",),
     "failed": tuple(SYNTAX),

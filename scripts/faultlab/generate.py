@@ -9,7 +9,7 @@ from collections.abc import Collection, Iterator
 from . import deployment, transitions
 from .deployment import Invalid, Line
 from .selection import OTHER_PORT, PORT
-from .world import World
+from .world import World, nickname
 
 NAMES = ("web", "db", "cache")
 PORTS = ("", "", "", "tcp", "udp", f"tcp/{PORT}", f"tcp/{PORT} udp/{PORT}", f"udp/{OTHER_PORT}",
@@ -17,17 +17,20 @@ PORTS = ("", "", "", "tcp", "udp", f"tcp/{PORT}", f"tcp/{PORT} udp/{PORT}", f"ud
 # Short pauses make faults overlap; only long ones give the mesh its full time to heal.
 PAUSES = (1, 3, 7, 14, 14, 18)
 FIRST_PAUSE = 4
+HELD_SECONDS = 28  # longer than any bound, including that of a gateway's failover
 RESTING_MESH_MIN = 6  # scale.md: a host with more than four links lets idle ones rest
+LARGE_MESH_MIN = 10  # from here on, some links rest at both ends
 # Relative frequencies. Those that need a feature are often impossible, so they are proposed more.
 STEPS = {
     "restart": 5, "reboot": 3, "kill": 2, "power-off": 2, "stalled-disk": 1, "full-disk": 1,
     "clock-jump": 1, "lost-uplink": 1, "dead-uplink": 1, "new-address": 1, "black-hole": 1,
     "no-udp": 1, "udp-one-way": 1, "udp-both-ways": 1, "partition": 4, "flushed-rules": 2,
     "unplug": 7, "deleted-ip-rules": 3, "stalled-proxy": 8, "docker-restart": 6, "docker-prune": 6,
-    "vpn": 3, "upgrade": 8, "join": 8, "password": 2, "revoke": 2, "reinstall": 3, "container": 1,
+    "vpn": 3, "upgrade": 8, "join": 8, "password": 2, "revoke": 6, "reinstall": 3, "container": 1,
     "remove": 1, "reuse": 4, "rules": 7, "unrules": 1, "route": 4, "unroute": 1, "exit": 1,
-    "unexit": 1, "pause": 4, "visitor": 4, "replace": 5, "tag": 3, "untag": 5, "duplicate": 12,
-    "move": 8, "downed-devices": 2,
+    "unexit": 1, "pause": 4, "visitor": 6, "replace": 5, "tag": 3, "untag": 5, "duplicate": 12,
+    "move": 8, "downed-devices": 2, "packet-loss": 3, "foreign-address": 2, "cancel": 4,
+    "rollback": 8,
 }
 
 
@@ -51,7 +54,12 @@ class _Generator:
             self._add(text)
         elapsed = FIRST_PAUSE
         self._add(f"wait {FIRST_PAUSE}")
+        hold_at = self._dice.uniform(0, max(0, seconds - HELD_SECONDS - max(PAUSES)))
         while elapsed < seconds:
+            if hold_at <= elapsed <= seconds - HELD_SECONDS and self._hold_a_fault():
+                hold_at = seconds
+                elapsed += HELD_SECONDS
+                continue
             # Bounded, because the options may rule out every step.
             any(self._add(self._step()) for _ in range(200))
             is_fault = self._world.done[-1].subject.kind in deployment.FAULTS
@@ -59,6 +67,22 @@ class _Generator:
             self._add(f"wait {pause}")
             elapsed += pause
         return self._world.done
+
+    def _hold_a_fault(self) -> bool:
+        """Preferably on a gateway that is in use and has a standby."""
+        dice, world = self._dice, self._world
+        routes = [route for document in world.hosts["h1"].routes for route in document.content]
+        routes = [route for route in routes if len(route.gateways) > 1] or routes
+        gateways = sorted(nickname(route.gateways[0]) for route in routes)
+        for _ in range(20):
+            host = dice.choice(gateways if gateways and self._chance(0.8) else world.members())
+            kind = dice.choice(("kill", "kill", "pause", "power-off", "dead-uplink", "partition"))
+            if self._add(f"{kind} {host}"):
+                self._add(f"wait {HELD_SECONDS}")
+                if self._world.is_isolated(host):
+                    self._add(f"restart {host}")
+                return self._add(f"repair {kind} {host}")
+        return False
 
     def _add(self, text: str) -> bool:
         try:
@@ -104,6 +128,8 @@ class _Generator:
             yield f"software {host} docker"
             if self._chance(0.6):
                 yield f"software {host} docker-first"
+        if not self._has_rules and self._chance(0.3):
+            yield "trusted"
         line, = dice.choices(("release", "", "conn-limit 2", "conn-limit 3"), (15, 60, 15, 10))
         if line == "release":
             yield f"release {dice.choice([*every])}"
@@ -133,10 +159,11 @@ class _Generator:
             yield self._exit()
         if "rules" in self._wanted:
             yield f"rules enforce {self._random_rules()}"
-        elif self._has_rules and self._chance(0.5):
+        elif self._has_rules and self._chance(0.7):
             yield self._rules()
         if self._chance(0.3):
-            yield f"crowd {max(0, RESTING_MESH_MIN - len(members)) + dice.randint(1, 2)}"
+            size = dice.choice((RESTING_MESH_MIN, LARGE_MESH_MIN))
+            yield f"crowd {max(0, size - len(members)) + dice.randint(1, 2)}"
 
     def _container(self, host: str, subnet: bool = False) -> str:
         slot = next(f"c{n}" for n in range(1, 99) if f"c{n}" not in self._world.containers)
@@ -171,24 +198,26 @@ class _Generator:
 
     def _random_rules(self) -> str:
         dice, world = self._dice, self._world
-        is_current = not any(host.released for host in world.hosts.values())
+        containers = [(one.host, one.name) for one in world.containers.values()
+                      if one.host in world.members()] or [("h1", NAMES[0])]
+        names = sorted({name for _, name in containers})
 
         def end() -> str:
-            host, name = dice.choice(world.members()), dice.choice(NAMES)
-            if is_current and self._chance(0.5, "tag"):
+            host, name = dice.choice(containers)
+            if self._chance(0.7 if world.hosts[host].tagged else 0.1, "tag"):
                 host = deployment.TAG
-            internet = "net:internet" if is_current and name == NAMES[0] else "0.0.0.0/0"
-            return dice.choice((*NAMES, *NAMES, "*", f"{name}@{host}", f"*@{host}", f"@{host}",
+            internet = dice.choice(("net:internet", "0.0.0.0/0"))
+            return dice.choice((*[name] * 5, "*", f"{name}@{host}", f"*@{host}", f"@{host}",
                                 internet, *(lan.prefix for lan in world.lans.values())))
 
         def ends() -> str:
             return ",".join(sorted({end() for _ in range(dice.choice((1, 1, 2)))}))
 
         rules = [f"{ends()} -> {ends()} {dice.choice(PORTS)}" for _ in range(dice.randint(2, 6))]
-        if is_current and self._chance(0.4, "bound-name"):
+        if self._chance(0.4, "bound-name"):
             holders = [*world.members(), *[deployment.TAG] * ("tag" not in self._unwanted)]
             rules += [f"name {name} {','.join(f'@{one}' for one in self._some(holders, 2))}"
-                      for name in self._some(NAMES, 2)]
+                      for name in self._some(names, 2)]
         return " ; ".join(rules)
 
     def _step(self) -> str:
@@ -208,10 +237,14 @@ class _Generator:
             return self._rules(by) if self._has_rules else "none"
         if kind in ("kill", "pause", "power-off", "reboot", "restart", "partition"):
             return f"{kind} {' '.join(sorted(self._some(members, dice.choice((1, 2, 4)))))}"
+        is_mixed = deployment.needs_release(world.done)
         proposals = {
             "route": lambda: f"{self._route(prefix)} {by}" if world.lans else "none",
             "unroute": lambda: f"unroute {prefix} {by}",
             "exit": self._exit,
+            "visitor": lambda: f"visitor {host} {self._flag(0.5, 'partitioned')}",
+            "revoke": lambda: f"revoke {host} {self._flag(0.5, 'keep-secret')}",
+            "rollback": lambda: f"rollback {host}" if is_mixed else "none",
             "container": lambda: self._container(host),
             "remove": lambda: f"remove {slot}",
             "reuse": lambda: f"reuse {slot} {dice.choice((*NAMES, 'guest', 'guest'))}",

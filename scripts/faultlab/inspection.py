@@ -2,17 +2,19 @@
 """The invariants that probes cannot see: what `weave` prints, the daemons' processes, and what is
 left on a host."""
 import collections
+import contextlib
 import json
 import re
 import time
-from collections.abc import Iterable
+from collections.abc import Iterable, Iterator
 
-from . import model, selection, software
+from . import deployment, model, selection, software
+from .deployment import Line
 from .findings import Interval
 from .judge import Judge
 from .machine import Machine, Process
 from .mesh import Mesh
-from .timeline import HEAL_SECONDS, Timeline
+from .timeline import HEAL_SECONDS, ROUTE_SECONDS, Timeline
 from .world import Host, World, nickname
 
 # Above what a daemon had soon after its start. Links, routes and rules need less than this.
@@ -20,7 +22,8 @@ DESCRIPTORS_MORE_MAX = 32
 RESIDENT_KB_MORE_MAX = 20_000
 SAMPLES = 5  # the lowest of so many counts, since a request holds descriptors for a moment
 POLICY_TESTS_MAX = 12
-RESTARTS = ("join", "kill", "power-off", "reboot", "restart", "upgrade", "reinstall", "revoke",
+MEMORY_INTERVAL_SECONDS = 5
+RESTARTS = (*deployment.RESTARTS, "join", "kill", "power-off", "reboot", "reinstall", "revoke",
             "replace")
 
 
@@ -28,13 +31,46 @@ class Inspector:
     def __init__(self, mesh: Mesh, timeline: Timeline, judge: Judge) -> None:
         self._mesh, self._timeline, self._judge = mesh, timeline, judge
         self._samples: dict[tuple[str, str], list[Process]] = collections.defaultdict(list)
-        self._sampled_at = 0.0
+        self._sampled_at = self._searched_at = 0.0
         self._truthful: dict[tuple[str, ...], int] = {}  # at which line the status last agreed
 
     def look(self) -> None:
         self._look_at_processes()
         self._look_at_addresses()
         self._look_at_statuses()
+        self._look_at_routes()
+        if time.monotonic() > self._searched_at + MEMORY_INTERVAL_SECONDS:
+            self._searched_at = time.monotonic()
+            if len(members := self._timeline.world.members()) > 2:
+                for host in members:
+                    self._mesh.search_memory(host)
+
+    @contextlib.contextmanager
+    def comparing_state(self, one: Line, world: World) -> Iterator[None]:
+        """Around a step. A connected host would get back from others what it has not stored."""
+        before = {host: _state_of(self._mesh.machines[host]) for host in one.hosts
+                  if one.kind in deployment.RESTARTS and world.is_isolated(host)}
+        yield
+        for host, old in before.items():
+            for what, new in _state_of(self._mesh.machines[host]).items():
+                if new != old[what]:
+                    self._judge.violate("stored", f"{what} on {host}",
+                                        f"{old[what]} has become {new}", [host])
+
+    def _look_at_routes(self) -> None:
+        waited = _last(HEAL_SECONDS + ROUTE_SECONDS)
+        world, *earlier = self._timeline.worlds_since(waited[0])
+        if waited[1] < self._timeline.settled_at():
+            return
+        for host in world.members():
+            if self._truthful.get((host, "route")) == len(world.done) or not all(
+                    model.has_dead_route(one, host) for one in (world, *earlier)):
+                continue
+            self._truthful[host, "route"] = len(world.done)
+            codes = self._mesh.machines[host].condition_codes()
+            if "route-down" not in codes and self._timeline.world is world:
+                self._judge.violate("truth", host, "a route has no working gateway, and its "
+                                    f"conditions are {codes}", [host], ["status:route"], waited)
 
     def _look_at_processes(self) -> None:
         timeline, begin = self._timeline, time.monotonic()
@@ -69,10 +105,9 @@ class Inspector:
         self._sampled_at = begin
 
     def _look_at_privileges(self, subject: str, host: Host, samples: list[Process]) -> None:
-        """A daemon is root for a moment when it starts, and a released one until its upgrade."""
-        upgrading = self._timeline.steps[-1].end >= self._sampled_at
-        if not host.released and not upgrading and len(samples) > 1 \
-                and (excess := samples[-1].excess_privileges):
+        """A daemon is root for a moment when it starts."""
+        may_start = self._timeline.steps[-1].end >= self._sampled_at
+        if not may_start and len(samples) > 1 and (excess := samples[-1].excess_privileges):
             self._judge.violate("root", subject, f"it has {excess}", [host.name])
 
     def _look_at_growth(self, subject: str, host: str, samples: list[Process]) -> None:
@@ -123,7 +158,7 @@ class Inspector:
         for host, other in ends:
             if world.connected(host, other) is not False:
                 continue
-            states = self._mesh.machines[host].host_states() or {}
+            states = self._mesh.machines[host].host_states()
             state = states.get(self._mesh.machines[other].peer_name, "offline")
             if state not in ("offline", "unreachable") and self._timeline.world is world:
                 self._judge.violate("truth", f"{host} and {other}", "no traffic passes, and weave "
@@ -137,11 +172,9 @@ class Inspector:
         found = {}
         for viewer in world.members():
             states = self._mesh.machines[viewer].host_states()
-            if states is None:
-                continue
             wrong = [f"it lists {name}, which is no member" for name in states.keys() - everybody]
             for name, host in everybody.items():
-                right = {"ok", *["unknown"] * host.released, *["degraded"] * (host.name in excused)}
+                right = {"ok", *["degraded"] * (host.name in excused)}
                 if states.get(name) not in right:
                     wrong.append(f"{host.name} is {states.get(name, 'missing')}")
             if wrong:
@@ -211,6 +244,8 @@ class Inspector:
                 self._judge.violate("policy-test", str(probe), f"it is {expected}, not {said!r}")
 
     def check_wire(self) -> None:
+        for host in _everybody(self._timeline.world):
+            self._mesh.search_memory(host.name)
         packets = self._mesh.network.wiretap()
         if packets["plain"] and not self._timeline.world.trusted:
             self._judge.violate("plaintext", "the wire", f"{packets['plain']} packets had it")
@@ -259,6 +294,18 @@ def _causes(world: World, host: str, other: str) -> list[str]:
     return [other, *(name for name in world.members()
                      if (world.is_public(name) or world.conn_limit)
                      and not world.connected(host, name))]
+
+
+def _state_of(machine: Machine) -> dict[str, object]:
+    report = json.loads(machine.weave("report"))
+    owned = json.loads(machine.host.http("GET", "/ip")[1])["owned"] or ()
+    return {
+        "the peer name": report["Router"]["Name"],
+        "the ring": [(one["Token"], one["Peer"]) for one in report["IPAM"]["Entries"] or ()],
+        "the allocations": {one["containerid"]: sorted(one["addrs"]) for one in owned},
+        "the rules": _rules_of(machine),
+        "the routes": _routes_of(machine),
+    }
 
 
 def _rules_of(machine: Machine) -> object:

@@ -5,10 +5,10 @@ import math
 from collections.abc import Callable, Collection, Mapping
 
 from . import deployment, model
-from .endpoint import COPIES_MAX_WITH_RELEASE
-from .findings import Interval, Result, Violation
+from .endpoint import Sighting
+from .findings import RELEASED, Interval, Result, Violation
 from .model import Probe, Verdict
-from .prober import CORRUPTED, Arrival, Attempt
+from .prober import CORRUPTED, FIRST_FIXED_PORT, Arrival, Attempt
 from .timeline import CHANGE_SECONDS, FLUSH_SECONDS, HEAL_SECONDS, ROUTE_SECONDS, Timeline
 
 # UDP may lose a datagram, and a busy machine may delay one. Traffic fails when it fails this long.
@@ -24,6 +24,7 @@ class Judge:
         self.result = Result()
         self._reported: set[tuple[str, ...]] = set()
         self._latest: dict[Probe, Attempt] = {}
+        self._readers: dict[Probe, set[str]] = {}  # a cache; these only ever grow
         self._last_failed: dict[Probe, float] = {}
         # Since when a probe fails that no rule forbids: it must pass, or only a fault stops it.
         self.failing: dict[Probe, float] = {}
@@ -33,6 +34,7 @@ class Judge:
                 traits: Collection[str] = (), waited: Interval | None = None) -> None:
         """Only the first time for each subject and its traits, which known failures depend on.
         `waited` makes it a timeout."""
+        traits = [*traits, *self._version(hosts, waited[0] if waited else math.inf)]
         key = (invariant, subject, *traits, *["timeout"] * bool(waited))
         if key in self._reported:
             return
@@ -41,7 +43,7 @@ class Judge:
         done = self._timeline.world.done
         options = {option for one in done for option in deployment.options_of(one)
                    if not hosts or one.kind in deployment.ADMIN or not one.hosts
-                   or one.kind == "partition" or {*hosts} & {*one.hosts}}
+                   or one.kind in ("partition", "foreign-address") or {*hosts} & {*one.hosts}}
         self.result.violations.append(Violation(
             invariant, f"{subject}: {text} (after line {len(done)}: {done[-1]})", len(done),
             frozenset(traits), frozenset({*options, *traits}), frozenset(hosts), waited))
@@ -120,13 +122,14 @@ class Judge:
 
     def on_arrival(self, arrival: Arrival) -> None:
         probe, seen = arrival.probe, arrival.sighting
+        if seen.read_in:
+            self._on_reading(probe, seen)
+            return
         verdicts = self._timeline.verdicts(probe, seen.sent, seen.at)
         hosts = frozenset(host for one in verdicts for host in one.hosts)
         if seen.copies > 1:
-            has_release = any(host.released for host in self._timeline.world.hosts.values())
-            if not has_release or seen.copies > COPIES_MAX_WITH_RELEASE:
-                self._violate("storm", probe, f"a container has received it {seen.copies} times",
-                              verdicts)
+            self._violate("storm", probe, f"a container has received it {seen.copies} times",
+                          verdicts)
             return
         if seen.is_stray:
             if not any(one.may_stray for one in verdicts):
@@ -144,6 +147,8 @@ class Judge:
             if any(self._timeline.follows(kinds, hosts, seen.sent, seen.at, seconds)
                    for kinds, seconds in ((("flushed-rules",), FLUSH_SECONDS),
                                           (("join", "reinstall", "replace"), 0))):
+                return
+            if verdicts[-1].why == model.NO_RULE and self._may_be_tracked_backward(probe):
                 return
             is_leak = probe.target == "internet" and self._is_own_uplink(probe, seen.source)
             # access-rules.md: a host enforces its stored rules until it reconnects.
@@ -167,6 +172,31 @@ class Judge:
             self._violate("leak", probe, text, verdicts)
         elif not probe.lasts and seen.sent >= self._timeline.settled_at(hosts):
             self._violate("source", probe, text, verdicts)
+
+    def _may_be_tracked_backward(self, probe: Probe) -> bool:
+        """reference/access-rules.md: of a UDP flow that is older than the first rules, whoever
+        sends first counts as the client. Bridged flows are not tracked until then."""
+        timeline = self._timeline
+        reply = Probe("udp", probe.target, probe.source, FIRST_FIXED_PORT)
+        if probe.kind != "udp-flow" or not timeline.verdict(reply).passes:
+            return False
+        return any({probe.source, probe.target} <= {*world.containers}
+                   and any(one.content.mode == "none" for one in world.hosts["h1"].rules)
+                   for world in timeline.worlds_since(-math.inf))
+
+    def _on_reading(self, probe: Probe, seen: Sighting) -> None:
+        if seen.receiver in self._readers.get(probe, ()):
+            return
+        readers = self._readers[probe] = model.readers(self._timeline.world, probe)
+        if seen.receiver not in readers:
+            self.violate("relay", str(probe), f"{seen.receiver} has read it in {seen.read_in}",
+                         readers, [*self._traits(probe), *self._version(readers, seen.sent)])
+
+    def _version(self, hosts: Collection[str], since: float) -> list[str]:
+        """The trait that lets the known bugs of the release explain a violation."""
+        return [RELEASED] * any(
+            host.released and (not hosts or name in hosts)
+            for world in self._timeline.worlds_since(since) for name, host in world.hosts.items())
 
     def _has_new_owner(self, probe: Probe, receiver: str) -> bool:
         """A packet for a revoked host's address may wait for ARP until a member has been given that
@@ -224,14 +254,18 @@ class Judge:
 
     def _violate(self, invariant: str, probe: Probe, text: str, verdicts: list[Verdict],
                  waited: Interval | None = None) -> None:
+        entry = model.host_of(self._timeline.world, probe.source)
+        hosts = frozenset({entry, *(host for one in verdicts for host in one.hosts)} - {""})
+        self.violate(invariant, str(probe), text, hosts, self._traits(probe), waited)
+
+    def _traits(self, probe: Probe) -> list[str]:
         world = self._timeline.world
         traits = [f"probe:{probe.kind}", f"from:{_kind_of(probe.source)}",
                   f"to:{_kind_of(probe.target)}", *["probe:ipv6"] * probe.ipv6]
         entry = model.host_of(world, probe.source)
         if entry:
             traits += [f"rules:{one.content.mode}" for one in world.hosts[entry].rules]
-        hosts = frozenset({entry, *(host for one in verdicts for host in one.hosts)} - {""})
-        self.violate(invariant, str(probe), text, hosts, traits, waited)
+        return traits
 
     def _count(self, probe: Probe, verdict: str, page: str = "") -> None:
         self.result.verdicts[probe.kind, verdict] += 1

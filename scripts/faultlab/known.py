@@ -7,9 +7,10 @@ from collections.abc import Collection, Iterable
 
 from . import deployment, transitions
 from .deployment import Invalid, Line
-from .findings import INVARIANTS, TRAITS, Violation
+from .findings import INVARIANTS, RELEASED, TRAITS, Violation
 
-_KEYS = {"test": ("name", "bug"), "chaos": ("name", "bug", "invariant", "needs", "deployment")}
+_KEYS = {"test": ("name", "bug"), "chaos": ("name", "bug", "invariant", "needs", "deployment"),
+         "released": ("name", "bug", "invariant", "needs")}
 
 
 @dataclasses.dataclass(frozen=True)
@@ -33,6 +34,12 @@ def parse(text: str, file: str) -> list[Known]:
     """The [[chaos]] entries."""
     return [_known(entry, f"{file}: {name}")
             for name, entry in _entries(text, file, "chaos").items()]
+
+
+def bugs_of_release(text: str, file: str) -> list[Known]:
+    """The [[released]] entries. They explain nothing between hosts of the current version."""
+    return [_known({**entry, "needs": f"{entry['needs']} {RELEASED}"}, f"{file}: {name}")
+            for name, entry in _entries(text, file, "released").items()]
 
 
 def bugs_of_tests(text: str, file: str) -> dict[str, str]:
@@ -79,8 +86,9 @@ def _known(entry: dict[str, str], where: str) -> Known:
     for need in needs:
         for option in need.split("|"):
             _need_option(option.removeprefix("!"), f"{where}: needs")
-    lines = deployment.parse(entry["deployment"], where)
-    transitions.check(lines, where)
+    lines = deployment.parse(entry.get("deployment", ""), where)
+    if "deployment" in entry:
+        transitions.check(lines, where)
     return Known(entry["name"], entry["bug"], tuple(invariants), tuple(needs), tuple(lines))
 
 
@@ -91,7 +99,8 @@ def _need_option(option: str, where: str) -> None:
     if colon and key in TRAITS:
         valid = [f"{key}:{value}" for value in TRAITS[key]]
     else:
-        valid = [*sorted(deployment.OPTIONS), *(f"{key}:..." for key in TRAITS)]
+        valid = [*sorted({*deployment.OPTIONS, *deployment.NEVER_GENERATED}),
+                 *(f"{key}:..." for key in TRAITS)]
     _need_among([option], valid, where, "option")
 
 

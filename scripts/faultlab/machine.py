@@ -117,14 +117,16 @@ class Machine:
         done = self.run("weave", "status", "--check", seconds=20)
         return (done.stderr or done.stdout or "failed").strip() if done.returncode else ""
 
+    def condition_codes(self) -> list[str]:
+        done = self.run("weave", "report", "-f", "/Conditions", seconds=20)
+        return [one["Code"] for one in json.loads(done.stdout or "[]")]
+
     def learn_peer_name(self) -> None:
         self.peer_name = self.weave("report", "-f", "/Router/Name")
 
-    def host_states(self) -> dict[str, str] | None:
-        """By peer name, from `weave hosts`; None for a version without that command."""
+    def host_states(self) -> dict[str, str]:
+        """By peer name, from `weave hosts`."""
         done = self.run("weave", "hosts", "-o", "json", seconds=10)
-        if done.returncode == 2:
-            return None
         return {host["Name"]: host["State"] for host in json.loads(done.stdout or "[]")}
 
     def kill_weaver(self) -> None:

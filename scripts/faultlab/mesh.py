@@ -9,10 +9,10 @@ import time
 
 from netlab import lan, netns
 
-from . import network, selection, software
+from . import eavesdropping, network, selection, software
 from .containers import Containers
 from .docker import DockerHost
-from .endpoint import Place
+from .endpoint import Place, Sighting
 from .machine import Machine
 from .network import Network
 from .prober import Prober
@@ -95,8 +95,8 @@ class Mesh:
         self.power_on(world, host)
         docker = self.dockers.get(host.name)
         if docker and "docker-first" in host.software:
-            if not host.released:  # as weaver.service does, also if weaver then fails
-                self.machines[host.name].weave("route", "guard")
+            # As weaver.service does, also if weaver then fails.
+            self.machines[host.name].weave("route", "guard")
             docker.boot()
             self.start_containers(world, host.name, ("docker",))
             time.sleep(DOCKER_HEAD_START_SECONDS)
@@ -149,6 +149,14 @@ class Mesh:
             known = {**self.known}
             self._prober.update({**self._up}, known, selection.unambiguous(
                 world, {name: place.addresses for name, place in known.items()}))
+
+    def search_memory(self, host: str) -> None:
+        """Reports the probes that its weaver holds in clear."""
+        machine = self.machines[host]
+        if weaver := machine.processes().get("weaver"):
+            for number, sent in eavesdropping.in_memory(f"{machine.proc()}/{weaver.pid}"):
+                self._prober.on_sighting(Sighting(number, "", sent, sent, receiver=host,
+                                                  read_in="the memory of its weaver"))
 
     def _appear(self, place: Place) -> None:
         self._up[place.name] = self.known[place.name] = place

@@ -23,6 +23,8 @@ NEEDS_ROUTE = "access-rules.md: another host's LAN needs a subnet route"
 OWN_CABLE = "chaos.md: the veth pair that stands for a VPN does not use the uplink"
 TWO_CHANGES = "secrets.md: of changes on both sides of a partition, only one wins"
 REVOKED_HOST = "secrets.md says nothing of a revoked host's own traffic"
+KERNEL_PATH = "chaos.md: the kernel path outlasts weaver, until the other end closes the link"
+OWN_ADDRESS = "chaos.md: a host that has taken the server's address cannot reach that server"
 OFFLINE_NAMES = "names.md: an offline host's names stop resolving some time after it has left"
 
 
@@ -187,7 +189,7 @@ class _Walk:
         found = dataclasses.replace(self._across(serving, set()), routed=True, may_stray=strays)
         if found.passes is False:
             return found
-        reached = [name for name in serving if world.connected(entry, name) is not False]
+        reached = [name for name in serving if world.carries(entry, name) is not False]
         if lan and all(world.is_plugged(name, lan) for name in reached):
             return self._limited_by_way_back(self._delivered(found, reached, lan, route))
         return self._by_uplink(found, reached[0], lan)
@@ -206,6 +208,8 @@ class _Walk:
                 found = dataclasses.replace(found, passes=None, why=ROUTE_BACK)
         elif self._from_lan and gateways == [self._entry]:
             seen.add(source)  # forwarded between two of the host's own networks
+            if lan.via != self._entry:
+                found = dataclasses.replace(found, passes=None, why=ROUTE_BACK)
         return dataclasses.replace(found, sources=frozenset(seen))
 
     def _by_uplink(self, found: Verdict, host: str, lan: Lan | None) -> Verdict:
@@ -220,17 +224,20 @@ class _Walk:
             return Verdict(False, f"{host} cannot reach the internet", hosts=found.hosts,
                            routed=found.routed)
         way = "vpn" if "vpn" in world.hosts[host].software else "wan"
+        if any(world.has(name, "foreign-address") for name in (self._entry, host)):
+            found = dataclasses.replace(found, passes=None, why=OWN_ADDRESS)
         return dataclasses.replace(found, sources=frozenset({f"{host}:{way}"}))
 
     def _across(self, candidates: Sequence[str], sources: set[str]) -> Verdict:
         """To any of these hosts."""
-        paths = [far == self._entry or self._world.connected(self._entry, far)
+        paths = [far == self._entry or self._world.carries(self._entry, far)
                  for far in candidates]
         hosts = self._on_the_way(candidates)
         if any(paths):
             return Verdict(True, sources=frozenset(sources), hosts=hosts)
         if None in paths:
-            return Verdict(None, FEW_LINKS if self._world.conn_limit else DIRECT_PATH,
+            why = FEW_LINKS if self._world.conn_limit else DIRECT_PATH
+            return Verdict(None, why if self._world.runs(self._entry) else KERNEL_PATH,
                            frozenset(sources), hosts)
         members = [name for name in candidates if self._world.hosts[name].member]
         return Verdict(False, "the mesh has no path", hosts=hosts, cut_off=next(iter(members), ""))
@@ -321,8 +328,6 @@ def _has_port(word: str, probe: Probe) -> bool:
 def is_guarded(world: World, source: str, rules: Rules) -> bool:
     """Whether something drops packets of this endpoint that carry another's address."""
     container = world.containers.get(source)
-    if container and container.runtime == "attach" and world.hosts[container.host].released:
-        return False  # upgrading.md: older versions do not guard these
     return rules.mode == "enforce" or (container is not None and container.runtime == "cni")
 
 
@@ -362,6 +367,41 @@ def _may_ignore_names(world: World, first: str, second: str) -> bool:
     carriers = (first, second) if are_neighbors else world.hosts
     return (len({world.has(host, "clock-jump") for host in carriers}) > 1
             and latest.kind != "clock-jump")
+
+
+def readers(world: World, probe: Probe) -> set[str]:
+    """secrets.md: the hosts that may ever have seen a probe in clear, which are its ends and their
+    gateways. A revoked host's addresses may be anybody's."""
+    ends = {probe.source, probe.target, probe.forged}
+    found = {host_of(world, end) for end in ends}
+    for one in world.done:
+        if one.kind in ("container", "move") and one.words[0] in ends:
+            found.update(one.hosts)
+        elif one.kind == "exit" and ends & {"internet", *world.lans}:
+            found.add(one.hosts[0])
+        elif one.kind == "route" and any(one.words[0] in (lan.prefix, "192.168.0.0/16")
+                                         for name, lan in world.lans.items() if name in ends):
+            found.update(one.hosts)
+    found.discard("")
+    if world.trusted or any(world.hosts[name].revoked for name in found):
+        return {*world.hosts, *(host.name for host in world.hosts_of_the_crowd())}
+    return found
+
+
+def has_dead_route(world: World, name: str) -> bool:
+    """routes.md: whether this host depends on a route that has no working gateway."""
+    host = world.hosts[name]
+
+    def is_dead(route: Route) -> bool:
+        lan = next((one for one in world.lans.values() if one.prefix == route.prefix), None)
+        if route.clients and host.identity not in route.clients or (
+                lan and world.is_plugged(name, lan)):
+            return False
+        return all(not world.is_current(one) or world.connected(name, nickname(one)) is False
+                   or lan and not world.is_plugged(nickname(one), lan) for one in route.gateways)
+
+    return world.runs(name) and all(any(map(is_dead, document.content))
+                                    for document in host.routes | host.possible_routes)
 
 
 def must_be_degraded(world: World) -> dict[str, str]:

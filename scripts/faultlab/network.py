@@ -4,6 +4,7 @@ and LANs; and the faults that happen there, where no host notices them."""
 import contextlib
 import json
 import subprocess
+from collections.abc import Collection
 
 from netlab import lan, netns, underlay
 
@@ -17,6 +18,7 @@ DNS_SERVER = "203.0.113.53"
 PROXY_PORT = 3128
 CONTAINER_RANGE = "10.32.0.0/12"
 BLACK_HOLE_MTU = 1400
+LOSS_PERCENT = 2
 FILLER = b"W"  # of every probe, so that the switch can recognize plaintext at any offset
 _BETWEEN_HOSTS = "ip saddr {0} ip daddr {0}".format("{ 10.99.0.0/24, 172.20.0.0/16 }")
 _WIRETAP = f"""table bridge wiretap {{
@@ -118,17 +120,20 @@ class Network:
         netns.ip(ns, f"addr replace {address}/24 dev eth0",
                  f"route replace {PUBLIC_SUBNET} dev eth0 src {address}")
 
-    def filter(self, world: World) -> None:
-        """Drops what the world's faults drop, on the switch and on the routers' bridges."""
+    def filter(self, world: World, apart: Collection[str] = ()) -> None:
+        """Drops what the world's faults drop, on the switch and on the routers' bridges.
+        `apart`: public hosts that are also separated from the others."""
         arriving, leaving = [], []
         for fault in world.faults:
             host = f'"{fault.hosts[0]}"'
             match = {"dead-uplink": "", "no-udp": f"{_BETWEEN_HOSTS} meta l4proto udp",
+                     "packet-loss": f"{_BETWEEN_HOSTS} numgen random mod 100 < {LOSS_PERCENT}",
                      "black-hole": f"{_BETWEEN_HOSTS} meta length > {BLACK_HOLE_MTU}"}
             if fault.kind in match:
                 arriving.append(f"iifname {host} {match[fault.kind]}")
                 leaving.append(f"oifname {host} {match[fault.kind]}")
         crossing = [rule for fault in world.faults for rule in _crossing(world, fault)]
+        crossing += _separating(apart) if apart else []
         chains = "".join(
             f"chain {hook} {{\ntype filter hook {hook} priority 1\n"
             + "".join(f"{rule} drop\n" for rule in rules) + "}\n"
@@ -226,7 +231,11 @@ def _crossing(world: World, fault: Line) -> list[str]:
         return [f'iifname "{first}" oifname "{second}" meta l4proto udp' for first, second in ways]
     if fault.kind != "partition":
         return []
-    ports = ", ".join(sorted({f'"{name}"' if world.is_public(name)
-                              else f'"r{world.hosts[name].site}"' for name in fault.hosts}))
+    return _separating({name if world.is_public(name) else f"r{world.hosts[name].site}"
+                        for name in fault.hosts})
+
+
+def _separating(switch_ports: Collection[str]) -> list[str]:
+    ports = ", ".join(f'"{name}"' for name in sorted(switch_ports))
     return [f'{one} {{ {ports} }} {other} != {{ {ports}, "internet" }}'
             for one, other in (("iifname", "oifname"), ("oifname", "iifname"))]

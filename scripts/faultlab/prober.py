@@ -18,7 +18,6 @@ from .endpoint import (BULK, BULK_BYTES, ECHO, HEADER, LONG_BULK, STREAM, TICK_S
                        Place)
 from .findings import STALL_SECONDS, Interval
 from .model import OUTSIDE_NAME, Probe
-from .network import FILLER
 from .selection import PORT
 from .software import PROXIED_SERVER
 
@@ -98,7 +97,7 @@ class Prober:
         for name in [name for name, one in self._endpoints.items() if up.get(name) != one.place]:
             await self._endpoints.pop(name).close()
         for name in up.keys() - self._endpoints.keys():
-            self._endpoints[name] = Endpoint(up[name], self._on_sighting)
+            self._endpoints[name] = Endpoint(up[name], self.on_sighting)
         self._bulk_interval = max(INTERVAL_SECONDS,
                                   sum(key[0].kind == "tcp" for key in wanted) / BULK_PER_SECOND)
         for key in wanted.keys() - self._running.keys():
@@ -111,7 +110,7 @@ class Prober:
                              self._ports[key[2]], self.results.put)
             self._running[key] = asyncio.create_task(self._repeat(probe, sender))
 
-    def _on_sighting(self, sighting: endpoint.Sighting) -> None:
+    def on_sighting(self, sighting: endpoint.Sighting) -> None:
         self.results.put(Arrival(self._probes[sighting.number], sighting))
 
     async def _repeat(self, probe: Probe, sender: "_Sender") -> None:
@@ -187,8 +186,8 @@ class _Sender:
     async def _bulk(self, client: socket.socket) -> None:
         action = LONG_BULK if random.random() < LONG_BULK_SHARE else BULK
         header = endpoint.message_of(self._number, action)
-        body = b"".join((b"%d" % offset).ljust(BLOCK_BYTES, FILLER)
-                        for offset in range(0, BULK_BYTES[action], BLOCK_BYTES))
+        rest = endpoint.filled(self._number, BLOCK_BYTES - 8)
+        body = b"".join(b"%8d" % at + rest for at in range(0, BULK_BYTES[action], BLOCK_BYTES))
         await self._loop.sock_connect(client, self._target)
         await self._loop.sock_sendall(client, header + body)
         if await endpoint.receive(client, len(body)) != body:
@@ -208,7 +207,8 @@ class _Sender:
             client.setsockopt(socket.SOL_IP, socket.IP_TRANSPARENT, 1)
         self._bind_next_port(client)
         size = self._source.place.mtu - (48 if self._probe.ipv6 else 28)
-        message = endpoint.message_of(self._number, ECHO, size)
+        message = endpoint.message_of(self._number, ECHO)
+        message += endpoint.filled(self._number, size - len(message))
         if await self._exchange(client, message) != message:
             raise OSError("the datagram came back changed")
 
@@ -281,7 +281,7 @@ class _Sender:
         if self._probe.protocol == "tcp":
             client.send(message)
         else:
-            client.sendto(message, self._target)
+            client.sendto(message + endpoint.filled(self._number, 0), self._target)
 
 
 def _describe(failure: OSError) -> str:

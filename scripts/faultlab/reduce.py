@@ -10,7 +10,8 @@ from .deployment import Invalid, Line
 from .findings import Violation
 from .world import World
 
-FLAGS = ("drops-icmp", "password-file", "ipv6", "no-masquerade", "subnet")
+FLAGS = ("drops-icmp", "password-file", "ipv6", "no-masquerade", "subnet", "partitioned",
+         "keep-secret")
 # A line's number, or 0 for every line, and the word or rule to drop from it, or "" for the line.
 Cut = frozenset[tuple[int, str]]
 Trial = Callable[[list[list[Line]]], list[bool]]

@@ -66,8 +66,8 @@ class _Run:
         self._prober = Prober(lambda probe, opened: bool(self._timeline.verdict(probe).passes)
                               and self._timeline.may_break(probe, opened))
         self._mesh = Mesh(prefix, directory, job.programs, self._prober)
-        self._admin = Admin(self._mesh)
         self._judge = Judge(self._timeline, self._mesh.owners, self._note)
+        self._admin = Admin(self._mesh, self._judge)
         self._inspector = Inspector(self._mesh, self._timeline, self._judge)
         self._over = threading.Event()
         self._watchers = [threading.Thread(target=self._watch, args=(work,), daemon=True)
@@ -115,6 +115,7 @@ class _Run:
         self._inspector.check_policy_test()
         self._inspector.check_wire()
         self._stop_watching()
+        self._judge_results()
         self._prober.update({}, {}, [])
         # Docker keeps its own network, and the rules for it.
         self._inspector.check_reset(host for host in self._timeline.world.members()
@@ -138,7 +139,8 @@ class _Run:
         if one.kind in deployment.ADMIN:
             self._admin.perform(one, world)
         else:
-            faults.perform(self._mesh, one, world)
+            with self._inspector.comparing_state(one, world):
+                faults.perform(self._mesh, one, world)
         step.end = time.monotonic()
         self._mesh.update_probes(world)
         if step.spreads_changes:

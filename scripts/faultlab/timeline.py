@@ -16,11 +16,11 @@ CHANGE_SECONDS = 5  # access-rules.md: removing a line cuts its connections
 FLUSH_SECONDS = 1  # access-rules.md: flushed tables return
 # These change what is allowed or where it goes, but no path.
 CHANGES = ("rules", "unrules", "route", "unroute", "exit", "unexit", "container", "remove", "reuse",
-           "move", "vpn", "flushed-rules", "deleted-ip-rules", "tag", "untag")
+           "move", "vpn", "flushed-rules", "deleted-ip-rules", "tag", "untag", "foreign-address")
 JOINS = ("init", "join", "crowd")
 HARMLESS = ("wait", "password", "join-policy", *deployment.LAYOUT)
 # A connection that stays allowed, and keeps its addresses, must outlive these.
-KEEP_FLOWS = (*HARMLESS, "rules", "unrules", "container", "remove", "reuse", "restart", "upgrade",
+KEEP_FLOWS = (*HARMLESS, "rules", "unrules", "container", "remove", "reuse", *deployment.RESTARTS,
               "move", "join", "crowd", "revoke", "clock-jump", "tag", "untag")
 
 
@@ -47,6 +47,8 @@ class Step:
         """Until what it forbids or moves must have stopped. A cut wire carries nothing, and
         `weave policy apply` returns when all hosts judge new connections by the new rules."""
         kind = self.line.kind
+        if kind in ("kill", "pause") and self.worlds[-1].trusted:
+            return self.delay  # the kernel forwards until the other end has noticed
         is_cut = kind in (*NO_DAEMON, *NO_UPLINK, "partition")
         if kind in (*JOINS, "container") or probe.kind != "dns" and (
                 is_cut or kind == "rules" and not probe.lasts):
@@ -101,6 +103,15 @@ class Timeline:
         return max((step.end + step.delay + ROUTE_SECONDS * (routed and step.delay == HEAL_SECONDS)
                     for step in self.steps if step.delay
                     and (hosts is None or step.concerns(hosts))), default=0)
+
+    def worlds_since(self, begin: float) -> list[World]:
+        """The newest first."""
+        found: list[World] = []
+        for step in self.steps[::-1]:
+            found += step.worlds[::-1]
+            if step.end <= begin:
+                break
+        return found
 
     def paths_settled_at(self) -> float:
         """When all hosts have noticed the latest fault or repair."""

@@ -11,9 +11,8 @@ from .world import (BAD_DISK, CROWD, NO_DAEMON, NO_UPLINK, Container, Document, 
 
 FAULTS_MAX = 3
 # A host has one of each group at a time: weaver cannot start on a disk that stalls.
-OF_THE_MACHINE = (*NO_DAEMON, *BAD_DISK, "clock-jump")
-OF_AN_UPLINK = (*NO_UPLINK, "new-address", "black-hole", "no-udp")
-RELEASE_AT_A_LIMIT = "a host of the release is not healthy at a connection limit"
+OF_THE_MACHINE = (*NO_DAEMON, *BAD_DISK, "clock-jump", "foreign-address")
+OF_AN_UPLINK = (*NO_UPLINK, "new-address", "black-hole", "no-udp", "packet-loss")
 
 
 def apply(before: World, one: Line) -> World:
@@ -29,7 +28,8 @@ def apply(before: World, one: Line) -> World:
             _need(world.hosts[name].member or one.kind in (*deployment.LAYOUT, "init", "join"),
                   f"{name} is not a member")
     if world.conn_limit and one.kind in deployment.ADMIN:
-        _need(one.kind not in ("revoke", "reinstall", "replace", "visitor") and world.is_whole(),
+        _need(one.kind not in ("revoke", "reinstall", "replace", "visitor", "cancel")
+              and world.is_whole(),
               "at a connection limit, the mesh may be split while a host is missing")
     _HANDLERS.get(one.kind, _fault)(world, one)
     world.done.append(one)
@@ -131,7 +131,6 @@ def _software(world: World, one: Line) -> None:
 
 
 def _release(world: World, one: Line) -> None:
-    _need(not world.conn_limit, RELEASE_AT_A_LIMIT)
     world.hosts[one.words[0]].released = True
 
 
@@ -145,7 +144,6 @@ def _trusted(world: World, _: Line) -> None:
 
 def _conn_limit(world: World, one: Line) -> None:
     _need(not world.conn_limit, "there is one already")
-    _need(not any(host.released for host in world.hosts.values()), RELEASE_AT_A_LIMIT)
     world.conn_limit = int(one.words[0])
 
 
@@ -155,42 +153,28 @@ def _init(world: World, one: Line) -> None:
     world.ipv6, world.password_file = "ipv6" in one.words, "password-file" in one.words
 
 
-def _need_able_to_join(world: World, host: Host) -> None:
-    """The release takes a bridge address before it has the mesh's default subnet."""
-    _need(not host.released or not any(old.content for old in world.hosts["h1"].routes),
-          "a host of the release cannot use routes that are older than its join")
-
-
 def _join(world: World, one: Line) -> None:
     host, hub = (world.hosts[name] for name in one.hosts)
     _need_calm(world)
     _need(not host.member and not host.revoked, f"{host.name} has joined already")
     _need(hub.member and hub.kind == "public", f"{hub.name} must be a public member")
-    _need_able_to_join(world, host)
     host.member, host.hub, host.tagged = True, hub.name, "token" in one.words
-    if host.tagged:
-        _need_tokens(world)
-
-
-def _need_tokens(world: World) -> None:
-    _need_calm(world)
-    _need(not any(host.released for host in world.hosts.values()), "the release has no tokens")
 
 
 def _visitor(world: World, one: Line) -> None:
-    _need_tokens(world)
+    _need_calm(world)
     _need(world.is_public(one.words[0]), "it must join through a public host")
 
 
 def _replace(world: World, one: Line) -> None:
-    _need_tokens(world)
+    _need_calm(world)
     _need(one.words[0] != "h1", "h1 has the admin key")
     _need("docker" not in world.hosts[one.words[0]].software, "it runs Docker")
     _need(not any(other.value("by") for other in world.done), "there is a second administrator")
 
 
 def _tag(world: World, one: Line) -> None:
-    _need_tokens(world)
+    _need_calm(world)
     host = world.hosts[one.words[0]]
     _need(host.tagged == (one.kind == "untag"), "that would change nothing")
     host.tagged = not host.tagged
@@ -238,7 +222,6 @@ def _reinstall(world: World, one: Line) -> None:
     host = world.hosts[one.words[0]]
     _need_replaceable(world, host)
     _need(not any(other.value("by") for other in world.done), "there is a second administrator")
-    _need_able_to_join(world, host)
     _need(not any(other.kind == "visitor" for other in world.done),
           "an ephemeral host may need it in order to expire")
     host.installation += 1
@@ -299,9 +282,6 @@ def _rules(world: World, one: Line) -> None:
         named = sorted({part[:2] for part in str(one).split("@")[1:]
                         if not part.startswith(deployment.TAG)})
         _need(all(name in world.hosts for name in named), "a rule names an unknown host")
-        _need(not any(map(deployment.binds_a_name, one.rules))
-              or not any(host.released for host in world.hosts.values()),
-              "the release has no bound names")
         rules = Rules(one.words[0], tuple(one.rules),
                       frozenset(_identities(world, admin.name, named)))
     admin.rules = frozenset(Document(old.history | {len(world.done)}, rules) for old in admin.rules)
@@ -336,7 +316,6 @@ def _move(world: World, one: Line) -> None:
     old = world.containers[slot]
     _need(old.runtime == "cni", "only a CNI container can be given its addresses")
     _need(old.host != host, "it is on that host already")
-    _need(not any(one.released for one in world.hosts.values()), "the release does not follow it")
     world.containers[slot] = Container(old.name, host, old.runtime, old.subnet)
     world.names[old.name].add(host)
 
@@ -347,7 +326,6 @@ def _duplicate(world: World, one: Line) -> None:
     _need(slot in world.containers, "there is no such container")
     _need(world.containers[slot].host != host, "it must be another host's container")
     members = [world.hosts[name] for name in world.members()]
-    _need(not any(member.released for member in members), "the release cuts such an address off")
     _need(all(rules.content.mode == "enforce" for member in members for rules in member.rules),
           "access rules must be enforced")
 
@@ -359,19 +337,19 @@ def _instant(world: World, one: Line) -> None:
         if one.kind == "upgrade":
             _need(host.released, "it does not run the release")
             host.released = False
+        elif one.kind == "rollback":
+            _need(not host.released, "it runs the release already")
+            host.released = True
         elif one.kind == "vpn":
             _need(host.kind == "public" and "vpn" not in host.software, "it must be public")
             _need("tproxy" not in host.software, "wg-quick itself would break its proxy")
             _need(not world.has(host.name, *OF_AN_UPLINK), "its uplink has a fault")
             host.software.add("vpn")
-        elif one.kind == "downed-devices":
-            _need(not host.released, "the release does not restore them all")
         elif one.kind == "source-address":
             _need(host.kind == "public", "it must be public")
             _need(not world.has(host.name, *OF_AN_UPLINK), "its uplink has a fault")
         elif one.kind == "stalled-proxy":
             _need(host.kind == "proxy", "it has no proxy")
-            _need(not host.released, "a host of the release waits a minute for a stalled tunnel")
         elif one.kind.startswith("docker-"):
             _need_docker(host)
 
@@ -382,8 +360,6 @@ def _fault(world: World, one: Line) -> None:
     for group in (OF_THE_MACHINE, OF_AN_UPLINK):
         _need(one.kind not in group or not any(world.has(host, *group) for host in one.hosts),
               "the host has such a fault already")
-    _need(not world.trusted or one.kind not in ("kill", "pause"),
-          "the model does not know that the kernel path outlasts weaver")
     # Two hosts that both have a new address cannot find each other.
     if one.kind in ("new-address", "partition"):
         _need(not any(fault.kind == one.kind for fault in world.faults), "there is one already")
@@ -415,5 +391,5 @@ _HANDLERS: dict[str, Callable[[World, Line], None]] = {
     "sleeve": _sleeve, "conn-limit": _conn_limit, "crowd": _crowd, "duplicate": _duplicate,
     "visitor": _visitor, "replace": _replace, "tag": _tag, "untag": _tag,
     "container": _container, "remove": _remove, "reuse": _remove, "repair": _repair,
-    "move": _move, "trusted": _trusted,
+    "move": _move, "trusted": _trusted, "cancel": _visitor,
 }

@@ -156,6 +156,20 @@ class World:
             return True
         return None if second in self.component(first, with_direct_paths=True) else False
 
+    def carries(self, first: str, second: str) -> bool | None:
+        """Whether frames pass. The kernel path outlasts weaver: a running host goes on accepting
+        frames until it closes the link, which it is sure to do soon only after a kill."""
+        pair = first, second
+        is_up = self._has_cable(*pair) and not any(self.has(one, "power-off") for one in pair)
+        stopped = [one for one in pair if self.is_public(one) and self.has(one, "kill", "pause")]
+        if self.trusted and is_up and (
+                len(stopped) == 2 or first in stopped and self.has(first, "pause")):
+            return None
+        return self.connected(*pair)
+
+    def is_isolated(self, host: str) -> bool:
+        return self.component(host, with_direct_paths=True) == [host]
+
     def component(self, host: str, with_direct_paths: bool = False) -> list[str]:
         found = [host] if self.runs(host) else []
         for at in found:
@@ -167,14 +181,17 @@ class World:
         return found[:1] if may_split and not with_direct_paths else found
 
     def _has_wire(self, *pair: str) -> bool:
-        return (all(self.runs(host) and not self.has(host, *NO_UPLINK) for host in pair)
+        return all(map(self.runs, pair)) and self._has_cable(*pair)
+
+    def _has_cable(self, *pair: str) -> bool:
+        return (not any(self.has(host, *NO_UPLINK) for host in pair)
                 and self.has(pair[0], "partition") == self.has(pair[1], "partition"))
 
     def _dials(self, source: str, target: str) -> bool:
         """Hosts remember and discover addresses, but a proxy leads only to the named peer."""
         pair = self.node(source), self.node(target)
         if pair[0].site == pair[1].site and not self.is_public(source):
-            return not any(one.released for one in pair)
+            return True
         if not self.is_public(target) or self.has(target, "new-address"):
             return False
         return self.node(source).kind != "proxy" or self.node(source).hub == target

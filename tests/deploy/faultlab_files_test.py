@@ -56,8 +56,7 @@ class Deployments(unittest.TestCase):
                 (MESH + "container c5 web h2 docker", "add the line 'software h2 docker'"),
                 (MESH + "docker-prune h3", "add the line 'software h3 docker'"),
                 (f"conn-limit 2\n{MESH}crowd 1", "crowd 1: with a connection limit"),
-                ("site public h1\nrelease h1\nconn-limit 3", "a host of the release"),
-                ("site public h1\nconn-limit 3\nrelease h1", "a host of the release"),
+                (MESH + "rollback h2\nrollback h2", "it runs the release already"),
                 ("site public h1\nsoftware h1 tproxy\nsoftware h1 connmark", "packet marks"),
                 (f"conn-limit 2\n{MESH}kill h2\nrules audit", "the mesh may be split"),
                 (MESH + "unexit", "unexit: there is no exit host")):
@@ -112,6 +111,12 @@ class KnownFailures(unittest.TestCase):
         for other in (violation("reach", ["exit", "vpn"]), violation("leak", ["exit"]),
                       violation("leak", ["exit", "vpn", "docker"])):
             self.assertFalse(entry.matches(other))
+
+    def test_a_bug_of_the_release_explains_nothing_between_current_hosts(self):
+        text = self.ENTRY.replace("chaos", "released").partition("deployment")[0]
+        (entry,) = known.bugs_of_release(text, "f")
+        self.assertTrue(entry.matches(violation("leak", ["exit", "vpn", "version:released"])))
+        self.assertFalse(entry.matches(violation("leak", ["exit", "vpn", "release"])))
 
     def test_a_misspelled_word_is_an_error_that_lists_the_valid_ones(self):
         for old, new, message in (

@@ -7,13 +7,13 @@ import unittest
 
 ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 sys.path.insert(0, f"{ROOT}/scripts")
-from faultlab import (breakages, deployment, generate, model, reduce, report,  # noqa: E402
-                      selection, transitions)
+from faultlab import (breakages, deployment, eavesdropping, generate, model,  # noqa: E402
+                      reduce, report, selection, transitions)
 from faultlab.endpoint import Sighting  # noqa: E402
 from faultlab.findings import INVARIANTS, Violation  # noqa: E402
 from faultlab.judge import Judge  # noqa: E402
 from faultlab.model import Probe  # noqa: E402
-from faultlab.prober import Arrival, Attempt  # noqa: E402
+from faultlab.prober import CORRUPTED, Arrival, Attempt  # noqa: E402
 from faultlab.timeline import Step, Timeline  # noqa: E402
 from faultlab.world import World  # noqa: E402
 
@@ -56,8 +56,25 @@ class Generator(unittest.TestCase):
                          deployment.OPTIONS)
         self.assertGreater(sum(map(bool, counts.values())), 0.9 * len(counts))
 
+    def test_nearly_every_seed_holds_a_fault_for_longer_than_all_bounds(self):
+        held = deployment.line(f"wait {generate.HELD_SECONDS}")
+        self.assertGreater(sum(held in lines for lines in self.deployments), 270)
+
+    def test_some_seeds_have_ten_hosts(self):
+        worlds = map(transitions.check, self.deployments[:40])
+        self.assertTrue(any(len(one.members()) + one.crowd_size >= 10 for one in worlds))
+
+    def test_most_rules_allow_some_traffic_between_containers_and_deny_other(self):
+        def outcomes(seed):
+            world = transitions.check(generate.make(seed, 1, wanted=["rules"]))
+            return {model.verdict(world, probe).passes for probe in selection.probes(world)
+                    if probe.kind in ("tcp", "udp")
+                    and {probe.source, probe.target} <= {*world.containers}}
+
+        self.assertGreater(sum(outcomes(seed) == {True, False} for seed in range(50)), 35)
+
     def test_lines_that_no_seed_has_are_not_counted(self):
-        lines = deployment.parse("sleeve h2\ntrusted\nsource-address h2\nblack-hole h2")
+        lines = deployment.parse("sleeve h2\nsource-address h2\nblack-hole h2")
         self.assertFalse(any(report.pair_counts([lines]).values()))
 
     def test_every_option_can_be_switched_off(self):
@@ -102,7 +119,7 @@ class Model(unittest.TestCase):
 
     def test_audit_mode_and_a_rule_for_everything_change_no_verdict(self):
         for seed in range(40):
-            lines = generate.make(seed, 1, unwanted=["rules"])
+            lines = generate.make(seed, 1, unwanted=["rules", "trusted"])
             world = transitions.check(lines)
             for rules in ("rules audit", "rules enforce * -> *"):
                 ruled = transitions.check([*lines, deployment.line(rules)])
@@ -145,6 +162,31 @@ class Model(unittest.TestCase):
         self.assertEqual(verdict("pause h2", "c1", "c2").cut_off, "h2")
         self.assertTrue(verdict("pause h2", "c1", "c4").passes)
         self.assertTrue(verdict("pause h2\nrepair pause h2", "c1", "c2").passes)
+
+    def test_the_kernel_path_may_outlast_weaver_unless_the_receiver_has_closed_the_link(self):
+        for more, expected in (("kill h1 h2", None), ("pause h1", None), ("kill h1", False),
+                               ("pause h2", False), ("kill h3", True),
+                               ("kill h1 h2\npartition h2", False),
+                               ("pause h1\npower-off h2", False)):
+            world = transitions.check(deployment.parse(f"trusted\n{MESH}{more}"))
+            self.assertIs(model.verdict(world, Probe("udp", "c1", "c2")).passes, expected, more)
+        self.assertIs(verdict("kill h1 h2", "c1", "c2").passes, False)
+
+    def test_a_route_is_dead_for_the_hosts_that_need_a_gateway_and_have_none(self):
+        route = "route 192.168.1.0/24 h2"
+        for more, expected in ((route, []), (f"{route} h3\nkill h2", []),
+                               (f"{route}\nkill h2", ["h1", "h4"]),
+                               (f"{route}\nunplug h2 1", ["h1", "h2", "h4"]),
+                               ("exit h2 for h4\npartition h2", ["h4"])):
+            world = transitions.check(deployment.parse(MESH + more))
+            self.assertEqual([host for host in world.hosts if model.has_dead_route(world, host)],
+                             expected, more)
+
+    def test_only_its_ends_and_their_gateways_may_read_a_probe(self):
+        world = transitions.check(deployment.parse(MESH + "exit h3 for h1 h4\nmove c4 h2"))
+        for target, expected in (("c2", {"h1", "h2"}), ("internet", {"h1", "h3"}),
+                                 ("c4", {"h1", "h2", "h4"})):
+            self.assertEqual(model.readers(world, Probe("udp", "c1", target)), expected)
 
     def test_a_crowd_relays_and_keeps_changes_for_offline_hosts(self):
         steps = "kill h2 h3 h4\nrules enforce db -> web\nkill h1\nrepair kill h2 h3 h4\n"
@@ -237,6 +279,14 @@ class Judging(unittest.TestCase):
             judge.on_arrival(Arrival(Probe(kind, "c1", "c2", 8000), Sighting(0, "a1", at, at)))
             self.assertEqual(self.found(judge), expected)
 
+    def test_a_udp_flow_may_outlive_the_first_rules_only_if_its_server_may_call_its_client(self):
+        for rule, expected in (("db -> web", []), ("db -> web udp/8000", ["cut"]),
+                               ("db -> web tcp", ["cut"])):
+            judge = self.judge(f"rules enforce {rule}")
+            judge.on_arrival(Arrival(Probe("udp-flow", "c1", "c2", 8000),
+                                     Sighting(0, "a1", 106, 106)))
+            self.assertEqual(self.found(judge), expected)
+
     def test_a_flush_excuses_only_datagrams_that_may_have_left_within_a_second(self):
         probe = Probe("forged", "c1", "c2", 8000, forged="c4")
         for sent, at, expected in ((99, 99.1, ["deny"]), (99.5, 100.1, []),
@@ -258,6 +308,28 @@ class Judging(unittest.TestCase):
             judge.on_arrival(Arrival(Probe("udp", "c1", "internet", 8000),
                                      Sighting(0, source, 106, 106)))
             self.assertEqual(self.found(judge), expected)
+
+    def test_only_a_missing_answer_is_a_timeout(self):
+        judge, probe = self.judge("rules enforce web -> db"), Probe("tcp", "c1", "c2", 8000)
+        for at, error in ((110, "no answer"), (114, "no answer"), (116, CORRUPTED)):
+            judge.on_attempt(Attempt(probe, at, at + 2, error))
+        judge.on_arrival(Arrival(Probe("tcp", "c4", "c2", 8000), Sighting(0, "a4", 110, 110)))
+        self.assertEqual([one.waited for one in judge.result.violations], [(110, 116), None, None])
+
+    def test_a_relay_must_not_read_and_the_release_is_blamed_only_for_what_it_sent(self):
+        for reader, sent, expected in (("h2", 99, []), ("h3", 99, [True]), ("h3", 101, [False])):
+            judge = self.judge("rollback h3\nrollback h1\nupgrade h1")
+            judge.on_arrival(Arrival(Probe("udp", "c1", "c2", 8000),
+                                     Sighting(0, "", sent, sent, receiver=reader, read_in="RAM")))
+            self.assertEqual(["version:released" in one.options
+                              for one in judge.result.violations], expected)
+
+
+class Eavesdropping(unittest.TestCase):
+    def test_a_canary_is_found_in_the_memory_of_a_process_unless_it_is_damaged(self):
+        canary = eavesdropping.canary(7, 1.5)
+        self.assertIn((7, 1.5), eavesdropping.in_memory("/proc/self"))
+        self.assertEqual([*eavesdropping.canaries_in(canary.replace(b"\7", b"\6"))], [])
 
 
 class Breakages(unittest.TestCase):

@@ -1,0 +1,140 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Leases and cancelled invitations: hosts that join with a token, and are gone when their step
+ends. The model does not know them, so their step checks what invitations.md promises."""
+import contextlib
+import json
+import shutil
+import time
+from collections.abc import Callable, Iterator
+
+from . import network
+from .deployment import Line
+from .judge import Judge
+from .machine import Machine
+from .mesh import Mesh
+from .timeline import HEAL_SECONDS
+from .world import Host, World
+
+LEASE_SECONDS = 20
+LAPSE_SECONDS = LEASE_SECONDS // 2 + 2  # a host looks at its lease once a second
+NAMES = ("h9", "h10")
+GUEST_TAG = "tag:guest"
+
+
+class Guests:
+    def __init__(self, mesh: Mesh, judge: Judge,
+                 configure: Callable[[World, Host], Machine]) -> None:
+        self._mesh, self._judge, self._configure = mesh, judge, configure
+
+    def visit(self, one: Line, world: World) -> None:
+        token = self._token(world, one.words[0], "--ephemeral", "--lease", f"{LEASE_SECONDS}s")
+        with self._machine(world, NAMES[0]) as first:
+            first.must("weave", "join", "-", stdin=token)
+            address = first.weave("expose").split()[0]
+            if "partitioned" in one.words:
+                with self._machine(world, NAMES[1]) as second:
+                    second.must("weave", "join", "-", stdin=token)
+                    second.weave("expose")
+                    self._check_lease(world, second, address)
+        self._mesh.network.filter(world)
+
+    def _check_lease(self, world: World, guest: Machine, neighbor: str) -> None:
+        """The two guests stay connected to each other, so only the lease stops their traffic."""
+        abilities = {"allocate an address": lambda: _allocates(guest)}
+        if all(one.content.mode != "enforce" for one in world.hosts["h1"].rules):
+            abilities["reach another host"] = lambda: not guest.run(
+                "ping", "-c1", "-i0.2", "-w2", neighbor).returncode
+        begin = time.monotonic()
+        time.sleep(LAPSE_SECONDS)
+        for what, is_able in abilities.items():
+            if not is_able():
+                self._judge.violate("lease", what, "an ephemeral host that is connected cannot",
+                                    waited=(begin, time.monotonic()))
+        self._mesh.network.filter(world, apart=NAMES)
+        time.sleep(LAPSE_SECONDS)
+        for what, is_able in abilities.items():
+            if is_able():
+                self._judge.violate("lease", what, "an ephemeral host still can, after half its "
+                                                   "lease without a renewal")
+
+    def cancel(self, one: Line, world: World) -> None:
+        admin, hub = (self._mesh.machines[name] for name in ("h1", one.words[0]))
+        older = _invitations(admin)
+        token = self._token(world, hub.name, "--tag", GUEST_TAG)
+        (invitation,) = _invitations(admin).keys() - older.keys()
+        self._expect(f"{hub.name} has the invitation", lambda: invitation in _invitations(hub))
+        if hub is admin:
+            admin.sign("invite", "--cancel", invitation)
+        else:
+            self._cancel_too_late(world, hub, invitation, token)
+        with self._machine(world, NAMES[1]) as guest:
+            done = guest.run("weave", "join", "-", stdin=token)
+            if not done.returncode or "cancelled" not in done.stderr:
+                self._judge.violate("invitation", "a cancelled token", "weave join exited with "
+                                    f"{done.returncode}: {done.stderr.strip()}")
+
+    def _cancel_too_late(self, world: World, hub: Machine, invitation: str, token: str) -> None:
+        """The hub admits a host while it is cut off from the administrator."""
+        admin = self._mesh.machines["h1"]
+        self._mesh.network.filter(world, apart=("h1",))
+        with self._machine(world, NAMES[0]) as guest:
+            guest.must("weave", "join", "-", stdin=token)
+            guest.learn_peer_name()
+            self._expect("the guest has its tag", lambda: _knows_the_tag(hub))
+            guest.weave("stop")
+        admin.sign("invite", "--cancel", invitation)
+        self._mesh.network.filter(world)
+        self._expect(f"{hub.name} knows that it is cancelled",
+                     lambda: _invitations(hub).get(invitation) == "cancelled")
+        self._expect("a host that was admitted meanwhile has lost its tag", lambda: not any(
+            _knows_the_tag(self._mesh.machines[name]) for name in world.members()))
+        self._expect("the guest has left the topology", lambda: not any(
+            guest.peer_name in machine.weave("status", "peers") for machine in (admin, hub)))
+        # Hosts that never counted it as a member, or no longer do, may not list it.
+        for machine in (self._mesh.machines[name] for name in world.members()):
+            if guest.peer_name in machine.host_states():
+                machine.weave("rmpeer", guest.peer_name)
+                break
+
+    def _expect(self, statement: str, holds: Callable[[], bool]) -> None:
+        begin = asked = time.monotonic()
+        while not holds():
+            if asked > begin + HEAL_SECONDS:
+                self._judge.violate("invitation", statement, f"not within {HEAL_SECONDS} s",
+                                    waited=(begin, asked))
+                return
+            time.sleep(0.5)
+            asked = time.monotonic()
+
+    def _token(self, world: World, hub: str, *options: str) -> str:
+        return self._mesh.machines["h1"].sign("invite", "--reusable", *options, "--address",
+                                              network.uplink_address(world, world.hosts[hub]))
+
+    @contextlib.contextmanager
+    def _machine(self, world: World, name: str) -> Iterator[Machine]:
+        """A new public host, which is switched off afterward."""
+        host = Host(name, 0, "public")
+        self._mesh.add_idle_machine(world, host)
+        machine = self._configure(world, host)
+        machine.configure(f'nickname = "visitor{len(world.done)}-{host.number}"')
+        yield machine
+        self._mesh.network.unplug(world, host)
+        machine.power_off()
+        shutil.rmtree(machine.disk)
+
+
+def _allocates(machine: Machine) -> bool:
+    try:
+        return bool(machine.host.http("POST", f"/ip/probe-{time.time_ns()}", 2)[0] == 200)
+    except TimeoutError:
+        return False
+
+
+def _invitations(machine: Machine) -> dict[str, str]:
+    """The state of each, by its ID."""
+    return {one["ID"]: one["State"]
+            for one in json.loads(machine.weave("invite", "--list", "-o", "json"))}
+
+
+def _knows_the_tag(machine: Machine) -> bool:
+    return GUEST_TAG in machine.weave("hosts", "-o", "json")
