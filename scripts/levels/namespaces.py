@@ -22,7 +22,7 @@ ISOLATED = ("unshare", "--pid", "--kill-child", "--mount-proc", "--propagation=s
             "bash")
 # Minutes of a core, or a Debian 13 of its own: only with --all, or by name.
 LARGE = ("access_limits", "access_runtimes", "docker_firewalls", "fastdp_product", "firewalld",
-         "netavark", "overload", "partial_mesh", "routes_others", "thousand")
+         "netavark", "overload", "partial_mesh", "thousand")
 # What makes others take as long, with --all.
 LARGE_VARIABLES = {"WEFT_NAT": "all", "WEFT_NODES": "all", "WEFT_POLICY_CASES": "all",
                    "WEFT_TEST_SIZE": "full"}

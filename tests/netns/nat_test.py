@@ -13,8 +13,8 @@ import time
 
 import real_weave
 import released
-from harness import (PREFIX, check, in_pod, lab, lab_of, main, metric, netns, ping, pod_address,
-                     running, state, status, wait_for)
+from harness import (PREFIX, alone, check, in_pod, lab, lab_of, main, metric, netns, ping,
+                     pod_address, running, slow, state, status, wait_for)
 
 KINDS = ("open", "masq", "drop", "random", "fw", "cgn")
 ALL = [*itertools.combinations_with_replacement(KINDS, 2), ("same", "same")]
@@ -155,10 +155,10 @@ def iperf(*options):
     return json.loads(said.stdout)["end"]
 
 
+@slow
+@alone
 def load():
     """Needs a machine that is not busy, or it loses datagrams itself."""
-    if os.environ.get("WEFT_NAT") != "all":
-        return
     with running("--hosts", "3", "--nat", NAT):
         netns.sh(*netns.command(state().host("h3").ns, *"tc qdisc add dev eth0 root tbf rate "
                                 "200mbit burst 256k latency 50ms".split()))

@@ -12,7 +12,7 @@ import released
 from access_lab import apply
 from docker_engine import IMAGE, Docker
 from firewalld import H1
-from harness import check, lab, main, netns, pod_address, running, state, status, wait_for
+from harness import check, lab, main, netns, pod_address, running, slow, state, status, wait_for
 from route_lab import LAN, MACHINE, add, listed, make_lan, ns, reaches, route, seen_as, sh
 import roots  # found by the path that harness has set
 
@@ -52,10 +52,12 @@ def weave_net():
     return across("Weave", real_weave.start)
 
 
+@slow
 def beside_firewalls():
     firewalls.repeat("routes")
 
 
+@slow
 def docker():
     with running("--hosts", "2"):
         host = Docker(state().host("h1"), state().settings.bin)
@@ -72,6 +74,7 @@ def docker():
         check("Docker's container reaches the LAN", done[0] == 0, str(done[1:]))
 
 
+@slow
 def wireguard():
     """The steps of docs/wireguard.md, with wireguard-go at both ends."""
     program = f"{roots.debian('trixie', ('nebula', 'wireguard-go'))}/usr/bin/wireguard-go"

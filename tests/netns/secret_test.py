@@ -52,10 +52,13 @@ class Trickle:
             self.error = error
 
     def unharmed(self, what):
+        wanted = self.echoes + 10
+        while self._thread.is_alive() and self.echoes <= wanted:  # the socket has a timeout
+            time.sleep(0.02)
         self._ends.set()
         self._thread.join()
-        check(f"{what}: the pods' connection is unharmed", self.error is None and self.echoes > 10,
-              f"{self.echoes} echoes, {self.error}")
+        check(f"{what}: the pods' connection is unharmed",
+              self.error is None and self.echoes > wanted, f"{self.echoes} echoes, {self.error}")
 
 
 class Secrets:
