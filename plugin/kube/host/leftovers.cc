@@ -44,9 +44,9 @@ std::vector<std::string> leftovers(const HostPaths& places) {
 
 }  // namespace
 
-Result<std::vector<std::string>> remove_leftovers(const HostPaths& places) {
+Result<std::vector<std::string>> remove_leftovers(const HostPaths& paths) {
   std::vector<std::string> removed;
-  for (const std::string& path : leftovers(places)) {
+  for (const std::string& path : leftovers(paths)) {
     std::error_code failed;
     if (fs::remove(path, failed)) removed.push_back(path);
     if (failed) {

@@ -25,7 +25,7 @@ struct World {
                     }}};
 
   HttpResponse ask(std::string method, std::string_view url, std::string_view form = "") {
-    return daemon::ask(api.control_handler(), request(std::move(method), url, form));
+    return api_test::ask(api.control_handler(), request(std::move(method), url, form));
   }
   unsigned status(std::string method, std::string_view url) {
     return ask(std::move(method), url).status;

@@ -133,7 +133,7 @@ TEST_CASE("engine: stall: the loop runs on, the status tells, and no address is 
   Bench bench;
   auto disk = bench.stall();
   bench.ask("c1");
-  test::run_until(bench.loop, [&] { return !bench.state.trouble().empty(); });
+  test::wait_until(bench.loop, [&] { return !bench.state.trouble().empty(); });
   bench.ask("c2");
   bench.loop.run_for(std::chrono::milliseconds(20));
   CHECK(bench.answers.empty());
@@ -150,10 +150,10 @@ TEST_CASE("engine: stall: if the commit then fails, the requests behind it fail 
   Bench bench;
   bench.ask("c1");
   auto disk = bench.stall();  // joins the batch of c1
-  test::run_until(bench.loop, [&] { return bench.state.store() == nullptr; });
+  test::wait_until(bench.loop, [&] { return bench.state.store() == nullptr; });
   bench.ask("c2");
   disk.set_value(Error{.code = Errc::system, .sys_errno = EIO, .what = "cannot write"});
-  test::run_until(bench.loop, [&] { return bench.answers.size() == 2; });
+  test::wait_until(bench.loop, [&] { return bench.answers.size() == 2; });
   CHECK(bench.answers["c1"].find("Input/output error") != std::string::npos);
   CHECK(bench.answers["c2"].find("Input/output error") != std::string::npos);
   CHECK(test::settle(bench.loop, bench.state));

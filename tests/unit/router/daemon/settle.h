@@ -11,7 +11,7 @@
 
 namespace weft::daemon::test {
 
-inline void run_until(io::EventLoop& loop, const std::function<bool()>& condition) {
+inline void wait_until(io::EventLoop& loop, const std::function<bool()>& condition) {
   const TimePoint end = loop.now() + std::chrono::seconds(60);
   do {
     REQUIRE(loop.now() < end);
@@ -25,7 +25,7 @@ inline bool settle(io::EventLoop& loop, const StateWriter& state) {
   for (int round = 0; round < 2; ++round) {
     bool earlier_work_done = false;
     loop.post([&earlier_work_done] { earlier_work_done = true; });
-    run_until(loop, [&] { return earlier_work_done && !state.busy(); });
+    wait_until(loop, [&] { return earlier_work_done && !state.busy(); });
   }
   return state.problem().empty();
 }

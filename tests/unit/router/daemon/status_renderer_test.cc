@@ -38,7 +38,7 @@ struct Clients {
   }
   // The status code that the latest one gets.
   unsigned wait() {
-    test::run_until(loop, [this] {
+    test::wait_until(loop, [this] {
       return std::ranges::all_of(all, [](const auto& client) { return client->got != nullptr; });
     });
     return all.back()->got->status;
