@@ -132,7 +132,10 @@ Verdict Forwarding::on_loopback(const Names& names, ByteView frame, Verdict verd
 }
 
 bool Forwarding::is_for_us(ByteView frame) const {
-  const auto peer = macs_.find(packet::destination_mac(frame));
+  const MacAddr mac = packet::destination_mac(frame);
+  // Others send to our bridge without a lookup, so it may not have spoken yet.
+  if (private_unicast_ && mac == MacAddr::of(config_.us)) return true;
+  const auto peer = macs_.find(mac);
   return peer == config_.us || (sources_ && sources_->host_for(frame, peer) == config_.us);
 }
 

@@ -39,6 +39,15 @@ Bytes request(int number) {
 
 }  // namespace
 
+TEST_CASE("flood: a frame for our bridge goes no further, even if the bridge has not spoken") {
+  Receiver host;
+  host.forwarding.keep_unicast_private(true);
+  const Verdict verdict =
+      host.receive(kParent, test::opaque_frame(MacAddr::of(kSelf), test::mac(4), "private"));
+  CHECK(verdict.inject);
+  CHECK_FALSE(verdict.goes_on());
+}
+
 TEST_CASE("flood: reverse path: a new parent's copy of a frame in flight is dropped, once") {
   Receiver host;
   const FloodMark mark = FloodMark::first_hop();
