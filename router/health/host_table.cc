@@ -174,9 +174,10 @@ void HostTable::choose_announced(const MeshView& view) {
   }
   // A host that is alone, as after its start, does not know whether it is the lowest.
   is_lowest = is_lowest && view.reports.size() > 1;
-  for (auto& [name, departure] : departures_)
+  for (auto& [name, departure] : departures_) {
     set(departure.announced,
         (departure.announced || is_lowest) && !announced_by_lower.contains(name));
+  }
 }
 
 void HostTable::remove(TimePoint now, const std::string& host) {

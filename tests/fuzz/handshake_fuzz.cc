@@ -14,8 +14,8 @@ namespace {
 constexpr std::size_t kHeadersSize = 14;
 
 const crypto::HostKeyPair& host() {
-  static const auto pair = crypto::HostKeyPair::from_seed({});
-  return pair;
+  static const auto kPair = crypto::HostKeyPair::from_seed({});
+  return kPair;
 }
 
 ByteView frame_in(const Bytes& said) {

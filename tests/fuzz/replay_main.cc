@@ -10,7 +10,6 @@
 #include "base/os/file.h"
 #include "base/rng.h"
 
-// NOLINTNEXTLINE(readability-identifier-naming): libFuzzer defines the name.
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size);
 
 namespace {

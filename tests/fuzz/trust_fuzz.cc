@@ -10,7 +10,7 @@
 using namespace weft;
 
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
-  static const auto host = crypto::HostKeyPair::from_seed({});
+  static const auto kHost = crypto::HostKeyPair::from_seed({});
   const ByteView in = fuzz::view(data, size);
   if (const auto roster = trust::parse_roster(in)) {
     ensure(*trust::parse_roster(trust::write(*roster)) == *roster, "a roster is itself");
@@ -27,7 +27,7 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   const bool refused = std::holds_alternative<trust::Refused>(*message);  // reasons may be unknown
   ensure(refused || trust::write_message(*message) == to_bytes(in), "a message is itself");
   trust::Members members({.name = PeerName::from_u48(1),
-                          .host = &host,
+                          .host = &kHost,
                           .given = {crypto::Password("a")},
                           .stored = {}});
   if (auto* document = std::get_if<trust::MembershipDocument>(&*message)) {
