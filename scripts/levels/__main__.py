@@ -6,6 +6,7 @@ tests in network namespaces. Time per test goes to build/logs/times.tsv."""
 import argparse
 import collections
 import os
+import signal
 import sys
 import time
 
@@ -73,6 +74,8 @@ def report_times(stages: list[tuple[str, float]], outcomes: list[Outcome], total
 
 def main() -> int:
     options = arguments()
+    # Ctrl-C does not reach the namespace tests; they are killed when this process exits.
+    signal.signal(signal.SIGINT, signal.SIG_DFL)
     start = time.monotonic()
     progress.start()
     tally = Tally()

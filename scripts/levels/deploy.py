@@ -22,8 +22,7 @@ def names(level):
 
 
 def jobs(bin_dir):
-    return [Job("deploy", "", _name(path), functools.partial(_run_one, "deploy", path, bin_dir),
-                Mode.BACKGROUND)
+    return [Job("deploy", "", _name(path), functools.partial(_run_one, "deploy", path, bin_dir))
             for path in _paths("deploy", ())]
 
 
@@ -63,7 +62,7 @@ def _run_one(level, path, bin_dir, classes=(), seconds=TIMEOUT_SECONDS):
                               env=dict(os.environ, WEFT_BIN=bin_dir), timeout=seconds)
         log, code = done.stdout, done.returncode
     except subprocess.TimeoutExpired as late:
-        log, code = (late.stdout or b"").decode(errors="replace"), 1
+        log, code = (late.stdout or b"").decode(errors="replace") + f"\nFAIL: over {seconds} s", 1
     count = {word: int(number) for word, number in re.findall(
         r"\b(failures|errors|skipped)=(\d+)", log.rstrip().rpartition("\n")[2])}
     ran = re.search(r"^Ran (\d+) tests?", log, re.MULTILINE)

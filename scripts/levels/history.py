@@ -47,7 +47,8 @@ def last_release() -> str:
     os.makedirs(directory, exist_ok=True)
     with tempfile.TemporaryDirectory(dir=CACHE) as clone:
         # A clone rather than an archive, because the version number comes from the history.
-        builds.run(["git", "-c", "safe.directory=*", "clone", "-qns", ROOT, clone])
+        builds.run(["git", "-c", "safe.directory=*", "clone", "-qn", "--no-local",
+                    "--upload-pack=git -c 'safe.directory=*' upload-pack", ROOT, clone])
         builds.run(["git", "-C", clone, "checkout", "-q", LAST_RELEASE])
         builds.run([f"{clone}/scripts/build"])
         if not os.path.isdir(f"{directory}/bin"):  # another checkout may have been faster

@@ -33,7 +33,7 @@ class Journal:
         latest = {entry["job"]: [Outcome(**fields) for fields in entry["outcomes"]]
                   for entry in entries}
         self.passed = {job: outcomes for job, outcomes in latest.items()
-                       if resume and not any(outcome.failed for outcome in outcomes)}
+                       if resume and not any(one.failed or one.skipped for one in outcomes)}
         # Rewritten, to drop other sources' results and a line that was cut off.
         os.makedirs(os.path.dirname(path), exist_ok=True)
         with open(path, "w", encoding="utf-8") as file:

@@ -17,7 +17,9 @@ from .tally import ROOT, Outcome
 TIMEOUT_SECONDS = 900
 # A case gets its own /run/netns, because weaver counts the addresses in all named namespaces as in
 # use. With its own PID namespace, no daemon or namespace outlives it, even after a timeout.
-ISOLATED = ("unshare", "--pid", "--kill-child", "--mount-proc", "--propagation=slave", "bash",
+# With its own session, it does not share one scheduler autogroup with the compilers.
+ISOLATED = ("setsid", "setpriv", "--pdeathsig=KILL",
+            "unshare", "--pid", "--kill-child", "--mount-proc", "--propagation=slave", "bash",
             "-ec", 'mkdir -p /run/netns; mount -t tmpfs --make-shared netns /run/netns; "$@"; exit',
             "bash")
 # Minutes of a core, or a Debian 13 of its own: only with --all, or by name.

@@ -23,6 +23,7 @@ QUICK_PROGRAMS = ("weaver", "weave", "weave-net")
 CI_SEEDS = 300
 ALL_SEEDS = 1000
 FUZZ_SECONDS = 60
+CHAOS_SOURCES = ("scripts/faultlab/", "scripts/netlab/")
 # Worth running on sanitized programs too: hostile input, crashes, many requests at once.
 SANITIZED_NETNS = ("cni_parallel", "garbage", "kill")
 # Whole weavers under load, for the thread sanitizer.
@@ -103,7 +104,7 @@ class Tiers:
         names, left_out = self._levels["netns"], []
         if not whole and not names:
             left_out.append("slow")
-            if not any(path.startswith("scripts/faultlab/") for path in history.changed_files()):
+            if not any(path.startswith(CHAOS_SOURCES) for path in history.changed_files()):
                 left_out.append("judge")
         return namespaces.jobs("release", BIN, names, left_out,
                                namespaces.LARGE_VARIABLES if whole else {})
@@ -126,7 +127,11 @@ class Tiers:
                       for job in programs.jobs(config, suite, names)])
 
     def _sanitized_netns(self, config: builds.Config, names: Sequence[str]) -> None:
-        if "netns" in self._levels and self._built(config, tuple(namespaces.PROGRAMS.values())):
+        wanted = self._levels.get("netns") or names
+        names = [name for name in wanted if name.partition(".")[0] in names]
+        if "netns" not in self._levels or not names:
+            return
+        if self._built(config, tuple(namespaces.PROGRAMS.values())):
             # Memory bounds do not apply to sanitized programs.
             env = {"WEFT_TEST_SANITIZED": "1", **programs.SANITIZERS}
             self._pool(f"netns ({config.name})", namespaces.jobs(

@@ -46,6 +46,10 @@ class Jobs(unittest.TestCase):
         line = self.run_all([self.job("a"), self.job("b"), self.job("c")])
         self.assertEqual((self.ran, line), (["b", "c"], "9 passed, 0 failed"))
 
+    def test_resume_runs_what_was_skipped(self):
+        self.run_all([Job("unit", "asan", "a", lambda: Outcome("unit", "asan", "a", skipped=1))])
+        self.assertEqual(self.run_all([self.job("a")]), "3 passed, 0 failed")
+
     def test_results_of_other_sources_do_not_count(self):
         self.run_all([self.job("a")])
         self.run_all([self.job("a")], sources="second")
