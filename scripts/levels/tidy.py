@@ -30,7 +30,8 @@ class Unit:
 
 def check(paths: Sequence[str], whole: bool, in_parallel: Callable) -> list[str]:
     """The findings in those of the project's C++ files that have changed, or in all of them."""
-    wanted = set(lint.new_only(paths))
+    # A precompiled header has no code of its own.
+    wanted = {path for path in lint.new_only(paths) if not path.endswith("_pch.h")}
     exempt = set(paths) - wanted
     changed = history.changed_files()
     if not whole and changed.isdisjoint(CONFIGS):
@@ -52,7 +53,9 @@ def check(paths: Sequence[str], whole: bool, in_parallel: Callable) -> list[str]
 def sources_for(wanted: Collection[str], texts: Mapping[str, str],
                 compiled: Collection[str]) -> tuple[list[str], list[str]]:
     """The wanted source files and one user of each wanted header; and the files without a user."""
-    includes = {path: INCLUDE.findall(text) for path, text in texts.items()}
+    includes = {path: [found for name in INCLUDE.findall(text)
+                       for found in (name, os.path.join(os.path.dirname(path), name))]
+                for path, text in texts.items()}
     reach = {path: _reachable(path, includes) for path in sorted(compiled) if path in texts}
     sources, unused = [path for path in reach if path in wanted], []
     for path in sorted(wanted):

@@ -19,13 +19,16 @@ class Sources(unittest.TestCase):
     def sources_for(self, *wanted):
         texts = {"inner.h": "", "unused.h": "", "outer.h": '#include "inner.h"',
                  "a.cc": '#include "outer.h"', "b.cc": '#include "outer.h"', "unused.cc": "",
-                 "tests/a.cc": '#include "inner.h"'}
+                 "tests/a.cc": '#include "inner.h"\n#include "beside.h"', "tests/beside.h": ""}
         return tidy.sources_for(wanted, texts, ["a.cc", "b.cc", "tests/a.cc"])
 
     def test_a_header_gets_one_user_in_the_product(self):
         self.assertEqual(self.sources_for("inner.h", "outer.h"), (["a.cc"], []))
         self.assertEqual(self.sources_for("inner.h", "b.cc"), (["b.cc"], []))
         self.assertEqual(self.sources_for("inner.h", "tests/a.cc"), (["tests/a.cc", "a.cc"], []))
+
+    def test_a_header_may_be_included_from_its_own_directory(self):
+        self.assertEqual(self.sources_for("tests/beside.h"), (["tests/a.cc"], []))
 
     def test_files_that_nothing_compiles_are_reported(self):
         self.assertEqual(self.sources_for("unused.h", "unused.cc"), ([], ["unused.cc", "unused.h"]))

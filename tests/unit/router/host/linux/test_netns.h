@@ -54,9 +54,9 @@ class TestNs {
 
 // Namespaces need root; without it these tests say so and pass.
 inline bool can_make_namespaces() {
-  static const bool can = TestNs("probe").made();
-  if (!can) MESSAGE("skipped: no permission to make network namespaces");
-  return can;
+  static const bool kCan = TestNs("probe").made();
+  if (!kCan) MESSAGE("skipped: no permission to make network namespaces");
+  return kCan;
 }
 
 // Some interface to work on: one end of a veth pair, whose other end, "p" + name, is up.

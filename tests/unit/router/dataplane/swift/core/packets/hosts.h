@@ -81,12 +81,12 @@ class Host {
 
   // A frame from the TAP device; the batch stays open.
   void capture(ByteView frame, const swift::VnetHeader& header = {}, TimePoint now = kStart) {
-    Bytes& room = buffers.emplace_back(swift::Forwarder::kHeadroom + frame.size());
+    Bytes& room = buffers_.emplace_back(swift::Forwarder::kHeadroom + frame.size());
     std::copy(frame.begin(), frame.end(), room.begin() + swift::Forwarder::kHeadroom);
     forwarder.on_super_frame(now, header, room, out);
   }
   void receive(const Datagram& datagram, TimePoint now = kStart) {
-    Bytes& buffer = buffers.emplace_back(datagram.bytes);
+    Bytes& buffer = buffers_.emplace_back(datagram.bytes);
     forwarder.on_datagram(now, datagram.from, buffer, out);
   }
   // Ends the batch. Datagrams by the address they go to.
@@ -118,7 +118,7 @@ class Host {
     }
     trains = out.trains.size();
     out.clear();
-    buffers.clear();
+    buffers_.clear();
     return sent;
   }
   template <class E>
@@ -152,7 +152,7 @@ class Host {
     config.us = name;
     return config;
   }
-  std::list<Bytes> buffers;
+  std::list<Bytes> buffers_;
 };
 
 struct JoinOptions {
