@@ -7,7 +7,7 @@ import subprocess
 import time
 
 from . import builds
-from .jobs import Job, Mode, after, build_job
+from .jobs import Job, after, build_job
 from .programs import SANITIZERS
 from .tally import ROOT, Outcome
 
@@ -16,15 +16,15 @@ REPLAY_TIMEOUT_SECONDS = 900
 
 def jobs(seconds, wanted=()):
     """Fuzzes all targets with libFuzzer, or those named with or without fuzz_."""
-    return _jobs(builds.FUZZ, wanted, functools.partial(_fuzz, seconds), Mode.SHARED)
+    return _jobs(builds.FUZZ, wanted, functools.partial(_fuzz, seconds))
 
 
 def replay_jobs():
     """Replays each target's corpus in the sanitizer build, which needs no clang."""
-    return _jobs(builds.ASAN, (), _replay, Mode.BACKGROUND)
+    return _jobs(builds.ASAN, (), _replay)
 
 
-def _jobs(config, wanted, work, mode):
+def _jobs(config, wanted, work):
     known = {name.removeprefix("fuzz_"): path for name, path in builds.executables(config).items()
              if name.startswith("fuzz_")}
     names = [name.removeprefix("fuzz_") for name in wanted] or [*known]
@@ -33,7 +33,7 @@ def _jobs(config, wanted, work, mode):
         raise SystemExit(f"fuzz: no target {', '.join(unknown)}; there are: {' '.join(known)}")
     return after(build_job(config, "fuzz targets", [known[name] for name in names]),
                  [Job("fuzz", config.name, name,
-                      functools.partial(work, name, f"{config.folder}/{known[name]}"), mode)
+                      functools.partial(work, name, f"{config.folder}/{known[name]}"))
                   for name in names])
 
 
