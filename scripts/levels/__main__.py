@@ -1,8 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
 """Builds Weft and runs its tests. The last line is "N passed, N failed".
 
-Without options: style checks, unit and golden tests, a short simulation, and a few end-to-end
-tests in network namespaces. Time per test goes to build/logs/times.tsv."""
+Without options: style checks, the core's unit and golden tests, a short simulation, and a few
+end-to-end tests in network namespaces. Time per test goes to build/logs/times.tsv."""
 import argparse
 import collections
 import os
@@ -24,7 +24,7 @@ def arguments() -> argparse.Namespace:
                                      formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--ci", action="store_true",
                         help="also sanitizers, clang-tidy, the fuzz corpora, packaging, the other "
-                             "namespace tests and the last release: what every change must pass")
+                             "tests and the last release: what every change must pass")
     parser.add_argument("--all", action="store_true",
                         help="also fuzzing, the slow and large tests, clang, optimized and TSan "
                              "builds, and bare Debian roots (hours)")

@@ -17,6 +17,10 @@ AT_ONCE = int(os.environ.get("WEFT_TESTS_AT_ONCE", "12"))
 DURATIONS = f"{ROOT}/scripts/levels/durations.tsv"
 
 SUITES = ("unit", "golden", "sim")
+# The pure libraries of the mesh. The other unit tests would double the first build.
+QUICK_UNIT = ("base", "crypto", "dataplane", "dataplane_flood", "dataplane_swift", "dataplane_tcp",
+              "gob", "gossip", "health", "ipam", "names", "overlay", "packet", "peer", "routes",
+              "rules", "sleeve", "swift_control", "swift_core", "trust")
 QUICK_SEEDS = 100
 QUICK_NETNS = ("disk", "first_use", "kill", "lab", "names", "password")
 QUICK_PROGRAMS = ("weaver", "weave", "weave-net")
@@ -56,6 +60,7 @@ class Tiers:
         self.stages: list[tuple[str, float]] = []  # wall time, in the order run
 
     def quick(self) -> None:
+        self._levels = {**self._levels, "unit": QUICK_UNIT}
         if self._built(builds.RELEASE, QUICK_PROGRAMS):
             self._pool("tests", [*style.jobs(), *self._test_programs(builds.QUICK, SUITES),
                                  sim.histories_job(1, QUICK_SEEDS),
