@@ -23,7 +23,7 @@ NEEDS_ROUTE = "access-rules.md: another host's LAN needs a subnet route"
 OWN_CABLE = "chaos.md: the veth pair that stands for a VPN does not use the uplink"
 TWO_CHANGES = "secrets.md: of changes on both sides of a partition, only one wins"
 REVOKED_HOST = "secrets.md says nothing of a revoked host's own traffic"
-KERNEL_PATH = "chaos.md: the kernel path outlasts weaver, until the other end closes the link"
+KERNEL_PATH = "chaos.md: the kernel path outlasts weaver"
 OWN_ADDRESS = "chaos.md: a host that has taken the server's address cannot reach that server"
 OFFLINE_NAMES = "names.md: an offline host's names stop resolving some time after it has left"
 

@@ -158,12 +158,12 @@ class World:
 
     def carries(self, first: str, second: str) -> bool | None:
         """Whether frames pass. The kernel path outlasts weaver: a running host goes on accepting
-        frames until it closes the link, which it is sure to do soon only after a kill."""
+        frames from a paused one, and keeps the path to a killed one for a minute."""
         pair = first, second
         is_up = self._has_cable(*pair) and not any(self.has(one, "power-off") for one in pair)
         stopped = [one for one in pair if self.is_public(one) and self.has(one, "kill", "pause")]
         if self.trusted and is_up and (
-                len(stopped) == 2 or first in stopped and self.has(first, "pause")):
+                first in stopped or second in stopped and self.has(second, "kill")):
             return None
         return self.connected(*pair)
 

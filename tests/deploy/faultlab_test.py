@@ -163,9 +163,9 @@ class Model(unittest.TestCase):
         self.assertTrue(verdict("pause h2", "c1", "c4").passes)
         self.assertTrue(verdict("pause h2\nrepair pause h2", "c1", "c2").passes)
 
-    def test_the_kernel_path_may_outlast_weaver_unless_the_receiver_has_closed_the_link(self):
-        for more, expected in (("kill h1 h2", None), ("pause h1", None), ("kill h1", False),
-                               ("pause h2", False), ("kill h3", True),
+    def test_the_kernel_path_may_outlast_weaver_unless_only_the_receiver_is_paused(self):
+        for more, expected in (("kill h1 h2", None), ("pause h1", None), ("kill h1", None),
+                               ("kill h2", None), ("pause h2", False), ("kill h3", True),
                                ("kill h1 h2\npartition h2", False),
                                ("pause h1\npower-off h2", False)):
             world = transitions.check(deployment.parse(f"trusted\n{MESH}{more}"))
