@@ -262,6 +262,8 @@ def floating():
             ends.add_host(f"h{number}")
             add_container(ends, f"lb{number}", f"h{number}", 120 + number, antiSpoofing=False,
                           runtimeConfig={"aliases": {"weave": ["lb"]}})
+        # A host whose first report has not arrived is taken for one that cannot read `floating`.
+        apply("* -> *", "--audit")
         fail_over("containers", ends, ("lb2", "lb4"), "eth0", "lb -> lb\n")
         fail_over("hosts", ends, ("h2", "h4"), "weave", "@h2,@h4 -> @h2,@h4\n")
 
