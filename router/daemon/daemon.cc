@@ -63,7 +63,7 @@ Daemon::~Daemon() = default;
 
 Result<void, Failure> Daemon::start() {
   if (options_.ipam) {
-    if (auto done = network_.check_range(options_.ipam->range); !done) return done;
+    if (auto done = HostNetwork::check_range(options_, options_.ipam->range); !done) return done;
     look_at_routes();
   }
   if (const auto joined = HttpProxy::parse(stored_.http_proxy);

@@ -12,6 +12,7 @@
 #include "base/os/root_helper.h"
 #include "base/result.h"
 #include "base/version.h"
+#include "ipam-crdt/ring_wire.h"
 #include "router/daemon/control/log.h"
 #include "router/daemon/daemon.h"
 #include "router/daemon/membership/token_join.h"
@@ -146,6 +147,19 @@ int print_peer_name(const Options& options, const std::string& path) {
   return 0;
 }
 
+// For --check-config, which changes nothing, because another weaver may be running.
+Result<void, Failure> check_config(const Options& options, const std::string& path) {
+  if (!options.ipam) return {};
+  const Cidr range = options.ipam->range;
+  const auto ring = ipam::parse_ring(Store::peek_ring(path));
+  if (ring && !ring->entries.empty() && ring->universe != range.range()) {
+    return Failure{"--ipalloc-range " + range.text() + " differs from this host's stored range [" +
+                   ring->universe.start.text() + "," + ring->universe.end.text() +
+                   "): restore the setting, or remove Weft from all hosts to change the range"};
+  }
+  return HostNetwork::check_range(options, range);
+}
+
 void log_start(const Options& options, const OpenState& state) {
   const Identity& identity = state.identity;
   log(LogLevel::info, "main", "weaver " + version() + " options: " + options.summary);
@@ -224,6 +238,11 @@ int run(Options options, const std::vector<std::string>& arguments) {
   const linux_net::DumpPatience patience(std::chrono::seconds(20));
   std::string path = options.db_prefix + "weft.db";
   if (const auto dropped = drop_root(options, path); !dropped) return fail(dropped.error());
+  if (options.check_config) {
+    const auto checked = check_config(options, path);
+    if (!checked) std::fprintf(stderr, "weaver: %s\n", checked.error().text.c_str());
+    return checked ? 0 : 1;
+  }
   if (options.print_peer_name) return print_peer_name(options, path);
   auto opened = open_state(options, path);
   if (!opened) return fail(opened.error());

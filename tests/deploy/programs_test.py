@@ -14,7 +14,7 @@ BIN = os.environ.get("WEFT_BIN", f"{ROOT}/build/bin")
 SYSTEMD = f"{ROOT}/scripts/deploy/systemd"
 FLAG = re.compile(r"(?<![\w-])(--[a-z][a-z0-9-]*)")
 # Of weaver's flags those that are no options of a file.
-NOT_IN_FILE = {"--config", "--help", "--version", "--print-peer-name"}
+NOT_IN_FILE = {"--config", "--help", "--version", "--print-peer-name", "--check-config"}
 
 
 def output(*argv, **more):

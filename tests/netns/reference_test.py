@@ -48,7 +48,7 @@ def config_file():
     rows = [line for line in page("weaver.md").split("## Ignored Weave flags")[0].splitlines()
             if line.startswith("| `--")]
     flags_of_file = {FLAG.search(row)[1].lstrip("-") for row in rows}
-    flags_of_file -= {"config", "help", "version", "print-peer-name"}
+    flags_of_file -= {"config", "help", "version", "print-peer-name", "check-config"}
     check("reference: weaver.conf has every option", flags_of_file | {"peers"} == there,
           " ".join(sorted((flags_of_file | {"peers"}) ^ there)))
 

@@ -199,8 +199,8 @@ Result<> HostNetwork::remove_addresses(const std::function<bool(const IpNet&)>& 
   return {};
 }
 
-Result<void, Failure> HostNetwork::check_range(Cidr range) const {
-  const auto covered = address_within(mapping_.of(range), options_.bridge);
+Result<void, Failure> HostNetwork::check_range(const Options& options, Cidr range) {
+  const auto covered = address_within(mapping_of(options).of(range), options.bridge);
   if (!covered) return {};
   const bool ipv4 = covered->family() == Family::ipv4;
   return Failure::of({.code = Errc::conflict, .what = "the range covers this host's address"},

@@ -47,7 +47,7 @@ class HostNetwork {
   Result<void, Failure> prepare(PeerName name, const StoredState& stored,
                                 linux_net::CapturePort capture, SocketFamilies families);
   // A reason not to start: the range covers an address of this host.
-  Result<void, Failure> check_range(Cidr range) const;
+  static Result<void, Failure> check_range(const Options& options, Cidr range);
   // The host's routes that send a part of the range elsewhere, a sentence each.
   std::vector<std::string> range_overlaps(Cidr range) const;
 

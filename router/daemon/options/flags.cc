@@ -354,6 +354,8 @@ void declare_program(CLI::App& app, Options& options, GivenTexts& given) {
                  "Configuration file with name = value lines; flags override it")
       ->type_name("FILE");
   app.add_flag("--pkt-debug", options.packet_debug, "Log every packet decision (slow)");
+  app.add_flag("--check-config", options.check_config,
+               "Check the options against this host and its stored range, and exit");
   app.add_flag("--print-peer-name", options.print_peer_name, "Print the peer name and exit");
   app.add_flag("--version", given.version, "Print the version and exit");
 }

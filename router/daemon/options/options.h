@@ -85,6 +85,7 @@ struct Options {
   std::chrono::seconds rekey_interval{120};
   std::vector<crypto::Cipher> ciphers;  // of swift; empty: all that this machine has
   bool print_peer_name = false;
+  bool check_config = false;
   bool no_masq_local = false;
   std::vector<IpNet> no_masquerade;       // destinations
   bool accept_routes = true;              // false: this host installs no subnet route

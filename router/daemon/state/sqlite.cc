@@ -133,6 +133,19 @@ Result<> quick_check(sqlite3* db) {
 
 }  // namespace
 
+Bytes peek_blob(const std::string& path, const char* query) {
+  constexpr int kCommitMs = 5000;  // a running weaver may be writing
+  sqlite3* db = nullptr;
+  Bytes value;
+  if (sqlite3_open_v2(path.c_str(), &db, SQLITE_OPEN_READONLY, nullptr) == SQLITE_OK) {
+    sqlite3_busy_timeout(db, kCommitMs);
+    Statement select(db, query);
+    if (select.step()) value = select.blob(0);
+  }
+  sqlite3_close(db);
+  return value;
+}
+
 Result<Database> Database::open(const std::string& path) {
   auto database = open(path, Sharing::shared);
   if (database || database.error().code != Errc::system) return database;

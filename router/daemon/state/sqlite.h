@@ -44,6 +44,8 @@ class Statement {
 Result<bool> has_table(sqlite3* db, std::string_view name);
 // Runs statements without parameters. False at the first that fails.
 bool run_all(sqlite3* db, std::initializer_list<const char*> statements);
+// Reads one value from a file that another process may have open. Empty if that fails.
+Bytes peek_blob(const std::string& path, const char* query);
 
 class Database {
  public:

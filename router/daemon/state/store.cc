@@ -344,15 +344,13 @@ Result<std::unique_ptr<Store>, Failure> Store::open(const std::string& path) {
 }
 
 std::optional<PeerName> Store::peek_name(const std::string& path) {
-  sqlite3* db = nullptr;
-  int code = sqlite3_open_v2(path.c_str(), &db, SQLITE_OPEN_READONLY, nullptr);
-  std::optional<PeerName> name;
-  if (code == SQLITE_OK) {
-    Statement select(db, "SELECT value FROM meta WHERE key = 'peername'");
-    if (select.step() && select.blob(0).size() == 6) name = PeerName::from_bytes(select.blob(0));
-  }
-  sqlite3_close(db);
-  return name;
+  const Bytes name = peek_blob(path, "SELECT value FROM meta WHERE key = 'peername'");
+  if (name.size() != 6) return std::nullopt;
+  return PeerName::from_bytes(name);
+}
+
+Bytes Store::peek_ring(const std::string& path) {
+  return peek_blob(path, "SELECT value FROM meta WHERE key = 'ring'");
 }
 
 const std::string& Store::path() const {

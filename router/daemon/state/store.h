@@ -84,6 +84,7 @@ class Store {
   static Result<std::unique_ptr<Store>, Failure> open(const std::string& path);
   // Reads the stored name without the lock, so that a running weaver is not disturbed.
   static std::optional<PeerName> peek_name(const std::string& path);
+  static Bytes peek_ring(const std::string& path);  // likewise; empty: there is none
   Store(const Store&) = delete;
   Store& operator=(const Store&) = delete;
   ~Store();

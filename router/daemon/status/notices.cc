@@ -5,8 +5,9 @@
 
 namespace weft::daemon {
 
-std::optional<Notice> Notice::make(ConditionCode code, std::string_view text) {
+std::optional<Notice> Notice::make(ConditionCode code, Severity severity, std::string_view text) {
   if (text.empty() || text.size() > kBytesMax) return std::nullopt;
+  if (severity == Severity::advice) return Notice(Condition::advice(code, printable(text)));
   return Notice(Condition::problem(code, printable(text)));
 }
 
@@ -32,11 +33,12 @@ Result<std::vector<Notice>, Failure> parse_notices(
       return Failure{"a code has 1 to 40 lowercase letters, digits and hyphens"};
     }
     if (name == "code") code = {value};
-    if (name != "notice") continue;
+    if (name != "notice" && name != "advice") continue;
     if (out.size() == Notices::kCountMax) {
       return Failure{"more than " + std::to_string(Notices::kCountMax) + " notices"};
     }
-    auto notice = Notice::make(code, value);
+    auto notice =
+        Notice::make(code, name == "advice" ? Severity::advice : Severity::problem, value);
     if (!notice) {
       return Failure{"a notice has 1 to " + std::to_string(Notice::kBytesMax) + " bytes, not " +
                      std::to_string(value.size())};

@@ -19,7 +19,7 @@ namespace weft::daemon {
 class Notice {
  public:
   static constexpr std::size_t kBytesMax = 1024;
-  static std::optional<Notice> make(ConditionCode code, std::string_view text);
+  static std::optional<Notice> make(ConditionCode code, Severity severity, std::string_view text);
   const Condition& condition() const { return condition_; }
 
  private:
@@ -43,7 +43,8 @@ class Notices {
   TimePoint set_at_;
 };
 
-// Returns the values of all parameters `notice`. A parameter `code` applies to those after it.
+// Returns the values of all parameters `notice` and `advice`. A parameter `code` applies to those
+// after it.
 Result<std::vector<Notice>, Failure> parse_notices(
     const std::vector<std::pair<std::string, std::string>>& parameters);
 

@@ -66,6 +66,7 @@ const std::vector<Row> kRows{
     {"log-level", "warning"},
     {"pkt-debug", "1", "true"},
     {"print-peer-name", "True", "true"},
+    {"check-config", "true"},
     {"capture", "pcap"},
     {"workers", "2"},
     {"overlays", "sleeve,swift"},

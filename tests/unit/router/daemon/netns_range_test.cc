@@ -59,7 +59,7 @@ class Host {
     HostNetwork network(options, state, {});
     Verdict out;
     auto done = run_in(ns_.open(), [&]() -> Result<> {
-      if (const auto checked = network.check_range(cidr(range)); !checked)
+      if (const auto checked = HostNetwork::check_range(options, cidr(range)); !checked)
         out.failure = checked.error().text;
       out.warnings = network.range_overlaps(cidr(range));
       return {};
