@@ -164,6 +164,13 @@ Result<> Agent::switch_off() {
   return {};
 }
 
+void Agent::switch_on() {
+  if (!enforcer_.stopped()) return;
+  log_(kube::line(LogLevel::info, "policy", "another weave-npc has started: enforcing again"));
+  look_at_ports();  // pods that started meanwhile were not recorded
+  enforcer_.resume();
+}
+
 void Agent::open_deny_log() {
   auto log = linux_net::PacketLog::open(kLogGroup);
   weaves_runs_ = !log && log.error().code == Errc::conflict;

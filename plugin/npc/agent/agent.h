@@ -44,8 +44,9 @@ class Agent {
   void forget(const std::string& interface);
   // Call before this program ends in good order.
   void save() { saved_.save(); }
-  // Removes the tables until this program restarts.
+  // Removes the tables until a weave-npc starts on this node, which calls switch_on().
   Result<> switch_off();
+  void switch_on();
 
   const Options& options() const { return options_; }
   const Enforcer& enforcer() const { return enforcer_; }

@@ -145,6 +145,12 @@ Duration Enforcer::open_time() const {
   return open_ + (changed_since_ ? loop_.now() - *changed_since_ : Duration(0));
 }
 
+void Enforcer::resume() {
+  stopped_ = false;
+  policy_.on_tables_changed(loop_.now());
+  act();
+}
+
 Result<> Enforcer::stop() {
   stopped_ = true;
   note_repaired();

@@ -51,8 +51,9 @@ class Enforcer {
   }
   // Carries out what is due now. Returns whether the kernel has all of it.
   bool act();
-  // Removes the tables for good.
+  // Removes the tables until resume().
   Result<> stop();
+  void resume();
 
   const NodePolicy& policy() const { return policy_; }
   Kernel& kernel() { return kernel_; }

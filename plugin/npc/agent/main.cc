@@ -18,6 +18,7 @@
 #include "router/host/netfilter/root_firewall.h"
 #include "router/host/privsep/drop_root.h"
 #include "router/io/hang_up.h"
+#include "router/io/http_client.h"
 
 namespace {
 
@@ -44,12 +45,21 @@ std::string holder_of(int lock) {
   return size <= 0 ? std::string() : std::string(name.data(), static_cast<std::size_t>(size));
 }
 
-void wait_for_lock(int lock, const kube::Log& log) {
+// A restart undoes `weave policy off`, whichever of a node's two instances is the active one.
+void resume_active(const npc::Options& options) {
+  if (!options.expected || options.policy.mesh) return;
+  static_cast<void>(
+      io::fetch({io::UnixPath{options.directory + "/npc.sock"}},
+                {.method = "PUT", .target = "/tables", .timeout = std::chrono::seconds(5)}));
+}
+
+void wait_for_lock(int lock, const npc::Options& options, const kube::Log& log) {
   if (::flock(lock, LOCK_EX | LOCK_NB) == 0) return;
   const std::string pod = holder_of(lock);
   log(kube::line(LogLevel::info, "main",
                  "another weave-npc serves this node" + (pod.empty() ? "" : ", in the pod " + pod) +
                      ": waiting until it exits. Denied connections appear in its log"));
+  resume_active(options);
   while (::flock(lock, LOCK_EX) != 0 && errno == EINTR) {
   }
 }
@@ -59,7 +69,7 @@ UniqueFd take_lock(const npc::Options& options, const kube::Log& log) {
   const std::string path = options.directory + "/npc.lock";
   UniqueFd lock = os::open_file(path, O_RDWR | O_CREAT, 0600);
   if (!lock.valid()) return lock;
-  wait_for_lock(lock.value(), log);
+  wait_for_lock(lock.value(), options, log);
   const std::string& pod = options.pod_name;
   const bool named =
       ::ftruncate(lock.value(), 0) == 0 && ::pwrite(lock.value(), pod.data(), pod.size(), 0) >= 0;
@@ -74,6 +84,7 @@ privsep::RootService root_service(const npc::Options& options) {
   paths.allow(PathUse::state, options.directory + "/npc.lock");
   paths.allow_state(options.directory + "/npc.state");
   paths.allow(PathUse::listen, options.directory + "/npc.sock");
+  paths.allow(PathUse::connect, options.directory + "/npc.sock");
   if (const auto* socket = std::get_if<io::UnixPath>(&options.metrics.where)) {
     paths.allow(PathUse::listen, socket->path);
   }

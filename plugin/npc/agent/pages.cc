@@ -157,6 +157,10 @@ void answer_socket(Agent& agent, const std::shared_ptr<io::HttpExchange>& exchan
   if (request.path == "/tables" && request.method == "DELETE") {
     return exchange->reply(off_page(agent));
   }
+  if (request.path == "/tables" && request.method == "PUT") {
+    agent.switch_on();
+    return exchange->reply(page(200, ""));
+  }
   if (request.path == "/verdict") return exchange->reply(query_page(agent, request));
   if (request.path == "/refused") return exchange->reply(refused_page(agent));
   if (request.path == "/names") return exchange->reply(names_page(agent, request));
@@ -181,6 +185,11 @@ std::string status_text(const Agent& agent) {
          std::to_string(summary.isolated_egress) + " for egress\n";
   for (const std::string& problem : agent.problems())
     out += "Problem: " + problem + "\n";
+  if (agent.options().policy.mode == Mode::audit) {
+    out +=
+        "Advice: audit mode allows the traffic that policies deny; set policy.mode (WEFT_NPC_MODE) "
+        "to enforce\n";
+  }
   for (const std::string& reason : agent.behind())
     out += "Behind: " + reason + "\n";
   return out;
@@ -209,7 +218,8 @@ void Pages::listen() {
   const io::HttpAddress socket{io::UnixPath{agent_.options().directory + "/npc.sock"}};
   const bool asked =
       serve(socket_, socket, [this](const std::shared_ptr<io::HttpExchange>& exchange) {
-        answer_socket(agent_, exchange);
+        if (exchange->request().path != "/metrics") return answer_socket(agent_, exchange);
+        exchange->reply(public_page(agent_, exchange->request(), loop_.wall_offset()));
       });
   const bool counted =
       serve(metrics_, agent_.options().metrics,
