@@ -165,7 +165,7 @@ class Endpoints(unittest.TestCase):
             self.assertTrue(wanted in self.served or path in page, wanted)
 
     def test_weave_kubes_pages_are_on_its_page(self):
-        served = named("plugin/kube/agent/status_server.cc", r'request\.path == "(/\w+)"')
+        served = named("plugin/kube/agent/status_port.cc", r'"(/\w+)"')
         documented = spans(section("docs/reference/weave-kube.md", "HTTP endpoints"))
         self.assertEqual(served, {span for span in documented if span.startswith("/")})
 
@@ -218,6 +218,7 @@ class Words(unittest.TestCase):
                 for name in named(f"{folder}/{file}", r'"((?:[A-Z][a-z]+){2,})"')}
         sent |= {name for file in ("seed.cc", "reclaim.cc")
                  for name in named(f"plugin/kube/core/{file}", r'(?:Tell\{|warn\()"(\w+)"')}
+        sent.remove("ConnectionStates")  # a key of weaver's status
         page = read("docs/reference/weave-kube.md").split("| Event |")[1]
         self.assertEqual(sent, set(spans(page)))
 

@@ -2,9 +2,11 @@
 #include "plugin/kube/agent/agent.h"
 
 #include <csignal>
+#include <utility>
 
 #include "base/text.h"
 #include "plugin/kube/agent/status_server.h"
+#include "plugin/kube/host/gateway_address.h"
 #include "router/host/process/child.h"
 #include "router/io/hang_up.h"
 
@@ -55,6 +57,8 @@ Agent::Agent(io::EventLoop& loop, AgentOptions options, std::vector<std::string>
       notifier_(loop, daemon_, [this] { return notices(); }),
       supervisor_(loop, supervisor_handlers()),
       leadership_timer_(loop, [this] { look_at_leadership(); }),
+      waiting_timer_(loop, [this] { report_waiting(); }),
+      mesh_probe_(loop, daemon_, [this](const Conditions& all) { on_conditions(all); }),
       mesh_(machines_, rng_, {.api = daemon_, .trust = trust_},
             {.node = options_.launch.node_name,
              .named_peers = options_.launch.named_peers,
@@ -69,7 +73,8 @@ Agent::Agent(io::EventLoop& loop, AgentOptions options, std::vector<std::string>
                 {.file = options_.password_file,
                  .secret = options_.password_secret,
                  .name_space = options_.name_space,
-                 .given = options_.launch.has_password},
+                 .given = options_.launch.has_password,
+                 .history_file = password_history_file(options_.launch.db_prefix)},
                 password_handlers()) {}
 
 NodeNetwork::Handlers Agent::network_handlers() {
@@ -79,6 +84,11 @@ NodeNetwork::Handlers Agent::network_handlers() {
           .on_event = [this](const EventText& text) { status_.event(text); },
           .obstacle = [this] { return host_.obstacle(); },
           .offer_cni_1_1 = [this] { return host_.chain_has_cni_1_1(); },
+          .bridge_lacks =
+              [this](Cidr address) {
+                return bridge_lacks(options_.launch.bridge,
+                                    options_.launch.mapping.first_of(address));
+              },
           .log = log_};
 }
 
@@ -116,11 +126,15 @@ PolicyWatch::Handlers Agent::policy_handlers() {
 }
 
 PasswordSource::Handlers Agent::password_handlers() {
-  return {
-      .on_files =
-          [this](std::vector<std::string> passwords) { mesh_.on_passwords(std::move(passwords)); },
-      .on_known = [this] { launch_if_settled(); },
-      .log = log_};
+  return {.on_passwords =
+              [this](std::vector<std::string> passwords) {
+                mesh_.on_passwords(std::move(passwords));
+                const std::string before = std::exchange(password_trouble_, password_.trouble());
+                if (before.empty() && !password_trouble_.empty())
+                  note(LogLevel::error, {true, "SecretMissing", password_trouble_});
+              },
+          .on_known = [this] { launch_if_settled(); },
+          .log = log_};
 }
 
 int Agent::run() {
@@ -137,8 +151,8 @@ int Agent::run() {
     log_(line(LogLevel::info, "main", what));
     supervisor_.signal(SIGHUP);
   });
-  const StatusServer server(loop_, *this, log_);
-  if (options_.status && !server.serves()) return 1;
+  const auto pages =
+      elector_.port().answer(loop_, [this](Page page) { return page_of(*this, page); });
   {
     const SignalsHeard heard;
     const auto own = own_name();
@@ -152,10 +166,13 @@ int Agent::run() {
     }
     start_machines(*own);
     leadership_timer_.arm(loop_.now());
+    waiting_timer_.arm(loop_.now() + NodeNetwork::kDownGrace);
     loop_.run();
   }
   loop_.run_for(Duration{0});  // deliver a signal that was taken, but not reported yet
-  return exit_code_;
+  const int exit_code = exit_code_;
+  if (exit_code != 0 && !elector_.another_would_serve()) report_exit();
+  return exit_code;
 }
 
 void Agent::on_signal(int number) {
@@ -239,8 +256,9 @@ void Agent::on_seed_decided(const SeedDecided& decided) {
                              "Weave ran this mesh without a password, so it remains unencrypted. "
                              "Once Weft runs on all nodes, put a password into Secret " +
                                  options_.password_secret + " and restart the DaemonSet"});
+  } else {
+    password_.ask();
   }
-  if (!password_.known()) password_.ask();
   launch_if_settled();
 }
 
@@ -259,14 +277,26 @@ void Agent::launch_if_settled() {
   loop_.post([this] { launch(); });
 }
 
+// The bridge's addresses go first: without a state, weaver would adopt them, and another node may
+// have them by now.
+bool Agent::discard_state() {
+  const LaunchSettings& launch = options_.launch;
+  if (const auto gone = remove_bridge_addresses(launch.bridge, launch.mapping.of(launch.range));
+      !gone) {
+    log_(line(
+        LogLevel::error, "main",
+        "cannot remove the old addresses of " + launch.bridge + ": " + to_string(gone.error())));
+    return false;
+  }
+  state_file_.set_aside();
+  state_ = AgentState{.served = state_.served, .from_weave = state_.from_weave};
+  return true;
+}
+
 void Agent::launch() {
   if (stopping_) return;
-  if (seeding_->discard_state) {
-    state_file_.set_aside();
-    state_ = AgentState{.served = state_.served, .from_weave = state_.from_weave};
-  }
   password_.put_into(environment_);
-  const auto own = own_name();
+  const auto own = !seeding_->discard_state || discard_state() ? own_name() : std::nullopt;
   if (!own) {
     exit_code_ = 1;
     return loop_.stop();
@@ -283,6 +313,8 @@ void Agent::launch() {
   supervisor_.start({.path = options_.weaver,
                      .arguments = weaver_arguments(options_.launch, seeding_->ipalloc_init, peers),
                      .environment = environment_});
+  mesh_probe_.start(stored);
+  (*seed_)->on_launched(loop_.now());
   mesh_.start_reclaim(*own, loop_.wall_offset());
 }
 
@@ -298,11 +330,11 @@ void Agent::on_state(bool up, const std::string& why) {
     const AddressMapping& mapping = options_.launch.mapping;
     return bridge && mapping.has(family) ? mapping.in(family, bridge->addr()).text() : "";
   };
-  status_.on_state({.up = up,
-                    .message = why,
-                    .bridge = spelt(Family::ipv4),
-                    .identity = identity_,
-                    .bridge6 = spelt(Family::ipv6)});
+  report_state({.up = up,
+                .message = why,
+                .bridge = spelt(Family::ipv4),
+                .identity = identity_,
+                .bridge6 = spelt(Family::ipv6)});
   // While weaver serves, only the plugin or the CNI configuration can be the reason.
   not_served_ = {.why = up ? "" : why, .is_problem = network_.serving()};
   if (!up || state_.served) return;

@@ -14,6 +14,7 @@
 #include "plugin/kube/agent/host_setup.h"
 #include "plugin/kube/agent/leader_elector.h"
 #include "plugin/kube/agent/machine_of.h"
+#include "plugin/kube/agent/mesh_probe.h"
 #include "plugin/kube/agent/mesh_upkeep.h"
 #include "plugin/kube/agent/node_network.h"
 #include "plugin/kube/agent/node_status.h"
@@ -50,6 +51,7 @@ class Agent {
   // The reason why weaver is not started yet; empty: it is.
   std::string waiting_for() const;
   std::vector<Problem> problems() const;
+  Conditions advice() const;
   // Sentences for weaver's status: the problems, and why weaver is not started or pods are not
   // served. Unenforced policies are left out if the operator has allowed them.
   Conditions notices() const;
@@ -66,6 +68,10 @@ class Agent {
   // Handling of the API server's side (agent_cluster.cc).
   void on_effect(const Effect& effect);
   void ask_report();
+  void on_conditions(const Conditions& conditions);
+  void report_waiting();
+  void report_state(const NetworkState& state);
+  void report_exit();
   void on_report(const std::optional<std::string>& text);
 
   // Start and supervision of weaver (agent.cc).
@@ -74,6 +80,7 @@ class Agent {
   void on_seed_decided(const SeedDecided& decided);
   void launch_if_settled();
   void launch();
+  bool discard_state();
   std::optional<PeerName> own_name() const;
   void on_daemon_up();
   void on_state(bool up, const std::string& why);
@@ -101,13 +108,16 @@ class Agent {
   std::unique_ptr<io::HttpServer> stand_in_;  // until weaver is started
   Supervisor supervisor_;
   io::Timer leadership_timer_;
+  io::Timer waiting_timer_;
+  MeshProbe mesh_probe_;
   MeshUpkeep mesh_;
   PolicyWatch policies_;
   PasswordSource password_;
   std::optional<MachineOf<Seed>> seed_;
   Troubles troubles_;
   std::optional<SeedDecided> seeding_;
-  std::string identity_;  // of weaver; empty: not known, or it has none
+  std::string identity_;          // of weaver; empty: not known, or it has none
+  std::string password_trouble_;  // as last reported
   bool launched_ = false;
   bool stopping_ = false;
   // Why pods are not served, for long enough to set the node's condition; empty: they are.

@@ -35,6 +35,32 @@ void Agent::on_effect(const Effect& effect) {
   mesh_.carry_out(effect);
 }
 
+void Agent::on_conditions(const Conditions& conditions) {
+  for (const std::string& sentence : troubles_.on_report(loop_.now(), conditions, mesh_.starting()))
+    status_.event({true, "WeaverDegraded", sentence});
+}
+
+void Agent::report_state(const NetworkState& state) {
+  if (!state.up && status_.up().value_or(true))
+    status_.event({true, "NetworkUnavailable", state.message});
+  status_.on_state(state);
+}
+
+void Agent::report_waiting() {
+  if (launched_) return;
+  waiting_timer_.arm(loop_.now() + NodeNetwork::kDownGrace);
+  report_state({.message = waiting_for()});
+}
+
+// Only after a failure. A pod that is asked to end may be uninstalled, and then nothing would ever
+// clear the condition.
+void Agent::report_exit() {
+  constexpr Duration kTimeToSend = std::chrono::seconds(1);
+  stopping_ = true;
+  report_state({.message = "weaver cannot run; see the log of the pod " + options_.pod_name});
+  loop_.run_for(kTimeToSend);
+}
+
 void Agent::ask_report() {
   daemon_.report([this](const std::optional<std::string>& text) { on_report(text); });
 }
@@ -46,9 +72,6 @@ void Agent::on_report(const std::optional<std::string>& text) {
     return log_(line(LogLevel::warning, "reclaim",
                      "cannot read weaver's report: " + to_string(report.error())));
   }
-  for (const std::string& sentence :
-       troubles_.on_report(loop_.now(), report->conditions, mesh_.starting()))
-    status_.event({true, "WeaverDegraded", sentence});
   if (report->ring_known()) {
     AgentState state = state_;
     state.ring = true;
@@ -87,6 +110,7 @@ std::vector<Problem> Agent::problems() const {
   add(Source::node_status, status_.refusal());
   add(Source::network_policies, policies_.status().last_error);
   if (seed_) add(Source::seed, (*seed_)->trouble());
+  add(Source::password, password_.trouble());
   add(Source::plugin, host_.findings().of(Source::plugin));
   add(Source::portmap, host_.findings().of(Source::portmap));
   add(Source::cni_config, network_.config_fault());
@@ -117,6 +141,14 @@ std::vector<Problem> Agent::problems() const {
   return out;
 }
 
+Conditions Agent::advice() const {
+  Conditions out;
+  if (!launched_ || !policy_probe_) return out;
+  for (const std::string& text : policy_probe_->advice())
+    out.push_back(Condition::advice("kube-policy-audit"_code, "NetworkPolicy: " + text));
+  return out;
+}
+
 Conditions Agent::notices() const {
   Conditions out;
   if (const std::string waiting = waiting_for(); !waiting.empty()) {
@@ -130,6 +162,7 @@ Conditions Agent::notices() const {
         problem.source == Problem::Source::unenforced_policies && options_.launch.allow_unenforced;
     if (!allowed) out.push_back(condition_of(problem));
   }
+  append(out, advice());
   return out;
 }
 
@@ -138,6 +171,7 @@ std::string Agent::not_ready() const {
   if (!network_.serving()) return network_.reason();
   if (!host_.obstacle().empty()) return host_.obstacle();
   if (!network_.config_fault().empty()) return network_.config_fault();
+  if (mesh_probe_.awaits_peer()) return "weaver has not reconnected to a peer yet";
   return policy_probe_ ? policy_probe_->trouble() : "";
 }
 

@@ -2,6 +2,7 @@
 #include "plugin/kube/agent/daemon_api.h"
 
 #include "base/ident.h"
+#include "base/json/conditions.h"
 #include "base/json/parse.h"
 #include "base/text.h"
 #include "plugin/kube/core/http.h"
@@ -114,7 +115,7 @@ void DaemonApi::tell(const Conditions& notices, std::function<void(bool)> done) 
   call.target = "/notices";
   for (const Condition& notice : notices) {
     call.form.emplace_back("code", notice.code);
-    call.form.emplace_back("notice", notice.text);
+    call.form.emplace_back(notice.severity == Severity::advice ? "advice" : "notice", notice.text);
   }
   change(std::move(call), std::move(done));
 }
@@ -147,6 +148,20 @@ void DaemonApi::identity(std::function<void(std::string)> done) {
   ask(std::move(call), [done = std::move(done)](const Result<HttpResponse>& answer) {
     const Json told = good(answer) ? parse_json<Json>(answer->body) : Json();
     done(text_of(told, "identity"));
+  });
+}
+
+void DaemonApi::overview(std::function<void(const Overview&)> done) {
+  HttpCall call;
+  call.target = "/status?format=json";
+  call.timeout = kHealthTimeout;
+  ask(std::move(call), [done = std::move(done)](const Result<HttpResponse>& answer) {
+    const Json status = answer ? parse_json<Json>(answer->body) : Json();
+    const Json* router = member(status, "Router");
+    const Json* links = router != nullptr ? member(*router, "ConnectionStates") : nullptr;
+    if (links == nullptr) return;
+    done({.conditions = conditions_in(status),
+          .isolated = number_of(*router, "Targets") > 0 && !number_of(*links, "established")});
   });
 }
 

@@ -40,6 +40,12 @@ class DaemonApi {
   void tell(const Conditions& notices, std::function<void(bool)> done);
   // Passes the number of addresses taken over; none: refused, or no answer.
   void remove_peer(PeerName peer, std::function<void(std::optional<std::uint64_t>)> done);
+  struct Overview {
+    Conditions conditions;
+    bool isolated = false;  // it has peers to connect to, and no connection
+  };
+  // Cheap also in a large mesh. `done` is not called without an answer.
+  void overview(std::function<void(const Overview&)> done);
   // Passes the whole report as JSON text; none: no answer.
   void report(std::function<void(std::optional<std::string>)> done);
 

@@ -26,10 +26,9 @@ sigset_t end_signals() {
   return set;
 }
 
-HttpResponse waiting_page(const std::string& path, const std::string& node,
-                          const std::string& trouble) {
-  if (path == "/healthz" || path == "/readyz") return {.status = 200, .body = "ok\n"};
-  if (path != "/status") {
+HttpResponse waiting_page(Page page, const std::string& node, const std::string& trouble) {
+  if (page == Page::healthz || page == Page::readyz) return {.status = 200, .body = "ok\n"};
+  if (page != Page::status) {
     return {.status = kNotFound,
             .body = "a waiting standby serves only /healthz, /readyz and /status\n"};
   }
@@ -59,13 +58,22 @@ LeaderElector::LeaderElector(Config config, Log log)
     : config_(std::move(config)),
       log_(std::move(log)),
       path_(turn_file_of(config_.db_prefix)),
-      leadership_(config_.role) {}
+      leadership_(config_.role),
+      port_(config_.status, log_) {}
+
+bool LeaderElector::needs_preflight() {
+  const TimePoint now = io::EventLoop().now();
+  open_file(now);
+  if (file_) leadership_.on_look(now, others());
+  return leadership_.needs_preflight();
+}
 
 int LeaderElector::run(const std::function<int()>& serve) {
   SignalsHeard::hold();
   for (;;) {
     if (const auto code = wait()) return *code;
     handed_over_ = false;
+    port_.open();
     const int code = serve();
     if (!handed_over_) return code;
     serving_since_.reset();
@@ -107,10 +115,14 @@ void LeaderElector::observe(TimePoint now) {
   // Others must not count on a standby that was asked to end.
   if (config_.role == Role::standby && leadership_.end_asked()) file_->leave(Slot::standby);
   if (config_.role == Role::standby && !leadership_.end_asked()) file_->take(Slot::standby);
-  leadership_.on_look(now, {.serving = file_->taken(Slot::serving),
-                            .heir = file_->taken(Slot::heir),
-                            .standby = file_->taken(Slot::standby),
-                            .leaving = file_->taken(Slot::leaving)});
+  leadership_.on_look(now, others());
+}
+
+Others LeaderElector::others() const {
+  return {.serving = file_->taken(Slot::serving),
+          .heir = file_->taken(Slot::heir),
+          .standby = file_->taken(Slot::standby),
+          .leaving = file_->taken(Slot::leaving)};
 }
 
 void LeaderElector::heed_history(TimePoint now) {
@@ -134,20 +146,6 @@ bool LeaderElector::try_to_lead(TimePoint now) {
   return false;
 }
 
-// Answers the probes of a waiting standby; the serving process answers a primary's. Null: it cannot
-// listen.
-std::unique_ptr<io::HttpServer> LeaderElector::waiting_server(io::EventLoop& loop) const {
-  auto server = io::HttpServer::listen(
-      loop, *config_.status, [this](const std::shared_ptr<io::HttpExchange>& exchange) {
-        exchange->reply(waiting_page(exchange->request().path, config_.node, trouble_));
-      });
-  if (server) return std::move(*server);
-  log_(line(LogLevel::error, "turn",
-            "cannot listen on " + config_.status->text() + ": " + to_string(server.error()) +
-                "; set WEFT_KUBE_STATUS_ADDR to another address"));
-  return nullptr;
-}
-
 std::optional<int> LeaderElector::wait() {
   io::EventLoop loop;
   if (try_to_lead(loop.now())) return std::nullopt;
@@ -160,6 +158,8 @@ std::optional<int> LeaderElector::wait() {
   std::optional<int> exit_code;
   io::Timer timer(loop, [&] {
     if (!try_to_lead(loop.now())) {
+      // The port is that of the serving primary, or of the standby that holds the place.
+      if (standby && !leadership_.sees_standby()) port_.open();
       if (!leadership_.may_leave()) return timer.arm(loop.now() + kLook);
       exit_code = 0;
     }
@@ -173,8 +173,8 @@ std::optional<int> LeaderElector::wait() {
     log_(line(LogLevel::error, "turn", to_string(watched.error())));
     return EXIT_FAILURE;
   }
-  const auto page = standby && config_.status ? waiting_server(loop) : nullptr;
-  if (standby && config_.status && !page) return EXIT_FAILURE;
+  const auto pages =
+      port_.answer(loop, [this](Page page) { return waiting_page(page, config_.node, trouble_); });
   timer.arm(loop.now());
   {
     const SignalsHeard heard;

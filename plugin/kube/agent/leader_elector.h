@@ -6,16 +6,15 @@
 
 #include <cstdint>
 #include <functional>
-#include <memory>
 #include <optional>
 #include <string>
 
 #include "plugin/kube/agent/log.h"
+#include "plugin/kube/agent/status_port.h"
 #include "plugin/kube/core/leadership.h"
 #include "plugin/kube/files/turn_file.h"
 #include "router/io/event_loop.h"
 #include "router/io/http_address.h"
-#include "router/io/http_server.h"
 
 namespace weft::kube {
 
@@ -42,10 +41,12 @@ class LeaderElector {
     Role role = Role::primary;
     std::string db_prefix;
     std::string node;
-    std::optional<io::HttpAddress> status;  // a waiting standby answers probes here
+    std::optional<io::HttpAddress> status;
   };
   LeaderElector(Config config, Log log);
 
+  // See Leadership. Call it before run(), which makes this process visible to the others.
+  bool needs_preflight();
   // `serve` runs the agent on an event loop of its own and returns an exit code. Runs until
   // SIGTERM, or until the agent ends without having handed over.
   int run(const std::function<int()>& serve);
@@ -62,15 +63,16 @@ class LeaderElector {
   bool another_would_serve() const;
   // Why a standby has served for so long that people should know; empty: it has not.
   std::string bridging(TimePoint now) const;
+  const StatusPort& port() const { return port_; }
   Role role() const { return config_.role; }
 
  private:
   void open_file(TimePoint now);
   void renew_file(TimePoint now);
+  Others others() const;
   void observe(TimePoint now);
   bool try_to_lead(TimePoint now);
   void heed_history(TimePoint now);
-  std::unique_ptr<io::HttpServer> waiting_server(io::EventLoop& loop) const;
   // Returns the exit code if it was asked to end.
   std::optional<int> wait();
 
@@ -78,6 +80,7 @@ class LeaderElector {
   Log log_;
   std::string path_;
   Leadership leadership_;
+  StatusPort port_;
   std::optional<TurnFile> file_;
   std::string trouble_;  // why there is no file
   std::optional<TimePoint> next_open_;

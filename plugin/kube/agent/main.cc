@@ -6,6 +6,7 @@
 #include <unistd.h>
 
 #include "plugin/kube/agent/agent.h"
+#include "plugin/kube/agent/preflight.h"
 #include "router/host/process/child.h"
 #include "router/io/hang_up.h"
 
@@ -31,6 +32,8 @@ kube::LaunchVariables variables(std::vector<std::string>& environment) {
 int main(int argc, char** argv) {
   std::signal(SIGPIPE, SIG_IGN);
   io::hold_hang_up();
+  if (argc == 4 && argv[1] == std::string_view(kube::kStatusChild))
+    return kube::run_status_child(argv[2], argv[3]);
   std::vector<std::string> environment;
   auto parsed =
       kube::parse_options({argv + 1, argv + argc}, variables(environment), process::own_folder());
@@ -42,13 +45,21 @@ int main(int argc, char** argv) {
   if (const auto* leaving = std::get_if<kube::UninstallOptions>(&*parsed)) {
     return kube::uninstall(*leaving, kube::log_to_stderr(LogLevel::info));
   }
-  const auto& options = std::get<kube::AgentOptions>(*parsed);
+  auto& options = std::get<kube::AgentOptions>(*parsed);
   const kube::Log log = kube::log_to_stderr(options.log_level);
+  if (options.check_config) return kube::preflight(options, environment, log);
+  kube::SignalsHeard::hold();
+  // The variable is then a copy of the Secret, and may be outdated by the time the files vanish.
+  if (!kube::mounted_passwords(options.password_file, log).empty())
+    options.launch.has_password = false;
   kube::LeaderElector elector({.role = options.role,
                                .db_prefix = options.launch.db_prefix,
                                .node = options.launch.node_name,
                                .status = options.status},
                               log);
+  if (elector.needs_preflight()) {
+    if (const int status = kube::preflight(options, environment, log); status != 0) return status;
+  }
   return elector.run([&] {
     io::EventLoop loop;
     kube::Agent agent(loop, options, environment, elector, log);

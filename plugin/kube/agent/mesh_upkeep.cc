@@ -72,7 +72,7 @@ void MeshUpkeep::on_synced() {
 
 void MeshUpkeep::on_passwords(std::vector<std::string> passwords) {
   machines_.run(
-      [&](TimePoint now, Effects& out) { members_->on_passwords(now, std::move(passwords), out); });
+      [&](TimePoint, Effects& out) { members_->on_passwords(std::move(passwords), out); });
 }
 
 // Reclaim gets the nodes that were seen before.

@@ -2,6 +2,7 @@
 #include "plugin/kube/agent/node_network.h"
 
 #include <system_error>
+#include <utility>
 
 #include "base/text.h"
 
@@ -62,16 +63,30 @@ void NodeNetwork::on_health(const DaemonApi::Health& health) {
     daemon_.cancel_expose();
     return not_serving(Phase::starting, "weaver is not ready: " + health.text);
   }
-  if (phase_ == Phase::starting) expose();
+  if (phase_ == Phase::starting) expose(expose_wish_);
+  if (phase_ == Phase::serving) keep_gateway();
   if (phase_ == Phase::serving) keep_config();
 }
 
+// Running pods route through the old address, so that one is claimed first. The second look lets
+// `weave hide` finish, which releases the address after removing it.
+void NodeNetwork::keep_gateway() {
+  const bool lacked = std::exchange(lacked_gateway_, handlers_.bridge_lacks(*exposed_));
+  if (!lacked || !lacked_gateway_) return;
+  lacked_gateway_ = false;
+  const std::string why =
+      "the pods' gateway " + exposed_->text() + " was removed from the bridge; restoring it";
+  handlers_.on_event({true, "GatewayRemoved", why});
+  not_serving(Phase::starting, why);
+  expose(exposed_);
+}
+
 // Weaver gives the bridge the same address as before, if it had one.
-void NodeNetwork::expose() {
+void NodeNetwork::expose(std::optional<Cidr> wish) {
   not_serving(Phase::exposing,
               "no address for the bridge: the peers have not agreed on the "
               "address ring; see weave status ipam");
-  daemon_.expose(expose_wish_, [this](const Result<Cidr, Failure>& exposed) {
+  daemon_.expose(wish, [this](const Result<Cidr, Failure>& exposed) {
     if (phase_ != Phase::exposing) return;
     if (!exposed) return not_serving(Phase::starting, exposed.error().text);
     exposed_ = *exposed;

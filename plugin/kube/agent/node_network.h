@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // Brings up the node's network once weaver runs, and monitors it: checks weaver's health, gives the
-// bridge an address (pods' default gateway), and then keeps the CNI configuration in place.
+// bridge an address (pods' default gateway), and then keeps it and the CNI configuration in place.
 //
 //   stopped ─started─▶ starting ─ready─▶ exposing ─address─▶ serving ⇄ (weaver unwell) starting
 #pragma once
@@ -39,6 +39,7 @@ class NodeNetwork {
     // Why runtimes must not be pointed to us yet though weaver is ready; empty: nothing.
     std::function<std::string()> obstacle;
     std::function<bool()> offer_cni_1_1;  // see cni_config_text
+    std::function<bool(Cidr)> bridge_lacks;
     Log log;
   };
   NodeNetwork(io::EventLoop& loop, DaemonApi& daemon, CniConfig cni,
@@ -60,7 +61,8 @@ class NodeNetwork {
   Duration poll_interval() const;
   void poll();
   void on_health(const DaemonApi::Health& health);
-  void expose();
+  void expose(std::optional<Cidr> wish);
+  void keep_gateway();
   void keep_config();
   void not_serving(Phase phase, const std::string& why);
   void note(LogLevel level, const EventText& text);
@@ -78,6 +80,7 @@ class NodeNetwork {
   std::optional<TimePoint> unwell_since_;  // none: weaver was never started
   std::string reason_ = "weaver has not been started";
   std::optional<Cidr> exposed_;
+  bool lacked_gateway_ = false;  // at the last poll
   std::vector<std::string> before_ours_;
   std::string last_complaint_;
 };

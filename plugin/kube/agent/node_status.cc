@@ -18,9 +18,11 @@ void NodeStatus::on_state(const NetworkState& state) {
   if (state_ == state) return;
   const bool turned = !state_ || state_->up != state.up;
   if (turned) changed_at_ = loop_.now();
+  // Other nodes' policies and member lists depend on the annotations.
+  const bool urgent = turned || state.up;
   state_ = state;
   written_ = false;
-  if (!turned) return retry_.arm(sent_at_ + kReasonPeriod);
+  if (!urgent) return retry_.arm(sent_at_ + kReasonPeriod);
   if (!writing_) write();
 }
 
@@ -29,7 +31,10 @@ void NodeStatus::on_node(const Node& node) {
   send(events_.on_server(loop_.now()));
   if (!state_) return;
   const bool says_so = condition_says(node, *state_);
-  if (says_so) written_ = true;
+  if (says_so) {
+    written_ = true;
+    refusal_.clear();  // no further write would
+  }
   // The watch may be behind our own write, so check once more before writing again.
   if (!says_so && written_ && !writing_) retry_.arm(loop_.now() + kRetry);
   if (!says_so) written_ = false;
@@ -46,10 +51,10 @@ void NodeStatus::write() {
         writing_ = false;
         if (response != nullptr) on_answer(*response);
         const bool well = response != nullptr && response->status == kOk;
-        const bool turned = state_->up != sent.up;
+        const bool urgent = *state_ != sent && (state_->up || sent.up);
         written_ = well && *state_ == sent;
         if (written_) return;
-        retry_.arm(turned ? loop_.now() : loop_.now() + (well ? kReasonPeriod : kRetry));
+        retry_.arm(urgent ? loop_.now() : loop_.now() + (well ? kReasonPeriod : kRetry));
       });
 }
 

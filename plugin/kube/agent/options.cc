@@ -32,6 +32,7 @@ Options:
   --weaver FILE       Path of the daemon (default: in this program's directory)
   --plugin FILE       Path of the CNI plugin weave-net (default: in this program's directory)
   --standby           Serve this node only while its weave-net pod is being replaced
+  --check-config      Exit with status 0 if this pod could serve the node; change nothing
   --uninstall         Wait for weaver to exit, then remove Weft from the node
   --stay              With --uninstall: keep running afterward until stopped
   --help, --version
@@ -57,6 +58,7 @@ Example:
 struct Raw {
   std::string server, token_file, ca_file, name_space, weaver, plugin;
   bool help = false, version = false, standby = false, uninstall = false, stay = false;
+  bool check_config = false;
   std::vector<std::string> rest;
 };
 
@@ -82,6 +84,8 @@ Result<Raw, Failure> take_own(const std::vector<std::string>& arguments) {
       raw.standby = true;
     } else if (argument == "--uninstall") {
       raw.uninstall = true;
+    } else if (argument == "--check-config") {
+      raw.check_config = true;
     } else if (argument == "--stay") {
       raw.stay = true;
     } else if (known == valued.end()) {
@@ -180,6 +184,7 @@ Result<Command, EarlyExit> parse_options(const std::vector<std::string>& argumen
   AgentOptions out;
   // "tcp://[fd96::1]:443": the kubelet's, while the chart may set KUBERNETES_SERVICE_HOST.
   out.ipv6_services = take(left, "KUBERNETES_PORT").find("://[") != std::string::npos;
+  out.check_config = raw.check_config;
   if (raw.standby) out.role = Role::standby;
   const std::string status = take(left, "WEFT_KUBE_STATUS_ADDR");
   out.password_secret = take(left, "WEFT_PASSWORD_SECRET");

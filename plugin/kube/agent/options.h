@@ -20,6 +20,7 @@ namespace weft::kube {
 
 struct AgentOptions {
   Role role = Role::primary;
+  bool check_config = false;  // only run the preflight check
   LaunchSettings launch;
   Cluster cluster;
   io::HttpAddress daemon;                 // weaver's API

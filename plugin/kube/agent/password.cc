@@ -45,6 +45,7 @@ void Password::start(TimePoint now, Effects& out) {
 }
 
 bool Password::edit(Json& object) {
+  missing_ = text_of(object_in(object, "metadata"), "resourceVersion").empty();
   if (password_in(object, config_.secret)) return false;
   object_in(object, "data")[config_.secret] = base64(ours_);
   return true;
@@ -54,6 +55,7 @@ void Password::on_response(TimePoint now, RequestId id, const HttpResponse& resp
                            Effects& out) {
   const auto done = object_.on_response(now, id, response, out);
   if (!done) return;
+  missing_ = false;
   if (auto password = password_in(*done, config_.secret)) return on_known_(std::move(*password));
   again_at_ = now + kPasswordRetry;
 }

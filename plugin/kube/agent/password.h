@@ -35,6 +35,8 @@ class Password {
     return earliest(object_.next_deadline(), again_at_);
   }
   const std::string& last_error() const { return object_.last_error(); }
+  // The API server has said that the Secret does not exist.
+  bool missing() const { return missing_; }
 
  private:
   bool edit(Json& object);
@@ -43,6 +45,7 @@ class Password {
   CompareAndSwap object_;
   std::string ours_;  // the password that we would put there
   std::optional<TimePoint> again_at_;
+  bool missing_ = false;
   std::function<void(std::string)> on_known_;
 };
 

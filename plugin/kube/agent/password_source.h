@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // Where weaver's password comes from: the files that the kubelet makes of a Secret, weaver's
-// environment, or the Secret itself, which the first agent fills.
+// environment, or the Secret itself, which the first agent fills. The node keeps a copy of the
+// Secret's recent passwords, so that a restart depends on neither the Secret nor its delivery.
 #pragma once
 
 #include <functional>
@@ -11,8 +12,17 @@
 #include "plugin/kube/agent/log.h"
 #include "plugin/kube/agent/machine_of.h"
 #include "plugin/kube/agent/password.h"
+#include "plugin/kube/core/password_history.h"
 
 namespace weft::kube {
+
+// The passwords in the Secret's files, the newest first.
+std::vector<std::string> mounted_passwords(const std::string& file, const Log& log);
+std::string password_history_file(const std::string& db_prefix);
+PasswordHistory stored_passwords(const std::string& history_file);
+// Sets weaver's variables, unless there are no passwords.
+void put_passwords(std::vector<std::string> passwords, std::vector<std::string>& environment);
+std::string missing_secret_text(const std::string& secret, const std::string& name_space);
 
 class PasswordSource {
  public:
@@ -23,11 +33,12 @@ class PasswordSource {
     std::string file;    // one of the Secret's keys; the older password is beside it. Empty: none
     std::string secret;  // to be filled if there is no password; empty: none is wanted
     std::string name_space;
-    bool given = false;  // in weaver's environment
+    bool given = false;  // in weaver's environment, and not as a copy of the Secret
+    std::string history_file;
   };
   struct Handlers {
-    // The passwords in the files, the newest first, each time they are read.
-    std::function<void(std::vector<std::string>)> on_files;
+    // The passwords to accept, the newest first, each time the files are read.
+    std::function<void(std::vector<std::string>)> on_passwords;
     std::function<void()> on_known;  // after ask()
     Log log;
   };
@@ -40,16 +51,21 @@ class PasswordSource {
   // Whether weaver can be started: it has a password, or is to have none.
   bool known() const { return known_; }
   void do_without() { known_ = true; }
-  // Takes the password from the Secret, and puts one there if it has none.
+  // Takes the password from the Secret, and puts one there if it has none. Does nothing if the
+  // files or the environment have one.
   void ask();
   // Sets weaver's variables, once known.
-  void put_into(std::vector<std::string>& environment) const;
+  void put_into(std::vector<std::string>& environment) const {
+    put_passwords(history_.accepted(), environment);
+  }
   // Why it is not known yet; empty: nothing went wrong.
   std::string last_error() const;
+  // How to restore a Secret that was deleted or emptied; empty: it was not.
+  std::string trouble() const;
 
  private:
-  std::vector<std::string> read_files() const;
-  std::vector<std::string> look();
+  void look();
+  void accept(std::vector<std::string> current);
 
   io::EventLoop& loop_;
   Machines& machines_;
@@ -58,7 +74,9 @@ class PasswordSource {
   Handlers handlers_;
   io::Timer timer_;
   std::optional<MachineOf<Password>> in_secret_;  // after ask()
-  std::vector<std::pair<std::string, std::string>> variables_;
+  PasswordHistory history_;
+  std::string stored_;  // the text that was last written
+  enum class Files : std::uint8_t { never_seen, present, vanished } files_ = Files::never_seen;
   bool known_ = false;
 };
 

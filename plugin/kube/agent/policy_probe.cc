@@ -54,6 +54,7 @@ void PolicyProbe::look() {
 void PolicyProbe::on_status(std::string_view status) {
   const bool had_none = complaints_.empty();
   complaints_ = lines_after("Problem: ", status);
+  advice_ = lines_after("Advice: ", status);
   const std::vector<std::string> behind = lines_after("Behind: ", status);
   if (behind.empty() || !current_at_) current_at_ = loop_.now();
   if (loop_.now() - *current_at_ >= kPatience) {

@@ -27,6 +27,7 @@ class PolicyProbe {
   const std::string& trouble() const { return trouble_; }
   // Problems that it reports though it is ready: policies may not be in force.
   const std::vector<std::string>& complaints() const { return complaints_; }
+  const std::vector<std::string>& advice() const { return advice_; }
 
  private:
   void look();
@@ -40,7 +41,7 @@ class PolicyProbe {
   TimePoint well_at_;
   std::optional<TimePoint> current_at_;  // when it last followed the API server
   std::string trouble_ = "weave-npc has not answered yet";
-  std::vector<std::string> complaints_;
+  std::vector<std::string> complaints_, advice_;
 };
 
 }  // namespace weft::kube

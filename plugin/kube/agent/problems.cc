@@ -20,6 +20,8 @@ std::pair<ConditionCode, const char*> kind_of(Problem::Source source) {
       return {"kube-api-server"_code, "NetworkPolicies: "};
     case seed:
       return {"kube-seed"_code, "seed: "};
+    case password:
+      return {"kube-secret"_code, ""};
     case plugin:
     case portmap:
       return {"kube-cni"_code, "plugin: "};

@@ -18,6 +18,7 @@ struct Problem {
     node_status,
     network_policies,
     seed,
+    password,
     plugin,
     portmap,
     cni_config,

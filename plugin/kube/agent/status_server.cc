@@ -10,26 +10,10 @@
 namespace weft::kube {
 namespace {
 
-constexpr unsigned kNotAllowed = 405;
 constexpr std::size_t kLabelWidth = 16;
 
 HttpResponse text(unsigned status, std::string body) {
   return {.status = status, .body = std::move(body)};
-}
-
-HttpResponse answer(const Agent& agent, const HttpRequest& request) {
-  if (request.method != "GET" && request.method != "HEAD") return text(kNotAllowed, "read only\n");
-  // Any answer shows that the event loop runs; peers and API server may be away.
-  if (request.path == "/healthz") return text(200, "ok\n");
-  if (request.path == "/readyz") {
-    const std::string why = agent.not_ready();
-    return why.empty() ? text(200, "ok\n") : text(kUnavailable, why + "\n");
-  }
-  if (request.path == "/status") return text(200, status_text(agent));
-  if (request.path == "/metrics") {
-    return {.status = 200, .content_type = kMetricsContentType, .body = metrics_text(agent)};
-  }
-  return text(kNotFound, "the endpoints are /healthz, /readyz, /status and /metrics\n");
 }
 
 void append_line(std::string& out, const std::string& label, const std::string& value) {
@@ -39,20 +23,12 @@ void append_line(std::string& out, const std::string& label, const std::string& 
 
 }  // namespace
 
-StatusServer::StatusServer(io::EventLoop& loop, const Agent& agent, const Log& log) {
-  const auto& at = agent.options().status;
-  if (!at) return;
-  auto server = io::HttpServer::listen(loop, *at,
-                                       [&agent](const std::shared_ptr<io::HttpExchange>& exchange) {
-                                         exchange->reply(answer(agent, exchange->request()));
-                                       });
-  if (server) {
-    server_ = std::move(*server);
-    return;
-  }
-  log(line(LogLevel::error, "main",
-           "cannot listen on " + at->text() + ": " + to_string(server.error()) +
-               "; set WEFT_KUBE_STATUS_ADDR to another address"));
+HttpResponse page_of(const Agent& agent, Page page) {
+  if (page == Page::status) return text(kOk, status_text(agent));
+  if (page == Page::metrics) return text(kOk, metrics_text(agent));
+  // For liveness, any answer shows that the event loop runs; peers and API server may be away.
+  const std::string why = page == Page::readyz ? agent.not_ready() : "";
+  return why.empty() ? text(kOk, "ok\n") : text(kUnavailable, why + "\n");
 }
 
 std::string status_text(const Agent& agent) {
@@ -79,6 +55,8 @@ std::string status_text(const Agent& agent) {
   }
   for (const Problem& problem : agent.problems())
     append_line(out, "Problem", condition_of(problem).text);
+  for (const Condition& advice : agent.advice())
+    append_line(out, "Advice", advice.text);
   return out;
 }
 

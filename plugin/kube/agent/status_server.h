@@ -2,26 +2,15 @@
 // The agent's own HTTP pages: liveness, readiness, status for people, metrics. Read-only.
 #pragma once
 
-#include <memory>
 #include <string>
 
-#include "plugin/kube/agent/log.h"
-#include "router/io/http_server.h"
+#include "plugin/kube/agent/status_port.h"
 
 namespace weft::kube {
 
 class Agent;
 
-class StatusServer {
- public:
-  // `agent` outlives this. If it cannot listen, the log says why.
-  StatusServer(io::EventLoop& loop, const Agent& agent, const Log& log);
-  bool serves() const { return server_ != nullptr; }
-
- private:
-  std::unique_ptr<io::HttpServer> server_;
-};
-
+HttpResponse page_of(const Agent& agent, Page page);
 std::string status_text(const Agent& agent);
 std::string metrics_text(const Agent& agent);
 

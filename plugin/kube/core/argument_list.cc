@@ -9,7 +9,8 @@ namespace weft::kube {
 namespace {
 
 // weaver's flags that take no value, and Weave's that weaver accepts with a warning.
-constexpr std::array<std::string_view, 24> kSwitches{"--no-discovery",
+constexpr std::array<std::string_view, 25> kSwitches{"--check-config",
+                                                     "--no-discovery",
                                                      "--resume",
                                                      "--pkt-debug",
                                                      "--print-peer-name",

@@ -46,7 +46,7 @@ constexpr std::array kReplaced{
 constexpr std::string_view kOfWeavePolicy = "WEFT_NPC_DIR";
 
 // Variables that are read, here or by the agent itself.
-constexpr std::array<std::string_view, 34> kRead{"CONN_LIMIT",
+constexpr std::array<std::string_view, 35> kRead{"CONN_LIMIT",
                                                  "EXPECT_NPC",
                                                  "HAIRPIN_MODE",
                                                  "IPALLOC_FAMILIES",
@@ -72,6 +72,7 @@ constexpr std::array<std::string_view, 34> kRead{"CONN_LIMIT",
                                                  "WEAVE_PORT",
                                                  "WEAVE_CNI_PLUGIN_DIR",
                                                  kAllowUnenforced,
+                                                 "WEFT_API_ACCESS",
                                                  "WEFT_CNI_ANTI_SPOOFING",
                                                  "WEFT_CNI_CHAIN",
                                                  "WEFT_ROUTES",
@@ -147,6 +148,8 @@ class LaunchReader {
 
   void read_addresses() {
     line_.set("--http-addr", text("WEAVE_HTTP_ADDR", "127.0.0.1:6784"));
+    // Pods in the host's network are local users too.
+    if (!line_.has("--api-access")) line_.set("--api-access", text("WEFT_API_ACCESS", "root"));
     line_.set("--metrics-addr", text("WEAVE_METRICS_ADDR", "0.0.0.0:6782"));
     const std::string status = text("WEAVE_STATUS_ADDR");
     if (!status.empty()) line_.set("--status-addr", status);
@@ -286,6 +289,7 @@ class LaunchReader {
       out_.mapping = *mapping;
     }
     out_.http_addr = line_.value("--http-addr");
+    if (line_.has("--weave-bridge")) out_.bridge = line_.value("--weave-bridge");
     out_.db_prefix = line_.value("--db-prefix");
     out_.named_peers = words_of(text("KUBE_PEERS"));
     out_.named_peers.insert(out_.named_peers.end(), line_.peers().begin(), line_.peers().end());

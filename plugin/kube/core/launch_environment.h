@@ -27,6 +27,7 @@ struct LaunchSettings {
   AddressMapping mapping;                // IPALLOC_RANGE6, IPALLOC_FAMILIES
   std::string node_name;                 // HOSTNAME
   std::string http_addr;                 // of the daemon's API
+  std::string bridge = "weave";          // its name
   std::string db_prefix;                 // DB_PREFIX: path prefix of the state
   std::string host_root;                 // HOST_ROOT: mount point of the host's file system
   std::string cni_bin_dir;               // WEAVE_CNI_PLUGIN_DIR; empty: /opt/cni/bin of host_root

@@ -25,18 +25,22 @@ void Leadership::on_end_asked(TimePoint now) {
   if (!end_asked_) end_asked_ = now;
 }
 
+bool Leadership::needs_preflight() const {
+  return role_ == Role::standby || others_.serving || others_.standby || others_.heir;
+}
+
 bool Leadership::may_serve(TimePoint now) const {
   if (others_.serving || (not_before_ && now < *not_before_)) return false;
   // A process that was asked to end starts nothing more, unless others relied on it.
   if (role_ == Role::primary) return !end_asked_;
-  if (others_.heir) return false;
+  if (successor()) return false;
   if (serving_seen_) return true;
   return !end_asked_ && ours_before_ && nobody_since_ && now - *nobody_since_ >= kAbsence;
 }
 
 bool Leadership::may_leave() const {
   if (!end_asked_) return false;
-  return role_ == Role::primary || others_.heir || !others_.leaving;
+  return role_ == Role::primary || successor() || !others_.leaving;
 }
 
 bool Leadership::must_hand_over() const {
@@ -44,7 +48,7 @@ bool Leadership::must_hand_over() const {
 }
 
 bool Leadership::successor() const {
-  return others_.heir || (role_ == Role::primary && others_.standby);
+  return others_.heir || others_.standby;
 }
 
 bool Leadership::hopes(TimePoint now) const {

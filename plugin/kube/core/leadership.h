@@ -4,7 +4,8 @@
 // Pure.
 //
 // One serves, the others wait. A standby serves while weave-net's pod is being replaced, and hands
-// over as soon as there is a new one.
+// over as soon as there is a new one. A rollout starts the new standby beside the old one, which
+// keeps its place until it is asked to end.
 //
 //   waiting ─may_serve─▶ serving ─must_hand_over─▶ waiting (a standby)
 //      └─may_leave─▶ over   └──────may_end──────▶ over        (once an end was asked)
@@ -26,7 +27,7 @@ enum class Role : std::uint8_t {
 struct Others {
   bool serving = false;  // one leads
   bool heir = false;     // a primary waits to lead
-  bool standby = false;  // a standby is available, serving or not
+  bool standby = false;  // a standby is available, serving or not; one at a time is
   bool leaving = false;  // the one that leads is ending
 };
 
@@ -61,6 +62,9 @@ class Leadership {
   void on_end_asked(TimePoint now);
   bool end_asked() const { return end_asked_.has_value(); }
 
+  // For a process that starts: whether it must show that it could serve, or else exit. Others give
+  // up the node for whoever takes part, so only a primary that is alone may simply try.
+  bool needs_preflight() const;
   // For a process that waits. A standby takes over from a process that it has seen serve. Otherwise
   // it does so after a while, and only if Weft served here before: it must not serve where Weave
   // runs, or nothing yet.

@@ -2,6 +2,7 @@
 #include "plugin/kube/core/list_watch.h"
 
 #include <algorithm>
+#include <utility>
 
 #include "base/http/http_text.h"
 #include "plugin/kube/core/lean_json.h"
@@ -192,6 +193,7 @@ void ListWatch::on_stream_open(TimePoint now, RequestId id, const HttpResponse& 
     return;
   }
   const bool expired = head.status == kGone;
+  if (expired) on_expired();
   give_up(now,
           {.why = expired ? "the watch's resourceVersion has expired"
                           : "watching: refused with " + std::to_string(head.status) +
@@ -219,6 +221,7 @@ bool ListWatch::take_event(TimePoint now, WatchEvent event, Effects& out) {
   if (event.type == WatchEventType::error) {
     const ApiStatus& status = *event.status;
     const bool expired = gone(status);
+    if (expired) on_expired();
     give_up(now,
             {.why = expired ? "the watch's resourceVersion has expired"
                             : "watching: the server reports " + std::to_string(status.code) + " " +
@@ -237,6 +240,7 @@ bool ListWatch::take_event(TimePoint now, WatchEvent event, Effects& out) {
   }
   version_ = event.meta.resource_version;
   heard_ = true;
+  expired_ = false;
   back_off_.reset();  // only an event counts as success: a server may accept every watch and end it
                       // at once
   failure_count_ = 0;
@@ -253,6 +257,7 @@ void ListWatch::on_stream_end(TimePoint now, RequestId id, StreamEnd why, Effect
   // A server ends a watch when its time is over. Half a line means that it was cut short.
   const bool usual = why == StreamEnd::complete && !lines_.partial();
   if (usual && opened_ && now + kEarlyMax >= due_) {
+    expired_ = false;
     back_off_.reset();
     failure_count_ = 0;
   }
@@ -284,6 +289,12 @@ void ListWatch::on_deadline(TimePoint now, Effects& out) {
   }
   if (then_ == Then::list) return list_page(now, out);
   watch(now, out);
+}
+
+// This is a server's first answer after an outage, so the outage's long delays are over. A server
+// that lets every watch expire is still backed off from.
+void ListWatch::on_expired() {
+  if (!std::exchange(expired_, true)) back_off_.reset();
 }
 
 void ListWatch::give_up(TimePoint now, const Trouble& trouble, Effects& out) {

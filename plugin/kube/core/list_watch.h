@@ -87,6 +87,7 @@ class ListWatch {
     LogLevel level = LogLevel::warning;
     std::optional<std::chrono::seconds> at_least{};
   };
+  void on_expired();
   void give_up(TimePoint now, const Trouble& trouble, Effects& out);
   void note(const Trouble& trouble, Duration wait, Effects& out);
 
@@ -104,9 +105,10 @@ class ListWatch {
   std::string continue_;                      // where its next page begins
   std::string version_;                       // the watch starts here
   WatchLines lines_;
-  bool opened_ = false;  // the watch was accepted
-  bool heard_ = false;   // the last watch brought something, even if only a bookmark
-  TimePoint due_;        // when the watch should end by itself
+  bool opened_ = false;   // the watch was accepted
+  bool heard_ = false;    // the last watch brought something, even if only a bookmark
+  TimePoint due_;         // when the watch should end by itself
+  bool expired_ = false;  // a watch has expired, and none has worked since
   bool synced_ = false;
   std::optional<TimePoint> list_again_;  // objects were left out; by then some may have gone
   bool refilling_ = false;               // the list is read again for them alone

@@ -1,18 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "plugin/kube/core/mesh_members.h"
 
-#include <algorithm>
 #include <utility>
 
 namespace weft::kube {
 
-void MeshMembers::on_passwords(TimePoint now, std::vector<std::string> passwords, Effects& out) {
-  std::erase(passwords, "");
-  // A Secret that is empty for a moment, or gone, does not decrypt the mesh.
-  if (passwords.empty() || passwords == passwords_) return;
-  for (std::string& old : std::exchange(passwords_, std::move(passwords)))
-    replaced_.insert(replaced_.begin(), {std::move(old), now + kReplacedPasswordFor});
-  drop_replaced(now);
+void MeshMembers::on_passwords(std::vector<std::string> passwords, Effects& out) {
+  passwords_ = std::move(passwords);
   tell(out);
 }
 
@@ -45,30 +39,13 @@ void MeshMembers::on_told(TimePoint now, bool well, Effects& out) {
 }
 
 void MeshMembers::on_deadline(TimePoint now, Effects& out) {
-  drop_replaced(now);
   if (retry_at_ && now >= *retry_at_) retry_at_.reset();
   tell(out);
-}
-
-std::optional<TimePoint> MeshMembers::next_deadline() const {
-  std::optional<TimePoint> next = retry_at_;
-  for (const Replaced& old : replaced_)
-    next = earliest(next, old.until);
-  return next;
-}
-
-void MeshMembers::drop_replaced(TimePoint now) {
-  std::erase_if(replaced_, [&](const Replaced& old) {
-    return now >= old.until || std::ranges::find(passwords_, old.password) != passwords_.end();
-  });
 }
 
 std::optional<Admit> MeshMembers::wanted() const {
   if (passwords_.empty()) return std::nullopt;
   Admit admit{.passwords = passwords_, .join_policy = config_.join_policy, .hosts = {}};
-  for (const Replaced& old : replaced_)
-    admit.passwords.push_back(old.password);
-  if (admit.passwords.size() > kPasswordsMax) admit.passwords.resize(kPasswordsMax);
   if (config_.join_policy == "weave") return admit;
   if (!synced_) return std::nullopt;
   for (const auto& [name, identity] : nodes_) {

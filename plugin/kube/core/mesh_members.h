@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // Keeps the daemon's knowledge of who belongs to the mesh equal to the cluster's: the passwords
-// that the Secret holds, and the host keys of the cluster's nodes. A password that was replaced
-// counts a while longer, since kubelets bring the new one to the nodes one after another.
+// that are accepted, and the host keys of the cluster's nodes.
 #pragma once
 
 #include <map>
@@ -17,10 +16,6 @@
 
 namespace weft::kube {
 
-// Time for which a password counts that is no longer in the Secret.
-inline constexpr Duration kReplacedPasswordFor = std::chrono::hours(1);
-inline constexpr std::size_t kPasswordsMax = 3;  // that weaver accepts
-
 class MeshMembers {
  public:
   struct Config {
@@ -31,8 +26,8 @@ class MeshMembers {
   // `rng` outlives this.
   MeshMembers(Config config, Rng& rng) : config_(std::move(config)), rng_(rng) {}
 
-  // The Secret's passwords, the newest first, as the kubelet shows them now.
-  void on_passwords(TimePoint now, std::vector<std::string> passwords, Effects& out);
+  // The passwords to accept, the newest first.
+  void on_passwords(std::vector<std::string> passwords, Effects& out);
   void on_node(const Node& node);
   void on_node_gone(const std::string& name) { nodes_.erase(name); }
   // The list of nodes is complete; before that nobody is shut out.
@@ -43,22 +38,15 @@ class MeshMembers {
   // The answer to Admit.
   void on_told(TimePoint now, bool well, Effects& out);
   void on_deadline(TimePoint now, Effects& out);
-  std::optional<TimePoint> next_deadline() const;
+  std::optional<TimePoint> next_deadline() const { return retry_at_; }
 
  private:
-  struct Replaced {
-    std::string password;
-    TimePoint until;
-  };
-
-  void drop_replaced(TimePoint now);
   std::optional<Admit> wanted() const;
   void tell(Effects& out);
 
   Config config_;
   Rng& rng_;
-  std::vector<std::string> passwords_;        // in the Secret
-  std::vector<Replaced> replaced_;            // the latest first
+  std::vector<std::string> passwords_;
   std::map<std::string, std::string> nodes_;  // name → identity; empty: none is known
   bool synced_ = false;
   bool running_ = false;  // the daemon

@@ -112,7 +112,7 @@ bool Seed::edit(Json& object) {
   return true;
 }
 
-void Seed::on_record(TimePoint now, const Json& object, Effects& out) {
+void Seed::on_record(const Json& object, Effects& out) {
   auto record = read_seed(object, config_.range);
   recorded_formed_ = record && *record && (*record)->formed;
   heed_damage(!record || !*record, record.has_value(), out);
@@ -132,6 +132,9 @@ void Seed::on_record(TimePoint now, const Json& object, Effects& out) {
     decided.reason = "chosen by the first agent";
   }
   decide(std::move(decided), out);
+}
+
+void Seed::on_launched(TimePoint now) {
   if (!ring_known_) ring_late_at_ = now + kRingPatience;
 }
 
@@ -172,7 +175,7 @@ void Seed::on_ring(TimePoint now, bool known, Effects&) {
 }
 
 void Seed::on_response(TimePoint now, RequestId id, const HttpResponse& response, Effects& out) {
-  if (auto done = object_.on_response(now, id, response, out)) on_record(now, *done, out);
+  if (auto done = object_.on_response(now, id, response, out)) on_record(*done, out);
 }
 
 void Seed::on_failure(TimePoint now, RequestId id, const Error& error, Effects& out) {

@@ -66,6 +66,8 @@ class Seed {
 
   // SeedDecided follows, once.
   void start(TimePoint now, Effects& out);
+  // The daemon was started, so a ring is expected from now on.
+  void on_launched(TimePoint now);
   // From the daemon's report.
   void on_ring(TimePoint now, bool known, Effects& out);
 
@@ -84,7 +86,7 @@ class Seed {
   void check(TimePoint now, Effects& out);
   bool edit(Json& object);
   bool was_removed(const Json& object) const;
-  void on_record(TimePoint now, const Json& object, Effects& out);
+  void on_record(const Json& object, Effects& out);
   void heed_damage(bool damaged, bool readable, Effects& out);
   void warn(const char* reason, const std::string& text, Effects& out);
   void decide(SeedDecided decided, Effects& out);

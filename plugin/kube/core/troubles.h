@@ -17,8 +17,9 @@ namespace weft::kube {
 
 // Begins the codes of the notices that we sent to weaver ourselves. Events exist for them already.
 inline constexpr std::string_view kOwnCodePrefix = "kube-";
-// Shorter troubles end by themselves, as with peers that are just starting.
-inline constexpr Duration kTroublePatience = std::chrono::seconds(30);
+// Shorter troubles end by themselves, as with peers that are just starting. With the delays of
+// polling, an Event follows within 30 s.
+inline constexpr Duration kTroublePatience = std::chrono::seconds(20);
 // At most this many an hour, to leave room for other Events.
 inline constexpr std::size_t kTroublesTold = 10;
 inline constexpr Duration kTroublesPeriod = std::chrono::hours(1);

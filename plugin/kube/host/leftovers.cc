@@ -18,9 +18,9 @@ bool is_plugin(const std::string& name) {
 }
 
 std::vector<std::string> leftovers(const HostPaths& places) {
-  std::vector<std::string> out{places.cni_conf_dir + "/" + std::string(kCniFile),
-                               places.db_prefix + "weft-kube.json",
-                               places.db_prefix + "weft-kube.turn"};
+  std::vector<std::string> out{
+      places.cni_conf_dir + "/" + std::string(kCniFile), places.db_prefix + "weft-kube.json",
+      places.db_prefix + "weft-kube.passwords", places.db_prefix + "weft-kube.turn"};
   for (const std::string& name : os::names_in(places.cni_bin_dir)) {
     if (is_plugin(name)) out.push_back(places.cni_bin_dir + "/" + name);
   }

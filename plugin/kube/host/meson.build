@@ -1,4 +1,4 @@
-kube_host_lib = static_library('weft_kube_host', ['bridge_filter.cc', 'cni_config.cc',
+kube_host_lib = static_library('weft_kube_host', ['bridge_filter.cc', 'cni_config.cc', 'gateway_address.cc',
   'ip_forward.cc', 'kernel_options.cc', 'leftovers.cc', 'plugin_binaries.cc', 'stale_policies.cc'],
   override_options: control_plane,
   include_directories: root_inc,

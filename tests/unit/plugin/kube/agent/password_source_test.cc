@@ -29,8 +29,9 @@ struct Bench {
   // Restarts, with `config` and the directory's file.
   PasswordSource& start(PasswordSource::Config config) {
     config.file = directory + "/weave-passwd";
+    config.history_file = directory + "/history";
     source.emplace(loop, machines, rng, std::move(config),
-                   PasswordSource::Handlers{.on_files = [this](Texts found) { files = found; },
+                   PasswordSource::Handlers{.on_passwords = [this](Texts found) { files = found; },
                                             .on_known = [] {},
                                             .log =
                                                 [](const LogLine&) {
@@ -61,6 +62,22 @@ TEST_CASE("password source: the files override the environment, and tell the old
   Texts environment{"A=1", "WEAVE_PASSWORD=stale", "WEAVE_PASSWORD_OLD=staler"};
   source.put_into(environment);
   CHECK(environment == Texts{"A=1", "WEAVE_PASSWORD=new", "WEAVE_PASSWORD_OLD=old"});
+}
+
+TEST_CASE("password source: a restart keeps the Secret's passwords, unless others are configured") {
+  Bench b;
+  b.write("weave-passwd", "one");
+  b.start({.secret = "weave-passwd"});
+  b.write("weave-passwd", "two");
+  b.start({.secret = "weave-passwd"});
+  std::filesystem::remove(b.directory + "/weave-passwd");
+  Texts environment;
+  b.start({.secret = ""}).put_into(environment);
+  b.start({.secret = "weave-passwd", .given = true}).put_into(environment);
+  CHECK(environment.empty());
+  CHECK(b.start({.secret = "weave-passwd"}).known());
+  b.source->put_into(environment);
+  CHECK(environment == Texts{"WEAVE_PASSWORD=two", "WEAVE_PASSWORD_OLD=one"});
 }
 
 TEST_CASE("password source: without files the environment counts, or that none is wanted") {

@@ -45,9 +45,14 @@ bool has_flag(const LaunchSettings& settings, const std::string& name) {
 
 }  // namespace
 
-TEST_CASE("launch: defaults: they are those of Weave's launch script") {
+TEST_CASE("launch: other users than root get API access by variable or by flag") {
+  CHECK(has(good({{"WEFT_API_ACCESS", "local"}}), "--api-access=local"));
+  CHECK(has(good({{"EXTRA_ARGS", "--api-access local"}}), "--api-access=local"));
+}
+
+TEST_CASE("launch: defaults: they are those of Weave's launch script, but for API access") {
   const LaunchSettings s = good({});
-  CHECK(s.weaver_args == Texts{"--port=6783", "--http-addr=127.0.0.1:6784",
+  CHECK(s.weaver_args == Texts{"--port=6783", "--http-addr=127.0.0.1:6784", "--api-access=root",
                                "--metrics-addr=0.0.0.0:6782", "--no-dns", "--no-masq-local",
                                "--db-prefix=/weavedb/weave-net", "--cni-state-dir=/weavedb/cni",
                                "--nickname=node1", "--ipalloc-range=10.32.0.0/12"});

@@ -2,6 +2,7 @@
 #include "plugin/kube/core/leadership.h"
 
 #include <algorithm>
+#include <map>
 #include <optional>
 #include <vector>
 
@@ -158,55 +159,94 @@ TEST_CASE("leadership: a standby that serves waits for a primary, for a while") 
 
 namespace {
 
-// One process of a node: a pod of either DaemonSet that is replaced after it was asked to end.
+// What a pod's template leads to.
+enum class Fault : std::uint8_t { none, no_image, cannot_serve };
+
+// One pod of a node, of either DaemonSet.
 struct Process {
   Role role = Role::primary;
   Leadership leadership{Role::primary};
-  bool here = true, serving = false, heir = false, leaving = false;
-  TimePoint back{};               // of its successor, once it has gone
+  int revision = 0;
+  Fault fault = Fault::none;
+  bool here = false, serving = false, heir = false, standby = false, leaving = false;
+  TimePoint starts{};             // its container
   TimePoint serves_from{};        // weaver takes a moment to start
   std::optional<TimePoint> ends;  // and to end: until then it leads
   bool goes = false;              // with the end of weaver
+  bool gone = false;
 };
 
+// A node with its kubelet and both DaemonSet controllers. `surge`: the standby has maxSurge.
 class Node {
  public:
-  explicit Node(std::uint64_t seed) : rng_(seed) {
+  Node(std::uint64_t seed, bool surge) : rng_(seed), surge_(surge) {
     for (const Role role : {Role::primary, Role::standby})
-      all_.push_back({.role = role, .leadership = Leadership(role), .ends = {}});
+      create(role, kStart);
   }
 
   void step(TimePoint now) {
+    for (const Role role : {Role::primary, Role::standby})
+      control(role, now);
     for (Process& p : all_) {
-      if (!p.here && now >= p.back)
-        p = {.role = p.role, .leadership = Leadership(p.role), .ends = {}};
+      if (!p.here && !p.gone && p.fault != Fault::no_image && now >= p.starts) start(p, now);
       if (p.here) act(p, now);
     }
-    const auto count =
-        std::count_if(all_.begin(), all_.end(), [](const Process& p) { return p.serving; });
-    CHECK(count <= 1);
+    std::erase_if(all_, [](const Process& p) { return p.gone; });
+    if (std::ranges::count(all_, true, &Process::serving) > 1) FAIL("two serve at once");
     const bool served = std::any_of(all_.begin(), all_.end(), [&](const Process& p) {
-      return p.serving && !p.ends && now >= p.serves_from;
+      return p.serving && p.fault == Fault::none && !p.ends && now >= p.serves_from;
     });
     if (served) last_served_ = now;
     longest_gap_ = std::max(longest_gap_, now - last_served_);
   }
-  void roll(Role role, TimePoint now) {
-    Process& p = all_[role == Role::primary ? 0 : 1];
-    if (!p.here) return;
-    p.leadership.on_end_asked(now);
-    act(p, now);
-  }
+  void roll(Role role, Fault fault) { wanted_[role] = {wanted_[role].first + 1, fault}; }
   Duration longest_gap() const { return longest_gap_; }
-  bool primary_serves() const { return all_[0].serving; }
+  bool rolled_out() {
+    return all_.size() == 2 && std::ranges::all_of(all_, [&](const Process& p) {
+             return p.revision == wanted_[p.role].first &&
+                    (p.role == Role::primary ? p.serving : p.standby);
+           });
+  }
 
  private:
+  void create(Role role, TimePoint starts) {
+    all_.push_back({.role = role,
+                    .leadership = Leadership(role),
+                    .revision = wanted_[role].first,
+                    .fault = wanted_[role].second,
+                    .starts = starts,
+                    .ends = {}});
+  }
+  void control(Role role, TimePoint now) {
+    const bool surge = surge_ && role == Role::standby;
+    const auto is_new = [&, revision = wanted_[role].first](const Process& p) {
+      return p.role == role && p.revision == revision;
+    };
+    const auto next = std::ranges::find_if(all_, is_new);
+    const bool available = next != all_.end() && next->here && now >= next->starts + seconds(5);
+    bool has_old = false;
+    for (Process& p : all_) {
+      if (p.role != role || is_new(p)) continue;
+      has_old = true;
+      p.gone = !p.here;
+      if (!surge || available) p.leadership.on_end_asked(now);
+    }
+    if (next == all_.end() && (surge || !has_old))
+      create(role, now + (surge_ ? milliseconds(rng_.next() % 14000)
+                                 : seconds(8) + milliseconds(rng_.next() % 6000)));
+  }
+  void start(Process& p, TimePoint now) {
+    p.leadership = Leadership(p.role);
+    look(p, now);
+    p.here = p.fault == Fault::none || !p.leadership.needs_preflight();
+    if (!p.here) p.starts = now + seconds(10);
+  }
   void act(Process& p, TimePoint now) {
     if (p.ends) {
       if (now < *p.ends) return;
       p.serving = p.leaving = false;
       p.ends.reset();
-      if (p.goes) return go(p, now);
+      if (p.goes) return go(p);
     }
     look(p, now);
     if (p.serving) {
@@ -216,7 +256,7 @@ class Node {
       p.heir = false;
       p.serves_from = now + milliseconds(300);
     } else if (p.leadership.may_leave()) {
-      go(p, now);
+      go(p);
     } else {
       p.heir = p.role == Role::primary;
     }
@@ -237,21 +277,50 @@ class Node {
       if (&q == &p || !q.here) continue;
       others.serving = others.serving || q.serving;
       others.heir = others.heir || q.heir;
-      others.standby = others.standby || (q.role == Role::standby && !q.leadership.end_asked());
+      others.standby = others.standby || q.standby;
       others.leaving = others.leaving || q.leaving;
     }
+    p.standby = p.role == Role::standby && !p.leadership.end_asked() && !others.standby;
     p.leadership.on_look(now, others);
   }
-  void go(Process& p, TimePoint now) {
-    p.here = p.serving = p.heir = p.leaving = p.goes = false;
-    p.back = now + seconds(8) + milliseconds(rng_.next() % 6000);
+  static void go(Process& p) {
+    p.here = false;
+    p.gone = true;
   }
 
   SeededRng rng_;
+  bool surge_;
+  std::map<Role, std::pair<int, Fault>> wanted_;  // each DaemonSet's revision
   std::vector<Process> all_;
   TimePoint last_served_ = kStart;
   Duration longest_gap_{0};
 };
+
+struct Outcome {
+  Duration longest_gap;
+  bool rolled_out;
+};
+
+// Each change reaches both DaemonSets within `apart`, in either order, and stands for 100 s.
+Outcome after_changes(std::uint64_t seed, bool surge, milliseconds apart,
+                      const std::vector<Fault>& changes) {
+  SeededRng rng(seed);
+  Node node(seed, surge);
+  TimePoint now = kStart;
+  const auto run = [&](Duration time) {
+    for (const TimePoint end = now + time; now < end; now += milliseconds(50))
+      node.step(now);
+  };
+  run(seconds(1));
+  for (const Fault fault : changes) {
+    const bool primary_first = rng.next() % 2 == 0;
+    node.roll(primary_first ? Role::primary : Role::standby, fault);
+    run(milliseconds(rng.below(static_cast<std::uint64_t>(apart.count()))));
+    node.roll(primary_first ? Role::standby : Role::primary, fault);
+    run(seconds(100));
+  }
+  return {node.longest_gap(), node.rolled_out()};
+}
 
 }  // namespace
 
@@ -259,21 +328,33 @@ TEST_CASE(
     "leadership: one serves at all times, however the rollouts of both DaemonSets fall together") {
   for (std::uint64_t seed = 1; seed <= 1000; ++seed) {
     CAPTURE(seed);
-    SeededRng rng(seed);
-    Node node(seed);
-    // Both come within five seconds of each other, the same node's thus at the worst moments.
-    const TimePoint first = kStart + seconds(20);
-    const TimePoint second = first + milliseconds(rng.next() % 5000);
-    const Role early = rng.next() % 2 == 0 ? Role::primary : Role::standby;
-    const Role late = early == Role::primary ? Role::standby : Role::primary;
-    for (TimePoint now = kStart; now < kStart + seconds(120); now += milliseconds(50)) {
-      if (now >= first && now < first + milliseconds(50)) node.roll(early, now);
-      if (now >= second && now < second + milliseconds(50)) node.roll(late, now);
-      node.step(now);
-    }
-    CHECK(node.longest_gap() < milliseconds(800));
-    CHECK(node.primary_serves());
+    const Outcome node = after_changes(seed, false, seconds(5), {Fault::none});
+    CHECK(node.longest_gap < milliseconds(800));
+    CHECK(node.rolled_out);
   }
+}
+
+TEST_CASE("leadership: with a surge, mistakes that hit both DaemonSets leave the node served") {
+  for (std::uint64_t seed = 1; seed <= 180; ++seed) {
+    CAPTURE(seed);
+    const Outcome node = after_changes(
+        seed, true, seconds(20),
+        {static_cast<Fault>(seed % 3), static_cast<Fault>(seed / 3 % 3), Fault::none});
+    // Two handovers may follow each other directly.
+    CHECK(node.longest_gap < 2 * milliseconds(800));
+    CHECK(node.rolled_out);
+  }
+  for (const Fault fault : {Fault::no_image, Fault::cannot_serve})
+    CHECK(after_changes(1, false, seconds(5), {fault}).longest_gap > seconds(30));
+}
+
+TEST_CASE("leadership: of two standbys, the one that holds the place takes over") {
+  Leadership second = seen(Role::standby, {.serving = true, .standby = true});
+  second.on_look(kStart, {.standby = true});
+  CHECK_FALSE(second.may_serve(kStart));
+  Leadership first = seen(Role::standby, {.standby = true});
+  first.on_end_asked(kStart);
+  CHECK(first.may_end(kStart + Leadership::kSettle));
 }
 
 }  // namespace leadership_test

@@ -113,6 +113,27 @@ struct Bench {
 
 }  // namespace
 
+TEST_CASE("list and watch: after an outage an expired watch lists at once, but not repeatedly") {
+  for (const bool in_stream : {false, true}) {
+    Bench b;
+    b.reach_watch();
+    for (int i = 0; i < 8; ++i) {
+      b.fail(Errc::refused);
+      b.wait();
+    }
+    std::vector<seconds> waits;
+    for (int i = 0; i < 8; ++i) {
+      b.open(in_stream ? HttpResponse{} : refusal(410));
+      if (in_stream) b.bytes(event("ERROR", kExpired));
+      waits.push_back(b.wait());
+      REQUIRE(b.lists());
+      b.reply({.status = 200, .body = page({}, 20)});
+    }
+    CHECK(waits.front() <= seconds(1));
+    CHECK(waits.back() >= seconds(15));
+  }
+}
+
 TEST_CASE("list-watch: list: pages are put together and the watch begins where the list ended") {
   Bench b;
   CHECK(b.last().target == "/api/v1/nodes?limit=4");

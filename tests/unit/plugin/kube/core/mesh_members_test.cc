@@ -11,7 +11,6 @@ namespace mesh_members_test {
 using namespace weft;
 using namespace weft::kube;
 using namespace weft::kube::test;
-using namespace std::chrono_literals;
 
 namespace {
 
@@ -34,11 +33,7 @@ struct Cluster {
     return last;
   }
   std::optional<Admit> secret(Texts passwords) {
-    return told([&](Effects& out) { members.on_passwords(now, passwords, out); });
-  }
-  std::optional<Admit> wait(Duration time) {
-    now += time;
-    return told([&](Effects& out) { members.on_deadline(now, out); });
+    return told([&](Effects& out) { members.on_passwords(passwords, out); });
   }
   std::optional<Admit> node(const std::string& name, const std::string& identity) {
     Node node;
@@ -58,36 +53,13 @@ struct Cluster {
 
 }  // namespace
 
-TEST_CASE("mesh members: a replaced password counts for an hour") {
+TEST_CASE("mesh members: the daemon is told of each change of the passwords, once") {
   Cluster cluster;
   CHECK_FALSE(cluster.secret({"one"}));  // there is no daemon yet
   CHECK(cluster.started() == Admit{.passwords = {"one"}, .join_policy = "weave"});
   CHECK_FALSE(cluster.secret({"one"}));
-  CHECK(cluster.secret({"two", ""})->passwords == Texts{"two", "one"});
-  CHECK_FALSE(cluster.wait(59min));
-  CHECK(cluster.secret({"three"})->passwords == Texts{"three", "two", "one"});
-  CHECK(cluster.wait(1min)->passwords == Texts{"three", "two"});
-  CHECK(cluster.members.next_deadline() == cluster.now + 59min);
-  CHECK(cluster.secret({"two"})->passwords == Texts{"two", "three"});
-  CHECK(cluster.wait(1h)->passwords == Texts{"two"});
-  CHECK_FALSE(cluster.members.next_deadline());
-}
-
-TEST_CASE("mesh members: a Secret without a password changes nothing") {
-  Cluster cluster;
-  CHECK_FALSE(cluster.started());
-  cluster.secret({"one"});
+  CHECK(cluster.secret({"two", "one"})->passwords == Texts{"two", "one"});
   CHECK_FALSE(cluster.secret({}));
-  CHECK_FALSE(cluster.secret({""}));
-  CHECK(cluster.started()->passwords == Texts{"one"});
-}
-
-TEST_CASE("mesh members: at most three passwords, those of the Secret first") {
-  Cluster cluster;
-  cluster.started();
-  cluster.secret({"a", "b"});
-  CHECK(cluster.secret({"c", "d"})->passwords.size() == 3);
-  CHECK(cluster.secret({"c", "a"})->passwords == Texts{"c", "a", "d"});
 }
 
 TEST_CASE("mesh members: with the join policy invited the cluster's nodes are those who belong") {
@@ -107,10 +79,10 @@ TEST_CASE("mesh members: with the join policy invited the cluster's nodes are th
 TEST_CASE("mesh members: what the daemon did not take is told again, and only the newest") {
   Cluster cluster;
   Effects out;
-  cluster.members.on_passwords(cluster.now, {"one"}, out);
+  cluster.members.on_passwords({"one"}, out);
   cluster.members.on_daemon_started(out);
   REQUIRE(out.size() == 1);
-  cluster.members.on_passwords(cluster.now, {"two"}, out);
+  cluster.members.on_passwords({"two", "one"}, out);
   CHECK(out.size() == 1);  // one at a time
   cluster.members.on_told(cluster.now, false, out);
   CHECK(out.size() == 1);

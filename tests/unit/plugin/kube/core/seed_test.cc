@@ -253,6 +253,9 @@ TEST_CASE("seed: damage: a record that cannot be read is reported and never writ
       kPath, {{"metadata", {{"name", "weave-net"}}}, {"data", {{"ipam-seed.10.32.0.0-12", "?"}}}});
   Agent agent(world, 1);
   world.run_until(world.now + minutes(3));
+  CHECK(agent.told.size() == 1);  // no ring can come before the daemon runs
+  agent.seed.on_launched(world.now);
+  world.run_until(world.now + minutes(3));
   CHECK(agent.init() == "observer");
   CHECK(world.api.find(kPath)->at("data").at("ipam-seed.10.32.0.0-12") == "?");
   REQUIRE(agent.logged.size() == 2);  // and that no ring comes

@@ -14,13 +14,13 @@ using std::chrono::minutes;
 using std::chrono::seconds;
 using Sentences = std::vector<std::string>;
 
-TEST_CASE("troubles: what stands for half a minute is told once for as long as it stands") {
+TEST_CASE("troubles: what stands for 20 seconds is told once for as long as it stands") {
   Troubles troubles;
   TimePoint now = at_seconds(100);
   const Conditions rings{Condition::problem("ring-conflict"_code, "two rings")};
   CHECK(troubles.on_report(now, rings).empty());
-  CHECK(troubles.on_report(now + seconds(29), rings).empty());
-  CHECK(troubles.on_report(now + seconds(60), rings) == Sentences{"two rings"});
+  CHECK(troubles.on_report(now + seconds(19), rings).empty());
+  CHECK(troubles.on_report(now + seconds(20), rings) == Sentences{"two rings"});
   CHECK(troubles.on_report(now + minutes(30), rings).empty());
   CHECK(troubles.on_report(now + minutes(31), {}).empty());
   CHECK(troubles.on_report(now + minutes(32), rings).empty());

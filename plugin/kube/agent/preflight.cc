@@ -1,0 +1,36 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "plugin/kube/agent/preflight.h"
+
+#include "base/text.h"
+#include "plugin/kube/agent/password_source.h"
+#include "plugin/kube/agent/state_file.h"
+#include "router/host/process/child.h"
+
+namespace weft::kube {
+
+// Of all that the agent waits for, only the password can hold up a node that Weft has served: the
+// seed and the takeover are then decided from the stored state. Other nodes have nothing to lose.
+int preflight(const AgentOptions& options, std::vector<std::string> environment, const Log& log) {
+  const auto refuse = [&log](int status, const std::string& why) {
+    log(line(LogLevel::error, "preflight", "this pod cannot serve the node: " + why));
+    return status;
+  };
+  const LaunchSettings& launch = options.launch;
+  std::vector<std::string> passwords = mounted_passwords(options.password_file, log);
+  if (passwords.empty() && !launch.has_password && !options.password_secret.empty()) {
+    passwords = stored_passwords(password_history_file(launch.db_prefix)).accepted();
+    const AgentState state = StateFile(launch.db_prefix).load();
+    if (passwords.empty() && state.served && !state.from_weave)
+      return refuse(1, missing_secret_text(options.password_secret, options.name_space));
+  }
+  put_passwords(passwords, environment);
+  std::vector<std::string> arguments = weaver_arguments(
+      launch, launch.forced_init.empty() ? "observer" : launch.forced_init, launch.named_peers);
+  arguments.insert(arguments.begin(), "--check-config");
+  const auto end = process::run_child(
+      {.program = options.weaver, .arguments = arguments, .environment = environment, .input = {}});
+  if (!end) return refuse(1, options.weaver + ": " + to_string(end.error()));
+  return end->exit_code == 0 ? 0 : refuse(end->exit_code, std::string(trim(end->err)));
+}
+
+}  // namespace weft::kube

@@ -1,0 +1,17 @@
+// SPDX-License-Identifier: Apache-2.0
+// The preflight check: whether this pod could serve the node if another gave it up now. It uses
+// only what is on the node, so an outage of the API server does not change the answer.
+#pragma once
+
+#include <string>
+#include <vector>
+
+#include "plugin/kube/agent/log.h"
+#include "plugin/kube/agent/options.h"
+
+namespace weft::kube {
+
+// Returns 0, or logs the obstacle and returns an exit status. `environment` is weaver's.
+int preflight(const AgentOptions& options, std::vector<std::string> environment, const Log& log);
+
+}  // namespace weft::kube
