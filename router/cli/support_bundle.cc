@@ -40,9 +40,12 @@ class Bundle {
     add_page("report.json", {.target = "/report", .wants_json = true});
     add_page("hosts.json", {.target = "/hosts", .wants_json = true});
     add_page("metrics.txt", {.target = "/metrics"});
-    const auto policy =
-        io::fetch(policy_socket(context_), {.target = "/status", .timeout = kPartPatience});
-    if (policy) add("policy.txt", policy->body);  // only hosts that enforce policies have it
+    add_if_served("policy.txt", policy_socket(context_), "/status");
+    if (context_.variable("KUBERNETES_SERVICE_HOST"))
+      add_if_served("policy-metrics.txt", policy_socket(context_), "/metrics");
+    if (const auto kube =
+            io::HttpAddress::parse(context_.variable("WEFT_KUBE_STATUS_ADDR").value_or("none")))
+      add_if_served("weave-kube.txt", *kube, "/status");
     add_document("access-rules.txt", trust::ConfigKind::rules);
     add_document("subnet-routes.txt", trust::ConfigKind::routes);
   }
@@ -55,11 +58,16 @@ class Bundle {
     add_file("os-release.txt", "/etc/os-release");
     add_logs();
     add_output("nftables.txt", {"nft", "list", "ruleset"});
-    add_output("iptables.txt", {"iptables-save"});
+    if (context_.variable("KUBERNETES_SERVICE_HOST")) {  // the node may use either backend
+      add_output("iptables.txt", {"iptables-nft-save"});
+      add_output("iptables-legacy.txt", {"iptables-legacy-save"});
+    } else {
+      add_output("iptables.txt", {"iptables-save"});
+    }
     add_output("links.txt", {"ip", "-d", "-s", "address"});
     add_output("routes.txt", {"ip", "route", "show", "table", "all"});
     add_output("routing-rules.txt", {"ip", "rule"});
-    // For the image, which has no ip.
+    // For hosts without ip.
     add_file("proc-route.txt", "/proc/net/route");
     add_file("proc-ipv6-route.txt", "/proc/net/ipv6_route");
   }
@@ -86,6 +94,12 @@ class Bundle {
     if (answer) return add(name, std::move(*answer));
     hangs_ = answer.error().cause.sys_errno == ETIMEDOUT;
     lack(name, answer.error().text);
+  }
+
+  // A page of a program that only some hosts run.
+  void add_if_served(const std::string& name, const io::HttpAddress& server, const char* path) {
+    if (const auto page = io::fetch(server, {.target = path, .timeout = kPartPatience}))
+      add(name, page->body);
   }
 
   // A mesh without a password has no documents, so none is reported as missing.

@@ -58,6 +58,9 @@ func main() {
 			pad := strings.Repeat(" ", width)
 			return pad + strings.ReplaceAll(text, "\n", "\n"+pad)
 		},
+		"semverCompare": func(constraint, version string) bool {
+			return version[len("v"):] >= constraint[len(">="):len(">=1.22")]
+		},
 		"default": func(otherwise, value interface{}) interface{} {
 			if empty(value) {
 				return otherwise

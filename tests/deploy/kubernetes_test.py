@@ -33,7 +33,8 @@ OTHER = {"image.pullPolicy": "Always", "image.pullSecrets": [{"name": "x"}],
          "nodeSelector": {"net": "weft"}, "metrics.labels": {"release": "x"},
          "tolerations": [{"operator": "Exists", "effect": "NoSchedule"}], "maxUnavailable": "10%",
          "resources": {"limits": {"cpu": 2}}, "seccompProfile": {"type": "Unconfined"},
-         "seLinuxOptions": {"type": "spc_t"}}
+         "seLinuxOptions": {"type": "other_t"}, "affinity": {"nodeAffinity": {}},
+         "podLabels": {"a": "b"}, "podAnnotations": {"a": "b"}}
 # Debian's has a folder of its own.
 STANDBY = "weave-net-standby"
 GO = shutil.which("go") or shutil.which("go", path="/usr/lib/go-1.19/bin")
@@ -68,9 +69,10 @@ def pod(name="weave-net"):
     return one("DaemonSet", name)["spec"]["template"]["spec"]
 
 
-def dot(values):
+def dot(values, kubernetes="v1.34.3"):
     version = yaml.safe_load(read(f"{HERE}/chart/Chart.yaml"))["appVersion"]
     return {"Values": values, "Chart": {"AppVersion": version},
+            "Capabilities": {"KubeVersion": {"Version": kubernetes}},
             "Release": {"Namespace": "kube-system", "Name": "weft"}}
 
 
@@ -99,6 +101,27 @@ class ConnectionLimit(unittest.TestCase):
                       for one in part["spec"]["template"]["spec"]["containers"][0]["env"]
                       if one["name"] == "CONN_LIMIT"}
             self.assertEqual(passed, expected)
+
+
+class Rollout(unittest.TestCase):
+    def standby(self, kubernetes):
+        text = render(read(f"{HERE}/chart/templates/daemonset.yaml"), dot(tree(), kubernetes))
+        spec = documents(text)[1]["spec"]
+        probes = {key for key in spec["template"]["spec"]["containers"][0]
+                  if key.endswith(("Probe", "lifecycle"))}
+        return spec["updateStrategy"]["rollingUpdate"], probes
+
+    def test_the_old_standby_stays_ready_until_the_new_one_has_passed_its_check(self):
+        self.assertEqual(self.standby("v1.22.0-gke.1"),
+                         ({"maxSurge": 1, "maxUnavailable": 0}, {"livenessProbe", "lifecycle"}))
+
+    def test_older_clusters_get_no_field_that_they_would_reject(self):
+        self.assertEqual(self.standby("v1.21.14"),
+                         ({"maxUnavailable": 1}, {"livenessProbe", "readinessProbe"}))
+
+    def test_a_node_reserves_at_most_600_millicores(self):
+        self.assertLessEqual(sum(int(one["resources"]["requests"]["cpu"].removesuffix("m"))
+                                 for one in pod()["containers"] + pod(STANDBY)["containers"]), 600)
 
 
 class OwnNodePolicy(unittest.TestCase):
@@ -283,7 +306,7 @@ class Rights(unittest.TestCase):
         for spec in (pod(), pod(STANDBY)):
             self.assertEqual(spec["containers"][0]["securityContext"], {
                 "privileged": False, "allowPrivilegeEscalation": False,
-                "readOnlyRootFilesystem": True,
+                "readOnlyRootFilesystem": True, "seLinuxOptions": {"type": "spc_t"},
                 "capabilities": {"drop": ["ALL"],
                                  "add": ["NET_ADMIN", "NET_RAW", "NET_BIND_SERVICE", "SYS_ADMIN",
                                          "DAC_OVERRIDE", "SETUID", "SETGID", "KILL"]}})
@@ -375,7 +398,7 @@ class Rights(unittest.TestCase):
         for container in (pod()["containers"][0], pod(STANDBY)["containers"][0]):
             env = {e["name"]: e.get("value", "") for e in container["env"]}
             port = int(env["WEFT_KUBE_STATUS_ADDR"].rpartition(":")[2])
-            for probe in ("livenessProbe", "readinessProbe"):
+            for probe in {"livenessProbe", "readinessProbe"} & set(container):
                 asked = container[probe]["httpGet"]
                 self.assertEqual((asked["host"], asked["port"]), ("127.0.0.1", port))
 

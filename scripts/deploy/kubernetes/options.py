@@ -42,6 +42,8 @@ OPTIONS = [
            "Image name, without the tag. The default is the locally imported image from "
            "scripts/deploy/image."),
     Option("image.tag", "", TEXT, "Image tag. Defaults to the chart's appVersion."),
+    Option("image.digest", "", {"type": "string", "pattern": "^(sha256:[0-9a-f]{64})?$"},
+           "Image digest, which overrides the tag."),
     Option("image.pullPolicy", "IfNotPresent", {"enum": ["Always", "IfNotPresent", "Never"]},
            "Image pull policy."),
     Option("image.pullSecrets", [], {"type": "array", "items": TEXTS},
@@ -89,7 +91,7 @@ OPTIONS = [
     Option("policy.ownNode", "allow", {"enum": ["allow", "enforce"]},
            "`enforce` applies egress isolation to a pod's own node (WEFT_NPC_OWN_NODE)."),
     Option("policy.metricsPort", 6781, PORT, "Metrics port of weave-npc."),
-    Option("policy.resources", {"requests": {"cpu": "50m", "memory": "64Mi"}}, TABLE,
+    Option("policy.resources", {"requests": {"cpu": "25m", "memory": "64Mi"}}, TABLE,
            "Resources of the weave-npc container."),
     Option("allowUnenforcedPolicies", False, SWITCH,
            "Start even if policies exist and policy.enabled is false "
@@ -106,6 +108,8 @@ OPTIONS = [
     Option("apiServer.port", 6443, PORT, "Port for apiServer.host (KUBERNETES_SERVICE_PORT)."),
     Option("http.host", "127.0.0.1", LOOPBACK, "Loopback address of weaver's API."),
     Option("http.port", 6784, PORT, "Port of weaver's API."),
+    Option("http.access", "root", {"enum": ["root", "local"]},
+           "`local` lets any user of a node change it through that API (WEFT_API_ACCESS)."),
     Option("metrics.enabled", True, SWITCH,
            "Serve metrics and status on all node addresses instead of loopback only."),
     Option("metrics.port", 6782, PORT, "Metrics port of weaver (WEAVE_METRICS_ADDR)."),
@@ -131,22 +135,24 @@ OPTIONS = [
            "Run weave-net-standby. Without it, replacing a weave-net pod disconnects its node for "
            "ten seconds or more."),
     Option("standby.port", 6786, PORT, "Loopback status port of the standby."),
-    Option("standby.resources", {"requests": {"cpu": "10m", "memory": "32Mi"}}, TABLE,
+    Option("standby.resources", {"requests": {"cpu": "75m", "memory": "32Mi"}}, TABLE,
            "Resources of the standby container."),
     Option("priorityClassName", "system-node-critical", TEXT, "Pod priority class."),
     Option("nodeSelector", {}, LABELS, "Node selector. Defaults to all Linux nodes."),
+    Option("affinity", {}, TABLE, "Pod affinity."),
+    Option("podLabels", {}, LABELS, "Extra pod labels, except `name`."),
+    Option("podAnnotations", {}, LABELS, "Extra pod annotations."),
     Option("tolerations", [{"operator": "Exists"}], {"type": "array", "items": TOLERATION},
            "Pod tolerations. Nodes are tainted until they have a network."),
-    Option("resources", {"requests": {"cpu": "50m", "memory": "64Mi"}}, TABLE,
+    Option("resources", {"requests": {"cpu": "475m", "memory": "64Mi"}}, TABLE,
            "Resources of the weave container. Avoid memory limits: an OOM kill interrupts the "
            "node's network."),
     Option("user", "", TEXT,
            "User of weaver and weave-npc after startup, by default `weft`. `root` turns privilege "
            "separation off."),
     Option("seccompProfile", {"type": "RuntimeDefault"}, TEXTS, "Pod seccomp profile."),
-    Option("seLinuxOptions", {}, TEXTS,
-           "Container SELinux options, such as `type: spc_t` if SELinux blocks the host "
-           "directories."),
+    Option("seLinuxOptions", {"type": "spc_t"}, TEXTS,
+           "Container SELinux options. Untested on enforcing nodes."),
 ]
 
 

@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """The subset of Helm's template language that the chart uses, so that it can be rendered and tested
-without Helm: if, else if, else, with, range over a map, pipelines of the functions below, and trim
-markers. Anything else is an error."""
+without Helm: if, else if, else, with, range over a map, variables, pipelines of the functions
+below, and trim markers. Anything else is an error."""
 import json
 import re
 
@@ -47,6 +47,15 @@ def _indent(width, text):
     return "\n".join(" " * width + line for line in text.split("\n"))
 
 
+def _at_least(constraint, version):
+    """semverCompare, for a lowest minor version only."""
+    if not re.fullmatch(r">=\d+\.\d+\.0-0", constraint):
+        raise TemplateError(f"unsupported constraint {constraint}")
+    least, given = ([int(number) for number in re.findall(r"\d+", text)[:2]]
+                    for text in (constraint, version))
+    return given >= least
+
+
 # The last argument is what a pipeline hands over, as in Go.
 FUNCTIONS = {
     "quote": lambda value: json.dumps(_text(value), ensure_ascii=False),
@@ -54,6 +63,7 @@ FUNCTIONS = {
     # Go sorts the keys and leaves no blanks.
     "toJson": lambda value: json.dumps(value, sort_keys=True, separators=(",", ":")),
     "indent": _indent,
+    "semverCompare": _at_least,
     "default": lambda otherwise, value: value or otherwise,
     "join": lambda between, values: between.join(_text(value) for value in values),
     "not": lambda value: not value,
@@ -145,6 +155,8 @@ def _block(pieces, ends):
             body, end = _block(pieces, ("else", "end"))
             otherwise = _otherwise(pieces, end)
             nodes.append((verb, rest, body, otherwise))
+        elif rest.startswith(":= "):
+            nodes.append(("assign", verb, rest[3:]))
         else:
             nodes.append(("print", piece[1]))
     if ends:
@@ -178,6 +190,8 @@ def _run(nodes, scope):
             out.append(node)
         elif node[0] == "print":
             out.append(_text(scope.value(node[1])))
+        elif node[0] == "assign":
+            scope = scope.inside(scope.dot, {node[1]: scope.value(node[2])})
         elif node[0] == "range":
             out.append(_run_range(node, scope))
         else:

@@ -40,7 +40,7 @@ spec:
 {{ toYaml .Values.seccompProfile | indent 10 }}
       initContainers:
         - name: clean
-          image: "{{ .Values.image.repository }}:{{ .Values.image.tag | default .Chart.AppVersion }}"
+          image: "{{ .Values.image.repository }}:{{ .Values.image.tag | default .Chart.AppVersion }}{{ with .Values.image.digest }}@{{ . }}{{ end }}"
           imagePullPolicy: {{ .Values.image.pullPolicy }}
           command: [/home/weave/weave-kube, --uninstall]
           env:
@@ -69,7 +69,7 @@ spec:
       # DaemonSet pods must keep running. Once this container runs, the node is clean.
       containers:
         - name: stay
-          image: "{{ .Values.image.repository }}:{{ .Values.image.tag | default .Chart.AppVersion }}"
+          image: "{{ .Values.image.repository }}:{{ .Values.image.tag | default .Chart.AppVersion }}{{ with .Values.image.digest }}@{{ . }}{{ end }}"
           imagePullPolicy: {{ .Values.image.pullPolicy }}
           command: [/home/weave/weave-kube, --uninstall, --stay]
           env:

@@ -48,6 +48,8 @@ spec:
             capabilities:
               drop: [ALL]
               add: [NET_ADMIN, NET_RAW, DAC_OVERRIDE]
+            seLinuxOptions:
+              type: spc_t
           volumeMounts:
             - name: weavedb
               mountPath: /weavedb
@@ -73,6 +75,8 @@ spec:
             capabilities:
               drop: [ALL]
               add: [NET_ADMIN, NET_RAW, DAC_OVERRIDE]
+            seLinuxOptions:
+              type: spc_t
           volumeMounts:
             - name: weavedb
               mountPath: /weavedb

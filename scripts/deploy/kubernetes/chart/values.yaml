@@ -6,6 +6,8 @@ image:
   repository: localhost/weft/weave-kube
   # Image tag. Defaults to the chart's appVersion.
   tag: ""
+  # Image digest, which overrides the tag.
+  digest: ""
   # Image pull policy.
   pullPolicy: IfNotPresent
   # imagePullSecrets of the pods, such as `[{"name":"regcred"}]`.
@@ -64,7 +66,7 @@ policy:
   # Resources of the weave-npc container.
   resources:
     requests:
-      cpu: "50m"
+      cpu: "25m"
       memory: "64Mi"
 # Start even if policies exist and policy.enabled is false (WEFT_ALLOW_UNENFORCED_POLICIES).
 allowUnenforcedPolicies: false
@@ -85,6 +87,8 @@ http:
   host: "127.0.0.1"
   # Port of weaver's API.
   port: 6784
+  # `local` lets any user of a node change it through that API (WEFT_API_ACCESS).
+  access: root
 metrics:
   # Serve metrics and status on all node addresses instead of loopback only.
   enabled: true
@@ -119,19 +123,25 @@ standby:
   # Resources of the standby container.
   resources:
     requests:
-      cpu: "10m"
+      cpu: "75m"
       memory: "32Mi"
 # Pod priority class.
 priorityClassName: system-node-critical
 # Node selector. Defaults to all Linux nodes.
 nodeSelector: {}
+# Pod affinity.
+affinity: {}
+# Extra pod labels, except `name`.
+podLabels: {}
+# Extra pod annotations.
+podAnnotations: {}
 # Pod tolerations. Nodes are tainted until they have a network.
 tolerations:
   - operator: Exists
 # Resources of the weave container. Avoid memory limits: an OOM kill interrupts the node's network.
 resources:
   requests:
-    cpu: "50m"
+    cpu: "475m"
     memory: "64Mi"
 # User of weaver and weave-npc after startup, by default `weft`. `root` turns privilege separation
 # off.
@@ -139,5 +149,6 @@ user: ""
 # Pod seccomp profile.
 seccompProfile:
   type: RuntimeDefault
-# Container SELinux options, such as `type: spc_t` if SELinux blocks the host directories.
-seLinuxOptions: {}
+# Container SELinux options. Untested on enforcing nodes.
+seLinuxOptions:
+  type: spc_t

@@ -1,5 +1,6 @@
 {{- range $name, $standby := dict "weave-net" false "weave-net-standby" true }}
 {{- if not $standby | or $.Values.standby.enabled }}
+{{- $surge := semverCompare ">=1.22.0-0" $.Capabilities.KubeVersion.Version | and $standby }}
 {{- if $standby }}
 ---
 # The standby serves a node while its weave-net pod is unavailable, for example during a rollout.
@@ -19,13 +20,27 @@ spec:
   updateStrategy:
     type: RollingUpdate
     rollingUpdate:
+{{- if $surge }}
+      # The old standby stays until the new one could serve the node.
+      maxSurge: {{ $.Values.maxUnavailable }}
+      maxUnavailable: 0
+{{- else }}
       maxUnavailable: {{ $.Values.maxUnavailable }}
+{{- end }}
   template:
     metadata:
       labels:
         name: {{ $name }}
+{{- range $label, $value := $.Values.podLabels }}
+{{- if ne $label "name" }}
+        {{ $label | toYaml }}: {{ $value | quote }}
+{{- end }}
+{{- end }}
       annotations:
         kubectl.kubernetes.io/default-container: weave
+{{- range $key, $value := $.Values.podAnnotations }}
+        {{ $key | toYaml }}: {{ $value | quote }}
+{{- end }}
     spec:
       hostNetwork: true
 {{- if $.Values.apiServer.host }}
@@ -43,6 +58,10 @@ spec:
 {{- range $label, $value := $.Values.nodeSelector }}
         {{ $label | toYaml }}: {{ $value | quote }}
 {{- end }}
+{{- with $.Values.affinity }}
+      affinity:
+{{ toYaml . | indent 8 }}
+{{- end }}
       tolerations:
 {{ toYaml $.Values.tolerations | indent 8 }}
 {{- with $.Values.image.pullSecrets }}
@@ -54,13 +73,14 @@ spec:
 {{ toYaml $.Values.seccompProfile | indent 10 }}
       containers:
         - name: weave
-          image: "{{ $.Values.image.repository }}:{{ $.Values.image.tag | default $.Chart.AppVersion }}"
+          image: "{{ $.Values.image.repository }}:{{ $.Values.image.tag | default $.Chart.AppVersion }}{{ with $.Values.image.digest }}@{{ . }}{{ end }}"
           imagePullPolicy: {{ $.Values.image.pullPolicy }}
 {{- if $standby }}
           command: [/home/weave/weave-kube, --standby]
 {{- else }}
           command: [/home/weave/weave-kube]
 {{- end }}
+          terminationMessagePolicy: FallbackToLogsOnError
           env:
             - name: IPALLOC_RANGE
               value: {{ $.Values.ipam.range | quote }}
@@ -94,6 +114,10 @@ spec:
               value: /weavedb/weave-net
             - name: WEAVE_HTTP_ADDR
               value: "{{ $.Values.http.host }}:{{ $.Values.http.port }}"
+{{- if $.Values.http.access | default "root" | ne "root" }}
+            - name: WEFT_API_ACCESS
+              value: {{ $.Values.http.access }}
+{{- end }}
             - name: WEAVE_METRICS_ADDR
 {{- if $.Values.metrics.enabled }}
               value: "0.0.0.0:{{ $.Values.metrics.port }}"
@@ -222,6 +246,14 @@ spec:
             periodSeconds: 10
             timeoutSeconds: 5
             failureThreshold: 6
+{{- if $surge }}
+          # Ready from the moment that it could serve. A readiness or startup probe would make it
+          # unready after a kubelet restart, and a rollout deletes an old standby that is unready.
+          lifecycle:
+            postStart:
+              exec:
+                command: [/home/weave/weave-kube, --standby, --check-config]
+{{- else }}
           # Ready when new pods can get a network on this node.
           readinessProbe:
             httpGet:
@@ -234,6 +266,7 @@ spec:
               path: /readyz
             periodSeconds: 5
             timeoutSeconds: 3
+{{- end }}
           resources:
 {{- if $standby }}
 {{ toYaml $.Values.standby.resources | indent 12 }}
@@ -285,7 +318,7 @@ spec:
         # One of the node's two weave-npc containers is active, and the other takes over when it
         # exits. The kernel keeps enforcing the last policies in between.
         - name: weave-npc
-          image: "{{ $.Values.image.repository }}:{{ $.Values.image.tag | default $.Chart.AppVersion }}"
+          image: "{{ $.Values.image.repository }}:{{ $.Values.image.tag | default $.Chart.AppVersion }}{{ with $.Values.image.digest }}@{{ . }}{{ end }}"
           imagePullPolicy: {{ $.Values.image.pullPolicy }}
 {{- if $.Values.metrics.enabled }}
           command: [/home/weave/weave-npc, "--metrics-addr=0.0.0.0:{{ $.Values.policy.metricsPort }}"]
