@@ -13,8 +13,8 @@ from . import cluster as cluster_of
 
 FOLDER = f"{cluster_of.ROOT}/tests/cluster"
 NODES = 3
-# Seconds; the longest waits for 20 pods a minute, twice.
-TIMEOUT_SECONDS = 1200
+# Seconds; the longest holds ten mistakes for two minutes each.
+TIMEOUT_SECONDS = 3600
 MARK = re.compile(r"^(PASS|FAIL|SKIP): ", re.MULTILINE)
 
 

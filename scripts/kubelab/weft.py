@@ -2,13 +2,15 @@
 """Weft on the cluster, as a user installs it: its image in every node, its one file applied."""
 import json
 import os
+import re
 import subprocess
+
+from netlab import netns
 
 from . import cluster as cluster_of
 from . import control_plane
 
 DEPLOY = f"{cluster_of.ROOT}/scripts/deploy"
-MANIFEST = f"{DEPLOY}/kubernetes/weave-daemonset-k8s.yaml"
 MADE = f"{cluster_of.ROOT}/build/image"  # by scripts/deploy/image
 DAEMON_SETS = ("ds/weave-net", "ds/weave-net-standby")
 IPV6_ALONE = {"IPALLOC_RANGE6": control_plane.POD_RANGE6, "IPALLOC_FAMILIES": "ipv6"}
@@ -26,7 +28,13 @@ def manifest(cluster):
     """$WEFT_CLUSTER_MANIFEST, or the one that goes with the image."""
     if cluster.settings.manifest:
         return os.path.abspath(cluster.settings.manifest)
-    return _beside_image(cluster, os.path.basename(MANIFEST))
+    return _beside_image(cluster, f"weave-daemonset-k8s{'' if surges(cluster) else '-1.20'}.yaml")
+
+
+def surges(cluster):
+    """Whether DaemonSets have maxSurge, as from Kubernetes 1.22."""
+    version = netns.sh(f"{cluster.state['binaries']}/kubelet", "--version")
+    return not re.search(r"v1\.2[01]\.", version)
 
 
 def uninstaller(cluster):

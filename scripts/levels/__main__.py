@@ -42,6 +42,8 @@ def arguments() -> argparse.Namespace:
         parser.error("--resume needs --all")
     if not options.only and options.tests:
         parser.error("test names need --only LEVEL")
+    if "cluster" in (options.only or ()) and not options.all:
+        parser.error("the level cluster needs --all")
     try:
         options.selected = selection.by_level(options.only or LEVELS, options.tests)
     except selection.UnknownName as error:

@@ -5,11 +5,12 @@ import os
 import time
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 
-from . import builds, deploy, fuzz, history, kernels, namespaces, programs, progress, sim, style
+from . import (builds, cluster, deploy, fuzz, history, kernels, namespaces, programs, progress,
+               sim, style)
 from .jobs import CORES, Job, Mode, Runner, after, build_job
 from .tally import ROOT, Outcome
 
-LEVELS = ("style", "unit", "golden", "sim", "fuzz", "deploy", "netns", "fresh")
+LEVELS = ("style", "unit", "golden", "sim", "fuzz", "deploy", "netns", "fresh", "cluster")
 BY_HAND = ("kernels",)  # QEMU: only when named
 BIN = f"{ROOT}/build/bin"
 AT_ONCE = int(os.environ.get("WEFT_TESTS_AT_ONCE", "12"))
@@ -101,6 +102,7 @@ class Tiers:
         self._pool("tsan", self._test_programs(builds.TSAN, ("unit",)))
         self._sanitized_netns(builds.ASAN, SANITIZED_NETNS)
         self._sanitized_netns(builds.TSAN, THREADED_NETNS)
+        self._pool("cluster", self._selected([cluster.job()]))
 
     def _netns(self, whole: bool) -> list[Job]:
         if "WEFT_RELEASED" not in os.environ:

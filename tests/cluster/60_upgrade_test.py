@@ -10,8 +10,8 @@ import time
 from closed import Attempts, close_them, nobody_let_in, open_them, start_closed
 from flows import Flows
 from harness import (SPACE, SYSTEM, WEB_PORT, Pod, all_ready, all_web_pods, api, apply, check,
-                     cluster, fetch, fresh_nodes, kubectl, main, pod_spec, start_web, wait_for,
-                     weave_pods, web_container, weft)
+                     cluster, fetch, fresh_nodes, kubectl, main, pod_spec, rolled_out, start_web,
+                     wait_for, weave_pods, web_container, weft)
 
 OLD_IMAGE = os.environ.get("WEFT_OLD_IMAGE")
 OLD_MANIFEST = os.environ.get("WEFT_OLD_MANIFEST")
@@ -91,8 +91,21 @@ def test_manifest():
     new_pod_works("afterwards")
 
 
+def test_rollback_and_upgrade():
+    for what, manifest in (("rollback", os.path.abspath(OLD_MANIFEST)),
+                           ("upgrade in one step", weft.manifest(cluster()))):
+        rolled_out()
+        with Flows(list(all_web_pods().values())) as flows:
+            before = weave_pods()
+            kubectl("apply", "-f", manifest)
+            rolled_out()
+            check(f"{what}: all pods of weave-net are replaced", replaced(before))
+            flows.check(what, SILENCE_SECONDS_MAX)
+        new_pod_works(what)
+
+
 if __name__ == "__main__":
     if not (OLD_IMAGE and OLD_MANIFEST):
         print("SKIP: upgrade: WEFT_OLD_IMAGE and WEFT_OLD_MANIFEST name no released version")
     else:
-        main(test_image_alone, test_manifest)
+        main(test_image_alone, test_manifest, test_rollback_and_upgrade)

@@ -50,6 +50,7 @@ def publish(address):
     summed = subprocess.run(["sha256sum", "-c", "SHA256SUMS"], cwd=DIST, check=True, text=True,
                             stdout=subprocess.PIPE).stdout.replace(": OK", "").split()
     wanted = {f"weave-kube-{TAG}.oci.tar", f"weft-{TAG}.tgz", "weave-daemonset-k8s.yaml",
+              "weave-daemonset-k8s-1.20.yaml",
               "weave-uninstall-k8s.yaml"}
     for arch in ("amd64", "arm64"):
         wanted |= {f"weft_{VERSION}_{arch}.deb", f"weft-{VERSION}-linux-{arch}.tar.gz",

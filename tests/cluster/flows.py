@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """Load for the tests: TCP connections that never rest, and pods that come and go."""
+import contextlib
 import socket
 import threading
 import time
@@ -112,6 +113,44 @@ class Flows:
         if silent_max:
             harness.check(f"{what}: none was silent for more than {silent_max} s",
                           longest <= silent_max, f"{longest:.1f} s")
+
+
+class Datagrams:
+    """Timestamped datagrams from one pod to another, 20 times a second, for the time of the block.
+    Unlike TCP's retransmissions, they show how long a path was down."""
+
+    def __init__(self, source, target):
+        self.sent, self.arrived = [], set()
+        self._out, self._in = (
+            netns.inside(pod.netns(), lambda: socket.socket(type=socket.SOCK_DGRAM))
+            for pod in (source, target))
+        self._in.bind((target.address, 0))
+        self._stop = threading.Event()
+        self._thread = threading.Thread(target=self._run, daemon=True)
+
+    def __enter__(self):
+        self._thread.start()
+        return self
+
+    def __exit__(self, *unused):
+        self._stop.set()
+        self._thread.join()
+        self._out.close()
+        self._in.close()
+
+    def longest_gap(self):
+        times = sorted({self.sent[0], *self.arrived, self.sent[-1]})
+        return max(after - before for before, after in zip(times, times[1:]))
+
+    def _run(self):
+        while not self._stop.wait(PERIOD_SECONDS):
+            self.sent.append(time.monotonic())
+            with contextlib.suppress(OSError):
+                self._out.sendto(repr(self.sent[-1]).encode(), socket.MSG_DONTWAIT,
+                                 self._in.getsockname())
+            with contextlib.suppress(BlockingIOError):
+                while True:
+                    self.arrived.add(float(self._in.recv(64, socket.MSG_DONTWAIT)))
 
 
 class Churn:

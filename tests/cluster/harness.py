@@ -115,6 +115,12 @@ def weave_pods(name="weave-net"):
             "deletionTimestamp" not in pod["metadata"]}
 
 
+def rolled_out():
+    """Waits until both DaemonSets have replaced all their pods."""
+    for name in weft.DAEMON_SETS:
+        kubectl("-n", SYSTEM, "rollout", "status", name, "--timeout=300s")
+
+
 def status(node, view=""):
     """What /status of a node's weaver says."""
     def ask():
