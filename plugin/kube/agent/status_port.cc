@@ -39,9 +39,10 @@ HttpResponse ask_parent(int parent, const HttpRequest& request) {
   if (request.method != "GET" && request.method != "HEAD")
     return {.status = kNotAllowed, .body = "read only\n"};
   const auto* path = std::ranges::find(kPagePaths, request.path);
-  if (path == kPagePaths.end())
+  if (path == kPagePaths.end()) {
     return {.status = kNotFound,
             .body = "the endpoints are /healthz, /readyz, /status and /metrics\n"};
+  }
   const auto page = static_cast<Page>(path - kPagePaths.begin());
   std::string reply(kReplyMax, '\0');
   pollfd readable{.fd = parent, .events = POLLIN, .revents = 0};
@@ -130,9 +131,10 @@ void StatusPort::open() {
   const auto child = process::start_child(
       "/proc/self/exe", {kStatusChild, address->text(), std::to_string(inherited.value())},
       environment_without_passwords());
-  if (!child)
+  if (!child) {
     log_(line(LogLevel::error, "status",
               "cannot serve " + address->text() + ": " + to_string(child.error())));
+  }
 }
 
 std::unique_ptr<io::ReadableFd> StatusPort::answer(io::EventLoop& loop,
