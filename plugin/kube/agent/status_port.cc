@@ -5,6 +5,7 @@
 #include <array>
 #include <cerrno>
 #include <cstdlib>
+#include <filesystem>
 #include <utility>
 
 #include <linux/capability.h>
@@ -128,8 +129,10 @@ void StatusPort::open() {
   const auto address = std::exchange(address_, std::nullopt);
   if (!address) return;
   const UniqueFd inherited(::dup(childs_.value()));
+  std::error_code failed;  // netstat shows the name that a program was started by
+  const std::string program = std::filesystem::read_symlink("/proc/self/exe", failed).string();
   const auto child = process::start_child(
-      "/proc/self/exe", {kStatusChild, address->text(), std::to_string(inherited.value())},
+      program, {kStatusChild, address->text(), std::to_string(inherited.value())},
       environment_without_passwords());
   if (!child) {
     log_(line(LogLevel::error, "status",
