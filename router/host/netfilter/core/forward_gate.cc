@@ -4,6 +4,8 @@
 #include <algorithm>
 #include <set>
 
+#include "base/plain_word.h"
+
 namespace weft::netfilter {
 namespace {
 
@@ -143,11 +145,13 @@ std::string render_iptables(const IptablesTable& filter, const GateVerdict& verd
                             std::string_view bridge) {
   if (verdict.need == GateNeed::nothing) return "";
   std::string out = "*filter\n";
-  std::size_t place = 0;
+  std::size_t place = 0, deleted = 0;
   for (const IptablesRule& rule : filter.rules) {
     if (rule.chain != "FORWARD") continue;
     if (std::find(verdict.ours.begin(), verdict.ours.end(), place) != verdict.ours.end()) {
-      out += "-D FORWARD " + rule.text + "\n";
+      const std::string device(rule.option(rule.option("-i").empty() ? "-o" : "-i"));
+      out += render_deletion(rule, place + 1 - deleted++,
+                             is_plain_word(device) ? std::string(kOurComment) + device : "");
     }
     ++place;
   }

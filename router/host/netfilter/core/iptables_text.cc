@@ -2,7 +2,9 @@
 #include "router/host/netfilter/core/iptables_text.h"
 
 #include <algorithm>
+#include <array>
 
+#include "base/plain_word.h"
 #include "base/text.h"
 
 namespace weft::netfilter {
@@ -90,7 +92,38 @@ Result<> add_line(std::string_view line, std::vector<IptablesTable>& tables) {
   return {};
 }
 
+// A rule's comment may hold line breaks.
+std::size_t line_size(std::string_view text) {
+  bool quoted = false;
+  for (std::size_t i = 0; i < text.size(); ++i) {
+    if (text[i] == '\n' && !quoted) return i;
+    if (text[i] == '"') quoted = !quoted && text.starts_with("-A ") && text[i - 1] == ' ';
+    if (text[i] == '\\' && quoted) ++i;
+  }
+  return text.size();
+}
+
+// Those of Weft's and Weave's rules.
+bool is_known_option(std::string_view word) {
+  constexpr auto kOptions = std::to_array<std::string_view>(
+      {"!", "-d", "-g", "-i", "-j", "-m", "-o", "-p", "-s", "--ctstate", "--dir", "--dport",
+       "--mark", "--nflog-group", "--pol", "--src-type", "--state"});
+  return std::ranges::count(kOptions, word) != 0;
+}
+
 }  // namespace
+
+std::string render_deletion(const IptablesRule& rule, std::size_t number,
+                            std::string_view known_comment) {
+  const std::string comment = "-m comment --comment \"" + std::string(known_comment) + "\" ";
+  std::string rest = rule.text;
+  if (const auto at = (" " + rest).find(" " + comment); at != std::string::npos)
+    rest.erase(at, comment.size());
+  const bool known = std::ranges::all_of(split(rest, ' '), [](std::string_view word) {
+    return is_plain_word(word) || is_known_option(word);
+  });
+  return "-D " + rule.chain + " " + (known ? rule.text : std::to_string(number)) + "\n";
+}
 
 std::string_view IptablesRule::option(std::string_view name) const {
   const auto at = std::find(words.begin(), words.end(), name);
@@ -107,7 +140,7 @@ Result<std::vector<IptablesTable>> parse_iptables_save(std::string_view text) {
   }
   std::vector<IptablesTable> tables;
   while (!text.empty()) {
-    const auto end = std::min(text.find('\n'), text.size());
+    const std::size_t end = line_size(text);
     if (auto added = add_line(trim(text.substr(0, end)), tables); !added) return added.error();
     text.remove_prefix(std::min(end + 1, text.size()));
   }

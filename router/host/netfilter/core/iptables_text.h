@@ -16,7 +16,7 @@ inline constexpr std::size_t kSaveTextMax = 64UL * 1024 * 1024;
 
 struct IptablesRule {
   std::string chain;
-  std::string text;  // all behind "-A CHAIN ", as it was printed: iptables takes it back
+  std::string text;  // all behind "-A CHAIN ", as it was printed
   // The same as words, without quotes and without the pairs "-m MODULE", which add no information.
   std::vector<std::string> words;
 
@@ -42,6 +42,12 @@ struct IptablesTable {
 
 // bad_value: not output of iptables-save; too_large: over kSaveTextMax.
 Result<std::vector<IptablesTable>> parse_iptables_save(std::string_view text);
+// The line for iptables-restore that deletes a rule, which is at `number` (from 1) in its chain.
+// Unprivileged daemons can write rules, and root's iptables has options that run programs. So the
+// text is repeated only if it has nothing but known options, plain words and `known_comment`. The
+// number is the second choice, because another program may insert a rule meanwhile.
+std::string render_deletion(const IptablesRule& rule, std::size_t number,
+                            std::string_view known_comment);
 // nullptr: there is no such table.
 const IptablesTable* find_table(const std::vector<IptablesTable>& tables, std::string_view name);
 

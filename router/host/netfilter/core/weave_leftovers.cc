@@ -3,13 +3,16 @@
 
 #include <algorithm>
 #include <array>
+#include <map>
 
+#include "base/plain_word.h"
 #include "base/text.h"
 
 namespace weft::netfilter {
 namespace {
 
 constexpr std::string_view kControlPortComment = "Block non-local access to Weave Net control port";
+constexpr std::string_view kOrderComment = R"(NOTE: this must go before \'-j KUBE-FORWARD\')";
 // Marks packets for IPsec.
 constexpr std::string_view kIpsecMark = "0x20000/0x20000";
 constexpr std::string_view kNoMasqueradeSet = "weaver-no-masq-local";
@@ -73,9 +76,14 @@ class Plan {
   void add_to(Removal& out) const {
     std::string rules;
     std::string chains;
+    std::map<std::string, std::size_t> kept;  // by chain
     for (const IptablesRule& rule : table_.rules) {
-      if (is_weave_chain(rule.chain) || !is_weaves(rule)) continue;
-      rules += "-D " + rule.chain + " " + rule.text + "\n";
+      if (is_weave_chain(rule.chain) || !is_weaves(rule) || !is_plain_word(rule.chain)) {
+        ++kept[rule.chain];
+        continue;
+      }
+      rules += render_deletion(rule, kept[rule.chain] + 1,
+                               rule.chain == "INPUT" ? kControlPortComment : kOrderComment);
       ++out.rules;
     }
     for (const std::string_view verb : {"-F ", "-X "}) {
@@ -133,14 +141,15 @@ bool is_weave_chain(std::string_view name) {
   constexpr std::array kNames{std::string_view("WEAVE"), std::string_view("WEAVE-CANARY"),
                               std::string_view("WEAVE-EXPOSE"), std::string_view("WEAVE-NPC")};
   return std::find(kNames.begin(), kNames.end(), name) != kNames.end() ||
-         name.starts_with("WEAVE-NPC-") || name.starts_with("WEAVE-IPSEC-");
+         ((name.starts_with("WEAVE-NPC-") || name.starts_with("WEAVE-IPSEC-")) &&
+          is_plain_word(name));
 }
 
 Removal plan_weave_removal(const std::vector<IptablesTable>& tables, std::string_view bridge,
                            WeavePart part) {
   Removal out;
   for (const IptablesTable& table : tables)
-    Plan(table, bridge, part).add_to(out);
+    if (is_plain_word(table.name)) Plan(table, bridge, part).add_to(out);
   return out;
 }
 
@@ -150,6 +159,8 @@ Removal plan_weave_set_removal(std::string_view names, WeavePart part) {
   std::string sets;
   for (std::string_view name : split(names, '\n')) {
     name = trim(name);
+    if (name.find_first_of(" \t\r\v\f\"") != std::string_view::npos)
+      continue;  // ipset would split it
     const bool of_npc = name.starts_with("weave-");
     if ((!of_npc && name != kNoMasqueradeSet) || !in_part(of_npc, part)) continue;
     members += "flush " + std::string(name) + "\n";

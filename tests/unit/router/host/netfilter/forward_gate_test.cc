@@ -86,6 +86,17 @@ TEST_CASE("forward gate: an owner that does not drop any more: the pair is taken
         std::string("*filter\n-D FORWARD ") + kIn + "-D FORWARD " + kOut + "COMMIT\n");
 }
 
+TEST_CASE("forward gate: no chosen text of a rule reaches iptables-restore") {
+  for (const std::string rule :
+       {"-m comment --comment \"weft: pods of the bridge \n-A FORWARD -j DROP\n\" -j ACCEPT",
+        R"(-i a -M/b -m comment --comment "weft: pods of the bridge a" -j ACCEPT)",
+        R"(-i a;b -m comment --comment "weft: pods of the bridge a;b" -j ACCEPT)"}) {
+    const std::string line = "-A FORWARD " + rule + "\n";
+    CHECK(plan(filter("DROP", (line + "-A FORWARD -i a -j ACCEPT\n").append(line))) ==
+          "*filter\n-D FORWARD 1\n-D FORWARD 2\n" + inserted(2) + "COMMIT\n");
+  }
+}
+
 TEST_CASE("forward gate: a pair for another bridge is replaced") {
   const auto table =
       filter("DROP",

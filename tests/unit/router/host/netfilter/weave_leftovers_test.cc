@@ -156,6 +156,14 @@ TEST_CASE("leftovers: sets: all are emptied before the first is destroyed") {
   CHECK(plan.chains == 2);
 }
 
+TEST_CASE("leftovers: no chosen text of a rule, chain or set reaches root's programs") {
+  const auto tables = parsed(
+      "*filter\n:WEAVE-NPC-\t-M/a - [0:0]\n-A INPUT -j ACCEPT\n-A INPUT --modprobe=/a -j WEAVE\n"
+      "-A x\t-M/a -j WEAVE\n*nat -M/a\n:WEAVE - [0:0]\n");
+  CHECK(plan_weave_removal(tables, "weave").input == "*filter\n-D INPUT 2\nCOMMIT\n");
+  CHECK(plan_weave_set_removal("weave-a -f /a\n").input.empty());
+}
+
 TEST_CASE("iptables-save: quotes and escapes are undone in words and kept in the text") {
   const auto tables = parsed(
       "*filter\n-A FORWARD -m comment --comment \"a \\\"b\\\" \\\\c\" -m mark --mark 0x1 -j X\n");
