@@ -1,9 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "router/cli/adopt_options.h"
 
+#include <set>
 #include <sstream>
 #include <vector>
 
+#include "base/plain_word.h"
+#include "base/printable.h"
 #include "base/text.h"
 #include "router/cli/launch.h"
 #include "router/cli/weaver_options.h"
@@ -13,6 +16,19 @@ namespace weft::cli {
 namespace {
 
 using Adopted = std::map<std::string, std::string>;
+
+// They come from the unprivileged daemon, and other options would give it root.
+Result<void, Failure> check_adopted(const Adopted& options) {
+  static const std::set<std::string_view> kShared{
+      "dns-domain", "ipalloc-default-subnet", "ipalloc-families", kRangeOption, "ipalloc-range6"};
+  for (const auto& [name, value] : options) {
+    if (name == "api-access" ? value == "root" : kShared.contains(name) && is_plain_word(value))
+      continue;
+    return Failure{"weaver offers a setting that a mesh cannot pass on: " + printable(name) +
+                   " = " + printable(value)};
+  }
+  return {};
+}
 
 std::string as_flags(const Adopted& options) {
   std::vector<std::string> flags;
@@ -61,6 +77,7 @@ Result<std::string, Failure> write_options(const std::string& path, const Adopte
 }  // namespace
 
 Result<void, Failure> adopt_options(const Context& context, const Adopted& options) {
+  if (auto allowed = check_adopted(options); !allowed) return allowed;
   const std::string flags = as_flags(options);
   const auto weaver = find_weaver(context);
   const std::string path =
@@ -92,6 +109,10 @@ Result<void, Failure> adopt_options(const Context& context, const Adopted& optio
 
 void record_options(const Context& context, const Adopted& options) {
   if (options.empty()) return;
+  if (const auto allowed = check_adopted(options); !allowed) {
+    context.err << "weave: " << allowed.error().text << "\n";
+    return;
+  }
   const auto weaver = find_weaver(context);
   const std::string path = weaver ? flag_value(weaver->arguments, "--config").value_or("") : "";
   const bool written = !path.empty() && write_options(path, options);

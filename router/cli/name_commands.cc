@@ -188,6 +188,7 @@ ExitCode print_arguments(const Context& context) {
   const auto answer = api.ask({.target = "/dns-address"});
   if (!answer) return context.fail(answer.error());
   const std::string server(trim(*answer));
+  if (!IpAddr::parse(server)) return context.fail("cannot parse the daemon's reply");
   if (context.json) {
     context.out << dump_json(nlohmann::json{{"server", server}, {"search", domain}}, 4) << "\n";
   } else {

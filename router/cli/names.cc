@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "router/cli/names.h"
 
+#include "base/plain_word.h"
+#include "base/printable.h"
 #include "base/text.h"
 #include "router/client/daemon_client.h"
 #include "router/dns/core/domain_name.h"
@@ -13,6 +15,10 @@ Result<Names, Failure> Names::open(const Api& api) {
     return Failure{"DNS is disabled on this host (weaver --no-dns)", kNotFound};
   }
   if (!answer) return answer.error();
+  // `docker run $(weave dns-args)` would take a second word for an option.
+  if (!is_plain_word(trim(*answer))) {
+    return Failure{"weaver's DNS domain has special characters: " + printable(*answer)};
+  }
   return Names(api, std::string(trim(*answer)));
 }
 

@@ -60,6 +60,7 @@ WeaverOptions::WeaverOptions(std::string path) : path_(std::move(path)) {
                                                    {"ipalloc-range", Kind::text},
                                                    {"ipalloc-init", Kind::text},
                                                    {"weave-bridge", Kind::text},
+                                                   {"port", Kind::text},
                                                    {"password", Kind::secret},
                                                    {"password-file", Kind::texts}},
                                          .others_allowed = true};

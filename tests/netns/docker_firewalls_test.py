@@ -95,6 +95,10 @@ def ufw():
         run(rule[0])
         code, out, said = host.weave("setup", "docker")
         check("ufw: with that rule a lookup works", code == 0 and " works." in out, out + said)
+        check("ufw: setup names the mesh's port if it finds no rule", "ufw allow 6783" in said)
+        with open(f"{top}/etc/ufw/user.rules", encoding="utf-8") as file:
+            host.write("/etc/ufw/user.rules", file.read())
+        check("ufw: and only then", "ufw" not in host.weave("setup", "docker")[2])
         works("ufw", host, lambda: run("ufw reload"))
 
 

@@ -9,6 +9,7 @@
 #include "router/cli/addresses.h"
 #include "router/cli/setup/firewalld.h"
 #include "router/cli/setup/runtime_setup.h"
+#include "router/cli/weaver_options.h"
 #include "router/host/linux/addr.h"
 #include "router/host/linux/bridge.h"
 #include "router/host/linux/route.h"
@@ -52,6 +53,10 @@ Result<bool> ask_from_inside(const DnsProbe& probe) {
   return answered;
 }
 
+bool ufw_runs() {
+  return text_of_file("/etc/ufw/ufw.conf").find("\nENABLED=yes") != std::string::npos;
+}
+
 }  // namespace
 
 Result<bool> probe_dns(const DnsProbe& probe) {
@@ -79,7 +84,7 @@ Result<bool> probe_dns(const DnsProbe& probe) {
 }
 
 std::string firewall_rule_for(const std::string& server) {
-  if (text_of_file("/etc/ufw/ufw.conf").find("\nENABLED=yes") != std::string::npos) {
+  if (ufw_runs()) {
     return "ufw allow to " + server + " port 53";
   }
   if (firewalld_runs()) {
@@ -90,6 +95,14 @@ std::string firewall_rule_for(const std::string& server) {
     return "iptables -I INPUT -d " + server + " -p " + protocol + " --dport 53 -j ACCEPT";
   };
   return rule("udp") + " && " + rule("tcp");
+}
+
+void warn_if_ufw_lacks_port(const Context& context) {
+  const std::string port = WeaverOptions::usual(context).value("--port").value_or("6783");
+  if (!ufw_runs() || text_of_file("/etc/ufw/user.rules").find(port) != std::string::npos) return;
+  context.err << "weave: ufw has no rule for the mesh's port. If other hosts connect to this one, "
+                 "run: ufw allow "
+              << port << "\n";
 }
 
 void verify_dns(const Context& context, const std::string& bridge) {

@@ -22,6 +22,9 @@ Result<bool> probe_dns(const DnsProbe& probe);
 // The command that lets containers' queries through this host's firewall.
 std::string firewall_rule_for(const std::string& server);
 
+// Open connections survive `ufw enable`, so a closed mesh port would show only at the next restart.
+void warn_if_ufw_lacks_port(const Context& context);
+
 // Tests the mesh's bridge with an address that is borrowed from weaver, and says the result.
 void verify_dns(const Context& context, const std::string& bridge);
 

@@ -3,6 +3,8 @@
 
 #include "base/json/parse.h"
 #include "base/os/file.h"
+#include "base/plain_word.h"
+#include "base/printable.h"
 #include "base/text.h"
 #include "router/cli/weaver_options.h"
 #include "router/config/settings.h"
@@ -43,6 +45,14 @@ Result<DockerInfo, Failure> parse_docker_info(const Result<std::string, Failure>
                  .servers = blank_separated(body.value("servers", "")),
                  .search = blank_separated(body.value("search", "")),
                  .options = blank_separated(body.value("options", ""))};
+  // Root writes these into Docker's files, and the bridge's name into a command of its unit.
+  if (!is_plain_word(out.bridge)) {
+    return Failure{"the bridge's name has special characters: " + printable(out.bridge)};
+  }
+  if (printable(out.plugin) != out.plugin || (!out.block.empty() && !Cidr::parse(out.block)) ||
+      (!out.gateway.empty() && !Ipv4Addr::parse(out.gateway))) {
+    return Failure{"cannot parse the daemon's reply"};
+  }
   return out;
 }
 

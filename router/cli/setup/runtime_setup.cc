@@ -113,7 +113,7 @@ Result<std::string, Failure> start_dns_server(const Context& context, const Api&
 
 std::string dns_server_address(const Api& api) {
   const auto answer = api.ask({.target = "/dns-address"});
-  return answer ? std::string(trim(*answer)) : "";
+  return answer && IpAddr::parse(trim(*answer)) ? std::string(trim(*answer)) : "";
 }
 
 std::vector<std::string> servers_behind(const std::string& weaver) {
@@ -133,6 +133,7 @@ void warn_if_not_forwarding(const Context& context) {
 
 void verify_host(const Context& context) {
   warn_if_not_forwarding(context);
+  warn_if_ufw_lacks_port(context);
   const auto info = docker_info(Api(context));  // where the bridge is told
   if (info) verify_dns(context, info->bridge);
 }
