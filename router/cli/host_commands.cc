@@ -125,7 +125,8 @@ Result<void, Failure> remove_plumbing(const std::string& bridge) {
   if (auto gone = net::remove_guards(*nft); !gone && gone.error().sys_errno != EOPNOTSUPP) {
     return Failure::of(gone.error(), "nftables");
   }
-  if (auto gone = net::set_overlay_fence(*nft, false); !gone) return gone.error();
+  if (auto gone = net::OwnedTable(net::NftFamily::bridge, net::kFenceTable).keep(""); !gone)
+    return gone.error();
   if (auto gone = net::remove_policy_tables(*nft); !gone) {
     return Failure::of(gone.error(), "nftables");
   }

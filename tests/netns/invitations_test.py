@@ -173,6 +173,9 @@ def ephemeral():
         lab.uplink("h2", "nomaster")
         wait_for("without renewal, it disconnects its containers", 25,
                  lambda: "weft_fence" in guest.must("nft", "list", "tables"))
+        guest.must("nft", "flush table bridge weft_fence")
+        wait_for("and restores flushed rules", 3,
+                 lambda: "drop" in guest.must("nft", "list table bridge weft_fence"))
         check("and says so", "no valid lease" in guest.problems())
         check("and allocates nothing", guest.host.http("POST", "/ip/late", 30)[0] != 200)
         wait_for("its keeper removes it, and has all addresses", 40, lambda: (

@@ -13,7 +13,6 @@
 #include "router/host/linux/bridge.h"
 #include "router/host/linux/neighbour.h"
 #include "router/host/linux/pod_link.h"
-#include "router/host/linux/policy_tables.h"
 
 namespace weft::daemon {
 namespace {
@@ -152,13 +151,9 @@ void Enforcement::update() {
   kernel_problem_ = stamp ? "" : "nftables: " + to_string(stamp.error());
   const bool was_closed = closed();
   gate_.update(updated_at_, stamp ? *stamp : "", agent_.has_followed());
-  if (nft && parts_.kernel_path && (closed() || was_closed || view_.hosts.empty())) {
-    if (closed()) {
-      const auto done = linux_net::close_overlay_port(*nft);
-      if (!done) kernel_problem_ = "cannot close the kernel path: " + done.error().text;
-    } else if (const auto done = linux_net::open_overlay_port(*nft); !done) {
-      kernel_problem_ = "cannot open the kernel path: " + to_string(done.error());
-    }
+  if (parts_.kernel_path) {
+    const auto done = closed_table_.keep(closed() ? linux_net::render_closed_table() : "");
+    if (!done) kernel_problem_ = "cannot open or close the kernel path: " + done.error().text;
   }
   if (nft && containers_stale_) {
     const Result<> done = report_containers(*nft);

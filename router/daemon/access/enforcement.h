@@ -16,6 +16,8 @@
 #include "router/daemon/docker/docker_service.h"
 #include "router/daemon/routes/mesh_routes.h"
 #include "router/host/linux/nft_watch.h"
+#include "router/host/linux/owned_table.h"
+#include "router/host/linux/policy_tables.h"
 #include "router/io/readable_fd.h"
 #include "router/rules/gate.h"
 #include "router/rules/mesh_view.h"
@@ -75,6 +77,7 @@ class Enforcement {
   std::uint64_t inventory_revision_ = 0;  // of the reports, when the view was last marked stale
   bool enforces_ = false;
   rules::Gate gate_;
+  linux_net::OwnedTable closed_table_{linux_net::NftFamily::bridge, linux_net::kClosedTable};
   std::string wrong_line_, kernel_problem_, report_problem_;
   TimePoint started_, updated_at_{}, rebuilt_at_{};
   Duration pause_{};  // from the last update to the next

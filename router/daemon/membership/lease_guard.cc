@@ -5,7 +5,6 @@
 #include <utility>
 
 #include "router/daemon/control/log.h"
-#include "router/host/linux/overlay_fence.h"
 
 namespace weft::daemon {
 namespace {
@@ -36,13 +35,8 @@ void LeaseGuard::update() {
   const bool wanted = lapsed();
   const bool ephemeral = wanted || peer_.node().members().guests().is_ephemeral(config_.self());
   if (ephemeral) timer_.arm(loop_.now() + kFenceInterval);
-  // While it is wanted, another program may have flushed it.
-  if (wanted || fenced_ != wanted || !problem_.empty()) {
-    auto nft = linux_net::Nft::open();
-    const auto done =
-        nft ? linux_net::set_overlay_fence(*nft, wanted) : Failure::of(nft.error(), "nftables");
-    problem_ = done || !ephemeral ? "" : done.error().text;
-  }
+  const auto done = fence_.keep(wanted ? linux_net::render_overlay_fence() : "");
+  problem_ = done || !ephemeral ? "" : done.error().text;
   if (std::exchange(fenced_, wanted) != wanted && ephemeral) {
     log(LogLevel::info, "mesh",
         wanted ? "no valid lease: containers are disconnected from the mesh"

@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "router/daemon/edges/mesh_config.h"
+#include "router/host/linux/overlay_fence.h"
 
 namespace weft::daemon {
 
@@ -31,6 +32,7 @@ class LeaseGuard {
   io::EventLoop& loop_;
   const peer::Peer& peer_;
   const MeshConfig& config_;
+  linux_net::OwnedTable fence_{linux_net::NftFamily::bridge, linux_net::kFenceTable};
   std::optional<bool> fenced_;
   std::string problem_;
   std::vector<std::function<void()>> waiting_;

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "router/host/linux/overlay_fence.h"
 
-#include <cerrno>
 #include <string>
 
 #include "router/host/linux/bridge_plumbing.h"
@@ -9,8 +8,6 @@
 
 namespace weft::linux_net {
 namespace {
-
-constexpr std::string_view kFenceTable = "weft_fence";
 
 std::string fence_chain(const std::string& hook, const std::string& match) {
   const std::string chain = " bridge " + std::string(kFenceTable) + " " + hook;
@@ -24,17 +21,10 @@ std::string fence_chain(const std::string& hook, const std::string& match) {
 
 }  // namespace
 
-Result<void, Failure> set_overlay_fence(Nft& nft, bool fenced) {
-  const auto table = nft.snapshot(NftFamily::bridge, kFenceTable);
-  if (fenced) {
-    if (table) return {};
-    return nft.apply("add table bridge " + std::string(kFenceTable) + "\n" +
-                     fence_chain("prerouting", "iifname") + fence_chain("postrouting", "oifname"));
-  }
-  if (!table && table.error().code == Errc::not_found) return {};
-  const auto gone = nft.delete_table(NftFamily::bridge, kFenceTable);
-  if (gone || gone.error().sys_errno == EOPNOTSUPP) return {};
-  return Failure::of(gone.error(), "nftables");
+std::string render_overlay_fence() {
+  const std::string table = " table bridge " + std::string(kFenceTable) + "\n";
+  return "add" + table + "delete" + table + "add" + table + fence_chain("prerouting", "iifname") +
+         fence_chain("postrouting", "oifname");
 }
 
 }  // namespace weft::linux_net

@@ -3,11 +3,13 @@
 // weaver. The host's own network, and traffic between its containers, are not affected.
 #pragma once
 
-#include "router/host/linux/nft.h"
+#include "router/host/linux/owned_table.h"
 
 namespace weft::linux_net {
 
-// Changes nothing if the table is there, or absent, already.
-Result<void, Failure> set_overlay_fence(Nft& nft, bool fenced);
+inline constexpr std::string_view kFenceTable = "weft_fence";  // of the bridge family
+
+// For OwnedTable::keep().
+std::string render_overlay_fence();
 
 }  // namespace weft::linux_net

@@ -8,11 +8,6 @@
 #include "router/host/linux/nft_elements.h"
 
 namespace weft::linux_net {
-namespace {
-
-constexpr std::string_view kClosedTable = "weft_closed";
-
-}  // namespace
 
 Result<bool> has_policy_tables(Nft& nft) {
   const auto chains = nft.chains();
@@ -40,12 +35,12 @@ Result<std::string> read_rules_stamp(Nft& nft) {
   return std::string(padded.substr(0, padded.find('\0')));
 }
 
-Result<void, Failure> close_overlay_port(Nft& nft) {
+std::string render_closed_table() {
   const std::string table = " bridge " + std::string(kClosedTable);
-  return nft.apply("add table" + table + "\nadd chain" + table +
-                   " arrival { type filter hook prerouting priority -300; policy accept; }\n" +
-                   "flush chain" + table + " arrival\nadd rule" + table + " arrival iifname \"" +
-                   std::string(kBridgeEnd) + "\" ether type != arp drop\n");
+  return "add table" + table + "\ndelete table" + table + "\nadd table" + table + "\nadd chain" +
+         table +
+         " arrival { type filter hook prerouting priority -300; policy accept; }\nadd rule" +
+         table + " arrival iifname \"" + std::string(kBridgeEnd) + "\" ether type != arp drop\n";
 }
 
 Result<> open_overlay_port(Nft& nft) {

@@ -16,7 +16,7 @@ namespace weft::linux_net {
 inline constexpr std::string_view kPolicyTable = "weft-policy";
 
 Result<bool> has_policy_tables(Nft& nft);
-// Absent is a success. Also undoes close_overlay_port().
+// Absent is a success. Also removes kClosedTable.
 Result<> remove_policy_tables(Nft& nft);
 
 // The name of an element of this set of the bridge family says which access rules the tables hold.
@@ -31,8 +31,11 @@ std::string render_boot_policy(const std::string& bridge, const std::vector<IpNe
                                const std::vector<IpNet>& sources);
 inline constexpr std::string_view kBootStamp = "boot";
 
-// Drops all but ARP that the kernel path brings to the bridge, since those frames bypass weaver.
-Result<void, Failure> close_overlay_port(Nft& nft);
+// This table of the bridge family drops all but ARP that the kernel path brings to the bridge,
+// since those frames bypass weaver.
+inline constexpr std::string_view kClosedTable = "weft_closed";
+// For OwnedTable::keep().
+std::string render_closed_table();
 Result<> open_overlay_port(Nft& nft);
 
 }  // namespace weft::linux_net
