@@ -26,10 +26,10 @@ Error last_error(std::string_view what) {
 }
 
 bool write_all(int fd, std::string_view text) {
-  while (!text.empty()) {
-    const ssize_t n = ::write(fd, text.data(), text.size());
+  for (std::size_t done = 0; done < text.size();) {
+    const ssize_t n = write_at(fd, &text[done], text.size() - done, static_cast<off_t>(done));
     if (n < 0 && errno != EINTR) return false;
-    if (n > 0) text.remove_prefix(static_cast<std::size_t>(n));
+    if (n > 0) done += static_cast<std::size_t>(n);
   }
   return true;
 }

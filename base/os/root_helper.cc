@@ -39,6 +39,10 @@ RootMessage ask_root(RootRequest request, RootMessage arguments, int fd) {
   return (*root_exchange)(arguments);
 }
 
+bool root_helper_stalls() {
+  return has_root_helper() && ask_root(RootRequest::ping).code == ETIMEDOUT;
+}
+
 UniqueFd open_file(const std::string& path, int flags, mode_t mode) {
   if (!has_root_helper() || (flags & (O_ACCMODE | O_CREAT)) == O_RDONLY) {
     UniqueFd fd(::open(path.c_str(), flags | O_CLOEXEC, mode));
@@ -67,6 +71,15 @@ bool remove_file(const std::string& path) {
 bool rename_file(const std::string& from, const std::string& to) {
   if (!has_root_helper()) return std::rename(from.c_str(), to.c_str()) == 0;
   return succeeded(ask_root(RootRequest::rename_file, {.texts = {from, to}}));
+}
+
+ssize_t write_at(int fd, const void* data, std::size_t size, off_t offset) {
+  const ssize_t n = ::pwrite(fd, data, size, offset);
+  if (n >= 0 || errno != ENOSPC || !has_root_helper()) return n;
+  // Also what lies before it: SQLite writes one byte of each page of a file that it then maps.
+  const std::uint64_t end = static_cast<std::uint64_t>(offset) + size;
+  ask_root(RootRequest::reserve_space, {.numbers = {end}}, fd);
+  return ::pwrite(fd, data, size, offset);
 }
 
 }  // namespace weft::os

@@ -18,6 +18,7 @@ enum class RootRequest : std::uint8_t {
   stat_file,
   remove_file,
   rename_file,
+  reserve_space,
   listen_unix,
   connect_unix,
   list_namespaces,
@@ -25,6 +26,7 @@ enum class RootRequest : std::uint8_t {
   open_netlink,
   find_port_holder,
   find_dockerd,
+  read_docker_settings,
   remove_weave,
   accept_forwarding,
   load_bridge_module,
@@ -35,6 +37,7 @@ enum class RootRequest : std::uint8_t {
   start_agent,
   poll_agent,
   end_agent,
+  ping,
 };
 
 // In bytes. The longest request has two paths, and the longest reply lists all namespaces.

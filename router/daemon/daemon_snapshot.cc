@@ -73,7 +73,13 @@ void Daemon::add_own_conditions(Conditions& out) const {
   const std::string& marker = options_.joined_marker;
   const bool invited =
       options_.passwords.empty() && encrypts() && peer_->node().members().document().number != 0;
-  if (invited && options_.join_file.empty() && !marker.empty() && !os::stat_file(marker)) {
+  if (os::root_helper_stalls()) {
+    out.push_back(
+        Condition::problem("helper-stalled"_code,
+                           "the root helper does not answer, so weaver cannot follow containers or "
+                           "repair the firewall; "
+                           "if that lasts, kill the process weft-helper, and start weaver again"));
+  } else if (invited && options_.join_file.empty() && !marker.empty() && !os::stat_file(marker)) {
     out.push_back(Condition::advice(
         "joined-marker-missing"_code,
         "this host would start unencrypted if its state directory were lost; run: touch " +

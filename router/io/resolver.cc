@@ -10,6 +10,7 @@
 #include <netinet/in.h>
 #include <sys/socket.h>
 
+#include "router/io/internal/resolver_files.h"
 #include "router/io/internal/socket.h"
 
 namespace weft::io {
@@ -23,6 +24,13 @@ StreamAddress to_stream_address(const addrinfo& found, std::uint16_t port) {
 
 Result<std::vector<StreamAddress>> ask_system(const std::string& host, std::uint16_t port,
                                               int family) {
+  std::vector<StreamAddress> found;
+  for (const IpAddr& address : look_up_in_private_hosts(host)) {
+    if (family != (address.is_ipv4() ? AF_INET6 : AF_INET))
+      found.emplace_back(Endpoint{address, port});
+  }
+  if (!found.empty()) return found;
+  const bool is_private = use_private_resolv_conf();
   addrinfo hints{};
   hints.ai_family = family;
   hints.ai_socktype = SOCK_STREAM;
@@ -35,13 +43,15 @@ Result<std::vector<StreamAddress>> ask_system(const std::string& host, std::uint
     case EAI_NODATA:
       return Error{Errc::not_found, 0, "no such host"};
     case EAI_AGAIN:
-      return Error{Errc::system, 0, "the DNS server does not answer"};
+      return Error{Errc::system, 0,
+                   is_private
+                       ? "no IPv4 DNS server answers; for others, run: chmod 644 /etc/resolv.conf"
+                       : "the DNS server does not answer"};
     case EAI_SYSTEM:
       return Error{Errc::system, errno, "cannot resolve the name"};
     default:
       return Error{Errc::system, 0, "cannot resolve the name"};
   }
-  std::vector<StreamAddress> found;
   for (const addrinfo* a = list; a != nullptr; a = a->ai_next) {
     if (a->ai_family != AF_INET && a->ai_family != AF_INET6) continue;
     const StreamAddress address = to_stream_address(*a, port);

@@ -99,6 +99,7 @@ INSTANT = {
     "downed-devices": "HOST",
     "source-address": "HOST",
     "stalled-proxy": "HOST",
+    "stalled-helper": "HOST",
     "docker-restart": "HOST",
     "docker-prune": "HOST",
 }

@@ -15,7 +15,7 @@ from .network import GATEWAY, SERVER
 from .world import Host, World
 
 OF_THE_SHIM = ("stalled-disk", "full-disk", "clock-jump")
-DUPLICATE_SECONDS = 10  # more than a probe may fail for
+DISTURBANCE_SECONDS = 10  # more than a probe may fail for
 
 
 def perform(mesh: Mesh, one: Line, world: World) -> None:
@@ -49,7 +49,7 @@ def _duplicate(mesh: Mesh, one: Line, world: World) -> None:
     original = mesh.containers[world.containers[slot].host].running[slot]
     with duplicate.running(mesh.machines[host].ns, f"{mesh.prefix}p99", original.addresses,
                            duplicate.mac_in(original.ns)):
-        time.sleep(DUPLICATE_SECONDS)
+        time.sleep(DISTURBANCE_SECONDS)
 
 
 def _on_host(mesh: Mesh, one: Line, world: World, host: Host) -> None:
@@ -63,6 +63,10 @@ def _on_host(mesh: Mesh, one: Line, world: World, host: Host) -> None:
         machine.kill_weaver() if begins else machine.weave("launch")
     elif kind == "pause":
         machine.signal_weaver("STOP" if begins else "CONT")
+    elif kind == "stalled-helper":
+        machine.signal_helper("STOP")
+        time.sleep(DISTURBANCE_SECONDS)
+        machine.signal_helper("CONT")
     elif kind == "power-off":
         mesh.power_off(world, host) if begins else mesh.boot(world, host)
     elif kind == "reboot":

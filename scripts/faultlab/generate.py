@@ -28,6 +28,7 @@ STEPS = {
     "unplug": 7, "deleted-ip-rules": 3, "stalled-proxy": 8, "docker-restart": 6, "docker-prune": 6,
     "vpn": 3, "upgrade": 8, "join": 8, "password": 2, "revoke": 6, "reinstall": 3, "container": 1,
     "remove": 1, "reuse": 4, "rules": 7, "unrules": 1, "route": 4, "unroute": 1, "exit": 1,
+    "stalled-helper": 3,
     "unexit": 1, "pause": 4, "visitor": 6, "replace": 5, "tag": 3, "untag": 5, "duplicate": 12,
     "move": 8, "downed-devices": 2, "packet-loss": 3, "foreign-address": 2, "cancel": 4,
     "rollback": 8,

@@ -138,6 +138,10 @@ class Machine:
         if weaver := self.processes().get("weaver"):
             self.must("sh", "-c", f"kill -{name} {weaver.pid}")
 
+    def signal_helper(self, name: str) -> None:
+        if weaver := self.processes().get("weaver"):
+            self.must("kill", f"-{name}", self.must("pgrep", "-P", weaver.pid))
+
     def proc(self) -> str:
         """The host's own /proc."""
         return f"/proc/{self.host.record['holder']}/root/proc"

@@ -147,7 +147,8 @@ class _Run:
             self._sleep_until(timeline.paths_settled_at())
 
     def _await_health(self) -> None:
-        changed = max(step.end for step in self._timeline.steps if step.delay)
+        changed = max(step.end for step in self._timeline.steps
+                      if step.delay or step.line.kind == "stalled-helper")
         probes = selection.probes(self._timeline.world)
         while time.monotonic() < changed + VERDICTS_SECONDS and not self._judge.all_done(
                 probes, changed + CHANGE_SECONDS):

@@ -18,7 +18,7 @@ FLUSH_SECONDS = 1  # access-rules.md: flushed tables return
 CHANGES = ("rules", "unrules", "route", "unroute", "exit", "unexit", "container", "remove", "reuse",
            "move", "vpn", "flushed-rules", "deleted-ip-rules", "tag", "untag", "foreign-address")
 JOINS = ("init", "join", "crowd")
-HARMLESS = ("wait", "password", "join-policy", *deployment.LAYOUT)
+HARMLESS = ("wait", "password", "join-policy", "stalled-helper", *deployment.LAYOUT)
 # A connection that stays allowed, and keeps its addresses, must outlive these.
 KEEP_FLOWS = (*HARMLESS, "rules", "unrules", "container", "remove", "reuse", *deployment.RESTARTS,
               "move", "join", "crowd", "revoke", "clock-jump", "tag", "untag")

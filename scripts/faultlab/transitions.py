@@ -348,6 +348,8 @@ def _instant(world: World, one: Line) -> None:
         elif one.kind == "source-address":
             _need(host.kind == "public", "it must be public")
             _need(not world.has(host.name, *OF_AN_UPLINK), "its uplink has a fault")
+        elif one.kind == "stalled-helper":
+            _need(not host.released, "the release waits for its helper without a limit")
         elif one.kind == "stalled-proxy":
             _need(host.kind == "proxy", "it has no proxy")
         elif one.kind.startswith("docker-"):

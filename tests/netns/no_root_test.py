@@ -1,12 +1,17 @@
 # SPDX-License-Identifier: Apache-2.0
 """Privilege separation: weaver and weave-npc work without root, and say when they cannot."""
+import contextlib
 import glob
 import os
 import pathlib
 import re
+import shutil
+import socket
+import struct
+import threading
 
-from harness import check, main, require, wait_for
-from faultlab.machine import CONFIG  # by the path that harness has set
+from harness import check, main, netns, require, wait_for
+from faultlab.machine import ADMIN_KEY, CONFIG  # by the path that harness has set
 from netlab import privileges
 from sites import pings, sites
 
@@ -92,5 +97,87 @@ def test_staying_root():
             h1.weave("stop")
 
 
+def test_stalled_helper():
+    with sites("site public h1 h2") as lab:
+        h1, h2 = lab["h1"], lab["h2"]
+        os.chmod(h2.disk, 0o700)
+        h2.weave("join", lab.token().split()[-1])
+        first, second = h1.weave("expose"), h2.weave("expose")
+        h1.sign("policy", "apply", "-", stdin="@h1 -> @h2 icmp\n")
+        lab.all_healthy("both hosts are healthy", "h1", "h2")
+        h2.signal_helper("STOP")
+        check("traffic goes on while the helper is stopped",
+              " 0% packet loss" in h1.run("ping", "-c40", "-i0.3", second).stdout)
+        check("under the rules", not pings(h2, first))
+        check("the status says why", "root helper" in h2.problems())
+        wait_for("also on the other host", 10, lambda: "helper-stalled" in h1.weave("hosts"))
+        h2.signal_helper("CONT")
+        lab.all_healthy("it recovers", "h1", "h2")
+
+
+def _replace_privately(machine, path, text):
+    private = f"/var/lib/private-{os.path.basename(path)}"
+    machine.must("sh", "-ec", f"umask 077; cat >{private}; mount --bind {private} {path}",
+                 stdin=text)
+
+
+def _answer_for_hub(server, address):
+    with contextlib.suppress(OSError):
+        for _ in range(100):
+            query, client = server.recvfrom(512)
+            found = query[12:] == b"\3hub\7example\0\0\1\0\1"
+            record = b"\xc0\x0c\0\1\0\1\0\0\0\1\0\4" + socket.inet_aton(address)
+            header = query[:2] + struct.pack("!5H", 0x8180, 1, found, 0, 0)
+            server.sendto(header + query[12:] + record * found, client)
+
+
+def test_hardened_host():
+    """Root ignores all of these obstacles."""
+    with sites("site public h1 h2 h3") as lab:
+        token, address = lab.token().split()[-1].split("@")
+        _replace_privately(lab["h2"], "/etc/hosts", f"#192.0.2.1 hub\r\n{address}\tother HUB\r\n")
+        _replace_privately(lab["h3"], "/etc/resolv.conf", "search example\nnameserver 127.0.0.9\n")
+        with netns.inside(lab["h3"].ns, lambda: socket.socket(type=socket.SOCK_DGRAM)) as server:
+            server.bind(("127.0.0.9", 53))
+            threading.Thread(target=_answer_for_hub, args=(server, address), daemon=True).start()
+            for name, file in (("h2", "hosts"), ("h3", "resolv.conf")):
+                done = lab[name].run("weave", "join", f"{token}@hub")
+                check(f"a name resolves by a private /etc/{file}", not done.returncode, done.stderr)
+        lab["h1"].weave("stop")
+        lab["h1"].must("prlimit", "--nproc=4:", *LAUNCH)
+        check("a low limit of processes is lifted", not advises(lab["h1"]))
+
+
+def test_reserved_blocks():
+    if not shutil.which("mkfs.ext4") or not os.path.exists("/dev/loop-control"):
+        print("SKIP: needs mkfs.ext4 and loop devices")
+        return
+    with sites("site public h1") as lab:
+        h1 = lab["h1"]
+        h1.weave("stop")
+        h1.must("sh", "-ec", """cd /var/lib; mkfs.ext4 -q -b 4096 -m 30 -d weave image 16M
+                                mount -o loop image weave""")
+        for run in ("first", "second"):
+            h1.must(*LAUNCH)
+            filled = h1.run("sh", "-c", "setpriv --reuid=65534 --regid=65534 --clear-groups "
+                                        "head -c 16M /dev/zero >>/var/lib/weave/filler")
+            require("the disk is full for users", "No space" in filled.stderr)
+            check(f"the {run} run stores addresses in root's reserve",
+                  {h1.host.http("POST", f"/ip/{run}{i}")[0] for i in range(30)} == {200})
+            h1.weave("stop")
+
+
+def test_user_namespace():
+    """As in an unprivileged container, root has its capabilities only inside a user namespace."""
+    with sites("site public h1") as lab:
+        done = lab["h1"].run("unshare", "-rnm", "sh", "-ec", f"""
+            mount -t tmpfs none /run; mount -t tmpfs none /var/lib; ip link set lo up
+            sysctl -qw net.ipv4.ip_forward=1; echo 'db-prefix = /var/lib/weave/weave' >{CONFIG}
+            echo 'ipalloc-range = 10.32.0.0/12' >>{CONFIG}; weave init {ADMIN_KEY}
+            echo 'web -> db' | weave policy apply - {ADMIN_KEY}; weave status --check --wait 20s""")
+        check("access rules are enforced", done.returncode == 0, done.stderr[-300:])
+
+
 if __name__ == "__main__":
-    main(test_unprivileged, test_staying_root)
+    main(test_unprivileged, test_staying_root, test_stalled_helper, test_hardened_host,
+         test_reserved_blocks, test_user_namespace)

@@ -89,6 +89,8 @@ privsep::RootService root_service(const npc::Options& options) {
     paths.allow(PathUse::listen, socket->path);
   }
   paths.allow(PathUse::connect, options.directory + "/weaver.sock");
+  paths.allow(PathUse::read, "/etc/hosts");
+  paths.allow(PathUse::read, "/etc/resolv.conf");
   paths.allow(PathUse::read, options.cluster.token_file);
   paths.allow(PathUse::read, options.cluster.ca_file);
   for (const int fd : {STDOUT_FILENO, STDERR_FILENO})

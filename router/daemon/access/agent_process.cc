@@ -47,7 +47,7 @@ Result<void, Failure> AgentProcess::start() {
   if (os::has_root_helper()) {
     const os::RootMessage reply = os::ask_root(os::RootRequest::start_agent);
     if (reply.code == 0) return {};
-    return Failure{join(reply.texts, "")};
+    return Failure{reply.texts.empty() ? "the root helper does not answer" : reply.texts.front()};
   }
   end();
   std::vector<std::string> directories = process::path_folders();

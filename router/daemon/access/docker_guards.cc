@@ -48,8 +48,11 @@ Result<void, Failure> DockerGuards::guard(linux_net::Nft& nft, const linux_net::
                                           const DockerContainer& container, Found& found) const {
   auto port = std::ranges::find(ports, found.port, &linux_net::Link::index);
   if (port == ports.end() || found.namespaces != container.namespaces) {
+    const linux_net::IfIndex now = find_port(ports, container);
+    // Its interface is gone, so it has stopped, although Docker may never tell.
+    if (!now && found.port && found.namespaces == container.namespaces) return {};
     found.namespaces = container.namespaces;
-    found.port = find_port(ports, container);
+    found.port = now;
     port = std::ranges::find(ports, found.port, &linux_net::Link::index);
   }
   if (port == ports.end() || !container.mac) {

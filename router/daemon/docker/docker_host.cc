@@ -7,9 +7,11 @@
 
 #include <sys/sysinfo.h>
 
+#include "base/json/dump.h"
 #include "base/json/parse.h"
 #include "base/os/file.h"
 #include "base/os/root_helper.h"
+#include "base/text.h"
 #include "router/client/docker_files.h"
 #include "router/config/settings.h"
 
@@ -69,7 +71,19 @@ DockerSettings parse_docker_settings(std::string_view text, std::string_view bri
 }
 
 DockerSettings read_docker_settings(std::string_view bridge) {
-  return parse_docker_settings(small_file(docker_files::kConfiguration), bridge);
+  return parse_docker_settings(docker_settings_text(), bridge);
+}
+
+std::string docker_settings_text() {
+  const std::string text = small_file(docker_files::kConfiguration);
+  if (text.empty() && os::has_root_helper())
+    return join(os::ask_root(os::RootRequest::read_docker_settings).texts, "");
+  const auto file = parse_json(text);
+  nlohmann::json out;
+  for (const char* key : {"bridge", "dns", "dns-search", "dns-opts"}) {
+    if (file.contains(key) && (file[key].is_string() || file[key].is_array())) out[key] = file[key];
+  }
+  return dump_json(out);
 }
 
 bool docker_is_set_up(const std::string& plugin_socket) {

@@ -20,6 +20,8 @@ struct DockerSettings {
 // Of the text of daemon.json. What cannot be read is empty: Docker does not start with it. Pure.
 DockerSettings parse_docker_settings(std::string_view text, std::string_view bridge);
 DockerSettings read_docker_settings(std::string_view bridge);
+// Only the keys of daemon.json that these need: others may hold the password of a proxy.
+std::string docker_settings_text();
 
 // Whether `weave setup docker` has pointed Docker at this socket of ours, whatever the state says.
 bool docker_is_set_up(const std::string& plugin_socket);

@@ -15,26 +15,29 @@ using DockerJson = nlohmann::json;
 
 constexpr std::size_t kIdSizeMax = 64;
 constexpr std::size_t kShortIdSize = 12;
-// Networks have names that users choose, but only below this depth.
-constexpr int kOwnKeysDepth = 2;
 
 constexpr const char* kComposeProject = "com.docker.compose.project";
 constexpr const char* kComposeService = "com.docker.compose.service";
 constexpr std::size_t kNetworksMax = 4096;
 
-// Leaves out what is large and not needed: a container may have megabytes of labels.
-DockerJson parse_lean(std::string_view text, bool with_labels = false) {
-  static const std::set<std::string, std::less<>> kUnwanted{
-      "Mounts", "HostConfig", "GraphDriver", "Env",         "Cmd",    "Command", "Ports",
-      "Args",   "Path",       "Entrypoint",  "Healthcheck", "Health", "OnBuild"};
-  bool in_labels = false;
-  const auto keep = [&](int depth, DockerJson::parse_event_t event, const DockerJson& parsed) {
+// Keeps only the fields that are read here. Others may hold secrets, or megabytes of labels.
+DockerJson parse_lean(std::string_view text) {
+  static const std::set<std::string_view> kWanted{// clang-format off
+      "Aliases", "Config", "DNSNames", "Domainname", "Driver", "Gateway", "GlobalIPv6Address",
+      "Hostname", "IPAM", "IPAMConfig", "IPAddress", "IPRange", "IPv4Address", "Id", "Internal",
+      "Labels", "MacAddress", "Name", "NetworkSettings", "Networks", "Options", "Pid", "SandboxKey",
+      "State", "Subnet", "com.docker.network.bridge.gateway_mode_ipv4",
+      "com.docker.network.bridge.name"};
+  // clang-format on
+  std::vector<std::string> path;  // the key at each depth
+  const auto keep = [&path](int depth, DockerJson::parse_event_t event, const DockerJson& parsed) {
     if (event != DockerJson::parse_event_t::key) return true;
     const auto& key = parsed.get_ref<const std::string&>();
-    if (depth > kOwnKeysDepth)
-      return !in_labels || key == kComposeProject || key == kComposeService;
-    in_labels = key == "Labels";
-    return in_labels ? with_labels : !kUnwanted.contains(key);
+    path.resize(static_cast<std::size_t>(depth));
+    const bool names_network = path.back() == "Networks", is_label = path.back() == "Labels";
+    path.push_back(names_network ? "" : key);
+    if (is_label) return key == kComposeProject || key == kComposeService;
+    return names_network || kWanted.contains(key);
   };
   return DockerJson::parse(text, keep, false);
 }
@@ -198,7 +201,7 @@ std::optional<std::vector<std::string>> parse_containers(std::string_view json_t
 }
 
 std::optional<DockerContainer> parse_container(std::string_view json_text, const NameScope& scope) {
-  const DockerJson container = parse_lean(json_text, true);
+  const DockerJson container = parse_lean(json_text);
   const std::string id = docker_text(docker_part(container, "Id"));
   if (!is_container_id(id)) return std::nullopt;
   const std::string name = docker_text(docker_part(container, "Name"));
@@ -251,7 +254,7 @@ std::string docker_events_target() {
 }
 
 std::string without_secrets(std::string_view json_text) {
-  const DockerJson lean = parse_lean(json_text, true);
+  const DockerJson lean = parse_lean(json_text);
   return lean.is_discarded() ? "" : dump_json(lean);
 }
 

@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "base/ident.h"
+#include "base/os/root_helper.h"
 #include "base/text.h"
 #include "router/client/host_servers.h"
 #include "router/daemon/control/log.h"
@@ -153,18 +154,20 @@ void DockerService::give_names(const std::string& id) {
 
 // With live-restore, containers outlive Docker; without it they end before it can tell.
 void DockerService::look_for_ended() {
-  if (looking_ || !watch_ || !watch_->is_behind() || !container_names_ ||
-      container_names_->containers().empty()) {
-    return;
-  }
+  if (looking_ || !watch_ || !watch_->is_behind()) return;
+  const bool any_runs = std::ranges::any_of(watch_->state().containers, [](const auto& entry) {
+    return !entry.second.running_addresses.empty();
+  });
+  if (!any_runs && (!container_names_ || container_names_->containers().empty())) return;
   looking_ = helper_.run([this, bridge = options_.bridge]() -> io::HelperThread::Then {
     return [this, found = linux_net::find_addresses_in_use(bridge)] {
       looking_ = false;
-      if (!found || found->ports_unseen != 0 || !container_names_ || !watch_->is_behind()) return;
+      if (!found || found->ports_unseen != 0 || !watch_ || !watch_->is_behind()) return;
       std::set<Ipv4Addr> in_use;
       for (const linux_net::AddressInUse& one : found->addresses)
         if (one.plugged) in_use.insert(one.address.addr());
-      container_names_->keep_only(in_use);
+      if (container_names_) container_names_->keep_only(in_use);
+      if (watch_->keep_running_only(in_use) && changed_) changed_();
     };
   });
 }
@@ -179,7 +182,8 @@ std::string DockerService::own_server() const {
 }
 
 void DockerService::steer_queries() {
-  settings_ = watch_ ? read_docker_settings(options_.bridge) : DockerSettings();
+  DockerSettings read = watch_ ? read_docker_settings(options_.bridge) : DockerSettings();
+  if (!watch_ || !os::root_helper_stalls()) settings_ = std::move(read);
   if (watch_) process_.note(settings_);
   host_servers_.clear();
   for (const Ipv4Addr server : watch_ ? host_servers::read() : std::vector<Ipv4Addr>())

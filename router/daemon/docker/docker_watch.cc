@@ -35,6 +35,17 @@ DockerWatch::DockerWatch(Parts parts)
 
 DockerWatch::~DockerWatch() = default;
 
+bool DockerWatch::keep_running_only(const std::set<Ipv4Addr>& in_use) {
+  bool changed = false;
+  for (auto& [id, container] : state_.containers) {
+    const std::vector<IpAddr>& running = container.running_addresses;
+    if (running.empty() || in_use.contains(running.front().last_32_bits())) continue;
+    container = {.name = container.name, .addresses = container.addresses, .names = {}};
+    changed = true;
+  }
+  return changed;
+}
+
 void DockerWatch::listen() {
   docker_.cancel(stream_);
   if (parts_.is_stopped && parts_.is_stopped()) return on_lost("dockerd is not running");

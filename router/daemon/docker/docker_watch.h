@@ -44,6 +44,9 @@ class DockerWatch {
   // Whether state() may be wrong about containers.
   bool is_behind() const { return !follows_ || failed_; }
   const DockerState& state() const { return state_; }
+  // While Docker is silent: the containers without one of these addresses have stopped. Returns
+  // whether there were any.
+  bool keep_running_only(const std::set<Ipv4Addr>& in_use);
 
  private:
   using OnBody = std::function<void(const HttpResponse&)>;

@@ -100,6 +100,9 @@ std::string how_to_forward_ipv6(const std::vector<net::Route>& defaults) {
 
 const char* bridge_advice(const Error& error) {
   if (error.sys_errno == EPERM) return "weaver needs CAP_NET_ADMIN: run it as root";
+  if (error.sys_errno == EROFS)
+    return "weaver sets the bridge's options in /proc/sys/net: make that writable, as by "
+           "ReadWritePaths=/proc/sys/net";
   if (error.sys_errno == EAGAIN) return "another program keeps changing them: start weaver again";
   return "'weave reset' removes conflicting devices";
 }

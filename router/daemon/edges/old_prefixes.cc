@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/os/root_helper.h"
 #include "base/printable.h"
 #include "base/text.h"
 #include "router/host/linux/addresses_in_use.h"
@@ -32,6 +33,7 @@ OldPrefixes::OldPrefixes(std::string bridge, AddressMapping mapping)
 }
 
 void OldPrefixes::refresh() {
+  if (outdated_.empty() || os::root_helper_stalls()) return;
   for (auto& [netns, addresses] : outdated_)
     addresses = outdated_in(netns);
   std::erase_if(outdated_, [](const auto& entry) { return entry.second.empty(); });

@@ -8,6 +8,7 @@
 #include "router/config/joined_marker.h"
 #include "router/daemon/access/agent_process.h"
 #include "router/daemon/dns/host_resolver.h"
+#include "router/daemon/docker/docker_host.h"
 #include "router/daemon/docker/docker_proxy.h"
 #include "router/daemon/membership/trust_api.h"
 #include "router/daemon/state/weave_migration.h"
@@ -32,12 +33,12 @@ void allow_configuration(const Options& options, privsep::PathRules& paths) {
     paths.allow(PathUse::read, path);
   for (const std::string& path :
        {options.config_file, options.joined_marker, config::joining_marker(options.joined_marker),
-        options.dns.resolv_conf, std::string(docker_files::kConfiguration)}) {
+        options.dns.resolv_conf}) {
     paths.allow(PathUse::read, path);
   }
   for (const char* path :
-       {docker_files::kPluginSpecs[0], "/etc/resolv.conf", "/proc/thread-self/net/ip_tables_names",
-        "/proc/thread-self/net/ip6_tables_names"}) {
+       {docker_files::kPluginSpecs[0], "/etc/hosts", "/etc/resolv.conf",
+        "/proc/thread-self/net/ip_tables_names", "/proc/thread-self/net/ip6_tables_names"}) {
     paths.allow(PathUse::read, path);
   }
 }
@@ -85,6 +86,8 @@ void add_inspection(privsep::RootService& service) {
     const auto at = Endpoint::parse(request.texts[0]);
     return at ? RootMessage{.texts = {linux_net::port_holder(*at)}} : RootMessage{.code = EINVAL};
   });
+  service.add(RootRequest::read_docker_settings, {},
+              [](const RootMessage&) { return RootMessage{.texts = {docker_settings_text()}}; });
   service.add(RootRequest::find_dockerd, {}, [](const RootMessage&) {
     return RootMessage{.code = docker_files::dockerd_arguments() ? 0 : ESRCH};
   });

@@ -2,9 +2,9 @@
 #include "router/daemon/routes/attached_routes.h"
 
 #include <algorithm>
-#include <thread>
 #include <utility>
 
+#include "base/os/root_helper.h"
 #include "router/host/linux/addresses_in_use.h"
 #include "router/host/linux/attached_port.h"
 #include "router/host/linux/bridge.h"
@@ -75,13 +75,13 @@ AttachedRoutes::Found AttachedRoutes::read(const Options& options) {
     }
   };
   if (changed) linux_net::visit_namespaces(note);
+  if (changed && os::root_helper_stalls()) attached_.clear();
   Found out;
-  // In another thread, for the same reason as visit_namespaces().
-  std::thread([&] {
+  linux_net::inspect_namespaces([&] {
     for (const auto& [path, addresses] : namespaces_) {
       if (!inspect_attached(path, addresses, ranges, out)) attached_.clear();
     }
-  }).join();
+  });
   out.routeless = routes::outermost(std::move(out.routeless));
   return out;
 }

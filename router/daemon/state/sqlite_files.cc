@@ -66,6 +66,8 @@ void open_database_by_helper(const std::string& resolved) {
   replace("open", helped_open);
   replace("stat", helped_stat);
   replace("access", helped_access);
+  replace("pwrite", os::write_at);
+  replace("pwrite64", os::write_at);
   replace("unlink", helped_unlink);
 }
 

@@ -99,12 +99,17 @@ std::map<unsigned long, std::string> all_namespaces() {
   return out;
 }
 
+void inspect_namespaces(const std::function<void()>& work) {
+  if (os::has_root_helper()) return work();
+  std::thread(work).join();
+}
+
 void visit_namespaces(const std::function<void(const std::string&)>& visit) {
   const auto namespaces = all_namespaces();
-  std::thread([&] {
+  inspect_namespaces([&] {
     for (const auto& [inode, path] : namespaces)
       visit(path);
-  }).join();
+  });
 }
 
 Result<AddressesInUse> find_addresses_in_use(const std::string& bridge) {

@@ -15,8 +15,11 @@ namespace weft::linux_net {
 // Every network namespace that a process uses or that is mounted under /run/netns, by inode;
 // mounted ones with that path. Our own is left out.
 std::map<unsigned long, std::string> all_namespaces();
-// Calls `visit` with the path of each, in another thread, and waits. While its main thread is in a
-// namespace, `ip netns pids` lists a process, and scripts that delete the namespace kill it.
+// Runs `work`, in another thread if it would enter namespaces itself, and waits. While its main
+// thread is in a namespace, `ip netns pids` lists a process, and scripts that delete the namespace
+// kill it.
+void inspect_namespaces(const std::function<void()>& work);
+// Calls `visit` in that way with the path of each.
 void visit_namespaces(const std::function<void(const std::string&)>& visit);
 
 struct AddressInUse {

@@ -76,12 +76,14 @@ Result<NftWatch> NftWatch::open(std::string_view table, std::vector<std::uint32_
   nl_socket_set_local_port(socket, 0);
   nl_socket_disable_seq_check(socket);  // notifications answer no request
   if (nl_connect(socket, NETLINK_NETFILTER) < 0 ||
-      ::setsockopt(state->listener.fd(), SOL_SOCKET, SO_RCVBUFFORCE, &kWaitingBytesMax,
-                   sizeof kWaitingBytesMax) != 0 ||
       nl_socket_add_memberships(socket, NFNLGRP_NFTABLES, 0) < 0 ||
       nl_socket_set_nonblocking(socket) < 0) {
     return sys_error(errno, "cannot listen to nftables");
   }
+  // Forcing is denied in a user namespace. A smaller buffer only reports losses sooner.
+  for (const int option : {SO_RCVBUF, SO_RCVBUFFORCE})
+    ::setsockopt(state->listener.fd(), SOL_SOCKET, option, &kWaitingBytesMax,
+                 sizeof kWaitingBytesMax);
   nl_socket_modify_cb(socket, NL_CB_VALID, NL_CB_CUSTOM, &pass_on, &state->changes);
   return NftWatch(std::move(state));
 }

@@ -36,7 +36,10 @@ std::optional<Route> parse_route(nlmsghdr* answer, Family family) {
                .gateway = attributes.ip(RTA_GATEWAY),
                .link = {attributes.i32(RTA_OIF)},
                .metric = attributes.u32(RTA_PRIORITY).value_or(0),
-               .table = attributes.u32(RTA_TABLE).value_or(fixed->rtm_table),
+               // Without routing rules, a lookup finds the host's addresses in the main table.
+               .table = fixed->rtm_type == RTN_LOCAL && fixed->rtm_table == RT_TABLE_MAIN
+                            ? kLocalTable
+                            : attributes.u32(RTA_TABLE).value_or(fixed->rtm_table),
                .protocol = fixed->rtm_protocol,
                .kind = route_kind(fixed->rtm_type)};
 }

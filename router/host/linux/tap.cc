@@ -8,12 +8,12 @@
 
 #include <fcntl.h>
 #include <linux/if_tun.h>
-#include <linux/sockios.h>
+#include <linux/rtnetlink.h>
 #include <net/if.h>
 #include <sys/ioctl.h>
-#include <sys/socket.h>
 
 #include "base/os/root_helper.h"
+#include "router/host/linux/internal/request.h"
 #include "router/host/linux/internal/sys_error.h"
 #include "router/host/linux/link.h"
 
@@ -75,15 +75,14 @@ Result<TapOffloads> ask_offloads(int fd) {
   return sys_error(errno, "cannot set the TAP device's offloads");
 }
 
+// By netlink, because a user namespace may not use the ioctl.
 Result<> set_queue_length(const TapSpec& spec) {
-  const UniqueFd fd(::socket(AF_INET, SOCK_DGRAM | SOCK_CLOEXEC, 0));
-  if (!fd.valid()) return sys_error(errno, "cannot open a socket");
-  ifreq request = request_for(spec.name);
-  request.ifr_qlen = spec.queue_length;
-  if (::ioctl(fd.value(), SIOCSIFTXQLEN, &request) != 0) {
-    return sys_error(errno, "cannot set the length of the TAP device's queues");
-  }
-  return {};
+  auto nl = Netlink::open();
+  if (!nl) return nl.error();
+  Request request(RTM_SETLINK, NLM_F_REQUEST);
+  request.fixed(ifinfomsg{});
+  request.text(IFLA_IFNAME, spec.name).i32(IFLA_TXQLEN, spec.queue_length);
+  return nl->call(request, "cannot set the length of the TAP device's queues");
 }
 
 }  // namespace

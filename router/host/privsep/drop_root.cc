@@ -78,6 +78,16 @@ bool can_become(const Account& account) {
   return status == 0;
 }
 
+// The kernel applies this limit, which counts threads too, to every user but root.
+bool lift_process_limit() {
+  constexpr rlim_t kThreadsMin = 64;
+  rlimit limit{.rlim_cur = RLIM_INFINITY, .rlim_max = RLIM_INFINITY};
+  if (::setrlimit(RLIMIT_NPROC, &limit) == 0 || ::getrlimit(RLIMIT_NPROC, &limit) != 0) return true;
+  limit.rlim_cur = limit.rlim_max;
+  ::setrlimit(RLIMIT_NPROC, &limit);
+  return limit.rlim_max >= kThreadsMin;
+}
+
 std::string find_obstacle(const DropOptions& options, const Account& account) {
   std::vector<std::string> missing;
   const auto require = [&missing, held = own_capabilities()](unsigned bit, const char* name) {
@@ -87,6 +97,7 @@ std::string find_obstacle(const DropOptions& options, const Account& account) {
   require(CAP_SETGID, "CAP_SETGID");
   if (options.needs_kill) require(CAP_KILL, "CAP_KILL");
   if (!missing.empty()) return "it was started without " + join(missing, ", ");
+  if (!lift_process_limit()) return "its limit of processes (ulimit -u) is below 64";
   if (can_become(account)) return "";
   return "its sandbox forbids the change to user " + std::to_string(account.uid);
 }

@@ -22,8 +22,8 @@
 namespace weft::privsep {
 namespace {
 
-// Each has a thread in the helper. There are enough that the control thread does not wait behind
-// a stalled disk, iptables and resolvectl.
+// Each has a thread in the helper. One is the BoundedChannel, and the others are enough that no
+// thread waits behind a stalled disk, iptables and resolvectl.
 constexpr std::size_t kChannels = 6;
 constexpr const char* kHelperName = "weft-helper";
 
@@ -31,6 +31,50 @@ constexpr const char* kHelperName = "weft-helper";
   std::fputs("the root helper, weft-helper, has exited; exiting too\n", stderr);
   ::_exit(1);
 }
+
+thread_local bool wait_is_bounded = false;
+
+os::RootMessage receive_reply(const UniqueFd& channel) {
+  auto reply = os::receive_root_message(channel.value(), os::kRootReplyMax);
+  if (!reply) exit_without_helper();
+  return std::move(*reply);
+}
+
+class BoundedChannel {
+ public:
+  explicit BoundedChannel(UniqueFd channel) : channel_(std::move(channel)) {}
+
+  os::RootMessage exchange(const os::RootMessage& request) {
+    for (; owed_ > 0 && is_readable(0); --owed_)
+      receive_reply(channel_);
+    os::RootMessage reply{.code = ETIMEDOUT};
+    if (owed_ > 0) return reply;
+    if (!os::send_root_message(channel_.value(), request)) exit_without_helper();
+    for (owed_ = 2; owed_ > 0 && await(); --owed_) {
+      os::RootMessage next = receive_reply(channel_);
+      if (owed_ == 2) reply = std::move(next);
+    }
+    return reply;
+  }
+
+ private:
+  bool is_readable(int milliseconds) const {
+    pollfd wanted{.fd = channel_.value(), .events = POLLIN, .revents = 0};
+    return ::poll(&wanted, 1, milliseconds) > 0;
+  }
+
+  // In steps, so that a pause of the whole host does not count against the helper.
+  bool await() const {
+    constexpr int kSteps = 10, kStepMilliseconds = 100;
+    for (int step = 0; step < kSteps; ++step) {
+      if (is_readable(kStepMilliseconds)) return true;
+    }
+    return false;
+  }
+
+  UniqueFd channel_;
+  int owed_ = 0;  // of the two messages that answer a request
+};
 
 class ChannelPool {
  public:
@@ -43,14 +87,13 @@ class ChannelPool {
     idle_.pop_back();
     lock.unlock();
     if (!os::send_root_message(channel.value(), request)) exit_without_helper();
-    auto reply = os::receive_root_message(channel.value(), os::kRootReplyMax);
-    if (!reply) exit_without_helper();
+    os::RootMessage reply = receive_reply(channel);
     // A lock or a listening socket must end when the caller closes it.
-    if (!os::receive_root_message(channel.value(), os::kRootReplyMax)) exit_without_helper();
+    receive_reply(channel);
     lock.lock();
     idle_.push_back(std::move(channel));
     returned_.notify_one();
-    return std::move(*reply);
+    return reply;
   }
 
  private:
@@ -129,8 +172,12 @@ Result<UniqueFd> fork_helper(const RootService& service) {
   }
   UniqueFd lifeline = std::move(ours.back());
   ours.pop_back();
-  os::set_root_helper([pool = std::make_shared<ChannelPool>(std::move(ours))](
-                          const os::RootMessage& request) { return pool->exchange(request); });
+  const auto bounded = std::make_shared<BoundedChannel>(std::move(ours.back()));
+  ours.pop_back();
+  const auto pool = std::make_shared<ChannelPool>(std::move(ours));
+  os::set_root_helper([bounded, pool](const os::RootMessage& request) {
+    return wait_is_bounded ? bounded->exchange(request) : pool->exchange(request);
+  });
   return lifeline;
 }
 
@@ -145,6 +192,14 @@ void exit_with_helper(UniqueFd lifeline) {
     exit_without_helper();
   }).detach();
   ::pthread_sigmask(SIG_SETMASK, &before, nullptr);
+}
+
+BoundedHelperWait::BoundedHelperWait() {
+  wait_is_bounded = true;
+}
+
+BoundedHelperWait::~BoundedHelperWait() {
+  wait_is_bounded = false;
 }
 
 }  // namespace weft::privsep

@@ -14,4 +14,15 @@ Result<UniqueFd> fork_helper(const RootService& service);
 // a daemon would take unreadable containers and files for absent ones.
 void exit_with_helper(UniqueFd lifeline);
 
+// While this lives, the calling thread waits at most a second for the helper. After that its
+// requests fail at once with ETIMEDOUT, until the helper has answered. For the one thread that
+// keeps the links alive; the others go on waiting, and so never act on a wrong answer.
+class BoundedHelperWait {
+ public:
+  BoundedHelperWait();
+  BoundedHelperWait(const BoundedHelperWait&) = delete;
+  BoundedHelperWait& operator=(const BoundedHelperWait&) = delete;
+  ~BoundedHelperWait();
+};
+
 }  // namespace weft::privsep

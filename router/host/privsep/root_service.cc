@@ -90,6 +90,14 @@ RootMessage serve_rename(const PathRules& paths, const RootMessage& request) {
   return outcome(os::rename_file(request.texts[0], request.texts[1]));
 }
 
+// The kernel requires a descriptor that is open for writing.
+RootMessage serve_reserve(const RootMessage& request) {
+  constexpr std::uint64_t kFileSizeMax = 256UL << 20U;
+  if (request.numbers[0] > kFileSizeMax) return {.code = EFBIG};
+  const auto size = static_cast<off_t>(request.numbers[0]);
+  return outcome(::fallocate(request.fds[0].value(), FALLOC_FL_KEEP_SIZE, 0, size) == 0);
+}
+
 RootMessage serve_listen(const PathRules& paths, const RootMessage& request) {
   if (!paths.allows(PathUse::listen, request.texts[0])) return {.code = EACCES};
   return RootMessage::of(io::bind_unix(request.texts[0]));
@@ -118,6 +126,8 @@ RootService::RootService(const PathRules& paths) {
   add(RootRequest::stat_file, {.texts = 1}, with_paths(serve_stat));
   add(RootRequest::remove_file, {.texts = 1}, with_paths(serve_remove));
   add(RootRequest::rename_file, {.texts = 2}, with_paths(serve_rename));
+  add(RootRequest::reserve_space, {.numbers = 1, .fds = 1}, serve_reserve);
+  add(RootRequest::ping, {}, [](const RootMessage&) { return RootMessage{}; });
   add(RootRequest::listen_unix, {.texts = 1}, with_paths(serve_listen));
   add(RootRequest::connect_unix, {.texts = 1}, with_paths(serve_connect));
 }

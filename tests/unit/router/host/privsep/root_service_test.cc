@@ -135,7 +135,8 @@ TEST_CASE("root helper: Docker receives only the fixed queries") {
 
 TEST_CASE("root helper: Docker's answers and events lose the containers' secrets") {
   const auto [docker, daemon] = through_proxy(
-      "GET /containers/ab/json", R"({"Id":"ab","Config":{"Env":["A=x"],"Labels":{"b":"x"}}})");
+      "GET /containers/ab/json",
+      R"({"Id":"ab","New":"x","Config":{"Env":["A=x"],"Labels":{"b":"x","Name":"x"}}})");
   CHECK(docker.starts_with("GET /containers/ab/json HTTP/1.1\r\n"));
   CHECK(docker.find("Upgrade") == std::string::npos);
   CHECK(daemon.ends_with(R"({"Config":{"Labels":{}},"Id":"ab"})"));
