@@ -182,24 +182,24 @@ void Daemon::start_names() {
 Result<void, Failure> Daemon::start_routes() {
   std::vector<std::uint16_t> udp_ports{options_.port};
   if (edges_.direct_port != 0) udp_ports.push_back(edges_.direct_port);
-  routes_ =
-      std::make_unique<MeshRoutes>(MeshRoutes::Parts{.options = options_,
-                                                     .loop = loop_,
-                                                     .engine = *engine_,
-                                                     .peer = *peer_,
-                                                     .node = peer_->node(),
-                                                     .docker = *docker_,
-                                                     .dataplane = *dataplane_,
-                                                     .config = *config_,
-                                                     .network = network_,
-                                                     .control = *this,
-                                                     .udp_ports = std::move(udp_ports),
-                                                     .state = state_,
-                                                     .closed =
-                                                         [this] {
-                                                           return access_ && access_->closed();
-                                                         }},
-                                   stored_.routes);
+  routes_ = std::make_unique<MeshRoutes>(
+      MeshRoutes::Parts{.options = options_,
+                        .loop = loop_,
+                        .engine = *engine_,
+                        .peer = *peer_,
+                        .node = peer_->node(),
+                        .docker = *docker_,
+                        .dataplane = *dataplane_,
+                        .config = *config_,
+                        .network = network_,
+                        .control = *this,
+                        .udp_ports = std::move(udp_ports),
+                        .state = state_,
+                        .closed =
+                            [this] {
+                              return lease_->lapsed() || (access_ && access_->closed());
+                            }},
+      stored_.routes);
   const auto done = routes_->start();
   if (done) return {};
   return Failure::of({.code = Errc::system, .what = "the nftables rules were refused"},

@@ -138,23 +138,31 @@ std::string plan_prefix(Decision& out, const std::vector<Wanted>& all, const Hos
                             : "it is this host's " + std::string(to_string(out.spared[0].role));
 }
 
-// A gateway that has lost its network uses another gateway, as a client would.
-void plan_detour(Decision& out, const std::vector<Wanted>& all, Host host) {
+bool lacks_carrier(const OwnRoute& route) {
+  return !route.usable && !route.rejects;
+}
+
+bool is_unplugged_from(const IpNet& prefix, const Host& host) {
+  return has_specific_route(host, prefix) && lacks_carrier(*covering_route(host.routes, prefix));
+}
+
+// Like plan_prefix(), for a host that has lost its own way to the network.
+std::string plan_detour(Decision& out, const std::vector<Wanted>& all, Host host) {
   const IpNet& prefix = out.wanted.prefix;
   const bool shadowed = std::ranges::any_of(
       host.routes, [&](const OwnRoute& route) { return route.to == prefix && !route.rejects; });
-  std::erase_if(host.routes, [](const OwnRoute& route) { return !route.usable && !route.rejects; });
+  std::erase_if(host.routes, lacks_carrier);
   // Its connections over that network have not timed out yet.
   for (Protected& one : host.protect) {
     if (one.role == Role::connected_peer) one.role = Role::peer;
   }
-  if (!plan_prefix(out, all, host).empty()) return;
+  if (std::string reason = plan_prefix(out, all, host); !reason.empty()) return reason;
   // The kernel goes on using a route whose interface has no carrier, unless another is longer.
   const auto half = IpNet::make(prefix.first(), prefix.prefix_len() + 1U);
   if (shadowed && half && out.pieces.front() == prefix) {
     out.pieces = {*half, subtract(prefix, {*half}).front()};
   }
-  if (host.accepts) choose_gateway(out);
+  return "";
 }
 
 bool has_lost_network(const Wanted& wanted) {
@@ -174,6 +182,7 @@ Decision decide_one(const Wanted& wanted, const std::vector<Wanted>& all, const 
   }
   if (is_gateway(wanted)) {
     if (!out.is_default() && has_lost_network(wanted)) plan_detour(out, all, host);
+    if (host.accepts && !out.pieces.empty()) choose_gateway(out);
     out.state = State::gateway;
     return out;
   }
@@ -186,7 +195,8 @@ Decision decide_one(const Wanted& wanted, const std::vector<Wanted>& all, const 
   } else if (out.is_default()) {
     plan_default(out, all, host);
   } else {
-    out.reason = plan_prefix(out, all, host);
+    out.reason = is_unplugged_from(wanted.prefix, host) ? plan_detour(out, all, host)
+                                                        : plan_prefix(out, all, host);
     if (!out.reason.empty()) out.state = State::local;
   }
   if (!out.pieces.empty()) choose_gateway(out);

@@ -34,6 +34,11 @@ void Failover::recall(TimePoint now, TimePoint since, Wanted& wanted) const {
   if (wanted.hold || now >= since + kSettling) wanted.next_hop = in_use.next_hop;
 }
 
+bool Failover::awaits(TimePoint now, PeerName gateway) const {
+  const auto until = awaited_until_.find(gateway);
+  return until != awaited_until_.end() && now < until->second;
+}
+
 void Failover::record(TimePoint now, const std::vector<Decision>& decisions) {
   std::erase_if(awaited_until_, [now](const auto& entry) { return entry.second <= now; });
   auto before = std::exchange(in_use_, {});

@@ -29,6 +29,8 @@ class Failover {
   void resume(TimePoint now, const IpNet& prefix, const IpAddr& next_hop);
   // Sets `next_hop`, `hold` and the gateways' `awaited` of a route that was added at `since`.
   void recall(TimePoint now, TimePoint since, Wanted& wanted) const;
+  // Whether this gateway was there so recently that it may only be restarting.
+  bool awaits(TimePoint now, PeerName gateway) const;
   // To be called after each look at the gateways, also if nothing has changed.
   void record(TimePoint now, const std::vector<Decision>& decisions);
 

@@ -32,9 +32,26 @@ Result<std::vector<std::string>, Failure> parse_hosts(std::string_view text) {
   return hosts;
 }
 
-std::vector<std::string> expand_hosts(const std::vector<std::string>& words,
-                                      const TaggedHosts& tagged, std::set<std::string> skipped,
-                                      std::size_t size_max) {
+// Adds the hosts that get one of the `room` places to `skipped`, and returns them in their order.
+std::vector<std::string> take_hosts(const std::vector<std::string>& hosts, std::size_t room,
+                                    const std::function<bool(const std::string&)>& is_preferred,
+                                    std::set<std::string>& skipped) {
+  std::set<std::size_t> taken;
+  for (const bool takes_any : {!is_preferred, true}) {
+    for (std::size_t i = 0; i < hosts.size() && taken.size() < room; ++i) {
+      if ((takes_any || is_preferred(hosts[i])) && skipped.insert(hosts[i]).second) taken.insert(i);
+    }
+  }
+  std::vector<std::string> out;
+  out.reserve(taken.size());
+  for (const std::size_t i : taken)
+    out.push_back(hosts[i]);
+  return out;
+}
+
+std::vector<std::string> expand_hosts(
+    const std::vector<std::string>& words, const TaggedHosts& tagged, std::set<std::string> skipped,
+    std::size_t size_max, const std::function<bool(const std::string&)>& is_preferred = {}) {
   skipped.insert(words.begin(), words.end());
   std::vector<std::string> out;
   std::size_t later_words = words.size();
@@ -42,9 +59,9 @@ std::vector<std::string> expand_hosts(const std::vector<std::string>& words,
     --later_words;
     const std::size_t before = out.size();
     if (const auto hosts = tagged.find(word); hosts != tagged.end()) {
-      for (const std::string& host : hosts->second) {
-        if (out.size() + later_words < size_max && skipped.insert(host).second) out.push_back(host);
-      }
+      const std::size_t room = size_max - std::min(size_max, before + later_words);
+      std::ranges::move(take_hosts(hosts->second, room, is_preferred, skipped),
+                        std::back_inserter(out));
     }
     if (out.size() == before) out.push_back(word);
   }
@@ -146,13 +163,15 @@ std::string write_route_list(const std::vector<RouteLine>& lines) {
   return text;
 }
 
-void expand_tags(std::vector<RouteLine>& lines, const TaggedHosts& tagged) {
+void expand_tags(std::vector<RouteLine>& lines, const TaggedHosts& tagged,
+                 const MayServe& may_serve) {
   std::set<std::string> clients, exits;
   for (const RouteLine& line : lines)
     clients.insert(line.clients.begin(), line.clients.end());
   for (RouteLine& line : lines) {
-    line.via = expand_hosts(line.via, tagged, line.prefix ? std::set<std::string>() : clients,
-                            kGatewaysMax);
+    line.via = expand_hosts(
+        line.via, tagged, line.prefix ? std::set<std::string>() : clients, kGatewaysMax,
+        [&](const std::string& host) { return !may_serve || may_serve(line, host); });
     if (!line.prefix) exits.insert(line.via.begin(), line.via.end());
   }
   // A route that names a host wins over one for its tag.

@@ -7,6 +7,7 @@
 #pragma once
 
 #include <cstddef>
+#include <functional>
 #include <map>
 #include <optional>
 #include <string>
@@ -47,8 +48,11 @@ std::string write_route_list(const std::vector<RouteLine>& lines);
 
 // Peer names, by "tag:NAME".
 using TaggedHosts = std::map<std::string, std::vector<std::string>>;
-// Replaces each tag by its hosts, up to kGatewaysMax gateways. A tag that adds no host stays. Of a
-// default route, a tag adds no host that would make packets loop.
-void expand_tags(std::vector<RouteLine>& lines, const TaggedHosts& tagged);
+using MayServe = std::function<bool(const RouteLine& line, const std::string& host)>;
+// Replaces each tag by its hosts, in their order. If there are more than kGatewaysMax gateways,
+// those that may serve get the places first. A tag that adds no host stays. Of a default route, a
+// tag adds no host that would make packets loop.
+void expand_tags(std::vector<RouteLine>& lines, const TaggedHosts& tagged,
+                 const MayServe& may_serve = {});
 
 }  // namespace weft::routes

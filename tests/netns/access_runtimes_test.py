@@ -1,12 +1,14 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
 """Access rules for the containers of Docker, podman and `weave attach`, in both families."""
+import json
+
 import firewalls
 from access_lab import FLAGS, Ends, apply, both, carries, healthy, policy
 from docker_engine import Docker
-from harness import PREFIX, check, lab, main, netns, running, state, wait_for
+from harness import PREFIX, check, lab, main, netns, running, state, status, wait_for
 from podman_engine import Podman
-from route_lab import make_lan, sh
+from route_lab import LAN, make_lan, route, sh
 
 RULES = """\
 web,job -> db       tcp/80
@@ -83,6 +85,32 @@ def without_weaver(ends, docker):
     wait_for("until weaver is back", 20, lambda: ends.reaches("other", "new", seconds=0.2))
 
 
+def count_on_h1():
+    hosts = json.loads(lab("weave", "h1", "hosts", "-o", "json"))
+    return next(host["Containers"] for host in hosts if host["NickName"] == "h1")
+
+
+def real_causes():
+    with running("--hosts", "2", "--no-pods"):
+        docker = start_docker("h1")
+        docker.restart("Docker restarts")
+        make_lan(2, 2)
+        route("add", LAN, "via", "h2")
+        docker.docker("network", "create", "other")
+        docker.serve("web", "--network", "other", "--stop-timeout", "0")
+        docker.docker("network", "connect", "weave", "web")
+        wait_for("the status names a container whose other network hides a route", 15,
+                 lambda: "web bypasses the subnet routes" in status("h1"))
+        apply(RULES)
+        healthy("which is only advice")
+        pid = docker.docker("inspect", "-f", "{{.State.Pid}}", "web")
+        docker.stop("KILL")
+        wait_for("without Docker, the count is unknown", 20, lambda: count_on_h1() is None)
+        docker.run("sh", "-c", f"kill -KILL {pid}; umount /run/docker/netns/*")
+        wait_for("until the container has ended", 20, lambda: count_on_h1() == 0)
+        check("and is not said to be cut off", "cut off" not in status("h1"))
+
+
 def runtimes():
     with running("--hosts", "3", "--no-pods", *FLAGS):
         ends, one, two = Ends(), start_docker("h1"), start_docker("h2")
@@ -125,4 +153,4 @@ def beside_firewalls():
     firewalls.repeat("access_faults", "failures")
 
 
-main(runtimes, beside_firewalls)
+main(runtimes, real_causes, beside_firewalls)

@@ -115,4 +115,16 @@ def changes():
         check("the nested route works", seen_as(ns("p1"), office, MACHINE, seconds=5))
 
 
-main(no_leaks, many_kernel_routes, gateways, changes)
+def client_without_carrier():
+    with running("--hosts", "2"):
+        office = make_lan(2, 1, 2)
+        add(LAN, "via", "h2")
+        for state_of_port, seen in (("down", "192.168.2.2"), ("up", "192.168.2.1")):
+            netns.ip(office, f"link set h1 {state_of_port}")
+            reaches(f"with the client's port {state_of_port}, the LAN sees {seen}", "p1", office,
+                    seen=seen)
+            wait_for("and the client is healthy", 10,
+                     lambda: weave("h1", "status", "--check").returncode == 0)
+
+
+main(no_leaks, many_kernel_routes, gateways, changes, client_without_carrier)

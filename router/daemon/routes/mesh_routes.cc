@@ -5,14 +5,12 @@
 #include <utility>
 
 #include "base/ident.h"
-#include "base/printable.h"
-#include "base/text.h"
+#include "base/os/root_helper.h"
 #include "router/daemon/control/log.h"
 #include "router/daemon/options/mesh_options.h"
 #include "router/daemon/routes/route_check.h"
 #include "router/daemon/status/routes_format.h"
 #include "router/host/linux/mesh_routing.h"
-#include "router/routes/service.h"
 
 namespace weft::daemon {
 namespace {
@@ -23,23 +21,36 @@ constexpr std::chrono::milliseconds kGatewayInterval{500};
 constexpr std::chrono::seconds kKernelInterval{3};
 constexpr std::chrono::milliseconds kKernelPause{300};
 constexpr std::chrono::seconds kNatInterval{10}, kNatPause{1};
-// Loading the access rules at a start takes less.
-constexpr std::chrono::seconds kClosedReportedAfter{3};
 // `weave join` restarts weaver with the mesh's options within this time. A bridge address taken
 // before that would stay, in a subnet to which the gateways have no route.
 constexpr std::chrono::seconds kOptionsAwaited{20};
 constexpr std::chrono::seconds kAddressRetry{10};
 
-std::optional<IpAddr> installed_hop(const std::vector<linux_net::Route>& installed,
-                                    const IpNet& prefix) {
-  const auto table = prefix.prefix_len() == 0 ? linux_net::kExitTable : linux_net::kMainTable;
-  const linux_net::Route* widest = nullptr;
-  for (const linux_net::Route& route : installed) {
-    if (route.table != table || !route.gateway || !prefix.contains(route.to.addr())) continue;
-    if (route.to.prefix_len() < prefix.prefix_len()) continue;
-    if (widest == nullptr || route.to.prefix_len() < widest->to.prefix_len()) widest = &route;
+void add_mesh_hosts(const MeshRoutes::Parts& parts, routes::Inputs& out) {
+  using routes::Reach;
+  using routes::Role;
+  for (const auto& [name, record] : parts.node.topology().peers()) {
+    const bool has_route = parts.node.routes().unicast().contains(name);
+    out.hosts[name] = {.nickname = record.nickname,
+                       .gossip_reaches = parts.node.reachable(name),
+                       .frames_reach = has_route ? Reach::reachable : Reach::unreachable};
   }
-  return widest == nullptr ? std::nullopt : widest->gateway;
+  for (const auto& [name, held] : parts.config.news().reports())
+    out.hosts[name].facts = trust::gateway_in(held.report.fields);
+  for (const IpAddr& address : parts.node.target_addresses())
+    out.host.protect.push_back({address, Role::peer});
+  for (const auto& [peer, at] : parts.node.address_book().entries())
+    out.seen_peers.push_back({at.ip, Role::peer});
+  for (const gossip::Node::Neighbor& neighbor : parts.node.neighbors()) {
+    out.seen_peers.push_back({neighbor.address, Role::connected_peer});
+    if (neighbor.silent) out.hosts[neighbor.peer].frames_reach = Reach::silent;
+  }
+  for (const dataplane::RelayedPeer& relayed : parts.dataplane.relayed()) {
+    if (!relayed.trouble.empty()) out.hosts[relayed.peer].frames_reach = Reach::unreachable;
+    if (!relayed.direct) continue;
+    out.host.protect.push_back({relayed.direct->to.ip, Role::connected_peer});
+    out.hosts[relayed.peer].frames_reach = Reach::reachable;
+  }
 }
 
 // Of swift's links. Sleeve begins with an MTU that says nothing about the path.
@@ -62,9 +73,8 @@ MeshRoutes::MeshRoutes(Parts parts, const RouteMemory& memory)
     : parts_(std::move(parts)),
       installer_(parts_.loop, parts_.options),
       proxies_(parts_.loop, parts_.options, [this] { timer_.arm(parts_.loop.now()); }),
-      memory_(memory),
+      planner_(parts_.loop.now(), parts_.node.name(), parts_.options.nickname, memory),
       stored_memory_(memory),
-      open_at_(parts_.loop.now()),
       // weave-kube, which passes --routes, gives the bridge an address of its own choice.
       address_at_(parts_.loop.now() + (parts_.options.routes.empty() ? Duration() : kAddressRetry)),
       timer_(parts_.loop, [this] { on_timer(); }) {
@@ -115,40 +125,11 @@ bool MeshRoutes::read_list() {
       document != nullptr ? document->signature : crypto::Signature{};
   const trust::Guests& guests = parts_.node.members().guests();
   const bool same_tags = std::exchange(guests_revision_, guests.revision()) == guests.revision();
-  if (std::exchange(signature_, signature) == signature && (same_tags || lines_.empty()))
+  if (std::exchange(signature_, signature) == signature && (same_tags || planner_.lines().empty()))
     return false;
   routes::RouteList list = routes::parse_route_list(document != nullptr ? document->text : "");
-  for (const routes::RouteLine& own : parts_.options.routes) {
-    if (!own.prefix ||
-        std::ranges::count(list.lines, own.prefix, &routes::RouteLine::prefix) == 0) {
-      list.lines.push_back(own);
-    }
-  }
-  served_by_name_.clear();
-  for (const routes::RouteLine& route : list.lines) {
-    const auto is_self = [this](const std::string& text) {
-      return text == parts_.node.name().text() || text == parts_.options.nickname;
-    };
-    if (route.prefix && std::ranges::any_of(route.via, is_self))
-      served_by_name_.insert(*route.prefix);
-  }
-  routes::expand_tags(list.lines, trust::hosts_by_tag(guests.all()));
-  std::vector<Line> lines;
-  for (routes::RouteLine& route : list.lines) {
-    // A host that joins the clients of an exit host must not move the others to another one.
-    const auto old = std::ranges::find_if(lines_, [&](const Line& line) {
-      return same_tags ? line.route == route : line.route.prefix == route.prefix;
-    });
-    lines.push_back({std::move(route), old != lines_.end() ? old->since : parts_.loop.now()});
-  }
-  lines_ = std::move(lines);
-  std::erase_if(memory_.nicknames, [this](const auto& entry) {
-    return std::ranges::none_of(lines_, [text = entry.first.text()](const Line& line) {
-      return std::ranges::count(line.route.via, text) +
-                 std::ranges::count(line.route.clients, text) !=
-             0;
-    });
-  });
+  planner_.set_routes(parts_.loop.now(), std::move(list.lines), parts_.options.routes,
+                      trust::hosts_by_tag(guests.all()));
   errors_ = std::move(list.errors);
   return true;
 }
@@ -158,10 +139,10 @@ void MeshRoutes::on_timer() {
   if (!signature_ || (document != nullptr && document->signature != signature_) ||
       guests_revision_ != parts_.node.members().guests().revision()) {
     static_cast<void>(restore());
-  } else if (!lines_.empty() && decide()) {
+  } else if (!planner_.lines().empty() && decide()) {
     static_cast<void>(install());
   }
-  if (lines_.empty()) return;
+  if (planner_.lines().empty()) return;
   timer_.arm(parts_.loop.now() + kGatewayInterval);
   if (watcher_ != nullptr && reader_.is_due(parts_.loop.now()))
     watcher_->on_changes({.routes = true});
@@ -175,61 +156,91 @@ host_watch::Finding MeshRoutes::restore() {
   idle_ = false;
   timer_.arm(parts_.loop.now() + kGatewayInterval);
   std::vector<IpNet> prefixes;
-  for (const Line& line : lines_) {
-    if (line.route.prefix) prefixes.push_back(*line.route.prefix);
+  for (const routes::RouteLine& line : planner_.lines()) {
+    if (line.prefix) prefixes.push_back(*line.prefix);
   }
   auto around = reader_.read(parts_.loop.now(), parts_.options, prefixes);
   if (!around) return {.wrong = {to_string(around.error())}};
   around_ = std::move(*around);
-  if (!lines_.empty()) proxies_.refresh(parts_.loop.now());
+  if (!planner_.lines().empty()) proxies_.refresh(parts_.loop.now());
   const bool decided = decide();
   const bool changed = read_containers() || decided;
   host_watch::Finding found = install();
   if (changed || new_input) found.put_back.clear();  // nobody removed anything
-  idle_ = lines_.empty() && !access_ && found.wrong.empty();
+  idle_ = planner_.lines().empty() && !access_ && found.wrong.empty();
   if (idle_) reader_ = {};
   return found;
 }
 
 // Returns whether the plan changes.
 bool MeshRoutes::read_containers() {
-  const bool has_exit = std::ranges::any_of(decisions_, &routes::Decision::is_our_exit);
+  const bool has_exit = std::ranges::any_of(decisions(), &routes::Decision::is_our_exit);
   AttachedRoutes::Found attached;
-  if (has_exit || (!lines_.empty() && access_ == rules::Mode::enforce))
+  if (has_exit || (!planner_.lines().empty() && access_ == rules::Mode::enforce))
     attached = attached_routes_.read(parts_.options);
   bypassing_ = has_exit ? attached.bypassing : std::vector<std::string>();
-  if (has_exit && parts_.docker.containers() != nullptr) {
-    std::ranges::move(find_bypassing_containers(*parts_.docker.containers(), host_.ranges),
+  if (const auto* containers = parts_.docker.containers()) {
+    std::ranges::move(find_bypassing_containers(*containers, planner_.host().ranges, decisions()),
                       std::back_inserter(bypassing_));
   }
-  around_.routeless = attached.routeless;
-  return std::exchange(routeless_, attached.routeless) != attached.routeless;
+  // Containers that could not be inspected keep their NAT.
+  const bool changed = attached.routeless != routeless_ && !os::root_helper_stalls();
+  if (changed) routeless_ = attached.routeless;
+  around_.routeless = routeless_;
+  return changed;
+}
+
+routes::Inputs MeshRoutes::gather_inputs() const {
+  const Options& options = parts_.options;
+  const auto forwards = [this](Family family) {
+    return around_.forwards.contains(family) && around_.forwards.at(family);
+  };
+  routes::Inputs out{
+      .host = {.accepts = options.accept_routes,
+               .bridge_addresses = around_.bridge_addresses,
+               .routes = around_.own_routes,
+               .protect = around_.dns_servers},
+      .last_nickname = [this](PeerName name) { return parts_.config.nickname(name); },
+      .kernel = {.forwards_ipv4 = forwards(Family::ipv4),
+                 .forwards_ipv6 = forwards(Family::ipv6),
+                 .firewalled = !parts_.network.forwarding().problems.empty(),
+                 .blocked = !around_.bridge_forwards},
+      .closed = parts_.closed()};
+  if (options.ipam) out.host.ranges = options.ipam->mapping.of(options.ipam->range);
+  proxies_.add_to(out.host.protect);
+  add_mesh_hosts(parts_, out);
+  for (const IpNet& address : around_.bridge_addresses) {
+    // Another program's address may move to another host.
+    const auto number = number_in(address);
+    if (number && std::ranges::count(parts_.network.exposed(), *number, &Exposed::address) != 0) {
+      out.kernel.addresses.push_back(address.addr());
+    }
+  }
+  for (const linux_net::Route& route : around_.mesh_routes) {
+    const auto table = route.is_default() ? linux_net::kExitTable : linux_net::kMainTable;
+    if (route.gateway && route.table == table) out.installed[route.to] = *route.gateway;
+  }
+  return out;
 }
 
 bool MeshRoutes::decide() {
-  Reaches reaches;
-  routes::Host host = this_host(reaches);
-  std::vector<routes::Wanted> next = wanted(host, reaches);
-  report_as_gateway(next);
-  const bool changed = next != wanted_ || host != host_;
-  if (changed) {
-    wanted_ = std::move(next);
-    host_ = std::move(host);
-    std::vector<routes::Decision> decisions = routes::decide(wanted_, host_);
-    log_changes(decisions);
-    decisions_ = std::move(decisions);
-  }
-  failover_.record(parts_.loop.now(), decisions_);
+  const bool changed = planner_.update(parts_.loop.now(), gather_inputs());
+  if (changed) log_changes();
+  const auto& report = planner_.report();
+  // The field's size is far below the limit.
+  static_cast<void>(parts_.config.set_field(
+      trust::kGatewayTag, report ? std::optional(trust::write(*report)) : std::nullopt));
   store_memory();
   take_bridge_address();
   return changed;
 }
 
 void MeshRoutes::store_memory() {
-  if (memory_ == stored_memory_) return;
-  stored_memory_ = memory_;
-  parts_.state.set(StateWriter::Setting::routes,
-                   [memory = memory_](Store& store) { return store.set_route_memory(memory); });
+  if (planner_.memory() == stored_memory_) return;
+  stored_memory_ = planner_.memory();
+  parts_.state.set(StateWriter::Setting::routes, [memory = stored_memory_](Store& store) {
+    return store.set_route_memory(memory);
+  });
 }
 
 RoutePlan MeshRoutes::make_plan() const {
@@ -239,22 +250,17 @@ RoutePlan MeshRoutes::make_plan() const {
   const auto is_on_network = [](const routes::Decision& route) {
     return route.state == routes::State::gateway || route.state == routes::State::local;
   };
-  if (std::ranges::any_of(decisions_, is_on_network)) {
+  if (std::ranges::any_of(decisions(), is_on_network)) {
     settings.mtu = std::min(settings.mtu, smallest_link_mtu(parts_).value_or(settings.mtu));
   }
-  return plan_routes(decisions_, settings, around_);
+  return plan_routes(decisions(), settings, around_);
 }
 
 host_watch::Finding MeshRoutes::install() {
-  std::vector<IpNet> pieces;
-  for (const routes::Decision& decision : decisions_) {
-    const bool only_guarded = decision.state == routes::State::gateway && !decision.next_hop;
-    if (decision.is_default() || only_guarded) continue;
-    pieces.insert(pieces.end(), decision.pieces.begin(), decision.pieces.end());
-  }
+  const std::vector<IpNet>& pieces = planner_.routed_prefixes();
   const bool changed = std::exchange(avoided_, pieces) != pieces;
-  if (changed || (!pieces.empty() && avoided_beside_ != host_.routes)) {
-    avoided_beside_ = host_.routes;
+  if (changed || (!pieces.empty() && avoided_beside_ != planner_.host().routes)) {
+    avoided_beside_ = planner_.host().routes;
     parts_.engine.on_mesh(&gossip::Node::avoid_addresses, [this](const IpAddr& address) {
       return routes::captures(avoided_, avoided_beside_, address);
     });
@@ -262,193 +268,41 @@ host_watch::Finding MeshRoutes::install() {
   const RoutePlan plan = make_plan();
   host_watch::Finding found = installer_.install(plan, around_.mesh_routes);
   reader_.on_installed(around_.mesh_routes);
-  obstacles_ = find_route_obstacles(decisions_, plan, around_);
+  obstacles_ = find_route_obstacles(decisions(), plan, around_);
   unguarded_ = plan.unguarded;
   failures_ = found.wrong;
   report_applied();
   return found;
 }
 
-routes::Host MeshRoutes::this_host(Reaches& reaches) const {
-  using routes::Role;
-  const Options& options = parts_.options;
-  routes::Host host{.accepts = options.accept_routes,
-                    .bridge_addresses = around_.bridge_addresses,
-                    .routes = around_.own_routes,
-                    .protect = around_.dns_servers};
-  if (options.ipam) host.ranges = options.ipam->mapping.of(options.ipam->range);
-  proxies_.add_to(host.protect);
-  for (const IpAddr& address : parts_.node.target_addresses())
-    host.protect.push_back({address, Role::peer});
-  // A peer that has connected through one of our routes shows no other way there.
-  const auto protect = [&](const IpAddr& address, Role role) {
-    if (!routes::captures(avoided_, avoided_beside_, address))
-      host.protect.push_back({address, role});
-  };
-  for (const auto& [peer, at] : parts_.node.address_book().entries())
-    protect(at.ip, Role::peer);
-  for (const gossip::Node::Neighbor& neighbor : parts_.node.neighbors()) {
-    protect(neighbor.address, Role::connected_peer);
-    if (neighbor.silent) reaches[neighbor.peer] = routes::Reach::silent;
-  }
-  for (const dataplane::RelayedPeer& relayed : parts_.dataplane.relayed()) {
-    if (!relayed.trouble.empty()) reaches[relayed.peer] = routes::Reach::unreachable;
-    if (!relayed.direct) continue;
-    host.protect.push_back({relayed.direct->to.ip, Role::connected_peer});
-    reaches[relayed.peer] = routes::Reach::reachable;
-  }
-  std::ranges::sort(host.protect);
-  const auto is_repeated = [](const routes::Protected& a, const routes::Protected& b) {
-    return a.address == b.address && to_string(a.role) == to_string(b.role);
-  };
-  host.protect.erase(std::unique(host.protect.begin(), host.protect.end(), is_repeated),
-                     host.protect.end());
-  return host;
-}
-
-std::vector<routes::Wanted> MeshRoutes::wanted(const routes::Host& host, const Reaches& reaches) {
-  std::vector<routes::Wanted> out;
-  first_of_line_.clear();
-  bool has_exit = false;
-  for (const auto& [route, since] : lines_) {
-    routes::Wanted one{.masquerade = route.masquerade};
-    for (const std::string& text : route.via)
-      one.via.push_back(gateway(text, reaches));
-    for (const std::string& text : route.clients)
-      one.clients.push_back(client_label(text));
-    std::vector<IpNet> prefixes{route.prefix.value_or(IpNet::all(Family::ipv4))};
-    if (!route.prefix) {
-      one.for_us = !has_exit && std::ranges::any_of(route.clients, [this](const std::string& text) {
-        return find_host(text) == parts_.node.name();
-      });
-      has_exit = has_exit || one.for_us;
-      if (!host.ranges.empty()) prefixes.clear();
-      for (const IpNet& range : host.ranges)
-        prefixes.push_back(IpNet::all(range.family()));
-    }
-    first_of_line_.push_back(out.size());
-    for (const IpNet& prefix : prefixes) {
-      one.prefix = prefix;
-      const auto hop =
-          decisions_.empty() ? installed_hop(around_.mesh_routes, prefix) : std::nullopt;
-      if (hop) failover_.resume(parts_.loop.now(), prefix, *hop);
-      failover_.recall(parts_.loop.now(), since, one);
-      out.push_back(one);
-    }
-  }
+RoutesStatus MeshRoutes::status() const {
+  const peer::ConfigNews& news = parts_.config.news();
+  const auto* document = news.document(trust::ConfigKind::routes);
+  RoutesStatus out{.decisions = decisions(),
+                   .errors = errors_,
+                   .key_replaced = document != nullptr && !document->text.empty() &&
+                                   !news.is_admin(document->admin),
+                   .rejected = news.rejected_count(),
+                   .obstacles = obstacles_,
+                   .hints = planner_.hints(),
+                   .unguarded = unguarded_,
+                   .bypassing = bypassing_};
+  for (const auto& [name, nickname] : planner_.replaced_clients())
+    out.replaced_clients.push_back({name, nickname});
   return out;
-}
-
-// Unknown if no single host has that nickname.
-PeerName MeshRoutes::find_host(const std::string& text) const {
-  if (const auto name = PeerName::parse(text)) return *name;
-  if (!tag_in(text).empty()) return {};
-  PeerName found;
-  for (const auto& [name, record] : parts_.node.topology().peers()) {
-    if (record.nickname != text) continue;
-    if (found.known()) return {};
-    found = name;
-  }
-  return found;
-}
-
-std::string MeshRoutes::label_of(const std::string& text) {
-  const auto name = PeerName::parse(text);
-  if (!name) return printable(text);
-  const gossip::PeerRecord* record = parts_.node.topology().find(*name);
-  std::string& label = memory_.nicknames[*name];
-  if (record != nullptr && !record->nickname.empty()) label = printable(record->nickname);
-  if (label.empty()) label = parts_.config.nickname(*name);
-  return label.empty() ? text : label;
-}
-
-std::string MeshRoutes::client_label(const std::string& text) {
-  const std::string label = label_of(text);
-  return namesakes_of_absent(find_host(text)).empty() ? label
-                                                      : text + " (an earlier " + label + ")";
-}
-
-routes::Gateway MeshRoutes::gateway(const std::string& text, const Reaches& reaches) {
-  const PeerName name = find_host(text);
-  routes::Gateway out{.name = name, .label = label_of(text), .self = name == parts_.node.name()};
-  out.replaced = !namesakes_of_absent(name).empty();
-  if (const auto known = reaches.find(name); known != reaches.end()) {
-    out.reach = known->second;
-  } else if (out.self || parts_.node.routes().unicast().contains(name)) {
-    out.reach = routes::Reach::reachable;
-  }
-  const auto& reports = parts_.config.news().reports();
-  if (const auto held = reports.find(name); held != reports.end()) {
-    out.facts = trust::gateway_in(held->second.report.fields);
-  }
-  return out;
-}
-
-bool MeshRoutes::is_blocked() {
-  if (!parts_.closed()) open_at_ = parts_.loop.now();
-  return !around_.bridge_forwards || parts_.loop.now() >= open_at_ + kClosedReportedAfter;
-}
-
-// Also enters the facts in `wanted`, which would otherwise lag behind our own report.
-void MeshRoutes::report_as_gateway(std::vector<routes::Wanted>& wanted) {
-  const bool blocked = is_blocked();
-  // Older versions do not read `blocked`.
-  trust::GatewayFacts facts{.forwards_ipv4 = around_.forwards[Family::ipv4] && !blocked,
-                            .forwards_ipv6 = around_.forwards[Family::ipv6] && !blocked,
-                            .firewalled = !parts_.network.forwarding().problems.empty(),
-                            .blocked = blocked};
-  for (const IpNet& address : around_.bridge_addresses) {
-    // Another program's address may move to another host.
-    const auto number = number_in(address);
-    if (number && std::ranges::count(parts_.network.exposed(), *number, &Exposed::address) != 0) {
-      facts.addresses.push_back(address.addr());
-    }
-  }
-  std::vector<routes::Gateway*> own;
-  const std::set<IpNet> needed_own_route = std::exchange(memory_.needs_own_route, {});
-  hints_.clear();
-  for (routes::Wanted& one : wanted) {
-    const auto self = std::ranges::find_if(one.via, &routes::Gateway::self);
-    if (self == one.via.end()) continue;
-    own.push_back(&*self);
-    // Whoever gives a tag may not think of this network, so a default route does not count.
-    const bool by_tag = one.prefix.prefix_len() != 0 && !served_by_name_.contains(one.prefix);
-    routes::Service service = routes::check_service(one.prefix, around_.own_routes,
-                                                    needed_own_route.contains(one.prefix));
-    if (by_tag && service.works &&
-        !routes::check_service(one.prefix, around_.own_routes, true).works) {
-      service = {.hint =
-                     "a gateway by tag needs a route of its own; if the default route leads there, "
-                     "name this host"};
-    }
-    if (service.needs_own_route) memory_.needs_own_route.insert(one.prefix);
-    if (!service.works) facts.unreached.push_back(one.prefix);
-    if (!service.hint.empty()) hints_[one.prefix] = service.hint;
-  }
-  for (routes::Gateway* self : own)
-    self->facts = facts;
-  // The field's size is far below the limit.
-  static_cast<void>(parts_.config.set_field(
-      trust::kGatewayTag, own.empty() ? std::nullopt : std::optional(trust::write(facts))));
 }
 
 void MeshRoutes::report_applied() {
   const auto* document = parts_.config.news().document(trust::ConfigKind::routes);
   if (document == nullptr || document->signature != signature_) return;
-  trust::Applied applied{.number = document->number};
+  trust::Applied applied{.number = document->number, .detail = planner_.applied_detail()};
   if (!errors_.empty()) applied.problem = errors_.front();
   if (!failures_.empty()) applied.problem = failures_.front();
-  for (const std::size_t first : first_of_line_) {
-    const routes::Decision& decision = decisions_[first];
-    Writer(applied.detail)
-        .u8(static_cast<std::uint8_t>(decision.state))
-        .u8(static_cast<std::uint8_t>(decision.chosen.value_or(routes::kGatewaysMax)));
-  }
   static_cast<void>(parts_.config.set_applied(trust::ConfigKind::routes, applied));
 }
 
 void MeshRoutes::take_bridge_address() {
-  const bool needed = std::ranges::any_of(decisions_, [](const routes::Decision& decision) {
+  const bool needed = std::ranges::any_of(decisions(), [](const routes::Decision& decision) {
     return decision.state == routes::State::gateway || !decision.pieces.empty();
   });
   if (!needed || !parts_.options.ipam || !parts_.network.exposed().empty()) return;
@@ -472,9 +326,10 @@ void MeshRoutes::take_bridge_address() {
   }));
 }
 
-void MeshRoutes::log_changes(const std::vector<routes::Decision>& next) const {
-  for (const routes::Decision& decision : next) {
-    const bool known = std::ranges::any_of(decisions_, [&](const routes::Decision& old) {
+void MeshRoutes::log_changes() {
+  const auto before = std::exchange(logged_, decisions());
+  for (const routes::Decision& decision : logged_) {
+    const bool known = std::ranges::any_of(before, [&](const routes::Decision& old) {
       return old.wanted.prefix == decision.wanted.prefix && old.state == decision.state &&
              old.next_hop == decision.next_hop;
     });

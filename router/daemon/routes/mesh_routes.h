@@ -5,7 +5,6 @@
 
 #include <map>
 #include <optional>
-#include <set>
 #include <string>
 #include <vector>
 
@@ -14,8 +13,8 @@
 #include "router/daemon/routes/attached_routes.h"
 #include "router/daemon/routes/route_installer.h"
 #include "router/daemon/routes/route_settings.h"
-#include "router/routes/failover.h"
-#include "router/routes/route_list.h"
+#include "router/daemon/routes/route_surroundings.h"
+#include "router/routes/planner.h"
 
 namespace weft::daemon {
 
@@ -34,7 +33,7 @@ class MeshRoutes {
     Control& control;
     std::vector<std::uint16_t> udp_ports;  // weaver's
     StateWriter& state;
-    std::function<bool()> closed;  // to other hosts, until the access rules are loaded
+    std::function<bool()> closed;  // see routes::Inputs
   };
   MeshRoutes(Parts parts, const RouteMemory& memory);
 
@@ -43,18 +42,12 @@ class MeshRoutes {
   // Call it after the bridge's part, which must be repaired first. Outlives `watcher`.
   void watch(host_watch::HostWatcher& watcher);
   RoutesStatus status() const;
-  const std::vector<routes::Decision>& decisions() const { return decisions_; }
+  const std::vector<routes::Decision>& decisions() const { return planner_.decisions(); }
   // Fails only for IPv4. The watcher reports a kernel without NAT for IPv6.
   Result<void, Failure> update_nat();
   void on_ring_change();
 
  private:
-  struct Line {
-    routes::RouteLine route;
-    TimePoint since;
-  };
-  using Reaches = std::map<PeerName, routes::Reach>;
-
   bool read_list();
   void on_timer();
   host_watch::Finding restore();
@@ -62,47 +55,33 @@ class MeshRoutes {
   bool decide();
   RoutePlan make_plan() const;
   host_watch::Finding install();
-  routes::Host this_host(Reaches& reaches) const;
-  std::vector<routes::Wanted> wanted(const routes::Host& host, const Reaches& reaches);
-  std::string label_of(const std::string& text);
-  std::vector<RoutesStatus::ReplacedClient> replaced_clients() const;
-  std::vector<PeerName> namesakes_of_absent(PeerName name) const;
-  std::string client_label(const std::string& text);
-  bool is_blocked();
+  routes::Inputs gather_inputs() const;
   void store_memory();
-  PeerName find_host(const std::string& text) const;
-  routes::Gateway gateway(const std::string& text, const Reaches& reaches);
-  void report_as_gateway(std::vector<routes::Wanted>& wanted);
   bool read_containers();
   void report_applied();
   void take_bridge_address();
-  void log_changes(const std::vector<routes::Decision>& next) const;
+  void log_changes();
 
   Parts parts_;
   RouteInstaller installer_;
   ProxyAddresses proxies_;
   SurroundingsReader reader_;
   AttachedRoutes attached_routes_;
-  routes::Failover failover_;
+  routes::Planner planner_;
   host_watch::HostWatcher* watcher_ = nullptr;
-  RouteMemory memory_, stored_memory_;
-  TimePoint open_at_;                           // when the host was last seen not to be closed
-  std::optional<crypto::Signature> signature_;  // of the document in `lines_`; none: not read yet
+  RouteMemory stored_memory_;
+  std::optional<crypto::Signature> signature_;  // of the planner's document; none: not read yet
   std::uint64_t guests_revision_ = 0;
-  std::vector<Line> lines_;          // the document's, then those of --routes
   std::vector<std::string> errors_;  // in the document
   std::optional<rules::Mode> access_;
   RouteSurroundings around_;
-  std::map<IpNet, std::string> obstacles_, hints_;  // see RoutesStatus
+  std::map<IpNet, std::string> obstacles_;  // see RoutesStatus
   bool unguarded_ = false;
   std::vector<std::string> bypassing_;
   std::vector<IpNet> routeless_;
-  std::set<IpNet> served_by_name_;  // and not by a tag
-  std::vector<routes::Wanted> wanted_;
-  std::vector<std::size_t> first_of_line_;  // in `wanted_` and `decisions_`
-  routes::Host host_;
-  std::vector<routes::Decision> decisions_;
-  std::vector<IpNet> avoided_;  // by discovery, unless one of the next is more specific
+  std::vector<routes::Decision> logged_;
+  // What discovery was last told to avoid: the arguments of routes::captures().
+  std::vector<IpNet> avoided_;
   std::vector<routes::OwnRoute> avoided_beside_;
   std::vector<std::string> failures_;  // of the last installation
   bool idle_ = false;                  // there are no routes or rules, and nothing is left of them

@@ -102,19 +102,30 @@ std::string diversion_of(linux_net::Netlink& nl, const linux_net::Link& bridge, 
          " route add " + subnet.text() + " dev " + bridge.name;
 }
 
-bool leaves_another_way(const DockerContainer& container, const std::vector<IpNet>& ranges) {
+// An exit host is for all traffic, so a default route of either family bypasses it.
+bool misses_route(const std::vector<linux_net::Route>& inside, const std::vector<IpNet>& ranges,
+                  const IpNet& prefix) {
+  bool misses = false;
+  for (const linux_net::Route& route : inside) {
+    const bool covers = routes::covers(route.to, prefix);
+    if (covers && !route.is_default()) return false;
+    const bool elsewhere = route.gateway && !routes::any_contains(ranges, *route.gateway);
+    if (elsewhere && route.is_default() && (covers || prefix.prefix_len() == 0)) misses = true;
+  }
+  return misses;
+}
+
+std::vector<linux_net::Route> routes_inside(const DockerContainer& container) {
   for (const std::string& path : container.namespaces) {
     const auto ns = linux_net::NetNs::open(path);
     if (!ns) continue;
     auto nl = linux_net::Netlink::open(*ns);
     if (!nl) continue;
-    const auto found = linux_net::select_routes(*nl, [&](const linux_net::Route& route) {
-      return route.table == linux_net::kMainTable && route.is_default() && route.gateway &&
-             !routes::any_contains(ranges, *route.gateway);
-    });
-    return found && !found->empty();
+    auto found = linux_net::select_routes(
+        *nl, [](const linux_net::Route& route) { return route.table == linux_net::kMainTable; });
+    if (found) return std::move(*found);
   }
-  return false;
+  return {};
 }
 
 }  // namespace
@@ -166,11 +177,20 @@ Conditions find_diverted_subnets(const std::string& bridge, const std::vector<Ip
 }
 
 std::vector<std::string> find_bypassing_containers(
-    const std::map<std::string, DockerContainer>& containers, const std::vector<IpNet>& ranges) {
+    const std::map<std::string, DockerContainer>& containers, const std::vector<IpNet>& ranges,
+    const std::vector<routes::Decision>& decisions) {
+  std::vector<IpNet> prefixes;
+  for (const routes::Decision& decision : decisions) {
+    if (!decision.pieces.empty()) prefixes.push_back(decision.wanted.prefix);
+  }
   std::vector<std::string> out;
   for (const auto& [id, container] : containers) {
-    if (container.network_count > 1 && leaves_another_way(container, ranges))
-      out.push_back(printable(container.name));
+    if (prefixes.empty() || container.network_count <= 1) continue;
+    const std::vector<linux_net::Route> inside = routes_inside(container);
+    const auto is_missed = [&](const IpNet& prefix) {
+      return misses_route(inside, ranges, prefix);
+    };
+    if (std::ranges::any_of(prefixes, is_missed)) out.push_back(printable(container.name));
   }
   return out;
 }

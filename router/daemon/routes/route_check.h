@@ -8,7 +8,7 @@
 
 #include "base/condition.h"
 #include "router/daemon/docker/docker_objects.h"
-#include "router/daemon/routes/route_plan.h"
+#include "router/daemon/routes/plan/route_plan.h"
 
 namespace weft::daemon {
 
@@ -21,8 +21,10 @@ std::map<IpNet, std::string> find_route_obstacles(const std::vector<routes::Deci
 // Overlapping routes of the main table are left to HostNetwork::range_overlaps().
 Conditions find_diverted_subnets(const std::string& bridge, const std::vector<IpNet>& addresses);
 
-// The names of containers that have got their default route from another of Docker's networks.
+// The names of containers that miss a route of the mesh, because they have got their default route
+// from another of Docker's networks.
 std::vector<std::string> find_bypassing_containers(
-    const std::map<std::string, DockerContainer>& containers, const std::vector<IpNet>& ranges);
+    const std::map<std::string, DockerContainer>& containers, const std::vector<IpNet>& ranges,
+    const std::vector<routes::Decision>& decisions);
 
 }  // namespace weft::daemon

@@ -7,8 +7,9 @@
 #include <utility>
 #include <vector>
 
+#include "router/daemon/options/options.h"
 #include "router/daemon/routes/boot_guard.h"
-#include "router/daemon/routes/route_plan.h"
+#include "router/daemon/routes/plan/route_plan.h"
 #include "router/host/linux/owned_table.h"
 #include "router/host/watch/host_watcher.h"
 #include "router/io/helper_thread.h"

@@ -6,7 +6,7 @@
 
 #include "router/daemon/docker/docker_service.h"
 #include "router/daemon/edges/host_network.h"
-#include "router/daemon/routes/route_plan.h"
+#include "router/daemon/routes/plan/route_plan.h"
 
 namespace weft::daemon {
 

@@ -90,6 +90,23 @@ void add_replaced_clients(const Snapshot& snapshot, Conditions& out) {
   }
 }
 
+// A container may have no use for the subnet routes, so missing those is only advice.
+void add_bypassing_containers(const RoutesStatus& status, Conditions& out) {
+  const bool has_exit = std::ranges::any_of(status.decisions, &routes::Decision::is_our_exit);
+  const std::string what = has_exit ? "the exit host" : "the subnet routes";
+  const std::string text =
+      " bypasses " + what +
+      ", because its default route is on another network; point that route at the bridge, or make "
+      "the other Docker network internal";
+  Conditions found;
+  for (const std::string& name : status.bypassing) {
+    found.push_back(
+        Condition::problem("exit-bypassed"_code, ("the container " + name).append(text), name));
+    if (!has_exit) found.back().severity = Severity::advice;
+  }
+  append_some(out, std::move(found), "containers bypass " + what);
+}
+
 // Empty if the route works.
 std::string route_failure(const RoutesStatus& status, const routes::Decision& decision) {
   if (const std::string cause = local_cause(status, decision); !cause.empty()) {
@@ -217,16 +234,7 @@ void add_route_conditions(const Snapshot& snapshot, Conditions& out) {
   append_some(out, std::move(broken), "routes; see weave route");
   append_some(out, std::move(weak), "routes; see weave route");
   add_replaced_clients(snapshot, out);
-  Conditions bypassing;
-  for (const std::string& name : status.bypassing) {
-    bypassing.push_back(Condition::problem(
-        "exit-bypassed"_code,
-        "the container " + name +
-            " bypasses the exit host, because its default route is on another network; "
-            "point that route at the bridge, or make the other Docker network internal",
-        name));
-  }
-  append_some(out, std::move(bypassing), "containers bypass the exit host");
+  add_bypassing_containers(status, out);
   if (status.unguarded) {
     out.push_back(Condition::advice(
         "route-unguarded"_code,

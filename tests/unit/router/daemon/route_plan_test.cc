@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "router/daemon/routes/route_plan.h"
+#include "router/daemon/routes/plan/route_plan.h"
 
 #include <doctest/doctest.h>
 

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "router/daemon/routes/reply_paths.h"
+#include "router/daemon/routes/plan/reply_paths.h"
 
 #include <algorithm>
 

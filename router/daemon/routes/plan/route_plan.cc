@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "router/daemon/routes/route_plan.h"
+#include "router/daemon/routes/plan/route_plan.h"
 
 #include <algorithm>
 
-#include "router/daemon/routes/reply_paths.h"
+#include "router/daemon/routes/plan/reply_paths.h"
 #include "router/dataplane/packet/headers.h"
 #include "router/host/linux/mesh_routing.h"
 #include "router/host/linux/policy_tables.h"

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// All that the kernel should have for masquerading, subnet routes and exit hosts. Pure.
+// All that the kernel should have for masquerading, subnet routes and exit hosts.
 #pragma once
 
 #include <map>
@@ -8,7 +8,7 @@
 #include <string>
 #include <vector>
 
-#include "router/daemon/routes/route_surroundings.h"
+#include "router/daemon/routes/plan/surroundings.h"
 #include "router/host/linux/flow_table.h"
 #include "router/host/linux/masquerade.h"
 #include "router/host/linux/route_rules.h"

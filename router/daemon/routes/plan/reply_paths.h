@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 // Masquerading brings a reply back the way that the request came. Under access rules requests keep
-// their addresses, so policy routing has to do that. Pure.
+// their addresses, so policy routing has to do that.
 #pragma once
 
 #include <vector>
 
-#include "router/daemon/routes/route_surroundings.h"
+#include "router/daemon/routes/plan/surroundings.h"
 #include "router/host/linux/route_rules.h"
 
 namespace weft::daemon {

@@ -1,0 +1,267 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "router/routes/planner.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "base/printable.h"
+#include "base/tag_name.h"
+#include "router/routes/prefixes.h"
+#include "router/routes/service.h"
+
+namespace weft::routes {
+namespace {
+
+// That of the route's widest piece.
+std::optional<IpAddr> installed_hop(const std::map<IpNet, IpAddr>& installed, const IpNet& prefix) {
+  const std::pair<const IpNet, IpAddr>* widest = nullptr;
+  for (const auto& route : installed) {
+    const unsigned length = route.first.prefix_len();
+    if (!covers(prefix, route.first) || (prefix.prefix_len() == 0 && length != 0)) continue;
+    if (widest == nullptr || length < widest->first.prefix_len()) widest = &route;
+  }
+  return widest == nullptr ? std::nullopt : std::optional(widest->second);
+}
+
+std::vector<IpNet> prefixes_of(const RouteLine& line, const std::vector<IpNet>& ranges) {
+  if (line.prefix || ranges.empty()) return {line.prefix.value_or(IpNet::all(Family::ipv4))};
+  std::vector<IpNet> out;
+  out.reserve(ranges.size());
+  for (const IpNet& range : ranges)
+    out.push_back(IpNet::all(range.family()));
+  return out;
+}
+
+}  // namespace
+
+Planner::Planner(TimePoint now, PeerName self, std::string nickname, RouteMemory memory)
+    : self_(self), nickname_(std::move(nickname)), memory_(std::move(memory)), open_at_(now) {}
+
+void Planner::set_routes(TimePoint now, std::vector<RouteLine> signed_lines,
+                         const std::vector<RouteLine>& configured, TaggedHosts tagged) {
+  const auto old_lines = std::exchange(lines_, std::move(signed_lines));
+  const auto old_times = std::exchange(added_at_, {});
+  for (const RouteLine& line : configured) {
+    if (!line.prefix || std::ranges::count(lines_, line.prefix, &RouteLine::prefix) == 0)
+      lines_.push_back(line);
+  }
+  for (const RouteLine& line : lines_) {
+    const auto at = std::ranges::find(old_lines, line) - old_lines.begin();
+    added_at_.push_back(at < std::ssize(old_times) ? old_times.begin()[at] : now);
+  }
+  tagged_ = std::move(tagged);
+  first_decision_.clear();
+}
+
+bool Planner::update(TimePoint now, Inputs inputs) {
+  inputs_ = std::move(inputs);
+  previous_memory_ = std::exchange(memory_, {});
+  expand_lines(now);
+  Host host = protected_host();
+  std::vector<Wanted> next = wanted(now);
+  report_as_gateway(now, next);
+  const bool changed =
+      host != host_ || !std::ranges::equal(decisions_, next, {}, &Decision::wanted);
+  if (changed) {
+    host_ = std::move(host);
+    decisions_ = decide(next, host_);
+    routed_prefixes_.clear();
+    for (const Decision& decision : decisions_) {
+      const bool only_guarded = decision.state == State::gateway && !decision.next_hop;
+      if (decision.is_default() || only_guarded) continue;
+      std::ranges::copy(decision.pieces, std::back_inserter(routed_prefixes_));
+    }
+  }
+  failover_.record(now, decisions_);
+  return changed;
+}
+
+// Also if another host has the same nickname, so that it cannot end this host's exit route.
+bool Planner::is_self(const std::string& text) const {
+  const auto name = PeerName::parse(text);
+  return name ? *name == self_ : text == nickname_ && tag_in(text).empty();
+}
+
+// Unknown if no single host has that nickname.
+PeerName Planner::find_host(const std::string& text) const {
+  if (const auto name = PeerName::parse(text)) return *name;
+  if (!tag_in(text).empty()) return {};
+  PeerName found;
+  for (const auto& [name, host] : inputs_.hosts) {
+    if (host.nickname != text) continue;
+    if (found.known()) return {};
+    found = name;
+  }
+  return found;
+}
+
+// Routes name hosts by peer name, and a reinstalled host has a new one.
+std::vector<PeerName> Planner::namesakes_of_absent(PeerName name) const {
+  const auto known = memory_.nicknames.find(name);
+  const auto present = inputs_.hosts.find(name);
+  if (known == memory_.nicknames.end() || known->second.empty()) return {};
+  if (present != inputs_.hosts.end() && present->second.gossip_reaches) return {};
+  std::vector<PeerName> out;
+  for (const auto& [other, host] : inputs_.hosts) {
+    if (other != name && host.nickname == known->second) out.push_back(other);
+  }
+  return out;
+}
+
+std::string Planner::label_of(const std::string& text) {
+  const auto name = PeerName::parse(text);
+  if (!name) return printable(text);
+  std::string& label = memory_.nicknames[*name];
+  label = printable(inputs_.hosts[*name].nickname);
+  if (label.empty()) label = previous_memory_.nicknames[*name];
+  if (label.empty() && inputs_.last_nickname) label = inputs_.last_nickname(*name);
+  return label.empty() ? text : label;
+}
+
+std::string Planner::client_label(const std::string& text) {
+  std::string label = label_of(text);
+  if (namesakes_of_absent(find_host(text)).empty()) return label;
+  return text + " (an earlier " + label + ")";
+}
+
+Gateway Planner::gateway(const std::string& text) {
+  const PeerName name = find_host(text);
+  const MeshHost& host = inputs_.hosts[name];
+  return {.name = name,
+          .label = label_of(text),
+          .self = name == self_,
+          .reach = name == self_ ? Reach::reachable : host.frames_reach,
+          .facts = host.facts,
+          .replaced = !namesakes_of_absent(name).empty()};
+}
+
+// A host without a report counts, because it reports only once it finds itself among the gateways.
+// This host always counts: if it withdrew its report of a failure, the others would take it again.
+bool Planner::may_serve(TimePoint now, const RouteLine& line, const std::string& text) const {
+  const PeerName name = find_host(text);
+  if (name == self_) return true;
+  const auto host = inputs_.hosts.find(name);
+  if (host == inputs_.hosts.end() || host->second.frames_reach == Reach::unreachable)
+    return failover_.awaits(now, name);
+  const auto& facts = host->second.facts;
+  if (!facts) return true;
+  const IpNet prefix = prefixes_of(line, inputs_.host.ranges).front();
+  return (prefix.family() == Family::ipv4 ? facts->forwards_ipv4 : facts->forwards_ipv6) &&
+         std::ranges::count(facts->unreached, prefix) == 0;
+}
+
+void Planner::expand_lines(TimePoint now) {
+  expanded_ = lines_;
+  expand_tags(expanded_, tagged_, [&](const RouteLine& line, const std::string& host) {
+    return may_serve(now, line, host);
+  });
+}
+
+Host Planner::protected_host() const {
+  Host host = inputs_.host;
+  for (const Protected& peer : inputs_.seen_peers) {
+    if (!captures(routed_prefixes_, host_.routes, peer.address)) host.protect.push_back(peer);
+  }
+  std::ranges::sort(host.protect);
+  const auto is_repeated = [](const Protected& a, const Protected& b) {
+    return a.address == b.address && to_string(a.role) == to_string(b.role);
+  };
+  host.protect.erase(std::unique(host.protect.begin(), host.protect.end(), is_repeated),
+                     host.protect.end());
+  return host;
+}
+
+std::vector<Wanted> Planner::wanted(TimePoint now) {
+  std::vector<Wanted> out;
+  first_decision_.clear();
+  bool has_exit = false;
+  for (std::size_t i = 0; i < expanded_.size(); ++i) {
+    const RouteLine& line = expanded_[i];
+    Wanted one{.for_us = line.prefix.has_value(), .masquerade = line.masquerade};
+    for (const std::string& text : line.via)
+      one.via.push_back(gateway(text));
+    for (const std::string& text : line.clients) {
+      one.clients.push_back(client_label(text));
+      if (is_self(text) && !std::exchange(has_exit, true)) one.for_us = true;
+    }
+    first_decision_.push_back(out.size());
+    for (const IpNet& prefix : prefixes_of(line, inputs_.host.ranges)) {
+      one.prefix = prefix;
+      const auto hop = decisions_.empty() ? installed_hop(inputs_.installed, prefix) : std::nullopt;
+      if (hop) failover_.resume(now, prefix, *hop);
+      failover_.recall(now, added_at_[i], one);
+      out.push_back(one);
+    }
+  }
+  return out;
+}
+
+// Also enters the facts in `wanted`, which would otherwise lag behind our own report.
+void Planner::report_as_gateway(TimePoint now, std::vector<Wanted>& wanted) {
+  if (!inputs_.closed) open_at_ = now;
+  trust::GatewayFacts facts = inputs_.kernel;
+  facts.blocked = facts.blocked || now >= open_at_ + kClosedReportedAfter;
+  // Older versions do not read `blocked`.
+  if (facts.blocked) facts.forwards_ipv4 = facts.forwards_ipv6 = false;
+  const std::vector<OwnRoute>& routes = inputs_.host.routes;
+  std::vector<Gateway*> own;
+  hints_.clear();
+  for (Wanted& one : wanted) {
+    const auto self = std::ranges::find_if(one.via, &Gateway::self);
+    if (self == one.via.end()) continue;
+    own.push_back(&*self);
+    Service service =
+        check_service(one.prefix, routes, previous_memory_.needs_own_route.contains(one.prefix));
+    // Whoever gives a tag may not think of this network, so a default route does not count.
+    const auto line = std::ranges::find(lines_, std::optional(one.prefix), &RouteLine::prefix);
+    const bool by_tag = line != lines_.end() &&
+                        std::ranges::none_of(line->via, std::bind_front(&Planner::is_self, this));
+    if (by_tag && service.works && !check_service(one.prefix, routes, true).works) {
+      service = {.hint =
+                     "a gateway by tag needs a route of its own; if the default route leads there, "
+                     "name this host"};
+    }
+    if (service.needs_own_route) memory_.needs_own_route.insert(one.prefix);
+    if (!service.works) facts.unreached.push_back(one.prefix);
+    if (!service.hint.empty()) hints_[one.prefix] = service.hint;
+  }
+  for (Gateway* self : own)
+    self->facts = facts;
+  report_ = own.empty() ? std::nullopt : std::optional(facts);
+}
+
+Bytes Planner::applied_detail() const {
+  // A reader knows the tags, but not which of their hosts this one reaches.
+  std::vector<RouteLine> as_read = lines_;
+  expand_tags(as_read, tagged_);
+  Bytes out;
+  for (std::size_t i = 0; i < first_decision_.size(); ++i) {
+    const Decision& decision = decisions_[first_decision_[i]];
+    const std::vector<std::string>& via = as_read[i].via;
+    const auto at =
+        decision.chosen ? std::ranges::find(via, expanded_[i].via[*decision.chosen]) : via.end();
+    Writer(out)
+        .u8(static_cast<std::uint8_t>(decision.state))
+        .u8(at == via.end() ? kGatewaysMax : static_cast<std::uint8_t>(at - via.begin()));
+  }
+  return out;
+}
+
+std::map<PeerName, std::string> Planner::replaced_clients() const {
+  std::map<PeerName, std::string> out;
+  for (const RouteLine& line : expanded_) {
+    if (std::ranges::count(line.via, self_.text()) == 0) continue;
+    for (const std::string& text : line.clients) {
+      for (const PeerName other : namesakes_of_absent(find_host(text)))
+        out[other] = inputs_.hosts.at(other).nickname;
+    }
+  }
+  out.erase(self_);
+  for (const RouteLine& line : expanded_) {
+    for (const std::string& text : line.clients)
+      out.erase(find_host(text));
+  }
+  return out;
+}
+
+}  // namespace weft::routes

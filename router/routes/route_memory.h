@@ -1,0 +1,21 @@
+// SPDX-License-Identifier: Apache-2.0
+// What a host remembers about the mesh's routes across restarts.
+#pragma once
+
+#include <map>
+#include <set>
+#include <string>
+
+#include "base/ip_addr.h"
+#include "base/peer_name.h"
+
+namespace weft::routes {
+
+struct RouteMemory {
+  std::set<IpNet> needs_own_route;  // see Service
+  // Of the hosts that routes name, also if they are gone.
+  std::map<PeerName, std::string> nicknames;
+  friend bool operator==(const RouteMemory&, const RouteMemory&) = default;
+};
+
+}  // namespace weft::routes
