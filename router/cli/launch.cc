@@ -119,6 +119,17 @@ bool has_state_open(const fs::path& process) {
   });
 }
 
+// Any user can start a program of that name, and `weave reset` would act on its arguments.
+bool is_privileged(const fs::path& process) {
+  const std::string status = os::text_or_empty(process / "status");
+  for (const uid_t uid : {uid_t{0}, ::getuid()}) {
+    if (status.find("\nUid:\t" + std::to_string(uid) + "\t") != std::string::npos) return true;
+  }
+  // A unit may give its own user the capabilities. A setuid program loses ambient ones.
+  return status.find("\nCapAmb:\t0000000000000000") == std::string::npos &&
+         link_target(process / "ns/user") == link_target("/proc/self/ns/user");
+}
+
 // Finds a weaver that was started in another way: by a unit of the user's own, or in a container. A
 // host's weaver is the one in its network namespace.
 std::optional<RunningWeaver> in_this_network() {
@@ -129,7 +140,9 @@ std::optional<RunningWeaver> in_this_network() {
     if (!pid || !is_weaver(command_line(static_cast<pid_t>(*pid)))) continue;
     const pid_t trusted = trusted_process(static_cast<pid_t>(*pid));
     if (link_target("/proc/" + std::to_string(trusted) + "/ns/net") != network) continue;
-    if (trusted == static_cast<pid_t>(*pid) && !has_state_open(entry.path())) continue;
+    if (trusted == static_cast<pid_t>(*pid) &&
+        !(is_privileged(entry.path()) && has_state_open(entry.path())))
+      continue;
     return running(static_cast<pid_t>(*pid), false);
   }
   return std::nullopt;

@@ -15,7 +15,6 @@
 #include "router/daemon/routes/route_check.h"
 #include "router/daemon/state/startup_memory.h"
 #include "router/host/netfilter/core/forward_gate.h"
-#include "router/host/privsep/helper_process.h"
 #include "router/io/hang_up.h"
 
 namespace weft::daemon {
@@ -215,9 +214,9 @@ Daemon::End Daemon::run() {
   if (!watched) log(LogLevel::error, "main", to_string(watched.error()));
   const io::HangUp hang_up(loop_,
                            [](const std::string& what) { log(LogLevel::info, "main", what); });
-  const privsep::BoundedHelperWait bounded_wait;
   loop_.run();
   health_->on_stop();
+  if (routes_) routes_->on_stop();
   return end_;
 }
 

@@ -22,6 +22,7 @@
 #include "router/daemon/state/weave_migration.h"
 #include "router/host/linux/dump_retry.h"
 #include "router/host/privsep/drop_root.h"
+#include "router/host/privsep/helper_process.h"
 #include "router/io/hang_up.h"
 
 namespace weft::daemon {
@@ -194,10 +195,12 @@ int serve(Options options, const std::vector<std::string>& arguments, OpenState 
     if (first || !in_force->adopted.empty()) log_start(*in_force, state);
     log_encryption(options, state.stored);
     {
+      std::optional<privsep::BoundedHelperWait> bounded_wait;  // also while the daemon stops
       Daemon daemon(std::move(*in_force), state.identity, std::move(state.store),
                     std::move(state.stored), service, sockets);
       if (const auto started = daemon.start(); !started) return fail(started.error());
       const linux_net::DumpPatience none_while_serving(std::chrono::seconds(0));
+      bounded_wait.emplace();
       if (daemon.run() == Daemon::End::stop) return 0;
       AcceptedPasswords held = daemon.passwords();
       options.passwords = std::move(held.passwords);

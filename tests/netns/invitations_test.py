@@ -224,6 +224,7 @@ def replaced_hub():
         lab.mesh.power_on(lab.world, lab.world.hosts["h1"])
         token = office.sign("invite", "--replace", "h1")
         hub.weave("join", token)
+        check("its file has the old nickname", '"h1"' in hub.must("cat", "/var/lib/weaver.conf"))
         address = hub.weave("expose")
         wait_for("the branch reaches the office and the new hub", 90,
                  lambda: pings(lab["h4"], addresses["h3"]) and pings(lab["h4"], address))

@@ -113,6 +113,22 @@ def test_stalled_helper():
         wait_for("also on the other host", 10, lambda: "helper-stalled" in h1.weave("hosts"))
         h2.signal_helper("CONT")
         lab.all_healthy("it recovers", "h1", "h2")
+        h2.signal_helper("STOP")
+        h2.signal_weaver("TERM")
+        wait_for("weaver stops without it, and leaves no process", 10,
+                 lambda: h2.run("pgrep", "-x", "weaver|weft-helper|weave-npc").returncode == 1)
+
+
+def test_false_weaver():
+    with sites("site public h1") as lab:
+        h1 = lab["h1"]
+        h1.weave("stop")
+        h1.must("sh", "-ec", """ip link add other type bridge; cp /bin/sh /run/weaver
+            setpriv --reuid=65534 /run/weaver -c 'sleep 30; :' - --weave-bridge=other \\
+                >/run/weft.db 2>&1 &""")
+        wait_for("a user runs a program called weaver", 5, h1.processes)
+        h1.weave("reset", "--force")
+        check("reset ignores its arguments", "other" in h1.must("ip", "link"))
 
 
 def _replace_privately(machine, path, text):
@@ -180,4 +196,4 @@ def test_user_namespace():
 
 if __name__ == "__main__":
     main(test_unprivileged, test_staying_root, test_stalled_helper, test_hardened_host,
-         test_reserved_blocks, test_user_namespace)
+         test_reserved_blocks, test_user_namespace, test_false_weaver)

@@ -125,6 +125,11 @@ def client_without_carrier():
                     seen=seen)
             wait_for("and the client is healthy", 10,
                      lambda: weave("h1", "status", "--check").returncode == 0)
+        netns.ip(office, "link set h1 down")
+        reaches("the host itself uses the mesh too", "h1", office, seen="192.168.2.2")
+        lab("stop", "h1")
+        netns.ip(office, "link set h1 up")
+        reaches("and its own cable if that returns without weaver", "h1", office)
 
 
 main(no_leaks, many_kernel_routes, gateways, changes, client_without_carrier)

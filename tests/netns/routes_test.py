@@ -91,7 +91,7 @@ def one_lan():
         bulk_transfer(home, office)
 
         sh("h3", "ip link add lan9 type veth peer name lan8; ip link set lan9 up;"
-                 "ip addr add 192.168.2.9/24 dev lan9")
+                 "ip link set lan8 up; ip addr add 192.168.2.9/24 dev lan9")
         wait_for("a host on that LAN installs nothing, and says why", 15,
                  lambda: not installed("h3") and "route, on lan9" in weave("h3", "route").stdout)
         sh("h3", "ip link del lan9")

@@ -45,6 +45,7 @@ Result<DockerInfo, Failure> parse_docker_info(const Result<std::string, Failure>
                  .servers = blank_separated(body.value("servers", "")),
                  .search = blank_separated(body.value("search", "")),
                  .options = blank_separated(body.value("options", ""))};
+  std::erase_if(out.servers, [](const std::string& server) { return !IpAddr::parse(server); });
   // Root writes these into Docker's files, and the bridge's name into a command of its unit.
   if (!is_plain_word(out.bridge)) {
     return Failure{"the bridge's name has special characters: " + printable(out.bridge)};

@@ -183,11 +183,14 @@ std::string DockerService::own_server() const {
 
 void DockerService::steer_queries() {
   DockerSettings read = watch_ ? read_docker_settings(options_.bridge) : DockerSettings();
-  if (!watch_ || !os::root_helper_stalls()) settings_ = std::move(read);
-  if (watch_) process_.note(settings_);
-  host_servers_.clear();
+  std::vector<std::string> servers;
   for (const Ipv4Addr server : watch_ ? host_servers::read() : std::vector<Ipv4Addr>())
-    host_servers_.push_back(server.text());
+    servers.push_back(server.text());
+  if (!watch_ || !os::root_helper_stalls()) {
+    settings_ = std::move(read);
+    host_servers_ = std::move(servers);
+  }
+  if (watch_) process_.note(settings_);
   const auto server = Ipv4Addr::parse(own_server());
   if (!server || !setup_.block || !names_.server()) {
     names_.set_docker_clients({});

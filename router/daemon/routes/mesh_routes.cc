@@ -103,6 +103,16 @@ void MeshRoutes::on_ring_change() {
   if (nat_follows_ring(parts_.options, parts_.peer)) static_cast<void>(update_nat());
 }
 
+void MeshRoutes::on_stop() const {
+  auto nl = linux_net::Netlink::open();
+  for (const linux_net::Route& route : around_.mesh_routes) {
+    const routes::OwnRoute* own = routes::covering_route(around_.own_routes, route.to);
+    if (own == nullptr || own->usable || own->rejects || routes::is_catch_all(own->to)) continue;
+    if (nl && route.table == linux_net::kMainTable)
+      static_cast<void>(linux_net::delete_route(*nl, route));
+  }
+}
+
 void MeshRoutes::watch(host_watch::HostWatcher& watcher) {
   watcher_ = &watcher;
   for (const auto& entry : make_plan().nat) {
@@ -161,6 +171,8 @@ host_watch::Finding MeshRoutes::restore() {
   }
   auto around = reader_.read(parts_.loop.now(), parts_.options, prefixes);
   if (!around) return {.wrong = {to_string(around.error())}};
+  if (around->dns_servers != around_.dns_servers && os::root_helper_stalls())
+    around->dns_servers = around_.dns_servers;
   around_ = std::move(*around);
   if (!planner_.lines().empty()) proxies_.refresh(parts_.loop.now());
   const bool decided = decide();

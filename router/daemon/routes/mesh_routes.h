@@ -46,6 +46,8 @@ class MeshRoutes {
   // Fails only for IPv4. The watcher reports a kernel without NAT for IPv6.
   Result<void, Failure> update_nat();
   void on_ring_change();
+  // Deletes the routes that override an interface without a carrier: nothing would when it returns.
+  void on_stop() const;
 
  private:
   bool read_list();

@@ -137,6 +137,8 @@ void rename_process() {
 [[noreturn]] void run_helper(const RootService& service, std::vector<UniqueFd> ends, pid_t daemon) {
   close_inherited(ends);
   rename_process();
+  // A helper that was stopped must still exit. The daemon's user may send no other signal.
+  ::prctl(PR_SET_PDEATHSIG, SIGCONT);
   // systemd and terminals signal both processes, and the daemon needs its helper to stop. Child
   // processes would inherit SIG_IGN.
   for (const int signal : {SIGTERM, SIGINT})
@@ -176,7 +178,9 @@ Result<UniqueFd> fork_helper(const RootService& service) {
   ours.pop_back();
   const auto pool = std::make_shared<ChannelPool>(std::move(ours));
   os::set_root_helper([bounded, pool](const os::RootMessage& request) {
-    return wait_is_bounded ? bounded->exchange(request) : pool->exchange(request);
+    // Nothing would repeat a lost change of the kernel path.
+    const bool may_fail = request.code != static_cast<int>(os::RootRequest::access_map);
+    return wait_is_bounded && may_fail ? bounded->exchange(request) : pool->exchange(request);
   });
   return lifeline;
 }
