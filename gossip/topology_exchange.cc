@@ -23,6 +23,13 @@ constexpr std::chrono::seconds kSummariesCrossFor{1};
 // How long a newcomer waits for one neighbour to tell it everything before it turns to another.
 constexpr std::chrono::seconds kTaughtFor{1};
 
+// Each peer tells its own neighbors itself, so a full mesh needs no repair.
+bool has_distant_peers(const Topology& topology, const Routes& routes, PeerName neighbor) {
+  return std::ranges::any_of(routes.unicast_all(), [&](const auto& route) {
+    return route.first != neighbor && topology.connection(route.first, neighbor) == nullptr;
+  });
+}
+
 }  // namespace
 
 std::optional<TopologyExchange::Order> TopologyExchange::next() {
@@ -312,6 +319,12 @@ void TopologyExchange::compare_with_some(TimePoint now) {
     candidates.pop_back();
   }
   gossip_to(chosen, {.everything = true});
+  // Weave cannot compare, and discards a record that arrives before the records that lead to it.
+  auto without_delta = listeners(PeerName());
+  if (changes_go_on_) without_delta.resize(std::min(without_delta.size(), count));
+  for (const auto name : without_delta) {
+    if (has_distant_peers(topology_, routes_, name)) gossip_to({name}, {.everything = true});
+  }
 }
 
 std::vector<Bytes> TopologyExchange::encode_delta(PeerName to, const Datum& datum) {

@@ -292,4 +292,18 @@ TEST_CASE("topology encoder: whole records for some, differences for others, as 
   CHECK(host->encode_whole({.everything = true}) != whole);
 }
 
+TEST_CASE(
+    "topology exchange: after a change, Weave gets everything twice, unless all peers tell it") {
+  for (const bool full_mesh : {false, true}) {
+    Host host(1);
+    host.meet(2, false);
+    host.meet(3, false);
+    host.learn({record_of(2, 2, full_mesh ? Hosts{1, 3} : Hosts{1}),
+                record_of(3, 2, full_mesh ? Hosts{1, 2} : Hosts{1})});
+    CHECK(summaries(host.wait()) == (full_mesh ? 0 : 2));
+    CHECK(summaries(host.wait()) == (full_mesh ? 0 : 2));
+    CHECK_FALSE(host->next_deadline());
+  }
+}
+
 }  // namespace topology_exchange_test
