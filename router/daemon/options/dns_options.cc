@@ -112,7 +112,8 @@ void declare_dns(CLI::App& app, GivenDns& given) {
 DnsOptions dns_options(const GivenDns& given) {
   DnsOptions out;
   out.names = !given.no_dns;
-  out.serve = given.serve && out.names;
+  // Weave has no --dns: its command lines name only the address.
+  out.serve = (given.serve || !given.listen.empty()) && out.names;
   out.via_exit = given.via_exit;
   if (!given.domain.empty()) take_domain(given.domain, out);
   if (!given.listen.empty()) take_listen_address(given.listen, out);

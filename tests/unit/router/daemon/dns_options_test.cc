@@ -25,6 +25,7 @@ TEST_CASE("dns options: names travel, and no port opens, unless told otherwise")
   CHECK(parsed({}).names);
   CHECK_FALSE(parsed({}).serve);
   CHECK(parsed({"--dns"}).serve);
+  CHECK(parsed({"--dns-listen-address=127.0.0.1:53"}).serve);
   CHECK_FALSE(parsed({"--no-dns"}).names);
   CHECK_FALSE(parsed({"--no-dns", "--dns"}).serve);
 }
