@@ -9,10 +9,10 @@ import urllib.parse
 
 FIELDS = ("Package", "Version", "Architecture", "Maintainer", "Homepage", "Source")
 RELEASES = {"libipsec-mb2": 13}  # of the packages that are not from Debian 12
-# Trivy skips Debian packages unless the document names their distribution.
+# Trivy skips Debian packages unless the document names their distribution, which it finds by this
+# SPDXID. It has no primaryPackagePurpose: SPDX 2.3's text and schema spell that value differently.
 SYSTEM = {"SPDXID": "SPDXRef-OperatingSystem-debian", "name": "debian", "versionInfo": "12",
-          "downloadLocation": "NOASSERTION", "filesAnalyzed": False,
-          "primaryPackagePurpose": "OPERATING-SYSTEM"}
+          "downloadLocation": "NOASSERTION", "filesAnalyzed": False}
 
 
 def installed(names):

@@ -87,7 +87,8 @@ class Image(unittest.TestCase):
     def test_the_embedded_bill_names_debians_sources_and_no_build_tools(self):
         with open(f"{ROOTFS}/usr/share/sbom/weave-kube.spdx.json", encoding="utf-8") as file:
             packages = {part["name"]: part for part in json.load(file)["packages"]}
-        self.assertEqual(packages["debian"]["primaryPackagePurpose"], "OPERATING-SYSTEM")
+        self.assertRegex(packages["debian"]["SPDXID"], "^SPDXRef-OperatingSystem")
+        self.assertNotIn("primaryPackagePurpose", packages["debian"])
         self.assertNotIn("meson", packages)
         for name, source in (("libc6", "glibc"), ("ipset", "ipset")):
             self.assertRegex(packages[name]["sourceInfo"], rf"^built package from: {source} \d\S+$")
