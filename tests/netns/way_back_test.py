@@ -13,11 +13,12 @@ import subprocess
 import time
 
 import real_weave
-from harness import (UNIVERSE, check, empty_lab, lab, main, netns, ping, pod_address, ring_total,
-                     state, status, wait_for, weave)
+from harness import (UNIVERSE, Transfer, check, empty_lab, in_pod, lab, main, netns, ping,
+                     pod_address, ring_total, send_datagrams, state, status, wait_for, weave)
 
 NAME = real_weave.name_of("h1")  # of the host that moves
 HEADING = "Command line options:"
+PORTS = iter(range(9000, 9100))  # a transfer that hangs keeps its port
 
 
 def log_of(host):
@@ -80,6 +81,11 @@ def reach(when):
     for source, target in (("p1", "p2"), ("p2", "p1")):
         wait_for(f"{when}: {source} reaches {target}", 30,
                  lambda s=source, t=target: ping(s, pod_address(t), 1) > 0)
+        # Unlike ping, these leave their checksums to the device.
+        transfer = Transfer(source, target, 1_000_000, port=next(PORTS))
+        check(f"{when}: TCP from {source} to {target}", transfer.finish(20), transfer.text)
+        check(f"{when}: UDP from {source} to {target}",
+              send_datagrams(source, target, b"datagram", 10) == 10)
 
 
 def ipam_is_well():
@@ -116,6 +122,7 @@ def back():
     os.rename(database(), database() + ".old")
     early = give("h2", "between")  # while nobody serves h1, whose container lives
     real_weave.start("h1")
+    netns.sh(*in_pod("p1", "ethtool", "-K", "eth0", "tx", "off"))
     mine = pod_address("p1")
     wait_for("back: Weave claims the living container's address", 30,
              lambda: f"Claimed {mine}/12 for _" in last_run("h1", HEADING))
