@@ -17,7 +17,11 @@ constexpr std::chrono::milliseconds kCheckPause{250};
 }  // namespace
 
 bool CheckOptions::ignores(const Condition& condition) const {
-  return std::ranges::find(ignored, condition.code) != ignored.end();
+  return std::ranges::any_of(ignored, [&](const std::string& code) {
+    // Earlier releases reported a duplicate MAC address under the general code.
+    return code == condition.code ||
+           (code == "host-setup-wrong" && condition.code == "mac-duplicate");
+  });
 }
 
 void add_check_options(CLI::App& app, CheckOptions& options) {

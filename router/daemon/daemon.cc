@@ -136,9 +136,11 @@ void Daemon::watch_ports() {
     std::map<MacAddr, PeerName> moved;
     engine_->with_packets(
         [&](TimePoint now, dataplane::Output& out) { moved = dataplane_->claim(now, macs, out); });
-    std::map<MacAddr, std::string> named;
+    ClaimedMacs named;
     for (const auto& [mac, host] : moved)
-      named[mac] = display_name(host, nickname(host));
+      named.moved[mac] = display_name(host, nickname(host));
+    for (const auto& [mac, host] : dataplane_->mac_contests().duplicates(loop_.now()))
+      named.duplicates[mac] = display_name(host, nickname(host));
     return named;
   });
 }

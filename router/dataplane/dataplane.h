@@ -31,6 +31,7 @@
 #include "router/dataplane/forwarding/forwarding.h"
 #include "router/dataplane/forwarding/local_health.h"
 #include "router/dataplane/forwarding/log_limiter.h"
+#include "router/dataplane/forwarding/mac_contests.h"
 #include "router/dataplane/forwarding/mac_lookups.h"
 #include "router/dataplane/forwarding/overlay_switch.h"
 #include "router/dataplane/forwarding/ping_frame.h"
@@ -41,6 +42,7 @@
 #include "router/dataplane/sleeve/tunnel.h"
 #include "router/dataplane/status.h"
 #include "router/dataplane/swift/core/nat/pairs.h"
+#include "router/dataplane/swift/core/packets/reassembly.h"
 #include "router/dataplane/swift/core/spec.h"
 #include "router/dataplane/swift/core/tunnel/tunnel.h"
 #include "router/dataplane/tcp/tunnel.h"
@@ -90,6 +92,8 @@ class Dataplane {
   // These are the addresses of this host's containers, whatever frames have said. Returns those
   // that were behind another host, with that host.
   std::map<MacAddr, PeerName> claim(TimePoint now, const std::vector<MacAddr>& macs, Output& out);
+  // Of the addresses that are not claimed, such as those of VRRP routers and nested containers.
+  const overlay::MacContests& mac_contests() const { return mac_contests_; }
   // Null: no access rules are enforced.
   void on_sources(std::shared_ptr<const overlay::SourceCheck> check);
   // Gives the bridge a gratuitous ARP or neighbor advertisement on behalf of another host.
@@ -238,9 +242,7 @@ class Dataplane {
   void run_check(TimePoint now, Link& link, Output& out);
   void on_answer(TimePoint now, Link& link, Output& out);
   void report_silence(Link& link, Output& out) const;
-  bool is_stalled(const Link& link) const;
-  bool has_alternative(const Link& link) const;
-  bool others_answer(const Link& link) const;
+  overlay::LinkEvidence evidence_on(const Link& link, TimePoint silent_since) const;
   std::string silence_text(const Link& link) const;
 
   // tcp.cc
@@ -272,6 +274,8 @@ class Dataplane {
   void on_kernel_link_gone(TimePoint now, const Link& link);
   void relay_from_kernel(TimePoint now, const overlay::Passage& passage, ByteView frame,
                          Output& out);
+  // True if the kernel knows that the frame is for a local container.
+  bool learn_from_kernel(TimePoint now, PeerName source, ByteView frame);
   void send_unresolved(TimePoint now, const swift::FrameForControl& frame, Output& out);
 
   // swift.cc
@@ -307,6 +311,9 @@ class Dataplane {
   void on_frame(TimePoint now, Link& link, const sleeve::Frame& frame, Output& out);
   void carry_out(TimePoint now, const overlay::Verdict& verdict, ByteView frame, PeerName from,
                  Output& out);
+  // Returns an ordinary frame as it is, and one in pieces with its last piece.
+  std::optional<sleeve::Frame> join_pieces(TimePoint now, const Link& link,
+                                           const sleeve::Frame& frame);
   // pass_on.h: how a frame leaves for other peers.
   struct Departure {
     PeerName source;
@@ -321,7 +328,7 @@ class Dataplane {
   void pass_on(TimePoint now, const Departure& departure, ByteView frame, ForEachHop for_each_hop,
                Output& out);
   static void trace(const overlay::Decision& decision, Output& out);
-  void inject(const overlay::Verdict& verdict, ByteView frame, Output& out);
+  void inject(TimePoint now, const overlay::Verdict& verdict, ByteView frame, Output& out);
   void inject_off_tree(TimePoint now, PeerName source, ByteView frame, PeerName sender,
                        Output& out);
   // Room for a frame to the bridge.
@@ -352,6 +359,7 @@ class Dataplane {
   TimePoint now_;                  // of the last event that can change the condition of an overlay
   std::set<PeerName> unanswered_;  // peers whose last sleeve failed: the next one gets more time
   sleeve::Effects effects_;        // reused, empty between calls
+  swift::Reassembly pieces_;       // of sleeve's frames
 
   std::optional<SwiftConfig> swift_;
   Rng* rng_ = nullptr;  // with swift_
@@ -379,6 +387,7 @@ class Dataplane {
   TimePoint ping_replies_since_;
   int ping_replies_ = 0;
 
+  overlay::MacContests mac_contests_;
   overlay::FalseClaims false_claims_;
   overlay::LogLimiter conflict_log_;
   overlay::LogLimiter flood_log_;

@@ -1,7 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 // The data plane's part in overlay::FallbackCheck: which links are checked, and what comes of it.
-#include <algorithm>
-
 #include "router/dataplane/dataplane.h"
 
 namespace weft::dataplane {
@@ -21,8 +19,11 @@ void Dataplane::settle_check(Link& link, bool lost, Output& out) {
 }
 
 void Dataplane::run_check(TimePoint now, Link& link, Output& out) {
-  link.check->on_probe(now, has_alternative(link), health_.stretch(now));
-  if (link.check->given_up() && is_stalled(link)) {
+  const auto verdict = link.silent_since
+                           ? overlay::judge_silent_link(evidence_on(link, *link.silent_since))
+                           : overlay::LinkVerdict::keep;
+  link.check->on_probe(now, verdict, health_.stretch(now));
+  if (link.check->given_up() && verdict == overlay::LinkVerdict::stalled) {
     link.check = overlay::FallbackCheck::after_loss(now + overlay::FallbackCheck::kInterval);
     out.stalled.push_back(link.id);
   } else if (link.check->given_up()) {
@@ -62,39 +63,33 @@ void Dataplane::report_silence(Link& link, Output& out) const {
   out.answering.push_back({.link = link.id, .answering = !silent});
 }
 
-// The peer's kernel has taken our ping, and its daemon has not answered: that host is overloaded
-// or paused. A new connection would fare no better, and would add to its load.
-bool Dataplane::is_stalled(const Link& link) const {
-  return link.tcp && !link.on_tcp() && link.tcp->awaits_answer() && is_acknowledged_ &&
-         is_acknowledged_(link.id);
-}
-
-bool Dataplane::has_alternative(const Link& link) const {
-  // A proxy can keep a dead tunnel open for minutes, while a new one would work.
-  if (link.on_tcp() && link.tcp->proxied()) return true;
-  if (link.tcp && !link.on_tcp()) {
-    if (link.tcp->answers(now_)) return true;
-    // UDP arrives and TCP does not: after an outage TCP backs off for seconds, and holds back the
-    // answers to our probes.
-    if (now_ - link.probed_at < overlay::FallbackCheck::kInterval) return false;
+overlay::LinkEvidence Dataplane::evidence_on(const Link& link, TimePoint silent_since) const {
+  using Tcp = overlay::LinkEvidence::Tcp;
+  overlay::LinkEvidence evidence;
+  evidence.udp_arrives = now_ - link.probed_at < overlay::FallbackCheck::kInterval;
+  if (link.tcp) {
+    const Tcp in_use = link.tcp->proxied() ? Tcp::carries_frames_by_proxy : Tcp::carries_frames;
+    evidence.tcp = link.on_tcp() ? in_use : Tcp::standby;
+    evidence.tcp_answers = link.tcp->answers(now_);
+    evidence.only_kernel_answers =
+        link.tcp->awaits_answer() && is_acknowledged_ && is_acknowledged_(link.id);
   }
-  return others_answer(link);
-}
-
-bool Dataplane::others_answer(const Link& link) const {
-  if (!link.silent_since) return false;
-  return std::ranges::any_of(links_, [&](const auto& other) {
-    if (other->peer == link.peer) return false;
-    if (other->on_kernel()) return true;
-    if (other->on_swift()) return other->swift->answers(now_);
-    // A spare link can take over, also from a neighbor that relays between it and UDP.
-    const bool tcp_counts = link.on_tcp() || (link.tcp && !other->overlays.established());
-    if (tcp_counts && other->tcp && other->tcp->answers(now_)) return true;
-    if (other->swift || other->on_tcp()) return other->check && !other->check->silent();
+  const auto answers = [&](const Link& other) {
+    if (other.on_kernel()) return true;
+    if (other.on_swift()) return other.swift->answers(now_);
+    if (other.swift || other.on_tcp()) return other.check && !other.check->silent();
     // Sleeve's heartbeats are rare, so only one that came during the silence counts.
-    return other->sleeve_alive() && other->sleeve->established() &&
-           other->sleeve->heard_at() > *link.silent_since;
-  });
+    return other.sleeve_alive() && other.sleeve->established() &&
+           other.sleeve->heard_at() > silent_since;
+  };
+  for (const auto& other : links_) {
+    if (other->peer == link.peer) continue;
+    evidence.others.push_back({.established = other->overlays.established(),
+                               .fast = other->on_kernel() || other->on_swift(),
+                               .answers = answers(*other),
+                               .tcp_answers = other->tcp && other->tcp->answers(now_)});
+  }
+  return evidence;
 }
 
 std::string Dataplane::silence_text(const Link& link) const {

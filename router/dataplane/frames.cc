@@ -23,6 +23,8 @@ void Dataplane::on_captured(TimePoint now, ByteView frame, Output& out) {
   }
   const auto verdict = forwarding_.on_captured(now, frame);
   if (config_.traces) trace(overlay::describe(frame, config_.name, verdict), out);
+  if (verdict.conflicting.known())
+    mac_contests_.note(now, packet::source_mac(frame), verdict.conflicting);
   if (verdict.look_up) return look_up(now, frame, out);
   carry_out(now, verdict, frame, {}, out);
   return_answer(now, out);
@@ -58,7 +60,7 @@ void Dataplane::on_datagram(TimePoint now, Endpoint from, ByteSpan datagram, Out
   while (const auto frame = frames.next()) {
     if (!overlay::is_special(frame->bytes)) {
       if (link->fastdp) link->fastdp->on_other_overlay();
-      on_frame(now, *link, *frame, out);
+      if (const auto whole = join_pieces(now, *link, *frame)) on_frame(now, *link, *whole, out);
       continue;
     }
     with_sleeve(*link, out, [&](auto& tunnel, auto& effects) {
@@ -71,6 +73,22 @@ void Dataplane::on_datagram(TimePoint now, Endpoint from, ByteSpan datagram, Out
     reschedule(*link);
   }
   if (frames.malformed()) ++counters_.dropped_malformed;
+}
+
+std::optional<sleeve::Frame> Dataplane::join_pieces(TimePoint now, const Link& link,
+                                                    const sleeve::Frame& frame) {
+  const auto piece = sleeve::Piece::parse(frame.bytes);
+  if (!piece) return frame;
+  const auto whole = pieces_.add(now, {.tunnel = static_cast<std::uint32_t>(link.id.value),
+                                       .first_counter = piece->serial,
+                                       .index = piece->index,
+                                       .count = piece->count,
+                                       .source = frame.source,
+                                       .destination = frame.destination,
+                                       .bytes = piece->bytes});
+  counters_.dropped[overlay::Drop::too_big] += pieces_.take_dropped();
+  if (!whole) return std::nullopt;
+  return sleeve::Frame{whole->source, whole->destination, whole->frame};
 }
 
 void Dataplane::on_frame(TimePoint now, Link& link, const sleeve::Frame& frame, Output& out) {
@@ -111,7 +129,7 @@ void Dataplane::carry_out(TimePoint now, const overlay::Verdict& verdict, ByteVi
   if (verdict.report_request) on_directed_request(now, frame);
   if (verdict.report_reply) request_fallback_.on_reply(now, *overlay::parse_address_reply(frame));
   if (verdict.drop != overlay::Drop::none) return;
-  if (verdict.inject) inject(verdict, frame, out);
+  if (verdict.inject) inject(now, verdict, frame, out);
   if (!verdict.flood && from.known()) note_use(now, {.peer = from}, out);
   if (!verdict.goes_on()) return;
   if (!verdict.flood) note_use(now, {.peer = verdict.destination, .own = !from.known()}, out);
@@ -129,12 +147,14 @@ void Dataplane::carry_out(TimePoint now, const overlay::Verdict& verdict, ByteVi
   pass_on(now, departure, frame, for_each_hop, out);
 }
 
-void Dataplane::inject(const overlay::Verdict& verdict, ByteView frame, Output& out) {
+void Dataplane::inject(TimePoint now, const overlay::Verdict& verdict, ByteView frame,
+                       Output& out) {
   if (forwarding_.fits_bridge(frame)) {
     std::ranges::copy(frame, add_injected(frame.size(), out).begin());
     return;
   }
-  forwarding_.cut_for_bridge(frame, verdict.flood ? PeerName{} : verdict.source,
+  const bool is_for_us = !verdict.flood || learn_from_kernel(now, verdict.source, frame);
+  forwarding_.cut_for_bridge(frame, is_for_us ? verdict.source : PeerName{},
                              [&](packet::Ipv4Fragmenter& fragments, std::size_t size) {
                                fragments.write_next(add_injected(size, out));
                              });
@@ -143,7 +163,7 @@ void Dataplane::inject(const overlay::Verdict& verdict, ByteView frame, Output& 
 void Dataplane::inject_off_tree(TimePoint now, PeerName source, ByteView frame, PeerName sender,
                                 Output& out) {
   if (!forwarding_.admits_off_tree(now, source, frame, sender)) return;
-  inject({.inject = true, .flood = true, .source = source}, frame, out);
+  inject(now, {.inject = true, .flood = true, .source = source}, frame, out);
 }
 
 ByteSpan Dataplane::add_injected(std::size_t size, Output& out) {

@@ -61,6 +61,7 @@ void Dataplane::on_kernel_frame(TimePoint now, swift::VnetHeader header, ByteSpa
     return;
   }
   const ByteSpan frame = room.subspan(swift::kPrefixMax + fastdp::kNameTagsSize);
+  if (ends->contest) return mac_contests_.note(now, packet::source_mac(frame), ends->source);
   if (ends->destination == config_.name && swift::has_sealed_type(frame)) {
     if (is_for_daemon(ends->source, frame)) return hand_over(now, ends->source, frame, out);
     std::ranges::copy(frame, add_injected(frame.size(), out).begin());
@@ -80,6 +81,11 @@ void Dataplane::on_kernel_frame(TimePoint now, swift::VnetHeader header, ByteSpa
     segment.complete_checksum(segment.frame());
     if (off_tree) {
       inject_off_tree(now, ends->source, segment.frame(), {}, out);
+    } else if (ends->flood_copy) {
+      const auto to_the_hop = [&](auto carry) {
+        carry(ends->destination, ends->destination);
+      };
+      pass_on(now, {.source = ends->source, .flood = true}, segment.frame(), to_the_hop, out);
     } else {
       relay_from_kernel(now, passage, segment.frame(), out);
     }
@@ -100,6 +106,16 @@ void Dataplane::relay_from_kernel(TimePoint now, const overlay::Passage& passage
                             .flood = passage.flood,
                             .relayed = true};
   pass_on(now, departure, frame, for_each_hop, out);
+}
+
+// User space sees no frame of a container whose traffic the kernel carries, so it takes a frame for
+// that container for a flood. An ICMP error in its name needs both addresses in the table.
+bool Dataplane::learn_from_kernel(TimePoint now, PeerName source, ByteView frame) {
+  const MacAddr mac = packet::destination_mac(frame);
+  if (!kernel_ || mac.multicast() || !kernel_->is_local(mac)) return false;
+  forwarding_.macs().add_forced(now, mac, config_.name);
+  forwarding_.learn(now, packet::source_mac(frame), source);
+  return true;
 }
 
 // The worker has flooded the frame, but not to neighbours to which the kernel floods. If the kernel

@@ -109,7 +109,10 @@ std::optional<KernelLinks::Ends> KernelLinks::take_ends(ByteSpan frame) const {
   const auto source = names ? maps_.peer_of(names->source) : std::nullopt;
   const auto destination = names ? maps_.peer_of(names->destination) : std::nullopt;
   if (!source || !destination) return std::nullopt;
-  return Ends{.source = *source, .destination = *destination};
+  return Ends{.source = *source,
+              .destination = *destination,
+              .flood_copy = names->flood_copy,
+              .contest = names->contest};
 }
 
 }  // namespace weft::dataplane

@@ -67,13 +67,16 @@ class KernelLinks {
   }
   // The peer behind which the programs have seen the address.
   std::optional<PeerName> find(MacAddr mac) const;
+  bool is_local(MacAddr mac) const { return kernel_.is_local(mac); }
   // Adds the addresses that the programs have seen, and sorts by address. One that is in both
   // tables stays once, with the later sighting.
   void add_macs(TimePoint now, std::vector<MacStatus>& out) const;
 
   struct Ends {
     PeerName source;
-    PeerName destination;  // ours in a flood
+    PeerName destination;     // ours in a flood
+    bool flood_copy = false;  // these two as in fastdp::RelayedNames
+    bool contest = false;
   };
   // The peers between which a frame travels that the kernel could not relay. Removes their names
   // from it, see fastdp::take_names.

@@ -131,6 +131,7 @@ void Dataplane::start_sleeve(TimePoint now, Link& link, const gossip::LinkReady&
                            .far_mtu = ready.is_weave ? config_.weave_mtu : std::nullopt,
                            .may_be_forgotten = ready.is_weave && !unanswered_.contains(ready.peer),
                            .standby = swift_ && link.overlays.find(swift::Tunnel::kName),
+                           .offers_pieces = !ready.is_weave,
                            .key_renewal = ready.key_renewal});
   link.overlays.set(*index, link.sleeve->condition());
   index_peers();
@@ -204,10 +205,10 @@ void Dataplane::take_datagrams(const Link& link, Output& out) {
 void Dataplane::take_sleeve(Link& link, Output& out) {
   take_datagrams(link, out);
   for (const sleeve::Control& control : effects_.controls) {
-    std::array<Byte, 2> mtu{};
-    if (control.mtu) store_u16(mtu, *control.mtu);
+    std::array<Byte, 2> body{};
+    if (control.body) store_u16(body, *control.body);
     send_control(link, sleeve::Tunnel::kName, control.tag,
-                 ByteView(mtu).first(control.mtu ? mtu.size() : 0), out);
+                 ByteView(body).first(control.body ? body.size() : 0), out);
   }
   effects_.controls.clear();
   for (LogLine& line : effects_.log)

@@ -2,7 +2,7 @@
 // The control thread's part in ARP and neighbor discovery suppression: it shares the IPAM ring with
 // the packet workers, floods the requests that their owner has not answered, and looks up unknown
 // MAC addresses.
-#include <algorithm>
+#include <utility>
 
 #include "router/dataplane/dataplane.h"
 
@@ -75,12 +75,7 @@ void Dataplane::ask_for_macs(TimePoint now, Output& out) {
 
 void Dataplane::release_located(TimePoint now, Output& out) {
   mac_lookups_.release(forwarding_.macs(), [&](ByteView frame) {
-    if (has_sender_left(forwarding_.macs(), frame, config_.name)) return;
-    const auto host = forwarding_.macs().find(packet::destination_mac(frame));
-    const auto hop = forwarding_.routes().next_hop(host.value_or(PeerName()));
-    // The kernel has flooded it over its own links before a worker saw it.
-    if (hop && kernel_ && std::ranges::binary_search(kernel_->flooded(), *hop)) return;
-    send_located(now, frame, out);
+    if (!has_sender_left(forwarding_.macs(), frame, config_.name)) send_located(now, frame, out);
   });
 }
 

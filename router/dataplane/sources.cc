@@ -14,7 +14,7 @@ void Dataplane::on_sources(std::shared_ptr<const overlay::SourceCheck> check) {
 void Dataplane::announce(PeerName host, ByteView frame, Output& out) {
   const auto& check = forwarding_.sources();
   if (!check || check->is_local(packet::source_mac(frame))) return;
-  inject({.inject = true, .flood = true, .source = host}, frame, out);
+  inject(now_, {.inject = true, .flood = true, .source = host}, frame, out);
 }
 
 void Dataplane::on_false_claim(TimePoint now, const overlay::FalseClaim& claim) {

@@ -41,6 +41,9 @@ Dataplane::Link* Dataplane::find_tunnel(std::uint32_t index) const {
 
 void Dataplane::on_learnt(TimePoint now, const swift::Learnt& learnt, Output& out) {
   const auto learning = forwarding_.learn(now, learnt.mac, learnt.peer);
+  if (learnt.peer == config_.name && learning.previous.known()) {
+    mac_contests_.note(now, learnt.mac, learning.previous);
+  }
   if (learning.outcome == overlay::MacTable::Outcome::conflict) {
     return log_conflict(now, learnt.mac, learning.previous, out);
   }
@@ -53,6 +56,7 @@ std::map<MacAddr, PeerName> Dataplane::claim(TimePoint now, const std::vector<Ma
                                              Output& out) {
   std::map<MacAddr, PeerName> moved;
   for (const MacAddr mac : macs) {
+    mac_contests_.forget(mac);
     auto host = kernel_ ? kernel_->find(mac) : std::nullopt;
     if (!host) host = forwarding_.macs().find(mac);
     if (!host || host == config_.name) {
@@ -61,6 +65,8 @@ std::map<MacAddr, PeerName> Dataplane::claim(TimePoint now, const std::vector<Ma
       const auto learning = forwarding_.macs().add(now, mac, config_.name);
       if (learning.refreshed || learning.outcome == overlay::MacTable::Outcome::learnt) {
         out.learnt.push_back({.mac = mac, .peer = config_.name});
+        // The kernel would flood their frames onward.
+        if (kernel_) out.stores.push_back({fastdp::Table::mac_here, fastdp::mac_key(mac)});
       }
       continue;
     }
@@ -83,6 +89,7 @@ void Dataplane::on_swift_event(TimePoint now, const swift::Event& event, Output&
     return trace(*decision, out);
   }
   if (const auto* conflict = std::get_if<swift::MacConflict>(&event)) {
+    mac_contests_.note(now, conflict->mac, conflict->peer);
     return log_conflict(now, conflict->mac, conflict->peer, out);
   }
   if (const auto* claim = std::get_if<overlay::FalseClaim>(&event)) {
@@ -173,6 +180,10 @@ void Dataplane::on_frame_for_control(TimePoint now, const swift::FrameForControl
   if (frame.hand == swift::Hand::look_up) return look_up(now, frame.bytes, out);
   if (frame.hand == swift::Hand::off_tree) {
     return inject_off_tree(now, frame.source, frame.bytes, frame.from, out);
+  }
+  if (frame.hand == swift::Hand::too_big) {
+    inject(now, {.inject = true, .flood = true, .source = frame.source}, frame.bytes, out);
+    return return_answer(now, out);
   }
   if (frame.unresolved) send_unresolved(now, frame, out);
   const auto for_each_hop = [&](auto carry) {

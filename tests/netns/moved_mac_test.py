@@ -3,32 +3,14 @@
 """A container that moves to another host with its MAC address, and sends nothing, as Docker's do.
 Every pod has talked to it, so all hosts and their bridges have learned the old place. Also a
 virtual router's MAC address, which moves between containers that stay."""
-import contextlib
 import re
 import time
 
-from harness import (PREFIX, check, main, netns, ping, pod_address, running, state, status,
-                     wait_for, weave)
+from harness import check, main, netns, ping, pod_address, running, state, status, wait_for, weave
+from mac_lab import ADDRESS, MAC, VIRTUAL_ADDRESS, silent_container, virtual_router
 from netlab import duplicate
 
-ADDRESS, MAC = "10.40.7.7", "02:42:0a:28:07:07"
-VIRTUAL_ADDRESS, VIRTUAL_MAC = "10.40.7.8", "00:00:5e:00:01:07"
 PODS = ("p1", "p2", "p3")
-
-
-@contextlib.contextmanager
-def silent_container(host):
-    host_ns, ns = state().host(host).ns, f"{PREFIX}silent-{host}"
-    netns.add(ns)
-    try:
-        netns.sh(*netns.command(ns, "sysctl", "-qw", "net.ipv6.conf.default.disable_ipv6=1"))
-        netns.ip(host_ns, f"link add vethsilent type veth peer name eth0 address {MAC} netns {ns}",
-                 "link set vethsilent master weave up")
-        netns.ip(ns, f"addr add {ADDRESS}/12 dev eth0", "link set eth0 up")
-        yield
-        netns.ip(host_ns, "link del vethsilent")
-    finally:
-        netns.delete(ns)
 
 
 def reached(pod, address=ADDRESS):
@@ -62,29 +44,6 @@ def moves(overlay, *options):
             wait_for(f"{overlay}: all hosts are healthy again", 30,
                      lambda: is_healthy("h1") and is_healthy("h2"))
         fail_over(overlay)
-
-
-@contextlib.contextmanager
-def virtual_router(host):
-    """As keepalived's use_vmac makes it. Yields a function that makes it active or not."""
-    host_ns, ns = state().host(host).ns, f"{PREFIX}router-{host}"
-
-    def set_active(active):
-        netns.ip(ns, f"addr {'add' if active else 'del'} {VIRTUAL_ADDRESS}/12 dev vrrp")
-        if active:  # the kernel's gratuitous ARP
-            netns.ip(ns, "link set vrrp down", "link set vrrp up")
-
-    netns.add(ns)
-    try:
-        netns.sh(*netns.command(ns, "sysctl", "-qw", "net.ipv6.conf.default.disable_ipv6=1",
-                                "net.ipv4.conf.all.arp_ignore=1", "net.ipv4.conf.all.arp_notify=1"))
-        netns.ip(host_ns, f"link add vethrouter type veth peer name eth0 netns {ns}",
-                 "link set vethrouter master weave up")
-        netns.ip(ns, "link set eth0 up",
-                 f"link add link eth0 name vrrp address {VIRTUAL_MAC} up type macvlan")
-        yield set_active
-    finally:
-        netns.delete(ns)
 
 
 def fail_over(overlay):

@@ -54,6 +54,11 @@ def pair():
         check("pods reach each other", ping("p1", pod_address("p2"), 4) == 100)
         for size in (MTU, MTU + 1):
             check(f"packets of {size} bytes reach Weave", whole("p2", "p1", size))
+        netns.sh(*in_pod("p1", "sysctl", "-qw", "net.ipv4.icmp_echo_ignore_broadcasts=0"))
+        for size in (MTU + 5, 3000):
+            options = ("-b", "-M", "want", "-s", str(size - 28))  # DF as for UDP: if it fits
+            check(f"broadcasts of {size} bytes reach Weave",
+                  ping("p2", "10.47.255.255", options=options) == 100)
         for source, target in (("p1", "p2"), ("p2", "p1")):
             moved = Transfer(source, target, 2_000_000)
             check(f"TCP from {source} to {target}", moved.finish(60), moved.text)

@@ -8,6 +8,7 @@
 #include <set>
 #include <utility>
 
+#include "router/daemon/control/log.h"
 #include "router/host/linux/bridge.h"
 #include "router/host/linux/bridge_plumbing.h"
 #include "router/host/linux/neighbour.h"
@@ -60,6 +61,7 @@ class ContainerMacs {
     bool again = false;
   };
   Result<void> read_ports();
+  Conditions report(const std::map<MacAddr, std::string>& duplicates);
   void announce(net::Netlink& nl, const net::Link& bridge, const std::vector<net::Link>& ports);
 
   std::string bridge_;
@@ -70,6 +72,7 @@ class ContainerMacs {
   // These wait for the next look, by when the packet workers have taken the claim.
   std::set<MacAddr> unannounced_;
   std::map<MacAddr, Taken> taken_;  // lately, from another host
+  std::map<MacAddr, std::string> logged_;
 };
 
 Result<void> ContainerMacs::read_ports() {
@@ -98,21 +101,20 @@ host_watch::Finding ContainerMacs::claim(TimePoint now) {
     return now - entry.second.at > kContestedWithin ||
            std::ranges::count(present_, entry.first) == 0;
   });
-  for (const auto& [mac, from] : claim_(present_)) {
+  ClaimedMacs claimed = claim_(present_);
+  for (const auto& [mac, from] : claimed.moved) {
     unannounced_.insert(mac);
     const bool again = taken_.contains(mac);
     taken_[mac] = {.at = now, .from = from, .again = again};
   }
   host_watch::Finding finding;
   finding.unsure = !present_.empty() && !unannounced_.empty();
-  const auto contested =
-      std::ranges::find_if(taken_, [](const auto& entry) { return entry.second.again; });
-  if (contested != taken_.end()) {
-    finding.wrong.push_back(contested->first.text() + " is also in use on another host, " +
-                            contested->second.from +
-                            ", so both containers lose traffic; find them with 'weave ps', and "
-                            "remove one or give it another address");
+  for (const auto& [mac, taken] : taken_) {
+    if (!taken.again) continue;
+    claimed.duplicates[mac] = taken.from;
+    finding.unsure = true;  // to take the address back as soon as the other container is gone
   }
+  finding.conditions = report(claimed.duplicates);
   if (!looked_) {
     finding.conditions.push_back(Condition::advice(
         "container-macs-unread"_code,
@@ -121,6 +123,23 @@ host_watch::Finding ContainerMacs::claim(TimePoint now) {
             "minutes"));
   }
   return finding;
+}
+
+Conditions ContainerMacs::report(const std::map<MacAddr, std::string>& duplicates) {
+  Conditions all;
+  for (const auto& [mac, host] : duplicates) {
+    all.push_back(Condition::problem(
+        "mac-duplicate"_code,
+        "MAC address " + mac.text() + " is also in use on another host, " + host +
+            ", so traffic is lost; remove one of the containers ('weave ps'), or give it another "
+            "address or VRRP router ID",
+        mac.text()));
+    if (!logged_.contains(mac)) log(LogLevel::warning, "overlay", all.back().text);
+  }
+  logged_ = duplicates;
+  Conditions some;
+  append_some(some, std::move(all), "MAC addresses are also in use on other hosts");
+  return some;
 }
 
 // After a failure, the container's own next broadcast has the same effect.

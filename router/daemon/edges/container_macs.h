@@ -15,9 +15,12 @@
 
 namespace weft::daemon {
 
-// Returns the addresses among those given that the data plane had learned from another host, each
-// with that host's name.
-using ClaimMacs = std::function<std::map<MacAddr, std::string>(const std::vector<MacAddr>&)>;
+// Each address comes with the name of the other host.
+struct ClaimedMacs {
+  std::map<MacAddr, std::string> moved;       // of those given, the ones learned from another host
+  std::map<MacAddr, std::string> duplicates;  // further ones that both hosts keep sending from
+};
+using ClaimMacs = std::function<ClaimedMacs(const std::vector<MacAddr>&)>;
 
 void watch_container_macs(io::EventLoop& loop, host_watch::HostWatcher& watcher, std::string bridge,
                           ClaimMacs claim);

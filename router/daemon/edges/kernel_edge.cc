@@ -89,6 +89,7 @@ KernelEdge open_kernel_edge(const Options& options, bool encrypted) {
   if (!opened) return without_kernel_path(opened.error().text);
   KernelEdge edge;
   edge.path = std::move(*opened);
+  edge.path->keep_unicast_private(encrypted);
   edge.port = port;
   return edge;
 }

@@ -26,7 +26,7 @@ static_assert(std::endian::native == std::endian::little, "the programs are for 
 // 64-bit words of weft_conf, named after their two halves.
 constexpr std::size_t kOwnAndPort = 0;
 constexpr std::size_t kUserAndRelay = 1;
-constexpr std::size_t kNow = 2;
+constexpr std::size_t kNowAndPrivate = 2;
 
 constexpr std::uint64_t halves(std::uint64_t low, std::uint64_t high) {
   return (low & 0xffffffffU) | high << 32;
@@ -220,14 +220,12 @@ void KernelPath::update(Table table, std::uint64_t key, std::uint64_t value) {
   if (table == Table::own_id) {
     return conf_.store(kOwnAndPort, halves(value, conf_.load(kOwnAndPort) >> 32));
   }
-  if (table == Table::mac_here) {
-    on_map(maps_, Map::macs, {MapOperation::erase, bytes_of(key)});
-    return;
-  }
-  if (table == Table::macs) {
+  if (table == Table::macs || table == Table::mac_here) {
+    const bool here = table == Table::mac_here;
     const weft_mac entry{.peer = static_cast<std::uint32_t>(value), .stamp = now()};
-    on_map(maps_, Map::macs, {MapOperation::update, bytes_of(key), bytes_of(entry)});
-    on_map(maps_, Map::own, {MapOperation::erase, bytes_of(key)});
+    on_map(maps_, here ? Map::own : Map::macs,
+           {MapOperation::update, bytes_of(key), bytes_of(entry)});
+    on_map(maps_, here ? Map::macs : Map::own, {MapOperation::erase, bytes_of(key)});
     return;
   }
   const auto address = static_cast<std::uint32_t>(key);
@@ -240,7 +238,12 @@ void KernelPath::update(Table table, std::uint64_t key, std::uint64_t value) {
 void KernelPath::tick(TimePoint now) {
   const auto seconds = std::chrono::duration_cast<std::chrono::seconds>(now.time_since_epoch());
   const auto stamp = static_cast<std::uint64_t>(seconds.count()) & 0xffffffffU;
-  if (conf_.load(kNow) != stamp) conf_.store(kNow, stamp);
+  const std::uint64_t word = halves(stamp, conf_.load(kNowAndPrivate) >> 32);
+  if (conf_.load(kNowAndPrivate) != word) conf_.store(kNowAndPrivate, word);
+}
+
+void KernelPath::keep_unicast_private(bool on) {
+  conf_.store(kNowAndPrivate, halves(now(), on ? 1 : 0));
 }
 
 Beats KernelPath::beats(ShortId neighbour) const {
@@ -265,6 +268,11 @@ std::optional<ShortId> KernelPath::find(MacAddr mac) const {
   const std::uint64_t key = mac_key(mac);
   const auto found = on_map<weft_mac>(maps_, Map::macs, {MapOperation::look_up, bytes_of(key)});
   return found.empty() ? std::nullopt : ShortId::make(found.front().peer);
+}
+
+bool KernelPath::is_local(MacAddr mac) const {
+  const std::uint64_t key = mac_key(mac);
+  return !on_map<weft_mac>(maps_, Map::own, {MapOperation::look_up, bytes_of(key)}).empty();
 }
 
 weft_counters KernelPath::counters() const {
@@ -292,9 +300,10 @@ std::vector<std::pair<std::uint64_t, weft_mac>> KernelPath::entries(Map map) con
 
 std::vector<SeenMac> KernelPath::macs() const {
   std::vector<SeenMac> seen;
+  const auto own = static_cast<std::uint32_t>(conf_.load(kOwnAndPort));
   for (const Map map : {Map::own, Map::macs}) {
     for (const auto& [key, entry] : entries(map)) {
-      const auto peer = ShortId::make(entry.peer);
+      const auto peer = ShortId::make(map == Map::own ? own : entry.peer);
       const std::chrono::seconds age(now() - entry.stamp);
       if (peer) seen.push_back({.mac = mac_of(key), .peer = *peer, .age = age});
     }

@@ -72,12 +72,15 @@ class KernelPath final : public Kernel {
   const std::optional<Maps::Held>& held() const { return held_; }
 
   void store(std::span<const Store> changes);
+  // See overlay::Forwarding::keep_unicast_private.
+  void keep_unicast_private(bool on);
   // Updates the programs' clock.
   void tick(TimePoint now);
 
   Beats beats(ShortId neighbour) const override;
   Traffic traffic(ShortId peer) const override;
   std::optional<ShortId> find(MacAddr mac) const override;
+  bool is_local(MacAddr mac) const override;
   // Sums over all processors; by WEFT_SENT and so on.
   weft_counters counters() const;
   std::vector<SeenMac> macs() const override;

@@ -1,16 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 // Checks a link that has fallen back to sleeve or tcp. Sleeve's heartbeats and TCP's keepalives are
 // slow to notice a dead path, so this probes, and decides when the link is given up.
-//
-//     answered ──3 s of probes──▶ silent ──3 s more, while another path answers──▶ given up
-//         ▲─────────an answer───────┘
-//
 // It counts probes, not time, so that a stall of this host is not blamed on the other.
 #pragma once
 
 #include <chrono>
 
 #include "base/time_point.h"
+#include "router/dataplane/forwarding/silent_link.h"
 
 namespace weft::overlay {
 
@@ -27,12 +24,10 @@ class FallbackCheck {
 
   // When the next probe is to be sent.
   TimePoint next_deadline() const { return next_; }
-  // If no other path answers there is no alternative, and the outage may be our own: the link is
-  // then kept, so that it works again as soon as the network does.
   // `stretch`: see LocalHealth.
-  void on_probe(TimePoint now, bool others_answer, int stretch = 1) {
+  void on_probe(TimePoint now, LinkVerdict verdict, int stretch = 1) {
     next_ = now + stretch * kIntervalUnanswered;
-    blamed_ = silent() && others_answer ? blamed_ + 1 : 0;
+    blamed_ = silent() && verdict != LinkVerdict::keep ? blamed_ + 1 : 0;
     if (!silent()) ++unanswered_;
   }
   void on_answer(TimePoint now) {
@@ -49,7 +44,7 @@ class FallbackCheck {
 
   TimePoint next_;
   int unanswered_;
-  int blamed_ = 0;  // probes in a row that were sent while silent, and while others answered
+  int blamed_ = 0;  // probes in a row that were sent while silent, with a verdict other than keep
 };
 
 }  // namespace weft::overlay

@@ -45,7 +45,8 @@ Verdict Forwarding::on_captured(TimePoint now, ByteView frame) {
   if (learning.outcome == MacTable::Outcome::conflict) {
     return drop({.drop = Drop::mac_conflict, .conflicting = learning.previous});
   }
-  Verdict verdict{.learnt = is_news(learning), .source = config_.us};
+  Verdict verdict{
+      .conflicting = learning.previous, .learnt = is_news(learning), .source = config_.us};
   if (destination == kSpanningTree) {
     verdict.drop = Drop::spanning_tree;
     return drop(verdict);

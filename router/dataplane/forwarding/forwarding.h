@@ -29,7 +29,7 @@ namespace weft::overlay {
 
 struct Verdict {
   Drop drop = Drop::none;
-  PeerName conflicting;  // with mac_conflict: the peer that has the MAC
+  PeerName conflicting;  // the peer that has, or had until now, the source MAC of a captured frame
   // The MAC table has news of the frame's source: new, moved, or heard of again after a while.
   bool learnt = false;
   bool inject = false;  // into our bridge
@@ -90,6 +90,7 @@ class Forwarding {
 
   // In an encrypted mesh, a unicast frame is not flooded, since every host could then read it.
   void keep_unicast_private(bool on) { private_unicast_ = on; }
+  bool keeps_unicast_private() const { return private_unicast_; }
 
   // For access rules; null: every source passes.
   void check_sources(std::shared_ptr<const SourceCheck> check) { sources_ = std::move(check); }

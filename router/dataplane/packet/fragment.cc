@@ -10,6 +10,7 @@ namespace weft::packet {
 namespace {
 
 constexpr std::uint16_t kMoreFragments = 0x2000;
+constexpr std::uint16_t kFlagsButDf = 0xa000;
 constexpr std::size_t kPayloadEndMax = 0xffff;
 
 }  // namespace
@@ -19,7 +20,10 @@ Result<Ipv4Fragmenter> Ipv4Fragmenter::make(ByteView frame, std::size_t mtu) {
   if (!layers || layers->network != Network::ipv4 || layers->vlan_tags != 0) {
     return Error{Errc::unsupported, 0, "fragment: not IPv4"};
   }
-  if (layers->dont_fragment) return Error{Errc::refused, 0, "fragment: must not be fragmented"};
+  // Linux sets DF on multicasts too, but no ICMP error may answer them (RFC 1122, 3.2.2).
+  if (layers->dont_fragment && !destination_mac(frame).multicast()) {
+    return Error{Errc::refused, 0, "fragment: must not be fragmented"};
+  }
   const std::size_t header = layers->transport_at - layers->network_at;
   const std::size_t piece = mtu > header ? (mtu - header) / 8 * 8 : 0;
   if (piece == 0) return Error{Errc::bad_value, 0, "fragment: MTU too small"};
@@ -52,7 +56,7 @@ void Ipv4Fragmenter::write_next(ByteSpan out) {
 
   ByteSpan header = piece.subspan(layers_.network_at, headers - layers_.network_at);
   const std::size_t offset = layers_.fragment_offset + (at_ - headers);
-  const auto flags = static_cast<std::uint16_t>(load_u16(header.subspan(6)) & 0xe000U);
+  const auto flags = static_cast<std::uint16_t>(load_u16(header.subspan(6)) & kFlagsButDf);
   at_ += payload;
   const std::uint16_t more = at_ < layers_.end ? kMoreFragments : std::uint16_t{0};
   store_u16(header.subspan(2), static_cast<std::uint16_t>(header.size() + payload));

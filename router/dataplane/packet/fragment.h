@@ -13,9 +13,9 @@ namespace weft::packet {
 
 class Ipv4Fragmenter {
  public:
-  // Error: not untagged IPv4, DF set, fragments below 8 bytes, or an offset too large for its
-  // field. `frame` must outlive the fragmenter. Padding of the frame is dropped; short fragments
-  // are padded again.
+  // Error: not untagged IPv4, DF set on a unicast frame, fragments below 8 bytes, or an offset too
+  // large for its field. `frame` must outlive the fragmenter. Padding of the frame is dropped;
+  // short fragments are padded again.
   static Result<Ipv4Fragmenter> make(ByteView frame, std::size_t mtu);
 
   // Size of the next frame; 0 when all are written.

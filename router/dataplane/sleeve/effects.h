@@ -52,7 +52,7 @@ struct Datagram {
 
 struct Control {  // to the other end's sleeve
   std::uint8_t tag = 0;
-  std::optional<std::uint16_t> mtu;  // the body, if there is one
+  std::optional<std::uint16_t> body;
 };
 
 struct Effects {

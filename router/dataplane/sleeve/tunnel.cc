@@ -88,6 +88,8 @@ void Tunnel::send_special(Path path, std::size_t size, ByteView body, Effects& o
 void Tunnel::on_control(TimePoint now, std::uint8_t tag, ByteView body, Effects& out) {
   if (!alive_ || !confirmed_) return;
   if (tag == kControlHeartbeatSeen) {
+    joins_pieces_ =
+        config_.offers_pieces && body.size() >= 2 && (load_u16(body) & kFlagJoinsPieces) != 0;
     on_acknowledged(now, out);
   } else if (tag == kControlFragmentsArrive) {
     stack_fragments_ = true;
@@ -213,12 +215,12 @@ bool Tunnel::on_special(TimePoint now, Endpoint from, const Frame& frame, Effect
   }
   if (frame.bytes.size() == kFragmentationTestSize) {
     if (!all_zero(body)) return false;
-    if (may_answer_test(now)) out.controls.push_back({.tag = kControlFragmentsArrive, .mtu = {}});
+    if (may_answer_test(now)) out.controls.push_back({.tag = kControlFragmentsArrive, .body = {}});
     return true;
   }
   if (may_answer_test(now)) {
     out.controls.push_back(
-        {.tag = kControlMtuVerified, .mtu = static_cast<std::uint16_t>(body.size())});
+        {.tag = kControlMtuVerified, .body = static_cast<std::uint16_t>(body.size())});
   }
   return true;
 }
@@ -237,7 +239,8 @@ void Tunnel::on_heartbeat(TimePoint now, Endpoint from, Effects& out) {
   if (opener_ && opener_->on_heartbeat()) receive_key_since_ = now;
   learn_remote(now, from, out);
   if (std::exchange(heard_, true)) return;
-  out.controls.push_back({.tag = kControlHeartbeatSeen, .mtu = {}});
+  out.controls.push_back({.tag = kControlHeartbeatSeen, .body = {}});
+  if (config_.offers_pieces) out.controls.back().body = kFlagJoinsPieces;
 }
 
 void Tunnel::learn_remote(TimePoint now, Endpoint from, Effects& out) {

@@ -57,12 +57,13 @@ struct TunnelConfig {
   // The MTU of the bridge at the far end, if that silently drops larger frames, as Weave's does.
   std::optional<int> far_mtu;
   // Weave loses the UDP side of a connection if it had two with us for a moment and confirmed the
-  // one it gave up last (its router/dataplane/sleeve.go, removeForwarder). Only a new connection
+  // one it gave up last (its router/sleeve.go, removeForwarder). Only a new connection
   // helps.
   bool may_be_forgotten = false;
   // A better overlay is expected to carry the frames, so the costly fragmentation test waits for
   // on_needed().
   bool standby = false;
+  bool offers_pieces = false;             // tells the far end that we join them; not for Weave
   std::optional<Duration> key_renewal{};  // the interval, if the far end can follow
 };
 
@@ -152,6 +153,7 @@ class Tunnel {
   void fail();
 
   Sent send_whole(Path path, const Frame& frame, Effects& out);
+  Sent send_unaltered(const Frame& frame, Effects& out);
   Sent send_fragments(const Frame& frame, Effects& out);
   void log(Effects& out, LogLevel level, std::string text) const;
   std::string host() const { return config_.tcp_remote.ip.text(); }
@@ -168,6 +170,8 @@ class Tunnel {
   bool heard_ = false;            // a valid heartbeat has come
   bool acknowledged_ = false;     // they say that ours came
   bool stack_fragments_ = false;  // IP fragments reach them: large datagrams may go without DF
+  bool joins_pieces_ = false;     // they have offered it
+  std::uint32_t piece_serial_ = 0;
   Timers<Timer> timers_;
   TimePoint heard_at_;
   TimePoint answers_since_;

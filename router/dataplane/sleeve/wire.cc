@@ -1,11 +1,30 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "router/dataplane/sleeve/wire.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "router/dataplane/packet/headers.h"
 
 namespace weft::sleeve {
+
+constexpr std::uint64_t kPieceMark = ~std::uint64_t{0};
+
+std::optional<Piece> Piece::parse(ByteView frame) {
+  if (frame.size() < kHeaderSize || load_u64(frame) != kPieceMark) return std::nullopt;
+  return Piece{.serial = load_u32(frame.subspan(8)),
+               .index = std::to_integer<std::uint8_t>(frame[12]),
+               .count = std::to_integer<std::uint8_t>(frame[13]),
+               .bytes = frame.subspan(kHeaderSize)};
+}
+
+void Piece::write(ByteSpan out) const {
+  store_u64(out, kPieceMark);
+  store_u32(out.subspan(8), serial);
+  out[12] = Byte{index};
+  out[13] = Byte{count};
+  std::ranges::copy(bytes, out.subspan(kHeaderSize).begin());
+}
 
 std::optional<Frame> FrameReader::next() {
   if (rest_.empty()) return std::nullopt;

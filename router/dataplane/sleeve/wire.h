@@ -6,7 +6,7 @@
 //     frame:   source 6 | destination 6 | length 2 | Ethernet frame
 //
 // `sender` is the neighbour that sent this datagram, `source` and `destination` the peers between
-// which the frame travels. Source: weave router/dataplane/sleeve.go; see docs/wire/sleeve.md.
+// which the frame travels. Source: weave router/sleeve.go; see docs/wire/sleeve.md.
 #pragma once
 
 #include <cstddef>
@@ -40,9 +40,29 @@ inline constexpr std::size_t kFragmentationTestSize = 60001;  // then zeros, as 
 inline constexpr std::size_t kPathMtuProbeSize = 60000;       // counts as an MTU test
 
 // Tags of control messages, see forwarding/control_wire.h.
-inline constexpr std::uint8_t kControlHeartbeatSeen = 1;
+inline constexpr std::uint8_t kControlHeartbeatSeen =
+    1;  // body, between Weft hosts: flags, 2 bytes
 inline constexpr std::uint8_t kControlFragmentsArrive = 2;
 inline constexpr std::uint8_t kControlMtuVerified = 3;  // body: MTU, 2 bytes
+inline constexpr std::uint16_t kFlagJoinsPieces = 1;
+
+// A part of a frame that is too large for a path which drops IP fragments. Its header reads as a
+// multicast source address, so no host forwards a container's frame that looks like one.
+//
+//     ff * 8 | serial 4 | index 1 | count 1 | bytes
+struct Piece {
+  static constexpr std::size_t kHeaderSize = 14;
+  static constexpr std::size_t kCountMax = 255;
+
+  std::uint32_t serial = 0;  // of the frame, within its tunnel
+  std::uint8_t index = 0;
+  std::uint8_t count = 0;
+  ByteView bytes;
+
+  static std::optional<Piece> parse(ByteView frame);
+  // `out` has room for the header and the bytes.
+  void write(ByteSpan out) const;
+};
 
 struct Frame {
   PeerName source;

@@ -30,6 +30,8 @@ class Kernel {
   virtual Traffic traffic(ShortId peer) const = 0;
   // The peer behind which the programs have seen the address.
   virtual std::optional<ShortId> find(MacAddr mac) const = 0;
+  // Whether they have seen the address on our own bridge.
+  virtual bool is_local(MacAddr mac) const = 0;
   // All that they have seen, our own pods' too.
   virtual std::vector<SeenMac> macs() const = 0;
 };

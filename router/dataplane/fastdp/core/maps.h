@@ -21,7 +21,7 @@
 namespace weft::fastdp {
 
 // Layouts: router/dataplane/fastdp/programs/layout.h. `macs_of` is no table: all addresses behind
-// the peer with the ID `key` are to be forgotten. `mac_here` forgets the address `key`.
+// the peer with the ID `key` are to be forgotten. `mac_here` makes the address `key` local.
 enum class Table : std::uint8_t {
   own_id,
   link,

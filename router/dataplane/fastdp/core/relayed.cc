@@ -3,6 +3,8 @@
 
 #include <cstring>
 
+#include "router/dataplane/fastdp/programs/layout.h"
+
 namespace weft::fastdp {
 namespace {
 
@@ -15,13 +17,18 @@ std::optional<RelayedNames> take_names(ByteSpan frame) {
   if (frame.size() < kMacsSize + kNameTagsSize) return std::nullopt;
   const ByteSpan tags = frame.subspan(kMacsSize);
   const auto source = ShortId::make(load_u16(tags.subspan(2)));
-  const auto destination = ShortId::make(load_u16(tags.subspan(6)));
+  const unsigned second = load_u16(tags.subspan(6));
+  const auto destination =
+      ShortId::make(second & ~unsigned{WEFT_TAG_FLOOD_COPY | WEFT_TAG_CONTEST});
   if (load_u16(tags) != kServiceVlan || load_u16(tags.subspan(4)) != kServiceVlan || !source ||
       !destination) {
     return std::nullopt;
   }
   std::memmove(frame.data() + kNameTagsSize, frame.data(), kMacsSize);
-  return RelayedNames{*source, *destination};
+  return RelayedNames{.source = *source,
+                      .destination = *destination,
+                      .flood_copy = (second & WEFT_TAG_FLOOD_COPY) != 0,
+                      .contest = (second & WEFT_TAG_CONTEST) != 0};
 }
 
 }  // namespace weft::fastdp

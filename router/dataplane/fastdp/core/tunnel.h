@@ -37,7 +37,7 @@ constexpr std::uint16_t vxlan_port(std::uint16_t control_port) {
 //     08 00 00 00 | receiver's ID 12 bits, sender's 12 bits | 00 | 14 zero bytes |
 //     connection UID 8 | length of the frame 2 | zeros …
 //
-// Source: weave router/dataplane/fastdp.go; docs/wire/fastdp.md.
+// Source: weave router/fastdp.go; docs/wire/fastdp.md.
 struct Heartbeat {
   ShortId from;
   ShortId to;

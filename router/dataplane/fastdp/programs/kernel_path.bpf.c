@@ -165,10 +165,9 @@ INLINE void give_run(struct __sk_buff* skb, __u32 port, __u32 run, __u32 origin,
   if (!set_tunnel_key(skb, &key, KEY_SIZE, 0)) clone_redirect(skb, port, 0);
 }
 
-INLINE int take_run(struct __sk_buff* skb, const struct bpf_tunnel_key* key) {
+INLINE int take_run(struct __sk_buff* skb, const struct weft_conf* c,
+                    const struct bpf_tunnel_key* key) {
   const __u32 run = key->tunnel_id >> 28, origin = key->tunnel_id & 0xfff;
-  const struct weft_conf* c = configuration();
-  if (!c) return TC_ACT_SHOT;
   flood_run(skb, c->port, value_of(&tree, origin), run, origin,
             (key->tunnel_id >> 12 & 0xffff) | (__u32)key->tunnel_tos << 16 |
                 (__u32)key->tunnel_ttl << 24);
@@ -190,15 +189,52 @@ INLINE int flood(struct __sk_buff* skb, __u32 port, __u32 origin, __u32 except) 
   return weft_tree_user(t);
 }
 
+/* Two tags in front name the peers between which the frame travels. */
+INLINE int push_names(struct __sk_buff* skb, __u32 source, __u32 destination) {
+  return !vlan_push(skb, SERVICE_VLAN, destination) && !vlan_push(skb, SERVICE_VLAN, source);
+}
+
+INLINE int hand_up(struct __sk_buff* skb, const struct weft_conf* c, __u32 source,
+                   __u32 destination) {
+  if (!c->relay || !push_names(skb, source, destination)) return drop(WEFT_NO_ROUTE);
+  count(WEFT_TO_RELAY, 1);
+  return redirect(c->relay, 0);
+}
+
+/* False: the frame may still have tags, and must be dropped. */
+INLINE int hand_up_copy(struct __sk_buff* skb, const struct weft_conf* c, __u32 source,
+                        __u32 destination) {
+  if (!c->relay) return 1;
+  if (!push_names(skb, source, destination)) return 0;
+  clone_redirect(skb, c->relay, 0);
+  count(WEFT_TO_RELAY, 1);
+  return !vlan_pop(skb) && !vlan_pop(skb);
+}
+
+/* Every relayed frame and every copy of a flood leaves here. The next hop's bridge would silently
+ * drop one that exceeds its MTU, so user space takes those. Only copies have the full TTL. */
+INLINE int send_addressed(struct __sk_buff* skb, const struct weft_conf* c,
+                          const struct bpf_tunnel_key* key) {
+  const __u32 source = key->tunnel_id & 0xfff, destination = key->tunnel_id >> 12 & 0xfff;
+  int has_route = 0;
+  const __u64 to = next_link(destination, &has_route);
+  if (!to || fits(skb, to)) return TC_ACT_OK;
+  return hand_up(skb, c, source, destination | (key->tunnel_ttl == TTL ? WEFT_TAG_FLOOD_COPY : 0));
+}
+
 /* Source addresses of our own pods. False: it lives behind another peer. */
-INLINE int learn_own(const struct weft_conf* c, __u64 mac) {
+INLINE int learn_own(struct __sk_buff* skb, const struct weft_conf* c, __u64 mac, __u64 to) {
   struct weft_mac* known = lookup(&own, &mac);
   if (known) {
     if (c->now - known->stamp > WEFT_STAMP_INTERVAL) known->stamp = c->now;
     return 1;
   }
-  if (lookup(&macs, &mac)) {
-    if (!is_virtual_router(mac)) return 0;
+  const struct weft_mac* other = lookup(&macs, &mac);
+  if (other) {
+    const int moves = is_virtual_router(mac);
+    /* A sender whose frames are dropped soon repeats ARP, so user space needs only broadcasts. */
+    if (!moves && !is_multicast(to)) return 0;
+    if (!hand_up_copy(skb, c, other->peer, c->own | WEFT_TAG_CONTEST) || !moves) return 0;
     erase(&macs, &mac);
   }
   const struct weft_mac made = {.peer = c->own, .stamp = c->now};
@@ -221,20 +257,20 @@ INLINE void learn_other(const struct weft_conf* c, __u64 mac, __u32 peer) {
 }
 
 PROGRAM("to_mesh") int to_mesh(struct __sk_buff* skb) {
+  const struct weft_conf* c = configuration();
   struct bpf_tunnel_key key;
+  if (!c) return TC_ACT_SHOT;
   if (!get_tunnel_key(skb, &key, KEY_SIZE, 0)) {
-    if (key.tunnel_id >> 28) return take_run(skb, &key);
+    if (key.tunnel_id >> 28) return take_run(skb, c, &key);
     /* Addressed already: a copy made by flood(), or relayed by from_mesh. But the kernel's replies
      * to ARP requests that came from the mesh have the request's VNI, which names the asker as
      * their source. Their TTL is 0, ours never is. */
-    if (key.tunnel_ttl) return TC_ACT_OK;
+    if (key.tunnel_ttl) return send_addressed(skb, c, &key);
   }
-  const struct weft_conf* c = configuration();
   struct addresses mac;
-  if (!c) return TC_ACT_SHOT;
   if (!read_addresses(skb, &mac) || is_multicast(mac.from)) return drop(WEFT_MALFORMED);
   if (mac.to == SPANNING_TREE) return TC_ACT_SHOT;
-  if (!learn_own(c, mac.from)) return drop(WEFT_CONFLICT);
+  if (!learn_own(skb, c, mac.from, mac.to)) return drop(WEFT_CONFLICT);
 
   const struct weft_mac* there = is_multicast(mac.to) ? 0 : lookup(&macs, &mac.to);
   if (there) {
@@ -247,8 +283,9 @@ PROGRAM("to_mesh") int to_mesh(struct __sk_buff* skb) {
       count_frame(WEFT_SENT, skb->len);
       return TC_ACT_OK;
     }
-  } else {
-    if (!is_multicast(mac.to) && lookup(&own, &mac.to)) return TC_ACT_SHOT; /* both ends are here */
+  } else if (!is_multicast(mac.to) && lookup(&own, &mac.to)) {
+    return TC_ACT_SHOT; /* both ends are here */
+  } else if (is_multicast(mac.to) || !c->private_unicast) {
     const __u32 size = skb->len;
     if (!flood(skb, c->port, c->own, 0)) {
       count_frame(WEFT_SENT, size);
@@ -276,21 +313,12 @@ INLINE int on_heartbeat(struct __sk_buff* skb, __u32 source) {
   return TC_ACT_SHOT;
 }
 
-/* Two tags in front name the peers between which the frame travels. */
-INLINE int push_names(struct __sk_buff* skb, __u32 source, __u32 destination) {
-  return !vlan_push(skb, SERVICE_VLAN, destination) && !vlan_push(skb, SERVICE_VLAN, source);
-}
-
 INLINE int relay_on(struct __sk_buff* skb, const struct weft_conf* c,
                     const struct bpf_tunnel_key* key, __u32 source, __u32 destination) {
   int has_route = 0;
   const __u64 to = next_link(destination, &has_route);
   if (!has_route) return drop(WEFT_NO_ROUTE);
-  if (!to) {
-    if (!c->relay || !push_names(skb, source, destination)) return drop(WEFT_NO_ROUTE);
-    count(WEFT_TO_RELAY, 1);
-    return redirect(c->relay, 0);
-  }
+  if (!to) return hand_up(skb, c, source, destination);
   /* While routes differ, a frame could go to and fro or round: never back, and not for ever. */
   if (weft_link_remote(to) == key->remote_ipv4 || key->tunnel_ttl < 2) return drop(WEFT_LOOPED);
   if (!address_to(skb, to, source, destination, key->tunnel_ttl - 1)) return TC_ACT_SHOT;
@@ -322,9 +350,7 @@ PROGRAM("from_mesh") int from_mesh(struct __sk_buff* skb) {
 
   if (skb->protocol == SEALED && c->relay && !is_multicast(mac.to)) {
     /* By a host behind others, with which user space shares keys; or the pods' own. */
-    if (!push_names(skb, source, destination)) return TC_ACT_SHOT;
-    count(WEFT_TO_RELAY, 1);
-    return redirect(c->relay, 0);
+    return hand_up(skb, c, source, destination);
   }
   struct weft_traffic* t = lookup(&traffic, &source);
   if (t) note(&t->received, c->now);
@@ -332,17 +358,11 @@ PROGRAM("from_mesh") int from_mesh(struct __sk_buff* skb) {
   /* The reverse-path check: only our parent's floods go on. Of the other copies, user space lets
    * one into the bridge. A frame for a unicast address may have been routed here instead. */
   const int off_tree = weft_route_is_off_tree(back, remote);
-  if (off_tree && is_multicast(mac.to) && c->relay) {
-    if (!push_names(skb, source, source)) return TC_ACT_SHOT;
-    count(WEFT_TO_RELAY, 1);
-    return redirect(c->relay, 0);
-  }
+  if (off_tree && is_multicast(mac.to) && c->relay) return hand_up(skb, c, source, source);
   count_frame(WEFT_RECEIVED, skb->len);
   if (off_tree || (!is_multicast(mac.to) && lookup(&own, &mac.to))) return TC_ACT_OK;
-  if (flood(skb, c->port, source, remote) && c->relay && push_names(skb, source, c->own)) {
-    clone_redirect(skb, c->relay, 0);
-    count(WEFT_TO_RELAY, 1);
-    if (vlan_pop(skb) || vlan_pop(skb)) return TC_ACT_SHOT;
+  if (flood(skb, c->port, source, remote) && !hand_up_copy(skb, c, source, c->own)) {
+    return TC_ACT_SHOT;
   }
   return TC_ACT_OK;
 }

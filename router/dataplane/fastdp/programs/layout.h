@@ -27,6 +27,12 @@ enum {
   WEFT_STAMP_INTERVAL = 30,
 };
 
+/* Added to the destination's short ID in a frame for the relay device; see core/relayed.h. */
+enum {
+  WEFT_TAG_FLOOD_COPY = 0x2000,
+  WEFT_TAG_CONTEST = 0x4000,
+};
+
 /* `conf`, one value. */
 struct weft_conf {
   __u32 own;   /* our short ID */
@@ -34,7 +40,7 @@ struct weft_conf {
   __u32 user;  /* of the TAP device behind it */
   __u32 relay; /* of the TAP device for others' frames that user space takes on; 0: none */
   __u32 now;   /* seconds of the monotonic clock, for stamps; weaver keeps it going */
-  __u32 unused;
+  __u32 private_unicast; /* user space looks up unknown addresses, so they are not flooded */
 };
 
 /* `link`, by neighbour's short ID: IPv4 address in the low half, then the link's MTU. 0: user space

@@ -84,6 +84,7 @@ enum class Hand : std::uint8_t {
   off_tree,  // it is for our bridge, unless another copy was: see overlay::Verdict
   directed,  // it is an ARP request or neighbor solicitation that was not flooded
   look_up,   // its destination MAC address is unknown: see overlay::Verdict
+  too_big,   // for our bridge, and only the kernel path can tell whether we must answer it
 };
 
 // A frame for the control thread: whole, MTU-sized, checksums complete.

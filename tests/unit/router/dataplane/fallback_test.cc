@@ -94,8 +94,8 @@ TEST_CASE("fallback: satellite: a round trip of 640 ms with 5 % loss is kept bes
 
 TEST_CASE("fallback: stall: time that passes without probes is not held against the peer") {
   auto check = overlay::FallbackCheck::after_loss(TimePoint(1h));
-  check.on_probe(TimePoint(1h), true);
-  check.on_probe(TimePoint(2h), true);
+  check.on_probe(TimePoint(1h), overlay::LinkVerdict::close);
+  check.on_probe(TimePoint(2h), overlay::LinkVerdict::close);
   CHECK_FALSE(check.given_up());
   check.on_answer(TimePoint(2h));
   CHECK_FALSE(check.silent());

@@ -165,7 +165,7 @@ TEST_CASE("dataplane: sizes: what the bridge would not take and nobody may cut i
   CHECK(to_hex(ByteView(too_big).subspan(54, 2)) == "0200");
   CHECK(load_u32(ByteView(too_big).subspan(58)) == 1300);
   // To everybody there is no answer, and what is not IP is dropped.
-  pair.world.capture(0, sized_ipv4_frame(kBroadcast, mac(1), 1400));
+  pair.world.capture(0, ipv6_frame(kBroadcast, mac(1), 1400));
   pair.world.capture(0, opaque_frame(mac(2), mac(1), std::string(1400, 'x')));
   pair.world.run_for(5ms);
   CHECK(pair.world.host(1).injected.empty());
@@ -209,11 +209,12 @@ TEST_CASE("dataplane: sizes: an IPv6 packet too big is answered with packet too 
   CHECK(load_u32(ByteView(icmp).subspan(58)) == 1438);
 }
 
-TEST_CASE("dataplane: sizes: a flooded frame too big for a path is dropped with one log line") {
+TEST_CASE("dataplane: sizes: flooded unicast too big for Weave is dropped with one log line") {
   Pair pair("secret");
+  pair.options.to_weave = true;
   pair.settle();
   for (int i = 0; i < 50; ++i)
-    pair.world.capture(0, sized_ipv4_frame(kBroadcast, mac(1), 1500));
+    pair.world.capture(0, sized_ipv4_frame(mac(2), mac(1), 1500));
   pair.world.run_for(5ms);
   CHECK(pair.world.host(0).injected.empty());
   CHECK(pair.world.host(1).injected.empty());
@@ -221,6 +222,35 @@ TEST_CASE("dataplane: sizes: a flooded frame too big for a path is dropped with 
   CHECK(std::ranges::count_if(pair.world.host(0).log, [](const LogLine& line) {
           return line.text.starts_with("dropped a flooded frame");
         }) == 1);
+}
+
+TEST_CASE("dataplane: sizes: a broadcast cannot be answered, so it is fragmented in spite of DF") {
+  for (const bool to_weave : {false, true}) {
+    Pair pair("secret", 1, to_weave ? 65535 : 1376, 1376);
+    pair.options.to_weave = to_weave;
+    pair.settle();
+    const Bytes frame = sized_ipv4_frame(kBroadcast, mac(1), 1410 + 14);
+    pair.world.capture(0, frame);
+    pair.world.run_for(5ms);
+    CHECK(join_pieces(pair.world.host(1).injected, 1376) == to_bytes(ByteView(frame).subspan(34)));
+  }
+}
+
+TEST_CASE("dataplane: learning: a VRRP address is a duplicate only while it keeps moving") {
+  constexpr MacAddr kRouter{0x00005e000107};
+  Pair pair(std::nullopt);
+  pair.settle();
+  const auto duplicates_after = [&](int turns, Duration each) {
+    for (int turn = 0; turn < turns; ++turn) {
+      pair.world.capture(turn % 2 == 0 ? 1 : 0, opaque_frame(kBroadcast, kRouter, "active"));
+      pair.world.run_for(each);
+    }
+    return pair.world.plane(0).mac_contests().duplicates(pair.world.now());
+  };
+  CHECK(duplicates_after(20, 6s).empty());
+  CHECK(duplicates_after(20, 10ms).empty());
+  CHECK(duplicates_after(10, 500ms) == std::map<MacAddr, PeerName>{{kRouter, peer_name(2)}});
+  CHECK(duplicates_after(1, 10s).empty());
 }
 
 TEST_CASE("dataplane: learning: frames within one bridge and to bridges stay where they are") {

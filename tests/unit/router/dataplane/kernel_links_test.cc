@@ -23,6 +23,7 @@ struct KernelThatSawNothing final : fastdp::Kernel {
   fastdp::Beats beats(ShortId) const override { return {}; }
   fastdp::Traffic traffic(ShortId) const override { return {}; }
   std::optional<ShortId> find(MacAddr) const override { return std::nullopt; }
+  bool is_local(MacAddr) const override { return false; }
   std::vector<fastdp::SeenMac> macs() const override { return {}; }
 };
 

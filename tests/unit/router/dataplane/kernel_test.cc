@@ -32,6 +32,7 @@ struct FakeKernel final : fastdp::Kernel {
     const auto at = std::ranges::find(seen, mac, &fastdp::SeenMac::mac);
     return at == seen.end() ? std::nullopt : std::optional(at->peer);
   }
+  bool is_local(MacAddr) const override { return false; }
   std::vector<fastdp::SeenMac> macs() const override { return seen; }
   // As the program does with a heartbeat.
   void receive(ByteView datagram) {

@@ -89,3 +89,23 @@ TEST_CASE("dataplane: path MTU: a busy link sends one test every four seconds, a
   CHECK(pair.world.host(1).controls_sent == before + 15);
   CHECK(pair.world.host(0).log.size() == lines);
 }
+
+TEST_CASE("dataplane: path MTU: frames that can be neither fragmented nor answered go in pieces") {
+  for (const int hole : {300, 1300}) {
+    Talking pair;
+    pair.world.faults.silent_mtu = hole;
+    pair.world.faults.drop_fragments = true;
+    pair.talk_for(10s);
+    std::vector frames{ipv6_frame(kBroadcast, mac(1), 1424),
+                       sized_ipv4_frame(kBroadcast, mac(1), 1424)};
+    for (const int size : {pair.mtu(), pair.mtu() + 1, 2 * pair.mtu() - 14, 9000}) {
+      const Bytes payload = sized_ipv4_frame(mac(2), mac(1), static_cast<std::size_t>(size));
+      frames.push_back(ethernet(mac(2), mac(1), 0x88b6, payload));
+    }
+    for (const Bytes& frame : frames) {
+      pair.world.capture(0, frame);
+      pair.world.run_for(5ms);
+    }
+    CHECK(pair.world.host(1).injected == frames);
+  }
+}

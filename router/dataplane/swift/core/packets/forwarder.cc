@@ -80,9 +80,10 @@ void Forwarder::on_super_frame(TimePoint now, const VnetHeader& header, ByteSpan
                         .destination = verdict.destination,
                         .flood = verdict.flood,
                         .mark = verdict.mark};
-  begin(passage, verdict.flood ? std::span(kernel_hops_) : std::span<PeerName>(), out);
-  unresolved_ =
-      verdict.flood && !kernel_hops_.empty() && !packet::destination_mac(frame).multicast();
+  const bool multicast = packet::destination_mac(frame).multicast();
+  const bool by_kernel = verdict.flood && (multicast || !forwarding_.keeps_unicast_private());
+  begin(passage, by_kernel ? std::span(kernel_hops_) : std::span<PeerName>(), out);
+  unresolved_ = by_kernel && !kernel_hops_.empty() && !multicast;
   if (legs_.empty() && control_count_ == 0 && !unresolved_) return;
   while (cutter->next(segment) && forward(segment, passage, out)) {
   }

@@ -276,7 +276,10 @@ void Forwarder::deliver(TimePoint now, const Channel& channel, const Names& name
     choose_legs(passage, {}, out);
     carry(segment, passage, out);
   }
-  if (verdict.inject) {
+  if (verdict.inject && verdict.flood && !kernel_hops_.empty() && !forwarding_.fits_bridge(frame) &&
+      !packet::Ipv4Fragmenter::make(frame, config_.bridge_mtu)) {
+    hand_over(segment, names.source, Hand::too_big, out);
+  } else if (verdict.inject) {
     if (!verdict.flood && !config_.traces) {
       last_ = {
           .from = &channel, .source = names.source, .destination = names.destination, .now = now};

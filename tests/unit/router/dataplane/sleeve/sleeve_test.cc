@@ -288,7 +288,7 @@ TEST_CASE("sleeve: tunnel: repeated acknowledgements and floods of tests are not
     CHECK(tunnel.on_special(now, {Ipv4Addr{1}, 6783}, {kThem, kUs, test}, sink.effects));
   }
   CHECK(sink.effects.controls.size() == kTestAnswersMax);
-  CHECK(sink.effects.controls[0].mtu == 1000 - 14);
+  CHECK(sink.effects.controls[0].body == 1000 - 14);
 }
 
 TEST_CASE("sleeve: tunnel: special frames of others, for others and for older links are refused") {
@@ -351,4 +351,18 @@ TEST_CASE("sleeve: key renewal survives loss and reordering, and erases old keys
     CHECK(opener.on_heartbeat());
   }
   CHECK(open(datagram(Opener::kEpochsAheadMax + 1)) == Opened::forged);
+}
+
+TEST_CASE("sleeve: pieces: the header has the documented bytes, and a broadcast is no piece") {
+  const Bytes wire = *from_hex("ffffffffffffffff010203040102cafe");
+  const auto piece = Piece::parse(wire);
+  REQUIRE(piece);
+  CHECK(piece->serial == 0x01020304);
+  CHECK(piece->index == 1);
+  CHECK(piece->count == 2);
+  Bytes written(wire.size());
+  piece->write(written);
+  CHECK(written == wire);
+  CHECK_FALSE(Piece::parse(ByteView(wire).first(13)));
+  CHECK_FALSE(Piece::parse(*from_hex("fffffffffffffeff010203040102cafe")));
 }

@@ -1,0 +1,30 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "router/dataplane/forwarding/mac_contests.h"
+
+#include <algorithm>
+
+namespace weft::overlay {
+
+void MacContests::note(TimePoint now, MacAddr mac, PeerName other) {
+  std::erase_if(series_, [now](const Series& one) { return now - one.last > kPauseMax; });
+  const auto at = std::ranges::find(series_, mac, &Series::mac);
+  if (at == series_.end()) {
+    if (series_.size() < kAddressesMax) series_.push_back({mac, other, now});
+  } else if (now - at->last >= kBurst) {
+    *at = {mac, other, now, std::min(at->length + 1, kSeriesMin)};
+  }
+}
+
+void MacContests::forget(MacAddr mac) {
+  std::erase_if(series_, [mac](const Series& one) { return one.mac == mac; });
+}
+
+std::map<MacAddr, PeerName> MacContests::duplicates(TimePoint now) const {
+  std::map<MacAddr, PeerName> found;
+  for (const Series& one : series_) {
+    if (one.length == kSeriesMin && now - one.last <= kPauseMax) found[one.mac] = one.other;
+  }
+  return found;
+}
+
+}  // namespace weft::overlay
