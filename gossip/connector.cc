@@ -77,6 +77,7 @@ std::vector<Endpoint> Connector::due_candidates(TimePoint now, const Surrounding
     }
     candidate.error =
         "connection limit (" + std::to_string(config_.conn_limit) + ") reached on this host";
+    candidate.cause = LinkCause::other;
     candidate.at_limit = true;
     back_off(now, candidate.retry, false);
   }
@@ -258,13 +259,15 @@ void Connector::on_resolved(TimePoint now, std::string_view host, std::vector<En
   mark_direct();
 }
 
-bool Connector::on_dial_failed(TimePoint now, Endpoint to, std::string_view error, bool member) {
+bool Connector::on_dial_failed(TimePoint now, Endpoint to, std::string_view error, bool member,
+                               LinkCause cause) {
   auto found = candidates_.find(to);
   if (found == candidates_.end()) return true;
   auto& candidate = found->second;
   candidate.state = State::waiting;
   const std::string proxied = proxy_target(to);
   candidate.error = "dial " + (proxied.empty() ? to.text() : proxied) + ": " + std::string(error);
+  candidate.cause = proxied.empty() ? cause : LinkCause::proxy_failed;
   candidate.answered = false;
   candidate.at_limit = false;
   candidate.greeted = false;
@@ -303,6 +306,7 @@ void Connector::on_terminated(TimePoint now, Endpoint to, Ending ending) {
   auto& candidate = found->second;
   candidate.state = State::waiting;
   candidate.error = std::move(ending.error);
+  candidate.cause = ending.cause;
   if (ending.peer.known()) candidate.peer = ending.peer;
   candidate.answered = ending.peer.known();
   candidate.at_limit = ending.at_limit;
@@ -392,6 +396,7 @@ void Connector::refresh_candidates(TimePoint now, const Surroundings& around) {
         // In a partial mesh, the last dial to a target may be days old.
         if (around.is_unneeded && !candidate.at_limit && !candidate.error.empty()) {
           candidate.error = "dialing it again";
+          candidate.cause = LinkCause::other;
           candidate.retry = {.due = now, .quick = std::size(kQuickRetries)};
         }
       }
@@ -455,6 +460,7 @@ void Connector::report(std::vector<LinkStatus>& out) const {
     if (candidate.state == State::connected || candidate.state == State::suspended) continue;
     LinkStatus status{.outbound = true, .address = to, .peer = candidate.peer};
     status.error = candidate.error;
+    status.cause = candidate.cause;
     status.target = target_text(to);
     status.proxied = !proxy_target(to).empty();
     status.attempts = candidate.attempts;
@@ -472,6 +478,7 @@ void Connector::report(std::vector<LinkStatus>& out) const {
     if (!direct.addresses.empty()) continue;
     LinkStatus status{.outbound = true, .address = {.port = port_of(direct.target)}};
     status.error = direct.error;
+    if (!direct.error.empty()) status.cause = LinkCause::unresolved;
     status.target = direct.target.text;
     status.attempts = direct.attempts;
     status.state = state_of(direct.resolving, direct.error);

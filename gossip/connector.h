@@ -107,12 +107,14 @@ class Connector {
                    std::string_view error);
   // False: nobody named the address here, and it has failed so often that it is no news.
   // `member`: the address is in the address book.
-  bool on_dial_failed(TimePoint now, Endpoint to, std::string_view error, bool member = false);
+  bool on_dial_failed(TimePoint now, Endpoint to, std::string_view error, bool member = false,
+                      LinkCause cause = LinkCause::dial_failed);
   // Ends every back-off, because this host has a new address or route.
   void retry_now(TimePoint now);
   void on_connected(Endpoint to, PeerName peer);
   struct Ending {
     std::string error;
+    LinkCause cause = LinkCause::other;
     bool never_retry = false;
     PeerName peer;          // if it got so far as to introduce itself
     bool at_once = false;   // another connection may do better: no back-off
@@ -148,6 +150,7 @@ class Connector {
     bool never_retry = false;
     bool reached = false;  // it was connected once
     std::string error;
+    LinkCause cause = LinkCause::other;
     BackOff retry;
     std::uint64_t attempts = 0;
     std::uint64_t failures = 0;  // of dials, since it was connected

@@ -229,7 +229,7 @@ void Link::begin_handshake(ByteView theirs, Bytes& out) {
 std::size_t Link::frame_size_max() const {
   if (state_ == State::handshake) return kHandshakeMessageMax;
   if (state_ == State::secret) return kWeaveIntroductionMax;
-  return state_ == State::open ? kMessageMax : kIntroductionMax;
+  return state_ == State::open ? message_max_ : kIntroductionMax;
 }
 
 std::uint8_t Link::least_version() const {

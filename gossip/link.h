@@ -29,6 +29,8 @@ inline constexpr std::chrono::seconds kHeartbeatInterval{30};
 inline constexpr std::size_t kMessageMax = 10 * 1024 * 1024;
 // A feature map comes from a peer that may not have the password, so its limit is low.
 inline constexpr std::size_t kIntroductionMax = 64 * 1024;
+// The first message of a peer that is not admitted yet: the largest member list and roster.
+inline constexpr std::size_t kCredentialsMax = 1024UL * 1024;
 // Limits until the peer has proved a password: a message of the handshake has under 300 bytes, and
 // Weave's feature map little more than its nickname.
 inline constexpr std::size_t kHandshakeMessageMax = 512;
@@ -77,6 +79,8 @@ class Link {
   // Returns false if the message is larger than a peer would accept; then nothing is appended.
   bool send(ByteView message, Bytes& out);
 
+  void limit_messages(std::size_t size) { message_max_ = size; }
+
   // Forgets key(), and from now on renews the key of our direction at this interval.
   void start_key_renewal(TimePoint now, Duration interval);
   // When the older key of the two directions was made; nothing: keys are not renewed.
@@ -103,6 +107,10 @@ class Link {
   const std::optional<crypto::HostKey>& peer() const { return peer_; }
   // Of a link that failed because the peer has no secret that counts.
   const std::optional<Unproved>& unproved() const { return unproved_; }
+  // Also if we know the peer's key, and it has ended the link without introducing itself.
+  bool lacks_common_secret() const {
+    return unproved_ || (state_ == State::features && peer_ && !secret_);
+  }
   // Whether the other end has shown that it speaks the protocol.
   bool greeted() const { return greeted_; }
 
@@ -138,6 +146,7 @@ class Link {
   std::string error_;
   Bytes buffer_;
   std::size_t consumed_ = 0;  // consumed bytes at the front of the buffer
+  std::size_t message_max_ = kMessageMax;
   Bytes our_header_;
   bool features_sent_ = false;
   std::optional<crypto::SharedSecret> shared_;  // version 2, until a secret is found

@@ -77,6 +77,7 @@ struct NodeConfig {
 // Why a link ends.
 struct LinkEnding {
   std::string reason;
+  LinkCause cause = LinkCause::other;
   bool by_peer = false;     // the stream is gone already: there is nothing to close
   bool ourselves = false;   // never dialled again
   bool duplicate = false;   // the other of two connections survives: no need to tell anybody
@@ -97,6 +98,9 @@ class Node {
   std::optional<LinkId> on_accept(TimePoint now, Endpoint local, Endpoint remote, Effects& out);
   void on_dialled(TimePoint now, LinkId id, Endpoint local, Effects& out);
   void on_dial_failed(TimePoint now, LinkId id, std::string_view reason, Effects& out);
+  // The same, if the driver knows the cause.
+  void on_dial_error(TimePoint now, LinkId id, std::string_view reason, LinkCause cause,
+                     Effects& out);
   void on_bytes(TimePoint now, LinkId id, ByteView bytes, Effects& out);
   // The kernel has taken everything sent on the link: more may be encoded.
   void on_drained(TimePoint now, LinkId id, Effects& out);
@@ -203,6 +207,7 @@ class Node {
   // The options of the host whose invitation we have followed, until we restart.
   const MeshOptions& inviter_options() const { return inviter_options_; }
   bool revoked() const { return trust_.revoked(); }
+  bool refused() const { return revoked() || trust_.name_taken(); }
   std::optional<crypto::HostKey> host_key() const {
     return config_.host_key ? std::optional(config_.host_key->public_key()) : std::nullopt;
   }
@@ -257,7 +262,7 @@ class Node {
   // node_links.cc
   void close_link(LinkId id, LinkEnding ending);
   void open_stream(PeerLink& link);
-  void give_up_dial(const PeerLink& link, std::string_view reason);
+  void give_up_dial(const PeerLink& link, std::string_view reason, LinkCause cause);
   void call_back(const PeerLink& refused);
   void end_call_back(const PeerLink& link);
   void pump(LinkId id);
@@ -276,6 +281,7 @@ class Node {
   // node_strangers.cc
   // Makes room for one more.
   void limit_unfinished_links();
+  void await_credentials(PeerLink& link);
   // Answers as many waiting peers as the limit of guesses allows.
   void answer_strangers();
   void answer(PeerLink& link);

@@ -53,7 +53,7 @@ void PairingHosts::remember(PeerName host, const Signer& signer) {
 void PairingHosts::forget_outdated(const trust::Members& members) {
   std::vector<PeerName> outdated;
   for (const auto& [name, signer] : remembered_) {
-    if (members.knowledge().struck.contains(signer.key)) outdated.push_back(name);
+    if (trust::has_ended(members.knowledge(), name, signer.key)) outdated.push_back(name);
   }
   for (const PeerName name : outdated)
     forget(name);

@@ -14,10 +14,13 @@
 #include "base/time_point.h"
 #include "gossip/link_id.h"
 #include "gossip/topology_wire.h"
+#include "gossip/trust/link_cause.h"
 #include "gossip/trust/membership_document.h"
 #include "gossip/trust/secret_text.h"
 
 namespace weft::gossip {
+
+using trust::LinkCause;
 
 struct PeerStatus {
   PeerName name;
@@ -66,8 +69,9 @@ struct LinkStatus {
   std::string nickname;
   bool encrypted = false;  // the overlay's traffic on this link
   LinkTrust trust = LinkTrust::none;
-  bool older_secret = false;       // the peer lacks the newest of our passwords
-  std::string error;               // why the last attempt failed
+  bool older_secret = false;  // the peer lacks the newest of our passwords
+  std::string error;          // why the last attempt failed
+  LinkCause cause = LinkCause::other;
   std::string target;              // as the operator gave it, if it is a direct target
   std::optional<TimePoint> retry;  // of a failed or waiting target
   bool retry_never = false;        // ourselves, or a name collision

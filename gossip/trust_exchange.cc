@@ -40,7 +40,7 @@ TrustExchange::TrustExchange(trust::Members::Options options, Rng& rng, const To
       topology_(topology),
       routes_(routes),
       checks_(std::move(checks)),
-      revoked_(options.stored.revoked),
+      own_verdict_(options.stored.revoked ? trust::Verdict::revoked : trust::Verdict::admitted),
       members_(std::move(options)),
       refused_hosts_(members_) {}
 
@@ -130,14 +130,33 @@ void TrustExchange::recognise_guest(TimePoint now, Peer& peer) const {
   }
 }
 
+bool TrustExchange::revoked() const {
+  return own_verdict_ == trust::Verdict::revoked ||
+         (host_ != nullptr && trust::has_ended(members_.knowledge(), name_, host_->public_key()));
+}
+
 void TrustExchange::turn_away(const Peer& peer, trust::Verdict verdict) {
+  // While the peer has other neighbors, it believes only the signed record. A holder of a token
+  // could not check it.
+  if (verdict == trust::Verdict::revoked && peer.standing && !peer.standing->applies()) {
+    const trust::Revocations& all = members_.revocations();
+    const auto found =
+        std::ranges::find_if(all, [&peer](const auto& one) { return one.key == peer.who.key; });
+    if (found != all.end()) {
+      orders_.emplace_back(Tell{{peer.link}, trust::Revocations{*found}});
+    } else {
+      const trust::Expiry& expiry = members_.guests().expiries().at(peer.who.name);
+      orders_.emplace_back(Tell{{peer.link}, trust::GuestRecords{.expiries = {expiry}}});
+    }
+  }
   if (peer.who.key) orders_.emplace_back(Tell{{peer.link}, trust::Refused{verdict}});
   orders_.emplace_back(End{peer.link, why_refused(peer, verdict)});
 }
 
 void TrustExchange::on_neighbour(TimePoint now, Peer peer) {
   now_ = now;
-  revoked_ = false;
+  // A peer with a key may still refuse us, so on_state() decides.
+  if (!peer.who.key) own_verdict_ = trust::Verdict::admitted;
   recognise_guest(now, peer);
   const auto name = peer.who.name;
   const auto& neighbour =
@@ -334,6 +353,7 @@ SecretStatus TrustExchange::status() const {
     }
   }
   for (const auto& [name, key] : document.member_list) {
+    if (trust::is_placeholder(key)) continue;
     status.member_list.push_back(name);
     if (!knows(name)) status.away.push_back(name);
   }

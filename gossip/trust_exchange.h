@@ -37,9 +37,13 @@ struct GuestChecks {
   std::function<WallOffset()> wall = [] {
     return WallOffset{};
   };
-  // Whether a permanent host that is offline, other than `guest`, has the nickname.
+  // Whether a host other than `guest` holds the nickname. Without it, any nickname is accepted.
   std::function<bool(PeerName guest, const std::string& nickname)> is_reserved{};
 };
+
+inline constexpr const char* kNameTaken =
+    "our name belongs to another host: if this host is a copy, run weave reset --copy; if it lost "
+    "its state, start it with another --name";
 
 // Why a token is refused, for its holder and for the log; empty for other verdicts.
 std::string_view token_refusal(trust::Verdict verdict);
@@ -66,6 +70,7 @@ class TrustExchange {
   struct End {
     LinkId link;
     std::string reason;
+    LinkCause cause = LinkCause::other;
   };
   struct PassOn {  // each along the tree of its host
     std::vector<trust::Statement> statements;
@@ -134,8 +139,9 @@ class TrustExchange {
   bool has_newest(PeerName neighbour) const { return has_newest(neighbours_.at(neighbour)); }
   // That a neighbour has shown on its link.
   std::optional<crypto::HostKey> key_of(PeerName neighbour) const;
-  // Whether this host was revoked, as a peer told us; nobody has let us in since.
-  bool revoked() const { return revoked_; }
+  // By a signed record, or as the last neighbor has said; nobody has admitted this host since.
+  bool revoked() const;
+  bool name_taken() const { return own_verdict_ == trust::Verdict::taken; }
   // Whether the last document that was signed here was undone lately.
   bool undone(TimePoint now) const;
   SecretStatus status() const;
@@ -178,13 +184,12 @@ class TrustExchange {
   void recognise_guest(TimePoint now, Peer& peer) const;
   void turn_away(const Peer& peer, trust::Verdict verdict);
 
-  static std::string our_refusal(trust::Verdict why);
+  static End our_refusal(LinkId link, trust::Verdict why);
   void review_neighbors();
 
   bool offers_guest_secret(bool outbound) const;
   trust::Verdict judge_peer(Peer& peer);
   trust::Verdict sponsor(const Peer& peer, trust::Admission application);
-  bool is_nickname_taken(const Peer& peer) const;
   trust::Lease new_lease(std::uint32_t seconds) const;
   void send_credentials(const Peer& peer);
   bool take_guest_records(const trust::GuestRecords& records, PeerName from);
@@ -197,6 +202,7 @@ class TrustExchange {
   void on_state(Neighbour& from, const trust::State& theirs);
   void on_wanted(const Neighbour& from, const trust::Wanted& wanted);
   void on_document(const Neighbour& from, const trust::MembershipDocument& document);
+  void on_credentials(const trust::Credentials& credentials);
   void on_statements(Neighbour& from, const trust::Statements& statements);
   void on_sums(const Neighbour& from, const trust::Sums& theirs);
   void on_traces(const Neighbour& from, const trust::Traces& traces);
@@ -227,7 +233,7 @@ class TrustExchange {
   const Topology& topology_;
   const Routes& routes_;
   GuestChecks checks_;
-  bool revoked_;
+  trust::Verdict own_verdict_;  // on this host, by its neighbors
   trust::Members members_;
   RefusedHosts refused_hosts_;
   std::map<PeerName, Neighbour> neighbours_;

@@ -76,9 +76,11 @@ bool TrustExchange::admits_with(TimePoint now, Peer peer, ByteView message) {
   const auto told = trust::parse_message(message);
   // The peer is not admitted, so it cannot make us believe that we were revoked.
   if (const auto* refused = told ? std::get_if<trust::Refused>(&*told) : nullptr) {
-    orders_.emplace_back(End{peer.link, our_refusal(refused->why)});
+    orders_.emplace_back(our_refusal(peer.link, refused->why));
     return false;
   }
+  if (const auto* revocations = told ? std::get_if<trust::Revocations>(&*told) : nullptr)
+    take_revocations(*revocations);
   if (const auto* credentials = told ? std::get_if<trust::Credentials>(&*told) : nullptr) {
     if (members_.token() ? members_.accept_admission(*credentials, peer.who)
                          : members_.offer(*credentials)) {
@@ -124,7 +126,8 @@ Verdict TrustExchange::sponsor(const Peer& peer, trust::Admission application) {
   if (verdict != Verdict::admitted) return verdict;
   const trust::Invitation& invitation = *guests.roster().find(application.ticket);
   if (peer.who.name_in_use) return invitation.replaces.known() ? Verdict::not_gone : Verdict::taken;
-  if (is_nickname_taken(peer)) return Verdict::nickname_taken;
+  if (checks_.is_reserved && checks_.is_reserved(peer.who.name, peer.nickname))
+    return Verdict::nickname_taken;
   application.lease = new_lease(invitation.lease_seconds);
   trust::countersign(application, name_, *host_);
   trust::Chain chain = members_.own_chain();
@@ -137,13 +140,6 @@ Verdict TrustExchange::sponsor(const Peer& peer, trust::Admission application) {
               "admitted by invitation " +
                   trust::invitation_text(trust::invitation_id(application.ticket))});
   return Verdict::admitted;
-}
-
-bool TrustExchange::is_nickname_taken(const Peer& peer) const {
-  const bool online = std::ranges::any_of(topology_.peers(), [&](const auto& entry) {
-    return entry.first != peer.who.name && entry.second.nickname == peer.nickname;
-  });
-  return online || (checks_.is_reserved && checks_.is_reserved(peer.who.name, peer.nickname));
 }
 
 // The witnesses are the permanent members that have been connected the longest.

@@ -37,18 +37,19 @@ LogLine warning(const TrustExchange::Peer& about, std::string text) {
 
 }  // namespace
 
-std::string TrustExchange::our_refusal(trust::Verdict why) {
+TrustExchange::End TrustExchange::our_refusal(LinkId link, trust::Verdict why) {
   if (const std::string_view refusal = token_refusal(why); !refusal.empty())
-    return std::string(trust::kTokenRefused).append(refusal);
-  if (why == trust::Verdict::revoked) return kRevoked;
-  if (why == trust::Verdict::taken) {
-    return "our name belongs to another host's key: if this host lost its state, start it with "
-           "another --name";
+    return {link, std::string(trust::kTokenRefused).append(refusal), LinkCause::token_refused};
+  if (why == trust::Verdict::revoked) return {link, kRevoked, LinkCause::revoked};
+  if (why == trust::Verdict::taken) return {link, kNameTaken, LinkCause::not_admitted};
+  if (why == trust::Verdict::uninvited) {
+    return {link, "the peer admits only hosts on the member list (weave secret join-policy)",
+            LinkCause::not_admitted};
   }
-  if (why == trust::Verdict::uninvited)
-    return "the peer admits only hosts on the member list (weave secret join-policy)";
-  return "the peer no longer accepts our password: it was changed; put the current one into the "
-         "password file and restart weaver";
+  return {link,
+          "the peer no longer accepts our password: it was changed; put the current one into the "
+          "password file and restart weaver",
+          LinkCause::wrong_password};
 }
 
 void TrustExchange::on_message(TimePoint now, PeerName from, ByteView body) {
@@ -70,7 +71,7 @@ void TrustExchange::on_message(TimePoint now, PeerName from, ByteView body) {
                  [&](const trust::Statements& told) { on_statements(link, told); },
                  [&](const trust::Sums& told) { on_sums(link, told); },
                  [&](const trust::Traces& told) { on_traces(link, told); },
-                 [](const trust::Credentials&) { /* we have admitted it without them */ },
+                 [&](const trust::Credentials& told) { on_credentials(told); },
                  [&](const trust::GuestDigests& told) { on_guest_digests(link, told); },
                  [&](const trust::GuestRecords& told) { take_guest_records(told, from); },
              },
@@ -78,12 +79,14 @@ void TrustExchange::on_message(TimePoint now, PeerName from, ByteView body) {
 }
 
 void TrustExchange::on_refused(const Neighbour& from, const trust::Refused& refused) {
-  revoked_ = refused.why == trust::Verdict::revoked;
-  orders_.emplace_back(End{from.peer.link, our_refusal(refused.why)});
+  // It is not signed, so one neighbor's word does not count against the others'.
+  if (neighbours_with_key().size() == 1) own_verdict_ = refused.why;
+  orders_.emplace_back(our_refusal(from.peer.link, refused.why));
 }
 
 void TrustExchange::on_state(Neighbour& from, const trust::State& theirs) {
   from.told = theirs;
+  own_verdict_ = trust::Verdict::admitted;
   const auto ours = state();
   if (theirs.revocations != ours.revocations && !members_.revocations().empty()) {
     tell(from, members_.revocations());
@@ -102,6 +105,11 @@ void TrustExchange::on_wanted(const Neighbour& from, const trust::Wanted& wanted
   if (wanted.what == trust::Wanted::What::document) {
     const bool given = members_.has_signed_document() && may_see_document(from);
     if (!given) return;
+    // With an older roster, the neighbor would give the new password to a cancelled token.
+    if (from.peer.standing && members_.roster_number() != 0 &&
+        from.told.document != state().document) {
+      tell(from, trust::Credentials{.roster = members_.guests().document()});
+    }
     tell(from, members_.document());
     tell(from, members_.traces());
     return;
@@ -125,6 +133,12 @@ void TrustExchange::on_document(const Neighbour& from, const trust::MembershipDo
   }
   if (undoes) note_undone(from, held);
   on_members_changed();
+}
+
+// The membership document is requested as usual, so that it follows the revocations: a roster that
+// an older version has signed still lists the revoked host.
+void TrustExchange::on_credentials(const trust::Credentials& credentials) {
+  if (members_.offer(trust::Credentials{.roster = credentials.roster})) review_neighbors();
 }
 
 void TrustExchange::on_statements(Neighbour& from, const trust::Statements& statements) {

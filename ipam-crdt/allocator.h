@@ -60,6 +60,8 @@ class MeshView {
   // Such a peer donates nothing: the host that later reclaims its ranges might not have heard of
   // it.
   virtual bool is_ephemeral(PeerName /*peer*/) const { return false; }
+  // Our addresses may be another host's by now, so requests that are pending must go on waiting.
+  virtual bool is_barred(TimePoint /*now*/) const { return false; }
 };
 
 namespace effect {

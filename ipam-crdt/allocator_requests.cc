@@ -87,6 +87,10 @@ Allocator::Progress Allocator::try_allocate(PendingAllocate& request) {
     request.waits_for = "the ring";
     return Progress::waiting;
   }
+  if (mesh_.is_barred(now_)) {
+    request.waits_for = "the mesh to accept this host";
+    return Progress::waiting;
+  }
   if (awaits_newer_ring()) {
     request.waits_for = "a peer's ring, which is newer than ours";
     return Progress::waiting;
@@ -166,6 +170,10 @@ Allocator::Progress Allocator::try_claim(PendingClaim& request) {
   if (!owner) {
     if (request.wanted.no_error_on_unknown) succeed(request);
     request.waits_for = "the ring";
+    return Progress::waiting;
+  }
+  if (!request.wanted.no_error_on_unknown && mesh_.is_barred(now_)) {
+    request.waits_for = "the mesh to accept this host";
     return Progress::waiting;
   }
   return *owner == config_.name ? claim_ours(request) : claim_from(request, *owner);

@@ -43,7 +43,10 @@ Error discard(const std::string& unfinished) {
 }  // namespace
 
 Result<std::string> read_file(const std::string& path, std::size_t size_max, Pipe pipe) {
-  const UniqueFd in = open_file(path, O_RDONLY | (pipe == Pipe::skip ? O_NONBLOCK : 0));
+  // A socket, which Node.js and ksh give their children, cannot be opened by this path.
+  const UniqueFd in = path == "/dev/stdin" && pipe != Pipe::skip
+                          ? UniqueFd(::fcntl(STDIN_FILENO, F_DUPFD_CLOEXEC, 0))
+                          : open_file(path, O_RDONLY | (pipe == Pipe::skip ? O_NONBLOCK : 0));
   if (!in.valid()) return last_error("cannot be read");
   std::string out;
   std::array<char, 16UL * 1024> piece{};

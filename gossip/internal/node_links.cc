@@ -28,7 +28,14 @@ bool is_revoked(const trust::Members& members, const PeerLink& link) {
   if (!link.stream) return false;
   const auto unproved = link.stream->unproved();
   const auto key = unproved ? unproved->peer : link.stream->peer();
-  return key && members.knowledge().struck.contains(*key);
+  return key && members.is_locked_out(*key);
+}
+
+// A revoked host lacks the new password, so it is turned away before anybody could say why.
+void explain_password(const PeerLink& link, bool revoked, LinkEnding& ending) {
+  if (!link.stream || !link.stream->lacks_common_secret()) return;
+  ending.cause = revoked ? LinkCause::revoked : LinkCause::wrong_password;
+  if (revoked) ending.reason = kRevoked;
 }
 
 // Such a peer may have tried passwords beside it, so it counts as a stranger until it is admitted.
@@ -96,14 +103,20 @@ void Node::on_dialled(TimePoint now, LinkId id, Endpoint local, Effects& out) {
 }
 
 void Node::on_dial_failed(TimePoint now, LinkId id, std::string_view reason, Effects& out) {
-  const EventScope event(*this, now, out);
-  auto* link = links_.find(id);
-  if (link != nullptr && link->outbound && !link->stream) give_up_dial(*link, reason);
+  on_dial_error(now, id, reason, LinkCause::dial_failed, out);
 }
 
-void Node::give_up_dial(const PeerLink& link, std::string_view reason) {
+void Node::on_dial_error(TimePoint now, LinkId id, std::string_view reason, LinkCause cause,
+                         Effects& out) {
+  const EventScope event(*this, now, out);
+  auto* link = links_.find(id);
+  if (link != nullptr && link->outbound && !link->stream) give_up_dial(*link, reason, cause);
+}
+
+void Node::give_up_dial(const PeerLink& link, std::string_view reason, LinkCause cause) {
   if (link.called_back) return end_call_back(*links_.take(link.id));
-  const bool news = connector_.on_dial_failed(now_, link.remote, reason, book_.has(link.remote));
+  const bool news =
+      connector_.on_dial_failed(now_, link.remote, reason, book_.has(link.remote), cause);
   log(news ? LogLevel::info : LogLevel::debug, link, "dial failed: " + std::string(reason));
   discovery_.on_dial_failed();
   connector_due_ = true;
@@ -128,7 +141,7 @@ void Node::on_closed(TimePoint now, LinkId id, std::string_view reason, Effects&
   const EventScope event(*this, now, out);
   auto* link = links_.find(id);
   if (link == nullptr) return;
-  if (!link->stream) return give_up_dial(*link, reason);
+  if (!link->stream) return give_up_dial(*link, reason, LinkCause::dial_failed);
   auto text = link->stream->explain_close(reason);
   if (!link->proxy_target.empty() && !link->stream->greeted()) {
     text += "; the proxy may have closed the tunnel itself, as those do that allow only TLS";
@@ -171,8 +184,7 @@ void Node::close_link(LinkId id, LinkEnding ending) {
     ++stray_connections_;
     return;
   }
-  // Who was revoked is turned away before anybody could say so again.
-  if (trust_.revoked() && ending.reason == kNoCommonSecret) ending.reason = kRevoked;
+  explain_password(link, trust_.revoked(), ending);
   const bool unproved = link.stream && link.stream->unproved();
   // Refusing it is no problem of this host, and nobody must be advised to give it the password.
   const bool revoked = is_revoked(members(), link);
@@ -200,6 +212,7 @@ void Node::close_link(LinkId id, LinkEnding ending) {
     }
     connector_.on_terminated(now_, link.remote,
                              {.error = ending.spare ? std::string() : ending.reason,
+                              .cause = ending.cause,
                               .never_retry = ending.ourselves,
                               .peer = link.theirs ? link.theirs->name : PeerName(),
                               .at_once = ending.no_overlay || link.silent,
@@ -215,6 +228,7 @@ void Node::close_link(LinkId id, LinkEnding ending) {
                .peer = link.theirs ? link.theirs->name : PeerName(),
                .nickname = link.theirs ? link.theirs->nickname : std::string(),
                .error = ending.reason,
+               .cause = ending.cause,
                .answered = link.theirs.has_value(),
                .at_limit = ending.at_limit && (link.ready || reachable(link.theirs->name)),
                .hung_up = ending.by_peer && !link.theirs && !unproved,
@@ -310,6 +324,7 @@ void Node::on_introduced(PeerLink& link, const FeatureMap& features) {
     return close_link(link.id, *refused);
   }
   const auto decision = trust_.decide(now_, as_trusted(link));
+  if (decision == TrustExchange::Decision::awaits_credentials) await_credentials(link);
   decision == TrustExchange::Decision::admitted ? on_admitted(link.id) : carry_out_trust();
 }
 
@@ -327,6 +342,7 @@ void Node::on_admitted(LinkId id) {
   carry_out_trust();
   if (links_.find(id) == nullptr) return;
   PeerLink& link = *links_.find(id);
+  link.stream->limit_messages(kMessageMax);
   const bool joining = config_.secrets.empty() && members().document().number == 0;
   if (link.stream->encrypted() && joining && !link.theirs->options.empty()) {
     inviter_options_ = link.theirs->options;
@@ -342,7 +358,9 @@ std::optional<LinkEnding> Node::refuse(PeerLink& link, const Introduction& their
     if (refusal->collision) {
       collision_ = {now_, refusal->reason, config_.name, {{link.remote.ip, theirs.nickname}}};
     }
-    return LinkEnding{.reason = refusal->reason, .ourselves = refusal->ourselves};
+    return LinkEnding{.reason = refusal->reason,
+                      .cause = refusal->collision ? LinkCause::name_collision : LinkCause::other,
+                      .ourselves = refusal->ourselves};
   }
   if (config_.host_key && link.stream->peer() == config_.host_key->public_key()) {
     return LinkEnding{.reason = display_name(theirs.name, theirs.nickname) +
@@ -398,7 +416,9 @@ void Node::refuse_double(PeerLink& link, PeerLink& other) {
       {{link.remote.ip, link.theirs->nickname}, {other.remote.ip, other.theirs->nickname}}};
   // If the old process is gone, its host answers this with a reset.
   outbox_.send(other, Tag::heartbeat, {});
-  close_link(link.id, LinkEnding{.reason = reason});
+  if (link.stream->peer())
+    outbox_.send(link, Tag::trust, trust::write_message(trust::Refused{trust::Verdict::taken}));
+  close_link(link.id, LinkEnding{.reason = reason, .cause = LinkCause::name_collision});
 }
 
 void Node::add_to_table(PeerLink& link) {

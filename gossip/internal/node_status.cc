@@ -154,6 +154,8 @@ MeshStatus Node::status(TimePoint now, Detail detail) const {
   if (collision_ && now - collision_->at < kCollisionShownFor) {
     status.name_collision = collision_->text;
     status.colliding_name = collision_->name;
+  } else if (trust_.name_taken()) {
+    status.name_collision = kNameTaken;
   }
   status.struck_on_roll = members().struck_on_roll();
   add_join_policy(topology_, members(), status);

@@ -20,6 +20,19 @@ void Node::limit_unfinished_links() {
   ++stray_connections_;
 }
 
+// Any former member or token holder gets this far, by claiming to have newer documents.
+void Node::await_credentials(PeerLink& link) {
+  constexpr std::size_t kAwaitedMax = 8;
+  link.stream->limit_messages(kCredentialsMax);
+  std::vector<UnfinishedLink> others;
+  for (const auto& [id, other] : links_.all()) {
+    if (!other.outbound && !other.ready && other.theirs && id != link.id)
+      others.push_back({.link = id, .from = other.remote.ip});
+  }
+  if (others.size() < kAwaitedMax) return;
+  close_link(link_to_evict(others), {.reason = "too many are unfinished", .duplicate = true});
+}
+
 void Node::answer_strangers() {
   timers_.cancel(Timer::answers);
   // Hosts that start together wait at all seeds in the same order, and each needs only one answer.

@@ -82,7 +82,8 @@ void Node::carry_out_trust() {
                      }
                    },
                    [&](TrustExchange::End& order) {
-                     close_link(order.link, {.reason = std::move(order.reason)});
+                     close_link(order.link,
+                                {.reason = std::move(order.reason), .cause = order.cause});
                    },
                    [&](TrustExchange::PassOn& order) { pass_on_statements(order.statements); },
                    [&](TrustChanged& effect) {

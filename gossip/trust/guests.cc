@@ -7,8 +7,6 @@
 namespace weft::trust {
 namespace {
 
-// For so long, the holder of its token is told why it is refused.
-constexpr std::uint64_t kExpiredInvitationKept = 30UL * 24 * 3600;
 constexpr unsigned kDigestNameShift = 16;
 
 std::uint64_t guest_digest(const Chain& chain) {
@@ -59,6 +57,14 @@ bool Guests::set_roster(const ConfigDocument& document) {
 void Guests::review(const Knowledge& known) {
   if (document_.number == 0) return;
   current_ = document_.admin == known.document.admin;
+  // An expiry needs no admin key, so a permanent listing outranks it.
+  std::erase_if(expiries_, [&](const auto& entry) {
+    const auto listed = roster_.hosts.find(entry.first);
+    const bool permanent = known.document.member_list.contains(entry.first) ||
+                           (listed != roster_.hosts.end() && !listed->second.ephemeral());
+    if (permanent) changes_.push_back({.name = entry.first});
+    return permanent;
+  });
   std::erase_if(chains_, [&](const auto& entry) {
     const Admission& own = entry.second.front();
     // Under a new admin key, the member list begins empty, and vouches for no sponsor.
@@ -71,10 +77,18 @@ void Guests::review(const Knowledge& known) {
   all_.clear();
   keys_.clear();
   for (const auto& [name, guest] : roster_.hosts) {
-    if (!known.struck.contains(guest.key)) enter(name, guest);
+    if (!is_outdated(known, name, guest)) enter(name, guest);
   }
   for (const auto& [name, chain] : chains_)
     enter(chain.front());
+}
+
+// The member list may show a replacement before the old key's revocation has arrived.
+bool Guests::is_outdated(const Knowledge& known, PeerName name, const Guest& entry) const {
+  if (has_ended(known, name, entry.key)) return true;
+  const auto listed = known.document.member_list.find(name);
+  if (listed == known.document.member_list.end()) return false;
+  return entry.ephemeral() || (listed->second != entry.key && is_replaced(entry.key));
 }
 
 void Guests::enter(PeerName name, Guest guest) {
@@ -95,8 +109,17 @@ bool Guests::is_listed(const Knowledge& known, PeerName name, const crypto::Host
   const auto listed = known.document.member_list.find(name);
   if (listed != known.document.member_list.end() && listed->second == key) return true;
   if (has_host(roster_.hosts, name, key)) return true;
-  return known.document.join_policy != JoinPolicy::invited &&
-         (has_host(known.met, name, key) || (name == self_ && key == key_));
+  if (known.document.join_policy == JoinPolicy::invited) return false;
+  return (name == self_ && key == key_) ||
+         (has_host(known.met, name, key) && accepts(known.document, known.met.at(name).secret));
+}
+
+// The signer of a replacement may not have heard of the lost host's last guests.
+bool Guests::has_replaced_sponsor(const Admission& admission) const {
+  return std::ranges::any_of(roster_.invitations, [&](const Invitation& one) {
+    return !one.cancelled && one.replaces.known() && one.replaces == admission.sponsor &&
+           one.replaced_key == admission.sponsor_key;
+  });
 }
 
 bool Guests::is_invited(const Admission& admission) const {
@@ -107,11 +130,16 @@ bool Guests::is_invited(const Admission& admission) const {
 }
 
 bool Guests::has_free_name(const Knowledge& known, const Admission& admission) const {
+  // A revoked key keeps its name until the next documents, which may reserve it.
   const auto is_retired = [&](const crypto::HostKey& key) {
-    return known.struck.contains(key) || key == roster_.find(admission.ticket)->replaced_key;
+    const Invitation& invitation = *roster_.find(admission.ticket);
+    return invitation.replaces.known() && key == invitation.replaced_key;
   };
   const auto entered = roster_.hosts.find(admission.name);
-  if (entered != roster_.hosts.end() && !is_retired(entered->second.key)) return false;
+  if (entered != roster_.hosts.end() && !is_retired(entered->second.key) &&
+      !known.struck.contains(entered->second.key)) {
+    return false;
+  }
   const auto listed = known.document.member_list.find(admission.name);
   if (listed == known.document.member_list.end()) return !expiries_.contains(admission.name);
   // A lease would let its keeper remove a permanent member.
@@ -122,15 +150,16 @@ bool Guests::has_free_name(const Knowledge& known, const Admission& admission) c
 // Everything but the signatures. A sponsor that has expired since still counts.
 bool Guests::counts(const Knowledge& known, const Chain& chain) const {
   const Admission& own = chain.front();
-  if (known.struck.contains(own.key) || !is_invited(own) || !has_free_name(known, own))
+  if (known.struck.contains(own.key) || is_placeholder(own.key) || !is_invited(own) ||
+      !has_free_name(known, own))
     return false;
   const Admission* sponsored = nullptr;
   for (const Admission& one : chain) {
     const bool follows = sponsored == nullptr ||
                          (sponsored->sponsor == one.name && sponsored->sponsor_key == one.key);
-    const bool revoked = known.struck.contains(one.sponsor_key) &&
-                         !has_host(expiries_, one.sponsor, one.sponsor_key);
-    if (!follows || revoked || one.sponsor == own.name || !is_invited(one)) return false;
+    if (!follows || one.sponsor == own.name || !is_invited(one)) return false;
+    if (has_replaced_sponsor(one)) return true;
+    if (known.struck.contains(one.sponsor_key)) return false;
     if (is_listed(known, one.sponsor, one.sponsor_key)) return true;
     sponsored = &one;
   }
@@ -169,7 +198,7 @@ bool Guests::offer(const Knowledge& known, const Expiry& expiry) {
   if (guest == nullptr || guest->key != expiry.key || guest->lease != expiry.lease) return false;
   const bool member = is_listed(known, expiry.signer, expiry.signer_key) ||
                       has_host(all_, expiry.signer, expiry.signer_key);
-  if (!member || known.struck.contains(expiry.signer_key) ||
+  if (!member || has_ended(known, expiry.signer, expiry.signer_key) ||
       !expiry.lease.is_granted_by(expiry.signer) || !is_signed(expiry)) {
     return false;
   }
@@ -192,7 +221,7 @@ Verdict Guests::check_application(const Knowledge& known, const Admission& appli
                                   std::uint64_t now) const {
   const Invitation* invitation = current_ ? roster_.find(application.ticket) : nullptr;
   if (invitation == nullptr || !has_ticket_signature(application)) return Verdict::token_unknown;
-  if (known.struck.contains(application.key)) return Verdict::revoked;
+  if (has_ended(known, application.name, application.key)) return Verdict::revoked;
   if (known.struck.contains(invitation->replaced_key)) return Verdict::token_used;
   if (now >= invitation->expires) return Verdict::token_expired;
   if (invitation->cancelled) return Verdict::token_cancelled;
@@ -225,16 +254,6 @@ bool Guests::awaits_replacement(const Struck& struck) const {
   return std::ranges::any_of(roster_.invitations, [&](const Invitation& one) {
     return one.replaces.known() && !one.cancelled && !struck.contains(one.replaced_key);
   });
-}
-
-Roster Guests::draft(const Knowledge& known, std::uint64_t now) const {
-  Roster out{.hosts = all_};
-  if (!current_) return out;
-  for (Invitation one : roster_.invitations) {
-    one.cancelled = one.cancelled || now >= one.expires || known.struck.contains(one.replaced_key);
-    if (now < one.expires + kExpiredInvitationKept) out.invitations.push_back(std::move(one));
-  }
-  return out;
 }
 
 GuestDigests Guests::digests() const {

@@ -25,7 +25,7 @@ class Guests {
 
   // The caller has checked its signature. Call review() next.
   bool set_roster(const ConfigDocument& document);
-  // Drops the admissions that no longer count.
+  // Drops the admissions and expiries that no longer count.
   void review(const Knowledge& known);
   // Both return whether the record was valid and new.
   bool offer(const Knowledge& known, const Chain& chain);
@@ -50,8 +50,6 @@ class Guests {
   bool awaits_replacement(const Struck& struck) const;
   // Grows when all() may have changed.
   std::uint64_t revision() const { return revision_; }
-  // The next roster if nothing is changed: it lists all guests, and closes spent invitations.
-  Roster draft(const Knowledge& known, std::uint64_t now) const;
 
   GuestDigests digests() const;
   // What a neighbor with these digests lacks, in as many messages as it takes.
@@ -60,6 +58,8 @@ class Guests {
 
  private:
   bool is_listed(const Knowledge& known, PeerName name, const crypto::HostKey& key) const;
+  bool is_outdated(const Knowledge& known, PeerName name, const Guest& entry) const;
+  bool has_replaced_sponsor(const Admission& admission) const;
   bool is_invited(const Admission& admission) const;
   bool has_free_name(const Knowledge& known, const Admission& admission) const;
   bool counts(const Knowledge& known, const Chain& chain) const;

@@ -338,7 +338,7 @@ bool Members::is_unlisted(PeerName name, const crypto::HostKey& key) const {
 }
 
 bool Members::may_have(PeerName name, const crypto::HostKey& key, bool in_use) const {
-  if (struck_.contains(key)) return false;
+  if (has_ended(knowledge(), name, key)) return false;
   if (document_.number == 0) return true;
   if (!tolerates_unlisted_ && is_unlisted(name, key)) return false;
   if (guests_.keys().contains(name)) return guests_.keys().at(name) == key;
@@ -347,7 +347,7 @@ bool Members::may_have(PeerName name, const crypto::HostKey& key, bool in_use) c
   }
   const auto noted = met_.find(name);
   return !in_use || noted == met_.end() || noted->second.key == key ||
-         struck_.contains(noted->second.key);
+         has_ended(knowledge(), name, noted->second.key);
 }
 
 std::vector<PeerName> Members::offer(const Statements& statements, const Known& known) {

@@ -67,8 +67,15 @@ class Members {
   // Number 0 if there is none; then its secrets are those given.
   const MembershipDocument& document() const { return document_; }
   Knowledge knowledge() const {
-    return {.document = document_, .struck = struck_, .met = met_, .guests = &guests_.keys()};
+    return {.document = document_,
+            .struck = struck_,
+            .met = met_,
+            .guests = &guests_.keys(),
+            .expiries = &guests_.expiries()};
   }
+  PeerName name() const { return name_; }
+  // For a peer that has not told its name: whether its key is revoked, or only an expired host's.
+  bool is_locked_out(const crypto::HostKey& key) const;
   bool on_member_list(PeerName name, const crypto::HostKey& key) const;
   bool is_newest(const SecretDigest& secret) const { return newest_.contains(secret); }
   // Whether, by all that is known here, the host of that name may have this key. `in_use`: a host
@@ -140,7 +147,6 @@ class Members {
   std::uint64_t roster_number() const;  // 0: the admin key has signed none
   // The caller has chosen it, and checked its signature. False: it is unreadable.
   bool set_roster(const ConfigDocument& roster);
-  Roster draft_roster(std::uint64_t now) const;
   // Returns those that were valid and new.
   GuestRecords offer(const GuestRecords& records);
   // Returns whether a document was newer.
@@ -186,7 +192,7 @@ class Members {
   bool invited_ = false;                   // our secret is an invitation, not the mesh's
   std::set<SecretDigest> newest_;
   Revocations revocations_;  // by key
-  Struck struck_;            // revoked or expired
+  Struck struck_;
   Guests guests_;
   std::optional<Token> token_;
   DocumentNumbers invited_at_;  // of the one-time invitation with which this run began

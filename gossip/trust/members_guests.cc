@@ -9,8 +9,6 @@ namespace weft::trust {
 
 void Members::restore_guests(const StoredTrust& stored) {
   guests_ = Guests(name_, host_->public_key(), stored.guests);
-  for (const auto& [name, expiry] : guests_.expiries())
-    struck_.insert(expiry.key);
   if (stored.roster) guests_.set_roster(*stored.roster);
   guests_.review(knowledge());
 }
@@ -34,7 +32,6 @@ GuestRecords Members::offer(const GuestRecords& records) {
   for (const Expiry& expiry : records.expiries) {
     if (!guests_.offer(knowledge(), expiry)) continue;
     news.expiries.push_back(expiry);
-    struck_.insert(expiry.key);
     met_.erase(expiry.name);
   }
   return news;
@@ -102,14 +99,12 @@ MemberList Members::next_members() const {
   return out;
 }
 
-Roster Members::draft_roster(std::uint64_t now) const {
-  Roster out = guests_.draft(knowledge(), now);
-  if (guests_.is_current()) return out;
-  // A thief of the previous admin key may have entered hosts. They lack the new password.
-  std::erase_if(out.hosts, [this](const auto& entry) {
-    return entry.first != name_ && !gives(knowledge(), entry.first, entry.second.key);
-  });
-  return out;
+bool Members::is_locked_out(const crypto::HostKey& key) const {
+  const auto has_key = [&key](const auto& entry) {
+    return entry.second.key == key;
+  };
+  return struck_.contains(key) ||
+         (std::ranges::any_of(guests_.expiries(), has_key) && !recognises(knowledge(), key));
 }
 
 std::vector<Change> Members::take_changes() {

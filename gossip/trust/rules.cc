@@ -9,15 +9,13 @@
 namespace weft::trust {
 namespace {
 
+constexpr std::string_view kPlaceholderPrefix = "weft reserved 1:";
+
 std::set<SecretDigest> accepted(const MembershipDocument& document) {
   std::set<SecretDigest> digests;
   for (const auto& secret : document.secrets)
     digests.insert(digest_of(secret));
   return digests;
-}
-
-bool accepts(const MembershipDocument& document, const SecretDigest& secret) {
-  return accepted(document).contains(secret);
 }
 
 bool on_member_list(const MembershipDocument& document, PeerName name, const crypto::HostKey& key) {
@@ -38,13 +36,15 @@ bool belongs_to_another(const Knowledge& known, const Applicant& applicant) {
   }
   const auto noted = known.met.find(applicant.name);
   return noted != known.met.end() && noted->second.key != *applicant.key &&
-         !known.struck.contains(noted->second.key) && applicant.name_in_use;
+         !has_ended(known, applicant.name, noted->second.key) && applicant.name_in_use;
 }
 
 Verdict judge_keyless(const Knowledge& known, const Applicant& applicant) {
   if (known.document.join_policy != JoinPolicy::weave) return Verdict::keyless;
-  const bool has_key =
-      known.document.member_list.contains(applicant.name) || known.met.contains(applicant.name);
+  const auto entry = known.document.member_list.find(applicant.name);
+  const bool listed = entry != known.document.member_list.end();
+  if (listed && is_placeholder(entry->second)) return Verdict::taken;
+  const bool has_key = listed || known.met.contains(applicant.name);
   if (known.document.number != 0 && has_key && applicant.name_in_use) return Verdict::taken;
   const bool proved = applicant.secret && accepts(known.document, *applicant.secret);
   return proved ? Verdict::admitted : Verdict::no_secret;
@@ -66,6 +66,27 @@ SecretDigest digest_of(const crypto::Password& secret) {
   return out;
 }
 
+bool has_ended(const Knowledge& known, PeerName name, const crypto::HostKey& key) {
+  if (known.struck.contains(key)) return true;
+  if (known.expiries == nullptr) return false;
+  const auto expiry = known.expiries->find(name);
+  return expiry != known.expiries->end() && expiry->second.key == key;
+}
+
+bool accepts(const MembershipDocument& document, const SecretDigest& secret) {
+  return accepted(document).contains(secret);
+}
+
+// The rest of the key stays, because a replacement revokes the placeholder of one name only.
+crypto::HostKey placeholder_for(crypto::HostKey revoked) {
+  std::ranges::copy(as_bytes(kPlaceholderPrefix), revoked.bytes.begin());
+  return revoked;
+}
+
+bool is_placeholder(const crypto::HostKey& key) {
+  return as_text(key.bytes).starts_with(kPlaceholderPrefix);
+}
+
 bool is_member(const Knowledge& known, PeerName name, const crypto::HostKey& key) {
   if (on_member_list(known.document, name, key)) return true;
   return known.guests != nullptr && known.guests->contains(name) && known.guests->at(name) == key;
@@ -74,7 +95,7 @@ bool is_member(const Knowledge& known, PeerName name, const crypto::HostKey& key
 Verdict judge(const Knowledge& known, const Applicant& applicant) {
   if (!applicant.key) return judge_keyless(known, applicant);
   const crypto::HostKey& key = *applicant.key;
-  if (known.struck.contains(key)) return Verdict::revoked;
+  if (has_ended(known, applicant.name, key)) return Verdict::revoked;
   if (belongs_to_another(known, applicant)) return Verdict::taken;
   if (applicant.invited || is_member(known, applicant.name, key)) return Verdict::admitted;
   if (known.document.join_policy == JoinPolicy::invited) return Verdict::uninvited;
@@ -94,7 +115,8 @@ bool recognises(const Knowledge& known, const crypto::HostKey& key) {
   if (known.guests != nullptr && std::ranges::any_of(*known.guests, has_key)) return true;
   if (known.document.join_policy == JoinPolicy::invited) return false;
   return std::ranges::any_of(known.met, [&, secrets = accepted(known.document)](const auto& host) {
-    return host.second.key == key && secrets.contains(host.second.secret);
+    return host.second.key == key && secrets.contains(host.second.secret) &&
+           !has_ended(known, host.first, key);
   });
 }
 
@@ -137,7 +159,7 @@ bool may_follow(const MembershipDocument& held, const MembershipDocument& next) 
 }
 
 bool gives(const Knowledge& known, PeerName name, const crypto::HostKey& key) {
-  if (known.struck.contains(key) || known.document.secrets.empty()) return false;
+  if (has_ended(known, name, key) || known.document.secrets.empty()) return false;
   if (is_member(known, name, key)) return true;
   const auto noted = known.met.find(name);
   return noted != known.met.end() && noted->second.key == key &&
@@ -149,7 +171,7 @@ MemberList next_member_list(const Knowledge& known, const std::set<SecretDigest>
   std::erase_if(member_list, [&](const auto& host) { return known.struck.contains(host.second); });
   for (const auto& [name, met] : known.met) {
     if (member_list.size() >= kHostsMax) break;
-    if (newest.contains(met.secret) && !known.struck.contains(met.key))
+    if (newest.contains(met.secret) && !has_ended(known, name, met.key))
       member_list.emplace(name, met.key);
   }
   return member_list;

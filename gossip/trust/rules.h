@@ -9,6 +9,7 @@
 #include <optional>
 #include <set>
 
+#include "gossip/trust/admission.h"
 #include "gossip/trust/membership_document.h"
 
 namespace weft::trust {
@@ -32,7 +33,18 @@ struct Knowledge {
   const Struck& struck;
   const Notes& met;
   const MemberList* guests = nullptr;  // see Guests::keys
+  const std::map<PeerName, Expiry>* expiries = nullptr;
 };
+// A revocation ends a key under every name. An expiry ends only one pair of name and key, because
+// it needs no admin key, and an admission can claim anybody's key.
+bool has_ended(const Knowledge& known, PeerName name, const crypto::HostKey& key);
+bool accepts(const MembershipDocument& document, const SecretDigest& secret);
+
+// Takes the place of a revoked key on the member list, so that no other host gets the name.
+// Nobody has its private key.
+crypto::HostKey placeholder_for(crypto::HostKey revoked);
+bool is_placeholder(const crypto::HostKey& key);
+
 // By the member list, the roster or an admission. It does not look at revocations.
 bool is_member(const Knowledge& known, PeerName name, const crypto::HostKey& key);
 

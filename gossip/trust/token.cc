@@ -71,11 +71,19 @@ JoinLine split_join_line(std::string_view text) {
   std::string lines(text);
   std::ranges::replace(lines, '\r', '\n');
   std::string line;
-  for (const std::string_view one : split(lines, '\n')) {
-    if (!trim(one).starts_with('#')) line += one;
-  }
   // Outside ASCII, editors add no-break spaces and typographic quotes.
-  std::erase_if(line, [](unsigned char c) { return c <= ' ' || c > '~' || c == '"' || c == '\''; });
+  const auto is_blank = [](unsigned char c) {
+    return c <= ' ' || c > '~' || c == '"' || c == '\'';
+  };
+  for (const std::string_view one : split(lines, '\n')) {
+    if (!trim(one).starts_with('#')) line.append(one).append(" ");
+  }
+  // The secret may be wrapped, but whatever follows the address is not part of it.
+  if (const auto mark = std::ranges::find(line, '@'); mark != line.end()) {
+    const auto address = std::find_if_not(mark + 1, line.end(), is_blank);
+    line.erase(std::find_if(address, line.end(), is_blank), line.end());
+  }
+  std::erase_if(line, is_blank);
   constexpr std::string_view kCommand = "weavejoin";
   if (line.starts_with(kCommand)) line.erase(0, kCommand.size());
   const std::size_t at = line.rfind('@');

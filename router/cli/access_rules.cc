@@ -47,6 +47,17 @@ void bind_hosts(const ConfigState& state, rules::RuleSet& set) {
   }
 }
 
+Result<void, Failure> confirm_bindings(const Context& context, const ConfigState& state,
+                                       const rules::RuleSet& set) {
+  const rules::RuleSet before = rules::parse_rule_set(state.document.text);
+  for (const auto& [word, name] : set.hosts) {
+    if (!before.host(word).known() || before.host(word) == name) continue;
+    if (auto done = confirm(context, {printable(word), before.host(word), name}); !done)
+      return done;
+  }
+  return {};
+}
+
 bool is_cluster_node(const HostProgress& host) {
   return host.online && host.applied.problem == rules::kInCluster;
 }
@@ -195,7 +206,7 @@ void print_unmatched_names(const Context& context) {
 }
 
 Result<ConfigState, Failure> rules_state(const Context& context, const ConfigClient& client) {
-  if (!context.variable("KUBERNETES_SERVICE_HOST")) return client.state();
+  if (!context.variable("KUBERNETES_SERVICE_HOST")) return client.reported_state();
   return Failure{"access rules are for hosts without Kubernetes; in a cluster, use NetworkPolicy"};
 }
 
@@ -253,6 +264,8 @@ ExitCode apply_access_rules(const Context& context, const RulesChange& change) {
   if (const auto bound = bind_names(context, change, *before, set); !bound) {
     return context.fail(bound.error());
   }
+  if (const auto meant = confirm_bindings(context, *before, set); !meant)
+    return context.fail(meant.error());
   auto after = publish_rules(client, *before, set, change);
   if (!after) return context.fail(after.error());
   note_ignored_names(set, *after);

@@ -2,6 +2,7 @@
 #include "router/cli/config_client.h"
 
 #include <algorithm>
+#include <istream>
 #include <thread>
 #include <utility>
 
@@ -14,6 +15,7 @@ namespace {
 
 // weaver sends a document to the mesh at once, and answers when its disk has it.
 constexpr std::chrono::seconds kStoreTime{5};
+constexpr std::chrono::seconds kFirstReportTime{5};
 
 HostProgress host_progress_in(const nlohmann::json& one) {
   const std::string name = one.at("name");
@@ -25,6 +27,7 @@ HostProgress host_progress_in(const nlohmann::json& one) {
           .supported = one.at("supported"),
           .reads_tags = one.value("readsNewestRules", false),
           .reads_declarations = one.value("rulesSyntax", 0) >= rules::kDeclarationSyntax,
+          .reported = one.value("reported", true),
           .applied = {.number = one.at("number"),
                       .problem = one.at("problem"),
                       .detail = from_hex(one.at("detail").get<std::string>()).value_or(Bytes())}};
@@ -36,20 +39,35 @@ ConfigState config_state_in(const nlohmann::json& in) {
   if (auto document = trust::parse_config_document(bytes)) state.document = std::move(*document);
   for (const nlohmann::json& one : in.at("hosts"))
     state.hosts.push_back(host_progress_in(one));
+  // An older weaver sends no directory.
+  for (const nlohmann::json& one : in.at(in.contains("directory") ? "directory" : "hosts")) {
+    state.directory.put({.name = PeerName::parse(one.value("name", "")).value_or(PeerName{}),
+                         .state = one.value("state", trust::HostState::member),
+                         .ephemeral = one.value("ephemeral", false),
+                         .seen = {.nickname = one.at("nickname"),
+                                  .online = one.at("online"),
+                                  .departed = one.value("departed", false)}});
+  }
   return state;
 }
 
 }  // namespace
 
-Result<HostProgress, Failure> ConfigState::find_host(const std::string& wanted) const {
-  const auto name = PeerName::parse(wanted);
+Result<HostProgress, Failure> ConfigState::find_host(const std::string& wanted,
+                                                     bool or_revoked) const {
   std::vector<HostProgress> found;
   std::vector<std::string> names;
-  for (const HostProgress& host : hosts) {
-    if (host.name == name) return host;
-    if (host.label != wanted) continue;
-    found.push_back(host);
-    names.push_back(host.name.text() + (host.online ? "" : " (offline)"));
+  for (const trust::HostEntry& host : directory.resolve(wanted)) {
+    if (const auto at = std::ranges::find(hosts, host.name, &HostProgress::name);
+        at != hosts.end()) {
+      found.push_back(*at);
+    } else if ((host.belongs() && host.seen.departed) ||
+               (or_revoked && host.state == trust::HostState::revoked)) {
+      found.push_back({.name = host.name, .label = host.label()});
+    } else {
+      continue;
+    }
+    names.push_back(host.name.text() + (host.seen.online ? "" : " (offline)"));
   }
   if (found.size() == 1) return found.front();
   if (found.empty()) {
@@ -67,6 +85,17 @@ std::string ConfigState::labels(const std::function<bool(const HostProgress&)>& 
   }
   std::ranges::sort(out);
   return listed(std::move(out));
+}
+
+Result<void, Failure> confirm(const Context& context, const Rebinding& change) {
+  context.err << "Warning: " << change.nickname << " was the host " << change.before.text()
+              << ", and is now " << change.now.text() << ", which gets its rights.\n";
+  if (context.terminal == nullptr) return {};
+  context.err << "Continue? [y/N] " << std::flush;
+  std::string answer;
+  std::getline(*context.terminal, answer);
+  if (answer.starts_with('y') || answer.starts_with('Y')) return {};
+  return Failure{"nothing was changed"};
 }
 
 void print_stragglers(const Context& context, const ConfigState& state,
@@ -118,6 +147,20 @@ Result<ConfigState, Failure> ConfigClient::state() const {
   }
 }
 
+Result<ConfigState, Failure> ConfigClient::reported_state() const {
+  const auto end = std::chrono::steady_clock::now() + kFirstReportTime;
+  const auto is_awaited = [](const HostProgress& host) {
+    return host.online && host.supported && !host.reported;
+  };
+  auto now = state();
+  while (now && std::ranges::any_of(now->hosts, is_awaited) &&
+         std::chrono::steady_clock::now() < end) {
+    std::this_thread::sleep_for(kPollInterval);
+    now = state();
+  }
+  return now;
+}
+
 Result<trust::ConfigDocument, Failure> ConfigClient::publish(const ConfigState& before,
                                                              std::string text,
                                                              const std::string& key_file) const {
@@ -135,6 +178,12 @@ Result<trust::ConfigDocument, Failure> ConfigClient::publish(const ConfigState& 
     if (auto done = signer.insist([](trust::MembershipDocument&) {}); !done) return done.error();
     print_newcomers(context_, *members);
   }
+  return sign(before, std::move(text), signer.admin());
+}
+
+Result<trust::ConfigDocument, Failure> ConfigClient::sign(const ConfigState& before,
+                                                          std::string text,
+                                                          const crypto::HostKeyPair& admin) const {
   const auto now = state();
   if (!now) return now.error();
   if (now->document != before.document) {
@@ -145,11 +194,11 @@ Result<trust::ConfigDocument, Failure> ConfigClient::publish(const ConfigState& 
   const bool used_up = before.key_replaced && before.document.number > UINT32_MAX;
   trust::ConfigDocument document{
       .kind = kind_, .number = used_up ? 1 : before.document.number + 1, .text = std::move(text)};
-  trust::sign(document, signer.admin());
+  trust::sign(document, admin);
   const auto taken = put(document);
   const auto after = taken ? now : state();
   if (!taken && (!after || after->document != document)) return taken.error();
-  publish_history(before.document, document, signer.admin());
+  publish_history(before.document, document, admin);
   if (taken) return document;
   if (taken.error().status != 0) return taken.error();
   context_.err << "The change is in force, but this host's disk has not stored it yet.\n";

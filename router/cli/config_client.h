@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "base/json/json.h"
+#include "gossip/trust/directory.h"
 #include "gossip/trust/report_fields.h"
 #include "router/cli/secret_client.h"
 
@@ -22,23 +23,33 @@ struct HostProgress {
   bool supported = false;   // false for Weave and older versions of Weft, and while it is offline
   bool reads_tags = false;  // see rules::kTagSyntax
   bool reads_declarations = false;
+  bool reported = true;    // false: the last two are not known yet
   trust::Applied applied;  // number 0: it has reported nothing
 };
 
 struct ConfigState {
-  trust::ConfigDocument document;  // number 0: there is none
-  bool key_replaced = false;       // a previous admin key signed it, so new hosts do not accept it
-  std::vector<HostProgress> hosts;
+  trust::ConfigDocument document;   // number 0: there is none
+  bool key_replaced = false;        // a previous admin key signed it, so new hosts do not accept it
+  std::vector<HostProgress> hosts;  // that are expected to apply it
+  trust::Directory directory{};
 
   // Whether the host has reported on this document, with or without a problem.
   bool has_answered(const HostProgress& host) const {
     return host.online && host.applied.number == document.number;
   }
-  // The host of that peer name or nickname; fails if there is not exactly one.
-  Result<HostProgress, Failure> find_host(const std::string& wanted) const;
+  // The host of that peer name or nickname; fails if there is not exactly one. Beside `hosts`, it
+  // finds members that have departed, and on request the reserved names of revoked ones.
+  Result<HostProgress, Failure> find_host(const std::string& wanted, bool or_revoked = false) const;
   // The labels of the hosts that `which` selects, as "a, b, c".
   std::string labels(const std::function<bool(const HostProgress&)>& which) const;
 };
+
+// Any member can take a departed host's nickname. Asks on a terminal, and warns in a script.
+struct Rebinding {
+  std::string nickname;
+  PeerName before, now;
+};
+Result<void, Failure> confirm(const Context& context, const Rebinding& change);
 
 // Names the hosts that lack the document, or have a problem with it. `feature`: "routes".
 void print_stragglers(const Context& context, const ConfigState& state, const std::string& feature);
@@ -53,11 +64,16 @@ class ConfigClient {
       : context_(context), kind_(kind), client_(context) {}
 
   Result<ConfigState, Failure> state() const;
+  // Waits a little for hosts that have just started, which would look like older versions.
+  Result<ConfigState, Failure> reported_state() const;
 
   // Signs `text` as the successor of `before`, and gives it to the daemon. Hosts that are not on
   // the member list yet are added to it first. Returns the signed document.
   Result<trust::ConfigDocument, Failure> publish(const ConfigState& before, std::string text,
                                                  const std::string& key_file) const;
+  // The same, but it leaves the member list as it is.
+  Result<trust::ConfigDocument, Failure> sign(const ConfigState& before, std::string text,
+                                              const crypto::HostKeyPair& admin) const;
 
   // Waits until `done` holds for each online host that supports documents, or `limit` is over, and
   // returns the last state. By default a host is done when it has applied the document without a

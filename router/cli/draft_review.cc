@@ -8,6 +8,7 @@
 #include "base/os/file.h"
 #include "base/text.h"
 #include "crypto/hash.h"
+#include "gossip/trust/rules.h"
 
 namespace weft::cli {
 namespace {
@@ -26,9 +27,12 @@ void print_member_changes(const Context& context, const trust::MemberList& befor
   std::vector<std::string> changes;
   for (const auto& [name, key] : after) {
     const auto known = before.find(name);
-    if (known == before.end()) {
+    if (known != before.end() && known->second == key) continue;
+    if (trust::is_placeholder(key)) {
+      changes.push_back("reserves the name " + name.text());
+    } else if (known == before.end()) {
       changes.push_back("adds " + name.text());
-    } else if (known->second != key) {
+    } else {
       changes.push_back("changes the key of " + name.text());
     }
   }

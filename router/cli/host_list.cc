@@ -39,6 +39,8 @@ ListedHost listed_host_in(const nlohmann::json& in) {
                  .containers = count("Containers"),
                  .permanent = in.at("Permanent"),
                  .removable = in.at("Removable"),
+                 .replaceable = in.value("Replaceable", false),
+                 .vanishing = in.value("Vanishing", false),
                  .roles = {},
                  .conditions = conditions_in(in),
                  .omitted_problems = in.at("OmittedProblems"),
@@ -101,9 +103,13 @@ std::string state_reason(const ListedHost& host) {
     return "it is in the mesh, but no traffic reaches it; run weave status there";
   }
   if (host.state == "offline") {
+    const std::string replace =
+        host.replaceable ? "replace it with weave invite --replace " + host.name + ", or " : "";
     return "it is offline" +
            (host.last_seen_seconds ? ", and was last seen " + last_seen_text(host) : "") +
-           (host.removable ? "; if it is gone for good, run: weave rmpeer " + host.name : "");
+           (host.removable
+                ? "; if it is gone for good, " + replace + "run: weave rmpeer " + host.name
+                : "");
   }
   if (host.state != "unknown") return "";
   return host.version.empty() ? "it runs Weave or an older Weft, or has not reported yet"
@@ -180,8 +186,9 @@ Verdict judge_hosts(const std::vector<ListedHost>& hosts, const CheckOptions& op
   for (const ListedHost& host : hosts) {
     const std::string prefix = host.label() + ": ";
     if (host.is_absent()) {
-      if (options.ignores({.code = "peer-unreachable"})) continue;
-      if (host.permanent || host.state != "offline")
+      if (host.vanishing || options.ignores({.code = "peer-unreachable"})) continue;
+      const bool stuck = host.removable && std::ranges::count(host.roles, "ephemeral") != 0;
+      if (host.permanent || stuck || host.state != "offline")
         out.problems.push_back(prefix + state_reason(host));
     } else if (host.state == "unknown") {
       out.starting = out.starting || !host.version.empty();

@@ -17,7 +17,7 @@ struct ListedHost {
   std::string name, nickname, address, version, state, path;
   std::string via;  // a nickname, or else a peer name
   std::optional<std::uint64_t> last_seen_seconds, report_age_seconds, containers;
-  bool permanent = false, removable = false;
+  bool permanent = false, removable = false, replaceable = false, vanishing = false;
   std::vector<std::string> roles;
   Conditions conditions;
   std::uint64_t omitted_problems = 0, omitted_advice = 0;

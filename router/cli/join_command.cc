@@ -18,6 +18,7 @@
 #include "router/cli/adopt_options.h"
 #include "router/cli/launch.h"
 #include "router/cli/secret_client.h"
+#include "router/cli/stored_invitations.h"
 #include "router/cli/systemd_unit.h"
 #include "router/cli/weaver_options.h"
 #include "router/config/joined_marker.h"
@@ -25,6 +26,8 @@
 
 namespace weft::cli {
 namespace {
+
+using trust::LinkCause;
 
 // How long a newcomer tries to get in, and then waits for connections with the other hosts.
 constexpr std::chrono::seconds kJoinTime{15};
@@ -41,21 +44,28 @@ constexpr std::size_t kEnoughConnections = 16;
 constexpr int kStablePolls = 5;
 
 // Only a host that has answered can have refused the invitation.
-std::string why_not_joined(const std::string& peer, const std::string& trouble) {
-  if (trouble.starts_with("dial ") && trouble.find(": proxy ") != std::string::npos) {
+std::string why_not_joined(const std::string& peer, const SecretProgress& progress) {
+  const std::string& trouble = progress.trouble;
+  if (progress.cause == LinkCause::proxy_failed) {
     return "cannot join: " + trouble +
            ". Run this command again while `weave invite` is still waiting";
   }
-  if (trouble.empty() || trouble.starts_with("dial ")) {
-    const bool ipv6 = std::ranges::count(peer, ':') > 1 && trouble.ends_with("Connection refused");
+  if (trouble.empty() || trust::is_dial_failure(progress.cause)) {
+    const bool ipv6 = std::ranges::count(peer, ':') > 1 && progress.cause == LinkCause::port_closed;
     return "cannot join through " + peer + ": " + (trouble.empty() ? "no answer" : trouble) +
            (ipv6 ? " (its weaver needs --host=:: to listen on IPv6)" : "") +
            ". Check that weaver runs there and that its TCP port (6783 by default) is open, then "
            "run this command again while `weave invite` is still waiting";
   }
-  if (trouble.starts_with("cannot resolve")) return "cannot join through " + peer + ": " + trouble;
+  if (progress.cause == LinkCause::unresolved)
+    return "cannot join through " + peer + ": " + trouble;
   return "cannot join through " + peer + ": " + trouble +
          ". An invitation works once, and only while `weave invite` is waiting: create a new one";
+}
+
+std::string address_advice(const std::string& peer, const SecretProgress& progress) {
+  const std::string hint = private_address_hint(peer);
+  return hint.empty() || trust::is_rejection(progress.cause) ? "" : ". " + std::string(trim(hint));
 }
 
 // A mesh has no membership document until its admin key first signs something.
@@ -77,16 +87,18 @@ struct Joining {
 };
 
 std::string why_token_failed(const trust::Token& token, const std::string& peer,
-                             const std::string& trouble) {
-  if (trouble.starts_with(trust::kTokenRefused)) return trouble;
+                             const SecretProgress& progress) {
+  const std::string& trouble = progress.trouble;
+  if (progress.cause == LinkCause::token_refused) return trouble;
   if (static_cast<std::uint64_t>(std::time(nullptr)) >= token.expires)
     return "the invitation has expired";
   if (peer.empty()) {
     return "no member that has the invitation has dialed this host. Check that it has the old "
-           "host's address and open ports, or add @HOST to the token to dial a member";
+           "host's address and open ports, run weave connect with its new address on a member, or "
+           "add @HOST to the token to dial a member";
   }
   const std::string failed = "cannot join through " + peer + ": ";
-  if (!trouble.starts_with("no secret in common"))
+  if (progress.cause != LinkCause::wrong_password)
     return failed + (trouble.empty() ? "no answer" : trouble);
   return failed +
          "it does not know the invitation. It runs an older Weft, belongs to another mesh, or "
@@ -99,13 +111,13 @@ Result<void, Failure> enter_with_token(const Context& context, const Joining& jo
   const auto& [secret, peer] = joining.line;
   if (auto answer = client.join(secret, peer, joining.http_proxy); !answer) return answer.error();
   if (peer.empty())
-    context.err << "weave: waiting up to 10 minutes for a member to dial this host" << std::endl;
+    context.err << "weave: waiting up to 10 minutes for a member to dial this host. If its address "
+                   "is new, run on a member: weave connect ADDRESS"
+                << std::endl;
   int refusals = 0;  // another member may be admitting it at the same time
   const SecretProgress progress =
       client.watch(peer.empty() ? kDialedWithin : kTokenJoinTime, [&](const SecretProgress& now) {
-        if (now.trouble.starts_with(trust::kTokenRefused) ||
-            now.trouble.starts_with("no secret in common"))
-          ++refusals;
+        if (trust::is_rejection(now.cause)) ++refusals;
         return now.document != 0 || refusals > kStablePolls;
       });
   if (progress.document != 0) {
@@ -113,7 +125,7 @@ Result<void, Failure> enter_with_token(const Context& context, const Joining& jo
     return {};
   }
   take_back(client);
-  return Failure{why_token_failed(token, peer, progress.trouble)};
+  return Failure{why_token_failed(token, peer, progress) + address_advice(peer, progress)};
 }
 
 Result<void, Failure> enter_mesh(const Context& context, const std::string& secret,
@@ -126,7 +138,7 @@ Result<void, Failure> enter_mesh(const Context& context, const std::string& secr
   };
   int refusals = 0;  // the first may be that of a connection begun too early
   SecretProgress progress = client.watch(kJoinTime, [&](const SecretProgress& now) {
-    if (now.trouble.starts_with("no secret in common")) ++refusals;
+    if (now.cause == LinkCause::wrong_password) ++refusals;
     // With another range the connection ends before this host has become a member.
     return has_joined(now) || refusals > 3 || now.missing_options.contains(kRangeOption);
   });
@@ -142,7 +154,7 @@ Result<void, Failure> enter_mesh(const Context& context, const std::string& secr
     return Failure{"cannot join through " + peer +
                    ": it sent no member list that is as new as the invitation"};
   }
-  return Failure{why_not_joined(peer, progress.trouble)};
+  return Failure{why_not_joined(peer, progress) + address_advice(peer, progress)};
 }
 
 // The host is a member even if this fails; weave status then repeats the advice.
@@ -219,24 +231,41 @@ Result<Joining, Failure> read_joining(const JoinOptions& options) {
   return out;
 }
 
-// Nothing: this host does not belong to that mesh.
-std::optional<ExitCode> join_again(const Context& context, const Joining& joining) {
-  const auto now = SecretClient(context).progress();
-  if (!now || (now->document == 0 && !is_member(*now)) ||
-      now->admin_key != trust::to_string(joining.admin)) {
-    return std::nullopt;
-  }
-  if (now->revoked) {
-    return context.fail(
+bool belongs_to(const SecretProgress& now, const Joining& joining) {
+  return (now.document != 0 || is_member(now)) && now.admin_key == trust::to_string(joining.admin);
+}
+
+// Its own state only shows that it was a member. Peers that are offline are no reason to fail.
+Result<void, Failure> check_membership(const SecretClient& client, const Joining& joining) {
+  std::string rejection;  // each new attempt hides it for a moment
+  const SecretProgress now = client.watch(kConnectTime, [&rejection](const SecretProgress& one) {
+    if (trust::is_rejection(one.cause)) rejection = one.trouble;
+    return one.revoked || (one.established != 0 && one.barred.empty());
+  });
+  if (now.revoked) {
+    return Failure{
         "this host was revoked or has expired: remove its containers and any Docker network weave, "
-        "run weave reset --force, and join again");
+        "run weave reset --force, and join again"};
   }
+  if (now.established == 0 && !rejection.empty()) {
+    return Failure{"this host has joined before, but the mesh rejects it: " + rejection +
+                   ". To join again, see docs/remove-host.md"};
+  }
+  if (!now.barred.empty()) return Failure{now.barred + ": see weave status"};
   const PeerName replaces = joining.token ? joining.token->replaces : PeerName();
-  if (replaces.known() && !now->identity.starts_with(replaces.text())) {
-    return context.fail("a member cannot replace another: run weave reset here first");
-  }
-  context.out << "already a member of this mesh\n";
-  return ExitCode::done;
+  if (replaces.known() && !now.identity.starts_with(replaces.text()))
+    return Failure{"a member cannot replace another: run weave reset here first"};
+  return {};
+}
+
+Result<void, Failure> enter(const Context& context, const Joining& joining) {
+  if (joining.token) return enter_with_token(context, joining, *joining.token);
+  return enter_mesh(context, joining.line.secret, joining.line.peer, joining.http_proxy);
+}
+
+bool has_state_file(const Context& context) {
+  const auto prefix = WeaverOptions::usual(context).value("--db-prefix");
+  return ::access((prefix.value_or(std::string(kDefaultDbPrefix)) + "weft.db").c_str(), F_OK) == 0;
 }
 
 ExitCode join_mesh(const Context& context, const JoinOptions& options) {
@@ -248,23 +277,29 @@ ExitCode join_mesh(const Context& context, const JoinOptions& options) {
     context.err << "weave join: " << joining.error().text << "\n";
     return ExitCode::usage;
   }
-  const auto& [secret, peer] = joining->line;
+  const std::string& peer = joining->line.peer;
   const auto running = find_weaver(context);
+  // With join-file or a password file, weaver joins by itself as soon as it starts.
+  const bool is_new = !running && !has_state_file(context);
   const JoiningMarker marker(running ? "" : configuration_path(context));
   if (!running) {
     const ExitCode launched = launch(context, {.arguments = {}, .joins = true});
     if (launched != ExitCode::done) return launched;
   }
   const SecretClient client(context);
-  if (const auto again = join_again(context, *joining)) return *again;
-  const auto& token = joining->token;
-  const auto entered = token ? enter_with_token(context, *joining, *token)
-                             : enter_mesh(context, secret, peer, options.http_proxy);
-  if (!entered) {
+  if (const auto now = client.progress(); now && belongs_to(*now, *joining)) {
+    if (const auto valid = check_membership(client, *joining); !valid)
+      return context.fail(valid.error());
+    if (!is_new) {
+      context.out << "already a member of this mesh\n";
+      return ExitCode::done;
+    }
+  } else if (const auto entered = enter(context, *joining); entered) {
+    mark_joined(context);
+  } else {
     if (!running) (void)stop(context);
     return context.fail(entered.error());
   }
-  mark_joined(context);
   (void)client.watch(kFramesTime, [](const SecretProgress& now) { return now.established != 0; });
   // It hears of the other hosts one after the other.
   std::pair<std::size_t, std::size_t> before;

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // The program weave.
 #include <cstdlib>
+#include <cstring>
 #include <iostream>
 
 #include <unistd.h>
@@ -10,6 +11,11 @@
 
 int main(int argc, char** argv) {
   const std::vector<std::string> arguments(argv + 1, argv + argc);
+  // Every user can read a process's arguments, and `join` may wait for minutes.
+  for (int i = 1; i < argc; ++i) {
+    if (std::strstr(argv[i], "weft1-") != nullptr || std::strstr(argv[i], "weft2-") != nullptr)
+      std::memset(argv[i], 'x', std::strlen(argv[i]));
+  }
   auto variable = [](std::string_view name) -> std::optional<std::string> {
     const char* value = std::getenv(std::string(name).c_str());
     if (value == nullptr) return std::nullopt;

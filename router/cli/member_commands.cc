@@ -96,6 +96,7 @@ ExitCode invite(const Context& context, const InviteOptions& options) {
   context.out << "weave join " << secret << "@" << address << std::endl;
   context.err << "Run this on the new host, as root, within " << seconds
               << " seconds. It works once. Waiting; press Ctrl-C to cancel the invitation.\n";
+  if (options.address.empty()) context.err << private_address_hint(address);
   auto came = client.await_guest();
   if (!came) return context.fail(came.error());
   const auto& guest = *came;

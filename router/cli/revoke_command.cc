@@ -15,11 +15,14 @@
 #include "base/namesakes.h"
 #include "base/text.h"
 #include "crypto/sodium_rng.h"
+#include "gossip/trust/drafts.h"
 #include "router/cli/completion.h"
 #include "router/cli/config_client.h"
 #include "router/cli/secret_client.h"
 #include "router/cli/stored_invitations.h"
 #include "router/client/daemon_client.h"
+#include "router/routes/route_list.h"
+#include "router/rules/rule_set.h"
 
 namespace weft::cli {
 namespace {
@@ -40,49 +43,99 @@ struct RevokeOptions {
   std::string newcomers;  // empty: ask, or keep them if nobody can answer
 };
 
-// Only a host with a key of its own can be revoked.
-Result<NamedHost, Failure> chosen_host(const SecretProgress& progress, const NamedHost& host) {
-  const bool keyless = std::ranges::any_of(
-      progress.keyless, [&](const NamedHost& other) { return other.name == host.name; });
-  if (!keyless) return host;
-  return Failure{host.label +
-                 " has no host key because it runs Weave or an older Weft. To lock it out, run "
-                 "weave secret change, then weave secret finish --force"};
+// What the operator decides on. All documents are drafted from this one view.
+struct MeshRecords {
+  SecretProgress progress;
+  ConfigState state{};  // of the roster
+  trust::Roster roster{};
+  std::set<PeerName> mentioned{};
+
+  PeerName self() const {
+    return PeerName::parse(progress.identity.substr(0, progress.identity.find(' ')))
+        .value_or(PeerName());
+  }
+};
+
+// An older weaver lacks some of these documents.
+template <class Value>
+Result<void, Failure> read_if_supported(Result<Value, Failure> read, Value& into) {
+  if (read) into = std::move(*read);
+  if (read || read.error().status == kNotFound) return {};
+  return read.error();
+}
+
+Result<std::set<PeerName>, Failure> mentioned_hosts(const Context& context) {
+  ConfigState access, routing;
+  auto done = read_if_supported(ConfigClient(context, trust::ConfigKind::rules).state(), access);
+  if (done)
+    done = read_if_supported(ConfigClient(context, trust::ConfigKind::routes).state(), routing);
+  if (!done) return done.error();
+  const rules::RuleSet set = rules::parse_rule_set(access.document.text);
+  std::set<PeerName> out = set.exempt;
+  for (const auto& [word, name] : set.hosts)
+    out.insert(name);
+  for (routes::RouteLine& line : routes::parse_route_list(routing.document.text).lines) {
+    line.via.insert(line.via.end(), line.clients.begin(), line.clients.end());
+    for (const std::string& word : line.via)
+      out.insert(PeerName::parse(word).value_or(PeerName()));
+  }
+  return out;
+}
+
+Result<void, Failure> read_records(const Context& context, MeshRecords& out) {
+  // The draft must not be older than the roster that it will follow.
+  auto done = read_if_supported(roster_state(context), out.state);
+  if (done) done = read_if_supported(read_roster(context), out.roster);
+  if (done) done = read_if_supported(mentioned_hosts(context), out.mentioned);
+  // An older weaver tells the states only in these lists.
+  using State = trust::HostState;
+  for (const auto& [hosts, state] : {std::pair(&out.progress.member_list, State::member),
+                                     std::pair(&out.progress.newcomers, State::newcomer),
+                                     std::pair(&out.progress.keyless, State::stranger)}) {
+    for (const NamedHost& host : *hosts) {
+      const trust::HostEntry* known = out.state.directory.find(peer_name_of(host));
+      if (known != nullptr && state != State::newcomer) continue;
+      const bool away = std::ranges::count(out.progress.away, host.name, &NamedHost::name) != 0;
+      out.state.directory.put(
+          {.name = peer_name_of(host),
+           .state = state,
+           .seen = known != nullptr ? known->seen : trust::Observation{host.label, !away}});
+    }
+  }
+  return done;
+}
+
+NamedHost as_named(const trust::HostEntry& host) {
+  return {host.name.text(), host.label()};
 }
 
 // The host of that name or nickname; fails if there is not exactly one.
-Result<NamedHost, Failure> choose(const Context& context, const SecretProgress& progress,
-                                  const std::string& wanted) {
-  std::vector<NamedHost> hosts = progress.member_list;
-  hosts.insert(hosts.end(), progress.newcomers.begin(), progress.newcomers.end());
-  const auto is_in = [](const std::vector<NamedHost>& list, const std::string& name) {
-    return std::ranges::any_of(list, [&](const NamedHost& host) { return host.name == name; });
+Result<trust::HostEntry, Failure> choose(const MeshRecords& mesh, const std::string& wanted) {
+  const auto is_keyless = [&mesh](const trust::HostEntry& host) {
+    return std::ranges::count(mesh.progress.keyless, host.name, peer_name_of) != 0;
   };
-  std::vector<NamedHost> found;
-  for (const auto* list : {&std::as_const(hosts), &progress.keyless}) {
-    for (const NamedHost& host : *list) {
-      if (host.name == wanted) return chosen_host(progress, host);
-      if (host.label == wanted && !is_in(found, host.name)) found.push_back(host);
-    }
-  }
-  if (found.size() == 1) return chosen_host(progress, found.front());
+  std::vector<trust::HostEntry> found = mesh.state.directory.resolve(wanted);
+  std::erase_if(found, [&](const trust::HostEntry& host) {
+    return !host.belongs() && host.state != trust::HostState::revoked && !is_keyless(host);
+  });
   if (found.empty()) {
+    std::vector<NamedHost> members;
+    for (const auto& [name, host] : mesh.state.directory.hosts()) {
+      if (host.belongs()) members.push_back(as_named(host));
+    }
     return Failure{"no host " + wanted +
-                   " belongs to this mesh; its members are: " + labels_of(hosts)};
+                   " belongs to this mesh; its members are: " + labels_of(members)};
   }
-  // A host that has left the mesh is not listed as away.
-  const auto state = roster_state(context);
-  const auto is_offline = [&state](PeerName name) {
-    return state && std::ranges::none_of(state->hosts, [name](const HostProgress& one) {
-             return one.name == name && one.online;
-           });
-  };
+  if (found.size() == 1) {
+    if (!is_keyless(found.front())) return found.front();
+    return Failure{found.front().label() +
+                   " has no host key because it runs Weave or an older Weft. To lock it out, run "
+                   "weave secret change, then weave secret finish --force"};
+  }
   std::vector<Namesake> namesakes;
-  for (const NamedHost& host : found) {
-    const bool away = is_in(progress.away, host.name) || is_offline(peer_name_of(host));
-    namesakes.push_back(
-        {.name = peer_name_of(host), .alive = !away, .state = away ? "offline" : "connected"});
-  }
+  namesakes.reserve(found.size());
+  for (const trust::HostEntry& host : found)
+    namesakes.push_back({host.name, host.seen.online, host.seen.online ? "connected" : "offline"});
   return Failure{which_namesake(wanted, "weave revoke", std::move(namesakes))};
 }
 
@@ -146,118 +199,148 @@ Result<std::vector<NamedHost>, Failure> unwanted_newcomers(
   return unwanted;
 }
 
-// They are not on the member list.
-SecretProgress with_ephemeral_hosts(const Context& context, const trust::Roster& roster,
-                                    SecretProgress progress) {
-  if (roster.hosts.empty()) return progress;
-  const auto state = roster_state(context);
-  for (const auto& [name, guest] : roster.hosts) {
-    if (state && guest.ephemeral())
-      progress.member_list.push_back({name.text(), host_label(*state, name)});
-  }
-  return progress;
+// Waits until the online hosts have it, because the next step must not overtake it.
+Result<void, Failure> sign_roster(const Context& context, const trust::Roster& roster,
+                                  const Signer& signer, ConfigState& state) {
+  const ConfigClient client(context, trust::ConfigKind::roster);
+  const auto document =
+      client.sign(state, std::string(as_text(trust::write(roster))), signer.admin());
+  // On a full disk the change is in force all the same, and the next step reports that.
+  if (!document && document.error().status != kNotStoredYet) return document.error();
+  const auto after = document ? await_roster(context, *document) : client.state();
+  if (after) state.document = after->document;
+  return without_value(after);
 }
 
-// Returns the host's key.
-Result<crypto::HostKey, Failure> begin_revocation(const Context& context,
-                                                  const RevokeOptions& options,
-                                                  const trust::Roster& roster, PeerName name,
-                                                  Signer& signer) {
-  trust::MemberList keys = signer.document().member_list;
-  if (roster.hosts.contains(name)) keys.emplace(name, roster.hosts.at(name).key);
-  if (!keys.contains(name)) return Failure{name.text() + " is no longer a member"};
-  if (roster.invitations.empty() && roster.hosts.empty()) return keys.at(name);
-  // On a full disk the change is in force all the same, and the revocation reports that.
-  const auto prepared = prepare_revocation(context, options.key_file, name);
-  if (!prepared && prepared.error().status != kNotStoredYet) return prepared.error();
+// Returns the new password, if there is one.
+Result<std::string, Failure> sign_members(const Context& context, const RevokeOptions& options,
+                                          const trust::RemovalRequest& request,
+                                          const trust::MemberList& kept, Signer& signer) {
   if (auto done = signer.prepare(); !done) return done.error();
-  return keys.at(name);
-}
-
-Result<void, Failure> revoke_key(const Context& context, const RevokeOptions& options,
-                                 const trust::Roster& roster, const NamedHost& host,
-                                 Signer& signer) {
-  const auto key = begin_revocation(context, options, roster, peer_name_of(host), signer);
-  if (!key) return key.error();
-  const auto revoked = signer.client().revocation(trust::revocation(*key, signer.admin()));
-  if (revoked) return {};
-  if (revoked.error().status != kNotStoredYet || options.keep_secret) return revoked.error();
-  return Failure{
-      revoked.error().text + ". " + host.label +
-      " still knows the secret: afterward, run weave secret change, then weave secret finish"};
-}
-
-// Hosts that have joined since `before` was read are left out too, because nobody has seen them.
-Result<void, Failure> sign_without(const Context& context, const RevokeOptions& options,
-                                   const SecretProgress& before,
-                                   const std::vector<NamedHost>& revoked, Signer& signer) {
-  std::set<PeerName> left_out;
-  std::ranges::transform(revoked, std::inserter(left_out, left_out.end()), peer_name_of);
   crypto::SodiumRng rng;
   const std::string secret = trust::make_secret(signer.admin().public_key(), rng);
   const auto changed = signer.insist([&](trust::MembershipDocument& document) {
-    for (const auto& [name, key] : document.member_list) {
-      const bool seen = contains_host(before.member_list, name) ||
-                        contains_host(before.newcomers, name) ||
-                        before.identity.starts_with(name.text());
-      if (!seen && left_out.insert(name).second)
-        context.err << name.text() << " has joined just now, and is left off the member list.\n";
-    }
-    std::erase_if(document.member_list,
-                  [&](const auto& one) { return left_out.contains(one.first); });
+    for (const PeerName name : trust::restrict_members(document.member_list, kept, request))
+      context.err << name.text() << " has joined just now, and is left off the member list.\n";
     if (!options.keep_secret) document.secrets = {crypto::Password(secret)};
   });
-  if (!changed) {
-    return Failure{
-        full_name(revoked.back()) +
-        " is revoked, but the remaining steps failed: " + changed.error().text +
-        (options.keep_secret ? "" : ". It still knows the secret: run weave secret change")};
+  if (!changed) return changed.error();
+  return options.keep_secret ? "" : secret + "\n";
+}
+
+void print_leftovers(const Context& context, const MeshRecords& mesh, const trust::Removal& removal,
+                     const std::vector<NamedHost>& revoked) {
+  for (const PeerName name : removal.sharing) {
+    context.err << "Warning: " << host_label(mesh.state, name)
+                << " has the same key as a removed host, so that key stays valid. If you do not "
+                   "recognize it, run: weave revoke "
+                << name.text() << "\n";
   }
-  if (!options.keep_secret) context.out << secret << std::endl;
+  for (const NamedHost& host : revoked) {
+    if (!removal.members.contains(peer_name_of(host))) continue;
+    context.err
+        << "Access rules or routes still name " << host.label
+        << ", so its peer name stays reserved. Remove it from them, or run: weave invite --replace "
+        << host.name << "\n";
+  }
+  print_unclosed(context, mesh.state.document);
+}
+
+Result<void, Failure> remove_hosts(const Context& context, const RevokeOptions& options,
+                                   MeshRecords& mesh, const std::vector<NamedHost>& hosts,
+                                   Signer& signer) {
+  trust::RemovalRequest request{.hosts = {}, .signer = mesh.self(), .mentioned = mesh.mentioned};
+  for (const NamedHost& host : hosts)
+    request.hosts.insert(peer_name_of(host));
+  const trust::Removal removal = trust::draft_removal(mesh.roster, signer.document().member_list,
+                                                      mesh.state.directory, request);
+  // A weaver without tokens forwards the roster, but cannot draft it.
+  if (!mesh.roster.invitations.empty() || !mesh.roster.hosts.empty()) {
+    if (auto done = check_up_to_date(mesh.state); !done) return done;
+    if (auto done = sign_roster(context, removal.handover, signer, mesh.state); !done) return done;
+  }
+  for (const trust::InvitationId id : removal.cancelled)
+    print_cancelled(context, trust::invitation_text(id), guests_of(removal.roster, mesh.state, id));
+  const std::string advice = options.keep_secret
+                                 ? ""
+                                 : ". " + hosts.back().label +
+                                       " still knows the secret: afterward, run weave secret "
+                                       "change, then weave secret finish";
+  std::vector<trust::Revocation> revocations;
+  revocations.reserve(removal.keys.size());
+  for (const crypto::HostKey& key : removal.keys)
+    revocations.push_back(trust::revocation(key, signer.admin()));
+  if (const auto done = signer.client().revoke(revocations); !done)
+    return Failure{done.error().text + (done.error().status == kNotStoredYet ? advice : "")};
+  Result<void, Failure> done;
+  if (removal.roster != removal.handover)
+    done = sign_roster(context, removal.roster, signer, mesh.state);
+  const auto secret =
+      done ? sign_members(context, options, request, removal.members, signer) : done.error();
+  if (!secret) {
+    return Failure{full_name(hosts.back()) +
+                   " is revoked, but the remaining steps failed: " + secret.error().text + advice};
+  }
+  context.out << *secret << std::flush;
+  print_revoked(context, hosts);
+  print_leftovers(context, mesh, removal, hosts);
   return {};
 }
 
+ExitCode free_name(const Context& context, const MeshRecords& mesh, const trust::HostEntry& host,
+                   Signer& signer) {
+  if (mesh.mentioned.contains(host.name)) {
+    return context.fail(host.label() +
+                        " is revoked already. To free its peer name, first remove it from the "
+                        "access rules and routes");
+  }
+  const auto done =
+      signer.insist([&](trust::MembershipDocument& next) { next.member_list.erase(host.name); });
+  if (!done) return context.fail(done.error());
+  context.err << "The peer name " << host.name.text() << " is free again.\n";
+  print_newcomers(context, mesh.progress);
+  return ExitCode::done;
+}
+
 ExitCode revoke(const Context& context, const RevokeOptions& options) {
-  const SecretClient client(context);
-  auto before = client.progress();
+  const auto before = SecretClient(context).progress();
   if (!before) return context.fail(before.error());
   if (before->document == 0) {
     return context.fail(
         "cannot revoke a host, because the mesh has no member list yet: run weave secret change "
         "first");
   }
-  auto roster = read_roster(context);
-  if (!roster && roster.error().status != kNotFound) return context.fail(roster.error());
-  if (!roster) roster = trust::Roster{};
-  auto host = choose(context, with_ephemeral_hosts(context, *roster, *before), options.host);
+  MeshRecords mesh{*before};
+  if (auto done = read_records(context, mesh); !done) return context.fail(done.error());
+  const auto host = choose(mesh, options.host);
   if (!host) return context.fail(host.error());
+  Signer signer(context, options.key_file);
+  if (auto done = signer.prepare(); !done) return context.fail(done.error());
+  if (host->has_ended()) {
+    if (signer.document().member_list.contains(host->name))
+      return free_name(context, mesh, *host, signer);
+    return context.fail(host->label() +
+                        " is revoked already, but may know the password: run weave secret change, "
+                        "then weave secret finish");
+  }
   const bool cuts_off = !before->keyless.empty() && !options.keep_secret;
   if (cuts_off && !options.force) {
     return context.fail(
         "revoking changes the secret, which disconnects " + labels_of(before->keyless) +
         " (Weave or an older Weft). Use --force to accept that, or --keep-secret, in which case " +
-        host->label + " can come back under another name");
+        host->label() + " can come back under another name");
   }
-  Signer signer(context, options.key_file);
-  if (auto done = signer.prepare(); !done) return context.fail(done.error());
-  std::vector<NamedHost> newcomers = before->newcomers;
-  std::erase_if(newcomers, [&](const NamedHost& other) {
-    return other.name == host->name || before->identity.starts_with(other.name);
-  });
+  std::vector<NamedHost> newcomers;
+  std::ranges::transform(trust::newcomers_beside(mesh.state.directory, host->name, mesh.self()),
+                         std::back_inserter(newcomers), as_named);
   auto revoked = unwanted_newcomers(context, options, newcomers);
   if (!revoked) return context.fail(revoked.error());
-  // The named host comes last, so that the command can be repeated after a failure.
-  revoked->push_back(*host);
-  for (const NamedHost& one : *revoked) {
-    if (auto done = revoke_key(context, options, *roster, one, signer); !done)
-      return context.fail(done.error());
-  }
-  if (auto done = sign_without(context, options, *before, *revoked, signer); !done)
+  revoked->push_back(as_named(*host));
+  if (auto done = remove_hosts(context, options, mesh, *revoked, signer); !done)
     return context.fail(done.error());
-  print_revoked(context, *revoked);
   if (!newcomers.empty() && options.newcomers.empty() && context.terminal == nullptr) {
     context.err << "Joined since the last change: " << labels_of(newcomers) << ". If "
-                << host->label << " brought one of them in, revoke that one, too.\n";
+                << host->label() << " brought one of them in, revoke that one, too.\n";
   }
   if (cuts_off) {
     context.err << "Disconnected until they have the new secret: " << labels_of(before->keyless)

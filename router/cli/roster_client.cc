@@ -2,6 +2,7 @@
 #include "router/cli/roster_client.h"
 
 #include <algorithm>
+#include <ctime>
 
 #include "base/printable.h"
 
@@ -28,16 +29,13 @@ Result<ConfigState, Failure> roster_state(const Context& context) {
 }
 
 Result<ConfigState, Failure> change_roster(const Context& context, const std::string& key_file,
-                                           const RosterChange& change, PeerName leaving) {
+                                           const RosterChange& change, const std::string& lost) {
   Signer signer(context, key_file);
   if (auto done = signer.prepare(); !done) return done.error();
   const ConfigClient client(context, trust::ConfigKind::roster);
   const auto before = client.state();
   if (!before) return before.error();
-  const std::string ahead = before->labels(
-      [&](const HostProgress& host) { return host.applied.number > before->document.number; });
-  if (!ahead.empty())
-    return Failure{"this host lacks the newest invitations and tags; try again, or on: " + ahead};
+  if (auto done = check_up_to_date(*before); !done) return done.error();
   auto roster = read_roster(context);
   if (!roster) return roster.error();
   if (auto done = change(*roster, *before, signer); !done) return done.error();
@@ -48,13 +46,42 @@ Result<ConfigState, Failure> change_roster(const Context& context, const std::st
   }
   const auto document = client.publish(*before, std::string(as_text(text)), key_file);
   if (!document) return document.error();
-  auto after = client.await(*document, kRosterSpreadTime);
+  auto after = await_roster(context, *document);
   if (!after) return after;
-  std::erase_if(after->hosts, [leaving](const HostProgress& host) { return host.name == leaving; });
+  std::erase_if(after->hosts, [&lost](const HostProgress& host) {
+    return host.label == lost || host.name.text() == lost;
+  });
   for (HostProgress& host : after->hosts)
     host.supported = host.reads_tags;
   print_stragglers(context, *after, "tokens and tags");
+  print_unclosed(context, *document);
   return after;
+}
+
+Result<void, Failure> check_up_to_date(const ConfigState& state) {
+  const std::string ahead = state.labels(
+      [&](const HostProgress& host) { return host.applied.number > state.document.number; });
+  if (ahead.empty()) return {};
+  return Failure{"this host lacks the newest invitations and tags; try again, or on: " + ahead};
+}
+
+Result<ConfigState, Failure> await_roster(const Context& context,
+                                          const trust::ConfigDocument& roster) {
+  return ConfigClient(context, trust::ConfigKind::roster).await(roster, kRosterSpreadTime);
+}
+
+void print_unclosed(const Context& context, const trust::ConfigDocument& document) {
+  const auto roster = trust::parse_roster(as_bytes(document.text));
+  if (!roster) return;
+  std::vector<std::string> ids;
+  for (const trust::Invitation& one : roster->invitations) {
+    if (!one.cancelled && static_cast<std::uint64_t>(std::time(nullptr)) >= one.expires)
+      ids.push_back(trust::invitation_text(trust::invitation_id(one.ticket)));
+  }
+  if (ids.empty()) return;
+  context.err << "Expired, but not closed: " << listed(std::move(ids))
+              << ". A member with a slow clock still accepts such a token. Once all members are "
+                 "online, run: weave invite --cancel ID\n";
 }
 
 Result<Tags, Failure> parse_tags(const std::vector<std::string>& words) {
@@ -70,8 +97,8 @@ Result<Tags, Failure> parse_tags(const std::vector<std::string>& words) {
 }
 
 std::string host_label(const ConfigState& state, PeerName name) {
-  const auto found = std::ranges::find(state.hosts, name, &HostProgress::name);
-  return found == state.hosts.end() ? name.text() : found->label;
+  const trust::HostEntry* host = state.directory.find(name);
+  return host == nullptr ? name.text() : host->label();
 }
 
 std::vector<std::string> guests_of(const trust::Roster& roster, const ConfigState& state,

@@ -17,9 +17,17 @@ Result<ConfigState, Failure> roster_state(const Context& context);
 // `signer` has the admin key, and the next member list.
 using RosterChange =
     std::function<Result<void, Failure>(trust::Roster&, const ConfigState&, Signer& signer)>;
-// Signs the changed roster, waits until the online hosts have it, and names those that lack it.
+// Signs the changed roster, waits until the online hosts have it, and names those that lack it,
+// except the host `lost`.
 Result<ConfigState, Failure> change_roster(const Context& context, const std::string& key_file,
-                                           const RosterChange& change, PeerName leaving = {});
+                                           const RosterChange& change,
+                                           const std::string& lost = "");
+// Fails if another host has reported a newer roster.
+Result<void, Failure> check_up_to_date(const ConfigState& state);
+Result<ConfigState, Failure> await_roster(const Context& context,
+                                          const trust::ConfigDocument& roster);
+// Names the invitations of that roster that have expired, but are not closed.
+void print_unclosed(const Context& context, const trust::ConfigDocument& document);
 
 // Each word is NAME or tag:NAME.
 Result<Tags, Failure> parse_tags(const std::vector<std::string>& words);

@@ -60,7 +60,7 @@ Result<ConfigState, Failure> routes_state(const Context& context, const ConfigCl
     return Failure{
         "on Kubernetes, routes are set by the chart's value `routes`; see docs/routes.md"};
   }
-  auto state = client.state();
+  auto state = client.reported_state();
   if (!state) return state;
   // Hosts do not pass on what a previous admin key has signed.
   const std::string holders =
@@ -108,6 +108,8 @@ Result<HostNames, Failure> peer_names(const ConfigState& state, const std::strin
     const auto host = state.find_host(std::string(trim(word)));
     const auto literal = must_serve ? std::nullopt : PeerName::parse(trim(word));
     if (!host && !literal) return host.error();
+    if (must_serve && state.directory.hosts().at(host->name).is_former())
+      return Failure{host->label + " has left the mesh; see weave hosts"};
     if (must_serve && host->online && !host->supported) {
       return Failure{host->label + " runs Weave or an older Weft, which has no routes: upgrade it"};
     }
@@ -153,6 +155,23 @@ Result<RouteLine, Failure> new_route(const Context& context, const RouteOptions&
   if (!clients) return clients.error();
   line.clients = std::move(*clients);
   return line;
+}
+
+// Routes have only peer names, so the directory tells what a nickname meant before.
+Result<void, Failure> confirm_hosts(const Context& context, const RouteOptions& options,
+                                    const ConfigState& state) {
+  const std::string words = options.via + "," + options.clients;
+  for (const std::string_view word : split(words, ',')) {
+    const auto host = state.find_host(std::string(trim(word)));
+    for (const auto& [name, other] : state.directory.hosts()) {
+      if (!host || name == host->name || other.label() != trim(word) ||
+          state.document.text.find(name.text()) == std::string::npos) {
+        continue;
+      }
+      if (auto done = confirm(context, {host->label, name, host->name}); !done) return done;
+    }
+  }
+  return {};
 }
 
 Result<void, Failure> check_routes(const RouteLines& lines) {
@@ -257,6 +276,8 @@ ExitCode add_route(const Context& context, const RouteOptions& options) {
     return context.fail(fits.error());
   const auto expanded = expand_last_route(context, *before, lines);
   if (!expanded) return context.fail(expanded.error());
+  if (const auto meant = confirm_hosts(context, options, *before); !meant)
+    return context.fail(meant.error());
   const auto document = client.publish(*before, routes::write_route_list(lines), options.key_file);
   if (!document) return context.fail(document.error());
   std::size_t line = lines.size() - 1;

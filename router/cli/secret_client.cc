@@ -7,6 +7,7 @@
 
 #include "base/json/parse.h"
 #include "base/text.h"
+#include "gossip/trust/token.h"
 #include "router/cli/draft_review.h"
 #include "router/cli/state_directory.h"
 
@@ -46,6 +47,15 @@ std::vector<NamedHost> hosts_in(const SecretJson& list) {
   return out;
 }
 
+// An older weaver sends only the text.
+trust::LinkCause cause_in_older_text(const std::string& trouble) {
+  using trust::LinkCause;
+  if (trouble.starts_with(trust::kTokenRefused)) return LinkCause::token_refused;
+  if (trouble.starts_with("no secret in common")) return LinkCause::wrong_password;
+  if (trouble.starts_with("cannot resolve")) return LinkCause::unresolved;
+  return trouble.starts_with("dial ") ? LinkCause::dial_failed : LinkCause::other;
+}
+
 SecretProgress parse_progress(const std::string& text) {
   const SecretJson in = parse_json(text);
   return {.document = in.at("charter"),
@@ -69,6 +79,8 @@ SecretProgress parse_progress(const std::string& text) {
           .undone = in.value("undone", std::uint64_t{0}),
           .address = in.at("address"),
           .trouble = in.at("trouble"),
+          .cause = in.value("cause", cause_in_older_text(in.at("trouble"))),
+          .barred = in.value("barred", ""),
           .missing_options = in.value("missingOptions", std::map<std::string, std::string>()),
           .options = in.value("options", std::map<std::string, std::string>()),
           .adopted_options = in.value("adoptedOptions", std::map<std::string, std::string>()),
@@ -137,10 +149,11 @@ Result<std::string, Failure> SecretClient::hand_over(
               .body = std::string(as_text(trust::write(document)))});
 }
 
-Result<std::string, Failure> SecretClient::revocation(const trust::Revocation& revocation) const {
+Result<std::string, Failure> SecretClient::revoke(
+    const std::vector<trust::Revocation>& revocations) const {
   return ask({.method = "POST",
               .target = "/trust/strikes",
-              .body = std::string(as_text(trust::write({revocation})))});
+              .body = std::string(as_text(trust::write(revocations)))});
 }
 
 void SecretClient::forget_undone() const {

@@ -9,6 +9,7 @@
 #include <string>
 #include <vector>
 
+#include "gossip/trust/link_cause.h"
 #include "gossip/trust/membership_document.h"
 #include "gossip/trust/secret_text.h"
 #include "router/cli/admin_key.h"
@@ -38,6 +39,8 @@ struct SecretProgress {
   std::uint64_t undone = 0;     // the last document signed here, if another replaced it
   std::string address;          // of this host, as others reach it
   std::string trouble;          // why a peer does not let this host in
+  trust::LinkCause cause{};     // of that
+  std::string barred;           // why it may not allocate addresses
   std::map<std::string, std::string> missing_options;  // that the inviting host has
   std::map<std::string, std::string> options;          // that a new host needs
   std::map<std::string, std::string> adopted_options;  // from a token, and not configured yet
@@ -59,7 +62,7 @@ class SecretClient {
   // The next document, to be changed and signed.
   Result<trust::MembershipDocument, Failure> draft() const;
   Result<std::string, Failure> hand_over(const trust::MembershipDocument& document) const;
-  Result<std::string, Failure> revocation(const trust::Revocation& revocation) const;
+  Result<std::string, Failure> revoke(const std::vector<trust::Revocation>& revocations) const;
   // The operator has been told what `undone` says.
   void forget_undone() const;
 

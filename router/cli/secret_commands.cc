@@ -14,6 +14,7 @@
 #include "router/cli/admin_key.h"
 #include "router/cli/command.h"
 #include "router/cli/draft_review.h"
+#include "router/cli/roster_client.h"
 #include "router/cli/secret_client.h"
 
 namespace weft::cli {
@@ -69,7 +70,9 @@ void print_progress(const Context& context, const SecretProgress& progress,
   }
   out << "door       " << progress.join_policy;
   if (progress.join_policy == "weave" && progress.keyless.empty()) {
-    out << "    (no Weave peer left? `weave secret join-policy secret`)";
+    out << (context.variable("KUBERNETES_SERVICE_HOST")
+                ? "    (no Weave peer left? set the chart's value trust.door)"
+                : "    (no Weave peer left? `weave secret join-policy secret`)");
   }
   if (context.variable("KUBERNETES_SERVICE_HOST")) {
     out << "\nadmin key  none: the cluster's Secret and nodes decide\n";
@@ -216,12 +219,30 @@ ExitCode finish_change(const Context& context, const SecretOptions& options) {
   return ExitCode::done;
 }
 
+// With those that are offline, which only their addresses show.
+std::vector<NamedHost> keyless_hosts(const Context& context, const SecretProgress& progress) {
+  std::vector<NamedHost> out = progress.keyless;
+  const auto state = roster_state(context);
+  if (!state || progress.join_policy != "weave") return out;
+  for (const auto& [name, host] : state->directory.hosts()) {
+    if (!host.belongs() && !host.is_former() && !host.seen.online &&
+        std::ranges::count(out, name, peer_name_of) == 0) {
+      out.push_back({name.text(), host.label()});
+    }
+  }
+  return out;
+}
+
 ExitCode set_join_policy(const Context& context, const SecretOptions& options) {
+  if (context.variable("KUBERNETES_SERVICE_HOST")) {
+    return context.fail(
+        "on Kubernetes, the chart's value trust.door sets the join policy; see docs/kubernetes.md");
+  }
   Signer signer(context, options.key_file);
   if (auto done = signer.prepare(); !done) return context.fail(done.error());
   auto before = signer.client().progress();
   if (!before) return context.fail(before.error());
-  const auto& keyless = before->keyless;
+  const std::vector<NamedHost> keyless = keyless_hosts(context, *before);
   const bool cuts_off = options.join_policy != "weave" && !keyless.empty();
   if (cuts_off && !options.force) {
     return context.fail("this would disconnect " + labels_of(keyless) +

@@ -5,10 +5,12 @@
 #include <array>
 #include <ctime>
 
+#include "base/endpoint.h"
 #include "base/json/dump.h"
 #include "base/printable.h"
 #include "base/text.h"
 #include "crypto/sodium_rng.h"
+#include "gossip/trust/drafts.h"
 #include "gossip/trust/token.h"
 #include "router/cli/text_table.h"
 
@@ -51,21 +53,26 @@ Result<trust::Invitation, Failure> new_invitation(const InviteOptions& options) 
 struct NewInvitation {
   trust::Invitation stored;
   trust::Token token{};
+  trust::InvitationId predecessors = 0;  // the open invitation with which the replaced host joined
 };
 
 Result<void, Failure> make_replacement(const HostProgress& host, trust::Roster& roster,
                                        Signer& signer, NewInvitation& out) {
   if (host.online) return Failure{host.label + " is still reachable; shut it down first"};
-  const trust::MemberList& members = signer.document().member_list;
-  if (!members.contains(host.name))
-    return Failure{host.label + " is not a permanent member with a host key"};
-  // Only the newest token for a host works.
-  for (trust::Invitation& other : roster.invitations)
-    other.cancelled = other.cancelled || other.replaces == host.name;
   out.stored.replaces = out.token.replaces = host.name;
-  out.stored.replaced_key = members.at(host.name);
-  if (roster.hosts.contains(host.name)) out.stored.tags = roster.hosts.at(host.name).tags;
-  out.token.retirement = trust::revocation(out.stored.replaced_key, signer.admin()).signature;
+  const auto stored = trust::add_invitation(roster, signer.document().member_list, out.stored);
+  if (!stored) {
+    return Failure{host.label +
+                   " is not a permanent member with a host key of its own. If weave hosts lists "
+                   "one that you do not recognize, revoke that first"};
+  }
+  out.token.retirement = trust::revocation(stored->replaced_key, signer.admin()).signature;
+  for (const trust::Invitation& one : roster.invitations) {
+    const trust::InvitationId id = trust::invitation_id(one.ticket);
+    if (!one.cancelled && roster.hosts.contains(host.name) &&
+        roster.hosts.at(host.name).invitation == id)
+      out.predecessors = id;
+  }
   if (host.label != host.name.text() && trust::is_plain_option(host.label)) {
     out.token.options["nickname"] = host.label;
   }
@@ -75,14 +82,18 @@ Result<void, Failure> make_replacement(const HostProgress& host, trust::Roster& 
 void print_invitation_advice(const Context& context, const InviteOptions& options,
                              const SecretProgress& progress, const ConfigState& state) {
   if (options.reusable) {
-    context.err << "On each new host, run: weave join TOKEN, or weave join --file FILE\n";
+    context.err << "On each new host, run: weave join --file FILE, or weave join TOKEN\n";
+    if (options.address.empty()) context.err << private_address_hint(progress.address);
   } else {
     context.err << "It works once. On the new host, run: weave join TOKEN\n";
     if (options.address.empty()) {
-      context.err << "The members dial it at the old host's address. If they cannot, add @HOST to "
-                     "the token, "
-                     "with a member that it can dial.\n";
+      context.err << "The members dial it at the old host's address. If it has another, run weave "
+                     "connect NEW_ADDRESS on a member, or add @HOST to the token, with a member "
+                     "that it can dial.\n";
     }
+    context.err << "It lacks the old host's reservations, so repeat weave ipam reserve there. If "
+                   "this host was offline while the old one ran, first reconnect it to the other "
+                   "members, or addresses can be assigned twice.\n";
   }
   const bool invite_only = progress.join_policy == "invited";
   const std::string older =
@@ -96,16 +107,6 @@ void print_invitation_advice(const Context& context, const InviteOptions& option
               << (options.reusable ? "a host that has joined" : "the old host")
               << " can return with the password under another name. To prevent that, run: weave "
                  "secret join-policy invited\n";
-}
-
-void print_cancelled(const Context& context, const std::string& id,
-                     const std::vector<std::string>& guests) {
-  context.err << "Cancelled the invitation " << id << ".";
-  if (!guests.empty()) {
-    context.err << " These hosts joined with it, and stay: " << join(guests, ", ")
-                << ". Remove any with weave revoke.";
-  }
-  context.err << "\n";
 }
 
 std::string invitation_state(const trust::Invitation& one, bool has_guests) {
@@ -129,19 +130,14 @@ ExitCode store_invitation(const Context& context, const InviteOptions& options,
     if (signer.document().secrets.size() >= trust::kSecretsMax) {
       return Failure{"too many passwords are accepted: run weave secret finish first"};
     }
-    if (!options.reusable) {
-      const auto host = state.find_host(options.replace);
-      if (!host) return host.error();
-      if (auto done = make_replacement(*host, roster, signer, made); !done) return done;
+    if (options.reusable) {
+      trust::add_invitation(roster, signer.document().member_list, made.stored);
+      return {};
     }
-    const auto closed = std::ranges::find_if(roster.invitations, &trust::Invitation::cancelled);
-    if (roster.invitations.size() >= trust::kInvitationsMax && closed != roster.invitations.end()) {
-      roster.invitations.erase(closed);
-    }
-    roster.invitations.push_back(made.stored);
-    return {};
+    const auto host = state.find_host(options.replace, true);
+    return host ? make_replacement(*host, roster, signer, made) : host.error();
   };
-  const auto state = change_roster(context, options.key_file, add);
+  const auto state = change_roster(context, options.key_file, add, options.replace);
   if (!state) return context.fail(state.error());
   const auto progress = SecretClient(context).progress();
   if (!progress) return context.fail(progress.error());
@@ -157,6 +153,10 @@ ExitCode store_invitation(const Context& context, const InviteOptions& options,
   context.err << "The invitation " << id_text(made.stored) << " is valid until "
               << utc_text(token.expires) << ". Keep its token secret; it is not shown again.\n";
   print_invitation_advice(context, options, *progress, *state);
+  if (made.predecessors != 0) {
+    context.err << "If the old host was stolen, also cancel its token: weave invite --cancel "
+                << trust::invitation_text(made.predecessors) << "\n";
+  }
   return ExitCode::done;
 }
 
@@ -190,6 +190,7 @@ ExitCode list_invitations(const Context& context) {
   } else {
     context.out << text_table(rows, "");
   }
+  if (!state->key_replaced) print_unclosed(context, state->document);
   return ExitCode::done;
 }
 
@@ -202,6 +203,10 @@ ExitCode cancel_invitation(const Context& context, const InviteOptions& options)
     if (found == roster.invitations.end())
       return Failure{"no invitation has that ID; see weave invite --list"};
     found->cancelled = true;
+    if (found->replaces.known()) {
+      context.err << "Warning: that token still contains a revocation of the old key of "
+                  << host_label(state, found->replaces) << ". Destroy all copies.\n";
+    }
     guests = guests_of(roster, state, trust::invitation_id(found->ticket));
     return {};
   };
@@ -211,33 +216,31 @@ ExitCode cancel_invitation(const Context& context, const InviteOptions& options)
   return context.json ? list_invitations(context) : ExitCode::done;
 }
 
-Result<void, Failure> prepare_revocation(const Context& context, const std::string& key_file,
-                                         PeerName host) {
-  trust::InvitationId cancelled = 0;
-  std::vector<std::string> guests;
-  const auto change = [&](trust::Roster& roster, const ConfigState& state,
-                          Signer&) -> Result<void, Failure> {
-    auto entry = roster.hosts.extract(host);
-    for (trust::Invitation& one : roster.invitations) {
-      if (!entry || trust::invitation_id(one.ticket) != entry.mapped().invitation || one.cancelled)
-        continue;
-      one.cancelled = true;
-      cancelled = entry.mapped().invitation;
-      guests = guests_of(roster, state, cancelled);
-    }
-    // It stays listed until its key is revoked, so that it is told that reason.
-    roster.hosts.insert(std::move(entry));
-    const PeerName self = std::ranges::find_if(state.hosts, &HostProgress::self)->name;
-    for (auto& [name, guest] : roster.hosts) {
-      if (guest.lease.keeper == host) guest.lease.keeper = self;
-      std::erase(guest.lease.witnesses, host);
-      std::erase(guest.lease.witnesses, guest.lease.keeper);
-    }
-    return {};
-  };
-  if (const auto done = change_roster(context, key_file, change, host); !done) return done.error();
-  if (cancelled != 0) print_cancelled(context, trust::invitation_text(cancelled), guests);
-  return {};
+void print_cancelled(const Context& context, const std::string& id,
+                     const std::vector<std::string>& guests) {
+  context.err << "Cancelled the invitation " << id << ".";
+  if (!guests.empty()) {
+    context.err << " These hosts joined with it, and stay: " << join(guests, ", ")
+                << ". Remove any with weave revoke.";
+  }
+  context.err << "\n";
+}
+
+std::string private_address_hint(const std::string& address) {
+  const auto endpoint = Endpoint::parse(address);
+  const auto ip =
+      endpoint ? endpoint->ip
+               : IpAddr::parse(address.starts_with('[') ? address.substr(1, address.size() - 2)
+                                                        : address);
+  for (const char* text :
+       {"10.0.0.0/8", "100.64.0.0/10", "172.16.0.0/12", "192.168.0.0/16", "fc00::/7"}) {
+    const auto network = IpNet::parse(text);
+    if (!ip || !network || !network->contains(*ip)) continue;
+    return ip->text() +
+           " is a private address. For a host on another network, put a public one "
+           "after the @, or use weave invite --address.\n";
+  }
+  return "";
 }
 
 }  // namespace weft::cli

@@ -23,8 +23,9 @@ ExitCode store_invitation(const Context& context, const InviteOptions& options,
                           const std::string& address);
 ExitCode list_invitations(const Context& context);
 ExitCode cancel_invitation(const Context& context, const InviteOptions& options);
-// Before a host is revoked: cancels its invitation, and keeps the guests that it has admitted.
-Result<void, Failure> prepare_revocation(const Context& context, const std::string& key_file,
-                                         PeerName host);
+void print_cancelled(const Context& context, const std::string& id,
+                     const std::vector<std::string>& guests);
+// A sentence about --address if hosts on other networks cannot dial this HOST[:PORT]; else empty.
+std::string private_address_hint(const std::string& address);
 
 }  // namespace weft::cli

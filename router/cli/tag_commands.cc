@@ -7,6 +7,7 @@
 
 #include "base/json/dump.h"
 #include "base/text.h"
+#include "gossip/trust/drafts.h"
 #include "router/cli/command.h"
 #include "router/cli/completion.h"
 #include "router/cli/roster_client.h"
@@ -63,16 +64,12 @@ ExitCode change_tags(const Context& context, const TagOptions& options, bool add
                           Signer& signer) -> Result<void, Failure> {
     const auto host = state.find_host(options.host);
     if (!host) return host.error();
-    const trust::MemberList& members = signer.document().member_list;
-    if (members.contains(host->name)) {
-      roster.hosts.try_emplace(host->name, trust::Guest{.key = members.at(host->name)});
-    }
-    const auto entry = roster.hosts.find(host->name);
-    if (entry == roster.hosts.end()) {
+    Tags* held = trust::editable_tags(roster, signer.document().member_list, host->name);
+    if (held == nullptr) {
       return Failure{host->label +
                      " cannot have tags, because it has no host key or lacks the current password"};
     }
-    return edit_tags(entry->second.tags, *tags, add, host->label);
+    return edit_tags(*held, *tags, add, host->label);
   };
   const auto done = change_roster(context, options.key_file, change);
   return done ? list_tags(context) : context.fail(done.error());

@@ -385,17 +385,17 @@ Result<void, Failure> Daemon::listen_http(const std::string& at, std::string_vie
 // later, and the secret cannot be changed on this host.
 void Daemon::open_local_api() {
   const std::string trust = trust_socket_path(options_.db_prefix);
-  membership_ = std::make_unique<Membership>(Membership::Parts{
-      .loop = loop_,
-      .engine = *engine_,
-      .state = state_,
-      .peer = *peer_,
-      .nickname = [this](PeerName peer) { return nickname(peer); },
-      .has_departed = [this](PeerName peer) { return health_->table().has_departed(peer); },
-      .on_signed = [this](const auto& admin) { health_->on_signed(admin); },
-      .restart = [this] { restart(); },
-      .options = options_,
-      .families = families()});
+  membership_ = std::make_unique<Membership>(
+      Membership::Parts{.loop = loop_,
+                        .engine = *engine_,
+                        .state = state_,
+                        .peer = *peer_,
+                        .nickname = [this](PeerName peer) { return nickname(peer); },
+                        .directory = [this] { return config_->directory(); },
+                        .on_signed = [this](const auto& admin) { health_->on_signed(admin); },
+                        .restart = [this] { restart(); },
+                        .options = options_,
+                        .families = families()});
   trust_api_ = std::make_unique<TrustApi>(*membership_);
   auto secrets = io::HttpServer::listen(loop_, io::HttpAddress{io::UnixPath{trust}},
                                         config_handler(*config_, trust_api_->handler()));

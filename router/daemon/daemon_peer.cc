@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/printable.h"
 #include "router/daemon/control/log.h"
 #include "router/daemon/daemon.h"
 #include "router/daemon/options/mesh_options.h"
@@ -85,12 +86,10 @@ crypto::HostKeyPair Daemon::host_key() {
 }
 
 bool Daemon::is_nickname_reserved(PeerName guest, const std::string& wanted) const {
-  return std::ranges::any_of(health_->table().hosts(), [&](const auto& entry) {
-    const health::Host& host = entry.second;
-    return host.name != guest && host.nickname == wanted && host.permanent() &&
-           !(host.health && host.health->leaving) && !health_->table().has_departed(host.name) &&
-           !peer_->node().members().guests().is_ephemeral(host.name);
-  });
+  return std::ranges::any_of(
+      config_->directory().resolve(printable(wanted)), [&](const trust::HostEntry& host) {
+        return host.name != guest && host.holds_nickname() && !health_->is_leaving(host.name);
+      });
 }
 
 void Daemon::keep_neighbors() {

@@ -301,8 +301,7 @@ Result<> Daemon::announce_pod(const peer::AnnouncedPod& pod) {
 
 std::string Daemon::nickname(PeerName peer) const {
   if (const auto* known = peer_->node().topology().find(peer)) return known->nickname;
-  const auto& hosts = health_->table().hosts();
-  if (const auto host = hosts.find(peer); host != hosts.end()) return host->second.nickname;
+  if (std::string known = health_->table().nickname(peer); !known.empty()) return known;
   const auto stored = stored_.nicknames.find(peer);  // the table is empty right after an upgrade
   return stored == stored_.nicknames.end() ? "" : stored->second;
 }

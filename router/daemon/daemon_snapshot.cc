@@ -103,6 +103,7 @@ void Daemon::add_own_conditions(Conditions& out) const {
 Snapshot Daemon::snapshot(gossip::Detail detail) const {
   Snapshot s = diagnosed(detail);
   health_->add_own_health(s);
+  mark_older_hosts(s);
   mark_address_claimants(s);
   s.version = version();
   s.ready = ready_;

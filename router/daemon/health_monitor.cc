@@ -76,6 +76,10 @@ void HealthMonitor::check() {
   // Together with the heartbeats: on an idle host, a wakeup costs as much as the check.
   constexpr Duration kBeat = std::chrono::seconds(1);
   timer_.arm(overlay::next_beat(snapshot.now + health::check_interval(host_count) - kBeat, kBeat));
+  for (const auto& [name, report] : view_.reports) {
+    if (report.health->leaving)
+      parts_.config.on_host_left(name, std::get<PeerUid>(report_stamps_[name]));
+  }
   // Both fields are bounded, and the inventory leaves room for them.
   const health::HostHealth own = own_health(snapshot.conditions);
   if (!leaving_ && pacer_.on_check(snapshot.now, own, host_count)) {
@@ -89,6 +93,14 @@ void HealthMonitor::check() {
   }
   const bool changed = table_.revision() != stored_revision_;
   if (snapshot.now >= stored_at_ + (changed ? kChangesStoredEvery : kSightingsStoredEvery)) store();
+}
+
+bool HealthMonitor::is_leaving(PeerName host) const {
+  const auto& reports = parts_.config.news().reports();
+  const auto held = reports.find(host);
+  const auto report =
+      held == reports.end() ? std::nullopt : parse_report(held->second.report.fields);
+  return report && report->health->leaving;
 }
 
 void HealthMonitor::store() {
@@ -119,6 +131,7 @@ void HealthMonitor::add_hosts(Snapshot& snapshot) {
   const trust::Guests& guests = parts_.node.members().guests();
   for (const auto& [name, host] : table_.hosts()) {
     add_guest_facts(guests, snapshot.hosts.emplace_back(host));
+    snapshot.hosts.back().replaceable = host.listed && parts_.node.members().has_signed_document();
     if (guests.expiries().contains(name) && !table_.has_departed(name))
       table_.remove(snapshot.now, name.text());
   }
@@ -218,8 +231,9 @@ void HealthMonitor::read_snapshot(const Snapshot& snapshot) {
   for (auto& [name, present] : view_.present)
     present.reachable = paths.contains(name);
   view_.listed.clear();
-  for (const auto& [name, key] : parts_.node.members().document().member_list)
-    view_.listed.insert(view_.listed.end(), name);
+  for (const auto& [name, key] : parts_.node.members().document().member_list) {
+    if (!trust::is_placeholder(key)) view_.listed.insert(view_.listed.end(), name);
+  }
   for (const auto& [name, guest] : parts_.node.members().guests().all()) {
     if (!guest.ephemeral()) view_.listed.insert(name);
   }

@@ -33,6 +33,8 @@ class HealthMonitor {
   // Makes this host's own entry show the snapshot's conditions, which may not have been sent yet.
   void add_own_health(Snapshot& snapshot) const;
   const health::HostTable& table() const { return table_; }
+  // By its newest report, which the table may not have yet.
+  bool is_leaving(PeerName host) const;
 
   void on_signed(const crypto::HostKey& admin);
   // `host` is a peer name or nickname.

@@ -34,7 +34,8 @@ HostTable::HostTable(PeerName self, TimePoint now, WallOffset wall,
   for (const StoredHost& row : stored) {
     if (row.departed != 0) {
       departures_[row.name] = {.at = from_unix(row.departed, now, wall),
-                               .announced = row.announced};
+                               .announced = row.announced,
+                               .nickname = row.nickname};
       continue;
     }
     Host& host = hosts_[row.name] = {.name = row.name,
@@ -71,7 +72,9 @@ void HostTable::update(TimePoint now, const MeshView& view) {
       ++at;
       continue;
     }
-    if (left) departures_.try_emplace(host.name, Departure{.at = now});
+    if (left)
+      departures_.try_emplace(host.name, Departure{.at = now}).first->second.nickname =
+          host.nickname;
     at = hosts_.erase(at);
     ++revision_;
   }
@@ -191,6 +194,12 @@ void HostTable::remove(TimePoint now, const std::string& host) {
   ++revision_;
 }
 
+std::string HostTable::nickname(PeerName name) const {
+  if (const auto host = hosts_.find(name); host != hosts_.end()) return host->second.nickname;
+  const auto departure = departures_.find(name);
+  return departure == departures_.end() ? "" : departure->second.nickname;
+}
+
 std::vector<PeerName> HostTable::announced() const {
   std::vector<std::pair<TimePoint, PeerName>> by_time;
   for (const auto& [name, departure] : departures_) {
@@ -219,6 +228,7 @@ std::vector<StoredHost> HostTable::stored(WallOffset wall) const {
   }
   for (const auto& [name, departure] : departures_) {
     out.push_back({.name = name,
+                   .nickname = nickname(name),
                    .departed = std::max<std::int64_t>(wall.unix_seconds(departure.at), 1),
                    .announced = departure.announced});
   }

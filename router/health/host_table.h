@@ -45,6 +45,7 @@ struct Host {
   std::optional<TimePoint> owned_at{};         // when it last owned addresses
   Tags tags{};
   std::optional<Duration> lease{};  // of an ephemeral host
+  bool replaceable = false;         // by `weave invite --replace`
 
   // Whether its absence is a failure. Weave and older versions of Weft do not say that they leave,
   // so only their addresses and the member list show it.
@@ -90,6 +91,8 @@ class HostTable {
 
   const std::map<PeerName, Host>& hosts() const { return hosts_; }
   bool has_departed(PeerName name) const { return departures_.contains(name); }
+  // Also of a host that has departed; empty: unknown.
+  std::string nickname(PeerName name) const;
   // The departures for this host's report.
   std::vector<PeerName> announced() const;
 
@@ -101,6 +104,7 @@ class HostTable {
   struct Departure {
     TimePoint at;
     bool announced = false;
+    std::string nickname{};
   };
 
   void learn_departures(TimePoint now, const MeshView& view);

@@ -40,7 +40,7 @@ void Leases::on_guests_change(TimePoint now) {
   if (!started_) started_ = now;
   was_ephemeral_ = was_ephemeral_ || guests_.is_ephemeral(self_);
   for (const auto& [name, guest] : guests_.all()) {
-    if (guest.lease.is_granted_by(self_)) granted_.try_emplace(name, now);
+    if (guest.lease.is_granted_by(self_)) granted_.try_emplace(name, Grant{now});
   }
   std::erase_if(granted_, [this](const auto& entry) { return !guests_.is_ephemeral(entry.first); });
   if (was_ephemeral_ || !granted_.empty() || !guests_.expiries().empty()) {
@@ -62,7 +62,9 @@ void Leases::on_message(TimePoint now, PeerName from, const LeaseMessage& messag
   }
   if (!lease.is_granted_by(self_)) return;
   if (message.kind == Kind::renew && from == message.holder) {
-    granted_[from] = now;
+    Grant& grant = granted_[from];
+    if (grant.returned && grant.run == message.run) return;
+    grant = {.at = now, .run = message.run};
     out.send.emplace_back(from, message).second.kind = Kind::granted;
   } else if (message.kind == Kind::propose_expiry && from == lease.keeper &&
              is_overdue(now, message.holder, lease)) {
@@ -79,6 +81,18 @@ void Leases::on_deadline(TimePoint now, Effects& out) {
     for (const PeerName witness : guest.lease.witnesses)
       out.send.emplace_back(witness, LeaseMessage{LeaseMessage::Kind::propose_expiry, name});
   }
+}
+
+// The last request tells this run to a witness that has missed the earlier ones.
+void Leases::leave(TimePoint now, Effects& out) {
+  left_ = true;
+  if (const trust::Guest* own = guests_.find(self_)) renew(now, own->lease, out);
+}
+
+// A grant to another run stays: the host may have been restarted instead of reset.
+void Leases::on_left(PeerName holder, PeerUid run) {
+  const auto found = granted_.find(holder);
+  if (found != granted_.end() && found->second.run == run) found->second.returned = true;
 }
 
 void Leases::renew(TimePoint now, const trust::Lease& lease, Effects& out) {
@@ -99,6 +113,7 @@ bool Leases::has_lapsed(TimePoint now) const {
   const trust::Guest* own = guests_.find(self_);
   if (own == nullptr) return was_ephemeral_ || guests_.is_ephemeral(self_);
   if (!own->ephemeral()) return false;
+  if (left_) return true;
   const trust::Lease& lease = own->lease;
   const auto has_granted = [&, since = elapsed(now) - length_of(lease) / 2](PeerName grantor) {
     const auto found = received_.find(grantor);
@@ -110,8 +125,8 @@ bool Leases::has_lapsed(TimePoint now) const {
 
 bool Leases::is_overdue(TimePoint now, PeerName holder, const trust::Lease& lease) const {
   const auto found = granted_.find(holder);
-  const TimePoint last = found != granted_.end() ? found->second : started_.value_or(now);
-  return now >= last + length_of(lease);
+  if (found == granted_.end()) return now >= started_.value_or(now) + length_of(lease);
+  return found->second.returned || now >= found->second.at + length_of(lease);
 }
 
 // The keeper may have granted a renewal while a witness signed the expiry.

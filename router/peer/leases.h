@@ -45,6 +45,10 @@ class Leases {
   void on_guests_change(TimePoint now);
   void on_message(TimePoint now, PeerName from, const LeaseMessage& message, Effects& out);
   void on_deadline(TimePoint now, Effects& out);
+  // This host gives up its lease for the rest of this run.
+  void leave(TimePoint now, Effects& out);
+  // That run of the holder has signed that it leaves, so our grants to it are void.
+  void on_left(PeerName holder, PeerUid run);
   std::optional<TimePoint> next_deadline() const { return deadline_; }
 
   // This host is ephemeral, and must not use its addresses now.
@@ -52,6 +56,12 @@ class Leases {
   bool may_reclaim(TimePoint now, PeerName holder) const;
 
  private:
+  struct Grant {
+    TimePoint at;  // without a run: when we learned of the holder
+    std::optional<PeerUid> run{};
+    bool returned = false;
+  };
+
   TimePoint elapsed(TimePoint now) const { return suspended_ ? now + suspended_() : now; }
   bool is_overdue(TimePoint now, PeerName holder, const trust::Lease& lease) const;
   void renew(TimePoint now, const trust::Lease& lease, Effects& out);
@@ -60,11 +70,11 @@ class Leases {
   PeerUid run_;
   const trust::Guests& guests_;
   Suspended suspended_;
-  bool was_ephemeral_ = false;
+  bool was_ephemeral_ = false, left_ = false;
   std::optional<TimePoint> started_, deadline_;
   TimePoint renew_at_{};
   std::map<PeerName, TimePoint> received_;  // by grantor: when we asked for its last grant
-  std::map<PeerName, TimePoint> granted_;   // by holder: our last grant, or when we learned of it
+  std::map<PeerName, Grant> granted_;       // by holder: our last one
 };
 
 }  // namespace weft::peer

@@ -82,6 +82,13 @@ void Peer::start(TimePoint now, const ipam::StoredAllocator& stored,
   store_address_book(out);
 }
 
+std::string_view Peer::why_barred(TimePoint now) const {
+  if (leases_.has_lapsed(now)) return "this ephemeral host has no valid lease";
+  if (node_.revoked())
+    return "this host was revoked, and its addresses may now belong to another host";
+  return node_.refused() ? "another host has this host's peer name, and so its addresses" : "";
+}
+
 void Peer::on_request(TimePoint now, ipam::RequestId id, ipam::Request request, PeerEffects& out) {
   ensure(allocator_.has_value(), "an IPAM request while IPAM is off");
   const bool departs = std::holds_alternative<ipam::GiveAllAway>(request);
@@ -89,22 +96,18 @@ void Peer::on_request(TimePoint now, ipam::RequestId id, ipam::Request request, 
     out.replies.push_back({.id = id, .outcome = untold()});
     return;
   }
-  if (brings_address(request) && leases_.has_lapsed(now)) {
-    out.replies.push_back({.id = id,
-                           .outcome = ipam::effect::Refused{
-                               "this ephemeral host has no valid lease: see weave status"}});
+  if (const std::string why(why_barred(now)); !why.empty() && brings_address(request)) {
+    out.replies.push_back({.id = id, .outcome = ipam::effect::Refused{why + ": see weave status"}});
     return;
   }
   // Its keeper reclaims the addresses, and might not hear of a handover.
   if (departs && is_ephemeral(node_.name())) {
+    MeshTurn turn{*this, now, out};
+    Leases::Effects effects;
+    leases_.leave(now, effects);
+    carry_leases(now, effects, turn.raised);
+    out.config_news = true;
     out.replies.push_back({.id = id, .outcome = ipam::effect::Done{}});
-    return;
-  }
-  if (node_.revoked() && brings_address(request)) {
-    out.replies.push_back(
-        {.id = id,
-         .outcome = ipam::effect::Refused{"this host was revoked, and its addresses may now belong "
-                                          "to another host: see weave status"}});
     return;
   }
   if (departs) out.departure = id;

@@ -141,6 +141,9 @@ class Peer final : private gossip::ChannelStates, private ipam::MeshView {
   const ConfigNews& config_news() const { return config_news_; }
 
   const Leases& leases() const { return leases_; }
+  // Why this host may not hand out addresses now; empty: it may.
+  std::string_view why_barred(TimePoint now) const;
+  void on_host_left(PeerName host, PeerUid run) { leases_.on_left(host, run); }
   // Call it every few seconds, and when reports have changed.
   void find_lan_neighbors(TimePoint now, PeerEffects& out);
   // Call it every few seconds while a direct path works. If gossip has lost that peer, its names
@@ -209,6 +212,7 @@ class Peer final : private gossip::ChannelStates, private ipam::MeshView {
   std::size_t active_target_count() const override { return node_.active_target_count(); }
   std::size_t peer_count() const override { return node_.topology().peers().size(); }
 
+  bool is_barred(TimePoint now) const override { return !why_barred(now).empty(); }
   bool is_ephemeral(PeerName peer) const override {
     return node_.members().guests().is_ephemeral(peer);
   }

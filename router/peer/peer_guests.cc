@@ -45,7 +45,7 @@ void Peer::on_lease_deadline(TimePoint now, PeerEffects& out) {
   Leases::Effects effects;
   leases_.on_deadline(now, effects);
   carry_leases(now, effects, turn.raised);
-  if (!allocator_ || muted_ || node_.revoked()) return;
+  if (!allocator_ || muted_ || node_.refused()) return;
   // A permanent host may have been given the name since.
   const trust::Knowledge known = node_.members().knowledge();
   std::set<PeerName> expired;

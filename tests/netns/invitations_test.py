@@ -193,6 +193,34 @@ def ephemeral():
         lab.all_healthy("and the mesh stays healthy", "h1")
 
 
+def departures():
+    with sites("site public h1 h2 h3 h4") as lab:
+        first, old, token, other = lab["h1"], lab["h2"], lab.token("--tag", "web"), lab.token()
+        old.weave("join", token)
+        first.sign("policy", "apply", "-", stdin="@h2 -> @h1\n")
+        name = json.loads(first.weave("tag", "-o", "json"))[0]["Name"]
+        old.weave("reset")
+        wait_for("a host that was reset is hidden", 20, lambda: "h2" not in roles(first))
+        check("it keeps its tag", "web" in first.sign("tag", "add", "h1", "db"))
+        first.sign("revoke", "h2")
+        check_refused("revoking it cancels its token", lab["h3"], token, "was cancelled")
+        lab["h3"].configure(f'name = "{name}"')
+        check_refused("its name is reserved", lab["h3"], other, "belongs to another host")
+        old.weave("join", other)
+        done = first.run("weave", "policy", "apply", "-", ADMIN_KEY, stdin="@h2 -> @h1\n")
+        check("a nickname is not rebound silently", f"was the host {name}" in done.stderr,
+              done.stderr)
+        first.sign("revoke", name)
+        check("once no rule has the name, revoke frees it",
+              "joined" in lab["h3"].weave("join", other))
+        lab["h4"].weave("join", lab.token("--ephemeral"))
+        lab["h4"].weave("expose")
+        require("an ephemeral host has a share", "(h4)" in first.weave("status", "ipam"))
+        lab["h4"].weave("reset")
+        wait_for("it returns seconds after a reset", 20,
+                 lambda: "(h4)" not in first.weave("status", "ipam"))
+
+
 def _office_and_branch(lab):
     token = lab.token()
     for name in ("h2", "h3"):
@@ -340,4 +368,4 @@ def older_members():
 
 if __name__ == "__main__":
     main(refusals, first_boot, tags, ephemeral, replaced_hub, direct_path_without_relay,
-         older_members, many_at_once)
+         departures, older_members, many_at_once)

@@ -177,6 +177,37 @@ TEST_CASE("ephemeral hosts: 200 joins and deaths with partitions leak no range, 
   }
 }
 
+TEST_CASE("ephemeral hosts: the share returns in seconds when the run that has the lease leaves") {
+  Fleet fleet(3);
+  ScaleWorld& world = fleet.world;
+  const std::size_t guest = fleet.join();
+  const PeerName name = world.node(guest).name();
+  const auto leave = [&] {
+    fleet.run_checked(5);
+    world.call(guest, [&](peer::Peer& peer, auto& out) {
+      peer.on_request(world.now(), {999}, ipam::GiveAllAway{}, out);
+    });
+    fleet.run_checked(1);
+    CHECK_FALSE(fleet.may_use_addresses(guest));
+    const PeerUid run = world.node(guest).topology().self().uid;
+    world.kill(guest);
+    return run;
+  };
+  const auto report = [&](PeerUid run) {
+    for (std::size_t id = 0; id < kPermanent; ++id)
+      world.call(id, [&](peer::Peer& peer, auto&) { peer.on_host_left(name, run); });
+    fleet.run_checked(6);
+  };
+  const PeerUid first = leave();
+  world.start(guest);
+  fleet.run_checked(5);
+  fleet.allocate(guest);
+  report(first);
+  CHECK((fleet.may_use_addresses(guest) && fleet.is_owner(0, guest)));
+  report(leave());
+  CHECK_FALSE(fleet.is_owner(0, guest));
+}
+
 TEST_CASE("ephemeral hosts: a lease needs the keeper or all witnesses") {
   Fleet fleet(2);
   const std::size_t guest = fleet.join();

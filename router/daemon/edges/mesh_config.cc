@@ -16,24 +16,13 @@ std::uint8_t rules_syntax_in(const trust::HostReport& report) {
   return field != report.fields.end() ? Reader(field->second).u8() : 1;
 }
 
-std::set<PeerName> hosts_concerned(const gossip::Node& node, trust::ConfigKind kind,
-                                   const std::function<bool(PeerName)>& has_departed) {
-  std::set<PeerName> names;
-  for (const auto& [name, record] : node.topology().peers())
-    names.insert(name);
-  for (const auto& [name, key] : node.members().document().member_list) {
-    if (!has_departed(name)) names.insert(name);
-  }
-  for (const auto& [name, guest] : node.members().guests().all()) {
-    if (!has_departed(name) && (!guest.ephemeral() || kind == trust::ConfigKind::roster))
-      names.insert(name);
-  }
-  // A lost host can be replaced although nothing was signed since it joined.
-  for (const PeerName name :
-       kind == trust::ConfigKind::roster ? node.members().newcomers() : std::vector<PeerName>()) {
-    if (!has_departed(name)) names.insert(name);
-  }
-  return names;
+// Whether the host is expected to apply a document, now or when it returns.
+bool is_concerned(const gossip::Node& node, const trust::HostEntry& host, trust::ConfigKind kind) {
+  if (node.knows(host.name)) return true;
+  if (!host.belongs() || host.seen.departed) return false;
+  if (kind == trust::ConfigKind::roster) return true;
+  return !host.ephemeral && (host.state == trust::HostState::member ||
+                             node.members().guests().find(host.name) != nullptr);
 }
 
 }  // namespace
@@ -56,17 +45,37 @@ std::string MeshConfig::nickname(PeerName peer) const {
   return printable(parts_.nickname(peer));
 }
 
+trust::Directory MeshConfig::directory() const {
+  const gossip::Node& node = parts_.peer.node();
+  std::set<PeerName> others;
+  for (const auto& [name, record] : node.topology().peers())
+    others.insert(name);
+  if (const ipam::Allocator* allocator = parts_.peer.allocator()) {
+    for (const ipam::RingEntry& entry : allocator->ring_data().entries)
+      others.insert(entry.peer);
+  }
+  const auto observe = [&](PeerName name) {
+    return trust::Observation{.nickname = nickname(name),
+                              .online = is_synced_by_path(name) || node.reachable(name),
+                              .departed = parts_.has_departed(name),
+                              .cut_off = is_synced_by_path(name)};
+  };
+  return {node.members(), others, observe};
+}
+
 std::vector<ConfigHost> MeshConfig::hosts(trust::ConfigKind kind) const {
   const gossip::Node& node = parts_.peer.node();
   std::vector<ConfigHost> out;
-  for (const PeerName name : hosts_concerned(node, kind, parts_.has_departed)) {
+  const trust::Directory all = directory();
+  for (const auto& [name, entry] : all.hosts()) {
+    if (!is_concerned(node, entry, kind)) continue;
     const gossip::PeerRecord* record = node.topology().find(name);
     const auto held = news().reports().find(name);
     const bool by_path = is_synced_by_path(name);
     const bool reports = held != news().reports().end() && (by_path || !held->second.stale_since);
     ConfigHost host{.name = name,
-                    .nickname = nickname(name),
-                    .online = name == self() || by_path || node.reachable(name),
+                    .nickname = entry.seen.nickname,
+                    .online = entry.seen.online,
                     .supported = name == self() || reports ||
                                  (record != nullptr && peer::announces_config(*record))};
     if (held != news().reports().end()) host.rules_syntax = rules_syntax_in(held->second.report);

@@ -11,6 +11,7 @@
 
 #include "base/condition.h"
 #include "gossip/trust/config_history.h"
+#include "gossip/trust/directory.h"
 #include "gossip/trust/report_fields.h"
 #include "router/daemon/edges/engine.h"
 
@@ -44,6 +45,9 @@ class MeshConfig {
 
   // Documents and reports.
   const peer::ConfigNews& news() const { return parts_.peer.config_news(); }
+  // With the hosts of the topology, and the owners of addresses.
+  trust::Directory directory() const;
+  void on_host_left(PeerName host, PeerUid run) { parts_.peer.on_host_left(host, run); }
   // Ordered by name; this host is among them.
   std::vector<ConfigHost> hosts(trust::ConfigKind kind) const;
   bool is_synced_by_path(PeerName peer) const { return parts_.peer.is_synced_by_path(peer); }

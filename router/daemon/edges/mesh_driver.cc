@@ -24,6 +24,13 @@ std::string reason_of(const Error& error) {
   return error.sys_errno != 0 ? std::strerror(error.sys_errno) : to_string(error);
 }
 
+gossip::LinkCause dial_cause(const Error& error) {
+  if (error.sys_errno == ECONNREFUSED) return gossip::LinkCause::port_closed;
+  if (error.sys_errno == ETIMEDOUT) return gossip::LinkCause::timed_out;
+  const bool no_route = error.sys_errno == ENETUNREACH || error.sys_errno == EHOSTUNREACH;
+  return no_route ? gossip::LinkCause::no_route : gossip::LinkCause::dial_failed;
+}
+
 }  // namespace
 
 MeshDriver::MeshDriver(io::EventLoop& loop, Engine& engine, Endpoint host,
@@ -116,7 +123,7 @@ void MeshDriver::on_dial_failed(const gossip::Dial& dial, const Error& error) {
     if (unroutable_.empty()) route_poll_.arm(loop_.now() + kRoutePollInterval);
     unroutable_[to] = loop_.now();
   }
-  engine_.on_mesh(&Node::on_dial_failed, dial.link, reason_of(error));
+  engine_.on_mesh(&Node::on_dial_error, dial.link, reason_of(error), dial_cause(error));
 }
 
 void MeshDriver::look_for_routes() {

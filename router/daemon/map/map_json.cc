@@ -63,6 +63,7 @@ MapObject health_of(const Snapshot& snapshot, const HostReach& reached) {
           {"containerCount", report.containers ? MapObject(*report.containers) : MapObject()},
           {"roles",
            reached.member != nullptr ? host_roles(snapshot, host) : std::vector<std::string>()},
+          {"replaceable", host.replaceable},
           {"removable", reached.member != nullptr && may_be_gone(snapshot, host)}};
 }
 

@@ -32,7 +32,9 @@ function chips(hosts, search, label = (host) => host.title) {
 const staleWords = (host) => `stale, ${span(host.reportAgeSeconds)} old`;
 const heading = (title, note) => ["h3", "", [["b", "", title], ["small", "", note]]];
 const command = (host) => removal(host) && ["p", "", [
-  ["small", "", "If it is permanently gone, run:"], ["code", "", removal(host)]]];
+  ["small", "", "If it is permanently gone, " +
+    (host.replaceable ? "replace it with weave invite --replace, or run:" : "run:")],
+  ["code", "", removal(host)]]];
 const lastSeen = (host) => host.lastSeenSeconds == null ? "never"
   : `${span(host.lastSeenSeconds)} ago`;
 

@@ -22,11 +22,25 @@ nlohmann::json config_host_json(const ConfigHost& host, PeerName self) {
           {"self", host.name == self},
           {"online", host.online},
           {"supported", host.supported},
+          {"reported", host.rules_syntax > 1 || host.applied.has_value()},
           {"number", applied.number},
           {"problem", applied.problem},
           {"detail", to_hex(applied.detail)},
           {"readsNewestRules", host.rules_syntax > 1},
           {"rulesSyntax", host.rules_syntax}};
+}
+
+nlohmann::json directory_json(const trust::Directory& directory) {
+  nlohmann::json out = nlohmann::json::array();
+  for (const auto& [name, host] : directory.hosts()) {
+    out.push_back({{"name", name.text()},
+                   {"nickname", host.seen.nickname},
+                   {"state", host.state},
+                   {"ephemeral", host.ephemeral},
+                   {"online", host.seen.online},
+                   {"departed", host.seen.departed}});
+  }
+  return out;
 }
 
 HttpResponse config_reply(const MeshConfig& config, const HttpRequest& request) {
@@ -42,6 +56,7 @@ HttpResponse config_reply(const MeshConfig& config, const HttpRequest& request) 
   const nlohmann::json body{
       {"document", document != nullptr ? to_hex(trust::write(*document)) : ""},
       {"keyReplaced", document != nullptr && !config.news().is_admin(document->admin)},
+      {"directory", directory_json(config.directory())},
       {"hosts", std::move(hosts)}};
   return json_reply(dump_json(body) + "\n");
 }

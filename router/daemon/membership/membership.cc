@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "gossip/trust/drafts.h"
 #include "router/daemon/api/api_call.h"
 #include "router/daemon/control/log.h"
 #include "router/daemon/options/options.h"
@@ -38,7 +39,8 @@ Membership::Membership(Parts parts)
 
 gossip::SecretStatus Membership::status() const {
   gossip::SecretStatus out = node().secret_status();
-  std::erase_if(out.away, parts_.has_departed);
+  const trust::Directory directory = parts_.directory();
+  std::erase_if(out.away, [&](PeerName name) { return directory.hosts().at(name).seen.departed; });
   return out;
 }
 
@@ -65,12 +67,13 @@ std::size_t Membership::established() const {
                                                      &gossip::LinkStatus::state));
 }
 
-std::string Membership::trouble() const {
+gossip::LinkStatus Membership::trouble() const {
+  gossip::LinkStatus out;
   for (const gossip::LinkStatus& link : node().status(parts_.loop.now()).links) {
-    if (link.error.starts_with(trust::kTokenRefused)) return link.error;
-    if (!link.target.empty() && !link.error.empty()) return link.error;
+    if (link.cause == gossip::LinkCause::token_refused) return link;
+    if (out.error.empty() && !link.target.empty()) out = link;
   }
-  return "";
+  return out;
 }
 
 const trust::MembershipDocument& Membership::document() const {
@@ -89,11 +92,8 @@ Result<trust::MembershipDocument> Membership::draft() const {
 
 trust::Roster Membership::draft_roster() const {
   const auto now = parts_.loop.wall_offset().unix_seconds(parts_.loop.now());
-  trust::Roster out = node().members().draft_roster(static_cast<std::uint64_t>(now));
-  // An ephemeral host needs its entry to expire.
-  std::erase_if(out.hosts, [this](const auto& entry) {
-    return !entry.second.ephemeral() && parts_.has_departed(entry.first);
-  });
+  trust::Roster out =
+      trust::draft_roster(node().members(), parts_.directory(), static_cast<std::uint64_t>(now));
   const auto number_of = [&news = parts_.peer.config_news()](trust::ConfigKind kind) {
     const trust::ConfigDocument* document = news.document(kind);
     return document != nullptr && news.is_admin(document->admin) ? document->number : 0;
@@ -125,10 +125,13 @@ Result<> Membership::revoke(const trust::Revocations& revocations, Done stored) 
 
 Result<> Membership::forget_keys(const std::string& host, Done stored) {
   std::vector<PeerName> found;
-  for (const auto& [name, signer] : node().remembered_keys()) {
-    if (name == PeerName::parse(host) || (!host.empty() && nickname(name) == host))
-      found.push_back(name);
+  if (const auto name = PeerName::parse(host)) {
+    found.push_back(*name);
+  } else {
+    for (const trust::HostEntry& one : parts_.directory().resolve(host))
+      found.push_back(one.name);
   }
+  std::erase_if(found, [this](PeerName name) { return !node().remembered_keys().contains(name); });
   if (found.empty()) return refused("this host remembers no keys of a host with that name");
   if (found.size() > 1) return refused("several hosts have that nickname: give the peer name");
   const gossip::PeerRecord* record = node().topology().find(found.front());

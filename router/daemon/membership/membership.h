@@ -9,6 +9,7 @@
 
 #include "base/result.h"
 #include "gossip/status.h"
+#include "gossip/trust/directory.h"
 #include "router/daemon/edges/engine.h"
 #include "router/daemon/options/mesh_options.h"
 
@@ -24,7 +25,7 @@ class Membership {
     StateWriter& state;
     const peer::Peer& peer;
     std::function<std::string(PeerName)> nickname;  // empty: unknown
-    std::function<bool(PeerName)> has_departed;     // although it is on the member list
+    std::function<trust::Directory()> directory;
     std::function<void(const crypto::HostKey& admin)> on_signed;
     std::function<void()> restart;  // what is stored then counts
     const Options& options;
@@ -37,13 +38,14 @@ class Membership {
   // Where others reach this host, "address[:port]"; empty: nobody has told, and it has none.
   std::string address() const;
   std::size_t established() const;  // connections that carry frames
-  // Why a peer that we were told to connect to does not let us in; empty: they do.
-  std::string trouble() const;
+  // The link that best explains why this host does not get in; without an error: none.
+  gossip::LinkStatus trouble() const;
+  std::string_view why_barred() const { return parts_.peer.why_barred(parts_.loop.now()); }
 
   const trust::MembershipDocument& document() const;
   // See trust::Members::draft.
   Result<trust::MembershipDocument> draft() const;
-  // The next roster, without hosts that have left.
+  // See trust::draft_roster.
   trust::Roster draft_roster() const;
   const Options& options() const { return parts_.options; }
   bool revoked() const { return node().revoked(); }

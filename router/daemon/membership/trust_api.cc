@@ -89,6 +89,7 @@ void TrustApi::serve_status(const Exchange& exchange) const {
     elsewhere.push_back(host(name));
     elsewhere.back()["peers"] = count;
   }
+  const gossip::LinkStatus trouble = membership_.trouble();
   const TrustJson body{{"charter", status.number},
                        {"door", trust::to_string(status.join_policy)},
                        {"adminKey", status.admin ? trust::to_string(*status.admin) : ""},
@@ -114,7 +115,9 @@ void TrustApi::serve_status(const Exchange& exchange) const {
                        {"adoptedOptions", membership_.options().adopted},
                        {"revoked", membership_.revoked()},
                        {"missingOptions", membership_.missing_options()},
-                       {"trouble", printable(membership_.trouble())}};
+                       {"barred", membership_.why_barred()},
+                       {"cause", trouble.cause},
+                       {"trouble", printable(trouble.error)}};
   exchange->reply(json_reply(dump_json(body, 4) + "\n"));
 }
 

@@ -27,6 +27,8 @@ HostJson host_report(const Snapshot& snapshot, const health::Host& host, const H
           {"LastSeenSeconds", seconds_since(snapshot, host.last_seen)},
           {"Permanent", host.permanent()},
           {"Removable", may_be_gone(snapshot, host)},
+          {"Replaceable", host.replaceable},
+          {"Vanishing", may_be_vanishing(snapshot, host)},
           {"Roles", host_roles(snapshot, host)},
           {"Containers", report.containers ? HostJson(*report.containers) : HostJson()},
           {"ReportAgeSeconds", seconds_since(snapshot, host.stale_since)},

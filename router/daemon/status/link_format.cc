@@ -8,27 +8,26 @@
 namespace weft::daemon {
 namespace {
 
+using gossip::LinkCause;
 using gossip::LinkState;
 
-// Returns advice for common failures to connect; nothing if the error itself names the port.
-std::string cure(const std::string& error, const gossip::LinkStatus& link) {
+// Returns advice for common failures to connect.
+std::string cure(const gossip::LinkStatus& link) {
   const Endpoint to = link.address;
   if (!link.outbound || to.ip.any() || link.proxied) return "";
-  if (error.find("TCP ") != error.npos || error.find("UDP ") != error.npos) return "";
-  if (error.starts_with(trust::kTokenRefused)) return "";
   const std::string port = std::to_string(to.port) + (to.ip.is_ipv4() ? "" : " over IPv6");
-  if (mentions(error, "refused") && !to.ip.is_ipv4()) {
+  if (link.cause == LinkCause::port_closed && !to.ip.is_ipv4()) {
     return "nothing listens there on TCP " + port + ": is weaver running on " + to.ip.text() +
            ", with --host=::?";
   }
-  if (mentions(error, "refused")) {
+  if (link.cause == LinkCause::port_closed) {
     return "nothing listens there: is weaver running on " + to.ip.text() + ", and is TCP " + port +
            " its port?";
   }
-  if (mentions(error, "timed out") || mentions(error, "timeout")) {
+  if (link.cause == LinkCause::timed_out) {
     return "no answer: is the host up, and does its firewall admit TCP " + port + " from here?";
   }
-  if (mentions(error, "unreachable") || mentions(error, "no route")) {
+  if (link.cause == LinkCause::no_route) {
     return "check this host's routes and the firewalls on the way to TCP " + port;
   }
   return "";
@@ -37,7 +36,7 @@ std::string cure(const std::string& error, const gossip::LinkStatus& link) {
 std::string reason_of(const gossip::LinkStatus& link) {
   if (link.error.empty()) return "";
   const std::string error = printable(link.error);
-  const std::string hint = cure(error, link);
+  const std::string hint = cure(link);
   return hint.empty() ? error : error + " (" + hint + ")";
 }
 

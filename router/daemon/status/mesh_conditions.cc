@@ -4,7 +4,6 @@
 #include <algorithm>
 #include <set>
 
-#include "gossip/handshake.h"
 #include "router/daemon/status/format.h"
 #include "router/daemon/status/ipam_format.h"
 #include "router/daemon/status/link_format.h"
@@ -16,6 +15,14 @@ using gossip::LinkState;
 
 // A new connection is pending until its first heartbeats are answered.
 constexpr std::chrono::seconds kFirstHeartbeats{3};
+
+// An ephemeral host that was switched off leaves the topology within this time.
+constexpr std::chrono::seconds kVanishTime{15};
+
+const health::Host* listed_host(const Snapshot& snapshot, PeerName peer) {
+  const auto host = std::ranges::lower_bound(snapshot.hosts, peer, {}, &health::Host::name);
+  return host != snapshot.hosts.end() && host->name == peer ? &*host : nullptr;
+}
 
 // A connection to ourselves is refused at both ends, which is no fault. But while another host has
 // our name too, a refused link of that name may be that host's.
@@ -104,7 +111,10 @@ void add_join_policy(const Snapshot& snapshot, Conditions& out) {
     unlisted.back().secondhand = name != mesh.name;
   }
   append_some(out, std::move(unlisted), "hosts are not on the member list");
-  if (!mesh.needlessly_admits_weave) return;
+  const auto may_be_weave = [](const health::Host& host) {
+    return host.presence == health::Presence::offline && host.owner && host.version.empty();
+  };
+  if (!mesh.needlessly_admits_weave || std::ranges::any_of(snapshot.hosts, may_be_weave)) return;
   out.push_back(Condition::advice(
       "join-policy-weave"_code,
       "the join policy admits Weave hosts, which lets members impersonate each other; if you "
@@ -114,8 +124,8 @@ void add_join_policy(const Snapshot& snapshot, Conditions& out) {
 
 // Whether the sentence on another thing says it all.
 bool is_told(const gossip::MeshStatus& mesh, const gossip::LinkStatus& link) {
-  if (mesh.revoked && link.error == gossip::kRevoked) return true;
-  return mesh.name_collision && mentions(link.error, "peer names collision");
+  if (mesh.revoked && link.cause == gossip::LinkCause::revoked) return true;
+  return mesh.name_collision && link.cause == gossip::LinkCause::name_collision;
 }
 
 // The host that we dial may also dial us.
@@ -146,9 +156,13 @@ bool leads_to_absent_host(const Snapshot& snapshot, const gossip::LinkStatus& li
 }
 
 bool is_listed_unreachable(const Snapshot& snapshot, PeerName peer) {
-  const auto host = std::ranges::lower_bound(snapshot.hosts, peer, {}, &health::Host::name);
-  return host != snapshot.hosts.end() && host->name == peer &&
-         host->presence == health::Presence::unreachable;
+  const health::Host* host = listed_host(snapshot, peer);
+  return host != nullptr && host->presence == health::Presence::unreachable;
+}
+
+bool is_vanishing(const Snapshot& snapshot, PeerName peer) {
+  const health::Host* host = listed_host(snapshot, peer);
+  return host != nullptr && may_be_vanishing(snapshot, *host);
 }
 
 // Relays carry the traffic until the first heartbeats are answered, so nothing is broken.
@@ -175,6 +189,7 @@ bool add_links(const Snapshot& snapshot, Conditions& out) {
     if (link.state == LinkState::pending && snapshot.uptime < kFirstHeartbeats) {
       waits = true;
     } else if (link.state == LinkState::pending) {
+      if (is_vanishing(snapshot, link.peer)) continue;
       pending.push_back(Condition::problem("connection-pending"_code,
                                            "the connection with " +
                                                peer_label(link.peer, link.nickname) + " at " +
@@ -236,7 +251,7 @@ std::set<PeerName> unrouted_peers(const Snapshot& snapshot) {
 void add_unrouted(const Snapshot& snapshot, Conditions& out) {
   Conditions found;
   for (const PeerName peer : unrouted_peers(snapshot)) {
-    if (has_direct_path(snapshot, peer)) continue;
+    if (has_direct_path(snapshot, peer) || is_vanishing(snapshot, peer)) continue;
     found.push_back(Condition::problem(
         "peer-unrouted"_code,
         "container traffic cannot reach " + peer_label(peer, nickname_of(snapshot, peer)) +
@@ -297,18 +312,25 @@ std::string fix_for_unreachable(const Snapshot& snapshot, PeerName peer) {
   if (is_cut_off(snapshot.mesh)) {
     return "it may well be alive: check why others close their connections with this host";
   }
-  const auto host = std::ranges::lower_bound(snapshot.hosts, peer, {}, &health::Host::name);
-  if (host != snapshot.hosts.end() && host->name == peer && may_be_gone(snapshot, *host)) {
-    return "if it is gone for good, run: weave rmpeer " + peer.text();
-  }
-  return "check that it is up, and that its weaver is running";
+  // Connections survive a new firewall rule, so it shows only at the next restart.
+  const std::string firewall =
+      snapshot.mesh.peers.size() == 1 && snapshot.mesh.targets.empty()
+          ? "no host connects to this one, so check that its own firewall admits TCP and UDP " +
+                std::to_string(snapshot.mesh.port) + "; otherwise, "
+          : "";
+  const health::Host* host = listed_host(snapshot, peer);
+  if (host == nullptr || !may_be_gone(snapshot, *host))
+    return firewall + "check that it is up, and that its weaver is running";
+  return firewall + "if it is gone for good, " +
+         (host->replaceable ? "replace it with weave invite --replace " + peer.text() + ", or "
+                            : "") +
+         "run: weave rmpeer " + peer.text();
 }
 
 // After twice its lease, the keeper or the witnesses of an ephemeral host must be gone too.
 bool awaits_expiry(const Snapshot& snapshot, PeerName peer) {
-  const auto host = std::ranges::lower_bound(snapshot.hosts, peer, {}, &health::Host::name);
-  return host != snapshot.hosts.end() && host->name == peer && host->lease &&
-         snapshot.now < host->missed_since + 2 * *host->lease;
+  const health::Host* host = listed_host(snapshot, peer);
+  return host != nullptr && host->lease && snapshot.now < host->missed_since + 2 * *host->lease;
 }
 
 // Returns whether a problem was left out, because weaver has just started.
@@ -339,8 +361,8 @@ constexpr ConditionCode kTcpFallback = "tcp-fallback"_code;
 // A proxy is used on purpose. Only the dialer knows of it, so the other end follows its report.
 bool is_tcp_intended(const Snapshot& snapshot, const gossip::LinkStatus& link) {
   if (link.outbound) return link.proxied;
-  const auto host = std::ranges::lower_bound(snapshot.hosts, link.peer, {}, &health::Host::name);
-  if (host == snapshot.hosts.end() || host->name != link.peer || !host->health) return false;
+  const health::Host* host = listed_host(snapshot, link.peer);
+  if (host == nullptr || !host->health) return false;
   return std::ranges::none_of(host->health->conditions,
                               [](const Condition& one) { return one.code == kTcpFallback.text; });
 }
@@ -405,9 +427,15 @@ void add_cut_vertices(const Snapshot& snapshot, Conditions& out) {
 }  // namespace
 
 bool may_be_gone(const Snapshot& snapshot, const health::Host& host) {
-  return host.presence == health::Presence::offline &&
-         snapshot.now >= host.missed_since + kGoneAfter && !is_alive(snapshot, host.name) &&
+  const bool overdue = host.lease ? host.owner && !awaits_expiry(snapshot, host.name)
+                                  : snapshot.now >= host.missed_since + kGoneAfter;
+  return host.presence == health::Presence::offline && overdue && !is_alive(snapshot, host.name) &&
          !is_cut_off(snapshot.mesh);
+}
+
+bool may_be_vanishing(const Snapshot& snapshot, const health::Host& host) {
+  return host.lease && host.presence == health::Presence::unreachable && host.last_seen &&
+         snapshot.now < *host.last_seen + kVanishTime;
 }
 
 void add_mesh_conditions(const Snapshot& snapshot, Conditions& out) {

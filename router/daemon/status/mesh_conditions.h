@@ -18,5 +18,7 @@ void add_mesh_conditions(const Snapshot& snapshot, Conditions& out);
 
 // Whether `weave rmpeer` may be advised for this host.
 bool may_be_gone(const Snapshot& snapshot, const health::Host& host);
+// An ephemeral host has just stopped answering, which is how such hosts usually end.
+bool may_be_vanishing(const Snapshot& snapshot, const health::Host& host);
 
 }  // namespace weft::daemon

@@ -33,10 +33,13 @@ std::string some_hosts(const AccessRulesStatus& status, const std::vector<PeerNa
   return join(labels, ", ") + (rest == 0 ? "" : " and " + std::to_string(rest) + " more");
 }
 
-// Such a host reports its own problems.
+// Its own line of `weave hosts` has its problems; see mark_older_hosts().
 bool reports_health(const Snapshot& snapshot, PeerName name) {
   const auto host = std::ranges::lower_bound(snapshot.hosts, name, {}, &health::Host::name);
-  return host != snapshot.hosts.end() && host->name == name && host->health != nullptr;
+  if (host != snapshot.hosts.end() && host->name == name && host->health != nullptr) return true;
+  const auto& hosts = snapshot.access_rules.hosts;
+  const auto found = std::ranges::find(hosts, name, &RulesHost::name);
+  return found != hosts.end() && found->reports;
 }
 
 void add_host_problems(const Snapshot& snapshot, Conditions& out) {
@@ -186,6 +189,22 @@ void add_access_rules_conditions(const Snapshot& snapshot, Conditions& out) {
         "rules-old-key"_code,
         "the access rules were signed by a previous admin key, so new hosts do not get them; "
         "repeat weave policy apply to sign them again"));
+  }
+}
+
+void mark_older_hosts(Snapshot& snapshot) {
+  for (const RulesHost& one : snapshot.access_rules.hosts) {
+    if (!one.reports || one.problem.empty()) continue;
+    const auto host = std::ranges::lower_bound(snapshot.hosts, one.name, {}, &health::Host::name);
+    if (host == snapshot.hosts.end() || host->name != one.name ||
+        (host->health && !host->stale_since))
+      continue;
+    health::HostHealth marked;
+    marked.conditions.push_back(Condition::problem(
+        "rules-not-enforced"_code, "the access rules are not fully in force there: " + one.problem,
+        one.name.text()));
+    host->health = std::make_shared<const health::HostHealth>(std::move(marked));
+    host->stale_since.reset();
   }
 }
 

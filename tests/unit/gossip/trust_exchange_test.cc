@@ -283,7 +283,20 @@ TEST_CASE("trust exchange: who is revoked hears it from a peer, until another le
   CHECK(ended(host.hear(2, trust::Refused{trust::Verdict::revoked})) == Hosts{2});
   CHECK(host->revoked());
   host.meet(peer_of(3));
+  CHECK(host->revoked());
+  (void)host.hear(3, trust::State{});
   CHECK_FALSE(host->revoked());
+}
+
+TEST_CASE("trust exchange: while another neighbor stays, only a signed revocation is believed") {
+  Host host(1);
+  host.meet(peer_of(2));
+  host.meet(peer_of(3));
+  REQUIRE(host.sign({"first"}));
+  (void)host.hear(2, trust::Refused{trust::Verdict::revoked});
+  CHECK_FALSE(host->revoked());
+  (void)host.hear(3, trust::Revocations{trust::revocation(key_of(1).public_key(), admin())});
+  CHECK(host->revoked());
 }
 
 TEST_CASE("trust exchange: a mesh without a password exchanges nothing") {

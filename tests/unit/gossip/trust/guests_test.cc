@@ -3,6 +3,7 @@
 
 #include <doctest/doctest.h>
 
+#include "gossip/trust/drafts.h"
 #include "gossip/trust/members.h"
 #include "tests/unit/gossip/trust/hosts.h"
 
@@ -64,8 +65,9 @@ TEST_CASE("token: every changed or missing character is noticed") {
 }
 
 TEST_CASE("token: it is found in a file as people save it") {
-  for (const char* text : {"weft2-ab@h:443", "# for web\r\n weft2-a\r\nb@h:443\r\n\r\n",
-                           "weave join 'weft2-ab@h:443'"}) {
+  for (const char* text :
+       {"weft2-ab@h:443", "# for web\r\n weft2-a\r\nb@h:443\r\n\r\n", "weave join 'weft2-ab@h:443'",
+        "weft2-ab@h:443\nEOF\n", "weft2-ab@h:443 # from a@b"}) {
     const JoinLine line = split_join_line(text);
     CHECK((line.secret == "weft2-ab" && line.peer == "h:443"));
   }
@@ -96,7 +98,7 @@ TEST_CASE_FIXTURE(Inviter, "guests: an admission needs the token, and a member's
 TEST_CASE_FIXTURE(Inviter,
                   "guests: those of a cancelled invitation stay, and no member can add one") {
   REQUIRE(takes({by(2, application(3))}));
-  roster = members.draft_roster(0);
+  roster = draft_roster(members, {}, 0);
   roster.invitations.front().cancelled = true;
   publish();
   CHECK(verdict(3) == Verdict::admitted);
@@ -123,7 +125,7 @@ TEST_CASE_FIXTURE(Inviter, "guests: no more are admitted than the next roster ca
     if (!takes({by(1, one)})) break;
   }
   CHECK(members.guests().all().size() > listed);
-  CHECK(write(members.draft_roster(0)).size() <= kConfigTextMax);
+  CHECK(write(draft_roster(members, {}, 0)).size() <= kConfigTextMax);
 }
 
 TEST_CASE_FIXTURE(Inviter, "guests: a replacement revokes the old key, and works once") {
@@ -160,6 +162,48 @@ TEST_CASE_FIXTURE(Inviter, "guests: only the keeper or a witness ends a lease") 
   }
   CHECK(verdict(3) == Verdict::revoked);
   CHECK_FALSE(takes({by(1, leased)}));
+}
+
+TEST_CASE_FIXTURE(Inviter, "guests: an admission with a member's key cannot remove that member") {
+  roster.invitations.front().lease_seconds = 60;
+  publish();
+  Admission forged = apply_with(token, name_of(9), keys_of(2).public_key());
+  forged.lease = {.seconds = 60, .keeper = name_of(1)};
+  REQUIRE(takes({by(1, forged)}));
+  const Directory directory(members, {}, [](PeerName) { return Observation{}; });
+  const Removal removal =
+      draft_removal(draft_roster(members, directory, 0), members.draft().value().member_list,
+                    directory, {{name_of(9)}, name_of(1)});
+  CHECK(removal.keys.empty());
+  CHECK(removal.sharing == std::set{name_of(2)});
+  Expiry expiry{
+      .name = forged.name, .key = forged.key, .lease = forged.lease, .signer = name_of(1)};
+  sign(expiry, keys);
+  REQUIRE_FALSE(members.offer(GuestRecords{.expiries = {expiry}}).empty());
+  CHECK(verdict(2) == Verdict::admitted);
+  CHECK_FALSE(members.is_locked_out(forged.key));
+  CHECK(members.draft().value().member_list.contains(name_of(2)));
+}
+
+TEST_CASE_FIXTURE(Inviter, "drafts: an expired invitation is closed unless a member is missing") {
+  const auto closes = [this](const Observation& seen) {
+    const Directory directory(members, {}, [&seen](PeerName) { return seen; });
+    return draft_roster(members, directory, 100).invitations.front().cancelled;
+  };
+  CHECK((closes({.online = true}) && closes({.departed = true})));
+  CHECK_FALSE((closes({}) || closes({.online = true, .cut_off = true})));
+}
+
+TEST_CASE("directory: a departed host answers to its nickname until another has it") {
+  Directory directory;
+  directory.put({name_of(1), HostState::member, false, {.nickname = "web", .departed = true}});
+  CHECK(directory.resolve("web").at(0).name == name_of(1));
+  directory.put({name_of(2), HostState::newcomer, false, {.nickname = "web"}});
+  CHECK(directory.resolve("web").at(0).name == name_of(2));
+  CHECK(directory.resolve(name_of(1).text()).at(0).name == name_of(1));
+  directory.put({name_of(3), HostState::stranger, false, {.nickname = "web"}});
+  CHECK(directory.resolve("web").size() == 2);
+  CHECK(directory.resolve("").empty());
 }
 
 TEST_CASE_FIXTURE(Inviter, "guests: a new one refuses documents that are older than its token") {

@@ -62,7 +62,11 @@ TEST_CASE("cli hosts: --check fails for a problem or an absent member, and not f
   nlohmann::json host = host_entry(2, "offline");
   CHECK(check(host) == 3);
   CHECK(api.run({"hosts", "--check", "--ignore", "peer-unreachable"}).code == 0);
-  host["Permanent"] = false;
+  host.update({{"Permanent", false}, {"Removable", true}});
+  CHECK(check(host) == 0);
+  host["Roles"].push_back("ephemeral");
+  CHECK(check(host) == 3);
+  host.update({{"State", "unreachable"}, {"Removable", false}, {"Vanishing", true}});
   CHECK(check(host) == 0);
   host.update({{"State", "unknown"}, {"Version", ""}});
   CHECK(check(host) == 0);

@@ -5,7 +5,9 @@
 
 #include "gossip/handshake.h"
 #include "router/daemon/dns/name_audit.h"
+#include "router/daemon/status/hosts_format.h"
 #include "router/daemon/status/mesh_conditions.h"
+#include "router/daemon/status/rules_format.h"
 #include "tests/unit/router/daemon/fake_control.h"
 #include "tests/unit/router/daemon/recorded.h"
 
@@ -109,6 +111,42 @@ TEST_CASE(
   s.uptime = {};
   s.mesh.links[0].greeted = true;
   CHECK(codes_of(diagnose(s)) == Codes{"target-unreachable", "starting"});
+}
+
+TEST_CASE("degraded: the advice for an absent owner of addresses fits its kind") {
+  Snapshot s;
+  s.uptime = kStartGrace;
+  s.ipam.emplace().universe_size = 8;
+  s.ipam->entries = {{.token = {1}, .size = 4, .peer = PeerName::from_u48(2), .free = 4}};
+  s.mesh.peers.resize(1);
+  s.mesh.needlessly_admits_weave = true;
+  add_offline(s, {PeerName::from_u48(2)});
+  const auto advises_policy = [&s] {
+    return std::ranges::count(codes_of(diagnose(s)), "join-policy-weave") != 0;
+  };
+  CHECK_FALSE(advises_policy());
+  CHECK(any_has(degraded(s), "its own firewall"));
+  health::Host& host = s.hosts.front();
+  host.version = "0.3.0";
+  host.replaceable = true;
+  CHECK(advises_policy());
+  CHECK(any_has(degraded(s), "--replace 00:00:00:00:00:02, or run: weave rmpeer"));
+  host.lease = kGoneAfter;
+  CHECK_FALSE(may_be_gone(s, host));
+  host.lease = std::chrono::minutes(1);
+  CHECK(may_be_gone(s, host));
+}
+
+TEST_CASE("degraded: a rolled-back host's problem with the rules is shown on its own line") {
+  Snapshot s;
+  const PeerName peer = PeerName::from_u48(2);
+  s.hosts = {{.name = peer,
+              .presence = health::Presence::online,
+              .health = std::make_shared<health::HostHealth>(),
+              .stale_since = s.now}};
+  s.access_rules.hosts = {{.name = peer, .reports = true, .problem = "line 1 is wrong"}};
+  mark_older_hosts(s);
+  CHECK(host_state(s.hosts.front()) == "degraded");
 }
 
 TEST_CASE("degraded: a pending connection is this host's problem only if its peer is reachable") {
@@ -290,6 +328,7 @@ TEST_CASE("degraded: a name collision is told in its own words, of whichever hos
   // One sentence is enough when it is refused, too.
   mesh.colliding_name = mesh.name;
   mesh.links[0].error = *mesh.name_collision;
+  mesh.links[0].cause = gossip::LinkCause::name_collision;
   CHECK(degraded(control.seen) == std::vector<std::string>{*mesh.name_collision});
 }
 
@@ -363,6 +402,7 @@ TEST_CASE("degraded: a revoked host is told once, with the cure") {
                           .address = *Endpoint::parse(at),
                           .state = gossip::LinkState::failed,
                           .error = gossip::kRevoked,
+                          .cause = gossip::LinkCause::revoked,
                           .target = at});
   }
   REQUIRE(degraded(control.seen).size() == 1);

@@ -54,7 +54,8 @@ struct Mesh {
                        {.outbound = true,
                         .address = *Endpoint::parse("10.99.0.4:6783"),
                         .state = LinkState::failed,
-                        .error = "connection timed out"}};
+                        .error = "connection timed out",
+                        .cause = gossip::LinkCause::timed_out}};
     dataplane::LinkOverlayStatus swift{
         .overlay = "swift", .established = true, .encrypted = true, .mtu = 1410};
     swift.swift.emplace();

@@ -81,6 +81,7 @@ void parse_failed(const std::string& info, gossip::LinkStatus& link) {
   const std::size_t retry = info.rfind(", retry: ");
   REQUIRE_MESSAGE(retry != std::string::npos, info);
   link.error = info.substr(0, retry);
+  if (link.error.ends_with("connection refused")) link.cause = gossip::LinkCause::port_closed;
   const std::string when = info.substr(retry + 9);
   link.retry_never = when == "never";
   if (!link.retry_never) link.retry = parse_time(when);

@@ -281,6 +281,7 @@ TEST_CASE("status text: connections: targets tell error, cure and the next attem
   gossip::LinkStatus failed = link(gossip::LinkState::failed);
   failed.link.reset();
   failed.error = "dial: Connection timed out";
+  failed.cause = gossip::LinkCause::timed_out;
   failed.retry = TimePoint(std::chrono::milliseconds(1500));
   gossip::LinkStatus waiting = link(gossip::LinkState::waiting);
   waiting.retry = failed.retry;

@@ -38,7 +38,7 @@ spec:
             summary: weaver has restarted more than three times in 30 minutes.
             runbook: docs/troubleshooting.md#the-daemon
         - alert: WeftConnectionsFailing
-          expr: sum by (job, instance) (weave_connections{state=~"failed|retrying"}) > 0
+          expr: sum by (job, instance) (weave_connections{state=~"failed|retrying"}) > 0 unless on (job, instance) weft_degraded == 0
           for: 30m
           labels:
             severity: warning
@@ -46,7 +46,7 @@ spec:
             summary: This host cannot connect to some of its peers.
             runbook: docs/troubleshooting.md#hosts-do-not-connect
         - alert: WeftAddressesUnreachable
-          expr: weave_ipam_unreachable_percentage > 0
+          expr: weave_ipam_unreachable_percentage > 0 unless on (job, instance) weft_degraded == 0
           for: 1h
           labels:
             severity: warning

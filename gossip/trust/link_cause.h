@@ -1,0 +1,34 @@
+// SPDX-License-Identifier: Apache-2.0
+// Why a link has failed, for code that acts on it. The text beside it is only for people.
+#pragma once
+
+#include <cstdint>
+
+namespace weft::trust {
+
+// trust.sock carries the numbers.
+enum class LinkCause : std::uint8_t {
+  other = 0,
+  unresolved = 1,
+  proxy_failed = 2,
+  // The dial has failed:
+  dial_failed = 3,
+  port_closed = 4,
+  timed_out = 5,
+  no_route = 6,
+  // The peer rejects this host:
+  wrong_password = 7,
+  token_refused = 8,
+  revoked = 9,
+  not_admitted = 10,  // its name is another host's, or it is not invited
+  name_collision = 11,
+};
+
+constexpr bool is_dial_failure(LinkCause cause) {
+  return cause >= LinkCause::dial_failed && cause <= LinkCause::no_route;
+}
+constexpr bool is_rejection(LinkCause cause) {
+  return cause >= LinkCause::wrong_password && cause <= LinkCause::name_collision;
+}
+
+}  // namespace weft::trust
