@@ -4,6 +4,7 @@ import collections
 import concurrent.futures
 import dataclasses
 import functools
+import glob
 import os
 import re
 import statistics
@@ -160,6 +161,24 @@ def mutants_job():
 def members_job(count):
     return Job("sim", CONFIG.name, "members", functools.partial(_run_members, count),
                Mode.BACKGROUND)
+
+
+def lifecycle_job(count):
+    return Job("sim", CONFIG.name, "lifecycle", functools.partial(_run_lifecycle, count),
+               Mode.BACKGROUND)
+
+
+def _run_lifecycle(count):
+    """The stored histories of membership, and generated ones."""
+    program, = build("weft-lifecycle")
+    runs = {os.path.basename(path): ("--replay", path)
+            for path in sorted(glob.glob(f"{ROOT}/tests/sim/lifecycle/histories/*.txt"))}
+    for name, words in {**runs, "lifecycle": (f"1..{count}",)}.items():
+        start = time.monotonic()
+        done = _run(program, *words, env=None)
+        yield Outcome("sim", CONFIG.name, name, int(done.returncode == 0),
+                      int(done.returncode != 0), seconds=time.monotonic() - start,
+                      log=f"{done.stdout[-4000:]}{done.stderr[-2000:]}")
 
 
 def _run_histories(first, last):

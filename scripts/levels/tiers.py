@@ -76,6 +76,7 @@ class Tiers:
         jobs = self._test_programs(builds.ASAN, (*SUITES, "netns")) + self._selected([
             style.tidy_job(whole), sim.histories_job(1, ALL_SEEDS if whole else CI_SEEDS),
             sim.mutants_job(), sim.members_job(10_000 if whole else 1_000),
+            sim.lifecycle_job(10_000 if whole else 300),
             *(deploy.jobs(BIN) if has_programs else ())])
         if "fuzz" in self._levels:
             jobs += fuzz.replay_jobs()

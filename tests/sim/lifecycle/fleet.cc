@@ -1,0 +1,88 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "tests/sim/lifecycle/fleet.h"
+
+namespace weft::sim::lifecycle {
+
+Fleet::Fleet(std::uint64_t seed, Observer on_event)
+    : world({.seed = seed,
+             .hosts = 0,
+             .seeds = 0,
+             .latency_max = std::chrono::milliseconds(seed % 3 == 0 ? 100 : 10),
+             .configure = std::bind_front(&Fleet::configure, this),
+             .observe = std::bind_front(&Fleet::observe, this)}),
+      on_event_(std::move(on_event)) {
+  for (std::size_t host = 0; host < kHostCount; ++host) {
+    machines.at(host).name = PeerName::from_u48(0x7a0000000000 + host);
+    machines.at(host).key = keys_of(host).public_key();
+  }
+}
+
+crypto::HostKeyPair Fleet::keys_of(std::size_t host) {
+  SeededRng rng(host + 1);
+  return crypto::HostKeyPair::generate(rng);
+}
+
+void Fleet::start(std::size_t host) {
+  if (!machines.at(host).installed || machines.at(host).lost) return;
+  world.start(host);
+  redial(host);
+}
+
+void Fleet::redial(std::size_t host) {
+  world.call(host, [&](peer::Peer& peer, auto& out) {
+    peer.on_mesh(world.now(), out, &gossip::Node::connect, machines.at(host).targets, true).value();
+  });
+}
+
+trust::Directory Fleet::directory() const {
+  const auto observe = [this](PeerName name) {
+    return trust::Observation{nickname_of(name), world.node(0).reachable(name),
+                              departed.contains(name)};
+  };
+  return {members(0), {}, observe};
+}
+
+std::uint64_t Fleet::true_time() const {
+  return epoch + static_cast<std::uint64_t>(WallOffset{}.unix_seconds(world.now()));
+}
+
+void Fleet::configure(std::size_t host, peer::PeerConfig& config, ipam::StoredAllocator& stored) {
+  const Machine& machine = machines.at(host);
+  config.node.name = machine.name;
+  config.node.host_key = keys_of(host);
+  config.node.secrets = machine.password_file;
+  config.node.trust = machine.trust;
+  for (const auto& [name, guest] : machine.guests)
+    config.node.trust.guests.push_back(guest);
+  config.node.guest_checks.wall = [this, &machine] {
+    return WallOffset{std::chrono::seconds(epoch - machine.clock_behind)};
+  };
+  config.documents = machine.documents;
+  stored = machine.allocator;
+  if (!config.allocator) return;
+  config.allocator->name = machine.name;
+  config.allocator->universe = config.allocator->default_subnet = range();
+  config.allocator->init = ipam::InitObserver{};
+  if (host == 0) config.allocator->init = ipam::InitSeed{{machine.name}};
+}
+
+void Fleet::observe(std::size_t host, const peer::PeerEffects& out) {
+  Machine& disk = machines.at(host);
+  for (const peer::StoreOp& op : out.store) {
+    if (const auto* one = std::get_if<trust::StoreDocument>(&op)) disk.trust.document = *one;
+    if (const auto* one = std::get_if<trust::StoreMet>(&op)) disk.trust.met[one->name] = one->met;
+    if (const auto* one = std::get_if<peer::StoreConfig>(&op)) disk.documents = {*one};
+    if (const auto* one = std::get_if<ipam::effect::StoreRing>(&op))
+      disk.allocator.ring = one->ring;
+    if (const auto* one = std::get_if<ipam::effect::StoreOwned>(&op))
+      disk.allocator.owned[one->owner] = one->addresses;
+    if (const auto* one = std::get_if<trust::StoreGuest>(&op)) {
+      disk.guests[one->name] = *one;
+      if (!one->record.expiries.empty()) disk.trust.met.erase(one->name);
+    }
+  }
+  disk.trust.revoked = world.node(host).revoked();
+  on_event_(host, out);
+}
+
+}  // namespace weft::sim::lifecycle

@@ -1,0 +1,197 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "tests/sim/lifecycle/ledger.h"
+
+#include <algorithm>
+
+namespace weft::sim::lifecycle {
+namespace {
+
+void set_once(std::uint64_t& field, std::uint64_t number) {
+  if (field == 0) field = number;
+}
+
+bool lists(const trust::MemberList& members, const Machine& host) {
+  return members.contains(host.name) && members.at(host.name) == host.key;
+}
+
+bool admits(const trust::Members& viewer, const Machine& host) {
+  return trust::judge(viewer.knowledge(), {host.name, host.key}) == trust::Verdict::admitted;
+}
+
+}  // namespace
+
+void Ledger::require(bool holds, const std::string& invariant, std::size_t host) {
+  if (!holds && breach_.empty()) breach_ = invariant + ": host " + std::to_string(host);
+}
+
+void Ledger::on_signed(const trust::MembershipDocument& document) {
+  password_ = trust::digest_of(document.secrets.front());
+  for (std::size_t host = 0; host < kHostCount; ++host) {
+    if (lists(document.member_list, fleet_.machines.at(host)))
+      set_once(hosts.at(host).listed, document.number);
+  }
+}
+
+void Ledger::on_signed(const trust::Roster& roster, std::uint64_t number) {
+  for (std::size_t host = 0; host < kHostCount; ++host) {
+    const Machine& machine = fleet_.machines.at(host);
+    if (roster.hosts.contains(machine.name) && roster.hosts.at(machine.name).key == machine.key)
+      set_once(hosts.at(host).on_roster, number);
+    if (fleet_.departed.contains(machine.name)) hosts.at(host).unheard = true;
+    for (const auto& [id, one] : tokens) {
+      if (one.token.replaces == machine.name &&
+          (one.cancelled || fleet_.true_time() >= one.token.expires))
+        hosts.at(host).unheard = true;
+    }
+  }
+}
+
+void Ledger::on_new_password(std::uint64_t number, const trust::MemberList& members, bool swept) {
+  for (const auto& [id, token] : tokens) {
+    if (token.cancelled) barred_tokens_.try_emplace(&token, number);
+  }
+  for (std::size_t host = 1; host < kHostCount; ++host) {
+    HostRecord& record = hosts.at(host);
+    const Machine& machine = fleet_.machines.at(host);
+    const bool is_new = record.listed == 0 && record.on_roster == 0;
+    if (machine.installed && !fleet_.world.node(0).reachable(machine.name))
+      record.missed_password = true;
+    if (machine.installed && is_new && record.token == nullptr && !lists(members, machine))
+      record.unheard = true;
+    const bool replaced = record.named && record.listed != 0 && !lists(members, machine);
+    const bool uninvited = record.token == nullptr || record.token->cancelled;
+    if (machine.installed && (record.revoked || replaced || (swept && is_new && uninvited)))
+      set_once(record.barred, number);
+  }
+}
+
+void Ledger::on_installed(std::size_t host) {
+  HostRecord& record = hosts.at(host);
+  const auto& given = fleet_.machines.at(host).password_file;
+  record.unheard = !given.empty() && trust::digest_of(given.front()) != password_;
+  if (barred_tokens_.contains(record.token)) record.barred = barred_tokens_.at(record.token);
+  for (std::size_t other = 0; other < kHostCount; ++other) {
+    const Machine& machine = fleet_.machines.at(other);
+    if (other != host && machine.installed && machine.name == fleet_.machines.at(host).name &&
+        hosts.at(other).listed == 0) {
+      record.displaced = hosts.at(other).displaced = true;
+    }
+  }
+}
+
+void Ledger::on_event(std::size_t host, const peer::PeerEffects& out) {
+  for (const peer::StoreOp& op : out.store) {
+    const auto* guest = std::get_if<trust::StoreGuest>(&op);
+    if (guest != nullptr && !guest->record.chains.empty())
+      note_admission(host, guest->record.chains.front().front());
+  }
+  for (const ipam::effect::Reply& reply : out.replies) {
+    if (const auto* given = std::get_if<ipam::effect::Allocated>(&reply.outcome))
+      check_address(host, given->address.addr());
+  }
+  // Every change of membership is stored.
+  if (!out.store.empty()) check_view(host);
+}
+
+void Ledger::note_admission(std::size_t viewer, const trust::Admission& admission) {
+  if (admission.sponsor_key != fleet_.machines.at(viewer).key) return;
+  for (std::size_t host = 0; host < kHostCount; ++host) {
+    HostRecord& record = hosts.at(host);
+    if (fleet_.machines.at(host).key != admission.key || record.token == nullptr) continue;
+    record.sponsors.insert(viewer);
+    record.late = record.late || fleet_.true_time() >= record.token->token.expires;
+  }
+}
+
+bool Ledger::is_protected(std::size_t host) const {
+  return hosts.at(host).listed != 0 && !hosts.at(host).named && !hosts.at(host).displaced;
+}
+
+void Ledger::check_view(std::size_t viewer) {
+  const trust::Members& view = fleet_.members(viewer);
+  const std::uint64_t number = view.document().number;
+  const HostRecord& own = hosts.at(viewer);
+  require(own.barred == 0 || own.displaced || number < own.barred, "3, it has the new password",
+          viewer);
+  if (own.hostile) return;
+  for (std::size_t host = 0; host < kHostCount; ++host) {
+    const HostRecord& record = hosts.at(host);
+    const Machine& machine = fleet_.machines.at(host);
+    if (const auto from = reserved.find(machine.name);
+        from != reserved.end() && number >= from->second)
+      require(!admits(view, machine), "4, it has a name that rules mention", host);
+    if (!is_protected(host) || number < record.listed) continue;
+    require(admits(view, machine) && !view.guests().is_ephemeral(machine.name),
+            "1, a listed host is ended", host);
+    if (record.tagged == 0 || view.roster_number() < record.tagged) continue;
+    const trust::Guest* guest = view.guests().find(machine.name);
+    require(guest != nullptr && guest->tags.contains("set"), "1, it has lost its tag", host);
+  }
+}
+
+void Ledger::check_address(std::size_t host, Ipv4Addr address) {
+  const ScaleWorld& world = fleet_.world;
+  const auto is_active = [&world](std::size_t id) {
+    return world.up(id) && !world.peer_of(id).leases().has_lapsed(world.now()) &&
+           !world.node(id).refused();
+  };
+  require(is_active(host), "8, it allocates although it is lapsed or refused", host);
+  const std::size_t before = std::exchange(holders_.try_emplace(address, host).first->second, host);
+  const bool excused = std::ranges::any_of(hosts, &HostRecord::hostile) ||
+                       std::ranges::any_of(tokens, [](const auto& one) {
+                         return one.second.token.replaces.known();
+                       });
+  require(before == host || excused || !is_active(before), "7, its address is in use twice", host);
+}
+
+void Ledger::check_directory() {
+  if (!fleet_.world.up(0)) return;
+  const trust::Directory directory = fleet_.directory();
+  for (std::size_t host = 0; host < kHostCount; ++host) {
+    if (!is_protected(host)) continue;
+    const auto found = directory.resolve(Fleet::nickname_of(fleet_.machines.at(host).name));
+    require(found.size() == 1 && found.front().belongs(), "5, commands do not find it", host);
+  }
+}
+
+// Whether a command or a documented limit concerns the host or its chain of sponsors.
+bool Ledger::may_be_evicted(std::size_t host) const {
+  std::vector<std::size_t> chain{host};
+  for (std::size_t at = 0; at < chain.size(); ++at) {
+    const HostRecord& one = hosts.at(chain[at]);
+    const bool gone = one.named || fleet_.machines.at(chain[at]).lost;
+    if ((gone && one.missed_password) || one.revoked || one.late || one.displaced || one.hostile ||
+        one.ephemeral() || (one.token != nullptr && one.token->cancelled) ||
+        (at == 0 ? one.named : one.unheard)) {
+      return true;
+    }
+    for (const std::size_t sponsor : one.sponsors) {
+      if (std::ranges::count(chain, sponsor) == 0) chain.push_back(sponsor);
+    }
+  }
+  return false;
+}
+
+void Ledger::check_guests() {
+  for (std::size_t host = 1; host < kHostCount; ++host) {
+    if (hosts.at(host).token == nullptr || !fleet_.world.up(host) || fleet_.members(host).token())
+      continue;
+    const trust::Guest* guest = fleet_.members(0).guests().find(fleet_.machines.at(host).name);
+    const bool stays = guest != nullptr && guest->key == fleet_.machines.at(host).key;
+    require(stays || may_be_evicted(host), "2, it has joined properly, and is evicted", host);
+  }
+}
+
+std::string Ledger::unsettled() const {
+  const trust::Members& admin = fleet_.members(0);
+  for (std::size_t host = 1; host < kHostCount; ++host) {
+    if (!fleet_.world.up(host) || !is_protected(host) || fleet_.members(host).token()) continue;
+    const trust::Members& view = fleet_.members(host);
+    if (view.document().number != admin.document().number ||
+        view.guests().all() != admin.guests().all())
+      return "6, it disagrees with the admin's host: host " + std::to_string(host);
+  }
+  return "";
+}
+
+}  // namespace weft::sim::lifecycle

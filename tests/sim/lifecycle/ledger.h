@@ -1,0 +1,73 @@
+// SPDX-License-Identifier: Apache-2.0
+// An independent record of what the operator has ordered and signed, against which the hosts are
+// judged. It uses none of the product's rules. README.md numbers the invariants.
+#pragma once
+
+#include "tests/sim/lifecycle/fleet.h"
+
+namespace weft::sim::lifecycle {
+
+struct TokenRecord {
+  trust::Token token;
+  bool ephemeral = false;
+  bool cancelled = false;  // by a command that names it or one of its hosts
+};
+
+// Numbers are those of documents, and 0 means never.
+struct HostRecord {
+  const TokenRecord* token = nullptr;  // null: it has used the password
+  std::set<std::size_t> sponsors;
+  std::uint64_t listed = 0, on_roster = 0, tagged = 0;
+  std::uint64_t barred = 0;  // it must get no password from this document on
+  bool named = false;        // by `revoke` or `--replace`
+  bool revoked = false;
+  bool hostile = false;
+  // The documented limits:
+  bool displaced = false;        // before it was listed, another host has claimed its name
+  bool late = false;             // a slow clock has admitted it
+  bool missed_password = false;  // so only it can bring its unknown guests up to date
+  bool unheard = false;          // its guests may never reach the admin's host
+
+  bool ephemeral() const { return token != nullptr && token->ephemeral; }
+};
+
+class Ledger {
+ public:
+  // `fleet` outlives this.
+  explicit Ledger(const Fleet& fleet) : fleet_(fleet) {}
+
+  void on_signed(const trust::MembershipDocument& document);
+  void on_signed(const trust::Roster& roster, std::uint64_t number);
+  // Before the document `number` brings a new password.
+  void on_new_password(std::uint64_t number, const trust::MemberList& members, bool swept);
+  void on_installed(std::size_t host);
+  void on_event(std::size_t host, const peer::PeerEffects& out);
+
+  void check_directory();
+  // After all partitions have healed.
+  void check_guests();
+  // What has not settled yet; empty: nothing.
+  std::string unsettled() const;
+
+  void require(bool holds, const std::string& invariant, std::size_t host);
+  const std::string& breach() const { return breach_; }
+
+  std::array<HostRecord, kHostCount> hosts;
+  std::map<std::size_t, TokenRecord> tokens;
+  std::map<PeerName, std::uint64_t> reserved;  // from this membership document on
+
+ private:
+  void note_admission(std::size_t viewer, const trust::Admission& admission);
+  void check_view(std::size_t viewer);
+  void check_address(std::size_t host, Ipv4Addr address);
+  bool is_protected(std::size_t host) const;
+  bool may_be_evicted(std::size_t host) const;
+
+  const Fleet& fleet_;
+  std::map<const TokenRecord*, std::uint64_t> barred_tokens_;
+  std::map<Ipv4Addr, std::size_t> holders_;
+  trust::SecretDigest password_{};
+  std::string breach_;
+};
+
+}  // namespace weft::sim::lifecycle
