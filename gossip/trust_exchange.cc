@@ -30,6 +30,15 @@ std::string why_refused(const TrustExchange::Peer& peer, trust::Verdict verdict)
   return peer.who.key ? kNoCommonSecret : "the password differs from ours";
 }
 
+void list_members(const trust::MemberList& members, const Topology& topology,
+                  SecretStatus& status) {
+  for (const auto& [name, key] : members) {
+    if (trust::is_placeholder(key)) continue;
+    status.member_list.push_back(name);
+    if (topology.find(name) == nullptr) status.away.push_back(name);
+  }
+}
+
 }  // namespace
 
 TrustExchange::TrustExchange(trust::Members::Options options, Rng& rng, const Topology& topology,
@@ -352,11 +361,7 @@ SecretStatus TrustExchange::status() const {
       status.need_older_elsewhere[name] = statement->second.older;
     }
   }
-  for (const auto& [name, key] : document.member_list) {
-    if (trust::is_placeholder(key)) continue;
-    status.member_list.push_back(name);
-    if (!knows(name)) status.away.push_back(name);
-  }
+  list_members(document.member_list, topology_, status);
   status.newcomers = members_.newcomers();
   status.undone = undone_ ? undone_->number : 0;
   status.struck_on_roll = members_.struck_on_roll();

@@ -110,10 +110,11 @@ Result<void, Failure> enter_with_token(const Context& context, const Joining& jo
   const SecretClient client(context);
   const auto& [secret, peer] = joining.line;
   if (auto answer = client.join(secret, peer, joining.http_proxy); !answer) return answer.error();
-  if (peer.empty())
+  if (peer.empty()) {
     context.err << "weave: waiting up to 10 minutes for a member to dial this host. If its address "
                    "is new, run on a member: weave connect ADDRESS"
                 << std::endl;
+  }
   int refusals = 0;  // another member may be admitting it at the same time
   const SecretProgress progress =
       client.watch(peer.empty() ? kDialedWithin : kTokenJoinTime, [&](const SecretProgress& now) {
@@ -268,6 +269,20 @@ bool has_state_file(const Context& context) {
   return ::access((prefix.value_or(std::string(kDefaultDbPrefix)) + "weft.db").c_str(), F_OK) == 0;
 }
 
+SecretProgress await_connections(const SecretClient& client) {
+  (void)client.watch(kFramesTime, [](const SecretProgress& now) { return now.established != 0; });
+  // It hears of the other hosts one after the other.
+  std::pair<std::size_t, std::size_t> before;
+  int stable_polls = 0;
+  return client.watch(kConnectTime, [&](const SecretProgress& now) {
+    const auto found = std::pair(now.hosts, now.connections);
+    stable_polls = found == std::exchange(before, found) ? stable_polls + 1 : 0;
+    const bool connected =
+        now.connections + 1 >= now.hosts || now.connections >= kEnoughConnections;
+    return stable_polls >= kStablePolls && now.hosts > 1 && connected;
+  });
+}
+
 ExitCode join_mesh(const Context& context, const JoinOptions& options) {
   if (context.variable("KUBERNETES_SERVICE_HOST")) {
     return context.fail("on Kubernetes a node joins with the cluster: see docs/kubernetes.md");
@@ -300,17 +315,7 @@ ExitCode join_mesh(const Context& context, const JoinOptions& options) {
     if (!running) (void)stop(context);
     return context.fail(entered.error());
   }
-  (void)client.watch(kFramesTime, [](const SecretProgress& now) { return now.established != 0; });
-  // It hears of the other hosts one after the other.
-  std::pair<std::size_t, std::size_t> before;
-  int stable_polls = 0;
-  const SecretProgress progress = client.watch(kConnectTime, [&](const SecretProgress& now) {
-    const auto found = std::pair(now.hosts, now.connections);
-    stable_polls = found == std::exchange(before, found) ? stable_polls + 1 : 0;
-    const bool connected =
-        now.connections + 1 >= now.hosts || now.connections >= kEnoughConnections;
-    return stable_polls >= kStablePolls && now.hosts > 1 && connected;
-  });
+  const SecretProgress progress = await_connections(client);
   if (progress.established != 0) {
     context.out << "joined: " << progress.hosts << " hosts, " << progress.connections
                 << (progress.connections == 1 ? " connection" : " connections") << std::endl;

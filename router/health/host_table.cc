@@ -72,9 +72,10 @@ void HostTable::update(TimePoint now, const MeshView& view) {
       ++at;
       continue;
     }
-    if (left)
+    if (left) {
       departures_.try_emplace(host.name, Departure{.at = now}).first->second.nickname =
           host.nickname;
+    }
     at = hosts_.erase(at);
     ++revision_;
   }
