@@ -151,11 +151,11 @@ void TrustExchange::turn_away(const Peer& peer, trust::Verdict verdict) {
     const trust::Revocations& all = members_.revocations();
     const auto found =
         std::ranges::find_if(all, [&peer](const auto& one) { return one.key == peer.who.key; });
+    const auto& expiries = members_.guests().expiries();
     if (found != all.end()) {
       orders_.emplace_back(Tell{{peer.link}, trust::Revocations{*found}});
-    } else {
-      const trust::Expiry& expiry = members_.guests().expiries().at(peer.who.name);
-      orders_.emplace_back(Tell{{peer.link}, trust::GuestRecords{.expiries = {expiry}}});
+    } else if (const auto expiry = expiries.find(peer.who.name); expiry != expiries.end()) {
+      orders_.emplace_back(Tell{{peer.link}, trust::GuestRecords{.expiries = {expiry->second}}});
     }
   }
   if (peer.who.key) orders_.emplace_back(Tell{{peer.link}, trust::Refused{verdict}});
