@@ -85,7 +85,8 @@ COMMIT
 -A FORWARD -i docker0 -o weave -j DROP
 -A FORWARD -i weave -m comment --comment "NOTE: this must go before \'-j KUBE-FORWARD\'" -j)"
     R"( WEAVE-NPC-EGRESS
--A FORWARD -o weave -m comment --comment "NOTE: this must go before \'-j KUBE-FORWARD\'" -j WEAVE-NPC
+-A FORWARD -o weave -m comment --comment "NOTE: this must go before \'-j KUBE-FORWARD\'" -j)"
+    R"( WEAVE-NPC
 -A FORWARD -o weave -m state --state NEW -j NFLOG --nflog-group 86
 -A FORWARD -o weave -j DROP
 -A FORWARD -i weave ! -o weave -j ACCEPT
