@@ -95,7 +95,8 @@ def lose_and_reorder(switch, hosts, loss, late):
     narrow passage, so that those which follow overtake them."""
     for number in hosts:
         port = f"dev h{number}"
-        rate = "rate 50mbit burst 1600 cburst 1600"
+        # With a burst, hardly any packet waits. At a lower rate, TCP takes them for lost.
+        rate = "rate 20mbit burst 100 cburst 100"
         for what in (f"qdisc add {port} root handle 1: htb default 0",
                      f"class add {port} parent 1: classid 1:2 htb {rate}"):
             netns.sh(*netns.command(switch, "tc", *what.split()))
