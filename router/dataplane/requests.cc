@@ -64,13 +64,23 @@ void Dataplane::look_up(TimePoint now, ByteView frame, Output& out) {
 }
 
 void Dataplane::ask_for_macs(TimePoint now, Output& out) {
+  bool located = false;
   mac_lookups_.on_deadline(now, [&](ByteView question, ByteView waiting) {
     if (has_sender_left(forwarding_.macs(), waiting, config_.name)) return;
+    // An answer that comes by the kernel path never reaches user space.
+    const MacAddr mac = packet::destination_mac(waiting);
+    if (const auto host = kernel_ ? kernel_->find(mac) : std::nullopt) {
+      forwarding_.macs().add_forced(now, mac, *host);
+      out.learnt.push_back({mac, *host});
+      located = true;
+      return;
+    }
     carry_out(now, {.flood = true, .source = config_.name}, question, {}, out);
     // A copy for the likely host starts the key exchange, which its answer and the frames need.
     const PeerName owner = forwarding_.requests().destination_owner(waiting);
     if (must_seal(owner)) send_by_workers(owner, question, out);
   });
+  if (located) release_located(now, out);
 }
 
 void Dataplane::release_located(TimePoint now, Output& out) {

@@ -42,5 +42,6 @@ def virtual_router(host):
         netns.ip(ns, "link set eth0 up",
                  f"link add link eth0 name vrrp address {VIRTUAL_MAC} up type macvlan")
         yield set_active
+        netns.ip(host_ns, "link del vethrouter")
     finally:
         netns.delete(ns)

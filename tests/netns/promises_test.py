@@ -7,8 +7,8 @@ import time
 
 import real_weave
 from fastdp_lab import BROADCAST, Station, copies
-from harness import (check, empty_lab, in_pod, lab, main, netns, pod_address, require, slow, state,
-                     wait_for, weave)
+from harness import (PREFIX, check, empty_lab, in_pod, lab, main, netns, ping, pod_address, require,
+                     slow, state, wait_for, weave)
 from mac_lab import VIRTUAL_MAC, silent_container, virtual_router
 from restricted import block, overlays, talk
 
@@ -64,6 +64,18 @@ def unknown_macs(overlay, private):
                   got == [[0, 0, 1]] * 2, str(got))
 
 
+def nested_mac():
+    """No weaver knows this address, so only the container's own ARP reply locates it."""
+    mac, address = "02:00:00:00:00:97", "10.40.9.9"
+    with virtual_router("h2"):
+        inside = f"{PREFIX}router-h2"
+        netns.ip(inside, f"link add link eth0 name inner address {mac} up type macvlan",
+                 f"addr add {address}/12 dev inner")
+        netns.ip(state().pod("p1")["netns"], f"neigh add {address} lladdr {mac} dev eth0")
+        check("unknown MAC: the first packet for a nested one arrives",
+              ping("p1", address, 1) == 100)
+
+
 def duplicate_macs():
     with virtual_router("h1"), virtual_router("h3"):
         routers = [Station("router-h1"), Station("router-h3")]
@@ -104,6 +116,7 @@ def promises(overlay, password, *flags):
         attach_pods(overlay)
         large_packets()
         unknown_macs(overlay, private=bool(password))
+        nested_mac()
         duplicate_macs()
 
 
