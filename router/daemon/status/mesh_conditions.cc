@@ -179,7 +179,8 @@ bool add_links(const Snapshot& snapshot, Conditions& out) {
   bool waits = false;
   for (const gossip::LinkStatus& link : mesh.links) {
     if (link.state == LinkState::established || link.at_limit || is_new_shortcut(snapshot, link) ||
-        is_connected_inbound(mesh, link)) {
+        is_connected_inbound(mesh, link) ||
+        (link.state == LinkState::pending && is_vanishing(snapshot, link.peer))) {
       continue;
     }
     const LinkText words = describe(snapshot, link);
@@ -189,7 +190,6 @@ bool add_links(const Snapshot& snapshot, Conditions& out) {
     if (link.state == LinkState::pending && snapshot.uptime < kFirstHeartbeats) {
       waits = true;
     } else if (link.state == LinkState::pending) {
-      if (is_vanishing(snapshot, link.peer)) continue;
       pending.push_back(Condition::problem("connection-pending"_code,
                                            "the connection with " +
                                                peer_label(link.peer, link.nickname) + " at " +

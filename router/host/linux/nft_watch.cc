@@ -81,9 +81,10 @@ Result<NftWatch> NftWatch::open(std::string_view table, std::vector<std::uint32_
     return sys_error(errno, "cannot listen to nftables");
   }
   // Forcing is denied in a user namespace. A smaller buffer only reports losses sooner.
-  for (const int option : {SO_RCVBUF, SO_RCVBUFFORCE})
+  for (const int option : {SO_RCVBUF, SO_RCVBUFFORCE}) {
     ::setsockopt(state->listener.fd(), SOL_SOCKET, option, &kWaitingBytesMax,
                  sizeof kWaitingBytesMax);
+  }
   nl_socket_modify_cb(socket, NL_CB_VALID, NL_CB_CUSTOM, &pass_on, &state->changes);
   return NftWatch(std::move(state));
 }

@@ -3,6 +3,7 @@
 #include <doctest/doctest.h>
 
 #include "tests/unit/gossip/mesh_harness.h"
+#include "tests/unit/result_text.h"
 
 namespace mesh_strangers_test {
 
