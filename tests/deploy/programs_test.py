@@ -236,7 +236,7 @@ class Unit(unittest.TestCase):
         said = output("systemd-analyze", "security", "--offline=yes",
                       f"{SYSTEMD}/weaver.service", env=dict(os.environ, LC_ALL="C"))
         score = re.search(r"Overall exposure level[^:]*: ([0-9.]+)", said)[1]
-        self.assertIn(f"exposure level {score}", read(f"{ROOT}/docs/reference/weaver.md"))
+        self.assertIn(f"exposure level {score}", read(f"{ROOT}/docs/internals/notes.md"))
 
     @unittest.skipUnless(shutil.which("systemd-analyze"), "needs systemd-analyze")
     def test_systemd_has_nothing_to_say_against_it(self):
