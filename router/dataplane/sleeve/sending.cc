@@ -37,7 +37,9 @@ Sent Tunnel::send(const Frame& frame, SendOptions options, Effects& out) {
   const bool too_big_there =
       config_.far_mtu &&
       frame.bytes.size() > static_cast<std::size_t>(*config_.far_mtu) + kEthernetSize;
-  if (stack_fragments_ && !too_big_there) return send_whole(Path::non_df, frame, out);
+  if (stack_fragments_ && !too_big_there) {
+    return fits ? send_whole(Path::non_df, frame, out) : send_unaltered(frame, out);
+  }
   return fits ? send_whole(Path::df, frame, out) : send_fragments(frame, out);
 }
 
@@ -49,9 +51,9 @@ Sent Tunnel::send_whole(Path path, const Frame& frame, Effects& out) {
 }
 
 // For a frame that exceeds the path MTU and must arrive as it is, such as one that is encrypted end
-// to end. Without pieces, the kernel's IP fragments are its only chance.
+// to end. The kernel's IP fragments come last, because a firewall can begin to drop them unnoticed.
 Sent Tunnel::send_unaltered(const Frame& frame, Effects& out) {
-  if (stack_fragments_ || !joins_pieces_) return send_whole(Path::non_df, frame, out);
+  if (!joins_pieces_) return send_whole(Path::non_df, frame, out);
   const std::size_t size = static_cast<std::size_t>(mtu()) + kEthernetSize - Piece::kHeaderSize;
   const std::size_t count = (frame.bytes.size() + size - 1) / size;
   if (count > Piece::kCountMax) return Sent::too_big;

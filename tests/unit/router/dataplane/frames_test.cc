@@ -84,14 +84,17 @@ TEST_CASE("dataplane: sizes: every size up to the path's crosses whole") {
   }
 }
 
-TEST_CASE("dataplane: sizes: too big without DF goes in outer fragments if they get through") {
+TEST_CASE("dataplane: sizes: too big without DF arrives whole, also if outer fragments stop") {
   Pair pair("secret");
   pair.settle();
   pair.greet();
   const Bytes frame = sized_ipv4_frame(mac(2), mac(1), 5000, {.df = false});
-  pair.world.capture(0, frame);
-  pair.world.run_for(5ms);
-  CHECK(pair.world.host(1).injected == std::vector<Bytes>{frame});
+  for (const bool dropped : {false, true}) {
+    pair.world.faults.drop_fragments = dropped;
+    pair.world.capture(0, frame);
+    pair.world.run_for(5ms);
+  }
+  CHECK(pair.world.host(1).injected == std::vector<Bytes>{frame, frame});
 }
 
 TEST_CASE("dataplane: sizes: too big without DF is fragmented inside where outer fragments die") {
