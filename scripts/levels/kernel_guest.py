@@ -24,7 +24,7 @@ PROGRAMS = (
     # First, because it checks what loading br_netfilter does.
     Program("routes_rules", ("older_connections", "standby_gateway", "names_and_internet")),
     Program("fastdp", ("relays", "restarts")),
-    Program("promises", ("fastdp",)),
+    Program("promises", ("fastdp", "stalled_helper")),
     Program("pods", ("plain",)),
     Program("spoof"),
     Program("marks"),

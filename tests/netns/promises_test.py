@@ -2,6 +2,8 @@
 # SPDX-License-Identifier: Apache-2.0
 """Every data path keeps the same promises, between neighbors, through a relay and in floods. Each
 case runs them all on one path, in a line h1 - h2 - h3 where h3 has a smaller MTU."""
+import os
+import signal
 import subprocess
 import time
 
@@ -143,6 +145,30 @@ def fastdp_in_trusted_subnets():
 
 
 @slow
+def stalled_helper():
+    """Kernels such as 5.10 let only the root helper use the kernel path's hash maps."""
+    with empty_lab():
+        state().prepare(3, None, "line", [])
+        for host in ("h1", "h2"):
+            state().start_host(host, ["--no-discovery"], ready="/status")
+        helper, = (pid for pid in netns.pids(state().host("h2").ns)
+                   if netns.sh("cat", f"/proc/{pid}/comm", check=False).strip() == "weft-helper")
+        os.kill(helper, signal.SIGSTOP)
+        try:
+            state().start_host("h3", ["--no-discovery"], ready="/status")
+            for number, host in ((1, "h1"), (3, "h3")):
+                netns.ip(state().host(host).ns, f"addr add 10.2.0.{number}/24 dev weave")
+            wait_for("h2 relays for a new host while its helper is stopped", 30, lambda: (
+                " 0% packet loss" in netns.sh("ip", "netns", "exec", state().host("h1").ns,
+                                              "ping", "-c3", "-W1", "10.2.0.3", check=False)))
+            wait_for("its status says why", 20,
+                     lambda: "helper-stalled" in weave("h2", "status").stdout)
+        finally:
+            os.kill(helper, signal.SIGCONT)
+        attach_pods("fastdp")
+
+
+@slow
 def toward_weave():
     if not real_weave.PROGRAM:
         return print("SKIP: large packets for Weave need WEFT_REAL_WEAVE")
@@ -155,4 +181,4 @@ def toward_weave():
         large_packets()
 
 
-main(swift, sleeve, tcp, fastdp, fastdp_in_trusted_subnets, toward_weave)
+main(swift, sleeve, tcp, fastdp, fastdp_in_trusted_subnets, stalled_helper, toward_weave)

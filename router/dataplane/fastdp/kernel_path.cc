@@ -41,13 +41,35 @@ ByteView bytes_of(const Value& value) {
   return std::as_bytes(std::span(&value, 1));
 }
 
-// Runs the operation, and splits its result into values. A failure gives none.
-template <class Value = Byte>
-std::vector<Value> on_map(const std::vector<UniqueFd>& maps, Map map, const MapAccess& access) {
-  const auto bytes = access_map(maps[index(map)].value(), map_specs()[index(map)], access);
+struct MacEntry {
+  std::uint64_t key;
+  weft_mac value;
+};
+
+Result<Bytes> ask_map(const std::vector<UniqueFd>& maps, Map map, const MapAccess& access) {
+  return access_map(maps[index(map)].value(), map_specs()[index(map)], access);
+}
+
+bool is_answered(const Result<Bytes>& result) {
+  return result || result.error().sys_errno != ETIMEDOUT;
+}
+
+// A failure gives none.
+template <class Value>
+std::vector<Value> values_in(const Result<Bytes>& bytes) {
   std::vector<Value> out(bytes ? bytes->size() / sizeof(Value) : 0);
   if (!out.empty()) std::memcpy(out.data(), bytes->data(), out.size() * sizeof(Value));
   return out;
+}
+
+template <class Value = Byte>
+std::vector<Value> on_map(const std::vector<UniqueFd>& maps, Map map, const MapAccess& access) {
+  return values_in<Value>(ask_map(maps, map, access));
+}
+
+bool outdates(const Store& change, const Store& old) {
+  if (change.table == Table::macs_of && old.table == Table::macs) return old.value == change.key;
+  return change.table == old.table && change.key == old.key;
 }
 
 }  // namespace
@@ -189,50 +211,57 @@ MappedArray* KernelPath::array_of(Table table) {
 }
 
 void KernelPath::store(std::span<const Store> changes) {
-  forget_macs(changes);
+  const bool delayed = !pending_.empty();
   for (const Store& change : changes) {
-    if (change.table == Table::macs_of) continue;
     if (MappedArray* array = array_of(change.table)) {
       array->store(change.key, change.value);
+    } else if (change.table == Table::own_id) {
+      conf_.store(kOwnAndPort, halves(change.value, conf_.load(kOwnAndPort) >> 32));
     } else {
-      update(change.table, change.key, change.value);
+      if (delayed) std::erase_if(pending_, [&](const Store& old) { return outdates(change, old); });
+      pending_.push_back(change);
     }
   }
+  const auto apply = [this](const Store& change) {
+    return update(change);
+  };
+  if (forget_macs(pending_) && std::ranges::all_of(pending_, apply)) pending_.clear();
 }
 
 // Reads the table once for all peers, since many may go at the same time.
-void KernelPath::forget_macs(std::span<const Store> changes) {
+bool KernelPath::forget_macs(std::span<const Store> changes) {
   std::set<std::uint64_t> peers;
   for (const Store& change : changes) {
     if (change.table == Table::macs_of) peers.insert(change.key);
   }
-  if (peers.empty()) return;
-  for (const auto& [key, entry] : entries(Map::macs)) {
-    if (peers.contains(entry.peer)) {
-      on_map(maps_, Map::macs, {MapOperation::erase, bytes_of(key)});
-    }
-  }
+  if (peers.empty()) return true;
+  const auto listed = ask_map(maps_, Map::macs, {MapOperation::list});
+  return is_answered(listed) &&
+         std::ranges::all_of(values_in<MacEntry>(listed), [&](const MacEntry& entry) {
+           return !peers.contains(entry.value.peer) ||
+                  is_answered(
+                      ask_map(maps_, Map::macs, {MapOperation::erase, bytes_of(entry.key)}));
+         });
 }
 
 // A full table refuses the entry, and frames to that address are flooded; erasing an absent entry
 // is no error.
-void KernelPath::update(Table table, std::uint64_t key, std::uint64_t value) {
-  if (table == Table::own_id) {
-    return conf_.store(kOwnAndPort, halves(value, conf_.load(kOwnAndPort) >> 32));
-  }
+bool KernelPath::update(const Store& change) {
+  const auto& [table, key, value] = change;
+  if (table == Table::macs_of) return true;
   if (table == Table::macs || table == Table::mac_here) {
     const bool here = table == Table::mac_here;
     const weft_mac entry{.peer = static_cast<std::uint32_t>(value), .stamp = now()};
-    on_map(maps_, here ? Map::own : Map::macs,
-           {MapOperation::update, bytes_of(key), bytes_of(entry)});
-    on_map(maps_, here ? Map::macs : Map::own, {MapOperation::erase, bytes_of(key)});
-    return;
+    return is_answered(ask_map(maps_, here ? Map::own : Map::macs,
+                               {MapOperation::update, bytes_of(key), bytes_of(entry)})) &&
+           is_answered(
+               ask_map(maps_, here ? Map::macs : Map::own, {MapOperation::erase, bytes_of(key)}));
   }
   const auto address = static_cast<std::uint32_t>(key);
   const auto one = static_cast<std::uint32_t>(value);
-  on_map(
+  return is_answered(ask_map(
       maps_, Map::near,
-      {value == 0 ? MapOperation::erase : MapOperation::update, bytes_of(address), bytes_of(one)});
+      {value == 0 ? MapOperation::erase : MapOperation::update, bytes_of(address), bytes_of(one)}));
 }
 
 void KernelPath::tick(TimePoint now) {
@@ -289,11 +318,7 @@ weft_counters KernelPath::counters() const {
 
 std::vector<std::pair<std::uint64_t, weft_mac>> KernelPath::entries(Map map) const {
   std::vector<std::pair<std::uint64_t, weft_mac>> all;
-  struct Entry {
-    std::uint64_t key;
-    weft_mac value;
-  };
-  for (const Entry& entry : on_map<Entry>(maps_, map, {MapOperation::list}))
+  for (const MacEntry& entry : on_map<MacEntry>(maps_, map, {MapOperation::list}))
     all.emplace_back(entry.key, entry.value);
   return all;
 }

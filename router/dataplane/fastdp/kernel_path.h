@@ -71,6 +71,8 @@ class KernelPath final : public Kernel {
   // The contents of the maps that an earlier run left.
   const std::optional<Maps::Held>& held() const { return held_; }
 
+  // Kernels such as 5.10 let only the root helper change hash maps. While it stalls, those changes
+  // wait for a later call.
   void store(std::span<const Store> changes);
   // See overlay::Forwarding::keep_unicast_private.
   void keep_unicast_private(bool on);
@@ -101,8 +103,9 @@ class KernelPath final : public Kernel {
   };
   // False: it was attached already.
   static Result<bool> attach(linux_net::Netlink& nl, linux_net::IfIndex link, const Loaded& loaded);
-  void forget_macs(std::span<const Store> changes);
-  void update(Table table, std::uint64_t key, std::uint64_t value);
+  // Both return false if the root helper did not answer.
+  bool forget_macs(std::span<const Store> changes);
+  bool update(const Store& change);
   MappedArray* array_of(Table table);
   std::uint32_t now() const { return static_cast<std::uint32_t>(conf_.load(2)); }
   std::vector<std::pair<std::uint64_t, weft_mac>> entries(Map map) const;
@@ -113,6 +116,7 @@ class KernelPath final : public Kernel {
   std::optional<Loaded> from_user_;
   linux_net::IfIndex user_;
   std::optional<Maps::Held> held_;
+  std::vector<Store> pending_;
 };
 
 }  // namespace weft::fastdp

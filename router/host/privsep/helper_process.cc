@@ -178,9 +178,7 @@ Result<UniqueFd> fork_helper(const RootService& service) {
   ours.pop_back();
   const auto pool = std::make_shared<ChannelPool>(std::move(ours));
   os::set_root_helper([bounded, pool](const os::RootMessage& request) {
-    // Nothing would repeat a lost change of the kernel path.
-    const bool may_fail = request.code != static_cast<int>(os::RootRequest::access_map);
-    return wait_is_bounded && may_fail ? bounded->exchange(request) : pool->exchange(request);
+    return wait_is_bounded ? bounded->exchange(request) : pool->exchange(request);
   });
   return lifeline;
 }
