@@ -155,7 +155,10 @@ std::string Link::explain_close(std::string_view reason) const {
   std::string text(reason.empty() ? "closed by the peer" : reason);
   switch (state_) {
     case State::header:
-      return text + " (before the protocol header)";
+      // Weave can close on our header before it has sent its own.
+      return text + (least_version() == kWeaveVersion ? " (before the protocol header)"
+                                                      : " (before the protocol header; if it runs "
+                                                        "Weave, see weave secret join-policy)");
     case State::flag:
     case State::key:
     case State::secret:

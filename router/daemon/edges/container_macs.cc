@@ -132,7 +132,7 @@ Conditions ContainerMacs::report(const std::map<MacAddr, std::string>& duplicate
         "mac-duplicate"_code,
         "MAC address " + mac.text() + " is also in use on another host, " + host +
             ", so traffic is lost; remove one of the containers ('weave ps'), or give it another "
-            "address or VRRP router ID",
+            "address or VRRP router ID. If it has only moved here, this ends within ten minutes",
         mac.text()));
     if (!logged_.contains(mac)) log(LogLevel::warning, "overlay", all.back().text);
   }

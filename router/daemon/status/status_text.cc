@@ -146,7 +146,9 @@ std::string route_table_line(const Snapshot& snapshot) {
 std::string docker_line(const Snapshot& snapshot) {
   if (!snapshot.docker) return "";
   const std::string& api = snapshot.docker->api;
-  return labelled("Docker", snapshot.docker->follows ? "follows " + api : api + " is silent");
+  return labelled("Docker", snapshot.docker->follows
+                                ? "follows " + api
+                                : api + " is silent (Docker is stopped or does not answer)");
 }
 
 // Only where a name server is wanted.
