@@ -11,8 +11,7 @@ namespace weft::rules {
 namespace {
 
 constexpr const char* kNoAddress =
-    " has no address now; if it resolves in DNS, its traffic is denied until you apply the rules "
-    "again";
+    " has no address now. If it is a name from weave dns-add, apply the rules again";
 constexpr std::size_t kSourcesShown = 8;
 // Of each end: replicas differ only in host and address, and pairs of them are many.
 constexpr std::size_t kEndsMax = 512;
@@ -137,6 +136,14 @@ std::string caveat(const RuleSet& rules, const Directory& directory, const Attem
   return "";
 }
 
+// Such a connection never enters the mesh.
+bool leaves_by_own_host(const RuleSet& rules, const Directory& directory, const Attempt& attempt) {
+  if (attempt.to.host.known() || rules.file.floating.contains(attempt.to.address)) return false;
+  const RoutedPrefix* route = directory.route_to(attempt.to.address);
+  return route != nullptr && is_reportable(attempt.to.address) &&
+         std::ranges::count(route->gateways, attempt.from.host) != 0;
+}
+
 Result<Ports, Failure> one_port(const std::string& text) {
   const auto ports = parse_ports(text);
   if (ports && ports->size() == 1) {
@@ -181,6 +188,10 @@ Result<Answer, Failure> test_connection(const RuleSet& rules, const Directory& d
   for (const auto& [from, to] : pairs_of(*sources, *targets)) {
     const Attempt attempt{*from, *to, port->protocol, port->first};
     const Verdict verdict = judge.decide(attempt);
+    if (!verdict.allowed && leaves_by_own_host(rules, directory, attempt)) {
+      if (!allowed) allowed = Answer{true, 0, "its own host is a gateway, so rules do not apply"};
+      continue;
+    }
     std::optional<Answer>& first = verdict.allowed ? allowed : denied;
     if (first) continue;
     first = Answer{verdict.allowed, verdict.line,

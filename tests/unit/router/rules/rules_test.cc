@@ -75,6 +75,18 @@ TEST_CASE("rules: test: names, hosts and the default route") {
   CHECK_FALSE(allowed("cache", "db", "tcp/5432"));
 }
 
+TEST_CASE("rules: test: a gateway's own containers reach its network without a rule") {
+  MeshView view = two_hosts();
+  view.routes = {{*IpNet::parse("192.168.2.0/24"), {kH1}}};
+  const auto allowed = [&](const char* from) {
+    return test_connection(set_of("a -> b"), Directory(view), {from, "192.168.2.5", "icmp"})
+        ->allowed;
+  };
+  CHECK(allowed("web@h1"));
+  CHECK_FALSE(allowed("web@h2"));
+  CHECK_FALSE(allowed("web"));
+}
+
 Claims::Context ring_of(PeerName owner) {
   return {.ring_owner = [owner](const IpAddr&) {
     return owner;
