@@ -141,7 +141,7 @@ Action declare_hide(CLI::App& app) {
 std::vector<Command> address_commands() {
   return {
       {"expose",
-       kContainerGroup,
+       kWeaveGroup,
        "Give this host an address on the container network",
        declare_expose,
        {"[OPTIONS] [ADDRESS...]",
@@ -150,7 +150,7 @@ std::vector<Command> address_commands() {
             std::string(kAddressHelp),
         {"expose", "expose 10.2.1.1/24 -h gateway"}}},
       {"hide",
-       kContainerGroup,
+       kWeaveGroup,
        "Remove addresses that expose added",
        declare_hide,
        {"[ADDRESS...]",

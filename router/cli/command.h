@@ -3,6 +3,7 @@
 // returns the action. One file per group of commands.
 #pragma once
 
+#include <array>
 #include <functional>
 #include <string>
 #include <string_view>
@@ -14,12 +15,18 @@
 namespace weft::cli {
 
 // Headings in `weave help`.
+inline constexpr std::string_view kStartGroup = "Get started";
 inline constexpr std::string_view kStatusGroup = "Inspect";
 inline constexpr std::string_view kMeshGroup = "Mesh";
+inline constexpr std::string_view kRemovalGroup = "Remove a host";
 inline constexpr std::string_view kContainerGroup = "Containers";
 inline constexpr std::string_view kDnsGroup = "DNS";
 inline constexpr std::string_view kPolicyGroup = "Access control";
-inline constexpr std::string_view kDaemonGroup = "Daemon";
+inline constexpr std::string_view kOtherGroup = "Other";
+inline constexpr std::string_view kWeaveGroup = "Manual setup, as in Weave Net";
+inline constexpr std::array kGroupOrder{kStartGroup,   kStatusGroup,    kMeshGroup,
+                                        kRemovalGroup, kContainerGroup, kDnsGroup,
+                                        kPolicyGroup,  kOtherGroup,     kWeaveGroup};
 
 using Action = std::function<ExitCode(const Context&)>;
 

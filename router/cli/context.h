@@ -14,7 +14,7 @@
 
 namespace weft::cli {
 
-// Documented in docs/cli.md; scripts depend on them.
+// Documented in docs/reference/cli.md; scripts depend on them.
 enum class ExitCode { done = 0, failed = 1, usage = 2, degraded = 3 };
 
 // The daemon's default address.
@@ -34,8 +34,14 @@ struct Context {
   // Prints "weave: …" and returns `failed`.
   ExitCode fail(const std::string& why) const;
   ExitCode fail(const Failure& failure) const { return fail(failure.text); }
-  ExitCode finish(const Result<void, Failure>& result) const {
-    return result ? ExitCode::done : fail(result.error());
+  // Says what a command did, on stderr because scripts read stdout, and returns `done`.
+  ExitCode report(const std::string& what) const {
+    err << what << ".\n";
+    return ExitCode::done;
+  }
+  ExitCode finish(const Result<void, Failure>& result, const std::string& what = "") const {
+    if (!result) return fail(result.error());
+    return what.empty() ? ExitCode::done : report(what);
   }
   std::string variable_or(std::string_view name, std::string_view otherwise) const;
 };

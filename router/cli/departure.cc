@@ -29,17 +29,18 @@ Result<void, Failure> give_addresses_away(const Context& context, const Departur
     context.err << "weave: "
                 << (is_shared
                         ? failure.text
-                        : "unless it was revoked, this peer still owns its IP ranges: on another "
+                        : "unless it was revoked, this host still owns its IP ranges: on another "
                           "host, run weave rmpeer " +
                               host.name)
                 << "\n";
     return {};
   }
   if (is_shared) return failure;
-  return Failure{failure.text +
-                 "\nThis host's IP ranges were not handed over to its peers. To reset anyway, run "
-                 "weave reset --force; then, on a peer: weave rmpeer " +
-                 host.name};
+  return Failure{
+      failure.text +
+      "\nThis host's IP ranges were not handed over to other hosts. To reset anyway, run "
+      "weave reset --force; then, on another host: weave rmpeer " +
+      host.name};
 }
 
 void print_dependents(const Context& context, const Departure& host) {

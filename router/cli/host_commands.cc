@@ -196,7 +196,7 @@ ExitCode reset(const Context& context, const ResetOptions& given) {
     if (!removed) return context.fail(removed.error());
   }
   forget_boot(context);
-  return ExitCode::done;
+  return context.report("Removed this host's state, bridge and rules");
 }
 
 Action declare_reset(CLI::App& app) {
@@ -290,39 +290,40 @@ Action declare_help(CLI::App& app) {
 std::vector<Command> host_commands() {
   return {
       {"launch",
-       kDaemonGroup,
+       kWeaveGroup,
        "Start weaver on this host, now and at boot",
        declare_launch,
        {"[OPTIONS] [PEER...]",
-        "PEER is a host to connect to, as HOST[:PORT]; one reachable peer is enough. The options "
+        "PEER is a host to connect to, as HOST[:PORT]; one reachable host is enough. The options "
         "are weaver's, and `weave launch --help` lists them. With systemd, put options and peers "
         "in /etc/weave/weaver.conf instead.",
         {"launch", "launch --password-file /etc/weave/password 192.0.2.1"}}},
       {"stop",
-       kDaemonGroup,
+       kWeaveGroup,
        "Stop weaver; containers keep their addresses",
        declare_stop,
        {"", "", {"stop"}}},
       {"reset",
-       kDaemonGroup,
-       "Leave the mesh and remove all state from this host",
+       kRemovalGroup,
+       "Remove this host from the mesh, and delete its state",
        declare_reset,
        {"[OPTIONS]",
-        "Hands this host's IP ranges to its peers, stops weaver, and removes its state, bridge and "
+        "Hands this host's IP ranges to other hosts, stops weaver, and removes its state, bridge "
+        "and "
         "rules. Attached containers lose their network.",
         {"reset", "reset --copy"}}},
       {"version",
-       kDaemonGroup,
+       kOtherGroup,
        "Print the versions of weave and weaver",
        declare_version,
        {"", "", {"version"}}},
       {"completion",
-       kDaemonGroup,
+       kOtherGroup,
        "Print the completion script for bash, zsh or fish",
        declare_completion,
        {"SHELL", "", {"completion bash > /etc/bash_completion.d/weave"}}},
       {"help",
-       kDaemonGroup,
+       kOtherGroup,
        "Show help for a command",
        declare_help,
        {"[COMMAND]", "", {"help attach", "help secret change"}}},

@@ -146,7 +146,7 @@ Action declare_init(CLI::App& app) {
 
 std::vector<Command> init_commands() {
   return {{"init",
-           kMeshGroup,
+           kStartGroup,
            "Create an encrypted mesh with this host as its first member",
            declare_init,
            {"[OPTIONS]",

@@ -161,7 +161,7 @@ ExitCode reserve(const Context& context, const ReserveOptions& options) {
   const auto done = options.release ? release(api, *addresses) : reserve(api, *addresses);
   if (!done) return context.fail(done.error());
   if (!options.release) warn_if_outside(context, *addresses);
-  return ExitCode::done;
+  return context.report((options.release ? "Released " : "Reserved ") + join(options.words, ", "));
 }
 
 Action declare_ipam(CLI::App& app) {

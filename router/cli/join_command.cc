@@ -351,7 +351,7 @@ Action declare_join(CLI::App& app) {
 
 Command join_command() {
   return {"join",
-          kMeshGroup,
+          kStartGroup,
           "Join a mesh using an invitation",
           declare_join,
           {"[OPTIONS] [INVITATION]",

@@ -462,8 +462,9 @@ ExitCode stop(const Context& context) {
     context.err << "weave: weaver does not run here\n";
     return ExitCode::done;
   }
-  if (weaver && !weaver->under_systemd) return stop_process(context, weaver->pid);
-  return context.finish(systemctl("stop"));
+  const ExitCode code = weaver && !weaver->under_systemd ? stop_process(context, weaver->pid)
+                                                         : context.finish(systemctl("stop"));
+  return code == ExitCode::done ? context.report("Stopped weaver") : code;
 }
 
 }  // namespace weft::cli

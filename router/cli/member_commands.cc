@@ -166,7 +166,7 @@ Action declare_invite(CLI::App& app) {
 std::vector<Command> member_commands() {
   return {
       {"invite",
-       kMeshGroup,
+       kStartGroup,
        "Invite new hosts, or a replacement for a lost one",
        declare_invite,
        {"[OPTIONS]",

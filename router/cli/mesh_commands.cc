@@ -71,7 +71,7 @@ void await_weaver(const Context& context) {
 Action declare_connect(CLI::App& app) {
   auto options = std::make_shared<ConnectOptions>();
   app.add_option("PEER", options->peers, "HOST[:PORT], or [IPV6]:PORT");
-  app.add_flag("--replace", options->replace, "Forget all previously added peers");
+  app.add_flag("--replace", options->replace, "Forget all previously added addresses");
   return [options](const Context& context) {
     if (options->peers.empty() && !options->replace) {
       context.err << "weave connect: missing PEER: HOST[:PORT], or [IPV6]:PORT\n";
@@ -87,6 +87,11 @@ Action declare_connect(CLI::App& app) {
                      "a port, write [ADDRESS]:PORT\n";
     }
     if (std::ranges::any_of(options->peers, is_ipv6)) await_weaver(context);
+    if (options->replace) context.err << "Forgot the previous addresses.\n";
+    if (!options->peers.empty()) {
+      context.err << "Connecting to " << join(options->peers, ", ")
+                  << "; see weave status connections.\n";
+    }
     return ExitCode::done;
   };
 }
@@ -107,7 +112,9 @@ ExitCode forget(const Context& context, const std::vector<std::string>& peers) {
   auto answer = change_targets(context, daemon_client::forget(peers), peers);
   if (!answer) return context.fail(answer.error());
   const auto after = targets(context);
-  if (!before || !after || before->size() >= after->size() + peers.size()) return ExitCode::done;
+  if (!before || !after || before->size() >= after->size() + peers.size()) {
+    return context.report("No longer connecting to " + join(peers, ", "));
+  }
   context.err << "weave: "
               << (peers.size() == 1 ? peers.front() + " was not a target"
                                     : "not all of " + join(peers, ", ") + " were targets")
@@ -117,7 +124,8 @@ ExitCode forget(const Context& context, const std::vector<std::string>& peers) {
 
 Action declare_forget(CLI::App& app) {
   auto peers = std::make_shared<std::vector<std::string>>();
-  app.add_option("PEER", *peers, "A peer as passed to connect, or as shown by status connections")
+  app.add_option("PEER", *peers,
+                 "An address as passed to connect, or as shown by status connections")
       ->required();
   return [peers](const Context& context) {
     return forget(context, *peers);
@@ -237,25 +245,25 @@ std::vector<Command> mesh_commands() {
   return {
       {"connect",
        kMeshGroup,
-       "Add peers to connect to",
+       "Add addresses of hosts to connect to",
        declare_connect,
        {"[OPTIONS] PEER...",
-        "The peers are remembered across restarts.",
+        "The addresses are remembered across restarts.",
         {"connect 192.0.2.1 host2:7000", "connect --replace host3"}}},
       {"forget",
-       kMeshGroup,
-       "Stop connecting to peers",
+       kRemovalGroup,
+       "Stop connecting to an address; its host stays a member",
        declare_forget,
        {"PEER...", "", {"forget 192.0.2.1"}}},
       {"rmpeer",
-       kMeshGroup,
-       "Remove a peer that is permanently gone, and reclaim its IP addresses",
+       kRemovalGroup,
+       "Reclaim the IP addresses of a dead host; this does not lock it out",
        declare_rmpeer,
        {"[OPTIONS] PEER...",
-        "Run this on one host only, and only for a peer that will not return.",
+        "Run this on one host only, and only for a host that will not return.",
         {"rmpeer h3"}}},
       {"prime",
-       kMeshGroup,
+       kWeaveGroup,
        "Wait until IP addresses can be allocated",
        declare_prime,
        {"", "", {"prime"}}},

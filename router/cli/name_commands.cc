@@ -94,7 +94,9 @@ ExitCode add_names(const Context& context, const NameOptions& options) {
   }
   const std::string container =
       command->container ? command->container->ident : std::string(kExternalOwner);
-  return context.finish(names->add(container, command->addresses, *name));
+  return context.finish(
+      names->add(container, command->addresses, *name),
+      "Registered " + std::string(name->substr(0, name->find_last_not_of('.') + 1)));
 }
 
 ExitCode remove_names(const Context& context, const NameOptions& options) {
@@ -121,7 +123,7 @@ ExitCode remove_names(const Context& context, const NameOptions& options) {
       if (!answer) return context.fail(answer.error());
     }
   }
-  return ExitCode::done;
+  return context.report("Removed any matching names that this host had registered");
 }
 
 Action declare_names(CLI::App& app, ExitCode (*act)(const Context&, const NameOptions&)) {
@@ -231,7 +233,7 @@ std::vector<Command> name_commands() {
         "Prints one address per line, or nothing if the name is unknown.",
         {"dns-lookup web"}}},
       {"dns-args",
-       kDnsGroup,
+       kWeaveGroup,
        "Print the DNS options for docker run and podman run",
        declare_dns_args,
        {"", "Pass them as in `docker run $(weave dns-args) IMAGE`.", {"dns-args"}}},

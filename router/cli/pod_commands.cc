@@ -4,6 +4,7 @@
 #include <memory>
 
 #include <CLI/CLI.hpp>
+#include <unistd.h>
 
 #include "base/json/json.h"
 #include "base/text.h"
@@ -301,6 +302,8 @@ Action declare_detach(CLI::App& app) {
 ExitCode list(const Context& context, const PodOptions& options) {
   auto rows = list_pods(context, options.bridge);
   if (!rows) return context.fail(rows.error());
+  if (::geteuid() != 0)
+    context.err << "weave: this list is incomplete; only root sees all containers\n";
   auto chosen_rows = filter_pods(*rows, options.words);
   if (options.names) add_dns_names(context, chosen_rows);
   context.out << (context.json ? pods_json(chosen_rows) : pods_text(chosen_rows));
@@ -329,7 +332,7 @@ Action declare_ps(CLI::App& app) {
 std::vector<Command> pod_commands() {
   return {
       {"attach",
-       kContainerGroup,
+       kWeaveGroup,
        "Connect a container or network namespace to the network",
        declare_attach,
        {"[OPTIONS] CONTAINER [ADDRESS...]",
@@ -337,7 +340,7 @@ std::vector<Command> pod_commands() {
             std::string(kAddressHelp),
         {"attach web", "attach /run/netns/blue 10.2.1.1/24"}}},
       {"detach",
-       kContainerGroup,
+       kWeaveGroup,
        "Disconnect a container, or remove some of its addresses",
        declare_detach,
        {"[OPTIONS] CONTAINER [ADDRESS...]",

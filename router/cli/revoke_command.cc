@@ -377,8 +377,8 @@ Action declare_revoke(CLI::App& app) {
 
 Command revoke_command() {
   return {"revoke",
-          kMeshGroup,
-          "Remove a host permanently and rotate the password",
+          kRemovalGroup,
+          "Lock out a stolen or untrusted host, and rotate the password",
           declare_revoke,
           {"[OPTIONS] HOST",
            "Rejects the host's key, prints the new password, and reclaims the host's IP addresses. "

@@ -382,8 +382,8 @@ Action declare_route(CLI::App& app) {
   app.require_subcommand(0, 1);
   return [options, add, remove, guard](const Context& context) {
     if (guard->parsed()) {
-      return context.finish(options->remove_guard ? remove_route_guard(context)
-                                                  : load_route_guard(context));
+      if (!options->remove_guard) return context.finish(load_route_guard(context));
+      return context.finish(remove_route_guard(context), "Removed the guard until weaver starts");
     }
     if (add->parsed()) return add_route(context, *options);
     if (remove->parsed()) return remove_route(context, *options);

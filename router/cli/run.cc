@@ -24,7 +24,7 @@ constexpr std::string_view kFooter =
     "or a change is not in force on all hosts (route add, policy apply).\n"
     "Run `weave help COMMAND` for the options and examples of a command.\n";
 
-// In the order of the help; commands of one group must be adjacent.
+// In the order of the help.
 std::vector<Command> all_commands() {
   std::vector<Command> out;
   for (auto group :
@@ -35,6 +35,9 @@ std::vector<Command> all_commands() {
     const std::vector<Command> more = group();
     out.insert(out.end(), more.begin(), more.end());
   }
+  std::ranges::stable_sort(out, {}, [](const Command& command) {
+    return std::ranges::find(kGroupOrder, command.group);
+  });
   return out;
 }
 
@@ -151,7 +154,6 @@ ExitCode run(const std::vector<std::string>& given, const Variables& variable, s
   for (const Command& command : all_commands()) {
     CLI::App* sub = add_subcommand(app, command.name, command.summary, command.help);
     sub->group(std::string(command.group));
-
     actions[sub] = command.declare(*sub);
   }
   std::vector<std::string> arguments = with_empty_values(app, given);

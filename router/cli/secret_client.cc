@@ -96,7 +96,7 @@ SecretClient::SecretClient(const Context& context) : socket_(trust_socket(contex
 Result<std::string, Failure> SecretClient::ask(const HttpCall& call) const {
   auto reply = io::fetch(io::HttpAddress{io::UnixPath{socket_}}, call);
   if (!reply && reply.error().sys_errno == EACCES) {
-    return Failure{"only root can manage secrets: " + socket_ + ": permission denied"};
+    return Failure{"only root can run this command: " + socket_ + ": permission denied"};
   }
   if (!reply) {
     return Failure{"weaver does not answer at " + socket_ + ": " + to_string(reply.error()) +

@@ -71,8 +71,8 @@ void print_progress(const Context& context, const SecretProgress& progress,
   out << "door       " << progress.join_policy;
   if (progress.join_policy == "weave" && progress.keyless.empty()) {
     out << (context.variable("KUBERNETES_SERVICE_HOST")
-                ? "    (no Weave peer left? set the chart's value trust.door)"
-                : "    (no Weave peer left? `weave secret join-policy secret`)");
+                ? "    (no Weave host left? set the chart's value trust.door)"
+                : "    (no Weave host left? `weave secret join-policy secret`)");
   }
   if (context.variable("KUBERNETES_SERVICE_HOST")) {
     out << "\nadmin key  none: the cluster's Secret and nodes decide\n";
@@ -136,14 +136,14 @@ std::optional<SecretProgress> await_spread(const SecretClient& client, int check
 
 // Prints which hosts have the newest secret.
 void print_spread(const Context& context, const SecretProgress& progress) {
-  std::string text = "The new secret is on " + std::to_string(progress.holders) + " of " +
+  std::string text = "The new password is on " + std::to_string(progress.holders) + " of " +
                      std::to_string(progress.hosts) + " hosts.";
   if (!progress.behind.empty()) text += " Not yet on " + labels_of(progress.behind) + ".";
   if (!progress.away.empty()) {
     text += " Offline hosts will receive it when they reconnect: " + labels_of(progress.away) + ".";
   }
   if (!progress.keyless.empty()) {
-    text += " Restart the hosts that run Weave or an older Weft with the new secret: " +
+    text += " Restart the hosts that run Weave or an older Weft with the new password: " +
             labels_of(progress.keyless) + ".";
   }
   context.err << text << "\n";
@@ -161,7 +161,7 @@ ExitCode change_secret(const Context& context, const SecretOptions& options) {
   if (secrets.size() >= trust::kSecretsMax) {
     return context.fail(
         std::to_string(secrets.size()) +
-        " secrets are already accepted, which is the maximum: run `weave secret finish` first");
+        " passwords are already accepted, which is the maximum: run `weave secret finish` first");
   }
   const std::string secret = trust::make_secret(signer.admin().public_key(), rng);
   secrets.insert(secrets.begin(), crypto::Password(secret));
@@ -171,13 +171,13 @@ ExitCode change_secret(const Context& context, const SecretOptions& options) {
   // It may come from far away.
   if (after) changed = signer.check_not_undone(*after);
   if (changed && !signer.accepts(secret)) changed = Failure{std::string(kOvertaken)};
-  if (!changed) return context.fail(changed.error().text + ". The new secret was discarded");
+  if (!changed) return context.fail(changed.error().text + ". The new password was discarded");
   context.out << secret << std::endl;
   if (after) print_spread(context, *after);
-  context.err << (known_to_revoked ? "Earlier secrets are no longer accepted: " +
+  context.err << (known_to_revoked ? "Earlier passwords are no longer accepted: " +
                                          labels_of(before->revoked_members) +
                                          ", which was revoked, may have them.\n"
-                                   : "Both secrets are accepted until `weave secret finish`.\n");
+                                   : "Both passwords are accepted until `weave secret finish`.\n");
   print_newcomers(context, *before);
   return ExitCode::done;
 }
@@ -192,14 +192,14 @@ ExitCode finish_change(const Context& context, const SecretOptions& options) {
   if (auto done = signer.prepare(); !done) return context.fail(done.error());
   if (const std::size_t users = count_users_of_older(*progress); users != 0 && !options.force) {
     return context.fail(std::to_string(users) +
-                        (users == 1 ? " peer still uses" : " peers still use") +
-                        " the older secret: " + users_of_older(*progress) +
-                        ". Give them the newest secret, or use --force");
+                        (users == 1 ? " host still uses" : " hosts still use") +
+                        " the older password: " + users_of_older(*progress) +
+                        ". Give them the newest password, or use --force");
   }
   auto& secrets = signer.document().secrets;
   secrets.erase(secrets.begin() + 1, secrets.end());
   if (auto done = signer.hand_over(); !done) return context.fail(done.error());
-  context.err << "Only the newest secret is accepted now.\n";
+  context.err << "Only the newest password is accepted now.\n";
   if (count_users_of_older(*progress) != 0) {
     context.err << "Disconnected until they have it: " << users_of_older(*progress) << ".\n";
   }
@@ -211,10 +211,11 @@ ExitCode finish_change(const Context& context, const SecretOptions& options) {
     return name && signer.document().member_list.contains(*name);
   });
   if (!lost.empty()) {
-    context.err << "Disconnected because they joined with the older secret: " << labels_of(lost)
-                << ". If they belong to the mesh, put the newest secret into their password files "
-                   "(weave secret "
-                   "show)\n";
+    context.err
+        << "Disconnected because they joined with the older password: " << labels_of(lost)
+        << ". If they belong to the mesh, put the newest password into their password files "
+           "(weave secret "
+           "show)\n";
   }
   return ExitCode::done;
 }
@@ -251,6 +252,7 @@ ExitCode set_join_policy(const Context& context, const SecretOptions& options) {
   signer.choose_join_policy(
       trust::parse_join_policy(options.join_policy).value_or(signer.document().join_policy));
   if (auto done = signer.hand_over(); !done) return context.fail(done.error());
+  context.err << "The join policy is now " << options.join_policy << ".\n";
   if (cuts_off) context.err << "Disconnected: " << labels_of(keyless) << ".\n";
   print_newcomers(context, *before);
   return ExitCode::done;
@@ -282,8 +284,8 @@ Action declare_secret(CLI::App& app) {
        {"secret change"}});
   CLI::App* finish = add_subcommand(
       app, "finish", "Stop accepting older passwords",
-      {"[OPTIONS]", "Refuses while a peer still uses an older password.", {"secret finish"}});
-  finish->add_flag("--force", options->force, "Continue even if that disconnects peers");
+      {"[OPTIONS]", "Refuses while a host still uses an older password.", {"secret finish"}});
+  finish->add_flag("--force", options->force, "Continue even if that disconnects hosts");
   CLI::App* join_policy =
       add_subcommand(app, "join-policy", "Set which hosts can join, besides existing members",
                      {"[OPTIONS] POLICY", "", {"secret join-policy invited"}});
@@ -294,7 +296,7 @@ Action declare_secret(CLI::App& app) {
                    "key; invited: only invited hosts")
       ->required()
       ->check(CLI::IsMember({"weave", "secret", "invited"}));
-  join_policy->add_flag("--force", options->force, "Continue even if that disconnects peers");
+  join_policy->add_flag("--force", options->force, "Continue even if that disconnects hosts");
   CLI::App* forget = add_subcommand(
       app, "forget-keys", "Stop requiring end-to-end encryption to a host that was rolled back",
       {"HOST",
@@ -326,7 +328,7 @@ std::vector<Command> secret_commands() {
        declare_secret,
        {"[OPTIONS] [COMMAND]",
         "Without a command, shows which hosts have the newest password and which still need an "
-        "older one.",
+        "older one. The row `door` is the join policy.",
         {"secret", "secret change"}}},
   };
 }

@@ -19,6 +19,7 @@ namespace weft::cli {
 namespace {
 
 constexpr std::string_view kNotReady = "weaver is not ready yet";
+constexpr std::string_view kHealthy = "         Health: no problems found on this host\n\n";
 
 struct StatusOptions {
   std::string view;
@@ -37,6 +38,13 @@ Result<Verdict, Failure> judge_status(const Api& api, const CheckOptions& option
   if (!report.value("Ready", true)) out.problems.emplace_back(kNotReady);
   out.add(options, conditions_in(report), "");
   return out;
+}
+
+// The overview is a moment older than the report, and they must not contradict each other.
+bool is_healthy(const Api& api, const std::string& overview) {
+  if (overview.find(" Degraded: ") != std::string::npos) return false;
+  const auto verdict = judge_status(api, {});
+  return verdict && verdict->problems.empty();
 }
 
 // Empty output is easily mistaken for an error.
@@ -75,6 +83,7 @@ ExitCode show_status(const Context& context, const StatusOptions& options) {
   // Blank lines surround the overview, as in Weave's script.
   const bool framed = options.view.empty() && !context.json;
   context.out << (framed ? "\n" : "") << *body << (framed ? "\n" : "");
+  if (framed && ready && is_healthy(api, *body)) context.out << kHealthy;
   if (context.json && !body->ends_with("\n")) context.out << "\n";
   if (!context.json && trim(*body).empty()) explain_nothing(context, options.view);
   if (!verdict) return context.fail(verdict.error());

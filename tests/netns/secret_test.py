@@ -142,7 +142,7 @@ def finish(secrets, new):
                  lambda: "1 at h1" in secrets.run("h2").stdout)
         done = secrets.run("h1", "finish")
         check("finish names who would be cut off", done.returncode == 1
-              and "1 peer still uses the older secret: wv1 here" in done.stderr, done.stderr)
+              and "1 host still uses the older password: wv1 here" in done.stderr, done.stderr)
         check("and cuts off nobody", line_with("h1", "wv1") and line_with("h1", "wv2"))
         done = secrets.run("h1", "finish", "--force")
         check("finish --force does it", done.returncode == 0, done.stderr)

@@ -41,7 +41,7 @@ Result<std::optional<LogLine>> keep_joined_note(const std::string& db_prefix,
   return std::optional(
       LogLine{.level = LogLevel::warning,
               .component = "store",
-              .text = "this host had joined an encrypted mesh by invitation, but lost the secret "
+              .text = "this host had joined an encrypted mesh by invitation, but lost the password "
                       "with its state: it stays encrypted and disconnected until it is invited "
                       "again (weave reset, then weave join)"});
 }

@@ -42,8 +42,8 @@ TEST_CASE("cli reset: addresses that nobody takes are named, and how to reclaim 
   const Left refused = leave(api, {.name = "7a:1"});
   REQUIRE(refused.result.has_error());
   CHECK(has(refused.result.error().text, "no other host can be reached"));
-  CHECK(
-      has(refused.result.error().text, "weave reset --force; then, on a peer: weave rmpeer 7a:1"));
+  CHECK(has(refused.result.error().text,
+            "weave reset --force; then, on another host: weave rmpeer 7a:1"));
   const Left forced = leave(api, {.name = "7a:1", .force = true});
   CHECK(forced.result.has_value());
   CHECK(has(forced.err, "run weave rmpeer 7a:1"));

@@ -75,6 +75,18 @@ TEST_CASE("cli status: --check exits with 3 and says what is wrong, on stderr") 
   CHECK(api.run({"status", "--check"}).code == 1);
 }
 
+TEST_CASE("cli status: it says that all is well only if no problem exists, ignored or not") {
+  FakeApi api;
+  api.on("GET /status", 200, "text\n");
+  api.on("GET /report", 200, R"({"Ready": true, "Degraded": []})");
+  CHECK(has(api.run({"status"}).out, "Health: no problems"));
+  CHECK(api.run({"status", "-o", "json"}).out == "text\n");
+  api.on("GET /report", 200,
+         R"({"Conditions": [{"Code": "range-full", "Severity": "problem", "Text": "x"}]})");
+  CHECK(api.run({"status"}).out == "\ntext\n\n");
+  CHECK(api.run({"status", "--check", "--ignore", "range-full"}).out == "\ntext\n\n");
+}
+
 TEST_CASE("cli status: without daemon it says where it looked and how to start it") {
   FakeApi api;
   const Ran ran = api.run({"status"}, {{"WEAVE_HTTP_ADDR", "/nonexistent/weave.sock"}});
@@ -312,7 +324,7 @@ TEST_CASE("cli ipam reserve: all addresses or none, and back again") {
   api.on("GET /report", 200, "10.32.0.0/12");
   api.on("PUT /ip/weave:reserved/10.99.0.1/32", 204, "");
   CHECK(has(api.run({"ipam", "reserve", "10.99.0.1"}).err, "10.99.0.1 is outside 10.32.0.0/12"));
-  CHECK(api.run({"ipam", "reserve", "10.32.0.8"}).err.empty());
+  CHECK(api.run({"ipam", "reserve", "10.32.0.8"}).err == "Reserved 10.32.0.8.\n");
   CHECK(api.run({"ipam", "reserve", "10.32.0"}).code == 2);
   CHECK(api.run({"ipam", "reserve"}).code == 2);
 }

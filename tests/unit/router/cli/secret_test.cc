@@ -79,9 +79,10 @@ TEST_CASE("cli secret change: the first makes the key, and only the secret is pr
   CHECK(trust::named_admin(as_bytes(ran.out.substr(0, 59))) ==
         trust::fingerprint(key->public_key()));
   CHECK(ran.out.size() == 60);
-  CHECK(has(ran.err,
-            "The new secret is on 3 of 3 hosts. Offline hosts will receive it when they reconnect: "
-            "h6. Restart the hosts that run Weave or an older Weft with the new secret: wv7"));
+  CHECK(
+      has(ran.err,
+          "The new password is on 3 of 3 hosts. Offline hosts will receive it when they reconnect: "
+          "h6. Restart the hosts that run Weave or an older Weft with the new password: wv7"));
   CHECK(bench.handed_over());
   CHECK(has(ran.err, "Created the admin key " + bench.key_file + ". Whoever has it"));
   bench.draft(key->public_key(), {"old"});
@@ -132,7 +133,7 @@ TEST_CASE("cli secret: whoever was overtaken by another admin is told, and given
   const Ran late = bench.run({"change"});
   CHECK(late.code == 1);
   CHECK(late.out.empty());
-  CHECK(has(late.err, "a moment ago. The new secret was discarded"));
+  CHECK(has(late.err, "a moment ago. The new password was discarded"));
 }
 
 TEST_CASE("cli secret change: without the right key, or on Kubernetes, nothing is handed over") {
@@ -164,8 +165,8 @@ TEST_CASE("cli secret finish, join-policy: they cut nobody off without --force")
   const Ran refused = bench.run({"finish"});
   CHECK(refused.code == 1);
   CHECK(
-      refused.err.ends_with("weave: 1 peer still uses the older secret: wv7 here. Give them the "
-                            "newest secret, or use --force\n"));
+      refused.err.ends_with("weave: 1 host still uses the older password: wv7 here. Give them the "
+                            "newest password, or use --force\n"));
   CHECK(has(bench.run({"join-policy", "secret"}).err, "this would disconnect wv7"));
   CHECK_FALSE(bench.handed_over());
   const Ran finished = bench.run({"finish", "--force"});

@@ -114,6 +114,15 @@ TEST_CASE("cli help: every listed command has a usage line and an example, and n
   CHECK(api.run({"--help"}).out == top);
 }
 
+TEST_CASE("cli help: the commands that set up a mesh come first, and Weave's last") {
+  const std::string help = FakeApi().run({"help"}).out;
+  const auto commands = listed_commands(help);
+  REQUIRE(commands.size() > 3);
+  CHECK(std::vector(commands.begin(), commands.begin() + 3) ==
+        std::vector<std::string>{"init", "invite", "join"});
+  CHECK(help.find("\n  prime ") > help.find("\n  help "));
+}
+
 TEST_CASE("cli help: each heading appears once") {
   const std::string help = FakeApi().run({"help"}).out;
   std::set<std::string_view> headings;
