@@ -28,6 +28,7 @@ void Allocator::start(TimePoint now, const StoredAllocator& stored, Effects& out
   if (stored.ring) restore_ring(*stored.ring);
   restore_owned(stored.owned);
   if (!ring_.empty()) {
+    ring_outdated_ = stored.outdated;
     ring_known();
     follow_ring();
   } else if (const auto* seed = std::get_if<InitSeed>(&config_.init)) {
@@ -35,8 +36,6 @@ void Allocator::start(TimePoint now, const StoredAllocator& stored, Effects& out
     create_ring(normalised(seed->peers));
     broadcast();
   }
-  unconfirmed_ = space_.used();
-  ring_outdated_ = ring_restored_ && stored.outdated;
 }
 
 void Allocator::restore_ring(const Bytes& stored) {
@@ -58,7 +57,6 @@ void Allocator::restore_ring(const Bytes& stored) {
   auto ring = Ring::restore(std::move(*data), config_.name);
   if (!ring) return set_aside(std::string(ring.error().what));
   ring_ = std::move(*ring);
-  ring_restored_ = true;
 }
 
 // Before there was a ring we stored our promise in the vote for one: a node that forgets it could
@@ -187,7 +185,8 @@ void Allocator::claim_back(const std::vector<IpRange>& ranges) {
     for (Ipv4Addr addr : owned_.addresses_in(range)) {
       const std::string& owner = *owned_.holder(addr);
       log(LogLevel::warning, addr.text() + " is held by " + owner + " but its range is owned by " +
-                                 display(*ring_.owner(addr)));
+                                 display(*ring_.owner(addr)) +
+                                 ", as after weave rmpeer or an expired lease");
       if (shut_down_ || claims_.size() >= kPendingMax) continue;
       claims_.push_back({.wanted = {.owner = owner,
                                     .address = *owned_.find(owner, {addr, addr + 1}),

@@ -304,16 +304,11 @@ class Allocator {
 
   Ring ring_;
   Space space_;  // always covers exactly the ranges that the ring assigns to us
-  // Addresses in use that, for a while, do not keep a newer ring from taking their range. They come
-  // from our disk, which may be old, or were taken from a ring of our disk before a peer's was
-  // heard.
-  IntervalSet unconfirmed_;
-  std::vector<RingEntry> last_entries_;   // of the ring as it was stored last
-  RingDifference last_change_;            // what that had changed
-  TimePoint ring_awaited_until_{};        // a neighbour has been asked for all of its ring
-  bool ring_restored_ = false;            // the ring came from our disk
-  bool ring_outdated_ = false;            // and another program has given out addresses since
-  std::optional<TimePoint> first_heard_;  // a peer's ring
+  std::vector<RingEntry> last_entries_;  // of the ring as it was stored last
+  RingDifference last_change_;           // what that had changed
+  TimePoint ring_awaited_until_{};       // a neighbour has been asked for all of its ring
+  // Another program has given out addresses since we stored it, and we have heard no peer's yet.
+  bool ring_outdated_ = false;
   OwnedTable owned_;
   struct Released {
     TimePoint at;

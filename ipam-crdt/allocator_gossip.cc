@@ -69,27 +69,17 @@ Refusal Allocator::update(PeerName sender, const GossipState& state) {
 }
 
 Refusal Allocator::update_ring(const RingData& theirs) {
-  if (first_heard_ && now_ >= *first_heard_ + kUnconfirmedYieldTime) unconfirmed_.clear();
-  MergeOutcome merged =
-      unconfirmed_.empty()
-          ? ring_.merge_yielding(theirs, space_.used())
-          : ring_.merge_yielding(theirs, IntervalSet(difference(space_.used(), unconfirmed_)));
+  MergeOutcome merged = ring_.merge_yielding(theirs);
   const FreeSettled settled = merged.error ? FreeSettled{} : ring_.settle_free(theirs);
   if (merged.touched || settled.raised) ring_stored_ = false;
   if (merged.error) {
-    if (merged.tied && ring_.reassert(*merged.tied)) {
-      // Our range is in use and theirs may not be. If we raise our version, they can yield.
-      ring_stored_ = false;
-      broadcast();
-    }
     if (merged.other_seeds) note_seeds(theirs);
     if (ring_.empty()) refused_ring_ = {.why = merged.why, .heard = now_};
     log(LogLevel::warning, "ring refused: " + merged.why, theirs.holder);
     return std::move(merged.why);
   }
   seed_conflicts_.erase(theirs.holder);
-  const bool waited_for = ring_outdated_ && !first_heard_;
-  if (!first_heard_ && !theirs.entries.empty()) first_heard_ = now_;
+  const bool waited_for = !theirs.entries.empty() && std::exchange(ring_outdated_, false);
   if (!merged.updated && !settled.lowered) {
     if (waited_for) retry_pending();
     return std::nullopt;

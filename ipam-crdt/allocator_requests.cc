@@ -137,7 +137,7 @@ IpRange Allocator::choose(const std::string& owner, IpRange range) {
 // Another program has used our range since we stored the ring, so others may have given out
 // addresses that it calls free. The first ring from a peer settles that.
 bool Allocator::awaits_newer_ring() const {
-  return ring_outdated_ && !first_heard_ && now_ < *ring_known_at_ + kOutdatedWaitTime;
+  return ring_outdated_ && now_ < *ring_known_at_ + kOutdatedWaitTime;
 }
 
 void Allocator::serve(RequestId id, Claim wanted) {
@@ -256,12 +256,10 @@ void Allocator::record(std::string_view owner, Cidr address) {
   owned_changed_.insert(std::move(holder));
   if (!space_.owns(address.addr())) return;
   freed_.emplace_back(address.addr(), -1);
-  if (ring_restored_ && !first_heard_) unconfirmed_.add({address.addr(), address.addr() + 1});
 }
 
 void Allocator::drop(std::string_view owner, Ipv4Addr addr) {
   owned_.remove(owner, addr);
-  unconfirmed_.remove({addr, addr + 1});
   owned_changed_.emplace(owner);
   if (!space_.release(addr)) return;
   freed_.emplace_back(addr, +1);

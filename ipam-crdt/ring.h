@@ -50,8 +50,7 @@ struct MergeOutcome {
   // Another change: a version of ours was raised past one we had forgotten (even if then the merge
   // was refused), or the seeds were adopted.
   bool touched = false;
-  bool other_seeds = false;      // refused: the two rings were divided among different peers
-  std::optional<Ipv4Addr> tied;  // refused: this entry of ours has an equal-version rival
+  bool other_seeds = false;  // refused: the two rings were divided among different peers
 };
 
 struct FreeSettled {
@@ -93,11 +92,10 @@ class Ring {
   void grant(IpRange range, PeerName to);
   // Takes newer entries from a peer's copy, and never gives away an address that is in use.
   MergeOutcome merge(const RingData& theirs, const IntervalSet& used);
-  // The same, but what Weave refuses though no address is at stake gives way: a token of another
-  // peer's behind our last entry, and more free addresses than an entry has when the two rings are
-  // one. Both come of taking over a dead peer's space without having heard what it had granted, and
-  // would keep the two halves of a mesh apart for good.
-  MergeOutcome merge_yielding(const RingData& theirs, const IntervalSet& used);
+  // The same, but it accepts what Weave refuses after a takeover, which would keep two parts of a
+  // mesh apart for good: the loss of addresses in use, which the caller claims back; a token of
+  // another peer's behind our last entry; and more free addresses than a merged entry has.
+  MergeOutcome merge_yielding(const RingData& theirs);
   // Call after a merge. Resolves one version of an entry with two free counts, which Weave never
   // does. The cause is an owner that has run from an older disk, or another host with its name. The
   // owner ends that with a higher version; until then, or if it is gone, the lower count holds.
@@ -123,7 +121,7 @@ class Ring {
 
  private:
   friend class Merge;
-  void yield_end(const RingData& theirs, const IntervalSet& used);
+  void yield_end(const RingData& theirs);
   std::size_t entry_index(Ipv4Addr addr) const;  // of the entry that covers it
   // Distance around the ring from a to b; the whole ring if they are the same.
   std::uint32_t distance(Ipv4Addr a, Ipv4Addr b) const;

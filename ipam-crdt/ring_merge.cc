@@ -125,8 +125,7 @@ class Merge {
     if (!mine_is_used()) return yield();
     return refuse({.code = Errc::conflict, .what = "received update for range I own"},
                   "we hold " + what_of(mine) + " with addresses in use, but " +
-                      theirs_.holder.text() + " says it is " + what_of(theirs) +
-                      ", as after weave rmpeer; restart weaver here to claim them back");
+                      theirs_.holder.text() + " says it is " + what_of(theirs));
   }
 
   bool keep() {
@@ -160,7 +159,6 @@ class Merge {
     const RingEntry& mine = mine_[i_];
     const RingEntry& theirs = theirs_.entries[j_];
     if (mine.peer == ring_.self() && mine_is_used()) {
-      out_.tied = mine.token;
       return refuse({.code = Errc::conflict, .what = "inconsistent entries"},
                     "we hold " + what_of(mine) + " with addresses in use, but " +
                         theirs_.holder.text() + " says it is " + what_of(theirs));

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// Merges that Weave refuses though no address is at stake: here both sides give way.
+// Merges that Weave refuses: here both sides give way.
 #include <algorithm>
 #include <set>
 #include <utility>
@@ -26,30 +26,29 @@ void fit_free(RingData& ring, const RingData& other) {
 
 }  // namespace
 
-MergeOutcome Ring::merge_yielding(const RingData& theirs, const IntervalSet& used) {
-  MergeOutcome merged = merge(theirs, used);
+MergeOutcome Ring::merge_yielding(const RingData& theirs) {
+  MergeOutcome merged = merge(theirs, {});
   const bool comparable = theirs.universe == universe() && !merged.other_seeds;
   if (!merged.error || !comparable || !check_ring(theirs)) return merged;
   Ring ours = *this;
   RingData fitting = theirs;
-  ours.yield_end(theirs, used);
+  ours.yield_end(theirs);
   fit_free(ours.data_, theirs);
   fit_free(fitting, ours.data_);
-  MergeOutcome again = ours.merge(fitting, used);
+  MergeOutcome again = ours.merge(fitting, {});
   if (again.error) return merged;
   again.updated = true;
   *this = std::move(ours);
   return again;
 }
 
-// Gives up what lies behind our last entry, from a token of another peer's on, if it is unused.
-void Ring::yield_end(const RingData& theirs, const IntervalSet& used) {
+// Gives up what lies behind our last entry, from a token of another peer's on.
+void Ring::yield_end(const RingData& theirs) {
   if (empty() || data_.entries.back().peer != self()) return;
   const auto token =
       std::ranges::upper_bound(theirs.entries, data_.entries.back().token, {}, &RingEntry::token);
   if (token == theirs.entries.end() || token->peer == self()) return;
-  const IpRange end{token->token, data_.universe.end};
-  if (!used.intersects(end)) grant(end, token->peer);
+  grant({token->token, data_.universe.end}, token->peer);
 }
 
 }  // namespace weft::ipam

@@ -30,9 +30,6 @@ inline constexpr unsigned kClaimTriesMax = 5;
 inline constexpr std::chrono::seconds kRingAnswerTime{1};
 // Limit of waiting requests, of each kind. They come from local clients, one connection each.
 inline constexpr std::size_t kPendingMax = 65536;
-// Unconfirmed addresses yield to newer rings until this long after the first ring heard. That is
-// two rounds of gossip, enough for the mesh's whole knowledge of us to arrive.
-inline constexpr std::chrono::seconds kUnconfirmedYieldTime{60};
 // An outdated ring gives out no address before a peer's is heard, or until this long after the
 // start: the peers may all be away.
 inline constexpr std::chrono::seconds kOutdatedWaitTime{10};

@@ -117,15 +117,19 @@ TEST_CASE("allocator: restart: an address that is claimed back and freed meanwhi
   CHECK_FALSE(solo.release("a", "10.32.0.1").empty());
 }
 
-TEST_CASE("allocator: restart: what was given out after a peer's ring was heard does not yield") {
+TEST_CASE("allocator: a running host yields a range that was taken over, and claims back") {
   Solo solo({.init = kBoth});
-  solo.allocate("a");
-  solo.restart();
   CHECK(solo.hear(solo.ring()).empty());
-  RingData theirs = taken_over(solo.ring(), kSelf, kOther);
-  solo.allocate("b");
-  CHECK(solo.hear(theirs).find("with addresses in use") != std::string::npos);
-  CHECK(solo->status().active == 2);
+  solo.pass(std::chrono::hours(1));
+  const RingData theirs = taken_over(solo.ring(), kSelf, kOther);
+  CHECK(solo.allocate("a") == "10.32.0.1/24");
+  solo.reachable = {kOther};
+  CHECK(solo.hear(theirs).empty());
+  CHECK(solo.said("ask 10.32.0.1-10.32.0.1"));
+  CHECK(solo.allocate("b").empty());
+  CHECK(solo.hear(given(solo.ring(), kOther, single("10.32.0.1"), kSelf)).empty());
+  CHECK(solo->status().strays.empty());
+  CHECK(solo.answer().empty());
 }
 
 TEST_CASE("allocator: restart: what was taken before any peer's ring was heard yields to it") {
@@ -167,18 +171,6 @@ TEST_CASE(
   CHECK(solo.answer() == "10.32.0.66/24");
 }
 
-TEST_CASE("allocator: restart: a minute after the first ring nothing yields any more") {
-  Solo solo({.init = kBoth});
-  solo.allocate("a");
-  RingData ring = solo.ring();
-  solo.restart();
-  CHECK(solo.hear(ring).empty());
-  solo.pass(std::chrono::seconds(61));
-  CHECK(solo.hear(taken_over(ring, kSelf, kOther)).find("with addresses in use") !=
-        std::string::npos);
-  CHECK(solo->status().strays.empty());
-}
-
 TEST_CASE("allocator: a tie: without addresses in use the lower name wins on both sides") {
   Solo self({.init = kBoth});
   RingData theirs = self.ring();
@@ -194,21 +186,17 @@ TEST_CASE("allocator: a tie: without addresses in use the lower name wins on bot
   CHECK(self.ring().entries.at(0).peer == kSelf);
 }
 
-TEST_CASE("allocator: a tie: an address in use is kept, its version raised, and the other yields") {
+TEST_CASE("allocator: a tie: the loser claims its addresses back") {
   Solo self({.init = kBoth});
   RingData theirs = self.ring();
   theirs.entries.at(0).peer = kOther;
   self.allocate("a");
   theirs.entries.at(0).version = self.ring().entries.at(0).version;
   theirs.entries.at(0).free = 128;  // the rival has more free, and no claim to it
-  self.quiet();
-  CHECK(self.hear(theirs).find("we hold 10.32.0.0 v1 of 7a:00:00:00:00:01") == 0);
-  CHECK(self.said("broadcast"));
-  CHECK(self.ring().entries.at(0).version == 2);
-  auto rival = Ring::restore(theirs, kOther);
-  REQUIRE(rival.has_value());
-  CHECK(rival->merge(self.ring(), {}).updated);
-  CHECK(rival->entries().at(0).peer == kSelf);
+  self.reachable = {kOther};
+  CHECK(self.hear(theirs).empty());
+  CHECK(self.ring().entries == theirs.entries);
+  CHECK(self.said("ask 10.32.0.1-10.32.0.1"));
 }
 
 TEST_CASE("allocator: an address in use that its owner denies is a stray, and is asked for again") {

@@ -185,7 +185,6 @@ TEST_CASE("ring: merge: a tie that would lose an address in use is refused, and 
   Ring b = ring_of(peer(1), {{at(0), peer(1), 3, 10}});
   MergeOutcome outcome = a.merge(b.data(), used({77}));
   CHECK(outcome.error.has_value());
-  CHECK(outcome.tied == at(0));
   CHECK(a.entries()[0].peer == peer(2));
   REQUIRE(a.reassert(at(0)));
   CHECK(merged(b, a).entries()[0].peer == peer(2));  // the other side, with nothing in use, yields
