@@ -95,6 +95,7 @@ void Allocator::restore_owned(const OwnedMap& stored) {
 }
 
 void Allocator::settle(Effects& out) {
+  if (lacks_share()) ask_for_share();
   settle_free_counts();
   store_promise(out);
   if (!std::exchange(ring_stored_, true)) {
@@ -129,7 +130,7 @@ std::optional<TimePoint> Allocator::next_deadline() const {
 }
 
 void Allocator::arm_tick() {
-  bool needed = anything_pending();
+  bool needed = anything_pending() || lacks_share();
   if (!needed) next_tick_.reset();
   if (needed && !next_tick_) next_tick_ = now_ + kRetryInterval;
 }

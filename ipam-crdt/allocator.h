@@ -62,6 +62,8 @@ class MeshView {
   virtual bool is_ephemeral(PeerName /*peer*/) const { return false; }
   // Our addresses may be another host's by now, so requests that are pending must go on waiting.
   virtual bool is_barred(TimePoint /*now*/) const { return false; }
+  // We are to own addresses before a client needs one, since all owners may be offline by then.
+  virtual bool wants_share() const { return false; }
 };
 
 namespace effect {
@@ -265,6 +267,9 @@ class Allocator {
     std::string text;  // what it waits for, or why not
   };
   Verdict ask_for_space(Cidr subnet);
+  std::map<PeerName, std::uint64_t> donors(IpRange range) const;
+  bool lacks_share() const;
+  void ask_for_share();
   Verdict refusal(Cidr subnet, const std::map<PeerName, std::uint64_t>& free) const;
   void note_shortage(Cidr subnet);
   std::vector<ShortageStatus> shortages() const;

@@ -33,9 +33,8 @@ Allocator::Verdict Allocator::ask_for_space(Cidr subnet) {
   std::map<PeerName, std::uint64_t> candidates;
   // A donor that was asked in vain comes last: its disk may be full, and then it says nothing.
   unsigned fewest = std::numeric_limits<unsigned>::max();
-  for (const auto& [peer, count] : free) {
-    if (count == 0 || ask.denied.contains(peer) || !mesh_.reachable(peer)) continue;
-    if (mesh_.is_ephemeral(peer)) continue;
+  for (const auto& [peer, count] : donors(subnet.range())) {
+    if (ask.denied.contains(peer)) continue;
     const auto tries = ask.unanswered.find(peer);
     const unsigned in_vain = tries == ask.unanswered.end() ? 0 : tries->second;
     if (in_vain < fewest) candidates.clear();
@@ -57,6 +56,29 @@ Allocator::Verdict Allocator::ask_for_space(Cidr subnet) {
   }
   verdicts_[subnet] = verdict;
   return verdict;
+}
+
+// The peers that can give us space now, with their free addresses.
+std::map<PeerName, std::uint64_t> Allocator::donors(IpRange range) const {
+  auto free = ring_.others_free(range);
+  std::erase_if(free, [this](const auto& owner) {
+    return owner.second == 0 || !mesh_.reachable(owner.first) || mesh_.is_ephemeral(owner.first);
+  });
+  return free;
+}
+
+bool Allocator::lacks_share() const {
+  return !ring_.empty() && !shut_down_ &&
+         !space_.owned().intersects(config_.default_subnet.range()) && mesh_.wants_share() &&
+         !mesh_.is_barred(now_);
+}
+
+// Without the minimum, idle hosts would pass the last free address around forever.
+void Allocator::ask_for_share() {
+  if (std::ranges::any_of(donors(config_.default_subnet.range()),
+                          [](const auto& donor) { return donor.second >= kGrantMin; })) {
+    ask_for_space(config_.default_subnet);
+  }
 }
 
 // Chooses at random, in proportion to free space, so that peers which ask at the same time spread
@@ -166,6 +188,7 @@ std::vector<ShortageStatus> Allocator::shortages() const {
 void Allocator::drop_unused_asks() {
   if (asks_.empty()) return;
   std::set<Cidr> wanted;
+  if (lacks_share()) wanted.insert(config_.default_subnet);
   for (const PendingAllocate& request : allocates_)
     wanted.insert(request.wanted.subnet);
   std::erase_if(asks_, [&](const auto& ask) { return !wanted.contains(ask.first); });

@@ -40,6 +40,9 @@ peer::PeerConfig Daemon::peer_config() {
   config.node.guest_checks = {.wall = [this] { return loop_.wall_offset(); },
                               .is_reserved = std::bind_front(&Daemon::is_nickname_reserved, this)};
   config.suspended = time_suspended;
+  config.is_admin_host = [this] {
+    return health_->is_admin_host();
+  };
   // Names of before --no-dns are removed at the start: nobody would keep them up.
   if (options_.dns.names || !stored_.names.empty())
     config.names = {.wall = loop_.wall_offset(), .stored = stored_.names};

@@ -115,7 +115,7 @@ void HealthMonitor::store() {
 health::HostHealth HealthMonitor::own_health(const Conditions& conditions) const {
   health::HostHealth out{.version = version(),
                          .containers = parts_.count_containers(),
-                         .admin = signed_with_ && parts_.config.news().is_admin(*signed_with_),
+                         .admin = is_admin_host(),
                          .leaving = leaving_};
   health::set_conditions(out, conditions);
   return out;

@@ -37,6 +37,9 @@ class HealthMonitor {
   bool is_leaving(PeerName host) const;
 
   void on_signed(const crypto::HostKey& admin);
+  bool is_admin_host() const {
+    return signed_with_ && parts_.config.news().is_admin(*signed_with_);
+  }
   // `host` is a peer name or nickname.
   void on_removed(const std::string& host);
   void on_leaving();

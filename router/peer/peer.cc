@@ -39,6 +39,8 @@ ipam::effect::Refused untold() {
 Peer::Peer(PeerConfig config, Rng& rng)
     : pairs_(config.node.pairs),
       reconciliation_(config.reconciliation),
+      invited_(config.node.secrets.empty() && trust::has_joined(config.node.trust)),
+      is_admin_host_(std::move(config.is_admin_host)),
       node_(with_signed_config(std::move(config.node), config.documents), rng, *this),
       config_news_({.topology = node_.topology(),
                     .members = node_.members(),
@@ -87,6 +89,14 @@ std::string_view Peer::why_barred(TimePoint now) const {
   if (node_.revoked())
     return "this host was revoked, and its addresses may now belong to another host";
   return node_.refused() ? "another host has this host's peer name, and so its addresses" : "";
+}
+
+// Any permanent member may be the only one that a token's holder can reach. The admin's host is
+// often a laptop, and an owner that is offline degrades the others.
+bool Peer::wants_share() const {
+  if (is_ephemeral(node_.name()) || (is_admin_host_ && is_admin_host_())) return false;
+  const auto& invitations = node_.members().guests().roster().invitations;
+  return invited_ || !std::ranges::all_of(invitations, &trust::Invitation::cancelled);
 }
 
 void Peer::on_request(TimePoint now, ipam::RequestId id, ipam::Request request, PeerEffects& out) {

@@ -88,6 +88,8 @@ struct PeerConfig {
   // False: names and signed configuration travel as in versions without `names1` and `config1`.
   bool reconciliation = true;
   Leases::Suspended suspended{};
+  // Whether the admin key is used on this host. Empty: it is not.
+  std::function<bool()> is_admin_host{};
 };
 
 // Whether two rings that had met (ipam::SeedConflictStatus) are apart by now, or of one seed: the
@@ -213,6 +215,7 @@ class Peer final : private gossip::ChannelStates, private ipam::MeshView {
   std::size_t peer_count() const override { return node_.topology().peers().size(); }
 
   bool is_barred(TimePoint now) const override { return !why_barred(now).empty(); }
+  bool wants_share() const override;
   bool is_ephemeral(PeerName peer) const override {
     return node_.members().guests().is_ephemeral(peer);
   }
@@ -281,6 +284,8 @@ class Peer final : private gossip::ChannelStates, private ipam::MeshView {
 
   bool pairs_;           // see gossip::NodeConfig
   bool reconciliation_;  // see PeerConfig
+  bool invited_;         // it has joined by an invitation, and has no password file
+  std::function<bool()> is_admin_host_;
   gossip::Node node_;
   ConfigNews config_news_;
   Leases leases_;

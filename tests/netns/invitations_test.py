@@ -47,7 +47,6 @@ def many_at_once():
     with sites("site public h1 h2") as lab:
         token = lab.token("--tag", "web")
         lab["h2"].weave("join", token)
-        lab["h2"].weave("expose")
         for step in ("change", "finish"):
             lab["h1"].sign("secret", step)
         lab["h1"].weave("stop")

@@ -65,7 +65,8 @@ class Solo {
   bool said(const std::string& part) const;
 
   SoloConfig config;
-  std::set<PeerName> reachable;
+  std::set<PeerName> reachable, ephemeral;
+  bool wants_share = false;
 
  private:
   class Mesh final : public MeshView {
@@ -75,6 +76,8 @@ class Solo {
     bool reachable(PeerName peer) const override { return solo_.reachable.contains(peer); }
     std::size_t active_target_count() const override { return 0; }
     std::size_t peer_count() const override { return solo_.reachable.size() + 1; }
+    bool is_ephemeral(PeerName peer) const override { return solo_.ephemeral.contains(peer); }
+    bool wants_share() const override { return solo_.wants_share; }
 
    private:
     const Solo& solo_;
