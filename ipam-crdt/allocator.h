@@ -276,6 +276,7 @@ class Allocator {
   PeerName choose_donor(const std::map<PeerName, std::uint64_t>& free, IpRange range) const;
   bool awaits_richer_donor(const std::map<PeerName, std::uint64_t>& free, IpRange range) const;
   std::uint64_t fair_share(IpRange range) const;
+  std::uint64_t ephemeral_share(IpRange range) const;
   std::uint64_t grant_size_max(PeerName to, IpRange range) const;
   void drop_unused_asks();
   void donate(PeerName to, IpRange range);

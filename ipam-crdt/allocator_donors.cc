@@ -16,8 +16,11 @@ namespace {
 
 // Owners named in a refusal; a subnet of a large cluster may have hundreds.
 constexpr std::size_t kOwnersNamedMax = 8;
-// What an ephemeral host gets is lost to others until it expires. This has room for Docker's block.
-constexpr std::uint64_t kEphemeralGrant = 2048;
+// These have room for the bridge's address, and for Docker's largest or its default block.
+constexpr std::uint64_t kEphemeralGrantMax = 2048;
+constexpr std::uint64_t kDockerGrant = 512;
+// The last eighth of a range is not spent on blocks that may never be used.
+constexpr std::uint64_t kReserveDivisor = 8;
 
 }  // namespace
 
@@ -116,16 +119,26 @@ std::uint64_t Allocator::fair_share(IpRange range) const {
   return range.intersection(ring_.universe()).size() / std::max<std::size_t>(mesh_.peer_count(), 1);
 }
 
+// What an ephemeral host gets is lost to others until it expires. Those that have vanished are no
+// peers any more, so the owners are counted.
+std::uint64_t Allocator::ephemeral_share(IpRange range) const {
+  const std::uint64_t size = range.intersection(ring_.universe()).size();
+  std::uint64_t free = space_.free_in(range);
+  for (const auto& [peer, count] : donors(range))
+    free = std::min(free + count, size);
+  const std::uint64_t owners = ring_.others_free(range).size() + 2;  // with us and the new one
+  const std::uint64_t least = free >= kDockerGrant + size / kReserveDivisor ? kDockerGrant : 0;
+  return std::clamp(free / owners / 2, least, kEphemeralGrantMax);
+}
+
 // Halving the donor's block would leave nothing after 20 requests. Half of a fair share leaves
 // enough even if all peers ask at once. A peer that asks again can double what it has.
 std::uint64_t Allocator::grant_size_max(PeerName to, IpRange range) const {
   if (!large_mesh() && !mesh_.is_ephemeral(to)) return Space::kAnySize;
   const std::uint64_t held = IntervalSet(ring_.ranges_of(to)).size_in(range);
-  if (mesh_.is_ephemeral(to)) {
-    const std::uint64_t share = std::min<std::uint64_t>(fair_share(range) / 2, kEphemeralGrant);
-    return std::bit_floor(std::max({share, held, kGrantMin}));
-  }
-  return std::bit_floor(std::max({fair_share(range) / 2, held, kGrantMin}));
+  const std::uint64_t share =
+      mesh_.is_ephemeral(to) ? ephemeral_share(range) : fair_share(range) / 2;
+  return std::bit_floor(std::max({share, held, kGrantMin}));
 }
 
 // The refusal when there is no peer to ask: it lists the owners with their shares, and the cure.
@@ -199,7 +212,11 @@ void Allocator::donate(PeerName to, IpRange range) {
   // A grant splits an entry in three at most.
   const bool room =
       ring_.entries().size() + 2 <= kRingEntriesMax && !mesh_.is_ephemeral(config_.name);
-  if (auto chunk = room ? space_.donate(range, grant_size_max(to, range)) : std::nullopt) {
+  const std::uint64_t size_max = grant_size_max(to, range);
+  IpRange offered = range;
+  // With the broadcast address in one half and the bridge's in the other, no block would fit.
+  if (mesh_.is_ephemeral(to) && size_max == kDockerGrant) --offered.end.value;
+  if (auto chunk = room ? space_.donate(offered, size_max) : std::nullopt) {
     ring_.grant(*chunk, to);
     ranges_changed_ = true;
     ring_stored_ = false;

@@ -35,4 +35,26 @@ TEST_CASE("allocator: shares: an idle member asks until it has one") {
   }
 }
 
+TEST_CASE("allocator: shares: those of vanished ephemeral hosts shrink, after many with a block") {
+  Solo hub({.universe = "172.30.0.0/16"});
+  hub.allocate("bridge");
+  for (std::uint64_t count = 0; count < 300; ++count) {
+    const PeerName runner = PeerName::from_u48(kOther.value() + count);
+    hub.ephemeral.insert(runner);
+    hub.reachable = {runner};
+    hub.ask(hub.ring().universe, runner);
+    const auto share = ranges_of(hub.ring(), runner);
+    REQUIRE(share.size() == 1);
+    CHECK(share.front().size() >= (count < 75 ? 512 : 8));
+  }
+  CHECK(IntervalSet(ranges_of(hub.ring(), kSelf)).size_in(hub.ring().universe) > 4096);
+}
+
+TEST_CASE("allocator: shares: the smallest one for Docker's block has no broadcast address") {
+  Solo hub({.universe = "172.30.0.0/21"});
+  hub.reachable = hub.ephemeral = {kOther};
+  hub.ask(hub.ring().universe);
+  CHECK(ranges_of(hub.ring(), kOther).at(0).text() == "172.30.4.0-172.30.5.255");
+}
+
 }  // namespace weft::ipam::test
