@@ -150,6 +150,8 @@ class Allocator {
   std::optional<PeerName> range_owner(Ipv4Addr addr) const { return ring_.owner(addr); }
   // Whether we have given the address to somebody on this host.
   bool gave(Ipv4Addr addr) const { return space_.is_used(addr); }
+  // Whether the ring gives us every address that this host holds or has found in use.
+  bool owns_all_in_use() const;
   // Who on this host holds it, whoever owns its range; empty: nobody.
   std::string holder(Ipv4Addr addr) const {
     const std::string* holder = owned_.holder(addr);

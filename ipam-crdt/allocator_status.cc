@@ -1,5 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // Status and load of the allocator, for operators and tests.
+#include <algorithm>
+
 #include "ipam-crdt/allocator.h"
 
 namespace weft::ipam {
@@ -57,6 +59,12 @@ AllocatorStatus Allocator::status() const {
   out.pending_prime = !primes_.empty();
   out.shut_down = shut_down_;
   return out;
+}
+
+bool Allocator::owns_all_in_use() const {
+  return !ring_.empty() &&
+         std::ranges::none_of(claims_, [](const PendingClaim& one) { return one.wanted.in_use; }) &&
+         owned_.addresses_in(ring_.universe()).size() == space_.used_count();
 }
 
 AllocatorLoad Allocator::load() const {

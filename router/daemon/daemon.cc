@@ -208,6 +208,7 @@ Daemon::End Daemon::run() {
         "stopping on signal " + std::to_string(signal) +
             "; bridge and pods stay connected to one another");
     ready_ = false;
+    end_ = End::stop;
     service_.stopping();
     if (!sockets_.managed()) docker_->on_stop();
     mesh_->close_all();
@@ -441,6 +442,9 @@ void Daemon::on_upkeep() {
   if (std::exchange(stored_.trust.revoked, revoked) != revoked) {
     state_.set(StateWriter::Setting::revoked,
                [revoked](Store& store) { return store.set_revoked(revoked); });
+  }
+  if (!peer_->is_reclaiming() && std::exchange(stored_.reclaiming, false)) {
+    state_.set(StateWriter::Setting::reclaimed, [](Store& store) { return store.set_reclaimed(); });
   }
   old_prefixes_.refresh();
   names_->on_upkeep();

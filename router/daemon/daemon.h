@@ -53,7 +53,7 @@ class Daemon final : public Control {
   // Brings everything up; a Failure says what to do. Then call run(): it returns on a signal, or
   // when somebody has deleted a device that only a new Daemon can open again.
   Result<void, Failure> start();
-  enum class End { stop, restart };
+  enum class End { stop, restart, rejoin };
   End run();
   // Those to restart with: the cluster may have changed them since this process began.
   AcceptedPasswords passwords() const;
@@ -104,6 +104,7 @@ class Daemon final : public Control {
   bool wants_direct_paths() const;
   SocketFamilies families() const { return SocketFamilies::bound_to(listening_.ip); }
   void restart();
+  Result<void, Failure> rejoin();
   void open_ipv6_if_asked();
   void settle_after_weave();
   void claim_bridge_addresses();

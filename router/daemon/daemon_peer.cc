@@ -6,6 +6,7 @@
 #include "base/printable.h"
 #include "router/daemon/control/log.h"
 #include "router/daemon/daemon.h"
+#include "router/daemon/membership/token_join.h"
 #include "router/daemon/options/mesh_options.h"
 
 namespace weft::daemon {
@@ -40,6 +41,7 @@ peer::PeerConfig Daemon::peer_config() {
   config.node.guest_checks = {.wall = [this] { return loop_.wall_offset(); },
                               .is_reserved = std::bind_front(&Daemon::is_nickname_reserved, this)};
   config.suspended = time_suspended;
+  config.reclaiming = stored_.reclaiming;
   config.is_admin_host = [this] {
     return health_->is_admin_host();
   };
@@ -93,6 +95,17 @@ bool Daemon::is_nickname_reserved(PeerName guest, const std::string& wanted) con
       config_->directory().resolve(printable(wanted)), [&](const trust::HostEntry& host) {
         return host.name != guest && host.holds_nickname() && !health_->is_leaving(host.name);
       });
+}
+
+Result<void, Failure> Daemon::rejoin() {
+  const auto now = static_cast<std::uint64_t>(loop_.wall_offset().unix_seconds(loop_.now()));
+  auto possible = check_rejoin(options_, peer_->node().members().document().admin, now);
+  if (possible) possible = state_.writable();
+  if (!possible || !ready_) return possible;
+  log(LogLevel::warning, "main", "this host has expired: joining again under a new name and key");
+  restart();
+  end_ = End::rejoin;
+  return {};
 }
 
 void Daemon::keep_neighbors() {

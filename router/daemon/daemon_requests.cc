@@ -148,7 +148,7 @@ void Daemon::start_reports() {
                                  return count_containers();
                                }},
       stored_);
-  lease_ = std::make_unique<LeaseGuard>(loop_, *peer_, *config_);
+  lease_ = std::make_unique<LeaseGuard>(loop_, *peer_, *config_, [this] { return rejoin(); });
   config_->on_change([this] { keep_neighbors(); });
 }
 
@@ -197,7 +197,7 @@ Result<void, Failure> Daemon::start_routes() {
                         .state = state_,
                         .closed =
                             [this] {
-                              return lease_->lapsed() || (access_ && access_->closed());
+                              return lease_->fenced() || (access_ && access_->closed());
                             }},
       stored_.routes);
   const auto done = routes_->start();
@@ -245,7 +245,7 @@ ipam::RequestId Daemon::ask(ipam::Request request, IpamCallback done) {
 }
 
 void Daemon::submit_with_lease(ipam::RequestId id, ipam::Request request, IpamCallback done) {
-  if (!peer::brings_address(request) || !lease_->lapsed()) {
+  if (!peer::brings_address(request) || !lease_->fenced()) {
     return submit(id, std::move(request), std::move(done));
   }
   held_.insert(id);

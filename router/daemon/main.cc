@@ -136,6 +136,17 @@ Result<OpenState, Failure> open_state(const Options& options, const std::string&
   return out;
 }
 
+// The next open_state() finds a host that has yet to join, and reads its token.
+Result<void, Failure> renew_identity(const std::string& path) {
+  const auto store = Store::open(path);
+  if (!store) return store.error();
+  crypto::SodiumRng rng;
+  const auto identity = choose_identity({}, rng);
+  const Result<> done = identity ? (*store)->renew_identity(identity->name) : identity.error();
+  if (!done) return Failure::of(done.error(), path, "check the disk");
+  return {};
+}
+
 // The name for --print-peer-name. A newly chosen one is stored, since the caller will pass it back.
 int print_peer_name(const Options& options, const std::string& path) {
   std::optional<PeerName> name = options.name ? options.name : Store::peek_name(path);
@@ -192,8 +203,9 @@ int serve(Options options, const std::vector<std::string>& arguments, OpenState 
     if (!in_force) return fail(in_force.error());
     in_force->user = options.user;
     in_force->root_obstacle = options.root_obstacle;
-    if (first || !in_force->adopted.empty()) log_start(*in_force, state);
+    if (first || state.stored.reclaiming || !in_force->adopted.empty()) log_start(*in_force, state);
     log_encryption(options, state.stored);
+    Daemon::End end = Daemon::End::stop;
     {
       std::optional<privsep::BoundedHelperWait> bounded_wait;  // also while the daemon stops
       Daemon daemon(std::move(*in_force), state.identity, std::move(state.store),
@@ -201,10 +213,14 @@ int serve(Options options, const std::vector<std::string>& arguments, OpenState 
       if (const auto started = daemon.start(); !started) return fail(started.error());
       const linux_net::DumpPatience none_while_serving(std::chrono::seconds(0));
       bounded_wait.emplace();
-      if (daemon.run() == Daemon::End::stop) return 0;
+      end = daemon.run();
+      if (end == Daemon::End::stop) return 0;
       AcceptedPasswords held = daemon.passwords();
       options.passwords = std::move(held.passwords);
       options.newest_password_forms = held.newest_forms;
+    }
+    if (end == Daemon::End::rejoin) {
+      if (const auto done = renew_identity(path); !done) return fail(done.error());
     }
     auto opened = open_state(options, path);
     if (!opened) return fail(opened.error());

@@ -40,6 +40,7 @@ Peer::Peer(PeerConfig config, Rng& rng)
     : pairs_(config.node.pairs),
       reconciliation_(config.reconciliation),
       invited_(config.node.secrets.empty() && trust::has_joined(config.node.trust)),
+      reclaiming_(config.reclaiming && config.allocator),
       is_admin_host_(std::move(config.is_admin_host)),
       node_(with_signed_config(std::move(config.node), config.documents), rng, *this),
       config_news_({.topology = node_.topology(),
@@ -89,6 +90,14 @@ std::string_view Peer::why_barred(TimePoint now) const {
   if (node_.revoked())
     return "this host was revoked, and its addresses may now belong to another host";
   return node_.refused() ? "another host has this host's peer name, and so its addresses" : "";
+}
+
+// A revoked host is to stay out, whatever token it has. "Name taken" is no reason either: a host
+// hears that after a reboot, while a neighbor still has its last connection.
+bool Peer::should_rejoin(TimePoint now) const {
+  const auto key = node_.host_key();
+  return key && leases_.has_lapsed(now) && node_.revoked() &&
+         !node_.members().knowledge().struck.contains(*key);
 }
 
 // Any permanent member may be the only one that a token's holder can reach. The admin's host is
@@ -410,6 +419,10 @@ void Peer::carry(TimePoint now, ipam::Effects& asked, gossip::Effects& raised, P
                effect);
   }
   asked.clear();
+  if (reclaiming_ && allocator_->owns_all_in_use()) {
+    reclaiming_ = false;
+    out.config_news = true;
+  }
 }
 
 }  // namespace weft::peer

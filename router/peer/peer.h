@@ -90,6 +90,7 @@ struct PeerConfig {
   Leases::Suspended suspended{};
   // Whether the admin key is used on this host. Empty: it is not.
   std::function<bool()> is_admin_host{};
+  bool reclaiming = false;  // see Peer::is_reclaiming()
 };
 
 // Whether two rings that had met (ipam::SeedConflictStatus) are apart by now, or of one seed: the
@@ -145,6 +146,12 @@ class Peer final : private gossip::ChannelStates, private ipam::MeshView {
   const Leases& leases() const { return leases_; }
   // Why this host may not hand out addresses now; empty: it may.
   std::string_view why_barred(TimePoint now) const;
+  // Whether this ephemeral host has expired, and can return only under a new name and key.
+  bool should_rejoin(TimePoint now) const;
+  // It has done so, and the addresses that it got under its last name are not all its own yet.
+  bool is_reclaiming() const { return reclaiming_; }
+  // Whether its containers must be disconnected, because others may have their addresses.
+  bool is_fenced(TimePoint now) const { return reclaiming_ || leases_.has_lapsed(now); }
   void on_host_left(PeerName host, PeerUid run) { leases_.on_left(host, run); }
   // Call it every few seconds, and when reports have changed.
   void find_lan_neighbors(TimePoint now, PeerEffects& out);
@@ -285,6 +292,7 @@ class Peer final : private gossip::ChannelStates, private ipam::MeshView {
   bool pairs_;           // see gossip::NodeConfig
   bool reconciliation_;  // see PeerConfig
   bool invited_;         // it has joined by an invitation, and has no password file
+  bool reclaiming_;
   std::function<bool()> is_admin_host_;
   gossip::Node node_;
   ConfigNews config_news_;

@@ -11,6 +11,8 @@ namespace {
 
 constexpr std::chrono::seconds kFenceInterval{1};
 constexpr std::chrono::seconds kRenewalAwaited{10};
+// The token file may be renewed at any time.
+constexpr std::chrono::seconds kRejoinInterval{5};
 
 Duration read_clock(clockid_t clock) {
   timespec time{};
@@ -25,14 +27,17 @@ Duration time_suspended() {
                                                   read_clock(CLOCK_MONOTONIC));
 }
 
-LeaseGuard::LeaseGuard(io::EventLoop& loop, const peer::Peer& peer, MeshConfig& config)
-    : loop_(loop), peer_(peer), config_(config), timer_(loop, [this] { update(); }) {
+LeaseGuard::LeaseGuard(io::EventLoop& loop, const peer::Peer& peer, MeshConfig& config,
+                       Rejoin rejoin)
+    : loop_(loop), peer_(peer), config_(config), rejoin_(std::move(rejoin)), timer_(loop, [this] {
+        update();
+      }) {
   config.on_change([this] { update(); });
   update();
 }
 
 void LeaseGuard::update() {
-  const bool wanted = lapsed();
+  const bool wanted = fenced();
   const bool ephemeral = wanted || peer_.node().members().guests().is_ephemeral(config_.self());
   if (ephemeral) timer_.arm(loop_.now() + kFenceInterval);
   const auto done = fence_.keep(wanted ? linux_net::render_overlay_fence() : "");
@@ -42,9 +47,18 @@ void LeaseGuard::update() {
         wanted ? "no valid lease: containers are disconnected from the mesh"
                : "the lease is valid");
   }
+  try_rejoin();
   if (wanted && loop_.now() < give_up_at_) return;
   for (const auto& then : std::exchange(waiting_, {}))
     then();
+}
+
+void LeaseGuard::try_rejoin() {
+  if (loop_.now() < rejoin_at_ || !peer_.should_rejoin(loop_.now())) return;
+  rejoin_at_ = loop_.now() + kRejoinInterval;
+  // Once the host is admitted again, only the fence keeps its addresses out of the mesh.
+  const auto begun = problem_.empty() ? rejoin_() : Failure{problem_};
+  rejoin_obstacle_ = begun ? "" : begun.error().text;
 }
 
 void LeaseGuard::await_renewal(std::function<void()> then) {
@@ -57,18 +71,29 @@ void LeaseGuard::add_conditions(Conditions& out) const {
     out.push_back(
         Condition::problem("lease-fence"_code, "cannot change the table weft_fence: " + problem_));
   }
-  if (!lapsed()) return;
+  if (peer_.leases().has_lapsed(loop_.now())) {
+    out.push_back(Condition::problem(
+        "lease-lapsed"_code,
+        "this ephemeral host has no valid lease, so its containers are disconnected from the "
+        "mesh: " +
+            why_lapsed()));
+  } else if (peer_.is_reclaiming()) {
+    out.push_back(Condition::problem(
+        "lease-lapsed"_code,
+        "this host had expired, so its containers are disconnected from the mesh until it has "
+        "joined again, and has claimed back or released all their addresses"));
+  }
+}
+
+std::string LeaseGuard::why_lapsed() const {
   const trust::Guest* own = peer_.node().members().guests().find(config_.self());
-  const std::string cause =
-      own == nullptr || peer_.node().revoked()
-          ? "it has expired or was revoked; run weave reset --force, and join again"
-          : "it must reach " +
-                display_name(own->lease.keeper, config_.nickname(own->lease.keeper)) +
-                " to renew it";
-  out.push_back(Condition::problem(
-      "lease-lapsed"_code,
-      "this ephemeral host has no valid lease, so its containers are disconnected from the mesh: " +
-          cause));
+  if (own != nullptr && !peer_.node().revoked()) {
+    return "it must reach " + display_name(own->lease.keeper, config_.nickname(own->lease.keeper)) +
+           " to renew it";
+  }
+  const std::string obstacle =
+      rejoin_obstacle_.empty() ? "" : ", and cannot return by itself (" + rejoin_obstacle_ + ")";
+  return "it has expired or was revoked" + obstacle + "; run weave reset --force, and join again";
 }
 
 }  // namespace weft::daemon

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-// Disconnects an ephemeral host's containers while it has no valid lease (router/peer/leases.h).
+// Disconnects an ephemeral host's containers while others may have their addresses
+// (peer::Peer::is_fenced), and makes the host join again when it has expired.
 #pragma once
 
 #include <functional>
@@ -17,21 +18,28 @@ Duration time_suspended();
 
 class LeaseGuard {
  public:
+  // Restarts the daemon under a new name, or says why it cannot.
+  using Rejoin = std::function<Result<void, Failure>()>;
   // All of them outlive this.
-  LeaseGuard(io::EventLoop& loop, const peer::Peer& peer, MeshConfig& config);
+  LeaseGuard(io::EventLoop& loop, const peer::Peer& peer, MeshConfig& config, Rejoin rejoin);
 
-  bool lapsed() const { return peer_.leases().has_lapsed(loop_.now()); }
-  // Calls `then` once the lease is valid, or after some seconds. Containers start together with
+  bool fenced() const { return peer_.is_fenced(loop_.now()); }
+  // Calls `then` once the fence is open, or after some seconds. Containers start together with
   // weaver, which has to renew first.
   void await_renewal(std::function<void()> then);
   void add_conditions(Conditions& out) const;
 
  private:
   void update();
+  void try_rejoin();
+  std::string why_lapsed() const;
 
   io::EventLoop& loop_;
   const peer::Peer& peer_;
   const MeshConfig& config_;
+  Rejoin rejoin_;
+  TimePoint rejoin_at_{};
+  std::string rejoin_obstacle_;
   linux_net::OwnedTable fence_{linux_net::NftFamily::bridge, linux_net::kFenceTable};
   std::optional<bool> fenced_;
   std::string problem_;

@@ -72,6 +72,19 @@ Result<std::optional<TokenJoin>, Failure> find_token(const Options& configured,
   return out;
 }
 
+Result<void, Failure> check_rejoin(const Options& options, const crypto::HostKey& admin,
+                                   std::uint64_t now) {
+  if (options.join_file.empty()) return Failure{"join-file is not set"};
+  if (options.name || !options.passwords.empty()) return Failure{"its name or password is fixed"};
+  const auto join = read_join_file(options.join_file, {});
+  if (!join) return join.error();
+  const std::string token = "the token in " + options.join_file;
+  if (join->token.admin != admin) return Failure{token + " is of another admin key"};
+  if (join->token.replaces.known()) return Failure{token + " replaces a host"};
+  if (join->token.expires <= now) return Failure{token + " has expired"};
+  return {};
+}
+
 bool has_borrowed_name(const StoredState& stored, const std::optional<TokenJoin>& join) {
   return stored.adopted.contains(kBorrowedName) && !stored.allocator.ring &&
          !has_finished_joining(stored) && !(join && join->token.replaces.known());

@@ -23,6 +23,10 @@ struct TokenJoin {
 // Nothing: this host is a member already, or has no token.
 Result<std::optional<TokenJoin>, Failure> find_token(const Options& configured,
                                                      const StoredState& stored);
+// Whether an expired host can join the mesh of `admin` again by --join-file. `now` is in seconds
+// since 1970.
+Result<void, Failure> check_rejoin(const Options& options, const crypto::HostKey& admin,
+                                   std::uint64_t now);
 // Whether the stored name is that of a host which this one has failed to replace.
 bool has_borrowed_name(const StoredState& stored, const std::optional<TokenJoin>& join);
 // Call it after Store::adopt_name(), which may have emptied the file.

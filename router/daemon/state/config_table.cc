@@ -31,4 +31,12 @@ bool put_config_document(sqlite3* db, const peer::StoreConfig& stored) {
   return !insert.failed();
 }
 
+bool erase_config_document(sqlite3* db, trust::ConfigKind kind) {
+  if (const auto exists = has_table(db, "documents"); !exists || !*exists)
+    return exists.has_value();
+  Statement erase(db, "DELETE FROM documents WHERE kind = ?1");
+  erase.bind(1, static_cast<std::int64_t>(kind)).step();
+  return !erase.failed();
+}
+
 }  // namespace weft::daemon

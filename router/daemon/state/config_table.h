@@ -14,5 +14,6 @@ namespace weft::daemon {
 Result<std::vector<peer::StoreConfig>> read_config_documents(sqlite3* db);
 // Returns false if a statement failed.
 bool put_config_document(sqlite3* db, const peer::StoreConfig& stored);
+bool erase_config_document(sqlite3* db, trust::ConfigKind kind);
 
 }  // namespace weft::daemon

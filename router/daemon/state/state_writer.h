@@ -45,6 +45,7 @@ class StateWriter {
     living_claims,
     name_server,
     own_changes,
+    reclaimed,
     revoked,
     routes,
     signed_with,

@@ -6,12 +6,7 @@
 #include <filesystem>
 #include <utility>
 
-#include <fcntl.h>
-#include <sys/stat.h>
-#include <unistd.h>
-
 #include "base/os/root_helper.h"
-#include "base/os/unique_fd.h"
 #include "base/text.h"
 #include "router/config/file_access.h"
 #include "router/daemon/state/address_table.h"
@@ -22,6 +17,7 @@
 #include "router/daemon/state/nickname_table.h"
 #include "router/daemon/state/settings_tables.h"
 #include "router/daemon/state/sqlite.h"
+#include "router/daemon/state/state_file.h"
 #include "router/daemon/state/trust_tables.h"
 
 namespace weft::daemon {
@@ -38,41 +34,9 @@ constexpr const char* kSchema =
     "CREATE TABLE IF NOT EXISTS targets(position INTEGER PRIMARY KEY, target TEXT);"
     "CREATE TABLE IF NOT EXISTS exposed(address TEXT PRIMARY KEY, skip_nat INTEGER) WITHOUT ROWID;";
 
-// Renames the database and its journals to a name that does not exist yet.
-std::string put_aside(const std::string& path, const std::string& why) {
-  std::string base = path + "." + why;
-  std::string target = base;
-  for (int n = 2; os::stat_file(target); ++n)
-    target = base + "-" + std::to_string(n);
-  for (const char* suffix : {"", "-wal", "-shm"}) {
-    os::rename_file(path + suffix, target + suffix);
-  }
-  return target;
-}
-
-// The file holds the key by which other hosts know this one, so only root may read it; its journals
-// get the same mode.
-Result<Database> open_private(const std::string& path) {
-  os::open_file(path, O_RDWR | O_CREAT, 0600).reset();
-  for (const char* suffix : {"", "-wal", "-shm"})
-    (void)::chmod((path + suffix).c_str(), 0600);
-  return Database::open(path);
-}
-
 std::string cure(const std::string& path, const Error& error, const std::string& otherwise) {
   const std::string why = config::why_refused(path, error.sys_errno);
   return why.empty() ? otherwise : why;
-}
-
-// Whom the file is open to besides us; its mode can be mended by its owner alone.
-std::string readable_by(const std::string& path) {
-  const auto info = os::stat_file(path);
-  if (!info) return "";
-  if ((info->st_mode & S_IROTH) != 0) return "every user of this host";
-  if (info->st_uid != 0 && info->st_uid != ::geteuid()) {
-    return "its owner, user " + std::to_string(info->st_uid) + ",";
-  }
-  return (info->st_mode & S_IRGRP) != 0 ? "its group" : "";
 }
 
 std::string addresses_text(const std::vector<Cidr>& addresses) {
@@ -164,6 +128,9 @@ class Store::Core {
     auto revoked = meta("revoked");
     if (!revoked) return revoked.error();
     state.trust.revoked = *revoked && as_text(**revoked) == "yes";
+    auto reclaiming = meta("reclaiming");
+    if (!reclaiming) return reclaiming.error();
+    state.reclaiming = *reclaiming && as_text(**reclaiming) == "yes";
     auto nicknames = read_nicknames(handle());
     if (!nicknames) return nicknames.error();
     state.nicknames = std::move(*nicknames);
@@ -377,6 +344,24 @@ Result<> Store::adopt_name(PeerName name) {
   Bytes bytes;
   Writer(bytes).u48(name.value());
   return core_->transaction([&] { return core_->put_meta("peername", bytes); });
+}
+
+Result<> Store::renew_identity(PeerName name) {
+  Bytes bytes;
+  Writer(bytes).u48(name.value());
+  sqlite3* db = core_->handle();
+  return core_->transaction([&] {
+    return run_all(db, {"DELETE FROM meta WHERE key IN ('ring', 'revoked')",
+                        "DROP TABLE IF EXISTS identity", "DROP TABLE IF EXISTS known_hosts"}) &&
+           erase_membership(db) && erase_config_document(db, trust::ConfigKind::roster) &&
+           core_->apply(peer::StoreAddressBook{}) && core_->put_meta("peername", bytes) &&
+           core_->put_meta("reclaiming", as_bytes(std::string_view("yes")));
+  });
+}
+
+Result<> Store::set_reclaimed() {
+  return core_->transaction(
+      [&] { return run_all(core_->handle(), {"DELETE FROM meta WHERE key = 'reclaiming'"}); });
 }
 
 Result<> Store::commit(const std::vector<peer::StoreOp>& ops) {

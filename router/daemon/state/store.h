@@ -74,6 +74,7 @@ struct StoredState {
   RouteMemory routes;
   Bytes own_changes;  // see trust::OwnChanges
   AdoptedOptions adopted;
+  bool reclaiming = false;  // see peer::Peer::is_reclaiming()
 };
 
 class Store {
@@ -96,6 +97,10 @@ class Store {
 
   // Stores whose state this is. State of another name is put aside first.
   Result<> adopt_name(PeerName name);
+  // Makes this a new host that has yet to join: without key, membership and ring, but with its
+  // containers' addresses and names, its settings, routes and access rules. Sets `reclaiming`.
+  Result<> renew_identity(PeerName name);
+  Result<> set_reclaimed();
   // All or nothing, durable on return.
   Result<> commit(const std::vector<peer::StoreOp>& ops);
   Result<> set_given(std::string_view peers);

@@ -209,6 +209,12 @@ bool put_guest(sqlite3* db, const trust::StoreGuest& stored) {
   return !insert.failed();
 }
 
+bool erase_membership(sqlite3* db) {
+  return run_all(db, {"DROP TABLE IF EXISTS charter", "DROP TABLE IF EXISTS listed_only",
+                      "DROP TABLE IF EXISTS earlier_secrets", "DROP TABLE IF EXISTS secret_traces",
+                      "DROP TABLE IF EXISTS met", "DROP TABLE IF EXISTS guests"});
+}
+
 void erase_retired_passwords(sqlite3* db, const std::vector<peer::StoreOp>& committed) {
   const auto is_document = [](const peer::StoreOp& op) {
     return std::holds_alternative<trust::StoreDocument>(op);

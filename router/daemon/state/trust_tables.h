@@ -18,6 +18,8 @@ bool put_document(sqlite3* db, const trust::StoreDocument& stored);
 bool put_met(sqlite3* db, const trust::StoreMet& stored);
 bool put_signer(sqlite3* db, const trust::StoreSigner& stored);
 bool put_guest(sqlite3* db, const trust::StoreGuest& stored);
+// Keeps the signers, which prevent a downgrade of end-to-end encryption.
+bool erase_membership(sqlite3* db);
 
 // To be called after a commit: the write-ahead log still has the document that it replaced.
 void erase_retired_passwords(sqlite3* db, const std::vector<peer::StoreOp>& committed);
