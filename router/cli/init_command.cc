@@ -14,6 +14,7 @@
 #include "router/cli/secret_client.h"
 #include "router/cli/systemd_unit.h"
 #include "router/cli/weaver_options.h"
+#include "router/config/joined_marker.h"
 #include "router/config/settings.h"
 
 namespace weft::cli {
@@ -56,7 +57,13 @@ Result<void, Failure> create_ring(Context context, const std::string& path) {
   const auto targets = api.read({.target = "/status/targets"});
   if (!targets) return targets.error();
   const std::string mode = file.value("--ipalloc-init").value_or("");
-  if (targets->empty() && (mode.empty() || mode == "consensus")) return api.await_ring();
+  if (targets->empty() && (mode.empty() || mode == "consensus")) {
+    if (auto created = api.await_ring(); !created) return created;
+    return write_file(config::joined_marker(path),
+                      "This host has created an encrypted mesh. While this file exists, weaver\n"
+                      "never starts unencrypted or creates a second address ring.\n"
+                      "`weave reset` removes it.\n");
+  }
   context.err << "This host has peers or sets ipalloc-init, so init creates no address ring. To "
                  "wait for one, run: weave prime\n";
   return {};
@@ -107,6 +114,7 @@ ExitCode init_mesh(const Context& context, const InitOptions& options) {
     fs::remove(password_file, error);
     return context.fail(written.error());
   }
+  fs::remove(config::joined_marker(path), error);  // of an earlier mesh
   context.out << "wrote " << password_file << " and " << path << "\n";
   const std::string set_policy = "weave secret join-policy " + options.join_policy;
   if (const ExitCode launched = launch(context, {}); launched != ExitCode::done) {

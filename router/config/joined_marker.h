@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-// The file beside weaver's configuration that says that this host has joined an encrypted mesh by
-// invitation. The password is in the state directory; this file outlasts its loss.
+// The file beside weaver's configuration that says that this host has created or joined an
+// encrypted mesh. It outlasts the loss of the state directory, with the ring and the password.
 #pragma once
 
 #include <string>

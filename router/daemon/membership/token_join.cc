@@ -51,6 +51,14 @@ bool is_about_to_join(const Options& options) {
   return options.passwords.empty() && (marked || std::getenv(config::kJoiningVariable) != nullptr);
 }
 
+// The host that ran `weave init` has no peers configured, so it would be its own quorum again.
+bool has_lost_ring(const Options& options, const StoredState& stored) {
+  const auto* consensus = std::get_if<ipam::InitConsensus>(&options.ipam->init);
+  return consensus != nullptr && consensus->peer_count == 0 && !stored.allocator.ring &&
+         options.peers.empty() && stored.targets.empty() && !options.joined_marker.empty() &&
+         os::stat_file(options.joined_marker);
+}
+
 }  // namespace
 
 Result<std::optional<TokenJoin>, Failure> find_token(const Options& configured,
@@ -142,6 +150,7 @@ Result<Options, Failure> with_adopted_options(const Options& configured,
       (stored.adopted.contains(kBorrowedName) || (joins && out.peers.empty()))) {
     out.ipam->init = ipam::InitConsensus{2};
   }
+  if (out.ipam && has_lost_ring(out, stored)) out.ipam->init = ipam::InitObserver{};
   return out;
 }
 
