@@ -176,6 +176,7 @@ class Allocator {
                             // client
     unsigned tries = 0;     // without the range's owner being reachable
     PeerName asked;
+    IpRange asked_for{};
     std::optional<TimePoint> tried;
     std::string waits_for;
     bool denied = false;  // and held here, so it is repeated until the owner has it free
@@ -253,6 +254,7 @@ class Allocator {
   Progress claim_outside(PendingClaim& request);
   Progress claim_ours(PendingClaim& request);
   Progress claim_from(PendingClaim& request, PeerName range_owner);
+  IpRange range_to_claim(Ipv4Addr addr, PeerName range_owner) const;
   void succeed(PendingClaim& request);
   void refuse(PendingClaim& request, std::string reason);
   void reply(RequestId id, Outcome outcome);

@@ -212,15 +212,30 @@ Allocator::Progress Allocator::claim_ours(PendingClaim& request) {
   return Progress::done;
 }
 
+// Adjacent addresses that we hold are claimed together, by the first of them; for the others this
+// is empty. One by one, each of Docker's blocks would add hundreds of entries to the ring for good.
+IpRange Allocator::range_to_claim(Ipv4Addr addr, PeerName range_owner) const {
+  const auto is_stray = [&](Ipv4Addr one) {
+    return owned_.holder(one) != nullptr && ring_.owner(one) == range_owner;
+  };
+  IpRange run{addr, addr + 1};
+  if (!is_stray(addr)) return run;
+  if (is_stray(Ipv4Addr{addr.value - 1})) return {};
+  while (is_stray(run.end))
+    run.end = run.end + 1;
+  return run;
+}
+
 Allocator::Progress Allocator::claim_from(PendingClaim& request, PeerName range_owner) {
-  bool recently =
-      request.asked == range_owner && request.tried && now_ < *request.tried + kRetryInterval;
+  const IpRange range = range_to_claim(request.wanted.address.addr(), range_owner);
+  bool recently = request.asked == range_owner && request.asked_for == range && request.tried &&
+                  now_ < *request.tried + kRetryInterval;
   if (recently) return Progress::waiting;
   request.asked = range_owner;
+  request.asked_for = range;
   request.tried = now_;
   if (mesh_.reachable(range_owner)) {
-    Ipv4Addr addr = request.wanted.address.addr();
-    unicast(range_owner, write_space_request({addr, addr + 1}));
+    if (!range.empty()) unicast(range_owner, write_space_request(range));
     request.waits_for = display(range_owner) + " to hand it over";
     return Progress::waiting;
   }

@@ -85,11 +85,12 @@ TEST_CASE(
         1);  // its container has it
   REQUIRE(solo->status().strays.size() == 2);
   CHECK(solo->status().strays.at(0).owner == kOther);
-  CHECK(solo.said("ask 10.32.0.1-10.32.0.1"));
-  CHECK(solo.said("ask 10.32.0.2-10.32.0.2"));
+  CHECK(solo.said("ask 10.32.0.1-10.32.0.2"));
+  CHECK_FALSE(solo.said("ask 10.32.0.2-"));
 
   RingData back = given(solo.ring(), kOther, single("10.32.0.1"), kSelf);
   CHECK(solo.hear(back).empty());
+  CHECK(solo.said("ask 10.32.0.2-10.32.0.2"));
   solo.deny(single("10.32.0.2"));
   CHECK(solo->status().active == 1);
   CHECK(solo->status().strays.size() == 1);
@@ -143,8 +144,8 @@ TEST_CASE("allocator: restart: what was taken before any peer's ring was heard y
   CHECK(solo.hear(theirs).empty());
   CHECK(ranges_of(solo.ring(), kSelf).empty());
   CHECK(solo->status().strays.size() == 3);
-  for (const char* held : {"10.32.0.1", "10.32.0.2", "10.32.0.9"})
-    CHECK(solo.said("ask " + std::string(held) + "-" + held));
+  CHECK(solo.said("ask 10.32.0.1-10.32.0.2"));
+  CHECK(solo.said("ask 10.32.0.9-10.32.0.9"));
 }
 
 TEST_CASE(
