@@ -443,9 +443,7 @@ void Daemon::on_upkeep() {
     state_.set(StateWriter::Setting::revoked,
                [revoked](Store& store) { return store.set_revoked(revoked); });
   }
-  if (!peer_->is_reclaiming() && std::exchange(stored_.reclaiming, false)) {
-    state_.set(StateWriter::Setting::reclaimed, [](Store& store) { return store.set_reclaimed(); });
-  }
+  if (stored_.reclaiming) follow_reclaiming();
   old_prefixes_.refresh();
   names_->on_upkeep();
   docker_->on_upkeep();

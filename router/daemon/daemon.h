@@ -105,6 +105,7 @@ class Daemon final : public Control {
   SocketFamilies families() const { return SocketFamilies::bound_to(listening_.ip); }
   void restart();
   Result<void, Failure> rejoin();
+  void follow_reclaiming();
   void open_ipv6_if_asked();
   void settle_after_weave();
   void claim_bridge_addresses();

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/ident.h"
 #include "base/printable.h"
 #include "router/daemon/control/log.h"
 #include "router/daemon/daemon.h"
@@ -106,6 +107,32 @@ Result<void, Failure> Daemon::rejoin() {
   restart();
   end_ = End::rejoin;
   return {};
+}
+
+// The next host to join usually gets an expired one's range. Without containers, whose gateway it
+// would be, the bridge can simply take another address.
+void Daemon::follow_reclaiming() {
+  if (!peer_->is_reclaiming()) {
+    stored_.reclaiming = false;
+    state_.set(StateWriter::Setting::reclaimed, [](Store& store) { return store.set_reclaimed(); });
+    return;
+  }
+  const std::string owner(kExposeIdent);
+  const ipam::Allocator& allocator = *peer_->allocator();
+  if (owned().size() != 1 || !owned().contains(owner) || !allocator.status().pending_claims.empty())
+    return;
+  for (const Exposed& lost : std::vector<Exposed>(network_.exposed())) {
+    const Ipv4Addr addr = lost.address.addr();
+    if (!allocator.range_owner(addr) || allocator.gave(addr) || !hide(lost.address)) continue;
+    log(LogLevel::warning, "ipam", addr.text() + " is another host's now: exposing a new address");
+    (void)ask(ipam::Release{.owner = owner, .address = addr}, [](const ipam::Outcome&) {});
+    const Cidr subnet = *Cidr::make(lost.address.first(), lost.address.prefix_len());
+    (void)ask(ipam::Allocate{owner, subnet}, [this, lost](const ipam::Outcome& outcome) {
+      const auto* got = std::get_if<ipam::effect::Allocated>(&outcome);
+      if (got == nullptr || !expose(got->address, lost.skip_nat))
+        log(LogLevel::warning, "ipam", "cannot expose a new address: run weave expose");
+    });
+  }
 }
 
 void Daemon::keep_neighbors() {

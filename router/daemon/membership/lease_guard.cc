@@ -81,7 +81,8 @@ void LeaseGuard::add_conditions(Conditions& out) const {
     out.push_back(Condition::problem(
         "lease-lapsed"_code,
         "this host had expired, so its containers are disconnected from the mesh until it has "
-        "joined again, and has claimed back or released all their addresses"));
+        "joined again and claimed their addresses back; if other hosts have some now, remove those "
+        "containers, or run weave reset --force and join again"));
   }
 }
 
