@@ -271,8 +271,8 @@ def ring_by_init():
         invitation, line = invite_from("h1")
         weave("h2", *line)
         invitation.communicate(timeout=30)
-        wait_for("a host that joins receives it without an election", 5,
-                 lambda: owners("h2") == {"one"})
+        wait_for("a host that joins receives it without an election, and a share", 5,
+                 lambda: "one" in owners("h2") and len(owners("h2")) == 2)
 
         weave("h3", "launch")
         address = weave("h3", "expose")[1].strip()

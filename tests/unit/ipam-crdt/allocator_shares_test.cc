@@ -57,4 +57,24 @@ TEST_CASE("allocator: shares: the smallest one for Docker's block has no broadca
   CHECK(ranges_of(hub.ring(), kOther).at(0).text() == "172.30.4.0-172.30.5.255");
 }
 
+TEST_CASE("allocator: shares: a host under a new name owns its addresses only once it has all") {
+  Solo hub({.name = kSelf});
+  const Cidr kept = *Cidr::parse("10.32.0.9/24"), lost = *Cidr::parse("10.32.0.20/24");
+  Solo guest({.init = "observer",
+              .name = kOther,
+              .disk = {.ring = {}, .owned = {{"kept", {kept}}, {"lost", {lost}}}}});
+  guest.reachable = {kSelf};
+  CHECK_FALSE(guest->owns_all_in_use());
+  hub.ask(IpRange{kept.addr(), kept.addr() + 1});
+  CHECK(guest.hear(hub.ring(), kSelf).empty());
+  guest.deny({lost.addr(), lost.addr() + 1}, kSelf);
+  CHECK_FALSE(guest->owns_all_in_use());
+  guest.restart();
+  CHECK_FALSE(guest->owns_all_in_use());
+  CHECK(guest.release("lost").empty());
+  CHECK(guest->owns_all_in_use());
+  guest.ask(Claim{.owner = "_", .address = lost, .in_use = true});
+  CHECK_FALSE(guest->owns_all_in_use());
+}
+
 }  // namespace weft::ipam::test

@@ -273,7 +273,7 @@ TEST_CASE("allocator: broadcast of a change: who leaves tells all, for nobody ca
   CHECK_FALSE(a->last_change(name(1)).has_value());
 }
 
-TEST_CASE("allocator: differences: an address in use is not given away, and the refusal says so") {
+TEST_CASE("allocator: differences: an address in use is yielded to news, and claimed back") {
   Solo a = member(name(1));
   const Ipv4Addr taken = Cidr::parse(a.allocate("a"))->addr();
   RingData theirs = a.ring();
@@ -282,7 +282,7 @@ TEST_CASE("allocator: differences: an address in use is not given away, and the 
   entry.peer = name(2);
   entry.version += 5;
   const RingMessage news{.content = RingNews{difference(theirs, a.ring().entries)}};
-  const std::string why = a.hear(write_ring_message(news), name(2));
-  CHECK(why.find("with addresses in use") != std::string::npos);
-  CHECK(a->range_owner(taken) == name(1));
+  CHECK(a.hear(write_ring_message(news), name(2)).empty());
+  CHECK(a->range_owner(taken) == name(2));
+  CHECK(a->status().pending_claims.size() == 1);
 }

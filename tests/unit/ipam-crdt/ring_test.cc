@@ -180,7 +180,7 @@ TEST_CASE("ring: merge: free counts that differ at one version end with what the
   CHECK(merged(other, owner).entries() == owner.entries());
 }
 
-TEST_CASE("ring: merge: a tie that would lose an address in use is refused, and named") {
+TEST_CASE("ring: merge: a tie that would lose an address in use is refused") {
   Ring a = ring_of(peer(2), {{at(0), peer(2), 3, 10}});
   Ring b = ring_of(peer(1), {{at(0), peer(1), 3, 10}});
   MergeOutcome outcome = a.merge(b.data(), used({77}));

@@ -67,6 +67,31 @@ TEST_CASE("store: restart: what was committed is there again") {
   CHECK(state.exposed == std::vector<Exposed>{{*Cidr::parse("10.32.0.9/12"), true}});
 }
 
+TEST_CASE("store: a new identity keeps the containers' addresses, and nothing that it had proved") {
+  TempDir dir;
+  const std::string path = dir.path + "/weft.db";
+  const PeerName next = *PeerName::make(4);
+  {
+    auto store = opened(path);
+    REQUIRE(store->adopt_name(kName).has_value());
+    REQUIRE(store->set_host_key(crypto::HostKeyPair::from_seed({})).has_value());
+    REQUIRE(store->set_revoked(true).has_value());
+    REQUIRE(store
+                ->commit({ipam::effect::StoreRing{to_bytes(as_bytes("ring"))},
+                          ipam::effect::StoreOwned{"c1", {*Cidr::parse("10.32.0.1/12")}},
+                          trust::joining(crypto::Password(std::string_view("secret")))})
+                .has_value());
+    REQUIRE(store->renew_identity(next).has_value());
+  }
+  auto store = opened(path);
+  const auto state = store->load().value();
+  CHECK((state.name == next && state.reclaiming && state.allocator.owned.contains("c1")));
+  CHECK((!state.allocator.ring && !state.trust.document && !state.trust.revoked));
+  CHECK_FALSE(store->host_key().value().has_value());
+  REQUIRE(store->set_reclaimed().has_value());
+  CHECK_FALSE(store->load()->reclaiming);
+}
+
 TEST_CASE("store: nicknames: the last ones are there again, and a file without them is no fault") {
   TempDir dir;
   const std::string path = dir.path + "/weft.db";
