@@ -131,7 +131,7 @@ class Recovery {
       if (world_.ledger().claims(other).intersects(range)) return false;
     }
     auto ring = ipam::Ring::restore(*ours, ours->holder);
-    return ring.has_value() && !ring->merge(*theirs, world_.used(host)).error;
+    return ring.has_value() && !ring->merge_yielding(*theirs).error;
   }
 
   // Once all agree, clients are served: each asks once more, and nobody is left waiting.

@@ -98,8 +98,6 @@ class World final : private Endpoints {
   PeerName name(HostId host) const { return hosts_[host].name; }
   // Names that no host has any more.
   const std::set<PeerName>& gone() const { return gone_; }
-  // Addresses that are taken on the host, in ranges it owns.
-  ipam::IntervalSet used(HostId id) const;
   // Empty if all hosts run, know and reach one another by right routes and have the same ring, in
   // which they own the whole range; else what is not so.
   enum class Owners { are_here, may_be_gone };

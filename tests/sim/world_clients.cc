@@ -168,17 +168,6 @@ std::size_t World::waiting() const {
   return n;
 }
 
-ipam::IntervalSet World::used(HostId id) const {
-  ipam::IntervalSet out;
-  for (const auto& [owner, addresses] : hosts_[id].disk.allocator.owned) {
-    for (Cidr address : addresses) {
-      Ipv4Addr addr = address.addr();
-      if (ledger_.claims(id).contains(addr)) out.add({addr, addr + 1});
-    }
-  }
-  return out;
-}
-
 void World::connect(HostId id, const std::vector<HostId>& to, bool replace) {
   std::vector<std::string> targets;
   for (HostId other : to)
