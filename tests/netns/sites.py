@@ -15,7 +15,7 @@ RANGE = "172.30.0.0/16"
 
 
 class Sites:
-    """Machines on which Weft is installed; h1 has made a mesh."""
+    """Machines on which Weft is installed; h1 has made a mesh, unless `init` is None."""
 
     def __init__(self, mesh, layout, init):
         self.mesh, self.world = mesh, World()
@@ -24,7 +24,8 @@ class Sites:
         mesh.build(self.world, False)
         for name in mesh.machines:
             self.install(name, RANGE if name == "h1" else network.CONTAINER_RANGE)
-        self["h1"].sign("init", *init)
+        if init is not None:
+            self["h1"].sign("init", *init)
 
     def __getitem__(self, name):
         return self.mesh.machines[name]

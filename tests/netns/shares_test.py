@@ -1,0 +1,244 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: Apache-2.0
+"""Address shares of standalone hosts that join, are removed, expire or lose their state."""
+import json
+import os
+import pathlib
+import time
+
+import released
+from harness import check, main, netns, require, slow, wait_for
+from faultlab.machine import ADMIN_KEY  # by the path that harness has set
+from sites import BIN, pings, sites
+
+SHORT_LEASE = ("--ephemeral", "--lease", "20s")
+RUNNERS = 300
+
+
+def start_container(machine, name, *address):
+    netns.add(machine.ns + name)
+    return machine.weave("attach", "-h", name, machine.ns + name, *address).split("/")[0]
+
+
+def remove_container(machine, name):
+    machine.weave("detach", machine.ns + name)
+    netns.delete(machine.ns + name)
+
+
+def peer_name(machine):
+    return machine.run("weave", "report", "-f", "/Router/Name").stdout.strip()
+
+
+def ring(machine):
+    return json.loads(machine.weave("report", "-f", "/IPAM/Entries")) or []
+
+
+def owners(machine):
+    return {entry["Peer"] for entry in ring(machine)}
+
+
+def is_fenced(machine):
+    return "weft_fence" in machine.must("nft", "list", "tables")
+
+
+def launch_with_token(machine, token):
+    pathlib.Path(machine.disk, "token").write_text(token, encoding="utf-8")
+    machine.configure('join-file = "/var/lib/token"')
+    machine.weave("launch")
+    machine.weave("status", "--check", "--wait", "30s")
+
+
+def restart(machine, programs=BIN):
+    machine.weave("stop")
+    machine.install(programs)
+    machine.weave("launch")
+
+
+def first_host_off():
+    with sites("site public h1 h2 h3", init=()) as lab:
+        first = lab["h1"]
+        with first.start("weave", "invite", ADMIN_KEY) as invite:
+            lab["h2"].weave("join", invite.stdout.readline().split()[-1])
+        check("a one-time invitation brings a share", peer_name(lab["h2"]) in owners(first))
+        token = lab.token("--address", "10.99.0.2")
+        first.weave("stop")
+        lab["h3"].weave("join", token)
+        lab["h2"].weave("stop")
+        done = lab["h3"].run("weave", "expose")
+        check("so does a token while the first host is off", not done.returncode, done.stderr)
+
+
+def first_host_loses_state():
+    with sites("site public h1 h2", init=()) as lab:
+        first, other = lab["h1"], lab["h2"]
+        other.weave("join", lab.token())
+        other.weave("expose")
+        address, old_name = start_container(first, "web"), peer_name(first)
+        for machine in (other, first):
+            machine.weave("stop")
+        first.must("rm", "-r", "/var/lib/weave")
+        first.weave("launch")
+        restart(first)
+        check("it creates no second ring, and is Degraded", not ring(first) and first.problems())
+        other.weave("launch")
+        wait_for("it learns the mesh's ring", 20, lambda: old_name in owners(first))
+        first.weave("rmpeer", old_name)
+        lab.all_healthy("after rmpeer, all is well", "h1", "h2")
+        check("its container is reachable", pings(other, address))
+
+
+def removed_while_running():
+    with sites("site public h1 h2") as lab:
+        first, removed = lab["h1"], lab["h2"]
+        removed.weave("join", lab.token())
+        first.weave("expose")
+        address = start_container(removed, "web")
+        lab.uplink("h2", "nomaster")
+        restart(first)  # which is faster than the connection's timeout
+        first.weave("rmpeer", "h2")
+        require("its share is gone", len(owners(first)) == 1)
+        lab.uplink("h2", "master br0")
+        wait_for("it claims its address back", 40, lambda: len(owners(first)) == 2)
+        lab.all_healthy("without a restart", "h1", "h2")
+        check("its container is reachable", pings(first, address))
+        for one in (address, start_container(removed, "next")):
+            check("the other host cannot have the same address",
+                  first.host.http("PUT", f"/ip/twin/{one}/16", 10)[0] == 400, one)
+
+
+def expired_hosts_return():
+    with sites("site public h1 h2 h3 h4") as lab:
+        hub, lucky, late, idle = (lab[f"h{number}"] for number in range(1, 5))
+        guests, token = (lucky, late, idle), lab.token(*SHORT_LEASE, "--tag", "ci")
+        gateway = hub.weave("expose")
+        hub.sign("policy", "apply", "-", stdin="@h1,@tag:ci -> @h1,@tag:ci\n")
+        for guest in guests:
+            launch_with_token(guest, token)
+        web, kept = start_container(lucky, "web"), start_container(late, "kept")
+        require("it has a block for Docker", lucky.host.http("PUT", "/docker", 10)[0] < 300)
+        taken = [start_container(late, "lost"), idle.weave("expose")]
+        old_names = {*map(peer_name, guests)}
+        idle.weave("stop")
+        lab.uplink("h1", "nomaster")
+        wait_for("the hub expires all guests", 45, lambda: len(owners(hub)) == 1)
+        for index, address in enumerate(taken):
+            start_container(hub, f"new{index}", f"{address}/16")
+        lab.uplink("h1", "master br0")
+        idle.weave("launch")
+        wait_for("a container returns with its address and its DNS name", 60, lambda: pings(
+            hub, web) and hub.run("weave", "dns-lookup", "web").stdout.strip() == web)
+        check("Docker's block takes few ring entries", len(ring(hub)) < 40, str(len(ring(hub))))
+        wait_for("a host without containers replaces a lost address", 30,
+                 lambda: pings(idle, gateway) and idle.weave("expose") not in taken)
+        _check_fence_holds(lab, late, kept)
+        lab.all_healthy("all are healthy", "h1", "h2", "h3", "h4")
+        check("under new names", not old_names & {*map(peer_name, guests)})
+        _check_revoked_stays_out(lab, lucky)
+
+
+def _check_fence_holds(lab, guest, kept):
+    wait_for("a host with a lost address is admitted", 60,
+             lambda: peer_name(guest) in owners(lab["h1"]))
+    restart(guest)
+    wait_for("after a restart, it has a lease, and names the address", 20, lambda: (
+        "had expired" in guest.problems() and "address-not-owned" in guest.condition_codes()))
+    check("its containers stay disconnected", is_fenced(guest) and not pings(lab["h1"], kept))
+    remove_container(guest, "lost")
+    wait_for("until that one is gone", 15, lambda: pings(lab["h1"], kept))
+
+
+def _check_revoked_stays_out(lab, guest):
+    name = peer_name(guest)
+    pathlib.Path(guest.disk, "token").write_text(lab.token(*SHORT_LEASE), encoding="utf-8")
+    lab["h1"].sign("revoke", guest.name)
+    wait_for("a revoked host is disconnected", 15, lambda: is_fenced(guest))
+    time.sleep(3)
+    check("and stays out, although it has a valid token", peer_name(guest) == name)
+
+
+@slow
+def many_runners():
+    with sites("site public h1 h2 h3") as lab:
+        hub, runner, token = lab["h1"], lab["h3"], lab.token("--ephemeral")
+        lab["h2"].weave("join", lab.token())
+        hub.weave("expose")
+        start = time.monotonic()
+        for number in range(RUNNERS):
+            runner.configure(f'nickname = "runner{number}"')
+            runner.weave("join", token)
+            address = start_container(runner, "job")
+            hub.must("ping", "-c1", "-i0.2", "-w10", address)
+            netns.delete(f"{runner.ns}job")
+            runner.weave("reset")
+        check(f"after {RUNNERS} runners with a container each, the ring is small",
+              len(ring(hub)) < 100, f"{len(ring(hub))} entries, {time.monotonic() - start:.0f} s")
+        wait_for("all shares have returned", 20, lambda: len(owners(hub)) == 2)
+        lab.all_healthy("the mesh is healthy", "h1", "h2")
+
+
+def _roles_across_versions(*older):
+    """h1 is the admin's host and a witness, h2 the sponsor and keeper, h3 a permanent guest and a
+    witness, and h4 an ephemeral guest. Every host changes its version twice."""
+    if not released.DIRECTORY or not released.has_option("--join-file"):
+        print("SKIP: roles across versions need WEFT_RELEASED, with tokens")
+        return
+    with sites("site public h1 h2 h3 h4", init=None) as lab:
+        for program in ("weave", "weaver", "weave-npc"):
+            old_bin = os.path.dirname(released.program(program, lab.mesh.directory))
+        names = [*lab.world.hosts]
+        for name in older:
+            lab[name].install(old_bin)
+        lab["h1"].sign("init", "--join-policy", "invited")
+        lab["h2"].weave("join", lab.token())
+        lab["h3"].weave("join", lab.token("--address", "10.99.0.2", "--tag", "web"))
+        token = lab.token("--address", "10.99.0.2", *SHORT_LEASE)
+        launch_with_token(lab["h4"], token)
+        addresses = [lab[name].weave("expose") for name in names]
+        for turn in range(3):
+            for name in names if turn else ():
+                restart(lab[name], old_bin if name in older else BIN)
+            print(f"the release runs on {' '.join(older)}")
+            visitor = lab.add(f"h{5 + turn}")
+            visitor.install(BIN if "h4" in older else old_bin)
+            _check_roles(lab, visitor, token, addresses, guest_returns="h4" not in older)
+            older = [name for name in names if name not in older]
+
+
+def _check_roles(lab, visitor, token, addresses, guest_returns):
+    admin, guest = lab["h1"], lab["h4"]
+    lab.all_healthy("all are healthy", *lab.world.hosts)
+    admin.sign("tag", "add", "h3", visitor.name)
+    visitor.weave("join", token)
+    visitor.weave("expose")
+    wait_for("the first token admits a host, which reaches all", 20,
+             lambda: all(pings(visitor, address) for address in addresses))
+    check("and sees old and new tags",
+          all(f"tag:{tag}" in visitor.weave("hosts") for tag in ("web", visitor.name)))
+    stopped = {peer_name(machine): machine for machine in (visitor, *[guest] * guest_returns)}
+    for machine in stopped.values():
+        machine.weave("stop")
+    wait_for("stopped guests expire", 45, lambda: not owners(admin) & {*stopped})
+    if guest_returns:
+        guest.weave("launch")
+    wait_for(f"h4 has {'joined again' if guest_returns else 'kept its lease'}", 40,
+             lambda: pings(admin, addresses[-1]) and not guest.problems())
+
+
+@slow
+def older_keeper():
+    _roles_across_versions("h2")
+
+
+@slow
+def older_admin():
+    _roles_across_versions("h1", "h3")
+
+
+@slow
+def older_mesh():
+    _roles_across_versions("h1", "h2", "h3", "h4")
+
+
+if __name__ == "__main__":
+    main(first_host_off, first_host_loses_state, removed_while_running, expired_hosts_return,
+         many_runners, older_keeper, older_admin, older_mesh)
