@@ -64,7 +64,7 @@ LAYOUT = {
 ADMIN = {
     "init": "h1 [password-file] [ipv6]",
     "join": "HOST HOST [token]",
-    "visitor": "HOST [partitioned]",
+    "visitor": "HOST [partitioned] [returns] [rmpeer]",
     "cancel": "HOST",
     "replace": "HOST",
     "tag": "HOST",
@@ -257,7 +257,7 @@ def options_of(one: Line) -> set[str]:
     details = {
         **{flag: flag in one.words for flag in (
             "drops-icmp", "password-file", "ipv6", "no-masquerade", "enforce", "audit",
-            "partitioned", "keep-secret")},
+            "partitioned", "returns", "rmpeer", "keep-secret")},
         "route-back": bool(one.value("via")),
         "second-admin": bool(one.value("by")),
         "two-gateways": one.kind == "route" and len(one.hosts) > 1,
@@ -272,5 +272,5 @@ OPTIONS = frozenset({
     *SYNTAX, *SOFTWARE, "nat", "symmetric-nat", "no-udp-site", "proxy", "attach", "subnet",
     "second-hub", "drops-icmp", "password-file", "ipv6", "no-masquerade", "enforce", "audit",
     "route-back", "second-admin", "two-gateways", "nested", "token", "bound-name", "partitioned",
-    "keep-secret",
+    "returns", "rmpeer", "keep-secret",
 } - {"site", "software", "container", "wait", "join", "init", *NEVER_GENERATED})

@@ -30,7 +30,7 @@ INVARIANTS = {
     "relay": "no host can read unicast traffic between others",
     "stored": "a host that restarts in isolation has the same state as before",
     "lease": "an ephemeral host works while it renews its lease, and stops after half of it",
-    "invitation": "a cancelled invitation admits no host, and gives no tag",
+    "invitation": "an open invitation gives a host its addresses, and a cancelled one nothing",
     "crash": "no daemon crashes",
     "root": "the daemons run without root",
     "growth": "descriptors and memory do not grow",

@@ -243,7 +243,9 @@ class _Generator:
             "route": lambda: f"{self._route(prefix)} {by}" if world.lans else "none",
             "unroute": lambda: f"unroute {prefix} {by}",
             "exit": self._exit,
-            "visitor": lambda: f"visitor {host} {self._flag(0.5, 'partitioned')}",
+            "visitor": lambda: f"visitor {host} " + (
+                self._flag(0.3, "partitioned") or self._flag(0.4, "returns")
+                or self._flag(0.6, "rmpeer")),
             "revoke": lambda: f"revoke {host} {self._flag(0.5, 'keep-secret')}",
             "rollback": lambda: f"rollback {host}" if is_mixed else "none",
             "container": lambda: self._container(host),

@@ -17,6 +17,7 @@ from .world import Host, World
 
 LEASE_SECONDS = 20
 LAPSE_SECONDS = LEASE_SECONDS // 2 + 2  # a host looks at its lease once a second
+RETURN_SECONDS = 60  # a timeout of the old connection, and the back-off of dialing
 NAMES = ("h9", "h10")
 GUEST_TAG = "tag:guest"
 
@@ -29,14 +30,51 @@ class Guests:
     def visit(self, one: Line, world: World) -> None:
         token = self._token(world, one.words[0], "--ephemeral", "--lease", f"{LEASE_SECONDS}s")
         with self._machine(world, NAMES[0]) as first:
-            first.must("weave", "join", "-", stdin=token)
+            if "returns" in one.words:
+                first.must("sh", "-c", "umask 077; cat > /var/lib/token", stdin=token)
+                first.configure('join-file = "/var/lib/token"')
+                first.weave("launch")
+            else:
+                first.must("weave", "join", "-", stdin=token)
             address = first.weave("expose").split()[0]
+            if "returns" in one.words:
+                self._check_return(world, first, lambda: None)
             if "partitioned" in one.words:
                 with self._machine(world, NAMES[1]) as second:
                     second.must("weave", "join", "-", stdin=token)
                     second.weave("expose")
                     self._check_lease(world, second, address)
         self._mesh.network.filter(world)
+        if "rmpeer" in one.words:
+            self._remove_while_running(world, one.words[0])
+
+    def _remove_while_running(self, world: World, hub: str) -> None:
+        admin = self._mesh.machines["h1"]
+        with self._machine(world, NAMES[1]) as guest:
+            guest.configure(f'nickname = "removed{len(world.done)}"')
+            guest.must("weave", "join", "-", stdin=self._token(world, hub))
+            self._expect("a permanent guest takes a share", lambda: _is_owner(admin, guest))
+            guest.weave("expose")
+            self._check_return(world, guest, lambda: admin.run("weave", "rmpeer", guest.peer_name))
+            guest.weave("reset")
+
+    def _check_return(self, world: World, guest: Machine, remove: Callable[[], object]) -> None:
+        """Separates the guest until it has lost its share. Nobody takes its address meanwhile."""
+        admin, address = self._mesh.machines["h1"], guest.weave("expose")
+
+        def is_removed() -> bool:
+            remove()
+            return not _is_owner(admin, guest)
+
+        guest.learn_peer_name()
+        self._expect("h1 knows the guest's share", lambda: _is_owner(admin, guest))
+        self._mesh.network.filter(world, apart=(guest.name,))
+        self._expect("a separated guest loses its share", is_removed, RETURN_SECONDS)
+        self._mesh.network.filter(world)
+        self._expect("it returns, and claims its address back", lambda: (
+            _is_owner(admin, guest) and guest.weave("expose") == address
+            and not {"lease-lapsed", "address-not-owned"} & {*guest.condition_codes()}),
+            RETURN_SECONDS)
 
     def _check_lease(self, world: World, guest: Machine, neighbor: str) -> None:
         """The two guests stay connected to each other, so only the lease stops their traffic."""
@@ -90,17 +128,21 @@ class Guests:
             _knows_the_tag(self._mesh.machines[name]) for name in world.members()))
         self._expect("the guest has left the topology", lambda: not any(
             guest.peer_name in machine.weave("status", "peers") for machine in (admin, hub)))
+        self._expect("h1 and the hub agree on the guest's share", lambda: len({
+            guest.peer_name in one.weave("status", "ipam") for one in (admin, hub)}) == 1)
         # Hosts that never counted it as a member, or no longer do, may not list it.
         for machine in (self._mesh.machines[name] for name in world.members()):
-            if guest.peer_name in machine.host_states():
+            if guest.peer_name in " ".join([*machine.host_states(),
+                                            machine.weave("status", "ipam")]):
                 machine.weave("rmpeer", guest.peer_name)
                 break
 
-    def _expect(self, statement: str, holds: Callable[[], bool]) -> None:
+    def _expect(self, statement: str, holds: Callable[[], bool],
+                seconds: int = HEAL_SECONDS) -> None:
         begin = asked = time.monotonic()
         while not holds():
-            if asked > begin + HEAL_SECONDS:
-                self._judge.violate("invitation", statement, f"not within {HEAL_SECONDS} s",
+            if asked > begin + seconds:
+                self._judge.violate("invitation", statement, f"not within {seconds} s",
                                     waited=(begin, asked))
                 return
             time.sleep(0.5)
@@ -121,6 +163,12 @@ class Guests:
         self._mesh.network.unplug(world, host)
         machine.power_off()
         shutil.rmtree(machine.disk)
+
+
+def _is_owner(viewer: Machine, guest: Machine) -> bool:
+    """By its present name, which it cannot tell while it restarts."""
+    name = guest.run("weave", "report", "-f", "/Router/Name").stdout.strip()
+    return bool(name) and name in viewer.weave("status", "ipam")
 
 
 def _allocates(machine: Machine) -> bool:

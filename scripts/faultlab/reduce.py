@@ -11,7 +11,7 @@ from .findings import Violation
 from .world import World
 
 FLAGS = ("drops-icmp", "password-file", "ipv6", "no-masquerade", "subnet", "partitioned",
-         "keep-secret")
+         "returns", "rmpeer", "keep-secret")
 # A line's number, or 0 for every line, and the word or rule to drop from it, or "" for the line.
 Cut = frozenset[tuple[int, str]]
 Trial = Callable[[list[list[Line]]], list[bool]]
