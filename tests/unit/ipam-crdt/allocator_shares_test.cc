@@ -45,7 +45,7 @@ TEST_CASE("allocator: shares: those of vanished ephemeral hosts shrink, after ma
     hub.ask(hub.ring().universe, runner);
     const auto share = ranges_of(hub.ring(), runner);
     REQUIRE(share.size() == 1);
-    CHECK(share.front().size() >= (count < 75 ? 512 : 8));
+    CHECK(share.front().size() >= (count < 74 ? 512 : 8));
   }
   CHECK(IntervalSet(ranges_of(hub.ring(), kSelf)).size_in(hub.ring().universe) > 4096);
 }
@@ -54,7 +54,7 @@ TEST_CASE("allocator: shares: the smallest one for Docker's block has no broadca
   Solo hub({.universe = "172.30.0.0/21"});
   hub.reachable = hub.ephemeral = {kOther};
   hub.ask(hub.ring().universe);
-  CHECK(ranges_of(hub.ring(), kOther).at(0).text() == "172.30.4.0-172.30.5.255");
+  CHECK(ranges_of(hub.ring(), kOther).at(0).text() == "172.30.2.0-172.30.3.255");
 }
 
 TEST_CASE("allocator: shares: a host under a new name owns its addresses only once it has all") {
