@@ -5,9 +5,10 @@ import json
 import os
 import pathlib
 import time
+import zlib
 
 import released
-from harness import check, main, netns, require, slow, wait_for
+from harness import PREFIX, check, main, netns, require, slow, wait_for
 from faultlab.machine import ADMIN_KEY  # by the path that harness has set
 from sites import BIN, pings, sites
 
@@ -15,14 +16,19 @@ SHORT_LEASE = ("--ephemeral", "--lease", "20s")
 RUNNERS = 300
 
 
+def namespace(container):
+    """Named so that the lab removes it."""
+    return f"{PREFIX}p{zlib.crc32(container.encode())}"
+
+
 def start_container(machine, name, *address):
-    netns.add(machine.ns + name)
-    return machine.weave("attach", "-h", name, machine.ns + name, *address).split("/")[0]
+    netns.add(namespace(name))
+    return machine.weave("attach", "-h", name, namespace(name), *address).split("/")[0]
 
 
 def remove_container(machine, name):
-    machine.weave("detach", machine.ns + name)
-    netns.delete(machine.ns + name)
+    machine.weave("detach", namespace(name))
+    netns.delete(namespace(name))
 
 
 def peer_name(machine):
@@ -95,7 +101,7 @@ def removed_while_running():
         address = start_container(removed, "web")
         lab.uplink("h2", "nomaster")
         restart(first)  # which is faster than the connection's timeout
-        first.weave("rmpeer", "h2")
+        first.weave("rmpeer", peer_name(removed))
         require("its share is gone", len(owners(first)) == 1)
         lab.uplink("h2", "master br0")
         wait_for("it claims its address back", 40, lambda: len(owners(first)) == 2)
@@ -111,12 +117,13 @@ def expired_hosts_return():
         hub, lucky, late, idle = (lab[f"h{number}"] for number in range(1, 5))
         guests, token = (lucky, late, idle), lab.token(*SHORT_LEASE, "--tag", "ci")
         gateway = hub.weave("expose")
-        hub.sign("policy", "apply", "-", stdin="@h1,@tag:ci -> @h1,@tag:ci\n")
+        hub.sign("policy", "apply", "-", stdin="@h1 -> web,kept\n@tag:ci -> @h1\n")
         for guest in guests:
             launch_with_token(guest, token)
         web, kept = start_container(lucky, "web"), start_container(late, "kept")
         require("it has a block for Docker", lucky.host.http("PUT", "/docker", 10)[0] < 300)
         taken = [start_container(late, "lost"), idle.weave("expose")]
+        wait_for("the hub reaches the containers", 15, lambda: pings(hub, web) and pings(hub, kept))
         old_names = {*map(peer_name, guests)}
         idle.weave("stop")
         lab.uplink("h1", "nomaster")
@@ -168,7 +175,7 @@ def many_runners():
             runner.weave("join", token)
             address = start_container(runner, "job")
             hub.must("ping", "-c1", "-i0.2", "-w10", address)
-            netns.delete(f"{runner.ns}job")
+            netns.delete(namespace("job"))
             runner.weave("reset")
         check(f"after {RUNNERS} runners with a container each, the ring is small",
               len(ring(hub)) < 100, f"{len(ring(hub))} entries, {time.monotonic() - start:.0f} s")
