@@ -31,11 +31,12 @@ void FailedInbound::add(TimePoint now, LinkStatus status) {
   if (failed_.size() > kFailedInboundMax) failed_.pop_front();
 }
 
-void FailedInbound::forget(const IpAddr& from, PeerName peer) {
+void FailedInbound::forget(const IpAddr& from, PeerName peer, std::string_view nickname) {
   // Several hosts may come from one address, behind NAT: one that got in says nothing of another.
   std::erase_if(failed_, [&](const Failed& failed) {
     const LinkStatus& refused = failed.status;
-    return refused.peer.known() ? refused.peer == peer : refused.address.ip == from;
+    return refused.peer == peer ||
+           (refused.address.ip == from && (!refused.peer.known() || refused.nickname == nickname));
   });
 }
 

@@ -5,6 +5,7 @@
 
 #include <cstddef>
 #include <deque>
+#include <string_view>
 #include <vector>
 
 #include "base/ip.h"
@@ -18,7 +19,8 @@ class FailedInbound {
  public:
   void add(TimePoint now, LinkStatus status);
   // A host has got in: forgets it, by its address if it had not come as far as telling its name.
-  void forget(const IpAddr& from, PeerName peer);
+  // An expired host returns under a new name, and is recognized by its address and nickname.
+  void forget(const IpAddr& from, PeerName peer, std::string_view nickname);
   // More is known now of the secret for which a host at this address was refused.
   void on_found(const IpAddr& from, RefusedSecret secret);
   void report(TimePoint now, std::vector<LinkStatus>& links) const;

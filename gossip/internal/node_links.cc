@@ -451,7 +451,7 @@ void Node::add_to_table(PeerLink& link) {
   } else {
     connector_.on_came(link.remote.with_port(config_.port));
   }
-  failed_inbound_.forget(link.remote.ip, theirs.name);
+  failed_inbound_.forget(link.remote.ip, theirs.name, theirs.nickname);
   // The other host has left, or one of the two has a new name.
   if (collision_ &&
       (collision_->name == theirs.name ||

@@ -180,13 +180,14 @@ TEST_CASE("failed inbound: a host that got in: is forgotten, others behind its a
   failed.add(kStart, {.address = nat, .error = "cut off before it told its name"});
   failed.add(kStart, {.address = nat, .peer = name(1), .error = "the password differs from ours"});
   failed.add(kStart, {.address = nat, .peer = name(2), .error = "keyless"});
-  failed.forget(nat.ip, name(2));
+  failed.add(kStart, {.address = nat, .peer = name(3), .nickname = "two", .error = "expired"});
+  failed.forget(nat.ip, name(2), "two");
 
   std::vector<LinkStatus> links;
   failed.report(kStart + 1s, links);
   REQUIRE(links.size() == 1);
   CHECK(links[0].peer == name(1));
-  failed.forget(*Ipv4Addr::parse("192.0.2.7"), name(1));
+  failed.forget(*Ipv4Addr::parse("192.0.2.7"), name(1), "one");
   CHECK(failed.size() == 0);
 }
 
