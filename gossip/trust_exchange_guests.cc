@@ -189,6 +189,7 @@ void TrustExchange::set_roster(const trust::ConfigDocument& roster) {
 void TrustExchange::expire(TimePoint now, PeerName guest) {
   now_ = now;
   const trust::Guest* found = members_.guests().find(guest);
+  if (found == nullptr) found = members_.guests().overtaken(members_.knowledge(), guest);
   if (found == nullptr) return;
   trust::Expiry expiry{
       .name = guest, .key = found->key, .lease = found->lease, .at = unix_now(), .signer = name_};

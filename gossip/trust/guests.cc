@@ -62,8 +62,12 @@ void Guests::review(const Knowledge& known) {
     const auto listed = roster_.hosts.find(entry.first);
     const bool permanent = known.document.member_list.contains(entry.first) ||
                            (listed != roster_.hosts.end() && !listed->second.ephemeral());
-    if (permanent) changes_.push_back({.name = entry.first});
-    return permanent;
+    // Only those who grant the lease can tell whether the addresses may have been reclaimed.
+    const Guest* relisted = overtaken(known, entry.first);
+    const bool dropped =
+        permanent || (relisted != nullptr && !relisted->lease.is_granted_by(self_));
+    if (dropped) changes_.push_back({.name = entry.first});
+    return dropped;
   });
   std::erase_if(chains_, [&](const auto& entry) {
     const Admission& own = entry.second.front();
@@ -195,13 +199,20 @@ bool Guests::offer(const Knowledge& known, const Chain& chain) {
 
 bool Guests::offer(const Knowledge& known, const Expiry& expiry) {
   const Guest* guest = find(expiry.name);
-  if (guest == nullptr || guest->key != expiry.key || guest->lease != expiry.lease) return false;
-  const bool member = is_listed(known, expiry.signer, expiry.signer_key) ||
-                      has_host(all_, expiry.signer, expiry.signer_key);
-  if (!member || has_ended(known, expiry.signer, expiry.signer_key) ||
-      !expiry.lease.is_granted_by(expiry.signer) || !is_signed(expiry)) {
+  if (guest == nullptr) guest = overtaken(known, expiry.name);
+  if (guest == nullptr || guest->key != expiry.key) return false;
+  // An expired host can show its admission to newer members, long after a witness was revoked. That
+  // key's word then counts, but only from a member, and only for a host that no roster lists.
+  const bool unlisted = chains_.contains(expiry.name);
+  Lease lease = guest->lease;
+  if (unlisted) lease.witnesses = expiry.lease.witnesses;
+  const bool member = (is_listed(known, expiry.signer, expiry.signer_key) ||
+                       has_host(all_, expiry.signer, expiry.signer_key)) &&
+                      !has_ended(known, expiry.signer, expiry.signer_key);
+  const bool former = unlisted && known.struck.contains(expiry.signer_key);
+  if (lease != expiry.lease || (!member && !former) || !guest->lease.is_granted_by(expiry.signer) ||
+      !is_signed(expiry))
     return false;
-  }
   if (expiries_.size() >= kHostsMax) {
     const auto oldest =
         std::ranges::min_element(expiries_, {}, [](const auto& entry) { return entry.second.at; });
@@ -234,6 +245,14 @@ Verdict Guests::check_application(const Knowledge& known, const Admission& appli
 const Guest* Guests::find(PeerName name) const {
   const auto found = all_.find(name);
   return found == all_.end() ? nullptr : &found->second;
+}
+
+const Guest* Guests::overtaken(const Knowledge& known, PeerName name) const {
+  const auto held = expiries_.find(name);
+  if (held == expiries_.end() || !has_host(roster_.hosts, name, held->second.key)) return nullptr;
+  const Guest& entry = roster_.hosts.at(name);
+  const Expiry& expiry = held->second;
+  return entry.lease != expiry.lease || known.struck.contains(expiry.signer_key) ? &entry : nullptr;
 }
 
 Chain Guests::chain_of(PeerName name) const {

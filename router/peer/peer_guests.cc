@@ -44,10 +44,14 @@ void Peer::on_lease_deadline(TimePoint now, PeerEffects& out) {
   MeshTurn turn{*this, now, out};
   Leases::Effects effects;
   leases_.on_deadline(now, effects);
+  const trust::Knowledge known = node_.members().knowledge();
+  const trust::Guests& guests = node_.members().guests();
+  for (const auto& [name, entry] : guests.roster().hosts) {
+    if (guests.overtaken(known, name) != nullptr) effects.expire.push_back(name);
+  }
   carry_leases(now, effects, turn.raised);
   if (!allocator_ || muted_ || node_.refused()) return;
   // A permanent host may have been given the name since.
-  const trust::Knowledge known = node_.members().knowledge();
   std::set<PeerName> expired;
   for (const ipam::RingEntry& entry : allocator_->ring_data().entries) {
     if (leases_.may_reclaim(now, entry.peer) && !known.met.contains(entry.peer) &&
