@@ -210,6 +210,11 @@ Result<MembershipDocument> Members::draft() const {
                           .admin = document_.admin,
                           .secrets = document_.secrets,
                           .member_list = next_members()};
+  // Rules may mention a revoked host's name, so only `weave revoke` frees it, in its last step.
+  for (const auto& [name, key] : document_.member_list) {
+    if (struck_.contains(key) && guests_.find(name) == nullptr)
+      next.member_list[name] = placeholder_for(key);
+  }
   if (host_ != nullptr && !guests_.is_ephemeral(name_)) {
     next.member_list.insert_or_assign(name_, host_->public_key());
   }

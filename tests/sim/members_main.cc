@@ -218,6 +218,7 @@ class World {
   // As `weave secret` and `revoke` do it.
   void sign(std::vector<Password> secrets) {
     auto document = *admin().members.draft();
+    std::erase_if(document.member_list, [](const auto& one) { return is_placeholder(one.second); });
     if (mutant("away_left_off")) {
       for (const auto& host : hosts_) {
         if (!host->up) document.member_list.erase(host->name);

@@ -164,7 +164,8 @@ TEST_CASE("revoke: neither its key nor any secret that it had lets it in again")
     CHECK(node.take_revocations(mesh.now(), {trust::revocation(key, admin())}, out));
   });
   REQUIRE(sign_on(mesh, 1, [](trust::MembershipDocument& document) {
-    CHECK_FALSE(document.member_list.contains(name_of(3)));
+    CHECK(trust::is_placeholder(document.member_list.at(name_of(3))));
+    document.member_list.erase(name_of(3));
     document.secrets = {crypto::Password("another")};
   }));
   CHECK(mesh.run_until([&] { return !mesh.linked(1, 3) && !mesh.linked(2, 3); }, 1s));
@@ -196,6 +197,7 @@ TEST_CASE("revoke: on both sides of a cut: both stay out, and the next charter f
       CHECK(node.take_revocations(mesh.now(), {trust::revocation(key, admin())}, out));
     });
     REQUIRE(sign_on(mesh, on, [&](trust::MembershipDocument& document) {
+      document.member_list.erase(name_of(whom));
       document.secrets = {crypto::Password("by " + std::to_string(on))};
     }));
   };
