@@ -230,7 +230,7 @@ Result<> TrustExchange::invite(TimePoint now, crypto::Password secret, Duration 
   const auto& document = members_.document();
   if (document.number == 0) return refused("there is no admin key yet: run weave secret change");
   if (document.secrets.size() >= trust::kSecretsMax) {
-    return refused("too many secrets are accepted: run weave secret finish first");
+    return refused("too many passwords are accepted: run weave secret finish first");
   }
   if (invites(now)) {
     return refused("another invitation is open on this host: wait for it, or stop that command");

@@ -38,8 +38,11 @@ LogLine warning(const TrustExchange::Peer& about, std::string text) {
 }  // namespace
 
 TrustExchange::End TrustExchange::our_refusal(LinkId link, trust::Verdict why) {
-  if (const std::string_view refusal = token_refusal(why); !refusal.empty())
-    return {link, std::string(trust::kTokenRefused).append(refusal), LinkCause::token_refused};
+  if (const std::string_view refusal = token_refusal(why); !refusal.empty()) {
+    return {
+        link, std::string(trust::kTokenRefused).append(refusal),
+        why == trust::Verdict::token_expired ? LinkCause::token_expired : LinkCause::token_refused};
+  }
   if (why == trust::Verdict::revoked) return {link, kRevoked, LinkCause::revoked};
   if (why == trust::Verdict::taken) return {link, kNameTaken, LinkCause::not_admitted};
   if (why == trust::Verdict::uninvited) {
@@ -79,14 +82,21 @@ void TrustExchange::on_message(TimePoint now, PeerName from, ByteView body) {
 }
 
 void TrustExchange::on_refused(const Neighbour& from, const trust::Refused& refused) {
-  // It is not signed, so one neighbor's word does not count against the others'.
-  if (neighbours_with_key().size() == 1) own_verdict_ = refused.why;
+  // It is not signed, so one neighbor's word does not count against the others'. But who grants our
+  // lease could sign its expiry too, which older versions do not send.
+  const trust::Guest* own = members_.guests().find(name_);
+  const bool expired = refused.why == trust::Verdict::revoked && own != nullptr &&
+                       own->lease.is_granted_by(from.peer.who.name);
+  if (expired || neighbours_with_key().size() == 1) own_verdict_ = refused.why;
   orders_.emplace_back(our_refusal(from.peer.link, refused.why));
 }
 
 void TrustExchange::on_state(Neighbour& from, const trust::State& theirs) {
   from.told = theirs;
-  own_verdict_ = trust::Verdict::admitted;
+  // Hosts that have expired together still accept each other.
+  const trust::Guests& guests = members_.guests();
+  if (!revoked() || !guests.is_ephemeral(name_) || !guests.is_ephemeral(from.peer.who.name))
+    own_verdict_ = trust::Verdict::admitted;
   const auto ours = state();
   if (theirs.revocations != ours.revocations && !members_.revocations().empty()) {
     tell(from, members_.revocations());

@@ -358,8 +358,9 @@ std::optional<LinkEnding> Node::refuse(PeerLink& link, const Introduction& their
     if (refusal->collision) {
       collision_ = {now_, refusal->reason, config_.name, {{link.remote.ip, theirs.nickname}}};
     }
+    const LinkCause cause = refusal->ourselves ? LinkCause::own_address : LinkCause::other;
     return LinkEnding{.reason = refusal->reason,
-                      .cause = refusal->collision ? LinkCause::name_collision : LinkCause::other,
+                      .cause = refusal->collision ? LinkCause::name_collision : cause,
                       .ourselves = refusal->ourselves};
   }
   if (config_.host_key && link.stream->peer() == config_.host_key->public_key()) {

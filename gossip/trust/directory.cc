@@ -14,6 +14,9 @@ Directory::Directory(const Members& members, const std::set<PeerName>& others,
   for (const PeerName name : others)
     put({name, guests.expiries().contains(name) ? HostState::expired : HostState::stranger});
   put({members.name(), HostState::newcomer});
+  for (const auto& [name, entry] : guests.roster().hosts) {
+    if (members.knowledge().struck.contains(entry.key)) put({name, HostState::revoked});
+  }
   for (const auto& [name, key] : members.document().member_list) {
     const bool revoked = is_placeholder(key) || has_ended(members.knowledge(), name, key);
     put({name, revoked ? HostState::revoked : HostState::member});
@@ -36,12 +39,10 @@ const HostEntry* Directory::find(PeerName name) const {
 }
 
 std::vector<HostEntry> Directory::resolve(const std::string& text) const {
-  if (const HostEntry* named = find(PeerName::parse(text).value_or(PeerName()))) return {*named};
-  std::vector<HostEntry> present, former;
-  for (const auto& [name, host] : hosts_) {
-    if (host.label() == text) (host.is_former() ? former : present).push_back(host);
-  }
-  return present.empty() ? former : present;
+  std::vector<HostEntry> out;
+  for (const auto& [name, host] : hosts_called(hosts_, text, [](auto& one) { return one.second; }))
+    out.push_back(host);
+  return out;
 }
 
 bool Directory::is_complete() const {

@@ -24,7 +24,7 @@ enum class HostState : std::uint8_t {
   newcomer = 1,  // it has joined by the password or a token
   member = 2,    // the admin key has listed it
   expired = 3,
-  revoked = 4,  // and the member list still reserves its name
+  revoked = 4,  // and a signed document still has its name
 };
 
 struct Observation {
@@ -48,6 +48,23 @@ struct HostEntry {
   std::string label() const { return seen.nickname.empty() ? name.text() : seen.nickname; }
 };
 
+// The one rule for what a name means: the host with this peer name, or those with this nickname. A
+// former host answers to its nickname only while no present one does. `entry_of` describes an
+// element of `hosts` as a HostEntry.
+template <class Hosts, class EntryOf>
+std::vector<typename Hosts::value_type> hosts_called(const Hosts& hosts, const std::string& text,
+                                                     EntryOf entry_of) {
+  const auto name = PeerName::parse(text);
+  std::vector<typename Hosts::value_type> present, former;
+  for (const auto& host : hosts) {
+    const HostEntry entry = entry_of(host);
+    if (entry.name == name) return {host};
+    if (!text.empty() && entry.seen.nickname == text)
+      (entry.is_former() ? former : present).push_back(host);
+  }
+  return present.empty() ? former : present;
+}
+
 class Directory {
  public:
   Directory() = default;
@@ -58,8 +75,7 @@ class Directory {
 
   const std::map<PeerName, HostEntry>& hosts() const { return hosts_; }
   const HostEntry* find(PeerName name) const;
-  // The host with this peer name, or those with this nickname. A former host answers to its
-  // nickname only while no present one does.
+  // See hosts_called().
   std::vector<HostEntry> resolve(const std::string& text) const;
   // Whether no permanent host is out of reach that may have admitted others.
   bool is_complete() const;

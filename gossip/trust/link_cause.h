@@ -22,13 +22,19 @@ enum class LinkCause : std::uint8_t {
   revoked = 9,
   not_admitted = 10,  // its name is another host's, or it is not invited
   name_collision = 11,
+  token_expired = 12,  // by the peer's clock
+  // The peer is this host:
+  own_address = 13,
 };
 
 constexpr bool is_dial_failure(LinkCause cause) {
   return cause >= LinkCause::dial_failed && cause <= LinkCause::no_route;
 }
 constexpr bool is_rejection(LinkCause cause) {
-  return cause >= LinkCause::wrong_password && cause <= LinkCause::name_collision;
+  return cause >= LinkCause::wrong_password && cause <= LinkCause::token_expired;
+}
+constexpr bool is_token_refusal(LinkCause cause) {
+  return cause == LinkCause::token_refused || cause == LinkCause::token_expired;
 }
 
 }  // namespace weft::trust

@@ -1,5 +1,5 @@
 trust_lib = static_library('weft_trust',
-  ['admission.cc', 'directory.cc', 'drafts.cc', 'guests.cc', 'members_guests.cc', 'roster.cc', 'token.cc',
+  ['admission.cc', 'directory.cc', 'drafts.cc', 'guests.cc', 'join_state.cc', 'members_guests.cc', 'roster.cc', 'token.cc',
    'config_history.cc', 'config_wire.cc', 'report_fields.cc',
    'membership_document.cc', 'members.cc', 'messages.cc', 'past.cc', 'rules.cc', 'secret_text.cc'],
   include_directories: root_inc, dependencies: [base_dep, crypto_dep])

@@ -10,6 +10,7 @@
 
 #include "base/result.h"
 #include "crypto/sodium_rng.h"
+#include "gossip/trust/join_state.h"
 #include "router/daemon/access/access_rules.h"
 #include "router/daemon/api/api.h"
 #include "router/daemon/api/ipam_inspector.h"
@@ -100,7 +101,12 @@ class Daemon final : public Control {
   std::string make_map_token();
   ApiOptions api_options();
   // With a password, or because this host has joined a mesh that has one.
-  bool encrypts() const { return !options_.passwords.empty() || trust::has_joined(stored_.trust); }
+  bool encrypts() const {
+    return trust::join_state(options_.passwords, stored_.trust) != trust::JoinState::unencrypted;
+  }
+  trust::JoinState join_state() const {
+    return trust::join_state(options_.passwords, peer_->node().members());
+  }
   bool wants_direct_paths() const;
   SocketFamilies families() const { return SocketFamilies::bound_to(listening_.ip); }
   void restart();

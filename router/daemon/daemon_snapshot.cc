@@ -40,9 +40,7 @@ Snapshot Daemon::diagnosed(gossip::Detail detail) const {
   s.mapping = mapping_of(options_);
   s.state_problem = state_.trouble();
   s.awaits_invitation = options_.awaits_invitation;
-  s.awaits_membership = options_.passwords.empty() && encrypts() &&
-                        peer_->node().members().document().number == 0 &&
-                        !peer_->node().members().token();
+  s.awaits_membership = join_state() == trust::JoinState::invited;
   if (routes_) s.routes = routes_->status();
   if (access_) s.access_rules = access_->status(detail);
   health_->add_hosts(s);
@@ -71,8 +69,7 @@ void Daemon::add_own_conditions(Conditions& out) const {
   for (std::string& text : open_secrets(options_))
     out.push_back(Condition::advice("password-readable"_code, std::move(text)));
   const std::string& marker = options_.joined_marker;
-  const bool invited =
-      options_.passwords.empty() && encrypts() && peer_->node().members().document().number != 0;
+  const bool invited = join_state() == trust::JoinState::joined;
   if (os::root_helper_stalls()) {
     out.push_back(
         Condition::problem("helper-stalled"_code,

@@ -133,7 +133,7 @@ void HealthMonitor::add_hosts(Snapshot& snapshot) {
     add_guest_facts(guests, snapshot.hosts.emplace_back(host));
     snapshot.hosts.back().replaceable = host.listed && parts_.node.members().has_signed_document();
     if (guests.expiries().contains(name) && !table_.has_departed(name))
-      table_.remove(snapshot.now, name.text());
+      table_.remove(snapshot.now, name);
   }
   for (const auto& [name, found] : cut_vertices_) {
     if (snapshot.now >= found.second + kCutVertexShownAfter) {
@@ -173,10 +173,15 @@ void HealthMonitor::read_topology(TimePoint now) {
 
 // Pending connections count: they carry frames over TCP if nothing else is left.
 void HealthMonitor::find_cut_vertices(TimePoint now) {
+  // Ephemeral hosts come and go, so they are no second path, and no loss.
+  const auto lasts = [&node = parts_.node](PeerName name) {
+    return name == node.name() || !node.members().guests().is_ephemeral(name);
+  };
   std::vector<health::Edge> edges;
   for (const auto& [name, record] : parts_.node.topology().peers()) {
     for (const gossip::ConnectionRecord& connection : record.connections) {
-      if (name < connection.peer) edges.emplace_back(name, connection.peer);
+      if (name < connection.peer && lasts(name) && lasts(connection.peer))
+        edges.emplace_back(name, connection.peer);
     }
   }
   const auto before = std::exchange(cut_vertices_, {});
@@ -253,7 +258,7 @@ void HealthMonitor::on_signed(const crypto::HostKey& admin) {
 void HealthMonitor::on_removed(const std::string& host) {
   // The table may not know yet that the host is offline.
   static_cast<void>(parts_.diagnose());
-  table_.remove(parts_.loop.now(), host);
+  table_.remove(parts_.loop.now(), PeerName::parse(host).value_or(PeerName()));
   check();
   store();
 }

@@ -40,7 +40,7 @@ class HealthMonitor {
   bool is_admin_host() const {
     return signed_with_ && parts_.config.news().is_admin(*signed_with_);
   }
-  // `host` is a peer name or nickname.
+  // `host` is a peer name.
   void on_removed(const std::string& host);
   void on_leaving();
   // Stores when the hosts were last seen.

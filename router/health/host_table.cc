@@ -184,14 +184,10 @@ void HostTable::choose_announced(const MeshView& view) {
   }
 }
 
-void HostTable::remove(TimePoint now, const std::string& host) {
-  const auto name = PeerName::parse(host);
-  std::vector<const Host*> meant;
-  for (const auto& [key, one] : hosts_) {
-    if (key != self_ && (key == name || one.nickname == host)) meant.push_back(&one);
-  }
-  if (meant.size() != 1 || meant.front()->presence == Presence::online) return;
-  departures_[meant.front()->name] = {.at = now, .announced = true};
+void HostTable::remove(TimePoint now, PeerName name) {
+  const auto host = hosts_.find(name);
+  if (name == self_ || host == hosts_.end() || host->second.presence == Presence::online) return;
+  departures_[name] = {.at = now, .announced = true};
   ++revision_;
 }
 

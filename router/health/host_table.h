@@ -85,9 +85,8 @@ class HostTable {
   HostTable(PeerName self, TimePoint now, WallOffset wall, const std::vector<StoredHost>& stored);
 
   void update(TimePoint now, const MeshView& view);
-  // An operator has removed the host with this peer name or nickname. Does nothing unless exactly
-  // one host is meant, and is not online.
-  void remove(TimePoint now, const std::string& host);
+  // An operator has removed this host. Does nothing if it is unknown or online.
+  void remove(TimePoint now, PeerName name);
 
   const std::map<PeerName, Host>& hosts() const { return hosts_; }
   bool has_departed(PeerName name) const { return departures_.contains(name); }

@@ -6,6 +6,7 @@
 
 #include "base/printable.h"
 #include "base/tag_name.h"
+#include "gossip/trust/directory.h"
 #include "router/routes/prefixes.h"
 #include "router/routes/service.h"
 
@@ -86,13 +87,10 @@ bool Planner::is_self(const std::string& text) const {
 PeerName Planner::find_host(const std::string& text) const {
   if (const auto name = PeerName::parse(text)) return *name;
   if (!tag_in(text).empty()) return {};
-  PeerName found;
-  for (const auto& [name, host] : inputs_.hosts) {
-    if (host.nickname != text) continue;
-    if (found.known()) return {};
-    found = name;
-  }
-  return found;
+  const auto found = trust::hosts_called(inputs_.hosts, text, [](const auto& host) {
+    return trust::HostEntry{.name = host.first, .seen = {host.second.nickname}};
+  });
+  return found.size() == 1 ? found.front().first : PeerName();
 }
 
 // Routes name hosts by peer name, and a reinstalled host has a new one.
@@ -155,6 +153,14 @@ void Planner::expand_lines(TimePoint now) {
   expand_tags(expanded_, tagged_, [&](const RouteLine& line, const std::string& host) {
     return may_serve(now, line, host);
   });
+  // A host keeps its tags when it departs, but nobody expects it back.
+  for (std::size_t i = 0; i < lines_.size() && inputs_.has_departed; ++i) {
+    std::erase_if(expanded_[i].via, [&](const std::string& host) {
+      return std::ranges::count(lines_[i].via, host) == 0 &&
+             inputs_.has_departed(find_host(host)) && !may_serve(now, lines_[i], host);
+    });
+    if (expanded_[i].via.empty()) expanded_[i].via = lines_[i].via;
+  }
 }
 
 Host Planner::protected_host() const {

@@ -28,6 +28,7 @@ struct Inputs {
   std::vector<Protected> seen_peers{};
   std::map<PeerName, MeshHost> hosts{};  // including this one
   std::function<std::string(PeerName)> last_nickname{};
+  std::function<bool(PeerName)> has_departed{};
   trust::GatewayFacts kernel{};  // all but `unreached`
   bool closed = false;           // this host drops the traffic of others
   // The next hops of the mesh's routes in the kernel, which an earlier run may have left.

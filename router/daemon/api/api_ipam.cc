@@ -7,7 +7,9 @@
 #include "base/json/json.h"
 #include "base/overloaded.h"
 #include "base/text.h"
+#include "gossip/trust/directory.h"
 #include "ipam-crdt/subnet.h"
+#include "router/daemon/map/reach.h"
 #include "router/daemon/status/ipam_check.h"
 #include "router/daemon/status/report_json.h"
 
@@ -178,19 +180,30 @@ void take_over(const ApiCall& call) {
     call.reply(error_reply(400, "unable to parse force option: must be true or false"));
     return;
   }
-  const auto word = [peer, &control = call.control](const ipam::Outcome& outcome) {
+  const Snapshot snapshot = call.control.snapshot(gossip::Detail::brief);
+  auto meant = trust::hosts_called(reach(snapshot), peer, [](const HostReach& host) {
+    return trust::HostEntry{.name = host.peer, .seen = {host.nickname}};
+  });
+  std::erase_if(meant, [&](const HostReach& host) {
+    return host.member == nullptr || host.peer == snapshot.mesh.name;
+  });
+  // One of them may only be rebooting.
+  if (meant.size() > 1)
+    return call.reply(error_reply(400, which_host(peer, "weave rmpeer", meant)));
+  const std::string name = meant.empty() ? peer : meant.front().name;
+  const auto word = [peer, name, &control = call.control](const ipam::Outcome& outcome) {
     if (const auto* refused = std::get_if<ipam::effect::Refused>(&outcome)) {
       // Nothing that one may insist on.
       if (refused->ambiguous || refused->unstored) return error_reply(400, refused->reason);
       return error_reply(409, refused->reason + "; stop it first, or insist with force=true");
     }
-    control.on_host_removed(peer);
+    control.on_host_removed(name);
     const auto* taken = std::get_if<ipam::effect::TakenOver>(&outcome);
     const std::uint64_t gained = taken == nullptr ? 0 : taken->addresses;
     return text_reply(200, std::to_string(gained) + " IPs taken over from " + peer + "\n");
   };
   if (!call.control.ipam_enabled()) return call.reply(word(ipam::effect::TakenOver{}));
-  ask_allocator(call, ipam::TakeOver{.peer = peer, .force = *force}, word);
+  ask_allocator(call, ipam::TakeOver{.peer = name, .force = *force}, word);
 }
 
 // Memory is ahead of the disk during a commit, and an address is not told before it is stored.

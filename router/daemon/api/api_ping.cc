@@ -9,8 +9,8 @@
 #include "base/http/http_text.h"
 #include "base/json/dump.h"
 #include "base/json/json.h"
-#include "base/namesakes.h"
 #include "base/text.h"
+#include "gossip/trust/directory.h"
 #include "router/daemon/map/reach.h"
 #include "router/daemon/status/format.h"
 #include "router/daemon/status/link_format.h"
@@ -108,28 +108,25 @@ PingJson ping_json(const Snapshot& snapshot, const HostReach& host, const PingRe
   return out;
 }
 
-// A peer name wins over a nickname, and that over an address.
+// By name, or else by address.
 Result<std::vector<HostReach>, Failure> find_host(const std::vector<HostReach>& hosts,
                                                   const std::string& wanted) {
-  for (const auto field : {&HostReach::name, &HostReach::nickname, &HostReach::address}) {
-    std::vector<HostReach> found;
-    std::vector<Namesake> namesakes;
-    for (const HostReach& host : hosts) {
-      if (lower_case(host.*field) != lower_case(wanted)) continue;
-      found.push_back(host);
-      namesakes.push_back(
-          {host.peer, host.reachable, host.reachable ? "reachable" : "unreachable"});
-    }
-    if (found.size() > 1)
-      return Failure{which_namesake(printable(wanted), "weave ping", namesakes), 409};
-    if (found.empty()) continue;
-    if (found.front().peer == hosts.front().peer)
-      return Failure{printable(wanted) + " is this host", 400};
-    return found;
+  const std::string text = lower_case(wanted);
+  auto found = trust::hosts_called(hosts, text, [](const HostReach& host) {
+    return trust::HostEntry{.name = host.peer,
+                            .seen = {lower_case(host.peer.known() ? host.nickname : host.name)}};
+  });
+  if (found.empty()) {
+    std::ranges::copy_if(hosts, std::back_inserter(found),
+                         [&](const HostReach& host) { return lower_case(host.address) == text; });
   }
-  return Failure{
-      "no host in the mesh is called " + printable(wanted) + "; weave status peers lists them",
-      404};
+  if (found.empty())
+    return Failure{
+        "no host in the mesh is called " + printable(wanted) + "; weave hosts lists them", 404};
+  if (found.size() == 1 && found.front().peer == hosts.front().peer)
+    return Failure{printable(wanted) + " is this host", 400};
+  if (found.size() == 1) return found;
+  return Failure{which_host(wanted, "weave ping", found), 409};
 }
 
 Result<std::vector<HostReach>, Failure> hosts_to_ping(const Snapshot& snapshot,

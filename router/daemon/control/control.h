@@ -35,7 +35,7 @@ class Control {
   // Mesh. The error text names every target that was refused.
   virtual Result<void, Failure> connect(const std::vector<std::string>& targets, bool replace) = 0;
   virtual void forget(const std::vector<std::string>& targets) = 0;
-  // An operator has removed the host with this peer name or nickname; this host is being reset.
+  // An operator has removed the host with this peer name; this host is being reset.
   virtual void on_host_removed(const std::string& host) = 0;
   virtual void on_leaving() = 0;
 

@@ -51,6 +51,7 @@ class MeshConfig {
   // Ordered by name; this host is among them.
   std::vector<ConfigHost> hosts(trust::ConfigKind kind) const;
   bool is_synced_by_path(PeerName peer) const { return parts_.peer.is_synced_by_path(peer); }
+  bool has_departed(PeerName peer) const { return parts_.has_departed(peer); }
   PeerName self() const { return parts_.peer.node().name(); }
   std::string nickname(PeerName peer) const;
   // Calls `handler`, at most once per turn of the loop, when a document or a report has changed.

@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <map>
 
+#include "base/namesakes.h"
 #include "router/daemon/status/format.h"
 #include "router/daemon/status/ipam_format.h"
 #include "router/daemon/status/link_format.h"
@@ -160,6 +161,18 @@ class Hosts {
 
 std::vector<HostReach> reach(const Snapshot& snapshot) {
   return Hosts(snapshot).take();
+}
+
+std::string which_host(const std::string& nickname, std::string_view command,
+                       const std::vector<HostReach>& hosts) {
+  std::vector<Namesake> namesakes;
+  namesakes.reserve(hosts.size());
+  for (const HostReach& host : hosts) {
+    namesakes.push_back({host.peer, host.reachable,
+                         std::string(host.reachable ? "alive" : "unreachable") + ", owns " +
+                             std::to_string(host.owns) + " addresses"});
+  }
+  return which_namesake(printable(nickname), command, std::move(namesakes));
 }
 
 std::vector<PairApart> pairs_apart(const gossip::MeshStatus& mesh) {

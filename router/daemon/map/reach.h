@@ -30,6 +30,10 @@ struct HostReach {
 // Ourselves first. Points into `snapshot`.
 std::vector<HostReach> reach(const Snapshot& snapshot);
 
+// Asks which of several hosts `command` means by `nickname`.
+std::string which_host(const std::string& nickname, std::string_view command,
+                       const std::vector<HostReach>& hosts);
+
 // Pairs of other hosts without an established connection. None if there are more than this, or so
 // many hosts: such a mesh is meant to be so, by --conn-limit or without discovery.
 inline constexpr std::size_t kPairsApartMax = 500;

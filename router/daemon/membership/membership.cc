@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "gossip/trust/drafts.h"
+#include "gossip/trust/join_state.h"
 #include "router/daemon/api/api_call.h"
 #include "router/daemon/control/log.h"
 #include "router/daemon/options/options.h"
@@ -70,8 +71,10 @@ std::size_t Membership::established() const {
 gossip::LinkStatus Membership::trouble() const {
   gossip::LinkStatus out;
   for (const gossip::LinkStatus& link : node().status(parts_.loop.now()).links) {
-    if (link.cause == gossip::LinkCause::token_refused) return link;
-    if (out.error.empty() && !link.target.empty()) out = link;
+    if (trust::is_token_refusal(link.cause)) return link;
+    // A shared list of peers includes this host, which must not hide what the others answer.
+    const bool better = out.error.empty() || out.cause == gossip::LinkCause::own_address;
+    if (better && !link.target.empty()) out = link;
   }
   return out;
 }
@@ -206,12 +209,13 @@ void Membership::on_guest(const std::optional<gossip::Joined>& guest) {
 }
 
 Result<> Membership::may_join() const {
-  if (!parts_.options.passwords.empty()) {
+  const auto state = trust::join_state(parts_.options.passwords, node().members());
+  if (state == trust::JoinState::configured) {
     return refused(
         "weaver was started with a password, so this host already belongs to a mesh: remove the "
         "password from /etc/weave/weaver.conf, run weave reset, and start weaver again");
   }
-  if (node().members().document().number != 0) {
+  if (state == trust::JoinState::joined) {
     return refused("this host belongs to a mesh already; to leave it: weave reset");
   }
   const auto links = node().status(parts_.loop.now()).links;
@@ -257,8 +261,8 @@ Result<> Membership::join(const crypto::Password& invitation, const Entrance& en
 }
 
 Result<> Membership::leave(const Done& stored) {
-  const trust::MembershipDocument& held = node().members().document();
-  if (!parts_.options.passwords.empty() || held.secrets.empty() || held.number != 0) {
+  const auto state = trust::join_state(parts_.options.passwords, node().members());
+  if (state != trust::JoinState::invited && state != trust::JoinState::applying) {
     return refused("no join is in progress");
   }
   store({}, {}, stored);

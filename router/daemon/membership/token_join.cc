@@ -6,6 +6,7 @@
 
 #include "base/os/root_helper.h"
 #include "base/text.h"
+#include "gossip/trust/join_state.h"
 #include "router/config/joined_marker.h"
 #include "router/config/text_file.h"
 #include "router/daemon/options/mesh_options.h"
@@ -18,7 +19,7 @@ constexpr const char* kNicknameOption = "nickname";
 constexpr const char* kBorrowedName = "name";
 
 bool has_finished_joining(const StoredState& stored) {
-  return trust::has_joined(stored.trust) && !trust::pending_invitation(stored.trust);
+  return trust::join_state({}, stored.trust) == trust::JoinState::joined;
 }
 
 std::string configured_value(const Options& configured, const std::string& name) {
@@ -144,7 +145,8 @@ Result<Options, Failure> with_adopted_options(const Options& configured,
     out.adopted = std::move(adopted);
   }
   const bool joins = is_about_to_join(out);
-  out.awaits_invitation = joins && !trust::has_joined(stored.trust);
+  out.awaits_invitation =
+      joins && trust::join_state(out.passwords, stored.trust) == trust::JoinState::unencrypted;
   // Without a peer to dial, it would start a ring of its own.
   if (out.ipam && stored.targets.empty() && !stored.allocator.ring &&
       (stored.adopted.contains(kBorrowedName) || (joins && out.peers.empty()))) {

@@ -213,6 +213,7 @@ routes::Inputs MeshRoutes::gather_inputs() const {
                .routes = around_.own_routes,
                .protect = around_.dns_servers},
       .last_nickname = [this](PeerName name) { return parts_.config.nickname(name); },
+      .has_departed = [this](PeerName name) { return parts_.config.has_departed(name); },
       .kernel = {.forwards_ipv4 = forwards(Family::ipv4),
                  .forwards_ipv6 = forwards(Family::ipv6),
                  .firewalled = !parts_.network.forwarding().problems.empty(),

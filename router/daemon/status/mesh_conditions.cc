@@ -44,7 +44,8 @@ std::string advice_on(gossip::RefusedSecret secret) {
              "secret show prints here";
     case gossip::RefusedSecret::foreign:
       return "; this mesh has never had the password of that host: it belongs to another mesh, or "
-             "its password file is wrong";
+             "its password file is wrong, or this host was restored from an old backup and must "
+             "join again";
   }
   return "";
 }
@@ -60,8 +61,9 @@ void add_membership(const Snapshot& snapshot, Conditions& out) {
     out.push_back(Condition::problem(
         "revoked-host-has-password"_code,
         name.text() +
-            " was revoked, but a conflicting membership change may have given it the current "
-            "secret; run: weave secret change",
+            " was revoked, but may know the current password, because weave revoke was interrupted "
+            "or met a conflicting change; run with the admin key: weave revoke " +
+            name.text(),
         name.text()));
   }
   if (mesh.undone) {
@@ -99,6 +101,7 @@ void add_join_policy(const Snapshot& snapshot, Conditions& out) {
   const gossip::MeshStatus& mesh = snapshot.mesh;
   Conditions unlisted;
   for (const PeerName name : mesh.unlisted) {
+    if (name == mesh.name && mesh.revoked) continue;
     const bool broken = name == mesh.name && !mesh.tolerates_unlisted;
     const std::string text =
         peer_label(name, nickname_of(snapshot, name)) +
@@ -410,13 +413,14 @@ void add_small_mtus(const Snapshot& snapshot, Conditions& out) {
 void add_cut_vertices(const Snapshot& snapshot, Conditions& out) {
   Conditions found;
   for (const auto& [host, cut_off] : snapshot.cut_vertices) {
-    found.push_back(Condition::advice(
-        "single-point-of-failure"_code,
-        "the loss of " + peer_label(host, nickname_of(snapshot, host)) +
-            " would split the mesh and cut off " + std::to_string(cut_off) +
-            (cut_off == 1 ? " host" : " hosts") +
-            "; run weave connect on its neighbors, so that each also reaches a second host",
-        host.text()));
+    found.push_back(
+        Condition::advice("single-point-of-failure"_code,
+                          "the loss of " + peer_label(host, nickname_of(snapshot, host)) +
+                              " would split the mesh and cut off " + std::to_string(cut_off) +
+                              (cut_off == 1 ? " host" : " hosts") +
+                              "; to avoid that, give a second host an address and open ports that "
+                              "the others can reach, and run weave connect with it on them",
+                          host.text()));
     found.back().secondhand = host != snapshot.mesh.name;
   }
   // This host's own must not be among those that are only counted.
@@ -445,7 +449,8 @@ void add_mesh_conditions(const Snapshot& snapshot, Conditions& out) {
   add_unrouted(snapshot, out);
   add_relayed(snapshot, out);
   add_small_mtus(snapshot, out);
-  const bool waits_for_owners = snapshot.ipam && add_unreachable(snapshot, *snapshot.ipam, out);
+  const bool waits_for_owners =
+      snapshot.ipam && !snapshot.mesh.revoked && add_unreachable(snapshot, *snapshot.ipam, out);
   const bool waits_for_routes = snapshot.uptime < kFirstHeartbeats &&
                                 std::ranges::count(snapshot.hosts, health::Presence::unreachable,
                                                    &health::Host::presence) != 0;

@@ -299,6 +299,21 @@ TEST_CASE("trust exchange: while another neighbor stays, only a signed revocatio
   CHECK(host->revoked());
 }
 
+TEST_CASE("trust exchange: an ephemeral host believes its keeper rather than other such hosts") {
+  Host host(1);
+  trust::Roster roster;
+  for (const unsigned guest : {1U, 3U})
+    roster.hosts[name_of(guest)] = {.key = key_of(guest).public_key(), .lease = {60, name_of(2)}};
+  trust::ConfigDocument signed_roster{.number = 1, .text = std::string(as_text(write(roster)))};
+  trust::sign(signed_roster, admin());
+  host->set_roster(signed_roster);
+  host.meet(peer_of(2));
+  host.meet(peer_of(3));
+  (void)host.hear(2, trust::Refused{trust::Verdict::revoked});
+  (void)host.hear(3, trust::State{});
+  CHECK(host->revoked());
+}
+
 TEST_CASE("trust exchange: a mesh without a password exchanges nothing") {
   SeededRng rng(1);
   const Topology topology({.name = name_of(1)});

@@ -4,6 +4,7 @@
 #include <doctest/doctest.h>
 
 #include "gossip/trust/drafts.h"
+#include "gossip/trust/join_state.h"
 #include "gossip/trust/members.h"
 #include "tests/unit/gossip/trust/hosts.h"
 
@@ -192,6 +193,39 @@ TEST_CASE_FIXTURE(Inviter, "drafts: an expired invitation is closed unless a mem
   };
   CHECK((closes({.online = true}) && closes({.departed = true})));
   CHECK_FALSE((closes({}) || closes({.online = true, .cut_off = true})));
+}
+
+TEST_CASE_FIXTURE(Inviter, "guests: only those who grant the new lease keep an overtaken expiry") {
+  Guest& guest =
+      roster.hosts[name_of(3)] = {.key = keys_of(3).public_key(), .lease = {60, name_of(2)}};
+  publish();
+  Expiry expiry{.name = name_of(3), .key = guest.key, .lease = guest.lease, .signer = name_of(2)};
+  sign(expiry, keys_of(2));
+  members.offer(GuestRecords{.expiries = {expiry}});
+  for (const unsigned keeper : {2U, 1U, 4U}) {
+    guest.lease.keeper = name_of(keeper);
+    publish();
+    CHECK((verdict(3) == Verdict::revoked) == (keeper != 4));
+    CHECK((members.guests().overtaken(members.knowledge(), name_of(3)) != nullptr) ==
+          (keeper == 1));
+  }
+}
+
+TEST_CASE_FIXTURE(Inviter, "join state: the state file and the running host agree") {
+  const StoreDocument invited = joining(crypto::Password(kMade));
+  StoreDocument joined = invited;
+  joined.document = write(members.document());
+  for (const auto& row : std::vector<std::pair<StoredTrust, JoinState>>{
+           {{}, JoinState::unencrypted},
+           {{.document = StoreDocument{}}, JoinState::unencrypted},
+           {{.document = invited}, JoinState::invited},
+           {{.document = joining(crypto::Password(token_text(token)))}, JoinState::applying},
+           {{.document = joined}, JoinState::joined}}) {
+    const Members running({.name = name_of(1), .host = &keys, .given = {}, .stored = row.first});
+    CHECK(join_state({}, row.first) == row.second);
+    CHECK(join_state({}, running) == row.second);
+    CHECK(join_state({crypto::Password("x")}, row.first) == JoinState::configured);
+  }
 }
 
 TEST_CASE("directory: a departed host answers to its nickname until another has it") {

@@ -107,7 +107,7 @@ TEST_CASE("host table: a host that has left stays away, although it is listed, u
   }
   SUBCASE("it is removed here") {
     mesh.go(kOther);
-    mesh.table.remove(mesh.now, "c");
+    mesh.table.remove(mesh.now, kOther);
     CHECK(mesh.table.announced() == std::vector{kOther});
   }
   SUBCASE("it is removed on another host") {
@@ -143,7 +143,7 @@ TEST_CASE("host table: a failed host is not taken for one that has left") {
     mesh.view.listed.clear();
   }
   SUBCASE("it was online when it was to be removed") {
-    mesh.table.remove(mesh.now, "c");
+    mesh.table.remove(mesh.now, kOther);
   }
   mesh.go(kOther);
   CHECK(mesh.lists_other());
@@ -152,7 +152,7 @@ TEST_CASE("host table: a failed host is not taken for one that has left") {
 TEST_CASE("host table: only the host with the lowest name keeps announcing a departure") {
   ThreeHosts mesh;
   mesh.go(kOther);
-  mesh.table.remove(mesh.now, kOther.text());
+  mesh.table.remove(mesh.now, kOther);
   mesh.view.reports[kLowest].departures = {kOther};
   mesh.pass(1s);
   CHECK(mesh.table.announced().empty());

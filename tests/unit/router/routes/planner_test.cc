@@ -30,7 +30,7 @@ class Mesh {
     std::string nickname;
     std::vector<OwnRoute> routes{{.to = net("0.0.0.0/0"), .device = "eth0"}};
     std::map<IpNet, IpAddr> installed{};
-    bool runs = true, closed = false;
+    bool runs = true, closed = false, departed = false;
   };
 
   Mesh(std::uint32_t size, std::string_view routes) : lines_(parse_route_list(routes).lines) {
@@ -70,6 +70,9 @@ class Mesh {
                .kernel = {.forwards_ipv4 = true, .addresses = {bridge_of(self)}},
                .closed = own.closed,
                .installed = own.installed};
+    out.has_departed = [this](PeerName name) {
+      return members_.at(static_cast<std::uint32_t>(name.value())).departed;
+    };
     for (const auto& [number, member] : members_) {
       if (!member.runs) continue;
       out.hosts[name_of(number)] = {member.nickname, true, Reach::reachable,
@@ -83,6 +86,17 @@ class Mesh {
   TaggedHosts tagged_;
   std::map<std::uint32_t, Member> members_;
 };
+
+TEST_CASE("planner: a tag's gateway is not listed once it has departed and is gone") {
+  Mesh mesh(3, "192.168.2.0/24 via tag:gw");
+  mesh[2].departed = mesh[3].departed = true;
+  for (const std::uint32_t number : {2U, 3U}) {
+    mesh[number].runs = false;
+    mesh.run(10s);
+    REQUIRE(mesh.route().wanted.via.size() == 1);
+    CHECK(mesh.route().wanted.via.front().label == (number == 2 ? "h3" : "tag:gw"));
+  }
+}
 
 TEST_CASE("planner: the one working gateway of a large tag is used, however the others fail") {
   constexpr std::uint32_t kLast = 20;
