@@ -8,6 +8,7 @@
 
 #include "base/json/parse.h"
 #include "gossip/trust/config_history.h"
+#include "router/cli/draft_review.h"
 #include "router/rules/rule_set.h"
 
 namespace weft::cli {
@@ -70,6 +71,8 @@ Result<HostProgress, Failure> ConfigState::find_host(const std::string& wanted,
     names.push_back(host.name.text() + (host.seen.online ? "" : " (offline)"));
   }
   if (found.size() == 1) return found.front();
+  if (found.empty() && wanted.starts_with(kTagPrefix) && tag_in(wanted).empty())
+    return Failure{wanted + " is invalid: " + std::string(kTagForm)};
   if (found.empty()) {
     return Failure{"no host " + wanted + " belongs to this mesh; its hosts are: " +
                    labels([](const HostProgress&) { return true; })};
@@ -90,11 +93,7 @@ std::string ConfigState::labels(const std::function<bool(const HostProgress&)>& 
 Result<void, Failure> confirm(const Context& context, const Rebinding& change) {
   context.err << "Warning: " << change.nickname << " was the host " << change.before.text()
               << ", and is now " << change.now.text() << ", which gets its rights.\n";
-  if (context.terminal == nullptr) return {};
-  context.err << "Continue? [y/N] " << std::flush;
-  std::string answer;
-  std::getline(*context.terminal, answer);
-  if (answer.starts_with('y') || answer.starts_with('Y')) return {};
+  if (may_continue(context)) return {};
   return Failure{"nothing was changed"};
 }
 
@@ -184,6 +183,8 @@ Result<trust::ConfigDocument, Failure> ConfigClient::publish(const ConfigState& 
 Result<trust::ConfigDocument, Failure> ConfigClient::sign(const ConfigState& before,
                                                           std::string text,
                                                           const crypto::HostKeyPair& admin) const {
+  if (auto done = check_predecessor(context_, before.document, kind_, admin.public_key()); !done)
+    return done.error();
   const auto now = state();
   if (!now) return now.error();
   if (now->document != before.document) {

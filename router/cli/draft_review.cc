@@ -6,6 +6,7 @@
 #include <istream>
 
 #include "base/os/file.h"
+#include "base/printable.h"
 #include "base/text.h"
 #include "crypto/hash.h"
 #include "gossip/trust/rules.h"
@@ -21,9 +22,53 @@ bool lists_password(const trust::MembershipDocument& document, const crypto::Pas
   });
 }
 
+trust::Roster roster_in(const ConfigState& state) {
+  auto roster = trust::parse_roster(as_bytes(state.document.text));
+  return roster ? std::move(*roster) : trust::Roster();
+}
+
+std::string name_in_full(const ConfigState& state, PeerName name) {
+  return full_name({name.text(), printable(host_label(state, name))});
+}
+
+std::string key_change(const Context& context, const trust::MembershipDocument& last,
+                       PeerName name) {
+  const auto state = roster_state(context);
+  const auto replaces_it = [&](const trust::Invitation& one) {
+    return one.replaces == name && one.replaced_key == last.member_list.at(name) && !one.cancelled;
+  };
+  if (state && state->document.admin == last.admin && trust::is_signed(state->document) &&
+      std::ranges::any_of(roster_in(*state).invitations, replaces_it)) {
+    return "has the replacement that you invited for " + name_in_full(*state, name);
+  }
+  return "changes the key of " + name.text();
+}
+
+// An invitation may only have been closed, and a new host has what its invitation gives.
+bool gives_no_more(const trust::Roster& before, const trust::Roster& draft) {
+  for (trust::Invitation one : draft.invitations) {
+    const trust::Invitation* known = before.find(one.ticket);
+    if (known == nullptr) return false;
+    if (one.cancelled) one.cancelled = known->cancelled;
+    if (one != *known) return false;
+  }
+  return std::ranges::all_of(draft.hosts, [&before](const auto& host) {
+    const trust::Guest& guest = host.second;
+    const auto known = before.hosts.find(host.first);
+    if (known != before.hosts.end() && known->second.key == guest.key)
+      return known->second == guest;
+    return std::ranges::any_of(before.invitations, [&](const trust::Invitation& one) {
+      return !one.cancelled && trust::invitation_id(one.ticket) == guest.invitation &&
+             one.tags == guest.tags && one.lease_seconds == guest.lease.seconds &&
+             (!one.replaces.known() || one.replaces == host.first);
+    });
+  });
+}
+
 // By peer name and in full, because nicknames come from weaver too.
-void print_member_changes(const Context& context, const trust::MemberList& before,
+void print_member_changes(const Context& context, const trust::MembershipDocument& last,
                           const trust::MemberList& after) {
+  const trust::MemberList& before = last.member_list;
   std::vector<std::string> changes;
   for (const auto& [name, key] : after) {
     const auto known = before.find(name);
@@ -33,7 +78,7 @@ void print_member_changes(const Context& context, const trust::MemberList& befor
     } else if (known == before.end()) {
       changes.push_back("adds " + name.text());
     } else {
-      changes.push_back("changes the key of " + name.text());
+      changes.push_back(key_change(context, last, name));
     }
   }
   for (const auto& [name, key] : before) {
@@ -66,7 +111,7 @@ Result<void, Failure> DraftReview::approve(const Context& context, const Change&
                    "secret join-policy " +
                    policy + "`. Otherwise this host may be compromised"};
   }
-  print_member_changes(context, last_->member_list, change.next.member_list);
+  print_member_changes(context, *last_, change.next.member_list);
   const auto is_unsigned = [&](const crypto::Password& one) {
     return lists_password(change.draft, one) && !lists_password(*last_, digest(one));
   };
@@ -74,11 +119,7 @@ Result<void, Failure> DraftReview::approve(const Context& context, const Change&
   context.err
       << "weaver proposes a password that the last signed document does not have. Unless "
          "you have replaced the password files or the state, this host may be compromised.\n";
-  if (context.terminal == nullptr) return {};
-  context.err << "Sign it? [y/N] " << std::flush;
-  std::string answer;
-  std::getline(*context.terminal, answer);
-  if (answer.starts_with('y') || answer.starts_with('Y')) return {};
+  if (may_continue(context)) return {};
   return Failure{.text = "nothing was signed", .cause = {.code = Errc::refused}};
 }
 
@@ -101,6 +142,57 @@ trust::MembershipDocument DraftReview::with_digests(trust::MembershipDocument do
     password = digest(password);
   document.signature = {};  // it would allow guessing a password
   return document;
+}
+
+Result<void, Failure> check_predecessor(const Context& context, const trust::ConfigDocument& before,
+                                        trust::ConfigKind kind, const crypto::HostKey& admin) {
+  if (before == trust::ConfigDocument()) return {};
+  if (before.kind != kind || !trust::is_signed(before)) {
+    return Failure{
+        "the change was not signed: the previous document from weaver has no valid signature, so "
+        "this host may be compromised"};
+  }
+  if (before.admin == admin) return {};
+  context.err
+      << "Warning: this change builds on a document that another admin key has signed. Check the "
+         "result. Unless you have replaced the key, this host may be compromised.\n";
+  if (may_continue(context)) return {};
+  return Failure{"the change was not signed"};
+}
+
+Result<void, Failure> review_roster(const Context& context, const ConfigState& before,
+                                    const trust::Roster& draft) {
+  const trust::Roster last = roster_in(before);
+  if (!gives_no_more(last, draft)) {
+    return Failure{
+        "nothing was signed: weaver proposes invitations, tags or leases that the admin key has "
+        "not signed. Try again; if that fails too, this host may be compromised"};
+  }
+  std::vector<std::string> changes;
+  for (const auto& [name, guest] : draft.hosts) {
+    if (last.hosts.contains(name) && last.hosts.at(name) == guest) continue;
+    changes.push_back(name_in_full(before, name) + " has joined with " +
+                      trust::invitation_text(guest.invitation));
+  }
+  for (const auto& [name, guest] : last.hosts) {
+    if (!draft.hosts.contains(name)) changes.push_back(name_in_full(before, name) + " is gone");
+  }
+  for (const trust::Invitation& one : last.invitations) {
+    const trust::Invitation* next = draft.find(one.ticket);
+    if (one.cancelled || (next != nullptr && !next->cancelled)) continue;
+    changes.push_back("the invitation " + trust::invitation_text(trust::invitation_id(one.ticket)) +
+                      " is closed");
+  }
+  if (!changes.empty()) context.err << "This change also records: " << join(changes, ", ") << ".\n";
+  return {};
+}
+
+bool may_continue(const Context& context) {
+  if (context.terminal == nullptr) return true;
+  context.err << "Continue? [y/N] " << std::flush;
+  std::string answer;
+  std::getline(*context.terminal, answer);
+  return answer.starts_with('y') || answer.starts_with('Y');
 }
 
 void forget_signed_document(const std::string& key_file) {

@@ -4,7 +4,7 @@
 #pragma once
 
 #include "gossip/trust/membership_document.h"
-#include "router/cli/context.h"
+#include "router/cli/roster_client.h"
 
 namespace weft::cli {
 
@@ -36,6 +36,16 @@ class DraftReview {
   const crypto::HostKeyPair& admin_;
   std::optional<trust::MembershipDocument> last_;  // with digests in place of passwords
 };
+
+// A command carries text over from the document in force, which it gets from weaver.
+Result<void, Failure> check_predecessor(const Context& context, const trust::ConfigDocument& before,
+                                        trust::ConfigKind kind, const crypto::HostKey& admin);
+// Compares weaver's draft with the roster of `before`. Refuses a right that no signed invitation
+// gives, and prints the other differences.
+Result<void, Failure> review_roster(const Context& context, const ConfigState& before,
+                                    const trust::Roster& draft);
+// After a warning: asks on a terminal, and goes on in a script.
+bool may_continue(const Context& context);
 
 // For a key that begins a new mesh.
 void forget_signed_document(const std::string& key_file);

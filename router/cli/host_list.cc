@@ -12,6 +12,8 @@
 #include "base/json/parse.h"
 #include "base/printable.h"
 #include "base/text.h"
+#include "base/version.h"
+#include "gossip/trust/directory.h"
 #include "router/cli/text_table.h"
 
 namespace weft::cli {
@@ -137,6 +139,26 @@ std::optional<std::vector<ListedHost>> parse_host_list(std::string_view text) {
   std::ranges::stable_sort(out, [](const ListedHost& one, const ListedHost& other) {
     return ::strverscmp(one.label().c_str(), other.label().c_str()) < 0;
   });
+  return out;
+}
+
+std::vector<ListedHost> hosts_called(const std::vector<ListedHost>& hosts,
+                                     const std::string& text) {
+  return trust::hosts_called(hosts, text, [](const ListedHost& host) {
+    return trust::HostEntry{.name = PeerName::parse(host.name).value_or(PeerName()),
+                            .seen = {host.nickname}};
+  });
+}
+
+std::vector<std::string> hosts_with_older_membership(const std::vector<ListedHost>& hosts) {
+  constexpr const char* kFirstFixed = "0.2.0+677";
+  std::vector<std::string> out;
+  for (const ListedHost& host : hosts) {
+    // A build without the whole Git history has too low a number.
+    if (host.version.empty() || host.version == version()) continue;
+    if (::strverscmp(host.version.c_str(), kFirstFixed) < 0)
+      out.push_back(host.label() + " (" + host.version + ")");
+  }
   return out;
 }
 

@@ -25,12 +25,15 @@ struct ListedHost {
 
   const std::string& label() const { return nickname.empty() ? name : nickname; }
   bool is_absent() const { return state == "offline" || state == "unreachable"; }
-  // By peer name or nickname.
-  bool is_called(const std::string& host) const { return host == name || host == nickname; }
 };
 
 // Ordered by nickname, with numbers by their value. Nothing if the text is not such a reply.
 std::optional<std::vector<ListedHost>> parse_host_list(std::string_view text);
+
+// By peer name or nickname.
+std::vector<ListedHost> hosts_called(const std::vector<ListedHost>& hosts, const std::string& text);
+// Those whose reported version has known gaps in tokens and revocation, as "h2 (VERSION)".
+std::vector<std::string> hosts_with_older_membership(const std::vector<ListedHost>& hosts);
 
 std::string hosts_table(const std::vector<ListedHost>& hosts);
 std::string host_details(const ListedHost& host);

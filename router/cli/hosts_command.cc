@@ -33,9 +33,8 @@ Result<std::vector<ListedHost>, Failure> read_host_list(const Context& context,
     return Failure{"cannot parse weaver's reply; check that weave and weaver are the same version"};
   }
   if (wanted.empty()) return std::move(*hosts);
-  std::erase_if(*hosts, [&](const ListedHost& host) {
-    return !host.is_called(wanted) && host.address != wanted;
-  });
+  if (auto named = hosts_called(*hosts, wanted); !named.empty()) return named;
+  std::erase_if(*hosts, [&](const ListedHost& host) { return host.address != wanted; });
   if (!hosts->empty()) return std::move(*hosts);
   return Failure{"no host " + printable(wanted) + " belongs to this mesh; weave hosts lists them"};
 }

@@ -57,13 +57,17 @@ std::string why_not_joined(const std::string& peer, const SecretProgress& progre
            ". Check that weaver runs there and that its TCP port (6783 by default) is open, then "
            "run this command again while `weave invite` is still waiting";
   }
-  if (progress.cause == LinkCause::unresolved)
+  if (progress.cause == LinkCause::unresolved || progress.cause == LinkCause::own_address)
     return "cannot join through " + peer + ": " + trouble;
   return "cannot join through " + peer + ": " + trouble +
          ". An invitation works once, and only while `weave invite` is waiting: create a new one";
 }
 
 std::string address_advice(const std::string& peer, const SecretProgress& progress) {
+  if (progress.cause == LinkCause::own_address) {
+    return ". That address is this host's own: put another address of the member after the @, or "
+           "use weave invite --address";
+  }
   const std::string hint = private_address_hint(peer);
   return hint.empty() || trust::is_rejection(progress.cause) ? "" : ". " + std::string(trim(hint));
 }
@@ -90,8 +94,12 @@ std::string why_token_failed(const trust::Token& token, const std::string& peer,
                              const SecretProgress& progress) {
   const std::string& trouble = progress.trouble;
   if (progress.cause == LinkCause::token_refused) return trouble;
-  if (static_cast<std::uint64_t>(std::time(nullptr)) >= token.expires)
-    return "the invitation has expired";
+  const auto now = static_cast<std::uint64_t>(std::time(nullptr));
+  if (now >= token.expires || progress.cause == LinkCause::token_expired) {
+    return "the invitation has expired" +
+           std::string(now < token.expires ? " by the member's clock" : "") + ": it ends at " +
+           utc_text(token.expires) + ", and this host's clock says " + utc_text(now);
+  }
   if (peer.empty()) {
     return "no member that has the invitation has dialed this host. Check that it has the old "
            "host's address and open ports, run weave connect with its new address on a member, or "
@@ -118,7 +126,7 @@ Result<void, Failure> enter_with_token(const Context& context, const Joining& jo
   int refusals = 0;  // another member may be admitting it at the same time
   const SecretProgress progress =
       client.watch(peer.empty() ? kDialedWithin : kTokenJoinTime, [&](const SecretProgress& now) {
-        if (trust::is_rejection(now.cause)) ++refusals;
+        if (trust::is_rejection(now.cause) || now.cause == LinkCause::own_address) ++refusals;
         return now.document != 0 || refusals > kStablePolls;
       });
   if (progress.document != 0) {
@@ -139,7 +147,7 @@ Result<void, Failure> enter_mesh(const Context& context, const std::string& secr
   };
   int refusals = 0;  // the first may be that of a connection begun too early
   SecretProgress progress = client.watch(kJoinTime, [&](const SecretProgress& now) {
-    if (now.cause == LinkCause::wrong_password) ++refusals;
+    if (now.cause == LinkCause::wrong_password || now.cause == LinkCause::own_address) ++refusals;
     // With another range the connection ends before this host has become a member.
     return has_joined(now) || refusals > 3 || now.missing_options.contains(kRangeOption);
   });

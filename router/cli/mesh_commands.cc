@@ -174,8 +174,8 @@ Result<void, Failure> check_owner(const Api& api, const std::string& peer) {
 // even if it owns no addresses.
 bool is_listed_as_absent(const Api& api, const std::string& peer) {
   const auto body = api.read({.target = "/hosts", .wants_json = true});
-  auto hosts = parse_host_list(body ? *body : "").value_or(std::vector<ListedHost>());
-  std::erase_if(hosts, [&](const ListedHost& host) { return !host.is_called(peer); });
+  const auto hosts =
+      hosts_called(parse_host_list(body ? *body : "").value_or(std::vector<ListedHost>()), peer);
   return hosts.size() == 1 && hosts.front().is_absent();
 }
 

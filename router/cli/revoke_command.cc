@@ -18,6 +18,7 @@
 #include "gossip/trust/drafts.h"
 #include "router/cli/completion.h"
 #include "router/cli/config_client.h"
+#include "router/cli/draft_review.h"
 #include "router/cli/secret_client.h"
 #include "router/cli/stored_invitations.h"
 #include "router/client/daemon_client.h"
@@ -244,6 +245,7 @@ void print_leftovers(const Context& context, const MeshRecords& mesh, const trus
         << host.name << "\n";
   }
   print_unclosed(context, mesh.state.document);
+  print_older_hosts(context);
 }
 
 Result<void, Failure> remove_hosts(const Context& context, const RevokeOptions& options,
@@ -257,15 +259,15 @@ Result<void, Failure> remove_hosts(const Context& context, const RevokeOptions& 
   // A weaver without tokens forwards the roster, but cannot draft it.
   if (!mesh.roster.invitations.empty() || !mesh.roster.hosts.empty()) {
     if (auto done = check_up_to_date(mesh.state); !done) return done;
+    if (auto done = review_roster(context, mesh.state, mesh.roster); !done) return done;
     if (auto done = sign_roster(context, removal.handover, signer, mesh.state); !done) return done;
   }
   for (const trust::InvitationId id : removal.cancelled)
     print_cancelled(context, trust::invitation_text(id), guests_of(removal.roster, mesh.state, id));
-  const std::string advice = options.keep_secret
-                                 ? ""
-                                 : ". " + hosts.back().label +
-                                       " still knows the secret: afterward, run weave secret "
-                                       "change, then weave secret finish";
+  const std::string advice =
+      ". " + hosts.back().label +
+      " still knows the password: afterward, repeat this command. If it no longer finds the host, "
+      "run weave secret change, then weave secret finish";
   std::vector<trust::Revocation> revocations;
   revocations.reserve(removal.keys.size());
   for (const crypto::HostKey& key : removal.keys)
@@ -316,17 +318,13 @@ ExitCode revoke(const Context& context, const RevokeOptions& options) {
   if (!host) return context.fail(host.error());
   Signer signer(context, options.key_file);
   if (auto done = signer.prepare(); !done) return context.fail(done.error());
-  if (host->has_ended()) {
-    if (signer.document().member_list.contains(host->name))
-      return free_name(context, mesh, *host, signer);
-    return context.fail(host->label() +
-                        " is revoked already, but may know the password: run weave secret change, "
-                        "then weave secret finish");
-  }
+  // For any other revoked host, an interrupted command is being repeated.
+  if (host->has_ended() && signer.has_reserved(host->name))
+    return free_name(context, mesh, *host, signer);
   const bool cuts_off = !before->keyless.empty() && !options.keep_secret;
   if (cuts_off && !options.force) {
     return context.fail(
-        "revoking changes the secret, which disconnects " + labels_of(before->keyless) +
+        "revoking changes the password, which disconnects " + labels_of(before->keyless) +
         " (Weave or an older Weft). Use --force to accept that, or --keep-secret, in which case " +
         host->label() + " can come back under another name");
   }
@@ -343,11 +341,11 @@ ExitCode revoke(const Context& context, const RevokeOptions& options) {
                 << host->label() << " brought one of them in, revoke that one, too.\n";
   }
   if (cuts_off) {
-    context.err << "Disconnected until they have the new secret: " << labels_of(before->keyless)
+    context.err << "Disconnected until they have the new password: " << labels_of(before->keyless)
                 << ".\n";
   }
   for (const NamedHost& one : *revoked) {
-    context.err << (revoked->size() > 1 ? one.label + " is out. " : "")
+    context.err << (revoked->size() > 1 ? one.label + " is revoked. " : "")
                 << take_addresses(context, one) << "\n";
   }
   return ExitCode::done;

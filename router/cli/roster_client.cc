@@ -5,6 +5,8 @@
 #include <ctime>
 
 #include "base/printable.h"
+#include "router/cli/draft_review.h"
+#include "router/cli/host_list.h"
 
 namespace weft::cli {
 namespace {
@@ -38,7 +40,9 @@ Result<ConfigState, Failure> change_roster(const Context& context, const std::st
   if (auto done = check_up_to_date(*before); !done) return done.error();
   auto roster = read_roster(context);
   if (!roster) return roster.error();
+  const trust::Roster draft = *roster;
   if (auto done = change(*roster, *before, signer); !done) return done.error();
+  if (auto done = review_roster(context, *before, draft); !done) return done.error();
   const Bytes text = trust::write(*roster);
   if (text.size() > trust::kConfigTextMax || roster->invitations.size() > trust::kInvitationsMax) {
     return Failure{
@@ -48,9 +52,9 @@ Result<ConfigState, Failure> change_roster(const Context& context, const std::st
   if (!document) return document.error();
   auto after = await_roster(context, *document);
   if (!after) return after;
-  std::erase_if(after->hosts, [&lost](const HostProgress& host) {
-    return host.label == lost || host.name.text() == lost;
-  });
+  for (const trust::HostEntry& gone : before->directory.resolve(lost))
+    std::erase_if(after->hosts,
+                  [&gone](const HostProgress& host) { return host.name == gone.name; });
   for (HostProgress& host : after->hosts)
     host.supported = host.reads_tags;
   print_stragglers(context, *after, "tokens and tags");
@@ -82,6 +86,16 @@ void print_unclosed(const Context& context, const trust::ConfigDocument& documen
   context.err << "Expired, but not closed: " << listed(std::move(ids))
               << ". A member with a slow clock still accepts such a token. Once all members are "
                  "online, run: weave invite --cancel ID\n";
+}
+
+void print_older_hosts(const Context& context) {
+  const auto body = Api(context).read({.target = "/hosts", .wants_json = true});
+  const auto older = hosts_with_older_membership(
+      parse_host_list(body ? *body : "").value_or(std::vector<ListedHost>()));
+  if (older.empty()) return;
+  context.err << "Warning: upgrade " << listed(older)
+              << ". After it was offline, such a host can give a new password to the holder of a "
+                 "cancelled token; see docs/upgrading.md.\n";
 }
 
 Result<Tags, Failure> parse_tags(const std::vector<std::string>& words) {

@@ -28,6 +28,7 @@ Result<ConfigState, Failure> await_roster(const Context& context,
                                           const trust::ConfigDocument& roster);
 // Names the invitations of that roster that have expired, but are not closed.
 void print_unclosed(const Context& context, const trust::ConfigDocument& document);
+void print_older_hosts(const Context& context);
 
 // Each word is NAME or tag:NAME.
 Result<Tags, Failure> parse_tags(const std::vector<std::string>& words);

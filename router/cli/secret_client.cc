@@ -7,6 +7,7 @@
 
 #include "base/json/parse.h"
 #include "base/text.h"
+#include "gossip/trust/rules.h"
 #include "gossip/trust/token.h"
 #include "router/cli/draft_review.h"
 #include "router/cli/state_directory.h"
@@ -217,6 +218,11 @@ Result<void, Failure> Signer::prepare() {
                  (admin_ ? ": " + key_file_ + " holds a different key" : " (" + key_file_ + ")")};
 }
 
+bool Signer::has_reserved(PeerName host) const {
+  return in_force_ && in_force_->member_list.contains(host) &&
+         trust::is_placeholder(in_force_->member_list.at(host));
+}
+
 void Signer::choose_join_policy(trust::JoinPolicy policy) {
   document_.join_policy = policy;
   policy_chosen_ = true;
@@ -305,8 +311,13 @@ std::string labels_of(const std::vector<NamedHost>& hosts) {
 }
 
 void print_newcomers(const Context& context, const SecretProgress& before) {
-  if (before.document == 0 || before.newcomers.empty()) return;
-  context.err << "Joined since the last change: " << labels_of(before.newcomers)
+  // DraftReview reports a listed host's new key.
+  std::vector<NamedHost> joined = before.newcomers;
+  std::erase_if(joined, [&before](const NamedHost& host) {
+    return std::ranges::count(before.member_list, host.name, &NamedHost::name) != 0;
+  });
+  if (before.document == 0 || joined.empty()) return;
+  context.err << "Joined since the last change: " << labels_of(joined)
               << ". Remove any that you do not recognize with weave revoke\n";
 }
 

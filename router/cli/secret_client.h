@@ -96,6 +96,8 @@ class Signer {
   // Reads the draft and the key; creates the key if nobody has signed yet.
   Result<void, Failure> prepare();
   trust::MembershipDocument& document() { return document_; }
+  // Whether the signed member list has only a placeholder for this host.
+  bool has_reserved(PeerName host) const;
   void choose_join_policy(trust::JoinPolicy policy);
   const crypto::HostKeyPair& admin() const { return *admin_; }
   const SecretClient& client() const { return client_; }

@@ -11,6 +11,7 @@
 #include "base/text.h"
 #include "crypto/sodium_rng.h"
 #include "gossip/trust/drafts.h"
+#include "gossip/trust/rules.h"
 #include "gossip/trust/token.h"
 #include "router/cli/text_table.h"
 
@@ -22,14 +23,6 @@ constexpr std::size_t kValidSecondsMax = 3650 * kDaySeconds;
 
 std::uint64_t unix_time_now() {
   return static_cast<std::uint64_t>(std::time(nullptr));
-}
-
-std::string utc_text(std::uint64_t seconds) {
-  const auto time = static_cast<std::time_t>(seconds);
-  std::tm utc{};
-  ::gmtime_r(&time, &utc);
-  std::array<char, 32> text{};
-  return {text.data(), std::strftime(text.data(), text.size(), "%Y-%m-%dT%H:%M:%SZ", &utc)};
 }
 
 std::string id_text(const trust::Invitation& invitation) {
@@ -66,6 +59,8 @@ Result<void, Failure> make_replacement(const HostProgress& host, trust::Roster& 
                    " is not a permanent member with a host key of its own. If weave hosts lists "
                    "one that you do not recognize, revoke that first"};
   }
+  if (trust::is_placeholder(stored->replaced_key) && !signer.has_reserved(host.name))
+    return Failure{"first finish its revocation: weave revoke " + host.name.text()};
   out.token.retirement = trust::revocation(stored->replaced_key, signer.admin()).signature;
   for (const trust::Invitation& one : roster.invitations) {
     const trust::InvitationId id = trust::invitation_id(one.ticket);
@@ -102,6 +97,7 @@ void print_invitation_advice(const Context& context, const InviteOptions& option
     context.err << "Upgrade these hosts first, because they cannot admit the new host"
                 << (invite_only ? ", and refuse its connections: " : ": ") << older << ".\n";
   }
+  print_older_hosts(context);
   if (invite_only) return;
   context.err << "Warning: under the join policy " << progress.join_policy << ", "
               << (options.reusable ? "a host that has joined" : "the old host")
@@ -109,13 +105,31 @@ void print_invitation_advice(const Context& context, const InviteOptions& option
                  "secret join-policy invited\n";
 }
 
-std::string invitation_state(const trust::Invitation& one, bool has_guests) {
-  if (one.replaces.known() && has_guests) return "used";
+// Its host has been replaced in turn if the next invitation for that name retires another key.
+bool has_former_guest(const trust::Roster& roster, const trust::Invitation& one) {
+  const auto& all = roster.invitations;
+  const auto next = std::ranges::find(std::ranges::find(all, one) + 1, all.end(), one.replaces,
+                                      &trust::Invitation::replaces);
+  return next != all.end() && next->replaced_key != one.replaced_key &&
+         next->replaced_key != trust::placeholder_for(one.replaced_key);
+}
+
+std::string invitation_state(const trust::Roster& roster, const trust::Invitation& one,
+                             bool has_guests) {
+  if (one.replaces.known() && (has_guests || has_former_guest(roster, one))) return "used";
   if (unix_time_now() >= one.expires) return "expired";
   return one.cancelled ? "cancelled" : "open";
 }
 
 }  // namespace
+
+std::string utc_text(std::uint64_t seconds) {
+  const auto time = static_cast<std::time_t>(seconds);
+  std::tm utc{};
+  ::gmtime_r(&time, &utc);
+  std::array<char, 32> text{};
+  return {text.data(), std::strftime(text.data(), text.size(), "%Y-%m-%dT%H:%M:%SZ", &utc)};
+}
 
 ExitCode store_invitation(const Context& context, const InviteOptions& options,
                           const std::string& address) {
@@ -170,7 +184,7 @@ ExitCode list_invitations(const Context& context) {
   for (const trust::Invitation& one : roster->invitations) {
     const auto guests = guests_of(*roster, *state, trust::invitation_id(one.ticket));
     const std::vector<std::string> tags(one.tags.begin(), one.tags.end());
-    const std::string word = invitation_state(one, !guests.empty());
+    const std::string word = invitation_state(*roster, one, !guests.empty());
     std::string kind = one.lease_seconds == 0 ? "reusable" : "ephemeral";
     if (one.replaces.known()) kind = "replace:" + host_label(*state, one.replaces);
     rows.push_back({id_text(one), word, utc_text(one.expires), kind,

@@ -27,5 +27,7 @@ void print_cancelled(const Context& context, const std::string& id,
                      const std::vector<std::string>& guests);
 // A sentence about --address if hosts on other networks cannot dial this HOST[:PORT]; else empty.
 std::string private_address_hint(const std::string& address);
+// `seconds` since 1970, as in RFC 3339.
+std::string utc_text(std::uint64_t seconds);
 
 }  // namespace weft::cli

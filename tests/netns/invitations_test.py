@@ -102,6 +102,9 @@ def refusals():
         time.sleep(1)
         check_refused("an expired token", lab["h3"], expired, "has expired")
         check_refused("a damaged token", lab["h3"], token[:120] + token[121:], "damaged")
+        check_refused("a token with this host's address", lab["h3"], token[:-1] + "3", "host's own")
+        done = lab["h1"].run("weave", "policy", "apply", "-", ADMIN_KEY, stdin="@tag:Web -> *")
+        check("a tag with a capital letter", "lowercase" in done.stderr, done.stderr)
         lab["h4"].configure('nickname = "h2"')
         check_refused("a nickname in use", lab["h4"], token, "nickname")
         wait_for("h1 lists h2", 10, lambda: "h2" in roles(lab["h1"]))
@@ -110,6 +113,9 @@ def refusals():
         lab["h1"].sign("revoke", "h2")
         check_refused("the token of a revoked host", lab["h3"], token, "was cancelled")
         lab.all_healthy("refusals are no problem of the member", "h1")
+        done = lab["h2"].run("weave", "join", lab.token())
+        check("a host that was revoked while off is not told that it is a member",
+              done.returncode == 1 and "join again" in done.stderr, done.stdout + done.stderr)
 
 
 def first_boot():
@@ -181,6 +187,7 @@ def ephemeral():
             "h2" not in roles(first) and "(h2)" not in first.weave("status", "ipam")))
         lab.uplink("h2", "master br0")
         wait_for("it learns that it has expired", 60, lambda: "has expired" in guest.problems())
+        check("and gets no advice for other cases", "member list" not in guest.problems())
         check("its own network works", pings(guest, network.SERVER) and not pings(guest, address))
         lab.all_healthy("the mesh is healthy", "h1")
         guest.weave("reset", "--force")
@@ -259,7 +266,10 @@ def replaced_hub():
         wait_for("it has the nickname, the route and the tag", 30,
                  lambda: roles(lab["h4"]).get("h1") == ["exit", "tag:hub"])
         lab.all_healthy("all are healthy", *addresses)
-        lab.add("h9").weave("join", office.sign("invite", "--reusable", "--address", "10.99.0.1"))
+        done = office.run("weave", "invite", "--reusable", "--address", "10.99.0.1", ADMIN_KEY)
+        check("the next change explains the new key", "that you invited for h1" in done.stderr
+              and "do not recognize" not in done.stderr, done.stderr)
+        lab.add("h9").weave("join", done.stdout.strip())
         check_refused("the token works once", lab.add("h8"), f"{token}@10.99.0.9", "replaced")
 
 
@@ -325,6 +335,9 @@ def _join_beside_release_without_tokens(lab):
 def _join_through_release(lab, cancelled):
     """A token ends with the address to dial, whose last digit is the host's number."""
     check_refused("it refuses a cancelled token", lab["h3"], cancelled[:-1] + "2", "cancelled")
+    if "0.2.0+676" in lab["h2"].weave("version"):
+        wait_for("invite names it by its version", 15, lambda: "upgrade h2 (0.2.0+676" in
+                 lab["h1"].run("weave", "invite", "--reusable", ADMIN_KEY).stderr)
     done = lab["h3"].run("weave", "join", lab.token()[:-1] + "2")
     check("it admits a host with a new token", done.returncode == 0, done.stderr)
     done = lab["h1"].run("weave", "policy", "apply", "-", ADMIN_KEY, stdin="@tag:db -> @tag:web")

@@ -57,6 +57,12 @@ def full_disk():
         check("full disk: revoke fails, and says that a restart would undo it",
               done.returncode == 1 and "No space left" in done.stderr and "undo" in done.stderr,
               done.stderr)
+        lab("exec", "h1", "rm", "/mnt/filler")
+        wait_for("full disk: it has room again", 40, lambda: "No space left" not in status("h1"))
+        check("full disk: the status says to repeat it", "key: weave revoke" in status("h1"))
+        done = weave("h1", "revoke", key, "h2")
+        check("full disk: that changes the password", done.stdout.startswith("weft1-")
+              and "weave revoke" not in status("h1"), done.stderr)
 
 
 main(latin_1, full_disk)

@@ -68,4 +68,45 @@ TEST_CASE("draft review: new members and passwords are shown, and a terminal is 
   CHECK(bench.approves());
 }
 
+TEST_CASE("draft review: a roster gives only what was signed, and the rest is printed") {
+  const ReviewBench bench;
+  const PeerName known = PeerName::from_u48(1), guest = PeerName::from_u48(2);
+  const trust::Invitation open{.ticket = bench.admin.public_key(), .tags = {"web"}};
+  trust::Roster draft{.invitations = {open, {.cancelled = true}}, .hosts = {{known, {}}}};
+  const ConfigState state{.document = {.text = std::string(as_text(trust::write(draft)))}};
+  CHECK((review_roster(bench.context, state, draft) && bench.said.str().empty()));
+  draft.hosts[guest] = {.invitation = trust::invitation_id(open.ticket), .tags = open.tags};
+  std::vector<trust::Roster> forged(6, draft);
+  forged[0].hosts[known].tags = {"web"};
+  forged[1].hosts[guest].tags = {"db"};
+  forged[2].hosts[guest] = {};
+  forged[3].invitations[0].expires = 1;
+  forged[4].invitations[1].cancelled = false;
+  forged[5].invitations.push_back({.ticket = crypto::HostKeyPair::from_seed({}).public_key()});
+  for (const trust::Roster& one : forged)
+    CHECK_FALSE(review_roster(bench.context, state, one).has_value());
+  draft.hosts.erase(known);
+  draft.invitations[0].cancelled = true;
+  CHECK(review_roster(bench.context, state, draft).has_value());
+  for (const char* change : {":02 has joined", ":01 is gone", "is closed"})
+    CHECK(has(bench.said.str(), change));
+}
+
+TEST_CASE("draft review: text is carried over only from a signed document") {
+  const ReviewBench bench;
+  trust::ConfigDocument before;
+  const auto accepts = [&](trust::ConfigKind kind = trust::ConfigKind::routes) {
+    return check_predecessor(bench.context, before, kind, bench.admin.public_key()).has_value();
+  };
+  CHECK(accepts());
+  before.text = "planted";
+  CHECK_FALSE(accepts());
+  before.number = 1;
+  trust::sign(before, bench.admin);
+  CHECK((accepts() && bench.said.str().empty()));
+  CHECK_FALSE(accepts(trust::ConfigKind::rules));
+  trust::sign(before, crypto::HostKeyPair::from_seed({}));
+  CHECK((accepts() && has(bench.said.str(), "another admin key")));
+}
+
 }  // namespace weft::cli

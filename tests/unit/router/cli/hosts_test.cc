@@ -2,6 +2,7 @@
 #include <doctest/doctest.h>
 
 #include "base/json/json.h"
+#include "router/cli/host_list.h"
 #include "tests/unit/router/cli/fake_api.h"
 
 using namespace weft::cli;
@@ -112,4 +113,14 @@ TEST_CASE("cli rmpeer: an offline host without addresses can be removed") {
   CHECK(api.run({"rmpeer", address}).code == 1);
   serve_hosts(api, {host_entry(2, "ok")});
   CHECK(api.run({"rmpeer", "h2"}).code == 1);
+}
+
+TEST_CASE("cli hosts: versions with gaps in revocation are told by their number") {
+  const auto is_older = [](const char* version) {
+    return !hosts_with_older_membership({{.version = version}}).empty();
+  };
+  for (const char* version : {"0.2.0+676.g469d935", "0.2.0+99.gabcdef0"})
+    CHECK(is_older(version));
+  for (const char* version : {"", "0.2.0+1000.gabcdef0", "0.3.0", "0.10.0"})
+    CHECK_FALSE(is_older(version));
 }

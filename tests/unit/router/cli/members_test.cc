@@ -5,6 +5,7 @@
 
 #include "fake_api.h"
 #include "gossip/trust/membership_document.h"
+#include "gossip/trust/roster.h"
 #include "gossip/trust/secret_text.h"
 #include "router/cli/admin_key.h"
 
@@ -158,7 +159,7 @@ TEST_CASE("cli revoke: cuts nobody else off unless told to, and names who can be
   CHECK(kept.out.empty());
   CHECK_FALSE(has(kept.err, "Disconnected"));
   CHECK(bench.asked("POST /trust/strikes") == 1);
-  CHECK(has(bench.run({"revoke", "--force", "h3"}).err, "have the new secret: wv7.\n"));
+  CHECK(has(bench.run({"revoke", "--force", "h3"}).err, "have the new password: wv7.\n"));
 }
 
 TEST_CASE("cli join: refuses what is no invitation, and says what the mesh said") {
@@ -169,4 +170,37 @@ TEST_CASE("cli join: refuses what is no invitation, and says what the mesh said"
   CHECK(has(bench.run({"join", token + "@h1"}, {{"KUBERNETES_SERVICE_HOST", "10.96.0.1"}}).err,
             "a node joins with the cluster"));
   CHECK(bench.asked("PUT /trust/membership") == 0);
+}
+
+TEST_CASE("cli join-policy: an offline owner without a host key is not locked out by mistake") {
+  MemberBench bench;
+  const auto exit_status = [&bench](const std::string& facts) {
+    bench.api.on("GET /trust/config", 200,
+                 R"({"keyReplaced":false,"document":"","hosts":[],"directory":[
+                     {"name":"7a:00:00:00:00:07","nickname":"wv7","online":false,)" +
+                     facts + "}]}");
+    return bench.run({"secret", "join-policy", "secret"}).code;
+  };
+  CHECK(exit_status(R"("state":0)") == 1);
+  CHECK(bench.asked("PUT /trust/charter") == 0);
+  CHECK(has(bench.run({"secret", "join-policy", "--force", "secret"}).err, "wv7"));
+  CHECK(bench.asked("PUT /trust/charter") == 1);
+  CHECK(exit_status(R"("state":0,"departed":true)") == 0);
+  CHECK(exit_status(R"("state":2)") == 0);
+}
+
+TEST_CASE("cli invite --list: a replacement stays used when its host is replaced in turn") {
+  MemberBench bench;
+  trust::Roster roster;
+  for (const Byte key : {Byte{1}, Byte{1}, Byte{2}}) {
+    trust::Invitation& one = roster.invitations.emplace_back();
+    one = {.expires = UINT32_MAX, .cancelled = true, .replaces = PeerName::from_u48(3)};
+    one.ticket.bytes[3] = static_cast<Byte>(roster.invitations.size());
+    one.replaced_key.bytes[0] = key;
+  }
+  bench.api.on("GET /trust/roster", 200, std::string(as_text(trust::write(roster))));
+  bench.api.on("GET /trust/config", 200, R"({"keyReplaced":false,"document":"","hosts":[]})");
+  const std::string table = bench.run({"invite", "--list"}).out;
+  for (const char* row : {"01   cancelled", "02   used", "03   cancelled"})
+    CHECK(has(table, row));
 }
