@@ -8,8 +8,8 @@ executable('weft-sim', 'sim_main.cc', link_with: sim_world, dependencies: [peer_
 executable('weft-members', 'members_main.cc', dependencies: [trust_dep], build_by_default: false)
 executable('weft-lifecycle',
   ['lifecycle/admin.cc', 'lifecycle/fleet.cc', 'lifecycle/ledger.cc', 'lifecycle/main.cc',
-   'lifecycle/script.cc', 'lifecycle/toy_curves.cc', 'scale_world.cc'],
-  include_directories: root_inc, dependencies: [peer_dep], override_options: control_plane,
+   'lifecycle/recovery.cc', 'lifecycle/script.cc', 'lifecycle/toy_curves.cc', 'scale_world.cc'],
+  include_directories: root_inc, dependencies: [peer_dep, api_dep], override_options: control_plane,
   build_by_default: false)
 if get_option('tests')
   test('sim', executable('test_sim',

@@ -19,6 +19,7 @@ struct ScaleWorld::Pipe {
   bool open = true;
   TimePoint last_arrival[2];  // towards each end: a stream keeps its order
   int ready = 0;
+  std::optional<std::size_t> flushed_by;
 };
 
 ScaleWorld::ScaleWorld(const ScaleOptions& options) : options_(options), rng_(options.seed) {
@@ -235,6 +236,7 @@ void ScaleWorld::carry_out(std::size_t id, gossip::Effect& effect) {
   } else if (const auto* to_close = std::get_if<gossip::Close>(&effect)) {
     auto pipe = pipe_of(to_close->link);
     if (!pipe) return out();
+    if (options_.flushes) pipe->flushed_by = id;
     drop(pipe, id);
   } else if (const auto* ready = std::get_if<gossip::LinkReady>(&effect)) {
     auto pipe = pipe_of(ready->link);
@@ -284,9 +286,9 @@ void ScaleWorld::send(std::size_t from, gossip::Send& send) {
   pipe->last_arrival[towards] = arrival;
   auto bytes = std::make_shared<Bytes>(std::move(send.bytes));
   at(arrival, [this, pipe, towards, bytes] {
-    if (!pipe->open) return;
     const End to = pipe->ends[towards];
     const End back = pipe->ends[1 - towards];
+    if (!pipe->open && (pipe->flushed_by != back.host || !alive(to))) return;
     call(to.host, [&](peer::Peer& peer, auto& out) {
       peer.on_mesh(now_, out, &gossip::Node::on_bytes, to.link, *bytes);
     });
@@ -313,7 +315,8 @@ void ScaleWorld::drop(const std::shared_ptr<Pipe>& pipe, std::optional<std::size
   for (const End end : {pipe->ends[0], pipe->ends[1]}) {
     hosts_[end.host]->pipes.erase(end.link);
     if (quiet_end == end.host) continue;
-    at(std::max(now_ + latency(), pipe->last_arrival[0]), [this, end] {
+    const TimePoint last = pipe->last_arrival[pipe->flushed_by == pipe->ends[0].host ? 1 : 0];
+    at(std::max(now_ + latency(), last), [this, end] {
       if (!alive(end)) return;
       call(end.host, [&](peer::Peer& peer, auto& out) {
         peer.on_mesh(now_, out, &gossip::Node::on_closed, end.link, "connection reset");

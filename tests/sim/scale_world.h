@@ -31,6 +31,7 @@ struct ScaleOptions {
   // a mesh is there at once; one whose hosts have to find room at one another takes long to play.
   std::size_t dials = 0;
   Duration latency_max = std::chrono::milliseconds(20);
+  bool flushes = false;  // what a host has sent still arrives after it closes the connection
   // Changes what a host starts with.
   std::function<void(std::size_t host, peer::PeerConfig&, ipam::StoredAllocator&)> configure{};
   std::function<void(std::size_t host, const peer::PeerEffects&)> observe{};

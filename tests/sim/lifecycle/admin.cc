@@ -17,12 +17,14 @@ void Admin::run(const Step& step) {
   if (!fleet_.world.up(0)) fleet_.start(0);
   if (step.verb == Verb::invite) {
     invite(step.a, {.expires = fleet_.clock_of(0) + step.b * kDay,
-                    .lease_seconds = step.c != 0 ? kLease : 0});
+                    .lease_seconds = step.c != 0 ? kLease : 0,
+                    .tags = {"gateway"}});
   }
   if (step.verb == Verb::replace) replace(step);
   if (step.verb == Verb::cancel) cancel(step.a);
   if (step.verb == Verb::tag) tag(step.a);
-  if (step.verb == Verb::revoke) revoke(fleet_.machines.at(step.a).name, step.b != 0);
+  if (step.verb == Verb::revoke || step.verb == Verb::interrupt) revoke(step);
+  if (step.verb == Verb::takeover) take_over(step.a);
   if (step.verb == Verb::apply && knows(step.a)) {
     list_newcomers();
     mentioned_.insert(fleet_.machines.at(step.a).name);
@@ -60,6 +62,7 @@ void Admin::replace(const Step& step) {
   const PeerName name = fleet_.machines.at(step.b).name;
   trust::Roster trial = draft_roster();
   if (fleet_.world.node(0).reachable(name) ||
+      std::ranges::count(fleet_.members(0).struck_on_roll(), name) != 0 ||
       !trust::add_invitation(trial, draft().member_list, {.replaces = name}))
     return;
   for (std::size_t host = 0; host < kHostCount; ++host) {
@@ -93,9 +96,23 @@ void Admin::tag(std::size_t host) {
   ledger_.hosts.at(host).tagged = fleet_.members(0).roster_number();
 }
 
-void Admin::revoke(PeerName host, bool with_newcomers) {
+// A keeper reclaims the shares of ephemeral hosts.
+void Admin::take_over(std::size_t host) {
+  const Machine& machine = fleet_.machines.at(host);
+  if (!knows(host) || ledger_.hosts.at(host).ephemeral() ||
+      fleet_.world.node(0).reachable(machine.name))
+    return;
+  ledger_.on_taken_over(host, 0);
+  fleet_.ask(0, ipam::TakeOver{.peer = machine.name.text()});
+  fleet_.departed.insert(machine.name);
+}
+
+void Admin::revoke(const Step& step) {
+  const PeerName host = fleet_.machines.at(step.a).name;
+  const bool with_newcomers = step.b != 0;
   const trust::Directory directory = fleet_.directory();
-  if (directory.find(host) == nullptr || !directory.find(host)->belongs()) return;
+  const bool unfinished = std::ranges::count(fleet_.members(0).struck_on_roll(), host) != 0;
+  if (directory.find(host) == nullptr || !(directory.find(host)->belongs() || unfinished)) return;
   trust::RemovalRequest request{{host}, fleet_.machines[0].name, mentioned_};
   for (const trust::HostEntry& other : trust::newcomers_beside(directory, host, request.signer)) {
     if (with_newcomers) request.hosts.insert(other.name);
@@ -104,7 +121,8 @@ void Admin::revoke(PeerName host, bool with_newcomers) {
       trust::draft_removal(draft_roster(), draft().member_list, directory, request);
   for (const PeerName name : request.hosts)
     note_revoked(name, removal.roster);
-  ledger_.on_new_password(draft().number, removal.members, with_newcomers);
+  if (step.verb == Verb::revoke)
+    ledger_.on_new_password(draft().number, removal.members, with_newcomers);
   sign(removal.handover);
   fleet_.world.run_for(std::chrono::milliseconds(300));
   trust::Revocations revocations;
@@ -113,6 +131,7 @@ void Admin::revoke(PeerName host, bool with_newcomers) {
   fleet_.world.call(0, [&](peer::Peer& peer, auto& out) {
     peer.on_mesh(fleet_.world.now(), out, &gossip::Node::take_revocations, revocations);
   });
+  if (step.verb == Verb::interrupt) return;
   sign(removal.roster);
   trust::MembershipDocument document = draft();
   trust::restrict_members(document.member_list, removal.members, request);

@@ -21,7 +21,8 @@ class Admin {
   void replace(const Step& step);
   void cancel(std::size_t id);
   void tag(std::size_t host);
-  void revoke(PeerName host, bool with_newcomers);
+  void revoke(const Step& step);
+  void take_over(std::size_t host);
   void note_revoked(PeerName name, const trust::Roster& signed_roster);
 
   trust::MembershipDocument draft() const { return fleet_.members(0).draft().value(); }

@@ -8,6 +8,7 @@ Fleet::Fleet(std::uint64_t seed, Observer on_event)
              .hosts = 0,
              .seeds = 0,
              .latency_max = std::chrono::milliseconds(seed % 3 == 0 ? 100 : 10),
+             .flushes = seed % 5 != 0,  // otherwise a refused host never learns why
              .configure = std::bind_front(&Fleet::configure, this),
              .observe = std::bind_front(&Fleet::observe, this)}),
       on_event_(std::move(on_event)) {
@@ -34,6 +35,36 @@ void Fleet::redial(std::size_t host) {
   });
 }
 
+void Fleet::ask(std::size_t host, const ipam::Request& request) {
+  world.call(host, [&](peer::Peer& peer, auto& out) {
+    peer.on_request(world.now(), {++requests_}, request, out);
+  });
+}
+
+bool Fleet::connected(std::size_t one, std::size_t other) const {
+  const auto reaches = [](const gossip::Node& from, const gossip::Node& to) {
+    const gossip::PeerRecord* record = from.topology().find(to.name());
+    return record != nullptr && record->uid == to.topology().self().uid &&
+           from.routes().unicast().contains(to.name());
+  };
+  return world.up(one) && world.up(other) && reaches(world.node(one), world.node(other)) &&
+         reaches(world.node(other), world.node(one));
+}
+
+std::optional<std::size_t> Fleet::find(std::size_t viewer, PeerName name) const {
+  for (std::size_t host = 0; host < kHostCount; ++host) {
+    if (machines.at(host).name == name && connected(viewer, host)) return host;
+  }
+  return std::nullopt;
+}
+
+std::uint64_t Fleet::share(std::size_t viewer, PeerName owner) const {
+  std::uint64_t sum = 0;
+  for (const ipam::RingEntryStatus& entry : world.peer_of(viewer).allocator()->status().entries)
+    sum += entry.peer == owner ? entry.size : 0;
+  return sum;
+}
+
 trust::Directory Fleet::directory() const {
   const auto observe = [this](PeerName name) {
     return trust::Observation{nickname_of(name), world.node(0).reachable(name),
@@ -58,6 +89,10 @@ void Fleet::configure(std::size_t host, peer::PeerConfig& config, ipam::StoredAl
     return WallOffset{std::chrono::seconds(epoch - machine.clock_behind)};
   };
   config.documents = machine.documents;
+  config.is_admin_host = [host] {
+    return host == 0;
+  };
+  config.reclaiming = machine.reclaiming;
   stored = machine.allocator;
   if (!config.allocator) return;
   config.allocator->name = machine.name;
@@ -72,8 +107,10 @@ void Fleet::observe(std::size_t host, const peer::PeerEffects& out) {
     if (const auto* one = std::get_if<trust::StoreDocument>(&op)) disk.trust.document = *one;
     if (const auto* one = std::get_if<trust::StoreMet>(&op)) disk.trust.met[one->name] = one->met;
     if (const auto* one = std::get_if<peer::StoreConfig>(&op)) disk.documents = {*one};
-    if (const auto* one = std::get_if<ipam::effect::StoreRing>(&op))
+    if (const auto* one = std::get_if<ipam::effect::StoreRing>(&op)) {
       disk.allocator.ring = one->ring;
+      disk.ring = world.peer_of(host).allocator()->ring_data().entries;
+    }
     if (const auto* one = std::get_if<ipam::effect::StoreOwned>(&op))
       disk.allocator.owned[one->owner] = one->addresses;
     if (const auto* one = std::get_if<trust::StoreGuest>(&op)) {
@@ -82,6 +119,7 @@ void Fleet::observe(std::size_t host, const peer::PeerEffects& out) {
     }
   }
   disk.trust.revoked = world.node(host).revoked();
+  disk.reclaiming = world.peer_of(host).is_reclaiming();
   on_event_(host, out);
 }
 

@@ -25,6 +25,8 @@ struct Machine {
   std::map<PeerName, trust::StoreGuest> guests;
   std::vector<peer::StoreConfig> documents;
   ipam::StoredAllocator allocator;
+  std::vector<ipam::RingEntry> ring;  // the same, decoded
+  bool reclaiming = false;
 };
 
 class Fleet {
@@ -40,6 +42,14 @@ class Fleet {
   void start(std::size_t host);
   // Ends the back-off, as `weave connect` does.
   void redial(std::size_t host);
+  void ask(std::size_t host, const ipam::Request& request);
+  std::uint64_t requests() const { return requests_; }
+  // Whether both run, and each has a route to the other's present run.
+  bool connected(std::size_t one, std::size_t other) const;
+  // The machine of that name that is connected with `viewer`.
+  std::optional<std::size_t> find(std::size_t viewer, PeerName name) const;
+  // How many addresses `owner` has in the viewer's ring.
+  std::uint64_t share(std::size_t viewer, PeerName owner) const;
   const trust::Members& members(std::size_t host) const { return world.node(host).members(); }
   // As the admin's host sees it.
   trust::Directory directory() const;
@@ -59,6 +69,7 @@ class Fleet {
   void observe(std::size_t host, const peer::PeerEffects& out);
 
   Observer on_event_;
+  std::uint64_t requests_ = 0;
 };
 
 }  // namespace weft::sim::lifecycle

@@ -79,6 +79,25 @@ void Ledger::on_installed(std::size_t host) {
   }
 }
 
+void Ledger::on_taken_over(std::size_t host, std::size_t heir) {
+  const Machine& machine = fleet_.machines.at(host);
+  hosts.at(host).removed = !machine.lost;
+  const auto& known = fleet_.machines.at(heir).ring;
+  for (std::size_t other = 0; other < kHostCount; ++other) {
+    // While it has company, it can go on donating.
+    outdated_ring_ = outdated_ring_ || (other != host && fleet_.connected(host, other));
+  }
+  outdated_ring_ =
+      outdated_ring_ || std::ranges::any_of(machine.ring, [&](const auto& entry) {
+        const auto same = std::ranges::find(known, entry.token, &ipam::RingEntry::token);
+        return same == known.end() || (same->peer != entry.peer && same->version < entry.version);
+      });
+}
+
+bool Ledger::rings_may_conflict() const {
+  return outdated_ring_ || std::ranges::any_of(hosts, &HostRecord::displaced);
+}
+
 void Ledger::on_event(std::size_t host, const peer::PeerEffects& out) {
   for (const peer::StoreOp& op : out.store) {
     const auto* guest = std::get_if<trust::StoreGuest>(&op);
@@ -86,9 +105,10 @@ void Ledger::on_event(std::size_t host, const peer::PeerEffects& out) {
       note_admission(host, guest->record.chains.front().front());
   }
   for (const ipam::effect::Reply& reply : out.replies) {
-    if (const auto* given = std::get_if<ipam::effect::Allocated>(&reply.outcome))
-      check_address(host, given->address.addr());
+    require(!std::holds_alternative<ipam::effect::Allocated>(reply.outcome) || is_active(host),
+            "8, it allocates although it is lapsed or refused", host);
   }
+  if (!out.store.empty() || out.config_news) check_addresses(host);
   // Every change of membership is stored.
   if (!out.store.empty()) check_view(host);
 }
@@ -129,19 +149,24 @@ void Ledger::check_view(std::size_t viewer) {
   }
 }
 
-void Ledger::check_address(std::size_t host, Ipv4Addr address) {
+bool Ledger::is_active(std::size_t host) const {
   const ScaleWorld& world = fleet_.world;
-  const auto is_active = [&world](std::size_t id) {
-    return world.up(id) && !world.peer_of(id).leases().has_lapsed(world.now()) &&
-           !world.node(id).refused();
-  };
-  require(is_active(host), "8, it allocates although it is lapsed or refused", host);
-  const std::size_t before = std::exchange(holders_.try_emplace(address, host).first->second, host);
-  const bool excused = std::ranges::any_of(hosts, &HostRecord::hostile) ||
-                       std::ranges::any_of(tokens, [](const auto& one) {
-                         return one.second.token.replaces.known();
-                       });
-  require(before == host || excused || !is_active(before), "7, its address is in use twice", host);
+  return world.up(host) && !world.peer_of(host).leases().has_lapsed(world.now()) &&
+         !world.node(host).refused();
+}
+
+void Ledger::check_addresses(std::size_t host) {
+  if (fleet_.machines.at(host).allocator.owned.empty() || rings_may_conflict()) return;
+  std::set<Ipv4Addr> used;
+  for (std::size_t one = 0; one < kHostCount; ++one) {
+    if (!fleet_.world.up(one) || hosts.at(one).removed || hosts.at(one).hostile ||
+        fleet_.world.peer_of(one).is_fenced(fleet_.world.now()))
+      continue;
+    for (const auto& [container, addresses] : fleet_.machines.at(one).allocator.owned) {
+      for (const Cidr& address : addresses)
+        require(used.insert(address.addr()).second, "7, its address is in use twice", one);
+    }
+  }
 }
 
 void Ledger::check_directory() {
@@ -156,6 +181,8 @@ void Ledger::check_directory() {
 
 // Whether a command or a documented limit concerns the host or its chain of sponsors.
 bool Ledger::may_be_evicted(std::size_t host) const {
+  const HostRecord& own = hosts.at(host);
+  if (own.on_roster != 0 && !own.ephemeral()) return own.named || own.displaced;
   std::vector<std::size_t> chain{host};
   for (std::size_t at = 0; at < chain.size(); ++at) {
     const HostRecord& one = hosts.at(chain[at]);
@@ -182,14 +209,34 @@ void Ledger::check_guests() {
   }
 }
 
+bool Ledger::agrees_on_guests(std::size_t viewer) const {
+  auto ours = fleet_.members(0).guests().all(), theirs = fleet_.members(viewer).guests().all();
+  const bool forgeable = std::ranges::any_of(hosts, [](const HostRecord& one) {
+    return one.hostile && one.token != nullptr && !one.token->cancelled;
+  });
+  for (std::size_t host = 0; host < kHostCount && forgeable; ++host) {
+    if (!hosts.at(host).forged && !hosts.at(host).displaced) continue;
+    ours.erase(fleet_.machines.at(host).name);
+    theirs.erase(fleet_.machines.at(host).name);
+  }
+  return ours == theirs;
+}
+
 std::string Ledger::unsettled() const {
   const trust::Members& admin = fleet_.members(0);
   for (std::size_t host = 1; host < kHostCount; ++host) {
     if (!fleet_.world.up(host) || !is_protected(host) || fleet_.members(host).token()) continue;
     const trust::Members& view = fleet_.members(host);
-    if (view.document().number != admin.document().number ||
-        view.guests().all() != admin.guests().all())
+    if (view.document().number != admin.document().number || !agrees_on_guests(host))
       return "6, it disagrees with the admin's host: host " + std::to_string(host);
+    const auto owner = [](const ipam::RingEntry& entry) {
+      return std::pair(entry.token, entry.peer);
+    };
+    if (!rings_may_conflict() &&
+        (!fleet_.connected(0, host) ||
+         !std::ranges::equal(fleet_.machines[0].ring, fleet_.machines.at(host).ring, {}, owner,
+                             owner)))
+      return "6, it is disconnected, or has another ring: host " + std::to_string(host);
   }
   return "";
 }

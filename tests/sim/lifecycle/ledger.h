@@ -24,9 +24,11 @@ struct HostRecord {
   bool hostile = false;
   // The documented limits:
   bool displaced = false;        // before it was listed, another host has claimed its name
+  bool forged = false;           // the thief has signed an admission with its name
   bool late = false;             // a slow clock has admitted it
   bool missed_password = false;  // so only it can bring its unknown guests up to date
   bool unheard = false;          // its guests may never reach the admin's host
+  bool removed = false;          // its share was taken while it had containers
 
   bool ephemeral() const { return token != nullptr && token->ephemeral; }
 };
@@ -41,13 +43,20 @@ class Ledger {
   // Before the document `number` brings a new password.
   void on_new_password(std::uint64_t number, const trust::MemberList& members, bool swept);
   void on_installed(std::size_t host);
+  // `heir` decides from its ring what becomes of the share of `host`.
+  void on_taken_over(std::size_t host, std::size_t heir);
   void on_event(std::size_t host, const peer::PeerEffects& out);
 
   void check_directory();
   // After all partitions have healed.
   void check_guests();
-  // What has not settled yet; empty: nothing.
+  // What has not settled yet; empty: nothing. While a stolen token is open, members may disagree
+  // about the hosts that the thief has forged or displaced.
   std::string unsettled() const;
+  // A listed permanent host that no command has named.
+  bool is_protected(std::size_t host) const;
+  // A share was taken from an outdated ring, or two hosts have had one name.
+  bool rings_may_conflict() const;
 
   void require(bool holds, const std::string& invariant, std::size_t host);
   const std::string& breach() const { return breach_; }
@@ -59,13 +68,14 @@ class Ledger {
  private:
   void note_admission(std::size_t viewer, const trust::Admission& admission);
   void check_view(std::size_t viewer);
-  void check_address(std::size_t host, Ipv4Addr address);
-  bool is_protected(std::size_t host) const;
+  bool is_active(std::size_t host) const;
+  void check_addresses(std::size_t host);
+  bool agrees_on_guests(std::size_t viewer) const;
   bool may_be_evicted(std::size_t host) const;
 
   const Fleet& fleet_;
   std::map<const TokenRecord*, std::uint64_t> barred_tokens_;
-  std::map<Ipv4Addr, std::size_t> holders_;
+  bool outdated_ring_ = false;
   trust::SecretDigest password_{};
   std::string breach_;
 };

@@ -10,6 +10,7 @@
 
 #include "base/text.h"
 #include "tests/sim/lifecycle/admin.h"
+#include "tests/sim/lifecycle/recovery.h"
 
 namespace weft::sim::lifecycle {
 namespace {
@@ -27,6 +28,7 @@ class Player {
   std::string play(const Script& script) {
     for (const Step& step : script) {
       if (verbose_) std::cout << to_text(step) << '\n';
+      shares_.before(step);
       if (step.verb <= Verb::rmpeer) {
         admin_.run(step);
       } else if (step.verb < Verb::steal) {
@@ -35,11 +37,22 @@ class Player {
       } else {
         run_as_thief(step);
       }
+      std::erase_if(fleet_.departed,
+                    [this](PeerName name) { return fleet_.find(0, name).has_value(); });
       ledger_.check_directory();
+      shares_.check();
+      if (step.verb == Verb::wait && step.a > 4000) check_gateways(fleet_, ledger_);
       if (!ledger_.breach().empty()) return ledger_.breach();
     }
     heal();
-    return ledger_.breach().empty() ? ledger_.unsettled() : ledger_.breach();
+    if (std::string open = settle(); !open.empty()) return open;
+    if (std::string open = end_theft() ? settle() : ""; !open.empty()) return open;
+    shares_.after_healing();
+    while (shares_.check())
+      world_.run_for(seconds(1));
+    check_gateways(fleet_, ledger_);
+    follow_advice(script.front().a % 4 == 0);
+    return ledger_.breach();
   }
 
  private:
@@ -68,21 +81,25 @@ class Player {
       if (token->token.replaces.known()) machine.name = token->token.replaces;
       machine.trust.document = trust::joining(crypto::Password(trust::token_text(token->token)));
     }
+    if (step.verb == Verb::rejoin) {
+      Machine& expired = fleet_.machines.at(step.c);
+      machine.allocator.owned = expired.allocator.owned;
+      machine.reclaiming = expired.lost = true;
+      world_.kill(step.c);
+    }
+    for (std::size_t old = 0; old < kHostCount; ++old) {
+      if (old != step.a && fleet_.machines.at(old).name == machine.name)
+        ledger_.on_taken_over(old, step.b);
+    }
     ledger_.on_installed(step.a);
     fleet_.start(step.a);
-  }
-
-  void ask(std::size_t host, const ipam::Request& request) {
-    world_.call(host, [&](peer::Peer& peer, auto& out) {
-      peer.on_request(world_.now(), {++requests_}, request, out);
-    });
   }
 
   // The daemon's health reports carry the departure to the hosts in reach.
   void leave(std::size_t host) {
     const PeerName name = fleet_.machines.at(host).name;
     const PeerUid run = world_.node(host).topology().self().uid;
-    ask(host, ipam::GiveAllAway{});
+    fleet_.ask(host, ipam::GiveAllAway{});
     world_.run_for(std::chrono::milliseconds(200));
     for (std::size_t other = 0; other < kHostCount; ++other) {
       if (!world_.up(other) || !world_.node(other).reachable(name)) continue;
@@ -95,8 +112,11 @@ class Player {
     if (step.verb == Verb::join && ledger_.tokens.contains(step.c))
       install(step, &ledger_.tokens.at(step.c));
     if (step.verb == Verb::enter) install(step, nullptr);
+    if (step.verb == Verb::rejoin && world_.up(step.c) &&
+        world_.peer_of(step.c).should_rejoin(world_.now()))
+      install(step, ledger_.hosts.at(step.c).token);
     if (step.verb == Verb::allocate)
-      ask(step.a, ipam::Allocate{std::to_string(requests_), Fleet::range()});
+      fleet_.ask(step.a, ipam::Allocate{std::to_string(fleet_.requests()), Fleet::range()});
     if (step.verb == Verb::start) fleet_.start(step.a);
     if (step.verb == Verb::reset && world_.up(step.a)) leave(step.a);
     const bool for_good = step.verb == Verb::lose || step.verb == Verb::reset;
@@ -149,12 +169,13 @@ class Player {
       if (record.listed == 0 && (host == step.b || fleet_.machines.at(host).name == name))
         record.displaced = true;
     }
+    ledger_.hosts.at(step.a).forged = true;
     world_.kill(stolen_);
     thief.guests[name] = {.name = name, .record = {.chains = {chain}}};
     fleet_.start(stolen_);
   }
 
-  // Every host dials the earlier ones. The thief listens for a while, until its token is cancelled.
+  // Every host dials the earlier ones.
   void heal() {
     if (verbose_) std::cout << "healing\n";
     world_.partition({});
@@ -166,17 +187,63 @@ class Player {
     }
     world_.run_for(seconds(10));
     ledger_.check_guests();
+  }
+
+  // Returns whether there was one.
+  bool end_theft() {
     for (std::size_t host = 0; host < kHostCount; ++host) {
       if (ledger_.hosts.at(host).hostile) world_.kill(host);
     }
     for (const auto& [id, token] : ledger_.tokens) {
       if (&token == ledger_.hosts.at(stolen_).token) admin_.run({Verb::cancel, id});
     }
+    return stolen_ != 0;
+  }
+
+  // One signing. Returns the first breach.
+  std::string settle() {
     admin_.run({Verb::tag, 0});
     world_.run_for(seconds(2));
     constexpr int kSettleSeconds = 180;
     for (int second = 0; second < kSettleSeconds && !ledger_.unsettled().empty(); ++second)
       world_.run_for(seconds(1));
+    return ledger_.breach().empty() ? ledger_.unsettled() : ledger_.breach();
+  }
+
+  // Runs the command that the text names for this host. Returns whether there is one.
+  bool follow(const std::string& advice, std::size_t host, bool replaces) {
+    const std::string name = fleet_.machines.at(host).name.text();
+    const auto says = [&](const std::string& command) {
+      return advice.find(command + " " + name) != std::string::npos;
+    };
+    constexpr std::size_t kSpare = kHostCount - 1, kToken = 1000;
+    if (replaces && !fleet_.machines[kSpare].installed && says("weave invite --replace")) {
+      admin_.run({Verb::replace, kToken, host});
+      run_on_host({Verb::join, kSpare, 0, kToken});
+    } else if (says("weave rmpeer")) {
+      ledger_.on_taken_over(host, 0);
+      fleet_.ask(0, ipam::TakeOver{.peer = name});
+    } else if (says("weave revoke")) {
+      admin_.run({Verb::revoke, host});
+    } else {
+      return false;
+    }
+    return true;
+  }
+
+  void follow_advice(bool replaces) {
+    for (const Condition& one : admins_conditions(fleet_)) {
+      std::size_t host = 1;
+      while (host < kHostCount && !follow(one.text, host, replaces))
+        ++host;
+      if (host == kHostCount) continue;
+      if (verbose_) std::cout << "followed: " << one.text << '\n';
+      world_.run_for(seconds(3));
+      for (const Condition& left : admins_conditions(fleet_)) {
+        ledger_.require(left.code != one.code || left.subject != one.subject,
+                        "11, the advice does not end " + one.code, host);
+      }
+    }
   }
 
   bool verbose_;
@@ -184,8 +251,8 @@ class Player {
   ScaleWorld& world_ = fleet_.world;
   Ledger ledger_{fleet_};
   Admin admin_{fleet_, ledger_};
+  ShareWatch shares_{fleet_, ledger_};
   std::size_t stolen_ = 0;
-  std::uint64_t requests_ = 0;
 };
 
 std::string breach_in(const Script& script, bool verbose = false) {

@@ -16,12 +16,14 @@ struct VerbInfo {
   std::size_t weight = 0;
 };
 // In the order of Verb.
-constexpr std::array<VerbInfo, 24> kVerbs{
-    {{"mesh", 2, 0},  {"invite", 3, 4},      {"replace", 2, 3}, {"cancel", 1, 1}, {"tag", 1, 4},
-     {"apply", 1, 3}, {"revoke", 2, 4},      {"rotate", 0, 1},  {"rmpeer", 1, 3}, {"join", 3, 9},
-     {"enter", 2, 1}, {"allocate", 1, 5},    {"stop", 1, 2},    {"start", 1, 3},  {"lose", 1, 1},
-     {"reset", 1, 2}, {"split", 1, 9},       {"wait", 1, 2},    {"age", 1, 3},    {"slow", 2, 1},
-     {"steal", 1, 0}, {"impersonate", 3, 4}, {"forge", 2, 7},   {"expire", 0, 4}}};
+constexpr std::array<VerbInfo, 27> kVerbs{
+    {{"mesh", 2, 0},        {"invite", 3, 4}, {"replace", 2, 3},  {"cancel", 1, 1},
+     {"tag", 1, 4},         {"apply", 1, 3},  {"revoke", 2, 4},   {"interrupt", 1, 1},
+     {"takeover", 1, 0},    {"rotate", 0, 1}, {"rmpeer", 1, 3},   {"join", 3, 9},
+     {"enter", 2, 1},       {"rejoin", 3, 0}, {"allocate", 1, 5}, {"stop", 1, 2},
+     {"start", 1, 3},       {"lose", 1, 1},   {"reset", 1, 2},    {"split", 1, 9},
+     {"wait", 1, 2},        {"age", 1, 3},    {"slow", 2, 1},     {"steal", 1, 0},
+     {"impersonate", 3, 4}, {"forge", 2, 7},  {"expire", 0, 4}}};
 
 class Generator {
  public:
@@ -34,6 +36,8 @@ class Generator {
     if (hostile_) add({Verb::steal, kStolen});
     for (std::size_t left = 4 + rng_.below(20); left > 0; --left) {
       if (rng_.below(6) == 0) add_absence();
+      if (rng_.below(20) == 0) add_runner();
+      if (rng_.below(30) == 0) add_false_removal();
       if (hostile_ && rng_.below(6) == 0) add_attack();
       constexpr std::array<std::size_t, 6> kPauses{0, 30, 300, 1500, 1500, 4000};
       const Step step = draw(draw_verb());
@@ -65,6 +69,27 @@ class Generator {
     constexpr std::array kCommands{Verb::age, Verb::tag, Verb::replace, Verb::revoke, Verb::rotate};
     for (std::size_t left = 1 + rng_.below(3); left > 0; --left)
       add(draw(kCommands.at(rng_.below(kCommands.size()))));
+    add({Verb::split, 0}, kJoinTime);
+  }
+  // An ephemeral host starts a container, and ends in one of three ways.
+  void add_runner() {
+    const std::size_t through = rng_.below(2), runner = next_host();
+    if (runner == 0) return;
+    add({Verb::invite, tokens_, 60, 1});
+    add({Verb::join, runner, through, tokens_++}, kJoinTime);
+    add({Verb::allocate, runner}, kJoinTime);
+    constexpr std::array kEnds{Verb::reset, Verb::lose, Verb::stop};
+    const Verb end = kEnds.at(rng_.below(kEnds.size()));
+    add({end, runner}, end == Verb::reset ? 8000 : 30'000);
+    if (end != Verb::stop) return;
+    add({Verb::start, runner}, kJoinTime);
+    add({Verb::rejoin, next_host(), through, runner}, kJoinTime);
+  }
+  void add_false_removal() {
+    const std::size_t target = guest();
+    add({Verb::allocate, target}, kJoinTime);
+    add({Verb::split, std::size_t{1} << target}, kJoinTime);
+    add({Verb::takeover, target});
     add({Verb::split, 0}, kJoinTime);
   }
   void add_attack() {

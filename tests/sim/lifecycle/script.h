@@ -21,10 +21,13 @@ enum class Verb : std::uint8_t {
   tag,          // HOST
   apply,        // HOST: access rules name it
   revoke,       // HOST WITH_NEWCOMERS
+  interrupt,    // HOST: a `revoke` that ends after the revocation
+  takeover,     // HOST: `rmpeer`, with its addresses
   rotate,       // the password
   rmpeer,       // HOST, as the admin's host hears of it; its addresses stay
   join,         // HOST THROUGH TOKEN
   enter,        // HOST THROUGH, by that host's password
+  rejoin,       // HOST THROUGH EXPIRED_HOST, whose containers it has
   allocate,     // HOST
   stop,         // HOST
   start,        // HOST
