@@ -205,4 +205,15 @@ TEST_CASE("ipam api: reset: a host whose name another one has gives no addresses
   CHECK(w.ask("DELETE", "/peer").status == 204);
 }
 
+TEST_CASE("ipam api: rmpeer: a nickname means the same host in the ring and in the host list") {
+  World w;
+  auto& hosts = w.control.seen.hosts;
+  hosts = {{.name = PeerName::from_u48(8), .nickname = "web"}};
+  w.control.dead_peers["00:00:00:00:00:08"] = 8;
+  CHECK(w.ask("DELETE", "/peer/web").body == "8 IPs taken over from web\n");
+  hosts.push_back({.name = PeerName::from_u48(9), .nickname = "web"});
+  CHECK(w.ask("DELETE", "/peer/web?force=true").body.starts_with("2 hosts are called web"));
+  CHECK(w.control.removed == std::vector<std::string>{"00:00:00:00:00:08"});
+}
+
 }  // namespace weft::daemon::api_ipam_test
