@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // A health condition: one problem, or one piece of advice. Programs compare its code and subject;
-// the text is for people and may be reworded. docs/troubleshooting.md lists all codes.
+// the text is for people and may be reworded. docs/reference/conditions.md lists all codes.
 #pragma once
 
 #include <cstddef>
