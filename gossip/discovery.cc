@@ -42,6 +42,11 @@ void Discovery::remember(TimePoint now, PeerName peer, Endpoint at) {
   if (lost_.size() > kRememberedMax) lost_.pop_front();
 }
 
+void Discovery::forget(PeerName peer) {
+  std::erase_if(lost_, [peer](const Lost& lost) { return lost.peer == peer; });
+  revision_ = 0;
+}
+
 bool Discovery::remembers(PeerName peer, Endpoint at) const {
   return std::any_of(lost_.begin(), lost_.end(),
                      [&](const Lost& lost) { return lost.peer == peer && lost.at == at; });

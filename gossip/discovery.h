@@ -46,6 +46,7 @@ class Discovery {
 
   // Call when a neighbour at this address was lost.
   void remember(TimePoint now, PeerName peer, Endpoint at);
+  void forget(PeerName peer);
   bool remembers(PeerName peer, Endpoint at) const;
   // Another address of the same peer may be worth a try.
   void on_dial_failed() { is_stale_ = true; }

@@ -112,6 +112,18 @@ def removed_while_running():
                   first.host.http("PUT", f"/ip/twin/{one}/16", 10)[0] == 400, one)
 
 
+@slow
+def expired_host_is_forgotten():
+    with sites("site public h1 h2") as lab:
+        hub, guest = lab["h1"], lab["h2"]
+        launch_with_token(guest, lab.token(*SHORT_LEASE))
+        guest.weave("stop")
+        wait_for("the hub dials the lost host", 10,
+                 lambda: "-> 10.99.0.2" in hub.weave("status", "connections"))
+        wait_for("but not after its lease", 60,
+                 lambda: "10.99.0.2" not in hub.weave("status", "connections"))
+
+
 def expired_hosts_return():
     with sites("site public h1 h2 h3 h4") as lab:
         hub, lucky, late, idle = (lab[f"h{number}"] for number in range(1, 5))
@@ -248,4 +260,4 @@ def older_mesh():
 
 if __name__ == "__main__":
     main(first_host_off, first_host_loses_state, removed_while_running, expired_hosts_return,
-         many_runners, older_keeper, older_admin, older_mesh)
+         many_runners, older_keeper, older_admin, older_mesh, expired_host_is_forgotten)
