@@ -43,8 +43,8 @@ void Discovery::remember(TimePoint now, PeerName peer, Endpoint at) {
 }
 
 void Discovery::forget(PeerName peer) {
-  std::erase_if(lost_, [peer](const Lost& lost) { return lost.peer == peer; });
-  revision_ = 0;
+  if (std::erase_if(lost_, [peer](const Lost& lost) { return lost.peer == peer; }) != 0)
+    revision_ = 0;
 }
 
 bool Discovery::remembers(PeerName peer, Endpoint at) const {

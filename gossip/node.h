@@ -175,7 +175,7 @@ class Node {
 
   // The address book. Call restore_addresses() after the first connect(), which may clear it.
   void restore_addresses(TimePoint now, PeerAddresses stored, Effects& out);
-  void forget_address_of(PeerName peer) { book_.forget(peer); }
+  void forget_address_of(PeerName peer);
   const AddressBook& address_book() const { return book_; }
   struct Neighbor {
     PeerName peer;

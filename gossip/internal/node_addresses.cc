@@ -62,8 +62,16 @@ void Node::forget_addresses(const std::vector<std::string>& targets) {
   for (const std::string& text : targets) {
     const auto target = Target::parse(text);
     if (!target || !target->address) continue;
-    book_.forget(Endpoint{*target->address, target->port.value_or(config_.port)});
+    const Endpoint at{*target->address, target->port.value_or(config_.port)};
+    book_.forget(at);
+    if (const auto dialed = discovery_.found().find(at); dialed != discovery_.found().end())
+      discovery_.forget(dialed->second);
   }
+}
+
+void Node::forget_address_of(PeerName peer) {
+  book_.forget(peer);
+  discovery_.forget(peer);
 }
 
 void Node::forget_revoked() {
@@ -71,7 +79,7 @@ void Node::forget_revoked() {
   const trust::Knowledge known = members().knowledge();
   if (known.struck.empty()) return;
   for (const auto& [peer, met] : known.met) {
-    if (known.struck.contains(met.key)) book_.forget(peer);
+    if (known.struck.contains(met.key)) forget_address_of(peer);
   }
 }
 

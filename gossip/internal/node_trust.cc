@@ -89,10 +89,7 @@ void Node::carry_out_trust() {
                    [&](TrustChanged& effect) {
                      const auto* guest = std::get_if<trust::StoreGuest>(&effect.change);
                      const bool expired = guest != nullptr && !guest->record.expiries.empty();
-                     if (expired) {
-                       book_.forget(guest->name);
-                       discovery_.forget(guest->name);
-                     }
+                     if (expired) forget_address_of(guest->name);
                      const bool all =
                          expired || std::holds_alternative<trust::StoreDocument>(effect.change);
                      if (all || guest != nullptr) review_unlisted();

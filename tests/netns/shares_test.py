@@ -113,15 +113,23 @@ def removed_while_running():
 
 
 @slow
-def expired_host_is_forgotten():
-    with sites("site public h1 h2") as lab:
-        hub, guest = lab["h1"], lab["h2"]
-        launch_with_token(guest, lab.token(*SHORT_LEASE))
-        guest.weave("stop")
-        wait_for("the hub dials the lost host", 10,
-                 lambda: "-> 10.99.0.2" in hub.weave("status", "connections"))
-        wait_for("but not after its lease", 60,
-                 lambda: "10.99.0.2" not in hub.weave("status", "connections"))
+def removed_hosts_are_not_dialed():
+    removals = {"expiry": None, "rmpeer": ("rmpeer", "h2"), "forget": ("forget", "10.99.0.2"),
+                "revoke": ("revoke", ADMIN_KEY, "h2")}
+    for how, command in removals.items():
+        with sites("site public h1 h2") as lab:
+            hub, guest = lab["h1"], lab["h2"]
+            launch_with_token(guest, lab.token(*(() if command else SHORT_LEASE)))
+            guest.weave("stop")
+
+            def dials(hub=hub):
+                return "-> 10.99.0.2" in hub.weave("status", "connections")
+
+            wait_for("the hub dials the lost host", 10, dials)
+            if command:
+                wait_for(f"{how} succeeds", 10,
+                         lambda hub=hub, command=command: not hub.run("weave", *command).returncode)
+            wait_for(f"it stops after {how}", 60, lambda dials=dials: not dials())
 
 
 def expired_hosts_return():
@@ -260,4 +268,4 @@ def older_mesh():
 
 if __name__ == "__main__":
     main(first_host_off, first_host_loses_state, removed_while_running, expired_hosts_return,
-         many_runners, older_keeper, older_admin, older_mesh, expired_host_is_forgotten)
+         many_runners, older_keeper, older_admin, older_mesh, removed_hosts_are_not_dialed)
