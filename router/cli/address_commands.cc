@@ -125,7 +125,8 @@ ExitCode hide(const Context& context, const std::vector<std::string>& words) {
     if (!released && released.error().status != kBadRequest) return context.fail(released.error());
   }
   print_addresses(context, mapping->of(*addresses));
-  return ExitCode::done;
+  return context.report(addresses->empty() ? "No address was exposed"
+                                           : "Removed these addresses from the bridge");
 }
 
 Action declare_hide(CLI::App& app) {

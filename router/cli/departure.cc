@@ -19,6 +19,7 @@ Result<void, Failure> give_addresses_away(const Context& context, const Departur
   if (host.copy) return {};
   const auto answer = Api(context).ask({.method = "DELETE", .target = "/peer"});
   if (answer) {
+    context.err << "This host has given up its share of the addresses.\n";
     std::this_thread::sleep_for(kLastReportTime);
     return {};
   }

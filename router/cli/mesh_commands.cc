@@ -116,8 +116,9 @@ ExitCode forget(const Context& context, const std::vector<std::string>& peers) {
     return context.report("No longer connecting to " + join(peers, ", "));
   }
   context.err << "weave: "
-              << (peers.size() == 1 ? peers.front() + " was not a target"
-                                    : "not all of " + join(peers, ", ") + " were targets")
+              << (peers.size() == 1
+                      ? peers.front() + " was not a configured target"
+                      : "not all of " + join(peers, ", ") + " were configured targets")
               << "; targets now: " << (after->empty() ? "none" : join(*after, ", ")) << "\n";
   return ExitCode::done;
 }

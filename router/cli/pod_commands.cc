@@ -287,7 +287,7 @@ ExitCode detach(const Context& context, const PodOptions& options) {
   if (auto done = release_all(api, *owned, numbers); !done) return context.fail(done.error());
   end_names(api, target, numbers);
   print_addresses(context, addresses);
-  return ExitCode::done;
+  return context.report(all ? "Detached the container" : "Removed these addresses");
 }
 
 Action declare_detach(CLI::App& app) {

@@ -283,6 +283,7 @@ Result<void, Failure> remove_hosts(const Context& context, const RevokeOptions& 
     return Failure{full_name(hosts.back()) +
                    " is revoked, but the remaining steps failed: " + secret.error().text + advice};
   }
+  if (!secret->empty()) context.err << "The mesh has a new password.\n";
   context.out << *secret << std::flush;
   print_revoked(context, hosts);
   print_leftovers(context, mesh, removal, hosts);
@@ -357,9 +358,9 @@ Action declare_revoke(CLI::App& app) {
       ->type_name(kHostArgument)
       ->required();
   app.add_flag("--keep-secret", options->keep_secret,
-               "Keep the password, so that peers without a host key stay connected");
+               "Keep the password, so that Weave hosts stay connected");
   app.add_flag("--force", options->force,
-               "Continue even if that disconnects peers without a host key");
+               "Continue even if that disconnects hosts with Weave or an older Weft");
   app.add_option("--newcomers", options->newcomers,
                  "What to do with hosts that joined since the last change (default: ask on a "
                  "terminal, else keep)")

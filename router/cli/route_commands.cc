@@ -269,7 +269,9 @@ ExitCode add_route(const Context& context, const RouteOptions& options) {
   const auto route = new_route(context, options, *before);
   if (!route) return context.fail(route.error());
   RouteLines lines = routes::parse_route_list(before->document.text).lines;
+  const RouteLines old = lines;
   erase_route(lines, route->prefix, route->clients);
+  const bool replaces = lines != old;
   lines.push_back(*route);
   if (const auto fits = check_routes(lines); !fits) return context.fail(fits.error());
   if (const auto fits = check_tagged_exits(context, lines); !fits)
@@ -295,6 +297,7 @@ ExitCode add_route(const Context& context, const RouteOptions& options) {
   if (!after) return context.fail(after.error());
   context.json ? print_hosts_json(context, *after, line)
                : print_added(context, *after, *expanded, line);
+  if (replaces) context.err << "It replaces the previous route.\n";
   print_stragglers(context, *after, "routes");
   const std::string failing = after->labels([&](const HostProgress& host) {
     return after->has_answered(host) && use_of(host, line).state == routes::State::unreachable;

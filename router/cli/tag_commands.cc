@@ -72,7 +72,9 @@ ExitCode change_tags(const Context& context, const TagOptions& options, bool add
     return edit_tags(*held, *tags, add, host->label);
   };
   const auto done = change_roster(context, options.key_file, change);
-  return done ? list_tags(context) : context.fail(done.error());
+  if (!done) return context.fail(done.error());
+  context.err << "Changed the tags of " << options.host << ".\n";
+  return list_tags(context);
 }
 
 Action declare_tag(CLI::App& app) {

@@ -110,6 +110,7 @@ TEST_CASE("cli revoke: revokes the key, changes the secret, and takes the addres
   CHECK(ran.code == 0);
   CHECK(ran.out.size() == 60);
   CHECK(ran.err ==
+        "The mesh has a new password.\n"
         "Revoked h3 (7a:00:00:00:00:03) on 2 of 2 hosts.\n"
         "Joined since the last change: h4. If h3 brought one of them in, revoke that one, too.\n"
         "This host has reclaimed its addresses.\n");

@@ -173,7 +173,7 @@ TEST_CASE("cli forget: a peer that was no target is no failure, but said") {
   const Ran ran = api.run({"forget", "host3"});
   CHECK(ran.code == 0);
   CHECK(ran.out.empty());
-  CHECK(ran.err == "weave: host3 was not a target; targets now: 10.0.0.1, host2\n");
+  CHECK(ran.err == "weave: host3 was not a configured target; targets now: 10.0.0.1, host2\n");
 }
 
 TEST_CASE("cli: empty values: the next word is not taken for one") {
