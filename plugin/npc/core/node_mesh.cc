@@ -151,7 +151,9 @@ bool NodePolicy::State::mesh_forbids(const Connection& connection) const {
         from.host == directory.self() && cluster.is_address_of(options.node_name, to.address);
     judged = from_afar || (from_mesh && !to_own_host);
   } else if (from.host == directory.self()) {
-    judged = to.host.known();
+    // What leaves by this host is not judged, even if a member reports the target as its own.
+    const bool leaves_here = !connection.masqueraded_as.any() && !directory.in_range(to.address);
+    judged = to.host.known() && !leaves_here;
   }
   // It is older than the rules, and other hosts take it for this host's own.
   if (!connection.masqueraded_as.any() && !connection.translated &&
