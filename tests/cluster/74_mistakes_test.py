@@ -11,7 +11,8 @@ import time
 from closed import start_closed
 from flows import Datagrams
 from harness import (ROOT, SPACE, SYSTEM, api, apply, check, cluster, ensure_installed, helm,
-                     kubectl, main, rolled_out, start_web, until, wait_for, weave_pods, weft)
+                     kubectl, main, rolled_out, start_web, status, until, wait_for, weave_pods,
+                     weft)
 
 HOLD_SECONDS = 120
 GAP_SECONDS_MAX = 3
@@ -79,6 +80,31 @@ def mistyped_flag():
     whole.save()
     time.sleep(60)  # a deleted pod would serve for 40 s more
     system("set", "env", *weft.DAEMON_SETS, "-c", "weave", "EXTRA_ARGS-")
+
+
+def lose_kubelets():
+    """Until Kubernetes has deleted all old pods, which are unready together with their nodes."""
+    old = {pod for name in NAMES for pod in weave_pods(name).values()}
+    whole = cluster()
+    for node in whole.nodes():
+        node.stop("kubelet")
+    try:
+        assert until(150, lambda: time.sleep(1) or all(
+            "deletionTimestamp" in pod["metadata"]
+            for name in NAMES for pod in api().pods(SYSTEM, f"name={name}")
+            if pod["metadata"]["name"] in old))[0], "the old pods are not deleted"
+    finally:
+        for node in whole.nodes():
+            node.start_kubelet()
+        whole.save()
+
+
+def nodes_not_ready_during_stuck_rollout():
+    system("set", "image", *weft.DAEMON_SETS, f"*={image()}-missing")
+    assert until(90, lambda: stuck_with("ErrImagePull"))[0], "the rollout is not stuck"
+    lose_kubelets()
+    yield lambda: all("a Terminating pod serves" in status(node) for node in cluster().nodes())
+    system("rollout", "undo", *weft.DAEMON_SETS)
 
 
 def wrong_range():
@@ -156,7 +182,7 @@ def helm_mistyped_flag():
 
 MISTAKES = (image_missing_on_one_node, image_missing_everywhere, mistyped_flag, wrong_range,
             secret_deleted, secret_changed, rbac_missing, api_outage_during_rollout,
-            helm_image_missing, helm_mistyped_flag)
+            nodes_not_ready_during_stuck_rollout, helm_image_missing, helm_mistyped_flag)
 
 
 @contextlib.contextmanager
@@ -214,6 +240,9 @@ def test_mistakes():
 def test_uninstall_during_stuck_rollout():
     system("set", "env", *weft.DAEMON_SETS, "-c", "weave", TYPO)
     wait_for("a rollout is stuck", 90, lambda: stuck_with("cannot serve the node"))
+    system("delete", "pods", "-l", "name=weave-net-standby", "--wait=false")
+    wait_for("a deleted standby keeps serving", 90, lambda: time.sleep(1) or any(
+        "a Terminating pod serves" in status(node) for node in cluster().nodes()))
     weft.uninstall(cluster())
     wait_for("kubectl delete removes all pods meanwhile", 120,
              lambda: not any(api().pods(SYSTEM, f"name={name}") for name in NAMES))

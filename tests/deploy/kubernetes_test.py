@@ -119,6 +119,17 @@ class Rollout(unittest.TestCase):
         self.assertEqual(self.standby("v1.21.14"),
                          ({"maxUnavailable": 1}, {"livenessProbe", "readinessProbe"}))
 
+    def test_a_deleted_pod_may_outlast_a_stuck_rollout_but_a_hung_one_is_killed(self):
+        for spec in (pod(), pod(STANDBY)):
+            self.assertEqual(spec["terminationGracePeriodSeconds"], 7 * 24 * 3600)
+            self.assertEqual(
+                spec["containers"][0]["livenessProbe"]["terminationGracePeriodSeconds"], 60)
+
+    def test_a_pod_can_look_for_its_replacement_without_the_policy_controller(self):
+        role, = (part for part in chart(with_value("policy.enabled", False))
+                 if part["kind"] == "Role")
+        self.assertIn({"apiGroups": [""], "resources": ["pods"], "verbs": ["list"]}, role["rules"])
+
     def test_a_node_reserves_at_most_600_millicores(self):
         self.assertLessEqual(sum(int(one["resources"]["requests"]["cpu"].removesuffix("m"))
                                  for one in pod()["containers"] + pod(STANDBY)["containers"]), 600)

@@ -8,6 +8,7 @@
 #include "plugin/kube/core/lean_json.h"
 #include "plugin/kube/core/objects.h"
 #include "plugin/kube/core/peer_list.h"
+#include "plugin/kube/core/replacement.h"
 #include "plugin/kube/core/seed.h"
 #include "tests/fuzz/input.h"
 
@@ -64,6 +65,7 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
     ensure(!lease->duration || lease->duration->count() >= 0, "a lease that ended before it began");
   }
   static_cast<void>(parse_status(*object));
+  static_cast<void>(is_being_replaced({}, {.status = kOk, .body = std::string(text)}));
   check_records(std::move(*object));
   return 0;
 }

@@ -58,6 +58,7 @@ Agent::Agent(io::EventLoop& loop, AgentOptions options, std::vector<std::string>
       supervisor_(loop, supervisor_handlers()),
       leadership_timer_(loop, [this] { look_at_leadership(); }),
       waiting_timer_(loop, [this] { report_waiting(); }),
+      replacement_timer_(loop, [this] { ask_if_replaced(); }),
       mesh_probe_(loop, daemon_, [this](const Conditions& all) { on_conditions(all); }),
       mesh_(machines_, rng_, {.api = daemon_, .trust = trust_},
             {.node = options_.launch.node_name,
@@ -166,6 +167,7 @@ int Agent::run() {
     }
     start_machines(*own);
     leadership_timer_.arm(loop_.now());
+    replacement_timer_.arm(loop_.now());
     waiting_timer_.arm(loop_.now() + NodeNetwork::kDownGrace);
     loop_.run();
   }

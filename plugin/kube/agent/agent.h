@@ -68,6 +68,7 @@ class Agent {
   // Handling of the API server's side (agent_cluster.cc).
   void on_effect(const Effect& effect);
   void ask_report();
+  void ask_if_replaced();
   void on_conditions(const Conditions& conditions);
   void report_waiting();
   void report_state(const NetworkState& state);
@@ -109,6 +110,7 @@ class Agent {
   Supervisor supervisor_;
   io::Timer leadership_timer_;
   io::Timer waiting_timer_;
+  io::Timer replacement_timer_;
   MeshProbe mesh_probe_;
   MeshUpkeep mesh_;
   PolicyWatch policies_;

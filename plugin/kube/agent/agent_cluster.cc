@@ -4,6 +4,7 @@
 #include "base/text.h"
 #include "plugin/kube/agent/agent.h"
 #include "plugin/kube/core/mesh_report.h"
+#include "plugin/kube/core/replacement.h"
 
 namespace weft::kube {
 
@@ -59,6 +60,20 @@ void Agent::report_exit() {
   stopping_ = true;
   report_state({.message = "weaver cannot run; see the log of the pod " + options_.pod_name});
   loop_.run_for(kTimeToSend);
+}
+
+void Agent::ask_if_replaced() {
+  constexpr Duration kAskEvery = std::chrono::seconds(5);
+  replacement_timer_.arm(loop_.now() + kAskEvery);
+  if (!elector_.end_asked()) return;
+  const PodPlace own{.name_space = options_.name_space,
+                     .pod = options_.pod_name,
+                     .node = options_.launch.node_name};
+  machines_.request(list_sibling_pods(own), [this, own](const HttpResponse* response) {
+    if (response == nullptr) return;
+    if (const auto replaced = is_being_replaced(own, *response))
+      elector_.on_being_replaced(*replaced);
+  });
 }
 
 void Agent::ask_report() {

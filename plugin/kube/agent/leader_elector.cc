@@ -212,6 +212,10 @@ bool LeaderElector::another_would_serve() const {
 }
 
 std::string LeaderElector::bridging(TimePoint now) const {
+  if (leadership_.overdue(now)) {
+    return "a Terminating pod serves this node, because the new weave-net-standby pod does not "
+           "start: run kubectl describe on that pod, and fix or undo the rollout";
+  }
   if (config_.role != Role::standby || !serving_since_) return "";
   if (now - *serving_since_ < kBridgingLong) return "";
   return "the weave-net pod is not running on this node, so the standby serves it: run kubectl "

@@ -57,11 +57,13 @@ class LeaderElector {
   // Time until the next look: long if nothing but SIGTERM can end the leadership.
   Duration pause() const;
   void on_end_asked(TimePoint now) { leadership_.on_end_asked(now); }
+  bool end_asked() const { return leadership_.end_asked(); }
+  void on_being_replaced(bool replaced) { leadership_.on_being_replaced(replaced); }
   // Another process served until a moment ago, so its stored state cannot be out of date.
   bool fresh() const { return fresh_; }
   // Whether a standby would serve if we ended.
   bool another_would_serve() const;
-  // Why a standby has served for so long that people should know; empty: it has not.
+  // Why a standby or a deleted pod has served for so long that people should know; or empty.
   std::string bridging(TimePoint now) const;
   const StatusPort& port() const { return port_; }
   Role role() const { return config_.role; }

@@ -7,6 +7,7 @@ void Leadership::on_look(TimePoint now, const Others& others) {
   others_ = others;
   if (others.serving) serving_seen_ = now;
   if (others.standby) standby_seen_ = now;
+  if (being_replaced_) replacement_seen_ = now;
   if (others.serving || others.heir) {
     nobody_since_.reset();
   } else if (!nobody_since_) {
@@ -59,8 +60,9 @@ bool Leadership::hopes(TimePoint now) const {
 bool Leadership::may_end(TimePoint now) const {
   if (!end_asked_) return false;
   const Duration waited = now - *end_asked_;
-  if (waited >= kPatience) return true;
-  return successor() ? waited >= kSettle : !hopes(now);
+  if (successor()) return waited >= kSettle;
+  if (replacement_seen_) return now - *replacement_seen_ >= kPatience;
+  return waited >= kPatience || !hopes(now);
 }
 
 bool Leadership::fresh(TimePoint now) const {

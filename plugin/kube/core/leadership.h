@@ -60,6 +60,10 @@ class Leadership {
   void forget(TimePoint now);
   // SIGTERM. Calls after the first change nothing.
   void on_end_asked(TimePoint now);
+  // What the API server last said: our pod is deleted, and a new standby is meant to run here. A
+  // stuck rollout deletes the last working pod as soon as it is unready, for example together with
+  // its node. kPatience does not run out meanwhile.
+  void on_being_replaced(bool replaced) { being_replaced_ = replaced; }
   bool end_asked() const { return end_asked_.has_value(); }
 
   // For a process that starts: whether it must show that it could serve, or else exit. Others give
@@ -78,6 +82,9 @@ class Leadership {
   // one.
   bool may_end(TimePoint now) const;
 
+  // For a process that serves: it was asked to end longer ago than a rollout takes.
+  bool overdue(TimePoint now) const { return end_asked_ && now - *end_asked_ > kPatience; }
+
   // For a process that begins to serve: another served until a moment ago.
   bool fresh(TimePoint now) const;
   bool sees_standby() const { return others_.standby; }
@@ -89,6 +96,8 @@ class Leadership {
   Role role_;
   Others others_;
   bool ours_before_ = false;
+  bool being_replaced_ = false;
+  std::optional<TimePoint> replacement_seen_;
   std::optional<TimePoint> serving_seen_;
   std::optional<TimePoint> standby_seen_;
   std::optional<TimePoint> nobody_since_;

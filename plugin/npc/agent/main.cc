@@ -160,6 +160,7 @@ int serve(const npc::Options& options, const kube::Log& log) {
 int main(int argc, char** argv) {
   std::signal(SIGPIPE, SIG_IGN);
   io::hold_hang_up();
+  end_when_asked();
   const auto parsed = npc::parse_options({argv + 1, argv + argc}, [](const std::string& name) {
     const char* value = std::getenv(name.c_str());
     return std::string(value == nullptr ? "" : value);
@@ -176,7 +177,6 @@ int main(int argc, char** argv) {
     return fail(log, dropped.error().text);
   for (const std::string& warning : options.warnings)
     log(kube::line(LogLevel::warning, "main", warning));
-  end_when_asked();
   const auto lock = take_lock(options, log);
   if (!lock.valid()) {
     return fail(log,

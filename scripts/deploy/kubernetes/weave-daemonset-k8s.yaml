@@ -184,7 +184,8 @@ spec:
       serviceAccountName: weave-net
       priorityClassName: system-node-critical
       # The active pod waits up to 40 seconds for the other one to take over.
-      terminationGracePeriodSeconds: 60
+      # If a stuck rollout deletes it, it keeps serving the node, for up to a week.
+      terminationGracePeriodSeconds: 604800
       nodeSelector:
         kubernetes.io/os: linux
       tolerations:
@@ -275,6 +276,7 @@ spec:
             periodSeconds: 10
             timeoutSeconds: 5
             failureThreshold: 6
+            terminationGracePeriodSeconds: 60
           # Ready when new pods can get a network on this node.
           readinessProbe:
             httpGet:
@@ -443,7 +445,8 @@ spec:
       serviceAccountName: weave-net
       priorityClassName: system-node-critical
       # The active pod waits up to 40 seconds for the other one to take over.
-      terminationGracePeriodSeconds: 60
+      # If a stuck rollout deletes it, it keeps serving the node, for up to a week.
+      terminationGracePeriodSeconds: 604800
       nodeSelector:
         kubernetes.io/os: linux
       tolerations:
@@ -524,6 +527,7 @@ spec:
             periodSeconds: 10
             timeoutSeconds: 5
             failureThreshold: 6
+            terminationGracePeriodSeconds: 60
           # Ready from the moment that it could serve. A readiness or startup probe would make it
           # unready after a kubelet restart, and a rollout deletes an old standby that is unready.
           lifecycle:

@@ -1,6 +1,7 @@
 {{- range $name, $standby := dict "weave-net" false "weave-net-standby" true }}
 {{- if not $standby | or $.Values.standby.enabled }}
-{{- $surge := semverCompare ">=1.22.0-0" $.Capabilities.KubeVersion.Version | and $standby }}
+{{- $covered := semverCompare ">=1.22.0-0" $.Capabilities.KubeVersion.Version | and $.Values.standby.enabled }}
+{{- $surge := and $covered $standby }}
 {{- if $standby }}
 ---
 # The standby serves a node while its weave-net pod is unavailable, for example during a rollout.
@@ -52,7 +53,12 @@ spec:
       serviceAccountName: weave-net
       priorityClassName: {{ $.Values.priorityClassName }}
       # The active pod waits up to 40 seconds for the other one to take over.
+{{- if $covered }}
+      # If a stuck rollout deletes it, it keeps serving the node, for up to a week.
+      terminationGracePeriodSeconds: 604800
+{{- else }}
       terminationGracePeriodSeconds: 60
+{{- end }}
       nodeSelector:
         kubernetes.io/os: linux
 {{- range $label, $value := $.Values.nodeSelector }}
@@ -246,6 +252,9 @@ spec:
             periodSeconds: 10
             timeoutSeconds: 5
             failureThreshold: 6
+{{- if $covered }}
+            terminationGracePeriodSeconds: 60
+{{- end }}
 {{- if $surge }}
           # Ready from the moment that it could serve. A readiness or startup probe would make it
           # unready after a kubelet restart, and a rollout deletes an old standby that is unready.

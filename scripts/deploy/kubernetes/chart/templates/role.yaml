@@ -24,6 +24,12 @@ rules:
   - apiGroups: [coordination.k8s.io]
     resources: [leases]
     verbs: [create]
+{{- if not .Values.policy.enabled | and .Values.standby.enabled }}
+  # A deleted pod looks for its replacement. With policies, the ClusterRole allows this.
+  - apiGroups: [""]
+    resources: [pods]
+    verbs: [list]
+{{- end }}
 {{- if .Values.encryption.enabled }}
   - apiGroups: [""]
     resources: [secrets]

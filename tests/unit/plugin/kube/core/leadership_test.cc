@@ -9,6 +9,7 @@
 #include <doctest/doctest.h>
 
 #include "base/rng.h"
+#include "plugin/kube/core/replacement.h"
 
 namespace leadership_test {
 
@@ -155,6 +156,51 @@ TEST_CASE("leadership: a standby that serves waits for a primary, for a while") 
   leadership.on_end_asked(kStart);
   CHECK_FALSE(leadership.may_end(kStart + seconds(39)));
   CHECK(leadership.may_end(kStart + Leadership::kPatience));
+}
+
+TEST_CASE("leadership: a pod that is being replaced stays until a successor or an uninstall") {
+  for (const Role role : {Role::primary, Role::standby}) {
+    Leadership leadership = seen(role, {.standby = true});
+    leadership.on_end_asked(kStart);
+    leadership.on_being_replaced(true);
+    CHECK_FALSE(leadership.overdue(kStart + seconds(39)));
+    const TimePoint later = kStart + std::chrono::hours(48);
+    leadership.on_look(later, {});
+    CHECK_FALSE(leadership.may_end(later));
+    CHECK(leadership.overdue(later));
+
+    Leadership repaired = leadership;
+    repaired.on_look(later, {.standby = true});
+    CHECK(repaired.may_end(later));
+
+    // Not at once: an undo leaves the node without a standby pod for a moment.
+    leadership.on_being_replaced(false);
+    leadership.on_look(later + seconds(39), {});
+    CHECK_FALSE(leadership.may_end(later + seconds(39)));
+    CHECK(leadership.may_end(later + Leadership::kPatience));
+  }
+}
+
+TEST_CASE("leadership: only a deleted pod beside a wanted standby is being replaced") {
+  const auto pod = [](const std::string& name, const std::string& set, bool deleted) {
+    return R"({"metadata":{"name":")" + name + R"(","labels":{"name":")" + set + R"("})" +
+           (deleted ? R"(,"deletionTimestamp":"2026-01-01T00:00:00Z"}})" : "}}");
+  };
+  const PodPlace own{.name_space = "kube-system", .pod = "own", .node = "k1"};
+  const auto among = [&own](const std::string& a, const std::string& b) {
+    return is_being_replaced(own, {.status = kOk, .body = R"({"items":[)" + a + "," + b + "]}"});
+  };
+  const std::string standby = "weave-net-standby";
+  CHECK(among(pod("own", standby, true), pod("new", standby, false)) == true);
+  CHECK(among(pod("own", "weave-net", true), pod("new", standby, false)) == true);
+  // A node's shutdown, a forced deletion, an uninstall, and a rollback to Weave.
+  CHECK(among(pod("own", "weave-net", false), pod("new", standby, false)) == false);
+  CHECK(among(pod("other", "weave-net", true), pod("new", standby, false)) == false);
+  CHECK(among(pod("own", "weave-net", true), pod("new", standby, true)) == false);
+  CHECK(among(pod("own", standby, true), pod("weave", "weave-net", false)) == false);
+  CHECK(is_being_replaced(own, {.status = 401, .body = "{}"}) == false);
+  CHECK(is_being_replaced(own, {.status = 403, .body = "{}"}) == false);
+  CHECK_FALSE(is_being_replaced(own, {.status = kUnavailable, .body = "{}"}).has_value());
 }
 
 namespace {
