@@ -47,7 +47,10 @@ def parse(argv):
     for name in ("remove", "off", "on"):
         commands.add_parser(name).add_argument("name")
     commands.add_parser("api").add_argument("verb", choices=("stop", "start"))
-    commands.add_parser("test").add_argument("names", nargs="*", metavar="NAME")
+    test = commands.add_parser("test")
+    test.add_argument("names", nargs="*", metavar="NAME")
+    test.add_argument("--families", default="ipv4", choices=underlay.KINDS,
+                      help="of the tests' own cluster, if none is up")
     commands.add_parser("e2e").add_argument("focus", nargs="?")
     for name in ("install", "add", "status", "down"):
         commands.add_parser(name)
@@ -80,7 +83,7 @@ def act(cluster, options):
         {"stop": plane.stop_api, "start": plane.start_api}[options.verb]()
         cluster.save()
     elif options.command == "test":
-        return testing.run(cluster, options.names)
+        return testing.run(cluster, options.names, options.families)
     elif options.command == "e2e":
         return e2e.run(cluster, options.focus)
     else:

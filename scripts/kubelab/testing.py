@@ -13,17 +13,17 @@ from . import cluster as cluster_of
 
 FOLDER = f"{cluster_of.ROOT}/tests/cluster"
 NODES = 3
-# Seconds; the longest holds ten mistakes for two minutes each.
+# Seconds; the longest holds eleven mistakes for two minutes each.
 TIMEOUT_SECONDS = 3600
 MARK = re.compile(r"^(PASS|FAIL|SKIP): ", re.MULTILINE)
 
 
-def run(cluster, names):
+def run(cluster, names, families):
     """On the cluster that is up, which stays; else on one of its own, which does not."""
     own = cluster.state is None
     count = collections.Counter()
     if own:
-        cluster.up(NODES)
+        cluster.up(NODES, families)
     try:
         for path in _programs(names):
             count += _run_one(path)

@@ -46,11 +46,26 @@ def last_release() -> str:
         return ""
     os.makedirs(directory, exist_ok=True)
     with tempfile.TemporaryDirectory(dir=CACHE) as clone:
-        # A clone rather than an archive, because the version number comes from the history.
-        builds.run(["git", "-c", "safe.directory=*", "clone", "-qn", "--no-local",
-                    "--upload-pack=git -c 'safe.directory=*' upload-pack", ROOT, clone])
-        builds.run(["git", "-C", clone, "checkout", "-q", LAST_RELEASE])
+        _clone_last_release(clone)
         builds.run([f"{clone}/scripts/build"])
         if not os.path.isdir(f"{directory}/bin"):  # another checkout may have been faster
             shutil.move(f"{clone}/build/bin", directory)
     return directory
+
+
+def last_release_image() -> str:
+    """Likewise, a directory with its image archive and manifest."""
+    directory = last_release()
+    if directory and not os.path.isdir(f"{directory}/image"):
+        with tempfile.TemporaryDirectory(dir=CACHE) as clone:
+            _clone_last_release(clone)
+            builds.run([f"{clone}/scripts/deploy/image", "--bin", f"{directory}/bin"])
+            shutil.move(f"{clone}/build/image", directory)
+    return directory and f"{directory}/image"
+
+
+def _clone_last_release(clone: str) -> None:
+    """A clone rather than an archive, because the version number comes from the history."""
+    builds.run(["git", "-c", "safe.directory=*", "clone", "-qn", "--no-local",
+                "--upload-pack=git -c 'safe.directory=*' upload-pack", ROOT, clone])
+    builds.run(["git", "-C", clone, "checkout", "-q", LAST_RELEASE])

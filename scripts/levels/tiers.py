@@ -103,7 +103,7 @@ class Tiers:
         self._pool("tsan", self._test_programs(builds.TSAN, ("unit",)))
         self._sanitized_netns(builds.ASAN, SANITIZED_NETNS)
         self._sanitized_netns(builds.TSAN, THREADED_NETNS)
-        self._pool("cluster", self._selected([cluster.job()]))
+        self._pool("cluster", self._selected(cluster.jobs()))
 
     def _netns(self, whole: bool) -> list[Job]:
         if "WEFT_RELEASED" not in os.environ:

@@ -104,8 +104,22 @@ def test_rollback_and_upgrade():
         new_pod_works(what)
 
 
+def test_rollout_undo():
+    """As docs/upgrading.md says: an undo restores the pods' template, but not the strategy."""
+    with Flows(list(all_web_pods().values())) as flows:
+        before = weave_pods()
+        kubectl("-n", SYSTEM, "rollout", "undo", *weft.DAEMON_SETS)
+        kubectl("-n", SYSTEM, "patch", "ds/weave-net-standby", "-p",
+                '{"spec":{"updateStrategy":null}}')
+        rolled_out()
+        check("rollout undo: all pods of weave-net are replaced", replaced(before))
+        weft.apply(cluster())
+        rolled_out()
+        flows.check("rollout undo, and upgrade again", SILENCE_SECONDS_MAX)
+
+
 if __name__ == "__main__":
     if not (OLD_IMAGE and OLD_MANIFEST):
         print("SKIP: upgrade: WEFT_OLD_IMAGE and WEFT_OLD_MANIFEST name no released version")
     else:
-        main(test_image_alone, test_manifest, test_rollback_and_upgrade)
+        main(test_image_alone, test_manifest, test_rollback_and_upgrade, test_rollout_undo)

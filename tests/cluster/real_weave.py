@@ -9,6 +9,8 @@ import re
 from harness import cluster, images, kubectl
 
 FOLDER = os.environ.get("WEFT_REAL_WEAVE", "")
+if os.path.isfile(FOLDER):  # the namespace tests need the variable to name weaver itself
+    FOLDER = os.path.dirname(FOLDER)
 TAGS = ("weaveworks/weave-kube:2.8.1", "weaveworks/weave-npc:2.8.1")
 PLACES = {"weaver": "home/weave", "kube-utils": "home/weave", "weave": "home/weave",
           "init.sh": "home/weave", "launch.sh": "home/weave", "weaveutil": "usr/bin",
