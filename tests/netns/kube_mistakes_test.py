@@ -45,10 +45,11 @@ def successors():
         start(cluster)
         check("the status port is not root's", "uid:" in run(host, "ss", "-Hltne", "sport", "6785"))
         standby = another(cluster, "standby", "--standby")
-        standby.start()
+        standby.start(WEAVE_METRICS_ADDR="192.0.2.9:6782", WEAVE_STATUS_ADDR="127.0.0.1:6786")
         wait_for("a standby waits", 20, standby.ready)
         stop(host)
-        wait_for("the standby serves", 20, lambda: "Gateway: 10." in standby.status())
+        wait_for("the standby serves, without the addresses that it cannot listen on", 20,
+                 lambda: "Gateway: 10." in standby.status())
         for name, value, cause in (("EXTRA_ARGS", "--loglevel=debug", "--loglevel"),
                                    ("IPALLOC_RANGE", "10.48.0.0/12", "stored range")):
             for flags in ((), ("--standby",)):

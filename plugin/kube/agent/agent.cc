@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "base/text.h"
+#include "plugin/kube/agent/preflight.h"
 #include "plugin/kube/agent/status_server.h"
 #include "plugin/kube/host/gateway_address.h"
 #include "router/host/process/child.h"
@@ -312,9 +313,10 @@ void Agent::launch() {
   const bool stored = state_.served && !seeding_->discard_state;
   const auto peers =
       mesh_.peers().value_or(stored ? std::vector<std::string>() : options_.launch.named_peers);
-  supervisor_.start({.path = options_.weaver,
-                     .arguments = weaver_arguments(options_.launch, seeding_->ipalloc_init, peers),
-                     .environment = environment_});
+  auto arguments = weaver_arguments(options_.launch, seeding_->ipalloc_init, peers);
+  // A weave-net pod fails instead, which stops the rollout.
+  if (role() == Role::standby) drop_unusable_listeners(loop_, arguments, log_);
+  supervisor_.start({.path = options_.weaver, .arguments = arguments, .environment = environment_});
   mesh_probe_.start(stored);
   (*seed_)->on_launched(loop_.now());
   mesh_.start_reclaim(*own, loop_.wall_offset());

@@ -5,6 +5,7 @@
 #include "plugin/kube/agent/password_source.h"
 #include "plugin/kube/agent/state_file.h"
 #include "router/host/process/child.h"
+#include "router/io/http_server.h"
 
 namespace weft::kube {
 
@@ -31,6 +32,20 @@ int preflight(const AgentOptions& options, std::vector<std::string> environment,
       {.program = options.weaver, .arguments = arguments, .environment = environment, .input = {}});
   if (!end) return refuse(1, options.weaver + ": " + to_string(end.error()));
   return end->exit_code == 0 ? 0 : refuse(end->exit_code, std::string(trim(end->err)));
+}
+
+void drop_unusable_listeners(io::EventLoop& loop, std::vector<std::string>& arguments,
+                             const Log& log) {
+  std::erase_if(arguments, [&](const std::string& flag) {
+    if (!flag.starts_with("--metrics-addr=") && !flag.starts_with("--status-addr=")) return false;
+    const auto address = io::HttpAddress::parse(flag.substr(flag.find('=') + 1));
+    if (!address) return false;
+    const auto server = io::HttpServer::listen(loop, *address, {});
+    if (server) return false;
+    log(line(LogLevel::error, "preflight",
+             "serving without " + flag + ": " + to_string(server.error())));
+    return true;
+  });
 }
 
 }  // namespace weft::kube
