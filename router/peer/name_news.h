@@ -59,6 +59,9 @@ class NameNews {
   // names: others may have ignored them, and learn from it that the clocks agree again.
   std::optional<Bytes> set_clock(TimePoint now, WallOffset wall);
 
+  // While set, no message has this host's names, because their addresses may be other hosts'.
+  void withhold_own(bool on) { withholds_ = on; }
+
   // These return the entries of this host that have changed: to be stored, and told to all.
   // Names of an earlier run. Versions that know no names may have run since: those whose address
   // has passed to another holder end.
@@ -116,6 +119,7 @@ class NameNews {
   PeerName self_;
   WallOffset wall_;
   dns::Table table_;
+  bool withholds_ = false;
   std::map<Ipv4Addr, std::string> leased_;  // addresses of own names, and who holds them
   std::vector<std::pair<TimePoint, dns::Entry>> strangers_;  // until when they wait
   std::map<PeerName, TimePoint> lingering_until_;

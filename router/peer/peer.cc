@@ -73,6 +73,7 @@ void Peer::start(TimePoint now, const ipam::StoredAllocator& stored,
   }
   if (name_news_) {
     gossip::Effects raised;
+    name_news_->withhold_own(reclaiming_);
     tell_own_names(now, name_news_->restore(now, std::exchange(stored_names_, {}), holder()),
                    raised, out);
     settle(now, raised, out);
@@ -422,6 +423,9 @@ void Peer::carry(TimePoint now, ipam::Effects& asked, gossip::Effects& raised, P
   if (reclaiming_ && allocator_->owns_all_in_use()) {
     reclaiming_ = false;
     out.config_news = true;
+    if (!name_news_) return;
+    name_news_->withhold_own(false);
+    tell_own_names(now, name_news_->table().entries_of(node_.name()), raised, out);
   }
 }
 

@@ -170,8 +170,11 @@ def _check_fence_holds(lab, guest, kept):
     wait_for("after a restart, it has a lease, and names the address", 20, lambda: (
         "had expired" in guest.problems() and "address-not-owned" in guest.condition_codes()))
     check("its containers stay disconnected", is_fenced(guest) and not pings(lab["h1"], kept))
+    check("its name for the lost address is withheld", not lab["h1"].weave("dns-lookup", "lost"))
+    lab.all_healthy("it does not contest that address", "h1")
     remove_container(guest, "lost")
-    wait_for("until that one is gone", 15, lambda: pings(lab["h1"], kept))
+    wait_for("it is back once that container is gone", 15, lambda: (
+        pings(lab["h1"], kept) and lab["h1"].weave("dns-lookup", "kept") == kept))
 
 
 def _check_revoked_stays_out(lab, guest):

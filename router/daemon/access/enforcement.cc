@@ -35,6 +35,16 @@ bool has_rules(const peer::StoreConfig& change) {
   return change.document.kind == trust::ConfigKind::rules;
 }
 
+// A host that has expired must not contest the addresses that others have got since.
+void omit_unclaimed(const ipam::Allocator& allocator, OwnContainers& own) {
+  const auto is_unclaimed = [&allocator](const IpAddr& address) {
+    const Ipv4Addr number = address.last_32_bits();
+    return !allocator.holder(number).empty() && !allocator.gave(number);
+  };
+  std::erase_if(own.bridge, is_unclaimed);
+  std::erase_if(own.addresses, is_unclaimed);
+}
+
 // Hosts without an inventory are left out.
 std::vector<rules::Host> reporting_hosts(const MeshConfig& config) {
   std::vector<rules::Host> out;
@@ -157,7 +167,7 @@ void Enforcement::update() {
   }
   if (nft && containers_stale_) {
     const Result<> done = report_containers(*nft);
-    containers_stale_ = !done;
+    containers_stale_ = !done || parts_.peer.is_reclaiming();
     report_problem_ = done ? "" : "cannot report all containers: " + to_string(done.error());
   }
   std::vector<rules::RoutedPrefix> routed = routed_prefixes();
@@ -242,6 +252,7 @@ Result<> Enforcement::report_containers(linux_net::Nft& nft) {
   }
   record_older_attachments(*nl, *ports);
   add_registered(own);
+  if (parts_.peer.is_reclaiming()) omit_unclaimed(*parts_.peer.allocator(), own);
   rules::Inventory inventory = own_inventory(own);
   const std::size_t left_out = rules::fit_inventory(inventory, kInventoryBytesMax);
   Bytes field;
