@@ -110,7 +110,10 @@ std::optional<LinkSecurity> TrustExchange::security(TimePoint now, bool outbound
       .rng = &rng_,
       .recognises =
           [this](const crypto::HostKey& key) {
-            return trust::recognises(members_.knowledge(), key);
+            // An expired host must hear of that even after a password change. It is then refused.
+            const trust::Knowledge known = members_.knowledge();
+            return trust::recognises(known, key) ||
+                   (members_.is_locked_out(key) && !known.struck.contains(key));
           },
       .retired = [this](const std::optional<crypto::HostKey>& peer,
                         std::size_t room) { return refused_hosts_.to_try(peer, room); },

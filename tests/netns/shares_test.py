@@ -150,6 +150,8 @@ def expired_hosts_return():
         wait_for("the hub expires all guests", 45, lambda: len(owners(hub)) == 1)
         for index, address in enumerate(taken):
             start_container(hub, f"new{index}", f"{address}/16")
+        hub.sign("secret", "change")
+        hub.sign("secret", "finish")
         lab.uplink("h1", "master br0")
         idle.weave("launch")
         wait_for("a container returns with its address and its DNS name", 60, lambda: pings(
