@@ -110,6 +110,19 @@ NamedHost as_named(const trust::HostEntry& host) {
   return {host.name.text(), host.label()};
 }
 
+// An expiry does not record the host's invitation.
+std::string advice_on_expired(const trust::Roster& roster) {
+  std::vector<std::string> ids;
+  for (const trust::Invitation& one : roster.invitations) {
+    if (!one.cancelled && one.lease_seconds != 0)
+      ids.push_back(trust::invitation_text(trust::invitation_id(one.ticket)));
+  }
+  if (ids.empty()) return "";
+  return ".\nAn expired host can return with its token. To lock it out, run weave invite --cancel "
+         "with that token's ID (" +
+         listed(std::move(ids)) + "), then weave secret change and weave secret finish";
+}
+
 // The host of that name or nickname; fails if there is not exactly one.
 Result<trust::HostEntry, Failure> choose(const MeshRecords& mesh, const std::string& wanted) {
   const auto is_keyless = [&mesh](const trust::HostEntry& host) {
@@ -124,8 +137,8 @@ Result<trust::HostEntry, Failure> choose(const MeshRecords& mesh, const std::str
     for (const auto& [name, host] : mesh.state.directory.hosts()) {
       if (host.belongs()) members.push_back(as_named(host));
     }
-    return Failure{"no host " + wanted +
-                   " belongs to this mesh; its members are: " + labels_of(members)};
+    return Failure{"no host " + wanted + " belongs to this mesh; its members are: " +
+                   labels_of(members) + advice_on_expired(mesh.roster)};
   }
   if (found.size() == 1) {
     if (!is_keyless(found.front())) return found.front();
@@ -317,6 +330,11 @@ ExitCode revoke(const Context& context, const RevokeOptions& options) {
   if (auto done = read_records(context, mesh); !done) return context.fail(done.error());
   const auto host = choose(mesh, options.host);
   if (!host) return context.fail(host.error());
+  if (host->name == mesh.self()) {
+    return context.fail(
+        "a host cannot revoke itself, because it could not distribute the new password: copy the "
+        "admin key to another host, and run this there");
+  }
   Signer signer(context, options.key_file);
   if (auto done = signer.prepare(); !done) return context.fail(done.error());
   // For any other revoked host, an interrupted command is being repeated.

@@ -150,6 +150,10 @@ def expired_hosts_return():
         wait_for("the hub expires all guests", 45, lambda: len(owners(hub)) == 1)
         for index, address in enumerate(taken):
             start_container(hub, f"new{index}", f"{address}/16")
+        for host, advice in (("h4", "weave invite --cancel"), ("h1", "cannot revoke itself")):
+            done = hub.run("weave", "revoke", ADMIN_KEY, host)
+            check(f"revoke {host} fails, and says what to do",
+                  done.returncode == 1 and advice in done.stderr, done.stderr)
         hub.sign("secret", "change")
         hub.sign("secret", "finish")
         lab.uplink("h1", "master br0")
