@@ -69,7 +69,11 @@ ExitCode change_tags(const Context& context, const TagOptions& options, bool add
       return Failure{host->label +
                      " cannot have tags, because it has no host key or lacks the current password"};
     }
-    return edit_tags(*held, *tags, add, host->label);
+    if (auto edited = edit_tags(*held, *tags, add, host->label); !edited) return edited;
+    for (trust::Invitation& one : roster.invitations) {
+      if (one.replaces == host->name) one.tags = *held;
+    }
+    return {};
   };
   const auto done = change_roster(context, options.key_file, change);
   if (!done) return context.fail(done.error());

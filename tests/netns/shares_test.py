@@ -93,6 +93,20 @@ def first_host_loses_state():
         check("its container is reachable", pings(other, address))
 
 
+def replacement_gets_current_tags():
+    with sites("site public h1 h2 h3") as lab:
+        first = lab["h1"]
+        lab["h2"].weave("join", lab.token("--tag", "old"))
+        lab["h2"].weave("stop")
+        wait_for("the old host is offline", 10, lambda: "offline" in first.weave("hosts"))
+        token = first.sign("invite", "--replace", "h2", "--address", "10.99.0.1")
+        first.sign("tag", "add", "h2", "new")
+        first.sign("tag", "remove", "h2", "old")
+        lab["h3"].weave("join", token)
+        tags = first.weave("tag")
+        check("tags changed after the invitation count", "new" in tags and "old" not in tags, tags)
+
+
 def removed_while_running():
     with sites("site public h1 h2") as lab:
         first, removed = lab["h1"], lab["h2"]
@@ -277,4 +291,5 @@ def older_mesh():
 
 if __name__ == "__main__":
     main(first_host_off, first_host_loses_state, removed_while_running, expired_hosts_return,
-         many_runners, older_keeper, older_admin, older_mesh, removed_hosts_are_not_dialed)
+         many_runners, older_keeper, older_admin, older_mesh, removed_hosts_are_not_dialed,
+         replacement_gets_current_tags)
