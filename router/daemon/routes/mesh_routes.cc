@@ -26,14 +26,26 @@ constexpr std::chrono::seconds kNatInterval{10}, kNatPause{1};
 constexpr std::chrono::seconds kOptionsAwaited{20};
 constexpr std::chrono::seconds kAddressRetry{10};
 
+// A host keeps its last links while they are silent, and with them its routes to all others.
+bool is_cut_off(const gossip::Node& node) {
+  std::set<PeerName> silent;
+  for (const gossip::Node::Neighbor& neighbor : node.neighbors()) {
+    if (neighbor.silent) silent.insert(neighbor.peer);
+  }
+  return std::ranges::all_of(node.routes().unicast(), [&](const auto& route) {
+    return route.first == node.name() || silent.contains(route.second);
+  });
+}
+
 void add_mesh_hosts(const MeshRoutes::Parts& parts, routes::Inputs& out) {
   using routes::Reach;
   using routes::Role;
+  const Reach by_route = is_cut_off(parts.node) ? Reach::silent : Reach::reachable;
   for (const auto& [name, record] : parts.node.topology().peers()) {
     const bool has_route = parts.node.routes().unicast().contains(name);
     out.hosts[name] = {.nickname = record.nickname,
                        .gossip_reaches = parts.node.reachable(name),
-                       .frames_reach = has_route ? Reach::reachable : Reach::unreachable};
+                       .frames_reach = has_route ? by_route : Reach::unreachable};
   }
   for (const auto& [name, held] : parts.config.news().reports())
     out.hosts[name].facts = trust::gateway_in(held.report.fields);
