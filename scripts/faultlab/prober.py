@@ -209,7 +209,7 @@ class _Sender:
         size = self._source.place.mtu - (48 if self._probe.ipv6 else 28)
         message = endpoint.message_of(self._number, ECHO)
         message += endpoint.filled(self._number, size - len(message))
-        if await self._exchange(client, message) != message:
+        if await self._exchange(client, message, message[:HEADER.size]) != message:
             raise OSError("the datagram came back changed")
 
     async def _broadcast(self, client: socket.socket) -> None:
@@ -225,14 +225,18 @@ class _Sender:
         query = dns.query(name if name == OUTSIDE_NAME else f"{name}.weave.local")
         return dns.addresses(await self._exchange(client, query))
 
-    async def _exchange(self, client: socket.socket, message: bytes) -> bytes:
-        """The first tries may only teach each end the path's MTU."""
+    async def _exchange(self, client: socket.socket, message: bytes, prefix: bytes = b"") -> bytes:
+        """The first tries may only teach each end the path's MTU. An answer without `prefix` is a
+        late one for another probe that had this port."""
         failure: OSError = TimeoutError()
         for _ in range(DATAGRAM_TRIES):
             try:
                 client.sendto(message, self._target)
                 async with asyncio.timeout(TIMEOUT_SECONDS / (DATAGRAM_TRIES + 0.5)):
-                    return await self._loop.sock_recv(client, 2000)
+                    while True:
+                        answer = await self._loop.sock_recv(client, 2000)
+                        if answer.startswith(prefix):
+                            return answer
             except OSError as error:
                 failure = error
         raise failure
