@@ -11,7 +11,7 @@ import ipaddress
 import itertools
 from collections.abc import Sequence
 
-from .deployment import TAG, binds_a_name
+from .deployment import RESTARTS, TAG, binds_a_name
 from .world import NO_UPLINK, Lan, Route, Routes, Rules, World, nickname
 
 OUTSIDE_NAME = "www.example.org"
@@ -366,7 +366,18 @@ def _may_ignore_names(world: World, first: str, second: str) -> bool:
         map(world.is_public, (first, second)))
     carriers = (first, second) if are_neighbors else world.hosts
     return (len({world.has(host, "clock-jump") for host in carriers}) > 1
-            and latest.kind != "clock-jump")
+            and (latest.kind != "clock-jump" or _has_jumped_while_healing(world)))
+
+
+def _has_jumped_while_healing(world: World) -> bool:
+    """Whether the latest step came before hosts had 12 s to exchange their names again."""
+    waited = 0
+    steps = itertools.dropwhile(lambda one: one.kind == "wait", reversed(world.done))
+    for one in itertools.islice(steps, 1, None):
+        if one.kind in ("repair", "reboot", *RESTARTS):
+            return waited < 12
+        waited += int(one.words[0]) if one.kind == "wait" else 0
+    return False
 
 
 def readers(world: World, probe: Probe) -> set[str]:

@@ -205,6 +205,9 @@ class Model(unittest.TestCase):
             return model.answer(world, Probe("dns", asker, "db")).must
 
         self.assertEqual(must("clock-jump h1\nwait 9", "c1"), {"c2"})
+        healed = "partition h1\nwait 20\nrepair partition h1\n"
+        self.assertEqual(must(healed + "clock-jump h1\nwait 14", "c1"), set())
+        self.assertEqual(must(healed + "wait 12\nclock-jump h1", "c1"), {"c2"})
         self.assertEqual(must("clock-jump h1\nnew-address h1", "c1"), set())
         self.assertEqual(must("clock-jump h1\nnew-address h1", "c2"), {"c2"})
         self.assertEqual(must("clock-jump h1\nnew-address h1", "c4"), set())  # h1 may relay
