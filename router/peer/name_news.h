@@ -108,6 +108,7 @@ class NameNews {
   Entries entries() const { return table_.entries(retained_); }
   const dns::Table& table() const { return table_; }
   const std::optional<ClockSkew>& skew() const { return skew_; }
+  void forget_skew() { skew_.reset(); }
 
  private:
   Heard merge(TimePoint now, const Entries& told, const Known& known);

@@ -309,6 +309,9 @@ void Peer::settle(TimePoint now, gossip::Effects& raised, PeerEffects& out) {
       path_sync_.end(gone->peer);  // it may have restarted since the last session
     }
     if (name_news_ && std::holds_alternative<gossip::RoutesChanged>(effect)) {
+      // Without a route, we would miss the broadcast that follows a correction of its clock.
+      const auto& skew = name_news_->skew();
+      if (skew && !node_.routes().unicast().contains(skew->peer)) name_news_->forget_skew();
       pass_on_names(now, node_.name(), name_news_->on_topology(now, known_peers()), raised, out);
       review_postponed(now, gossip::Channel::nameserver, raised);
     }
