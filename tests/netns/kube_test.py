@@ -299,6 +299,9 @@ def rights(api):
     is reclaimed (kube_reclaim_test)."""
     check("RBAC: nothing was asked that the manifest does not grant", not api.rights.refused,
           sorted(map(str, api.rights.refused)))
+    # Agents look for departed peers once a minute, and then wait up to 5 s at random.
+    wait_for("RBAC: the Lease is taken for the peer that has lost its state", 75,
+             lambda: "create leases" not in api.rights.unused())
     unused = api.rights.unused()
     if not FULL_SIZE:  # these are first used after a minute or more
         unused -= {"patch events", "update leases weave-net"}
