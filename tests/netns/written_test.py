@@ -29,7 +29,7 @@ def weave(*arguments, at=HOST):
 def answer(*arguments):
     """What a script would read: standard output alone."""
     return subprocess.run(["ip", "netns", "exec", HOST, f"{BIN}/weave", *arguments],
-                          stdout=subprocess.PIPE, text=True, timeout=60, check=False).stdout
+                          stdout=subprocess.PIPE, text=True, timeout=60, check=True).stdout
 
 
 @contextlib.contextmanager
@@ -80,17 +80,17 @@ def addresses():
         wait_for("empty password: the peer behind it is a peer", 5,
                  lambda: weave("status", "targets")[1].split() == ["192.0.2.9"])
         exposed = answer("expose").strip()
-        check("hide takes what expose printed", weave("hide", exposed) == (0, f"{exposed}\n"))
+        check("hide takes what expose printed", answer("hide", exposed) == f"{exposed}\n")
         attached = weave("attach", POD)[1].strip()
-        check("detach takes what attach printed",
-              weave("detach", POD, attached) == (0, f"{attached}\n"))
+        check("detach takes what attach printed", answer("detach", POD, attached) == f"{attached}\n")
         code, said = weave("attach", POD, "10.33.0.7")
         check("attach asks for the length that is missing",
               code == 2 and "10.33.0.7/12" in said, said.strip())
         shown = weave("status", "connections")[1].split()[1]
         code, said = weave("forget", shown)
         check("forget takes what status shows",
-              (code, said, answer("status", "targets")) == (0, "", ""), said)
+              (code, said, answer("status", "targets"))
+              == (0, f"No longer connecting to {shown}.\n", ""), said)
 
 
 def passwords():
