@@ -328,7 +328,7 @@ std::vector<Command> secret_commands() {
        declare_secret,
        {"[OPTIONS] [COMMAND]",
         "Without a command, shows which hosts have the newest password and which still need an "
-        "older one. The row `door` is the join policy.",
+        "older one.",
         {"secret", "secret change"}}},
   };
 }
