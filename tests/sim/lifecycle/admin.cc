@@ -119,8 +119,10 @@ void Admin::revoke(const Step& step) {
   }
   const trust::Removal removal =
       trust::draft_removal(draft_roster(), draft().member_list, directory, request);
+  // A key that has a second name is not revoked, so only the last step removes its host.
+  const bool takes_effect = step.verb == Verb::revoke || removal.sharing.empty();
   for (const PeerName name : request.hosts)
-    note_revoked(name, removal.roster);
+    note_revoked(name, removal.roster, takes_effect);
   if (step.verb == Verb::revoke)
     ledger_.on_new_password(draft().number, removal.members, with_newcomers);
   sign(removal.handover);
@@ -138,12 +140,13 @@ void Admin::revoke(const Step& step) {
   sign_with_new_password(std::move(document));
 }
 
-void Admin::note_revoked(PeerName name, const trust::Roster& signed_roster) {
-  if (mentioned_.contains(name)) ledger_.reserved.try_emplace(name, draft().number);
+void Admin::note_revoked(PeerName name, const trust::Roster& signed_roster, bool takes_effect) {
+  if (takes_effect && mentioned_.contains(name)) ledger_.reserved.try_emplace(name, draft().number);
   for (std::size_t host = 0; host < kHostCount; ++host) {
     if (fleet_.machines.at(host).name != name || !knows(host)) continue;
     HostRecord& record = ledger_.hosts.at(host);
-    record.named = record.revoked = true;
+    record.named = true;
+    record.revoked = record.revoked || takes_effect;
     for (auto& [id, one] : ledger_.tokens) {
       if (&one != record.token && one.token.replaces != name) continue;
       const trust::Invitation* stored = signed_roster.find(one.token.ticket().public_key());
