@@ -52,9 +52,10 @@ Result<ConfigState, Failure> change_roster(const Context& context, const std::st
   if (!document) return document.error();
   auto after = await_roster(context, *document);
   if (!after) return after;
-  for (const trust::HostEntry& gone : before->directory.resolve(lost))
+  for (const trust::HostEntry& gone : before->directory.resolve(lost)) {
     std::erase_if(after->hosts,
                   [&gone](const HostProgress& host) { return host.name == gone.name; });
+  }
   for (HostProgress& host : after->hosts)
     host.supported = host.reads_tags;
   print_stragglers(context, *after, "tokens and tags");

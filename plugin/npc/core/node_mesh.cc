@@ -17,6 +17,12 @@ bool is_client_port(std::uint16_t port, std::uint16_t other) {
   return port >= kClientPortMin && other < kClientPortMin;
 }
 
+// A masqueraded connection leaves by this host, even if a member reports its target as its own.
+bool stays_in_mesh(const rules::Directory& directory, const Connection& connection) {
+  return directory.at(connection.to).host.known() &&
+         (connection.masqueraded_as.any() || directory.in_range(connection.to));
+}
+
 }  // namespace
 
 void NodePolicy::on_mesh(TimePoint now, std::shared_ptr<const MeshRules> next) {
@@ -151,9 +157,7 @@ bool NodePolicy::State::mesh_forbids(const Connection& connection) const {
         from.host == directory.self() && cluster.is_address_of(options.node_name, to.address);
     judged = from_afar || (from_mesh && !to_own_host);
   } else if (from.host == directory.self()) {
-    // What leaves by this host is not judged, even if a member reports the target as its own.
-    const bool leaves_here = !connection.masqueraded_as.any() && !directory.in_range(to.address);
-    judged = to.host.known() && !leaves_here;
+    judged = stays_in_mesh(directory, connection);
   }
   // It is older than the rules, and other hosts take it for this host's own.
   if (!connection.masqueraded_as.any() && !connection.translated &&

@@ -120,9 +120,10 @@ Result<std::vector<HostReach>, Failure> find_host(const std::vector<HostReach>& 
     std::ranges::copy_if(hosts, std::back_inserter(found),
                          [&](const HostReach& host) { return lower_case(host.address) == text; });
   }
-  if (found.empty())
+  if (found.empty()) {
     return Failure{
         "no host in the mesh is called " + printable(wanted) + "; weave hosts lists them", 404};
+  }
   if (found.size() == 1 && found.front().peer == hosts.front().peer)
     return Failure{printable(wanted) + " is this host", 400};
   if (found.size() == 1) return found;

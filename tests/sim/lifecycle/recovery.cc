@@ -36,9 +36,10 @@ routes::Inputs inputs_of(const Fleet& fleet, std::size_t host,
       .kernel = {.forwards_ipv4 = true, .addresses = {bridge_of(host)}},
       .closed = fleet.world.peer_of(host).is_fenced(fleet.world.now())};
   if (host != 0) out.host.routes = {{.to = net("192.168.2.0/24"), .device = "lan"}};
-  for (const auto& [other, planner] : planners)
+  for (const auto& [other, planner] : planners) {
     out.hosts[fleet.machines.at(other).name] = {"", true, routes::Reach::reachable,
                                                 planner.report()};
+  }
   return out;
 }
 
