@@ -82,7 +82,8 @@ def addresses():
         exposed = answer("expose").strip()
         check("hide takes what expose printed", answer("hide", exposed) == f"{exposed}\n")
         attached = weave("attach", POD)[1].strip()
-        check("detach takes what attach printed", answer("detach", POD, attached) == f"{attached}\n")
+        check("detach takes what attach printed",
+              answer("detach", POD, attached) == f"{attached}\n")
         code, said = weave("attach", POD, "10.33.0.7")
         check("attach asks for the length that is missing",
               code == 2 and "10.33.0.7/12" in said, said.strip())
