@@ -57,7 +57,8 @@ class Package(unittest.TestCase):
             "/usr/share/zsh/vendor-completions/_weave",
             "/usr/share/fish/vendor_completions.d/weave.fish"}, names)
         pages = {name.removeprefix("/usr/share/doc/weft/").removesuffix(".gz") for name in names}
-        self.assertLessEqual({"install.md", "scale.md", "reference/weaver.md"}, pages)
+        self.assertLessEqual({"install.md", "scale.md", "upgrading.md", "reference/weaver.md"},
+                             pages)
         control = run("dpkg-deb", "-I", self.deb, "conffiles")
         self.assertEqual(control, "/etc/logrotate.d/weft\n")
         self.assertIn("libsodium23", run("dpkg-deb", "-f", self.deb, "Depends"))
