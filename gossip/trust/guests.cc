@@ -36,6 +36,16 @@ bool has_room_for_guest(const Roster& roster, const std::map<PeerName, Guest>& g
   return size <= kConfigTextMax;
 }
 
+// Whether the keeper has no valid key, so that `weave revoke` has passed its leases on.
+bool has_lost_keeper(const Knowledge& known, const Lease& lease) {
+  if (known.guests != nullptr && known.guests->contains(lease.keeper)) return false;
+  const auto listed = known.document.member_list.find(lease.keeper);
+  if (listed != known.document.member_list.end())
+    return is_placeholder(listed->second) || known.struck.contains(listed->second);
+  const auto met = known.met.find(lease.keeper);
+  return met == known.met.end() || known.struck.contains(met->second.key);
+}
+
 }  // namespace
 
 Guests::Guests(PeerName self, const crypto::HostKey& key, const std::vector<StoreGuest>& stored)
@@ -205,14 +215,15 @@ bool Guests::offer(const Knowledge& known, const Expiry& expiry) {
   // key's word then counts, but only from a member, and only for a host that no roster lists.
   const bool unlisted = chains_.contains(expiry.name);
   Lease lease = guest->lease;
+  if (unlisted && lease.keeper != self_ && has_lost_keeper(known, lease))
+    lease.keeper = expiry.lease.keeper;
+  const bool grants = lease.is_granted_by(expiry.signer);
   if (unlisted) lease.witnesses = expiry.lease.witnesses;
   const bool member = (is_listed(known, expiry.signer, expiry.signer_key) ||
                        has_host(all_, expiry.signer, expiry.signer_key)) &&
                       !has_ended(known, expiry.signer, expiry.signer_key);
   const bool former = unlisted && known.struck.contains(expiry.signer_key);
-  if (lease != expiry.lease || (!member && !former) || !guest->lease.is_granted_by(expiry.signer) ||
-      !is_signed(expiry))
-    return false;
+  if (lease != expiry.lease || (!member && !former) || !grants || !is_signed(expiry)) return false;
   if (expiries_.size() >= kHostsMax) {
     const auto oldest =
         std::ranges::min_element(expiries_, {}, [](const auto& entry) { return entry.second.at; });

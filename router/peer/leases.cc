@@ -36,9 +36,9 @@ std::optional<LeaseMessage> parse_lease_message(ByteView in) {
   return out;
 }
 
-void Leases::on_guests_change(TimePoint now) {
+void Leases::on_guests_change(TimePoint now, bool is_permanent) {
   if (!started_) started_ = now;
-  was_ephemeral_ = was_ephemeral_ || guests_.is_ephemeral(self_);
+  was_ephemeral_ = (was_ephemeral_ && !is_permanent) || guests_.is_ephemeral(self_);
   for (const auto& [name, guest] : guests_.all()) {
     if (guest.lease.is_granted_by(self_)) granted_.try_emplace(name, Grant{now});
   }

@@ -42,7 +42,8 @@ class Leases {
   Leases(PeerName self, PeerUid run, const trust::Guests& guests, Suspended suspended)
       : self_(self), run_(run), guests_(guests), suspended_(std::move(suspended)) {}
 
-  void on_guests_change(TimePoint now);
+  // `is_permanent`: the admin key has put this host on the member list.
+  void on_guests_change(TimePoint now, bool is_permanent);
   void on_message(TimePoint now, PeerName from, const LeaseMessage& message, Effects& out);
   void on_deadline(TimePoint now, Effects& out);
   // This host gives up its lease for the rest of this run.

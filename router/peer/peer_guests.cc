@@ -23,7 +23,8 @@ void Peer::follow_guests(TimePoint now, gossip::Effects& raised, PeerEffects& ou
     out.config_news = true;
   }
   if (std::exchange(guests_revision_, guests.revision()) == guests.revision()) return;
-  leases_.on_guests_change(now);
+  const auto key = node_.host_key();
+  leases_.on_guests_change(now, key && node_.members().on_member_list(node_.name(), *key));
   out.config_news = true;
 }
 
