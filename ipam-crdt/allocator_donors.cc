@@ -21,6 +21,27 @@ constexpr std::uint64_t kEphemeralGrantMax = 2048;
 constexpr std::uint64_t kDockerGrant = 512;
 // The last eighth of a range is not spent on blocks that may never be used.
 constexpr std::uint64_t kReserveDivisor = 8;
+// Each block that ephemeral hosts take turns in adds an entry to the ring.
+constexpr std::size_t kRotatedBlocksMax = 128;
+// With fewer, Space::donate() decides how much the donor must keep.
+constexpr std::size_t kRotatedBlocksMin = 4;
+
+// An expired host that returns needs its addresses again, so its block is given out last.
+std::optional<IpRange> least_reclaimed_block(const Ring& ring, std::vector<IpRange> free,
+                                             std::uint32_t size) {
+  std::vector<IpRange> blocks;
+  std::ranges::reverse(free);
+  for (const IpRange& chunk : free) {
+    for (std::uint32_t end = chunk.end.value / size * size;
+         end >= std::uint64_t{chunk.start.value} + size && blocks.size() < kRotatedBlocksMax;
+         end -= size) {
+      blocks.push_back({{end - size}, {end}});
+    }
+  }
+  if (blocks.size() < kRotatedBlocksMin) return std::nullopt;
+  return std::ranges::min(blocks, {},
+                          [&ring](IpRange block) { return ring.transfer_count(block.start); });
+}
 
 }  // namespace
 
@@ -216,8 +237,15 @@ void Allocator::donate(PeerName to, IpRange range) {
   IpRange offered = range;
   // With the broadcast address in one half and the bridge's in the other, no block would fit.
   if (mesh_.is_ephemeral(to) && size_max == kDockerGrant) --offered.end.value;
-  if (auto chunk = room ? space_.donate(offered, size_max) : std::nullopt) {
+  std::optional<IpRange> chunk;
+  if (room && mesh_.is_ephemeral(to)) {
+    chunk = least_reclaimed_block(ring_, space_.free().ranges_in(offered),
+                                  static_cast<std::uint32_t>(size_max));
+  }
+  if (room && !chunk) chunk = space_.donate(offered, size_max);
+  if (chunk) {
     ring_.grant(*chunk, to);
+    space_.set_ranges(ring_.ranges_of(config_.name));
     ranges_changed_ = true;
     ring_stored_ = false;
     log(LogLevel::debug, "gave " + chunk->text(), to);

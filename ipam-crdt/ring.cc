@@ -171,6 +171,10 @@ void Ring::grant(IpRange range, PeerName to) {
   entries.insert(it, {.token = end, .peer = self(), .free = distance(end, next)});
 }
 
+std::uint32_t Ring::transfer_count(Ipv4Addr addr) const {
+  return data_.entries[entry_index(addr)].version / kTakeoverStep;
+}
+
 std::vector<IpRange> Ring::transfer(PeerName from, PeerName to) {
   std::vector<IpRange> moved = ranges_of(from);
   const std::uint32_t step = from == self() ? kFarewellStep : kTakeoverStep;

@@ -114,6 +114,8 @@ class Ring {
   std::vector<IpRange> ranges_of(PeerName peer) const { return ipam::ranges_of(data_, peer); }
   // Returns nothing if the ring is empty or the address outside.
   std::optional<PeerName> owner(Ipv4Addr addr) const;
+  // About how often the range of this address, which is in the ring, was passed on by transfer().
+  std::uint32_t transfer_count(Ipv4Addr addr) const;
   bool has_entries_of(PeerName peer) const;
   // Free addresses by owner, as reported, in entries that touch the range. We are left out; an
   // owner with nothing free is in the map with 0.

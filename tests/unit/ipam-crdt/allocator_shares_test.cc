@@ -50,6 +50,23 @@ TEST_CASE("allocator: shares: those of vanished ephemeral hosts shrink, after ma
   CHECK(IntervalSet(ranges_of(hub.ring(), kSelf)).size_in(hub.ring().universe) > 4096);
 }
 
+TEST_CASE("allocator: shares: those of expired hosts are given out last") {
+  Solo hub({.universe = "172.30.0.0/16"});
+  hub.allocate("bridge");
+  std::map<Ipv4Addr, std::uint64_t> last_given;
+  for (std::uint64_t count = 0; count < 100; ++count) {
+    const PeerName runner = PeerName::from_u48(kOther.value() + count);
+    hub.reachable = hub.ephemeral = {runner};
+    hub.ask(hub.ring().universe, runner);
+    const Ipv4Addr start = ranges_of(hub.ring(), runner).at(0).start;
+    if (last_given.contains(start)) CHECK(count - last_given.at(start) == 31);
+    last_given[start] = count;
+    hub.reachable.clear();
+    hub.ask(TakeOver{.peer = runner.text()});
+  }
+  CHECK(last_given.size() == 31);
+}
+
 TEST_CASE("allocator: shares: the smallest one for Docker's block has no broadcast address") {
   Solo hub({.universe = "172.30.0.0/21"});
   hub.reachable = hub.ephemeral = {kOther};
