@@ -177,19 +177,41 @@ Host Planner::protected_host() const {
   return host;
 }
 
+// A host that expires or is revoked loses its tags, and one that returns has another name. Neither
+// may send its containers past the exit host, so it goes on using the line of its earlier word.
+std::optional<std::size_t> Planner::choose_exit_line() {
+  const auto is_ours = [this](const std::string& word) {
+    return is_self(word) ||
+           (tagged_.contains(word) && std::ranges::count(tagged_.at(word), self_.text()) != 0);
+  };
+  for (std::size_t i = 0; i < expanded_.size(); ++i) {
+    const std::vector<std::string>& clients = expanded_[i].clients;
+    if (std::ranges::none_of(clients, std::bind_front(&Planner::is_self, this))) continue;
+    memory_.exit_word = *std::ranges::find_if(clients, is_ours);
+    memory_.exit_client = self_;
+    return i;
+  }
+  if (previous_memory_.exit_client == self_ && !inputs_.closed) return std::nullopt;
+  for (std::size_t i = 0; i < lines_.size(); ++i) {
+    if (std::ranges::count(lines_[i].clients, previous_memory_.exit_word) == 0) continue;
+    memory_.exit_word = previous_memory_.exit_word;
+    memory_.exit_client = previous_memory_.exit_client;
+    return i;
+  }
+  return std::nullopt;
+}
+
 std::vector<Wanted> Planner::wanted(TimePoint now) {
   std::vector<Wanted> out;
   first_decision_.clear();
-  bool has_exit = false;
+  const auto exit_line = choose_exit_line();
   for (std::size_t i = 0; i < expanded_.size(); ++i) {
     const RouteLine& line = expanded_[i];
-    Wanted one{.for_us = line.prefix.has_value(), .masquerade = line.masquerade};
+    Wanted one{.for_us = line.prefix || i == exit_line, .masquerade = line.masquerade};
     for (const std::string& text : line.via)
       one.via.push_back(gateway(text));
-    for (const std::string& text : line.clients) {
+    for (const std::string& text : line.clients)
       one.clients.push_back(client_label(text));
-      if (is_self(text) && !std::exchange(has_exit, true)) one.for_us = true;
-    }
     first_decision_.push_back(out.size());
     for (const IpNet& prefix : prefixes_of(line, inputs_.host.ranges)) {
       one.prefix = prefix;

@@ -73,6 +73,7 @@ class Planner {
   bool may_serve(TimePoint now, const RouteLine& line, const std::string& text) const;
   void expand_lines(TimePoint now);
   Host protected_host() const;
+  std::optional<std::size_t> choose_exit_line();
   std::vector<Wanted> wanted(TimePoint now);
   void report_as_gateway(TimePoint now, std::vector<Wanted>& wanted);
 

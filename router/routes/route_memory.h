@@ -15,6 +15,10 @@ struct RouteMemory {
   std::set<IpNet> needs_own_route;  // see Service
   // Of the hosts that routes name, also if they are gone.
   std::map<PeerName, std::string> nicknames;
+  // The tag or name by which this host uses an exit route (empty: none), and its peer name when
+  // that last matched.
+  std::string exit_word{};
+  PeerName exit_client{};
   friend bool operator==(const RouteMemory&, const RouteMemory&) = default;
 };
 

@@ -230,7 +230,7 @@ routes::Inputs MeshRoutes::gather_inputs() const {
                  .forwards_ipv6 = forwards(Family::ipv6),
                  .firewalled = !parts_.network.forwarding().problems.empty(),
                  .blocked = !around_.bridge_forwards},
-      .closed = parts_.closed()};
+      .closed = parts_.closed() || parts_.node.revoked()};
   if (options.ipam) out.host.ranges = options.ipam->mapping.of(options.ipam->range);
   proxies_.add_to(out.host.protect);
   add_mesh_hosts(parts_, out);

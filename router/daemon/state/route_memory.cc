@@ -6,6 +6,12 @@
 #include "router/daemon/state/sqlite.h"
 
 namespace weft::daemon {
+namespace {
+
+// A peer name follows. Older versions skip the row.
+constexpr std::string_view kExitSubject = "exit ";
+
+}  // namespace
 
 Result<> read_route_memory(sqlite3* db, RouteMemory& memory) {
   const auto exists = has_table(db, "route_memory");
@@ -17,6 +23,10 @@ Result<> read_route_memory(sqlite3* db, RouteMemory& memory) {
       memory.needs_own_route.insert(*prefix);
     } else if (const auto name = PeerName::parse(row.text(0))) {
       memory.nicknames[*name] = row.text(1);
+    } else if (row.text(0).starts_with(kExitSubject)) {
+      memory.exit_client =
+          PeerName::parse(row.text(0).substr(kExitSubject.size())).value_or(PeerName());
+      memory.exit_word = row.text(1);
     }
   }
   if (row.failed()) return row.error();
@@ -34,6 +44,10 @@ bool put_route_memory(sqlite3* db, const RouteMemory& memory) {
     insert.bind(1, subject).bind(2, nickname).step();
     return !insert.failed();
   };
+  if (!memory.exit_word.empty() &&
+      !put(std::string(kExitSubject) + memory.exit_client.text(), memory.exit_word)) {
+    return false;
+  }
   return std::ranges::all_of(memory.needs_own_route,
                              [&](const IpNet& prefix) { return put(prefix.text(), ""); }) &&
          std::ranges::all_of(memory.nicknames,

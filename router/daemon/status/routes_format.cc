@@ -63,7 +63,7 @@ void add_replaced_clients(const Snapshot& snapshot, Conditions& out) {
   constexpr ConditionCode kReplaced = "exit-client-replaced"_code;
   const auto text = [](const std::string& client, const std::string& exit) {
     return "the containers of " + client +
-           " do not use the exit host, because the route names an earlier host of that name; run: "
+           " may bypass the exit host, because the route names an earlier host of that name; run: "
            "weave route add default via " +
            printable(exit) + " --for ";
   };

@@ -196,5 +196,30 @@ TEST_CASE("planner: an exit host recognizes a reinstalled client, also after its
   CHECK(mesh[2].planner.replaced_clients().contains(name_of(3)));
 }
 
+TEST_CASE("planner: only the administrator ends a host's exit route") {
+  RouteMemory memory;
+  std::string clients = "tag:web";
+  const auto uses_exit = [&](std::uint32_t self, bool tagged, bool closed) {
+    Planner planner({}, name_of(self), "runner", memory);
+    planner.set_routes({}, parse_route_list("default via exit for " + clients).lines, {},
+                       tagged ? TaggedHosts{{"tag:web", {name_of(self).text()}}} : TaggedHosts());
+    planner.update({}, {.host = {.ranges = {net("10.32.0.0/12")}}, .closed = closed});
+    memory = planner.memory();
+    return planner.decisions().at(0).is_our_exit();
+  };
+  CHECK_FALSE(uses_exit(1, false, true));
+  CHECK(uses_exit(1, true, false));
+  CHECK(uses_exit(1, false, true));   // it has expired
+  CHECK(uses_exit(2, false, false));  // and has returned without the tag
+  SUBCASE("by removing its tag") {
+    CHECK(uses_exit(2, true, false));
+  }
+  SUBCASE("by changing the route") {
+    clients = "tag:db";
+  }
+  CHECK_FALSE(uses_exit(2, false, false));
+  CHECK(memory.exit_word.empty());
+}
+
 }  // namespace
 }  // namespace weft::routes::planner_test
