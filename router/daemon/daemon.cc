@@ -156,7 +156,12 @@ void Daemon::watch_host() {
         {.name = "kernel path", .interval = kUpkeepInterval, .pause = std::chrono::seconds(1)},
         {.traffic_control = true}, [kernel] { return kernel->restore(); });
   }
-  network_.watch(*watcher_);
+  network_.watch(*watcher_, [this](MacAddr mac) {
+    const auto* containers = docker_ ? docker_->containers() : nullptr;
+    return containers != nullptr && std::ranges::any_of(*containers, [mac](const auto& one) {
+             return one.second.mac == mac;
+           });
+  });
   watcher_->keep({.name = "bridge's routes", .interval = kUpkeepInterval, .pause = kUplinkPause},
                  {.links = true, .addresses = true}, [this] {
                    return host_watch::Finding{.conditions = find_diverted_subnets(

@@ -57,6 +57,14 @@ bool was_changed(const net::Link& pod_end, net::IfIndex bridge) {
 
 }  // namespace
 
+bool is_docker_veth(const net::Link& link) {
+  constexpr std::string_view kPrefix = "veth";
+  constexpr std::size_t kDigits = 7;
+  return link.peer_is_elsewhere && link.name.starts_with(kPrefix) &&
+         link.name.size() == kPrefix.size() + kDigits &&
+         link.name.find_first_not_of("0123456789abcdef", kPrefix.size()) == std::string::npos;
+}
+
 BridgeDrift compare_bridge(const DesiredBridge& desired, const std::vector<net::Link>& links,
                            const std::vector<net::IfAddr>& addresses) {
   BridgeDrift out;
@@ -74,7 +82,13 @@ BridgeDrift compare_bridge(const DesiredBridge& desired, const std::vector<net::
     out.texts.push_back("address " + address.text());
   }
   for (const net::Link& link : links) {
-    if (!net::is_pod_end(link)) continue;
+    const bool is_port = bridge != nullptr && link.master == index;
+    if (!net::is_pod_end(link) && !(is_port && is_docker_veth(link)) &&
+        !desired.docker_ports.contains(link.index)) {
+      continue;
+    }
+    if (is_port && std::min(link.mtu, net::kTapMtuMax) > desired.mtu)
+      out.oversized.push_back(link.name);
     if (link.hairpin && link.master == index) out.hairpin[link.index] = *link.hairpin;
     if (!was_changed(link, index)) continue;
     out.pod_ends.push_back(link);

@@ -4,6 +4,7 @@
 #pragma once
 
 #include <map>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -19,6 +20,7 @@ struct DesiredBridge {
   int mtu = 0;
   linux_net::CapturePort capture = linux_net::CapturePort::tap;
   std::vector<IpNet> addresses;
+  std::set<linux_net::IfIndex> docker_ports{};  // those that are not in the bridge suffice
 };
 
 struct BridgeDrift {
@@ -27,7 +29,11 @@ struct BridgeDrift {
   std::vector<linux_net::Link> pod_ends;       // unplugged, or set down
   std::vector<std::string> texts;              // everything that is wrong, a few words each
   std::map<linux_net::IfIndex, bool> hairpin;  // of containers' ends that are in the bridge
+  std::vector<std::string> oversized;  // containers' ends whose MTU is larger than the bridge's
 };
+
+// By its name. It may belong to any of Docker's networks.
+bool is_docker_veth(const linux_net::Link& link);
 
 BridgeDrift compare_bridge(const DesiredBridge& desired, const std::vector<linux_net::Link>& links,
                            const std::vector<linux_net::IfAddr>& addresses);

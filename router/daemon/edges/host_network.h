@@ -63,7 +63,8 @@ class HostNetwork {
   // Has `watcher` maintain all that prepare() set up, and the accepts for our pods' traffic in
   // other owners' filters. The first look at those filters removes Weave's leftover rules. Outlives
   // `watcher`.
-  void watch(host_watch::HostWatcher& watcher);
+  using IsDockerMac = std::function<bool(MacAddr)>;  // of a running container on our bridge
+  void watch(host_watch::HostWatcher& watcher, IsDockerMac is_docker_mac);
 
   // The MTU that Weave's pods are assumed to have, unless our bridge's MTU was chosen to match it.
   std::optional<int> weave_mtu() const { return weave_mtu_; }
@@ -112,6 +113,7 @@ class HostNetwork {
   linux_net::CapturePort capture_ = linux_net::CapturePort::pair;
   int mtu_ = 0;
   std::function<Result<>()> ensure_port_;
+  IsDockerMac is_docker_mac_;
   std::map<linux_net::IfIndex, bool> hairpin_;  // of containers' ends, as last seen in the bridge
   GuardDrift guard_drift_;
   std::optional<int> weave_mtu_;

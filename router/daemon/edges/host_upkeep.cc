@@ -47,7 +47,8 @@ void log_removal(const netfilter::WeaveRemoved& removed) {
 
 }  // namespace
 
-void HostNetwork::watch(host_watch::HostWatcher& watcher) {
+void HostNetwork::watch(host_watch::HostWatcher& watcher, IsDockerMac is_docker_mac) {
+  is_docker_mac_ = std::move(is_docker_mac);
   watcher.keep({.name = "bridge " + options_.bridge, .interval = kInterval, .pause = kPause},
                {.links = true, .addresses = true}, [this] { return restore_bridge(); });
   watcher.keep({.name = "anti-spoofing rules", .interval = kInterval, .pause = kGuardPause},
@@ -76,11 +77,18 @@ Result<BridgeDrift> HostNetwork::bridge_drift(net::Netlink& nl) const {
   if (!links) return links.error();
   const auto addresses = net::list_addrs(nl);
   if (!addresses) return addresses.error();
+  std::set<net::IfIndex> docker_ports;
+  for (const net::Link& link : *links) {
+    if (link.master || !is_docker_veth(link)) continue;
+    const auto inside = net::find_peer_link(nl, link);
+    if (inside && is_docker_mac_(inside->mac)) docker_ports.insert(link.index);
+  }
   return compare_bridge({.name = options_.bridge,
                          .mac = MacAddr::of(name_),
                          .mtu = mtu_,
                          .capture = capture_,
-                         .addresses = exposed_addresses()},
+                         .addresses = exposed_addresses(),
+                         .docker_ports = std::move(docker_ports)},
                         *links, *addresses);
 }
 
@@ -98,7 +106,10 @@ Finding HostNetwork::restore_bridge() {
   if (!before) return wrong(to_string(before.error()));
   if (before->texts.empty()) {
     hairpin_ = before->hairpin;
-    return {};
+    if (before->oversized.empty()) return {};
+    return wrong("it drops large packets of containers whose MTU is above " + std::to_string(mtu_) +
+                 ", such as the one at " + before->oversized.front() +
+                 "; recreate them, and Docker's network weave if they use it");
   }
   const Result<> repaired = repair_bridge(*nl, *before);
   const auto after = bridge_drift(*nl);
