@@ -90,6 +90,27 @@ def fixed_addresses(host):
     wait_for("until that container is removed", 5, lambda: "twin" not in problems(host))
 
 
+def damaged_bridge(host):
+    host.serve("other")
+    host.serve("web", "--network", "weave")
+    wait_for("weaver knows the container", 5, lambda: found("web") == [host.address("web")])
+
+    def ports(bridge):
+        links = json.loads(host.run("ip", "-j", "link", "show", "master", bridge)[1])
+        return [one["ifname"] for one in links if not one["ifname"].startswith("vethwe")]
+
+    (port,), (foreign,) = ports("weave"), ports("docker0")
+    host.run("ip", "link", "set", foreign, "nomaster")
+    for damage in (f"set {port} nomaster", "del weave"):
+        host.run("ip", "link", *damage.split())
+        wait_for(f"ip link {damage}: the container is reachable again", 12,
+                 lambda: ping("p2", host.address("web")) == 100)
+    check("that of another network is left alone", ports("weave") == [port])
+    host.run("ip", "link", "set", port, "mtu", "1500")
+    wait_for("an MTU above the bridge's is reported", 12, lambda: "MTU is above" in problems(host))
+    host.docker("rm", "-f", "web", "other")
+
+
 def prune(host):
     host.docker("system", "prune", "-f")
     wait_for("prune: the status names the command", 5,
@@ -125,6 +146,7 @@ def lost_state(host):
     lab("start", "h1", "--", FLAGS[1])
     wait_for("lost state: the status says that the block is not reserved", 15,
              lambda: f"{block}, but 256" in problems(host))
+    check("lost state: and setup does not succeed", host.host.http("PUT", "/docker", 20)[0] >= 400)
     wait_for("lost state: the other host takes the old peer's addresses", 30,
              lambda: state().host("h2").http("DELETE", f"/peer/{old}")[0] == 200)
     wait_for("lost state: the block is reserved again, and all is well", 40,
@@ -159,7 +181,8 @@ def reconciled():
             code, out, said = host.weave("setup", "docker")
             check("setup succeeds", code == 0, out + said)
             host.restart("Docker restarts")
-            for step in (names, published_port, fixed_addresses, prune, docker_stops, lost_state):
+            for step in (names, published_port, fixed_addresses, damaged_bridge, prune,
+                         docker_stops, lost_state):
                 step(host)
 
 

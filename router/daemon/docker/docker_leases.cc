@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "router/daemon/docker/docker_leases.h"
 
+#include <algorithm>
 #include <memory>
 #include <utility>
 
@@ -49,7 +50,16 @@ void DockerLeases::reserve(Cidr block, Done done) {
   const IpRange all = block.range();
   for (Ipv4Addr address = all.start; address != all.end; address = address + 1)
     addresses.push_back(*Cidr::make(address, 32));
-  claim(ipam::kReservedOwner, addresses, std::move(done));
+  claim(ipam::kReservedOwner, addresses,
+        [this, addresses, done = std::move(done)](const Result<void, Failure>& claimed) {
+          // An earlier claim may still be waiting, or have been denied.
+          const auto foreign = std::ranges::find_if_not(
+              addresses, [this](Cidr one) { return peer_.allocator()->gave(one.addr()); });
+          if (!claimed || foreign == addresses.end()) return done(claimed);
+          done(Failure{"another host owns " + foreign->addr().text() +
+                       " of Docker's block; if that lasts, remove Docker's containers, and first "
+                       "run weave setup docker --remove"});
+        });
 }
 
 // Docker puts it on the bridge, where weaver reserves it like any other program's address.

@@ -25,7 +25,7 @@ class DockerLeases {
   std::optional<Cidr> free_one(unsigned prefix_len) const;
   // Who else has an address of the block; empty: nobody.
   std::string other_holder(Cidr block) const;
-  // Claims what is missing of it.
+  // Claims what is missing of it. Also fails while a claim waits.
   void reserve(Cidr block, Done done);
   void release(Cidr block, const std::function<void()>& done);
 

@@ -82,7 +82,7 @@ void LeaseGuard::add_conditions(Conditions& out) const {
         "lease-lapsed"_code,
         "this host had expired, so its containers are disconnected from the mesh until it has "
         "joined again and claimed their addresses back; if other hosts have some now, remove those "
-        "containers, or run weave reset --force and join again"));
+        "containers; with Docker, then run weave setup docker --remove, and set it up again"));
   }
 }
 
@@ -94,7 +94,9 @@ std::string LeaseGuard::why_lapsed() const {
   }
   const std::string obstacle =
       rejoin_obstacle_.empty() ? "" : ", and cannot return by itself (" + rejoin_obstacle_ + ")";
-  return "it has expired or was revoked" + obstacle + "; run weave reset --force, and join again";
+  return "it has expired or was revoked" + obstacle +
+         "; remove its containers, undo any weave setup with --remove, run weave reset --force, "
+         "and join again";
 }
 
 }  // namespace weft::daemon

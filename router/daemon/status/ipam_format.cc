@@ -73,7 +73,12 @@ std::string stray_text(const ipam::StrayStatus& stray) {
   if (stray.ident == kExposeIdent) {
     fix =
         "run weave hide and weave expose to get a new address, then restart this host's "
-        "containers, whose gateway it was";
+        "containers, whose gateway it was; with Docker, first run weave setup docker --remove";
+  } else if (stray.ident == ipam::kReservedOwner) {
+    holder = "a reservation";
+    fix =
+        "for Docker's block, remove its containers, run weave setup docker --remove, and set it up "
+        "again; otherwise run weave ipam reserve --release";
   } else if (filed_under_itself(stray.ident, stray.address)) {
     holder = "a container";
     fix = "find it with weave ps, and restart it to get a new address";
