@@ -56,6 +56,10 @@ HttpResponse empty_reply(unsigned status) {
   return response;
 }
 
+HttpResponse names_hidden_reply() {
+  return error_reply(403, "DNS entries are shown only on this host (api-access = root)");
+}
+
 HttpResponse not_found_reply() {
   return error_reply(404, "404 page not found");
 }

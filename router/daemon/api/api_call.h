@@ -62,6 +62,8 @@ struct ApiCall {
   bool misled = false;  // the request was meant for a host of another name
 
   const HttpRequest& request() const { return exchange->request(); }
+  // With api-access = root, other machines are not told which containers the mesh has.
+  bool hides_names() const { return options.may_change && (!request().local || misled); }
   void reply(HttpResponse response) const { exchange->reply(std::move(response)); }
   // Replies once the change is on disk; with 507 if the disk has refused it.
   void reply_when_saved(Saved what, HttpResponse response) const;
@@ -98,6 +100,7 @@ HttpResponse error_reply(unsigned status, std::string_view message);
 // Without a body, and so without a content type.
 HttpResponse empty_reply(unsigned status);
 HttpResponse not_found_reply();
+HttpResponse names_hidden_reply();
 
 // The number that a client means by an address of either family. Nothing after an answer was
 // sent, which begins with `doing`; if it is no address at all, with `unreadable`.

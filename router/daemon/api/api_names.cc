@@ -75,6 +75,7 @@ void remove_names(const ApiCall& call) {
 
 // All, or those of one name. Weave's form, with the times and origins that its peers exchange.
 void list_names(const ApiCall& call) {
+  if (call.hides_names()) return call.reply(names_hidden_reply());
   const auto& headers = call.request().headers;
   const auto accept = headers.find("accept");
   if (accept == headers.end() || !mentions(accept->second, "application/json")) {

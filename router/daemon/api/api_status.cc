@@ -67,11 +67,6 @@ void serve_ipam(const ApiCall& call) {
                [](const Snapshot& s) { return report_part(s, "IPAM", nullptr); });
 }
 
-// With api-access = root, other machines are not told which containers the mesh has.
-bool hides_names(const ApiCall& call) {
-  return call.options.may_change && (!call.request().local || call.misled);
-}
-
 Json report_for(const Snapshot& snapshot, bool without_names) {
   Json whole = report(snapshot);
   if (without_names && snapshot.dns) whole["DNS"]["Entries"] = nullptr;
@@ -79,10 +74,7 @@ Json report_for(const Snapshot& snapshot, bool without_names) {
 }
 
 void serve_dns(const ApiCall& call) {
-  if (hides_names(call)) {
-    return call.reply(
-        error_reply(403, "DNS entries are shown only on this host (api-access = root)"));
-  }
+  if (call.hides_names()) return call.reply(names_hidden_reply());
   const bool nicknames = call.request().parameter("names") == "true";
   reply_status(
       call, nicknames ? status_dns_with_nicknames : status_dns,
@@ -118,7 +110,7 @@ void serve_report(const ApiCall& call) {
   const auto accept = request.headers.find("accept");
   const bool wants_json =
       accept != request.headers.end() && mentions(accept->second, "application/json");
-  const bool hidden = hides_names(call);
+  const bool hidden = call.hides_names();
   const std::string audience = hidden ? "remote " : "local ";
   if (wants_json || (formats.size() == 1 && formats[0] == "json")) {
     call.render(audience + "json", [hidden](const Snapshot& s) {
