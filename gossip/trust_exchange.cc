@@ -221,6 +221,7 @@ void TrustExchange::follow_cluster(trust::MembershipDocument document, std::size
 // New ones go on to all neighbors that are not revoked.
 bool TrustExchange::take_revocations(const trust::Revocations& revocations) {
   if (!members_.offer(revocations)) return false;
+  revoked_under_ = members_.document().number;
   on_members_changed();
   steps_.push_back(Step::tell_revocations);
   return true;
@@ -239,8 +240,18 @@ Result<> TrustExchange::invite(TimePoint now, crypto::Password secret, Duration 
     return refused("another invitation is open on this host: wait for it, or stop that command");
   }
   const auto digest = trust::digest_of(secret);
-  invitation_ = Invitation{.secret = std::move(secret), .digest = digest, .until = now + valid};
+  invitation_ = Invitation{.secret = std::move(secret),
+                           .digest = digest,
+                           .until = now + valid,
+                           .made_under = document.join_policy};
   return {};
+}
+
+// Until the mesh became invite-only, an invitation needed no admin key.
+bool TrustExchange::invites(TimePoint now) const {
+  return invitation_ && now < invitation_->until &&
+         (members_.document().join_policy != trust::JoinPolicy::invited ||
+          invitation_->made_under == trust::JoinPolicy::invited);
 }
 
 void TrustExchange::on_members_changed() {

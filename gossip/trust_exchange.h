@@ -132,7 +132,7 @@ class TrustExchange {
   // Lets one host in that proves `secret` in the next time, as if it had proved the newest one.
   Result<> invite(TimePoint now, crypto::Password secret, Duration valid);
   void withdraw_invitation() { invitation_.reset(); }
-  bool invites(TimePoint now) const { return invitation_ && now < invitation_->until; }
+  bool invites(TimePoint now) const;
 
   const trust::Members& members() const { return members_; }
   bool encrypts() const { return !members_.document().secrets.empty(); }
@@ -174,6 +174,7 @@ class TrustExchange {
     crypto::Password secret;
     trust::SecretDigest digest{};
     TimePoint until;
+    trust::JoinPolicy made_under{};
   };
   struct Undone {
     TimePoint at;
@@ -248,8 +249,9 @@ class TrustExchange {
   std::map<PeerName, TimePoint> statements_due_;  // to be passed on
   TimePoint ask_for_past_at_{};
   Duration ask_for_past_after_{};
-  std::uint64_t signed_here_ = 0;  // the number of the last document that was signed on this host
-  std::optional<Undone> undone_;   // that one
+  std::uint64_t signed_here_ = 0;    // the number of the last document that was signed on this host
+  std::optional<Undone> undone_;     // that one
+  std::uint64_t revoked_under_ = 0;  // the number of the document at the last revocation
 };
 
 }  // namespace weft::gossip

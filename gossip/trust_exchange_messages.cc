@@ -133,7 +133,11 @@ void TrustExchange::on_wanted(const Neighbour& from, const trust::Wanted& wanted
 
 void TrustExchange::on_document(const Neighbour& from, const trust::MembershipDocument& document) {
   const std::uint64_t held = members_.document().number;
-  const bool undoes = members_.undoes(document);
+  // Revoking an unlisted host changes only the password, which would look like a missed change.
+  const bool ends_revocation = revoked_under_ == held && document.number == held + 1 &&
+                               document.secrets.size() == 1 &&
+                               document.join_policy == members_.document().join_policy;
+  const bool undoes = !ends_revocation && members_.undoes(document);
   if (auto taken = members_.offer(document); !taken) {
     if (taken.error().code == Errc::refused) {
       orders_.emplace_back(

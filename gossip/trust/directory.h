@@ -49,8 +49,8 @@ struct HostEntry {
 };
 
 // The one rule for what a name means: the host with this peer name, or those with this nickname. A
-// former host answers to its nickname only while no present one does. `entry_of` describes an
-// element of `hosts` as a HostEntry.
+// former host answers to its nickname only while no present one does. Hosts choose their nicknames,
+// so a peer name never matches one. `entry_of` describes an element of `hosts` as a HostEntry.
 template <class Hosts, class EntryOf>
 std::vector<typename Hosts::value_type> hosts_called(const Hosts& hosts, const std::string& text,
                                                      EntryOf entry_of) {
@@ -59,7 +59,7 @@ std::vector<typename Hosts::value_type> hosts_called(const Hosts& hosts, const s
   for (const auto& host : hosts) {
     const HostEntry entry = entry_of(host);
     if (entry.name == name) return {host};
-    if (!text.empty() && entry.seen.nickname == text)
+    if (!name && !text.empty() && entry.seen.nickname == text)
       (entry.is_former() ? former : present).push_back(host);
   }
   return present.empty() ? former : present;

@@ -238,6 +238,8 @@ TEST_CASE("directory: a departed host answers to its nickname until another has 
   directory.put({name_of(3), HostState::stranger, false, {.nickname = "web"}});
   CHECK(directory.resolve("web").size() == 2);
   CHECK(directory.resolve("").empty());
+  directory.put({name_of(4), HostState::member, false, {.nickname = name_of(5).text()}});
+  CHECK(directory.resolve(name_of(5).text()).empty());
 }
 
 TEST_CASE_FIXTURE(Inviter, "guests: a new one refuses documents that are older than its token") {
