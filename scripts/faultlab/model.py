@@ -417,7 +417,13 @@ def has_dead_route(world: World, name: str) -> bool:
 
 def must_be_degraded(world: World) -> dict[str, str]:
     """Hosts on which something that a user has set up does not work, though no packet is lost."""
-    return {nickname(client): "its exit route names the host that it replaces"
-            for document in world.hosts["h1"].routes for route in document.content
-            for client in route.clients
-            if not world.is_current(client) and world.runs(nickname(client))}
+    admin = world.hosts["h1"]
+    named = {client: "its exit route" for document in admin.routes for route in document.content
+             for client in route.clients}
+    for rules in (document.content for document in admin.rules):
+        named |= {one: "an access rule" for one in rules.bound
+                  if rules.mode == "enforce" and len(admin.rules) == 1
+                  and world.hosts[nickname(one)].rules == admin.rules
+                  and any(f"@{nickname(one)}" in line for line in rules.lines)}
+    return {nickname(one): f"{what} names the host that it replaces" for one, what in named.items()
+            if not world.is_current(one) and world.runs(nickname(one))}

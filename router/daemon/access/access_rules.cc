@@ -27,6 +27,14 @@ Result<> remove_rules_from_kernel(linux_net::Nft& nft, const std::string& bridge
   return linux_net::set_bridge_netfilter(*nl, link->index, {});
 }
 
+bool names_predecessor(const rules::RuleSet& set, const AccessParts& parts) {
+  const PeerName bound = set.host(parts.options.nickname);
+  if (!bound.known() || bound == parts.config.self()) return false;
+  const trust::Directory directory = parts.config.directory();
+  const trust::HostEntry* host = directory.find(bound);
+  return host == nullptr || !host->seen.online;
+}
+
 }  // namespace
 
 AccessRules::AccessRules(const AccessParts& parts)
@@ -167,6 +175,7 @@ AccessRulesStatus AccessRules::status(gossip::Detail detail) const {
   out.audit = rules_->mode == rules::Mode::audit;
   out.closed = closed();
   out.key_replaced = !news.is_admin(document->admin);
+  out.names_predecessor = names_predecessor(*rules_, parts_);
   if (detail == gossip::Detail::full) out.unmatched_names = unmatched_names();
   const bool has_bindings = rules_->binds_names();
   for (const ConfigHost& host : parts_.config.hosts(trust::ConfigKind::rules)) {

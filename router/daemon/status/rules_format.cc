@@ -5,6 +5,7 @@
 #include <map>
 #include <utility>
 
+#include "base/printable.h"
 #include "base/text.h"
 
 namespace weft::daemon {
@@ -183,6 +184,14 @@ void add_access_rules_conditions(const Snapshot& snapshot, Conditions& out) {
         "the access rules drop all traffic from hosts that report no containers: " +
             some_hosts(status, status.shut_out) +
             "; upgrade them, or exempt them with weave policy apply --force"));
+  }
+  if (status.names_predecessor) {
+    out.push_back(Condition::problem(
+        "rules-host-replaced"_code,
+        "the access rules name an earlier host called " + printable(snapshot.mesh.nickname) +
+            ", so those lines do not match this one; repeat weave policy apply on the host with "
+            "the admin key"));
+    if (status.audit) out.back().severity = Severity::advice;
   }
   if (status.key_replaced) {
     out.push_back(Condition::advice(

@@ -86,9 +86,10 @@ struct AccessRulesStatus {
   std::optional<std::size_t> count;  // none: this host knows of no rules
   bool missing = false;              // other hosts have some all the same
   bool audit = false;
-  bool closed = false;        // to other hosts' packets, until the kernel has the rules
-  bool key_replaced = false;  // a previous admin key has signed them
-  std::vector<Host> hosts;    // those that are online
+  bool closed = false;             // to other hosts' packets, until the kernel has the rules
+  bool key_replaced = false;       // a previous admin key has signed them
+  bool names_predecessor = false;  // they bind this host's nickname to a host that is gone
+  std::vector<Host> hosts;         // those that are online
   std::vector<Conflict> conflicts;
   std::map<PeerName, MacAddr> mac_conflicts;  // who else reports a MAC address of this host
   std::vector<PeerName> shut_out;             // they report no containers, and are not exempt
