@@ -54,6 +54,7 @@ void Daemon::add_own_conditions(Conditions& out) const {
   if (peer_->allocator() != nullptr) append(out, old_prefixes_.problems(owned()));
   config_->add_conditions(out);
   lease_->add_conditions(out);
+  if (membership_) membership_->add_conditions(out);
   if (peer_->node().members().token()) {
     out.push_back(Condition::problem("join-pending"_code,
                                      "no member has admitted this host with its token yet; it "

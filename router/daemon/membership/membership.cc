@@ -29,6 +29,45 @@ std::string without_default_port(const std::string& address) {
   return address.ends_with(suffix) ? address.substr(0, address.size() - suffix.size()) : address;
 }
 
+// A signed document overrides the password files, which count again when the state is lost.
+void check_password_files(const Options& options, const trust::Members& members, Conditions& out) {
+  const std::vector<crypto::Password>& given = options.passwords;
+  const auto accepted = std::ranges::find_if(given, [&members](const crypto::Password& one) {
+    return trust::accepts(members.document(), trust::digest_of(one));
+  });
+  if (accepted == given.end()) {
+    if (given.empty() || members.revocations().empty()) return;
+    out.push_back(Condition::advice(
+        "password-file-outdated"_code,
+        "a revoked host may know the password in this host's configuration, which counts again "
+        "after a reset or a loss of state; replace it with the output of weave secret show, and "
+        "restart weaver"));
+  } else if (std::cmp_greater_equal(accepted - given.begin(), options.newest_password_forms)) {
+    out.push_back(Condition::problem(
+        "password-file-ignored"_code,
+        "the last password-file is ignored, because the admin key sets this mesh's password; "
+        "remove that line, then run weave secret change, or replace a lost key (docs/secrets.md)"));
+  }
+}
+
+// Weave checks no keys, so it goes on relaying for a host that was revoked with --keep-secret.
+void check_revoked_hosts(const gossip::Node& node, Conditions& out) {
+  const trust::Knowledge known = node.members().knowledge();
+  if (known.document.join_policy != trust::JoinPolicy::weave) return;
+  for (const auto& [name, met] : known.met) {
+    if (!known.struck.contains(met.key) || !trust::accepts(known.document, met.secret) ||
+        !node.routes().unicast().contains(name) || node.members().guests().is_replaced(met.key)) {
+      continue;
+    }
+    out.push_back(Condition::problem(
+        "revoked-host-has-password"_code,
+        name.text() +
+            " was revoked, but is still connected through Weave or an older Weft; run weave secret "
+            "change, give those hosts the new password, and run weave secret finish",
+        name.text()));
+  }
+}
+
 }  // namespace
 
 Membership::Membership(Parts parts)
@@ -43,6 +82,12 @@ gossip::SecretStatus Membership::status() const {
   const trust::Directory directory = parts_.directory();
   std::erase_if(out.away, [&](PeerName name) { return directory.hosts().at(name).seen.departed; });
   return out;
+}
+
+void Membership::add_conditions(Conditions& out) const {
+  if (!node().members().has_signed_document() || revoked()) return;
+  check_password_files(parts_.options, node().members(), out);
+  check_revoked_hosts(node(), out);
 }
 
 // Those that have dialled us know best.

@@ -7,6 +7,7 @@
 #include <optional>
 #include <string>
 
+#include "base/condition.h"
 #include "base/result.h"
 #include "gossip/status.h"
 #include "gossip/trust/directory.h"
@@ -34,6 +35,7 @@ class Membership {
   explicit Membership(Parts parts);
 
   gossip::SecretStatus status() const;
+  void add_conditions(Conditions& out) const;
   std::string nickname(PeerName peer) const { return parts_.nickname(peer); }
   // Where others reach this host, "address[:port]"; empty: nobody has told, and it has none.
   std::string address() const;

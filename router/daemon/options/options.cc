@@ -423,7 +423,8 @@ Result<Options, EarlyExit> parse_options(const std::vector<std::string>& argumen
   if (!options.join_file.empty()) {
     if (!options.passwords.empty() || !options.peers.empty()) {
       return usage_error(
-          "--join-file cannot be used with a password or peers: the token brings both");
+          "--join-file cannot be used with a password or peers: the token brings both. "
+          "To give a member a new password, remove join-file");
     }
     options.secret_files.push_back(options.join_file);
   }

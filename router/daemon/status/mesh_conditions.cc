@@ -58,6 +58,8 @@ void add_membership(const Snapshot& snapshot, Conditions& out) {
                                      mesh.colliding_name.text()));
   }
   for (const PeerName name : mesh.struck_on_roll) {
+    // A revoked host gets no newer documents, and its name may be its replacement's by now.
+    if (mesh.revoked) break;
     out.push_back(Condition::problem(
         "revoked-host-has-password"_code,
         name.text() +
@@ -74,11 +76,11 @@ void add_membership(const Snapshot& snapshot, Conditions& out) {
         "check weave secret, and repeat the change if you still need it"));
   }
   if (mesh.revoked) {
-    out.push_back(
-        Condition::problem("host-revoked"_code,
-                           "this host was revoked or has expired, and other hosts reject it; to "
-                           "rejoin, remove its containers and any Docker network weave, run weave "
-                           "reset --force, and join with a token or weave invite"));
+    out.push_back(Condition::problem(
+        "host-revoked"_code,
+        "this host was revoked or has expired, and other hosts reject it; to "
+        "rejoin, remove its containers, undo any weave setup with --remove, run weave "
+        "reset --force, and join with a token or weave invite"));
   }
   if (snapshot.awaits_invitation) {
     out.push_back(Condition::problem(
