@@ -51,6 +51,7 @@ Result<void, Failure> confirm_bindings(const Context& context, const ConfigState
                                        const rules::RuleSet& set) {
   const rules::RuleSet before = rules::parse_rule_set(state.document.text);
   for (const auto& [word, name] : set.hosts) {
+    if (auto done = confirm_permanent(context, state, name); !done) return done;
     if (!before.host(word).known() || before.host(word) == name) continue;
     if (auto done = confirm(context, {printable(word), before.host(word), name}); !done)
       return done;

@@ -97,6 +97,18 @@ Result<void, Failure> confirm(const Context& context, const Rebinding& change) {
   return Failure{"nothing was changed"};
 }
 
+Result<void, Failure> confirm_permanent(const Context& context, const ConfigState& state,
+                                        PeerName name) {
+  const trust::HostEntry* host = state.directory.find(name);
+  if (host == nullptr || !host->ephemeral) return {};
+  context.err << "Warning: " << host->label()
+              << " is ephemeral. If it expires, it returns under a new peer name with its token's "
+                 "tags, and another host can take the old name with its rights. Use a tag of its "
+                 "token instead.\n";
+  if (may_continue(context)) return {};
+  return Failure{"nothing was changed"};
+}
+
 void print_stragglers(const Context& context, const ConfigState& state,
                       const std::string& feature) {
   const auto name = [&](const std::string& what,

@@ -50,6 +50,9 @@ struct Rebinding {
   PeerName before, now;
 };
 Result<void, Failure> confirm(const Context& context, const Rebinding& change);
+// Likewise if the host is ephemeral, because what names it does not follow it through an expiry.
+Result<void, Failure> confirm_permanent(const Context& context, const ConfigState& state,
+                                        PeerName name);
 
 // Names the hosts that lack the document, or have a problem with it. `feature`: "routes".
 void print_stragglers(const Context& context, const ConfigState& state, const std::string& feature);

@@ -65,6 +65,31 @@ bool gives_no_more(const trust::Roster& before, const trust::Roster& draft) {
   });
 }
 
+// A new admin key's first roster keeps only the hosts that have the new password. It takes their
+// tags from the previous key, which a thief may have used.
+Result<void, Failure> review_first_roster(const Context& context, const ConfigState& before,
+                                          const trust::Roster& draft) {
+  std::vector<std::string> missing;
+  for (const auto& [name, guest] : roster_in(before).hosts) {
+    const trust::HostEntry* host = before.directory.find(name);
+    if (!draft.hosts.contains(name) && !guest.ephemeral() && host != nullptr &&
+        !host->is_former() && !host->seen.nickname.empty()) {
+      missing.push_back(name_in_full(before, name));
+    }
+  }
+  if (!missing.empty()) {
+    return Failure{"nothing was signed, because these hosts would lose their tags: " +
+                   listed(std::move(missing)) +
+                   ". Connect them with the new password, or remove them with weave rmpeer"};
+  }
+  for (const auto& [name, guest] : draft.hosts) {
+    if (guest.tags.empty()) continue;
+    context.err << "The previous admin key gave " << name_in_full(before, name) << " the tags "
+                << join({guest.tags.begin(), guest.tags.end()}, ", ") << ".\n";
+  }
+  return {};
+}
+
 // By peer name and in full, because nicknames come from weaver too.
 void print_member_changes(const Context& context, const trust::MembershipDocument& last,
                           const trust::MemberList& after) {
@@ -167,6 +192,9 @@ Result<void, Failure> review_roster(const Context& context, const ConfigState& b
     return Failure{
         "nothing was signed: weaver proposes invitations, tags or leases that the admin key has "
         "not signed. Try again; if that fails too, this host may be compromised"};
+  }
+  if (before.key_replaced) {
+    if (auto done = review_first_roster(context, before, draft); !done) return done;
   }
   std::vector<std::string> changes;
   for (const auto& [name, guest] : draft.hosts) {

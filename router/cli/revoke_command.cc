@@ -143,7 +143,8 @@ Result<trust::HostEntry, Failure> choose(const MeshRecords& mesh, const std::str
   if (found.size() == 1) {
     if (!is_keyless(found.front())) return found.front();
     return Failure{found.front().label() +
-                   " has no host key because it runs Weave or an older Weft. To lock it out, run "
+                   " has no host key because it runs Weave or an older Weft, or is connected only "
+                   "through such a host. To lock it out, run "
                    "weave secret change, then weave secret finish --force"};
   }
   std::vector<Namesake> namesakes;
@@ -153,6 +154,21 @@ Result<trust::HostEntry, Failure> choose(const MeshRecords& mesh, const std::str
   return Failure{which_namesake(wanted, "weave revoke", std::move(namesakes))};
 }
 
+// A lost host keeps its key after `weave rmpeer`, and may be meant instead of its successor.
+Result<void, Failure> confirm_namesake(const Context& context, const MeshRecords& mesh,
+                                       const std::string& wanted, PeerName chosen) {
+  std::vector<std::string> others;
+  for (const auto& [name, host] : mesh.state.directory.hosts()) {
+    if (name != chosen && host.belongs() && host.label() == wanted) others.push_back(name.text());
+  }
+  if (others.empty()) return {};
+  context.err << "Warning: this revokes the present " << wanted << ", " << chosen.text()
+              << ". Earlier hosts of that name can return until you revoke them by peer name: "
+              << listed(std::move(others)) << ".\n";
+  if (may_continue(context)) return {};
+  return Failure{"nothing was changed"};
+}
+
 // Its addresses can be taken when the mesh no longer knows it.
 std::string take_addresses(const Context& context, const NamedHost& host) {
   const auto end = steady_clock::now() + kLeaveTime;
@@ -160,7 +176,9 @@ std::string take_addresses(const Context& context, const NamedHost& host) {
     auto answer = Api(context).send(daemon_client::take_over(host.name, false));
     if (answer) return "This host has reclaimed its addresses.";
     if (answer.error().status != kStillAlive || steady_clock::now() > end) {
-      return "Its addresses could not be reclaimed yet (" + answer.error().text +
+      const bool is_alive = answer.error().status == kStillAlive;
+      return "Its addresses could not be reclaimed yet (" +
+             (is_alive ? "it is still in the mesh; see weave status" : answer.error().text) +
              "): later run weave rmpeer " + host.name + ".";
     }
     std::this_thread::sleep_for(kPollInterval);
@@ -345,8 +363,10 @@ ExitCode revoke(const Context& context, const RevokeOptions& options) {
     return context.fail(
         "revoking changes the password, which disconnects " + labels_of(before->keyless) +
         " (Weave or an older Weft). Use --force to accept that, or --keep-secret, in which case " +
-        host->label() + " can come back under another name");
+        host->label() + " stays connected through them, and can come back under another name");
   }
+  if (auto done = confirm_namesake(context, mesh, options.host, host->name); !done)
+    return context.fail(done.error());
   std::vector<NamedHost> newcomers;
   std::ranges::transform(trust::newcomers_beside(mesh.state.directory, host->name, mesh.self()),
                          std::back_inserter(newcomers), as_named);

@@ -4,6 +4,10 @@
 #include <algorithm>
 #include <ctime>
 
+#include <fcntl.h>
+#include <sys/file.h>
+
+#include "base/os/unique_fd.h"
 #include "base/printable.h"
 #include "router/cli/draft_review.h"
 #include "router/cli/host_list.h"
@@ -32,6 +36,9 @@ Result<ConfigState, Failure> roster_state(const Context& context) {
 
 Result<ConfigState, Failure> change_roster(const Context& context, const std::string& key_file,
                                            const RosterChange& change, const std::string& lost) {
+  // Scripts that make tokens in parallel take turns, or each would replace the other's roster.
+  const UniqueFd turn(::open(key_file.c_str(), O_RDONLY | O_CLOEXEC | O_NONBLOCK));
+  if (turn.valid()) ::flock(turn.value(), LOCK_EX);
   Signer signer(context, key_file);
   if (auto done = signer.prepare(); !done) return done.error();
   const ConfigClient client(context, trust::ConfigKind::roster);

@@ -163,8 +163,10 @@ Result<void, Failure> confirm_hosts(const Context& context, const RouteOptions& 
   const std::string words = options.via + "," + options.clients;
   for (const std::string_view word : split(words, ',')) {
     const auto host = state.find_host(std::string(trim(word)));
+    if (!host) continue;
+    if (auto done = confirm_permanent(context, state, host->name); !done) return done;
     for (const auto& [name, other] : state.directory.hosts()) {
-      if (!host || name == host->name || other.label() != trim(word) ||
+      if (name == host->name || other.label() != trim(word) ||
           state.document.text.find(name.text()) == std::string::npos) {
         continue;
       }

@@ -220,13 +220,19 @@ ExitCode finish_change(const Context& context, const SecretOptions& options) {
   return ExitCode::done;
 }
 
-// With those that are offline, which only their addresses show.
-std::vector<NamedHost> keyless_hosts(const Context& context, const SecretProgress& progress) {
+// Hosts without a key, and offline ones that this host knows no key of. After a new admin key, an
+// invite-only mesh would also refuse those that only the previous key has listed.
+std::vector<NamedHost> excluded_hosts(const Context& context, const SecretProgress& progress,
+                                      const trust::MembershipDocument& next) {
+  if (next.join_policy == trust::JoinPolicy::weave) return {};
   std::vector<NamedHost> out = progress.keyless;
   const auto state = roster_state(context);
-  if (!state || progress.join_policy != "weave") return out;
+  const bool invite_only = next.join_policy == trust::JoinPolicy::invited;
+  if (!state || (progress.join_policy != "weave" && !state->key_replaced)) return out;
   for (const auto& [name, host] : state->directory.hosts()) {
-    if (!host.belongs() && !host.is_former() && !host.seen.online &&
+    const bool stays =
+        invite_only ? host.ephemeral || next.member_list.contains(name) : host.belongs();
+    if (!stays && !host.is_former() && !host.seen.online &&
         std::ranges::count(out, name, peer_name_of) == 0) {
       out.push_back({name.text(), host.label()});
     }
@@ -243,17 +249,17 @@ ExitCode set_join_policy(const Context& context, const SecretOptions& options) {
   if (auto done = signer.prepare(); !done) return context.fail(done.error());
   auto before = signer.client().progress();
   if (!before) return context.fail(before.error());
-  const std::vector<NamedHost> keyless = keyless_hosts(context, *before);
-  const bool cuts_off = options.join_policy != "weave" && !keyless.empty();
-  if (cuts_off && !options.force) {
-    return context.fail("this would disconnect " + labels_of(keyless) +
-                        " (Weave or an older Weft). Use --force to accept that");
-  }
   signer.choose_join_policy(
       trust::parse_join_policy(options.join_policy).value_or(signer.document().join_policy));
+  const std::vector<NamedHost> excluded = excluded_hosts(context, *before, signer.document());
+  if (!excluded.empty() && !options.force) {
+    return context.fail("this would disconnect " + labels_of(excluded) +
+                        " (Weave or an older Weft, or offline and not on the member list). Use "
+                        "--force to accept that, or weave rmpeer for a host that is gone");
+  }
   if (auto done = signer.hand_over(); !done) return context.fail(done.error());
   context.err << "The join policy is now " << options.join_policy << ".\n";
-  if (cuts_off) context.err << "Disconnected: " << labels_of(keyless) << ".\n";
+  if (!excluded.empty()) context.err << "Disconnected: " << labels_of(excluded) << ".\n";
   print_newcomers(context, *before);
   return ExitCode::done;
 }

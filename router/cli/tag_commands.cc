@@ -34,6 +34,10 @@ ExitCode list_tags(const Context& context) {
     const std::vector<std::string> tags(guest.tags.begin(), guest.tags.end());
     rows.push_back({host_label(*state, name), join(tags, ",")});
     hosts.push_back({{"Name", name.text()}, {"NickName", rows.back().front()}, {"Tags", tags}});
+    const trust::HostEntry* host = state->directory.find(name);
+    if (host == nullptr || !host->seen.departed) continue;
+    context.err << full_name({name.text(), host->label()})
+                << " has left the mesh. A new host of that name does not have its tags.\n";
   }
   std::sort(rows.begin() + 1, rows.end());
   if (context.json) {
@@ -64,6 +68,7 @@ ExitCode change_tags(const Context& context, const TagOptions& options, bool add
                           Signer& signer) -> Result<void, Failure> {
     const auto host = state.find_host(options.host);
     if (!host) return host.error();
+    if (auto done = confirm_permanent(context, state, host->name); !done) return done;
     Tags* held = trust::editable_tags(roster, signer.document().member_list, host->name);
     if (held == nullptr) {
       return Failure{host->label +
