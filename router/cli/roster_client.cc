@@ -38,7 +38,10 @@ Result<ConfigState, Failure> change_roster(const Context& context, const std::st
                                            const RosterChange& change, const std::string& lost) {
   // Scripts that make tokens in parallel take turns, or each would replace the other's roster.
   const UniqueFd turn(::open(key_file.c_str(), O_RDONLY | O_CLOEXEC | O_NONBLOCK));
-  if (turn.valid()) ::flock(turn.value(), LOCK_EX);
+  if (turn.valid() && ::flock(turn.value(), LOCK_EX | LOCK_NB) != 0) {
+    context.err << "Waiting for another command that uses the admin key.\n";
+    ::flock(turn.value(), LOCK_EX);
+  }
   Signer signer(context, key_file);
   if (auto done = signer.prepare(); !done) return done.error();
   const ConfigClient client(context, trust::ConfigKind::roster);

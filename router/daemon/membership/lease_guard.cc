@@ -82,7 +82,8 @@ void LeaseGuard::add_conditions(Conditions& out) const {
         "lease-lapsed"_code,
         "this host had expired, so its containers are disconnected from the mesh until it has "
         "joined again and claimed their addresses back; if other hosts have some now, remove those "
-        "containers; with Docker, then run weave setup docker --remove, and set it up again"));
+        "containers; with Docker, then run weave setup docker --remove and weave reset --force, "
+        "and join again"));
   }
 }
 

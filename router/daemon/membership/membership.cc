@@ -63,7 +63,8 @@ void check_revoked_hosts(const gossip::Node& node, Conditions& out) {
         "revoked-host-has-password"_code,
         name.text() +
             " was revoked, but is still connected through Weave or an older Weft; run weave secret "
-            "change, give those hosts the new password, and run weave secret finish",
+            "change, give those relays the new password, then run weave secret finish and weave "
+            "rmpeer",
         name.text()));
   }
 }
@@ -81,6 +82,10 @@ gossip::SecretStatus Membership::status() const {
   gossip::SecretStatus out = node().secret_status();
   const trust::Directory directory = parts_.directory();
   std::erase_if(out.away, [&](PeerName name) { return directory.hosts().at(name).seen.departed; });
+  // Behind Weave, a revoked host looks like one without a key, which is to be given new passwords.
+  std::erase_if(out.keyless, [known = node().members().knowledge()](PeerName name) {
+    return known.met.contains(name) && known.struck.contains(known.met.at(name).key);
+  });
   return out;
 }
 

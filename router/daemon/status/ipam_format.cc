@@ -77,8 +77,8 @@ std::string stray_text(const ipam::StrayStatus& stray) {
   } else if (stray.ident == ipam::kReservedOwner) {
     holder = "a reservation";
     fix =
-        "for Docker's block, remove its containers, run weave setup docker --remove, and set it up "
-        "again; otherwise run weave ipam reserve --release";
+        "if that lasts, run weave ipam reserve --release; for Docker's block, instead remove its "
+        "containers, run weave setup docker --remove and weave reset --force, and join again";
   } else if (filed_under_itself(stray.ident, stray.address)) {
     holder = "a container";
     fix = "find it with weave ps, and restart it to get a new address";
