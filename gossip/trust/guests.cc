@@ -97,12 +97,13 @@ void Guests::review(const Knowledge& known) {
     enter(chain.front());
 }
 
-// The member list may show a replacement before the old key's revocation has arrived.
+// The member list may show a replacement or a placeholder before the key's revocation has arrived.
 bool Guests::is_outdated(const Knowledge& known, PeerName name, const Guest& entry) const {
   if (has_ended(known, name, entry.key)) return true;
   const auto listed = known.document.member_list.find(name);
   if (listed == known.document.member_list.end()) return false;
-  return entry.ephemeral() || (listed->second != entry.key && is_replaced(entry.key));
+  return entry.ephemeral() || listed->second == placeholder_for(entry.key) ||
+         (listed->second != entry.key && is_replaced(entry.key));
 }
 
 void Guests::enter(PeerName name, Guest guest) {

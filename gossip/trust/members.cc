@@ -43,6 +43,17 @@ bool same_content(const Statement& a, const Statement& b) {
   return a.key == b.key && a.secret == b.secret && a.older == b.older;
 }
 
+// A replacement revokes a placeholder, which then reserves nothing. It stays only for as long as
+// that replacement's admission may still arrive.
+crypto::HostKey next_placeholder(crypto::HostKey revoked, const Roster& roster) {
+  const auto replaces_it = [&revoked](const Invitation& one) {
+    return !one.cancelled && one.replaced_key == revoked;
+  };
+  if (is_placeholder(revoked) && std::ranges::none_of(roster.invitations, replaces_it))
+    std::ranges::copy(crypto::sha256(revoked.bytes).reveal(), revoked.bytes.begin());
+  return placeholder_for(revoked);
+}
+
 // A bucket costs 4 bytes, and each statement of one that differs about 120.
 constexpr std::size_t kStatementsPerBucket = 4;
 
@@ -213,7 +224,7 @@ Result<MembershipDocument> Members::draft() const {
   // Rules may mention a revoked host's name, so only `weave revoke` frees it, in its last step.
   for (const auto& [name, key] : document_.member_list) {
     if (struck_.contains(key) && guests_.find(name) == nullptr)
-      next.member_list[name] = placeholder_for(key);
+      next.member_list[name] = next_placeholder(key, guests_.roster());
   }
   if (host_ != nullptr && !guests_.is_ephemeral(name_)) {
     next.member_list.insert_or_assign(name_, host_->public_key());

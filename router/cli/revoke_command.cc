@@ -356,8 +356,10 @@ ExitCode revoke(const Context& context, const RevokeOptions& options) {
   Signer signer(context, options.key_file);
   if (auto done = signer.prepare(); !done) return context.fail(done.error());
   // For any other revoked host, an interrupted command is being repeated.
-  if (host->has_ended() && signer.has_reserved(host->name))
+  if (host->has_ended() && signer.has_reserved(host->name) &&
+      !contains_host(before->revoked_members, host->name)) {
     return free_name(context, mesh, *host, signer);
+  }
   const bool cuts_off = !before->keyless.empty() && !options.keep_secret;
   if (cuts_off && !options.force) {
     return context.fail(
