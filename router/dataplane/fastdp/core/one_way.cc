@@ -56,7 +56,9 @@ void OneWayDetector::while_trusted(TimePoint now, bool received, bool sent, bool
       unanswered_since_ && unanswered_ > 1 && now - *unanswered_since_ >= kUnansweredMax;
   if (!silent || !answers_ || now < immune_until_) return;
   state_ = State::listening;
-  until_ = now + kListen;
+  // TCP doubles its pause, and silence proves nothing until it has sent again.
+  const Duration pause_max = now - *unanswered_since_ - (unanswered_ - 2) * kCheck;
+  until_ = now + std::max<Duration>(kListen, 2 * pause_max + kCheck);
 }
 
 void OneWayDetector::while_avoided(TimePoint now, bool received, bool other_overlay) {

@@ -101,6 +101,18 @@ TEST_CASE("fastdp: one way: a stream without answers is no failure, nor suspecte
   CHECK(path.until(true, kUnanswered, 600) == 3);
 }
 
+TEST_CASE("fastdp: one way: the next retransmission of a slow TCP sender uses the other overlay") {
+  for (int pause = 2; pause <= 5; ++pause) {
+    Path path;
+    path.run(kBothWays, 10);
+    path.step(kUnanswered);
+    path.run(kNothing, pause - 1);
+    REQUIRE(path.until(true, kUnanswered, 1) == 1);
+    CHECK(path.until(false, kNothing, 2 * pause + 1) == 0);
+    CHECK(path.until(false, kOnlyReceived, 60) == 11);
+  }
+}
+
 TEST_CASE("fastdp: one way: single frames without an answer are nothing, however old") {
   Path path;
   path.run(kBothWays, 1);
