@@ -353,7 +353,8 @@ PROGRAM("from_mesh") int from_mesh(struct __sk_buff* skb) {
     return hand_up(skb, c, source, destination);
   }
   struct weft_traffic* t = lookup(&traffic, &source);
-  if (t) note(&t->received, c->now);
+  /* A multicast is no reply, so it does not show that our frames arrive. */
+  if (t && !is_multicast(mac.to)) note(&t->received, c->now);
   learn_other(c, mac.from, source);
   /* The reverse-path check: only our parent's floods go on. Of the other copies, user space lets
    * one into the bridge. A frame for a unicast address may have been routed here instead. */

@@ -191,6 +191,9 @@ TEST_CASE("kernel path: frames: each goes where it should, once") {
   Mesh mesh(3);
   CHECK(contains(mesh.ping(1, 2), " 0% packet loss"));
   CHECK(mesh.copies(1, kBroadcast) == Copies{0, 1, 1});
+  // Only a unicast counts as a reply.
+  CHECK(mesh.host(2).path->traffic(short_id(1)).received != 0);
+  CHECK(mesh.host(3).path->traffic(short_id(1)).received == 0);
   CHECK(mesh.copies(2, kBroadcast) == Copies{1, 0, 1});
   CHECK(mesh.copies(1, MacAddr{0x01005e010203}) == Copies{0, 1, 1});
   CHECK(mesh.copies(1, MacAddr{0x020000000099}) == Copies{0, 1, 1});
