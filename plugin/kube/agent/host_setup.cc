@@ -16,7 +16,7 @@ namespace {
 
 using Source = Problem::Source;
 
-// Period of the checks, and the delay after a failure.
+// Period of all checks, and of the one for missing programs and after a failure.
 constexpr Duration kSetupPeriod = std::chrono::minutes(5);
 constexpr Duration kSetupRetry = std::chrono::seconds(10);
 constexpr const char* kPortmapDirectory = "/usr/lib/cni";
@@ -33,7 +33,7 @@ HostSetup::HostSetup(io::EventLoop& loop, const AgentOptions& options, Handlers 
     : loop_(loop),
       options_(options),
       handlers_(std::move(handlers)),
-      timer_(loop, [this] { run(); }) {
+      timer_(loop, [this] { on_timer(); }) {
   findings_.update(Source::plugin, "the plugin is not installed");
 }
 
@@ -41,7 +41,23 @@ void HostSetup::run() {
   check_kernel();
   install();
   if (unenforced_) remove_policies();
-  timer_.arm(loop_.now() + (obstacle().empty() ? kSetupPeriod : kSetupRetry));
+  run_at_ = loop_.now() + kSetupPeriod;
+  timer_.arm(loop_.now() + kSetupRetry);
+}
+
+void HostSetup::on_timer() {
+  timer_.arm(loop_.now() + kSetupRetry);
+  if (loop_.now() >= run_at_ || !obstacle().empty() ||
+      missing_text() != findings_.of(Source::portmap))
+    run();
+}
+
+std::string HostSetup::missing_text() const {
+  if (options_.launch.init_container) return "";
+  const auto missing = missing_plugins(options_.cni_bin_dir, options_.launch.cni_chain);
+  if (missing.empty()) return "";
+  return "there is no " + join(missing, " or ") + " plugin in " + options_.cni_bin_dir +
+         ": no pod can start; install the CNI project's plugins there, or correct cni.chain";
 }
 
 void HostSetup::on_unenforced() {
@@ -88,12 +104,8 @@ void HostSetup::install() {
         line(LogLevel::info, "cni",
              "installed in " + options_.cni_bin_dir + ": " + join(report->changed, ", ")));
   }
-  findings_.update(Source::portmap,
-                   !report->portmap_missing
-                       ? ""
-                       : "there is no portmap plugin in " + options_.cni_bin_dir +
-                             ": no pod can start; install the CNI project's plugins there");
-  if (report->portmap_missing) {
+  findings_.update(Source::portmap, missing_text());
+  if (!findings_.of(Source::portmap).empty()) {
     handlers_.note(LogLevel::error, {true, "PortmapMissing", findings_.of(Source::portmap)});
   }
 }

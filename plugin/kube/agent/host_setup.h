@@ -32,6 +32,8 @@ class HostSetup {
   bool chain_has_cni_1_1() const { return chain_has_cni_1_1_; }
 
  private:
+  void on_timer();
+  std::string missing_text() const;
   void install();
   void check_kernel();
   void remove_policies();
@@ -40,6 +42,7 @@ class HostSetup {
   const AgentOptions& options_;
   Handlers handlers_;
   io::Timer timer_;
+  TimePoint run_at_{};
   Findings findings_;
   bool unenforced_ = false;
   bool has_kernel_options_ = false;  // or they cannot be checked

@@ -39,10 +39,7 @@ Result<> lend_portmap(const PluginBinaries& binaries, InstallReport& report) {
   const std::string there = binaries.folder + "/portmap";
   if (executable(there)) return {};
   const std::string ours = binaries.portmap_dir + "/portmap";
-  if (!executable(ours)) {
-    report.portmap_missing = true;
-    return {};
-  }
+  if (!executable(ours)) return {};
   if (auto installed = install_file(ours, there, kProgramMode); !installed) return installed;
   report.changed.emplace_back("portmap");
   return {};
@@ -56,17 +53,31 @@ Result<process::ChildEnd> ask_version(const std::string& program) {
                              .timeout = std::chrono::seconds(5)});
 }
 
+// An entry without a type has the empty name, which no program has.
+std::vector<std::string> chained_plugins(const std::string& chain) {
+  std::vector<std::string> out{"portmap"};
+  const nlohmann::json plugins = parse_json(chain);
+  if (!plugins.is_array()) return out;
+  for (const nlohmann::json& plugin : plugins) {
+    const bool named = plugin.contains("type") && plugin["type"].is_string();
+    out.push_back(named ? plugin["type"].get<std::string>() : "");
+  }
+  return out;
+}
+
 }  // namespace
+
+std::vector<std::string> missing_plugins(const std::string& folder, const std::string& chain) {
+  std::vector<std::string> out = chained_plugins(chain);
+  out.insert(out.end(), kNames.begin(), kNames.end());
+  std::erase_if(out, [&](const std::string& name) { return executable(folder + "/" + name); });
+  return out;
+}
 
 bool chain_supports(const std::string& version, const std::string& folder,
                     const std::string& chain) {
   using nlohmann::json;
-  json plugins = parse_json(chain);
-  if (!plugins.is_array()) plugins = json::array();
-  plugins.push_back({{"type", "portmap"}});
-  return std::all_of(plugins.begin(), plugins.end(), [&](const json& plugin) {
-    if (!plugin.contains("type") || !plugin["type"].is_string()) return false;
-    const auto type = plugin["type"].get<std::string>();
+  return std::ranges::all_of(chained_plugins(chain), [&](const std::string& type) {
     if (type.find('/') != std::string::npos) return false;
     const auto end = ask_version(folder + "/" + type);
     const json said = parse_json(end ? end->out : "");

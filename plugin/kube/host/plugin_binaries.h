@@ -18,7 +18,6 @@ struct PluginBinaries {
 
 struct InstallReport {
   std::vector<std::string> changed;  // files and links that were missing or wrong
-  bool portmap_missing = false;      // our configuration names it: no pod would start
 };
 // Replaces each file by rename, since the runtime may be running the old one, and leaves correct
 // files alone. Older weave-plugin-VERSION files stay: a call that began with one may still read it.
@@ -27,6 +26,9 @@ Result<InstallReport> install_plugin(const PluginBinaries& binaries);
 // Runs the installed plugin once, as a runtime does that asks for its versions. Empty: it runs;
 // else why it does not.
 std::string why_plugin_fails(const std::string& folder);
+
+// The programs that our configuration needs with this chain, and `folder` lacks.
+std::vector<std::string> missing_plugins(const std::string& folder, const std::string& chain);
 
 // Whether portmap and all plugins of `chain`, a JSON list or empty, say that they support this
 // version of CNI.

@@ -60,7 +60,8 @@ OPTIONS = [
     Option("encryption.createSecret", True, SWITCH,
            "Create that Secret. Disable if it already exists."),
     Option("mtu", 0, {"type": "integer", "minimum": 0, "maximum": 65535},
-           "Pod MTU (WEAVE_MTU). 0 derives it from the underlay."),
+           "Pod MTU (WEAVE_MTU). 0 keeps an existing bridge's, and otherwise derives it from the "
+           "underlay."),
     Option("connectionLimit", "",
            {"type": ["integer", "string"], "minimum": 0, "pattern": "^[0-9]*$"},
            "Maximum connections per node (CONN_LIMIT), or 0 for unlimited. Empty lets Weft choose "

@@ -26,7 +26,7 @@ encryption:
   secretName: weave-passwd
   # Create that Secret. Disable if it already exists.
   createSecret: true
-# Pod MTU (WEAVE_MTU). 0 derives it from the underlay.
+# Pod MTU (WEAVE_MTU). 0 keeps an existing bridge's, and otherwise derives it from the underlay.
 mtu: 0
 # Maximum connections per node (CONN_LIMIT), or 0 for unlimited. Empty lets Weft choose by the size
 # of the cluster and its traffic.

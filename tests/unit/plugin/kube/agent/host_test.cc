@@ -218,7 +218,11 @@ TEST_CASE("plugin: a running program keeps its file; a missing source or portmap
   fs::create_directory(folder.path + "/bin");
   folder.write("bin/weave-plugin-1", "old", 0755);
   std::ifstream running(folder.path + "/bin/weave-plugin-1");
-  CHECK(install_plugin(binaries)->portmap_missing);
+  CHECK(missing_plugins(binaries.folder, "") ==
+        std::vector<std::string>{"portmap", "weave-net", "weave-ipam"});
+  REQUIRE(install_plugin(binaries).has_value());
+  CHECK(missing_plugins(binaries.folder, R"([{"type": "bandwith"}])") ==
+        std::vector<std::string>{"portmap", "bandwith"});
   std::string text;
   running >> text;
   CHECK(text == "old");
