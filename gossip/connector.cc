@@ -233,6 +233,10 @@ bool Connector::failed(Endpoint to) const {
   return candidate != candidates_.end() && !candidate->second.error.empty();
 }
 
+bool Connector::was_rejected(Endpoint to) const {
+  return failed(to) && trust::is_rejection(candidates_.at(to).cause);
+}
+
 void Connector::on_resolved(TimePoint now, std::string_view host, std::vector<Endpoint> addresses,
                             std::string_view error) {
   std::ranges::sort(addresses, {},

@@ -102,6 +102,7 @@ class Connector {
   void on_came(Endpoint from) { given_up_.erase(from); }
   // Whether the last attempt at this address failed.
   bool failed(Endpoint to) const;
+  bool was_rejected(Endpoint to) const;
 
   void on_resolved(TimePoint now, std::string_view host, std::vector<Endpoint> addresses,
                    std::string_view error);

@@ -41,8 +41,8 @@ void list_members(const trust::MemberList& members, const Topology& topology,
 
 }  // namespace
 
-TrustExchange::TrustExchange(trust::Members::Options options, Rng& rng, const Topology& topology,
-                             const Routes& routes, GuestChecks checks)
+TrustExchange::TrustExchange(const trust::Members::Options& options, Rng& rng,
+                             const Topology& topology, const Routes& routes, GuestChecks checks)
     : name_(options.name),
       host_(options.host),
       rng_(rng),
@@ -50,8 +50,12 @@ TrustExchange::TrustExchange(trust::Members::Options options, Rng& rng, const To
       routes_(routes),
       checks_(std::move(checks)),
       own_verdict_(options.stored.revoked ? trust::Verdict::revoked : trust::Verdict::admitted),
-      members_(std::move(options)),
-      refused_hosts_(members_) {}
+      members_(options),
+      refused_hosts_(members_) {
+  // Which of the admin's hosts has signed it is not stored.
+  if (options.stored.signed_with == members_.document().admin)
+    signed_here_ = members_.document().number;
+}
 
 std::optional<TrustExchange::Order> TrustExchange::next() {
   while (orders_.empty() && !steps_.empty()) {
@@ -97,11 +101,12 @@ void TrustExchange::on_event_end() {
     orders_.emplace_back(TrustChanged{std::move(change)});
 }
 
-std::optional<LinkSecurity> TrustExchange::security(TimePoint now, bool outbound) {
+std::optional<LinkSecurity> TrustExchange::security(TimePoint now, bool outbound,
+                                                    bool was_rejected) {
   if (!encrypts()) return std::nullopt;
   auto secrets = members_.document().secrets;
   if (!outbound && invites(now)) secrets.push_back(invitation_->secret);
-  if (offers_guest_secret(outbound))
+  if (offers_guest_secret(outbound, was_rejected))
     secrets.push_back(trust::guest_secret(members_.document().admin));
   return LinkSecurity{
       .secrets = std::move(secrets),
@@ -136,7 +141,7 @@ void TrustExchange::recognise_guest(TimePoint now, Peer& peer) const {
   auto& who = peer.who;
   who.invited = invites(now) && who.secret == invitation_->digest && who.key;
   if (who.invited) who.secret = trust::digest_of(members_.document().secrets.front());
-  if (members_.roster_number() != 0 &&
+  if (members_.has_signed_document() &&
       who.secret == trust::digest_of(trust::guest_secret(members_.document().admin))) {
     who.secret.reset();
   }
@@ -161,6 +166,13 @@ void TrustExchange::turn_away(const Peer& peer, trust::Verdict verdict) {
       orders_.emplace_back(Tell{{peer.link}, trust::GuestRecords{.expiries = {expiry->second}}});
     }
   }
+  // A newer member lacks old expiries. The roster shows an expired host that it is out.
+  if (verdict == trust::Verdict::uninvited && peer.standing && peer.standing->roster_number != 0 &&
+      peer.standing->roster_number < members_.roster_number() && peer.who.secret &&
+      trust::accepts(members_.document(), *peer.who.secret)) {
+    orders_.emplace_back(
+        Tell{{peer.link}, trust::Credentials{.roster = members_.guests().document()}});
+  }
   if (peer.who.key) orders_.emplace_back(Tell{{peer.link}, trust::Refused{verdict}});
   orders_.emplace_back(End{peer.link, why_refused(peer, verdict)});
 }
@@ -182,7 +194,11 @@ void TrustExchange::on_neighbour(TimePoint now, Peer peer) {
     invitation_.reset();
     orders_.emplace_back(Joined{.peer = name, .nickname = neighbour.peer.nickname});
   }
-  if (who.secret) members_.note(name, {.key = *who.key, .secret = *who.secret});
+  // Where the password admits nobody, it must not keep a guest whose admission ends.
+  const bool only_guest = members_.document().join_policy == trust::JoinPolicy::invited &&
+                          members_.guests().keys().contains(name) &&
+                          !members_.on_member_list(name, *who.key);
+  if (who.secret && !only_guest) members_.note(name, {.key = *who.key, .secret = *who.secret});
   state_own_secret();
   const auto ours = members_.statements().find(name_);
   if (ours != members_.statements().end()) {

@@ -78,7 +78,7 @@ class TrustExchange {
   using Order = std::variant<Tell, End, PassOn, LogLine, TrustChanged, Joined>;
 
   // The others outlive this.
-  TrustExchange(trust::Members::Options options, Rng& rng, const Topology& topology,
+  TrustExchange(const trust::Members::Options& options, Rng& rng, const Topology& topology,
                 const Routes& routes, GuestChecks checks = {});
   TrustExchange(const TrustExchange&) = delete;
   TrustExchange& operator=(const TrustExchange&) = delete;
@@ -87,8 +87,8 @@ class TrustExchange {
   // asks for another, since an end of a link changes who is in reach, and so what there is to tell.
   std::optional<Order> next();
 
-  // Links. Nothing: the mesh has no password.
-  std::optional<LinkSecurity> security(TimePoint now, bool outbound);
+  // Links. Nothing: the mesh has no password. `was_rejected`: at the last dial of that address.
+  std::optional<LinkSecurity> security(TimePoint now, bool outbound, bool was_rejected = false);
   // Whether the peer may be a neighbour. If not, its link is ordered to end.
   enum class Decision : std::uint8_t { admitted, refused, awaits_credentials };
   Decision decide(TimePoint now, Peer peer);
@@ -188,7 +188,7 @@ class TrustExchange {
   static End our_refusal(LinkId link, trust::Verdict why);
   void review_neighbors();
 
-  bool offers_guest_secret(bool outbound) const;
+  bool offers_guest_secret(bool outbound, bool was_rejected) const;
   trust::Verdict judge_peer(Peer& peer);
   trust::Verdict sponsor(const Peer& peer, trust::Admission application);
   trust::Lease new_lease(std::uint32_t seconds) const;

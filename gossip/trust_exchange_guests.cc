@@ -47,8 +47,10 @@ std::optional<Standing> TrustExchange::standing() const {
                   .chain = members_.own_chain()};
 }
 
-// A replacement may be unable to dial anybody.
-bool TrustExchange::offers_guest_secret(bool outbound) const {
+// A replacement may be unable to dial anybody. A member that has missed a password change may reach
+// only hosts that joined later, and needs their credentials to recognize them.
+bool TrustExchange::offers_guest_secret(bool outbound, bool was_rejected) const {
+  if (outbound && was_rejected && members_.has_signed_document()) return true;
   const trust::Guests& guests = members_.guests();
   if (!guests.is_current() || guests.roster().invitations.empty()) return false;
   return !outbound || guests.awaits_replacement(members_.knowledge().struck);
@@ -119,6 +121,7 @@ Verdict TrustExchange::sponsor(const Peer& peer, trust::Admission application) {
   if (application.name != peer.who.name || application.key != peer.who.key) {
     return Verdict::token_unknown;
   }
+  if (revoked()) return Verdict::no_sponsor;
   const trust::Guests& guests = members_.guests();
   application.at = unix_now();
   const Verdict verdict =

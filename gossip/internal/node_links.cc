@@ -41,7 +41,7 @@ void explain_password(const PeerLink& link, bool revoked, LinkEnding& ending) {
 // Such a peer may have tried passwords beside it, so it counts as a stranger until it is admitted.
 bool has_only_guest_secret(const trust::Members& members, const PeerLink& link) {
   const auto secret = link.stream->secret();
-  return secret && members.roster_number() != 0 &&
+  return secret && members.has_signed_document() &&
          link.offered[*secret] == trust::digest_of(trust::guest_secret(members.document().admin));
 }
 
@@ -269,10 +269,12 @@ void Node::open_stream(PeerLink& link) {
                   std::ranges::any_of(config_.trusted_subnets, [&](const IpNet& subnet) {
                     return subnet.contains(link.remote.ip);
                   });
-  LinkOptions options{.outbound = link.outbound,
-                      .security = link.called_back ? trust_.call_back_security(now_)
-                                                   : trust_.security(now_, link.outbound),
-                      .features = to_features(introduction(link))};
+  LinkOptions options{
+      .outbound = link.outbound,
+      .security = link.called_back
+                      ? trust_.call_back_security(now_)
+                      : trust_.security(now_, link.outbound, connector_.was_rejected(link.remote)),
+      .features = to_features(introduction(link))};
   if (options.security) {
     for (const auto& secret : options.security->secrets)
       link.offered.push_back(trust::digest_of(secret));

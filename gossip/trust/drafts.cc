@@ -71,7 +71,8 @@ std::optional<Invitation> add_invitation(Roster& roster, const MemberList& membe
     for (Invitation& other : roster.invitations)
       other.cancelled = other.cancelled || other.replaces == host;
     invitation.replaced_key = members.at(host);
-    if (roster.hosts.contains(host)) invitation.tags = roster.hosts.at(host).tags;
+    if (roster.hosts.contains(host) && invitation.tags.empty())
+      invitation.tags = roster.hosts.at(host).tags;
   }
   const auto closed = std::ranges::find_if(roster.invitations, &Invitation::cancelled);
   if (roster.invitations.size() >= kInvitationsMax && closed != roster.invitations.end())
@@ -109,6 +110,9 @@ Removal draft_removal(Roster roster, MemberList members, const Directory& direct
   // An admission can claim any key, so revoking a stranger could lock a member out.
   for (const auto& [name, key] : remaining) {
     if (out.keys.erase(key) != 0) out.sharing.insert(name);
+  }
+  for (const Invitation& one : out.handover.invitations) {
+    if (!one.cancelled) out.still_open.insert(invitation_id(one.ticket));
   }
   out.roster = out.handover;
   for (const PeerName host : request.hosts)

@@ -41,6 +41,8 @@ struct Removal {
   MemberList members{};
 
   std::set<InvitationId> cancelled{};
+  // A host may have more tokens than the one that admitted it, and a void admission names none.
+  std::set<InvitationId> still_open{};
   std::set<PeerName> sharing{};  // remaining hosts with a removed host's key, which stays valid
 };
 // Hosts that are not in `directory` have joined since the operator looked, and are not listed.

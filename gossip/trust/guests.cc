@@ -59,6 +59,14 @@ Guests::Guests(PeerName self, const crypto::HostKey& key, const std::vector<Stor
 bool Guests::set_roster(const ConfigDocument& document) {
   auto roster = parse_roster(as_bytes(document.text));
   if (!roster) return false;
+  // This host has expired, but members that joined later lack the record. Its own convinces nobody
+  // else, and a roster that lists the host again overtakes it.
+  if (has_host(roster_.hosts, self_, key_) && roster_.hosts.at(self_).ephemeral() &&
+      !roster->hosts.contains(self_) && !expiries_.contains(self_)) {
+    const Lease lease{.seconds = roster_.hosts.at(self_).lease.seconds, .keeper = self_};
+    expiries_[self_] = {.name = self_, .key = key_, .lease = lease};
+    changes_.push_back({.name = self_, .record = {.expiries = {expiries_.at(self_)}}});
+  }
   document_ = document;
   roster_ = std::move(*roster);
   return true;

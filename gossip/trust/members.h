@@ -41,6 +41,7 @@ struct StoredTrust {
   std::vector<StoreGuest> guests{};
   std::optional<ConfigDocument> roster{};
   std::vector<StoreSigner> signers{};
+  std::optional<crypto::HostKey> signed_with{};  // the admin key that was last used on this host
 };
 
 // What a host stores to join a mesh by an invitation, though it was started without a password:

@@ -44,21 +44,23 @@ Result<void, Failure> give_addresses_away(const Context& context, const Departur
       host.name};
 }
 
-void print_dependents(const Context& context, const Departure& host) {
-  const auto name = PeerName::parse(host.name);
+void print_dependents(const Context& context, const std::string& host) {
   const auto roster = read_roster(context);
   const auto state = roster_state(context);
-  if (host.copy || !name || !roster || !state) return;
+  if (!roster || !state) return;
+  const std::vector<trust::HostEntry> found = state->directory.resolve(host);
+  if (found.size() != 1) return;
+  const PeerName name = found.front().name;
   std::vector<std::string> guests;
   for (const auto& [other, guest] : roster->hosts) {
-    if (guest.lease.is_granted_by(*name)) guests.push_back(host_label(*state, other));
+    if (guest.lease.is_granted_by(name)) guests.push_back(host_label(*state, other));
   }
   if (guests.empty()) return;
-  context.err << "weave: these ephemeral hosts need this one for their leases: "
-              << listed(std::move(guests))
+  context.err << "weave: these ephemeral hosts need " << found.front().label()
+              << " for their leases: " << listed(std::move(guests))
               << ". To pass that role on, run with the admin key, on a host that stays online: "
                  "weave revoke "
-              << host.name << "\n";
+              << name.text() << "\n";
 }
 
 }  // namespace weft::cli

@@ -17,7 +17,7 @@ struct Departure {
 
 // Has weaver hand the addresses over to its peers. On failure the host must stay in the mesh.
 Result<void, Failure> give_addresses_away(const Context& context, const Departure& host);
-// Names the ephemeral hosts whose leases need this one.
-void print_dependents(const Context& context, const Departure& host);
+// Names the ephemeral hosts whose leases need that host.
+void print_dependents(const Context& context, const std::string& host);
 
 }  // namespace weft::cli

@@ -22,11 +22,6 @@ bool lists_password(const trust::MembershipDocument& document, const crypto::Pas
   });
 }
 
-trust::Roster roster_in(const ConfigState& state) {
-  auto roster = trust::parse_roster(as_bytes(state.document.text));
-  return roster ? std::move(*roster) : trust::Roster();
-}
-
 std::string name_in_full(const ConfigState& state, PeerName name) {
   return full_name({name.text(), printable(host_label(state, name))});
 }
@@ -183,6 +178,11 @@ Result<void, Failure> check_predecessor(const Context& context, const trust::Con
          "result. Unless you have replaced the key, this host may be compromised.\n";
   if (may_continue(context)) return {};
   return Failure{"the change was not signed"};
+}
+
+trust::Roster roster_in(const ConfigState& state) {
+  auto roster = trust::parse_roster(as_bytes(state.document.text));
+  return roster ? std::move(*roster) : trust::Roster();
 }
 
 Result<void, Failure> review_roster(const Context& context, const ConfigState& before,

@@ -50,4 +50,7 @@ bool may_continue(const Context& context);
 // For a key that begins a new mesh.
 void forget_signed_document(const std::string& key_file);
 
+// The signed roster; empty if there is none.
+trust::Roster roster_in(const ConfigState& state);
+
 }  // namespace weft::cli

@@ -186,7 +186,7 @@ ExitCode reset(const Context& context, const ResetOptions& given) {
   if (name.empty()) name = "with this host's name";
   const Departure host{.name = name, .copy = options.copy, .force = options.force};
   if (auto left = give_addresses_away(context, host); !left) return context.fail(left.error());
-  if (weaver) print_dependents(context, host);
+  if (weaver && !host.copy) print_dependents(context, host.name);
   if (!cut_off.empty()) {
     context.err << "weave: these containers lose their network: "
                 << join({cut_off.begin(), cut_off.end()}, ", ") << "\n";

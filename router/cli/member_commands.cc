@@ -128,8 +128,7 @@ Action declare_invite(CLI::App& app) {
                                 "Print a token for any number of hosts, and exit");
   app.add_option("--tag", options->tags, "Give those hosts this tag; can be repeated")
       ->option_text("TAG")
-      ->delimiter(',')
-      ->needs(reusable);
+      ->delimiter(',');
   auto* ephemeral =
       app.add_flag("--ephemeral", options->ephemeral, "Remove each of those hosts when it is gone")
           ->needs(reusable);
@@ -155,6 +154,10 @@ Action declare_invite(CLI::App& app) {
     one->excludes("--for")->excludes("--address");
   add_admin_key_option(app, options->key_file);
   return [options](const Context& context) {
+    if (!options->tags.empty() && !options->reusable && options->replace.empty()) {
+      context.err << "weave invite: --tag requires --reusable or --replace\n";
+      return ExitCode::usage;
+    }
     if (options->list) return list_invitations(context);
     if (!options->cancel.empty()) return cancel_invitation(context, *options);
     return invite(context, *options);

@@ -13,6 +13,7 @@
 #include "router/cli/api.h"
 #include "router/cli/command.h"
 #include "router/cli/completion.h"
+#include "router/cli/departure.h"
 #include "router/cli/host_list.h"
 #include "router/cli/shared_nickname.h"
 #include "router/client/daemon_client.h"
@@ -216,6 +217,7 @@ ExitCode remove_peers(const Context& context, const RmpeerOptions& options) {
     } else {
       context.out << *answer;
     }
+    print_dependents(context, peer);
   }
   if (context.json) context.out << dump_json(results, 4) << "\n";
   return code;

@@ -268,12 +268,25 @@ void print_leftovers(const Context& context, const MeshRecords& mesh, const trus
                    "recognize it, run: weave revoke "
                 << name.text() << "\n";
   }
+  if (!removal.still_open.empty()) {
+    std::vector<std::string> ids;
+    std::ranges::transform(removal.still_open, std::back_inserter(ids), trust::invitation_text);
+    context.err << "Warning: these tokens stay open: " << listed(std::move(ids)) << ". If "
+                << labels_of(revoked)
+                << " had one, run weave invite --cancel with its ID, then weave secret change and "
+                   "weave secret finish\n";
+  }
   for (const NamedHost& host : revoked) {
     if (!removal.members.contains(peer_name_of(host))) continue;
     context.err
         << "Access rules or routes still name " << host.label
         << ", so its peer name stays reserved. Remove it from them, or run: weave invite --replace "
-        << host.name << "\n";
+        << host.name;
+    const auto entry = removal.handover.hosts.find(peer_name_of(host));
+    for (const std::string& tag :
+         entry != removal.handover.hosts.end() ? entry->second.tags : Tags())
+      context.err << " --tag " << tag;
+    context.err << "\n";
   }
   print_unclosed(context, mesh.state.document);
   print_older_hosts(context);
@@ -283,8 +296,12 @@ Result<void, Failure> remove_hosts(const Context& context, const RevokeOptions& 
                                    MeshRecords& mesh, const std::vector<NamedHost>& hosts,
                                    Signer& signer) {
   trust::RemovalRequest request{.hosts = {}, .signer = mesh.self(), .mentioned = mesh.mentioned};
-  for (const NamedHost& host : hosts)
+  // Drafts omit a revoked host, but a conflicting roster may have reopened its invitation.
+  trust::Roster in_force = roster_in(mesh.state);
+  for (const NamedHost& host : hosts) {
     request.hosts.insert(peer_name_of(host));
+    mesh.roster.hosts.insert(in_force.hosts.extract(peer_name_of(host)));
+  }
   const trust::Removal removal = trust::draft_removal(mesh.roster, signer.document().member_list,
                                                       mesh.state.directory, request);
   // A weaver without tokens forwards the roster, but cannot draft it.

@@ -105,7 +105,7 @@ Result<HostNames, Failure> peer_names(const ConfigState& state, const std::strin
       names.emplace_back(trim(word));
       continue;
     }
-    const auto host = state.find_host(std::string(trim(word)));
+    const auto host = state.find_host(std::string(trim(word)), !must_serve);
     const auto literal = must_serve ? std::nullopt : PeerName::parse(trim(word));
     if (!host && !literal) return host.error();
     if (must_serve && state.directory.hosts().at(host->name).is_former())
@@ -282,9 +282,14 @@ ExitCode add_route(const Context& context, const RouteOptions& options) {
   if (!expanded) return context.fail(expanded.error());
   if (const auto meant = confirm_hosts(context, options, *before); !meant)
     return context.fail(meant.error());
+  // Of two exit routes for a host's tags, the earlier one applies, so a route keeps its place.
+  const auto previous = std::ranges::find_if(old, [&](const RouteLine& one) {
+    return !one.prefix && !route->prefix && one.clients == route->clients;
+  });
+  std::size_t line = std::min(static_cast<std::size_t>(previous - old.begin()), lines.size() - 1);
+  std::rotate(lines.begin() + static_cast<std::ptrdiff_t>(line), lines.end() - 1, lines.end());
   const auto document = client.publish(*before, routes::write_route_list(lines), options.key_file);
   if (!document) return context.fail(document.error());
-  std::size_t line = lines.size() - 1;
   const auto is_done = [&line](const HostProgress& host) {
     const RouteUse use = use_of(host, line);
     return use.state == routes::State::active ? use.gateway == 0

@@ -82,7 +82,8 @@ void print_invitation_advice(const Context& context, const InviteOptions& option
   } else {
     context.err << "It works once. On the new host, run: weave join TOKEN\n";
     if (options.address.empty()) {
-      context.err << "The members dial it at the old host's address. If it has another, run weave "
+      context.err << "The members dial it at the old host's address. If it has another, or the old "
+                     "host was removed or revoked, run weave "
                      "connect NEW_ADDRESS on a member, or add @HOST to the token, with a member "
                      "that it can dial.\n";
     }
@@ -149,7 +150,13 @@ ExitCode store_invitation(const Context& context, const InviteOptions& options,
       return {};
     }
     const auto host = state.find_host(options.replace, true);
-    return host ? make_replacement(*host, roster, signer, made) : host.error();
+    if (!host) return host.error();
+    if (signer.has_reserved(host->name) && options.tags.empty()) {
+      context.err << "Warning: " << host->label
+                  << " lost any tags when it was revoked. If its replacement needs them, as for an "
+                     "exit route, repeat this with --tag.\n";
+    }
+    return make_replacement(*host, roster, signer, made);
   };
   const auto state = change_roster(context, options.key_file, add, options.replace);
   if (!state) return context.fail(state.error());

@@ -12,6 +12,7 @@
 #include "router/daemon/edges/listening.h"
 #include "router/daemon/edges/port_tuner.h"
 #include "router/daemon/membership/config_api.h"
+#include "router/daemon/membership/token_join.h"
 #include "router/daemon/routes/route_check.h"
 #include "router/daemon/state/startup_memory.h"
 #include "router/host/netfilter/core/forward_gate.h"
@@ -449,6 +450,8 @@ void Daemon::on_upkeep() {
                [revoked](Store& store) { return store.set_revoked(revoked); });
   }
   if (stored_.reclaiming) follow_reclaiming();
+  const auto& token = peer_->node().members().token();
+  if (token && ready_ && has_other_token(options_, *token) && state_.writable()) restart();
   old_prefixes_.refresh();
   names_->on_upkeep();
   docker_->on_upkeep();

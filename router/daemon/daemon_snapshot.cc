@@ -56,11 +56,13 @@ void Daemon::add_own_conditions(Conditions& out) const {
   lease_->add_conditions(out);
   if (membership_) membership_->add_conditions(out);
   if (peer_->node().members().token()) {
-    out.push_back(Condition::problem("join-pending"_code,
-                                     "no member has admitted this host with its token yet; it "
-                                     "keeps trying, and reads a new join-file at a restart"));
+    // First, because the problems with addresses follow from it.
+    out.insert(out.begin(),
+               Condition::problem("join-pending"_code,
+                                  "no member has admitted this host with its token yet; it "
+                                  "keeps trying, and notices a new token in join-file"));
   }
-  network_.add_ipv6_conditions(out);
+  network_.add_conditions(out);
   for (const std::string& overlap : range_overlaps_)
     out.push_back(Condition::problem("range-overlap"_code, overlap));
   if (options_.overlays_given && !kernel_.why_not.empty()) {

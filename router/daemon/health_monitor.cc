@@ -64,7 +64,7 @@ HealthMonitor::HealthMonitor(Parts parts, const StoredState& stored)
     : parts_(std::move(parts)),
       table_(parts_.node.name(), parts_.loop.now(), parts_.loop.wall_offset(), stored.hosts),
       pacer_(parts_.node.name().value()),
-      signed_with_(stored.signed_with),
+      signed_with_(stored.trust.signed_with),
       stored_at_(parts_.loop.now()),
       timer_(parts_.loop, [this] { check(); }) {
   timer_.arm(parts_.loop.now() + health::check_interval(stored.hosts.size()));

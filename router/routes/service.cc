@@ -1,10 +1,26 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "router/routes/service.h"
 
+#include <algorithm>
+#include <array>
+#include <string_view>
+
 #include "base/printable.h"
 #include "router/routes/prefixes.h"
 
 namespace weft::routes {
+namespace {
+
+// Container runtimes and hypervisors take private subnets, which may lie inside a routed prefix.
+bool is_local_bridge(std::string_view device) {
+  constexpr std::size_t kDockerBridgeSize = 15;  // "br-" and a network's ID
+  constexpr std::array kPrefixes{"docker", "podman", "cni",   "nerdctl",
+                                 "virbr",  "lxcbr",  "lxdbr", "incusbr"};
+  return (device.starts_with("br-") && device.size() == kDockerBridgeSize) ||
+         std::ranges::any_of(kPrefixes, [&](const char* one) { return device.starts_with(one); });
+}
+
+}  // namespace
 
 Service check_service(const IpNet& prefix, const std::vector<OwnRoute>& routes,
                       bool needs_own_route) {
@@ -14,6 +30,7 @@ Service check_service(const IpNet& prefix, const std::vector<OwnRoute>& routes,
   for (const OwnRoute& route : routes) {
     const bool inside = !is_catch_all(prefix) && route.to != prefix && covers(prefix, route.to);
     if (!route.usable || (!inside && &route != covering)) continue;
+    if (inside && out.needs_own_route && is_local_bridge(route.device)) continue;
     if (!inside && !specific && needs_own_route) {
       out.hint =
           "its route to that network is gone; if the default route leads there now, remove the "

@@ -111,6 +111,14 @@ def damaged_bridge(host):
     host.docker("rm", "-f", "web", "other")
 
 
+def overwritten_settings(host):
+    config = "/etc/docker/daemon.json"
+    before = host.read(config)
+    host.write(config, json.dumps({**json.loads(before), "dns": [SITE]}))
+    wait_for("a lost DNS setting is reported", 15, lambda: "no longer lists" in problems(host))
+    host.write(config, before)
+
+
 def prune(host):
     host.docker("system", "prune", "-f")
     wait_for("prune: the status names the command", 5,
@@ -181,8 +189,8 @@ def reconciled():
             code, out, said = host.weave("setup", "docker")
             check("setup succeeds", code == 0, out + said)
             host.restart("Docker restarts")
-            for step in (names, published_port, fixed_addresses, damaged_bridge, prune,
-                         docker_stops, lost_state):
+            for step in (names, published_port, fixed_addresses, damaged_bridge,
+                         overwritten_settings, prune, docker_stops, lost_state):
                 step(host)
 
 

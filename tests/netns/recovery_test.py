@@ -2,6 +2,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """The documented procedures for lost keys, hosts and leases, with a host that is late or gone."""
 import concurrent.futures
+import json
 import pathlib
 
 from harness import check, main, require, wait_for
@@ -147,6 +148,117 @@ def changes_meet():
               len(tokens) == 5 and admin.weave("invite", "--list").count("open") == 6)
 
 
+def separate(lab, one, other):
+    for here, there in ((one, other), (other, one)):
+        lab[here].must("ip", "route", "add", "blackhole", f"10.99.0.{there[1:]}")
+
+
+def lose(lab, name):
+    """Leaves an empty machine at the host's address."""
+    lab[name].weave("stop")
+    lab[name].weave("reset", "--force")
+    wait_for(f"{name} is offline", 15, lambda: "offline" in lab["h1"].weave("hosts"))
+
+
+def revoked_hub():
+    with sites("site public h1 h2 h3") as lab:
+        admin, hub, branch = (lab[f"h{number}"] for number in (1, 2, 3))
+        separate(lab, "h1", "h3")
+        hub.weave("join", lab.token("--tag", "relay"))
+        branch.weave("join", lab.token("--address", "10.99.0.2"))
+        address = branch.weave("expose")
+        admin.weave("expose")
+        admin.sign("route", "add", "default", "via", "h1", "--for", "h2")
+        admin.sign("policy", "apply", "-", stdin="* -> *\n@h2 -> @h1\n")
+        lose(lab, "h2")
+        said = admin.run("weave", "revoke", "h2", ADMIN_KEY).stderr
+        check("revoke lists the tokens that stay open", "tokens stay open" in said, said)
+        done = admin.run("weave", "route", "remove", "default", "--for", "h2", ADMIN_KEY)
+        check("its nickname takes it out of a route", done.returncode != 1, done.stderr)
+        advised = said.split("or run: weave ")[1].splitlines()[0].split()
+        hub.weave("join", admin.sign(*advised, "--address", "10.99.0.1"))
+        check("the advised replacement has the tags", "relay" in hub.weave("tag"))
+        wait_for("the site behind it gets the new password", 45, lambda: pings(admin, address))
+
+
+def expiry_behind_new_hub(policy):
+    with sites("site public h1 h2 h3", init=("--join-policy", policy)) as lab:
+        admin, hub, worker = (lab[f"h{number}"] for number in (1, 2, 3))
+        separate(lab, "h1", "h3")
+        hub.weave("join", lab.token())
+        launch_with_token(worker, lab.token(*SHORT_LEASE, "--address", "10.99.0.2"))
+        admin.sign("tag", "add", "h1", "office")
+        old_name = peer_name(worker)
+        worker.weave("stop")
+        wait_for("the worker expires", 45, lambda: "host expired" in admin.host.log_tail(50))
+        lose(lab, "h2")
+        hub.weave("join", admin.sign("invite", "--replace", "h2", "--address", "10.99.0.1"))
+        worker.weave("launch")
+        wait_for("it returns through a hub that has no record of that", 45,
+                 lambda: peer_name(worker) not in ("", old_name) and not worker.problems())
+
+
+def new_hub_invite_only():
+    expiry_behind_new_hub("invited")
+
+
+def new_hub_with_password():
+    expiry_behind_new_hub("secret")
+
+
+def removed_witness():
+    with sites("site public h1 h2 h3") as lab:
+        admin, worker = lab["h1"], lab["h3"]
+        lab["h2"].weave("join", lab.token())
+        worker.weave("join", lab.token("--ephemeral"))
+        lose(lab, "h2")
+        said = admin.run("weave", "rmpeer", "--force", "h2").stderr
+        require("rmpeer names the leases that need the host", "their leases: h3" in said)
+        wait_for("so does the worker", 20, lambda: "lease depends on" in worker.weave("status"))
+        admin.sign(*said.split()[-2:])
+        wait_for("the advice helps", 20, lambda: "lease depends on" not in worker.weave("status"))
+
+
+def renewed_token():
+    with sites("site public h1 h2") as lab:
+        admin, worker = lab["h1"], lab["h2"]
+        first = json.loads(lab.token("-o", "json"))
+        admin.sign("invite", "--cancel", first["ID"])
+        path = pathlib.Path(worker.disk, "token")
+        path.write_text(first["Token"], encoding="utf-8")
+        worker.configure('join-file = "/var/lib/token"')
+        worker.weave("launch")
+        require("a cancelled token is refused", "join-pending" in worker.condition_codes())
+        path.write_text(lab.token(), encoding="utf-8")
+        wait_for("a new one needs no restart", 30, lambda: "h2" in admin.weave("hosts"))
+
+
+def second_admin():
+    with sites("site public h1 h2 h3", init=()) as lab:
+        first, second = lab["h1"], lab["h2"]
+        second.weave("join", lab.token())
+        token = json.loads(lab.token("-o", "json"))
+        lab["h3"].weave("join", token["Token"])
+        first.sign("tag", "add", "h1", "office")
+        key = ADMIN_KEY.split("=")[1]
+        second.must("sh", "-c", f"umask 077; cat >{key}", stdin=first.must("cat", key))
+        for name in ("h2", "h3"):
+            lab[name].weave("stop")
+        first.sign("revoke", "h3")
+        first.weave("stop")
+        second.weave("launch")
+        for tag in "abc":
+            second.sign("tag", "add", "h2", tag)
+        for step in ("change", "finish"):
+            second.sign("secret", step)
+        first.weave("launch")
+        wait_for("an undone change is reported after a restart", 30,
+                 lambda: {"change-undone", "invitations-change-lost"} <= {*first.condition_codes()})
+        first.sign("revoke", "h3")
+        check("repeating revoke cancels the token again", [token["ID"], "cancelled"] in (
+            line.split()[:2] for line in first.weave("invite", "--list").splitlines()))
+
+
 def names_stay_private():
     with sites("site public h1 h2", init=None) as lab:
         lab["h1"].configure('http-addr = "0.0.0.0:6784"', "dns = true")
@@ -160,4 +272,5 @@ def names_stay_private():
 
 
 main(new_admin_key, password_files, successor, replaced_host_returns, exit_route_after_expiry,
-     changes_meet, names_stay_private)
+     changes_meet, revoked_hub, new_hub_invite_only, new_hub_with_password, removed_witness,
+     renewed_token, second_admin, names_stay_private)

@@ -99,13 +99,13 @@ void AccessRules::end_enforcement() {
 
 // A host that has lost its state keeps the tables until the mesh has told it the rules again.
 host_watch::Finding AccessRules::look_for_leftovers() {
-  if (!may_have_leftovers_) return {};
   auto nft = linux_net::Nft::open();
   if (!nft) return {};
   const auto stamp = linux_net::read_rules_stamp(*nft);
-  may_have_leftovers_ = stamp && !stamp->empty();
+  // Reloading a saved ruleset can bring the tables back at any time.
+  const bool had_tables = std::exchange(may_have_leftovers_, stamp && !stamp->empty());
   if (!may_have_leftovers_) {
-    if (parts_.kernel_path) static_cast<void>(linux_net::open_overlay_port(*nft));
+    if (parts_.kernel_path && had_tables) static_cast<void>(linux_net::open_overlay_port(*nft));
     return {};
   }
   if (!signature_) {

@@ -166,6 +166,15 @@ void compare_applied(const DockerFacts& facts, Conditions& out) {
 }
 
 void compare_dns(const DockerFacts& facts, Conditions& out) {
+  // A Docker whose start we cannot see, such as the snap, has its settings elsewhere too.
+  if (facts.applied && !facts.added_servers.empty() &&
+      !lists(facts.settings.dns, facts.added_servers.front())) {
+    out.push_back(
+        Condition::problem("docker-dns-outdated"_code,
+                           std::string("daemon.json no longer lists weaver's DNS server, which "
+                                       "Docker's containers need for names on other hosts; ") +
+                               kSetUpAgain));
+  }
   if (facts.server.empty()) return;
   if (facts.queries_dropped) {
     out.push_back(Condition::problem("docker-dns-blocked"_code,

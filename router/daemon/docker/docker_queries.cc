@@ -18,7 +18,6 @@ constexpr Duration kDropRememberedFor = std::chrono::minutes(5);
 void DockerQueries::keep(TimePoint now, const std::optional<linux_net::DnsRules>& wanted) {
   using linux_net::kDnsTable;
   using linux_net::NftFamily;
-  if (std::exchange(started_, true) && !wanted && !applied_) return;
   auto nft = linux_net::Nft::open();
   if (!nft) return;
   if (!wanted) {

@@ -18,7 +18,6 @@ class DockerQueries {
   bool dropped() const { return dropped_at_.has_value(); }
 
  private:
-  bool started_ = false;  // an earlier run may have left rules
   bool failed_ = false;
   std::optional<linux_net::DnsRules> applied_;
   std::uint64_t arrived_ = 0, passed_ = 0;

@@ -45,6 +45,7 @@ DockerService::DockerService(const Parts& parts)
       leases_(parts.control, parts.peer),
       process_(parts.options.docker_api),
       helper_(parts.loop) {
+  if (setup_.block && setup_.mtu != network_.mtu()) change_setup(setup_);
   // Docker goes on assigning addresses when the state file is lost.
   if (setup_.block || docker_is_set_up(local_socket_path(options_.db_prefix))) follow();
 }
@@ -329,9 +330,10 @@ void DockerService::reserve(const DockerSetup& wanted, const Done& done) {
 
 void DockerService::change_setup(const DockerSetup& setup) {
   setup_ = setup;
+  if (setup_.block) setup_.mtu = network_.mtu();
   if (block_changed_) block_changed_();
   state_.set(StateWriter::Setting::docker,
-             [setup](Store& store) { return store.set_docker(setup); });
+             [stored = setup_](Store& store) { return store.set_docker(stored); });
 }
 
 void DockerService::take_back(std::function<void()> done) {

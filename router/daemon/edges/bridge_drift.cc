@@ -89,6 +89,7 @@ BridgeDrift compare_bridge(const DesiredBridge& desired, const std::vector<net::
     }
     if (is_port && std::min(link.mtu, net::kTapMtuMax) > desired.mtu)
       out.oversized.push_back(link.name);
+    if (is_port && link.mtu < desired.mtu) out.undersized.push_back(link.name);
     if (link.hairpin && link.master == index) out.hairpin[link.index] = *link.hairpin;
     if (!was_changed(link, index)) continue;
     out.pod_ends.push_back(link);

@@ -29,7 +29,8 @@ struct BridgeDrift {
   std::vector<linux_net::Link> pod_ends;       // unplugged, or set down
   std::vector<std::string> texts;              // everything that is wrong, a few words each
   std::map<linux_net::IfIndex, bool> hairpin;  // of containers' ends that are in the bridge
-  std::vector<std::string> oversized;  // containers' ends whose MTU is larger than the bridge's
+  std::vector<std::string> oversized;   // containers' ends whose MTU is larger than the bridge's
+  std::vector<std::string> undersized;  // or smaller
 };
 
 // By its name. It may belong to any of Docker's networks.

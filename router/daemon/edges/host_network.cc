@@ -131,17 +131,18 @@ Result<void, Failure> HostNetwork::prepare(PeerName name, const StoredState& sto
   name_ = name;
   capture_ = capture;
   const int floor = mapping_.has(Family::ipv6) ? kMtuFloor6 : kMtuFloor;
-  net::BridgeSpec spec{.bridge = options_.bridge,
-                       .name = name,
-                       .mtu_if_new = std::max(floor, mtu_for_pods(*nl, families)),
-                       .mtu = bridge_mtu(options_.mtu, capture),
-                       .capture = capture};
+  net::BridgeSpec spec{
+      .bridge = options_.bridge,
+      .name = name,
+      .mtu_if_new = std::max(floor, mtu_for_pods(*nl, families)),
+      .mtu = bridge_mtu(options_.mtu != 0 ? options_.mtu : stored.docker.mtu, capture),
+      .capture = capture};
   auto state = net::ensure_bridge(spec);
   if (!state) {
     return Failure::of(state.error(), "bridge " + options_.bridge, bridge_advice(state.error()));
   }
   mtu_ = state->bridge.mtu;
-  if (!spec.mtu && mtu_ == spec.mtu_if_new) weave_mtu_ = kWeaveMtu;
+  if (options_.mtu == 0 && mtu_ == spec.mtu_if_new) weave_mtu_ = kWeaveMtu;
   log(LogLevel::info, "bridge",
       std::string(state->created ? "created " : "adopted ") + options_.bridge + ", MTU " +
           std::to_string(mtu_));
@@ -239,7 +240,15 @@ bool HostNetwork::forwarding_off() const {
   return value && *value == "0";
 }
 
-void HostNetwork::add_ipv6_conditions(Conditions& out) const {
+void HostNetwork::add_conditions(Conditions& out) const {
+  // It is advice, because the CNI plugin's `mtu` asks for it, and TCP works.
+  if (!undersized_.empty()) {
+    out.push_back(Condition::advice(
+        "host-setup-wrong"_code, "containers whose MTU is below " + std::to_string(mtu_) +
+                                     ", such as the one at " + undersized_.front() +
+                                     ", do not receive larger UDP packets; recreate them with the "
+                                     "bridge's MTU, and Docker's network weave if they use it"));
+  }
   if (!mapping_.has(Family::ipv6)) return;
   const auto forwards = net::read_sysctl("net/ipv6/conf/all/forwarding");
   if (!forwards) {

@@ -82,8 +82,8 @@ class HostNetwork {
   const std::vector<Cidr>& foreign() const { return foreign_; }
   // True if the host is no router: packets that pods send to the exposed bridge go no further.
   bool forwarding_off() const;
-  // Appends what keeps pods' IPv6 from working, and what would if this host had an IPv6 uplink.
-  void add_ipv6_conditions(Conditions& out) const;
+  // About containers' MTUs, and what keeps their IPv6 from working, or would with an IPv6 uplink.
+  void add_conditions(Conditions& out) const;
   // The result of the last look at other owners' filters.
   const netfilter::Forwarding& forwarding() const { return forwarding_; }
 
@@ -114,6 +114,7 @@ class HostNetwork {
   int mtu_ = 0;
   std::function<Result<>()> ensure_port_;
   IsDockerMac is_docker_mac_;
+  std::vector<std::string> undersized_;         // see BridgeDrift
   std::map<linux_net::IfIndex, bool> hairpin_;  // of containers' ends, as last seen in the bridge
   GuardDrift guard_drift_;
   std::optional<int> weave_mtu_;

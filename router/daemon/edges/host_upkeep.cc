@@ -106,10 +106,12 @@ Finding HostNetwork::restore_bridge() {
   if (!before) return wrong(to_string(before.error()));
   if (before->texts.empty()) {
     hairpin_ = before->hairpin;
+    undersized_ = before->undersized;
     if (before->oversized.empty()) return {};
-    return wrong("it drops large packets of containers whose MTU is above " + std::to_string(mtu_) +
-                 ", such as the one at " + before->oversized.front() +
-                 "; recreate them, and Docker's network weave if they use it");
+    return wrong(
+        "it drops large packets of containers whose MTU is above " + std::to_string(mtu_) +
+        ", such as the one at " + before->oversized.front() +
+        "; recreate them, and Docker's network weave if they use it, or set mtu to its old value");
   }
   const Result<> repaired = repair_bridge(*nl, *before);
   const auto after = bridge_drift(*nl);

@@ -103,6 +103,15 @@ void MeshDriver::dial(const gossip::Dial& dial) {
                            "this weaver has no socket for " + std::string(to_string(family)) +
                                ": it listens at " + host_.text() + " (--host)");
   }
+  // The link would become the path for its own packets.
+  if (std::ranges::any_of(bridge_addresses_, [&](const IpNet& own) {
+        return own.contains(dial.to.ip) && own.addr() != dial.to.ip &&
+               io::source_towards(dial.to.ip) == own.addr();
+      })) {
+    return engine_.on_mesh(
+        &Node::on_dial_failed, link,
+        std::string("that address is inside the mesh; use the host's ordinary address"));
+  }
   dialling_[link] = dial.to;
   connector_.connect(
       {.to = dial.to, .from = host_.with_port(0), .profile = io::TcpProfile::mesh_link},
@@ -141,6 +150,11 @@ void MeshDriver::on_interfaces_changed(std::string_view bridge) {
   const auto links = linux_net::list_links(*nl);
   const auto addresses = linux_net::list_addrs(*nl);
   if (!links || !addresses) return;
+  const auto own = std::ranges::find(*links, bridge, &linux_net::Link::name);
+  bridge_addresses_.clear();
+  for (const linux_net::IfAddr& one : *addresses) {
+    if (own != links->end() && one.link == own->index) bridge_addresses_.push_back(one.address);
+  }
   const UplinkWatch::Change change = uplinks_.on_look(*links, *addresses, bridge);
   bool closed = false;
   for (auto stream = streams_.begin(); stream != streams_.end();) {

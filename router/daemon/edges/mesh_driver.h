@@ -63,6 +63,7 @@ class MeshDriver {
   io::TcpConnector connector_;
   io::Resolver resolver_;
   UplinkWatch uplinks_;
+  std::vector<IpNet> bridge_addresses_;
   // Destinations without a route, and when a dial last found that. They are polled: route
   // notifications would be a flood on a host that speaks BGP.
   std::map<IpAddr, TimePoint> unroutable_;

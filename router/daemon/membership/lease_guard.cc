@@ -39,6 +39,7 @@ LeaseGuard::LeaseGuard(io::EventLoop& loop, const peer::Peer& peer, MeshConfig& 
 void LeaseGuard::update() {
   const bool wanted = fenced();
   const bool ephemeral = wanted || peer_.node().members().guests().is_ephemeral(config_.self());
+  if (!ephemeral && fenced_ == false) return;
   if (ephemeral) timer_.arm(loop_.now() + kFenceInterval);
   const auto done = fence_.keep(wanted ? linux_net::render_overlay_fence() : "");
   problem_ = done || !ephemeral ? "" : done.error().text;
@@ -71,6 +72,21 @@ void LeaseGuard::add_conditions(Conditions& out) const {
     out.push_back(
         Condition::problem("lease-fence"_code, "cannot change the table weft_fence: " + problem_));
   }
+  if (const trust::Guest* own = peer_.node().members().guests().find(config_.self());
+      own != nullptr && own->ephemeral()) {
+    std::vector<PeerName> granters = own->lease.witnesses;
+    granters.push_back(own->lease.keeper);
+    for (const PeerName name : granters) {
+      if (!config_.has_departed(name)) continue;
+      out.push_back(Condition::advice("single-point-of-failure"_code,
+                                      "this host's lease depends on " +
+                                          display_name(name, config_.nickname(name)) +
+                                          ", which was removed, so one more outage can end it; run "
+                                          "with the admin key: weave revoke " +
+                                          name.text(),
+                                      name.text()));
+    }
+  }
   if (peer_.leases().has_lapsed(loop_.now())) {
     out.push_back(Condition::problem(
         "lease-lapsed"_code,
@@ -96,7 +112,8 @@ std::string LeaseGuard::why_lapsed() const {
   const std::string obstacle =
       rejoin_obstacle_.empty() ? "" : ", and cannot return by itself (" + rejoin_obstacle_ + ")";
   return "it has expired or was revoked" + obstacle +
-         "; remove its containers, undo any weave setup with --remove, run weave reset --force, "
+         "; if that lasts, remove its containers, undo any weave setup with --remove, run weave "
+         "reset --force, "
          "and join again";
 }
 

@@ -94,6 +94,12 @@ Result<void, Failure> check_rejoin(const Options& options, const crypto::HostKey
   return {};
 }
 
+bool has_other_token(const Options& options, const trust::Token& pending) {
+  if (options.join_file.empty()) return false;
+  const auto join = read_join_file(options.join_file, {});
+  return join && join->token.ticket_seed != pending.ticket_seed;
+}
+
 bool has_borrowed_name(const StoredState& stored, const std::optional<TokenJoin>& join) {
   return stored.adopted.contains(kBorrowedName) && !stored.allocator.ring &&
          !has_finished_joining(stored) && !(join && join->token.replaces.known());

@@ -38,4 +38,7 @@ Result<Options, Failure> with_adopted_options(const Options& configured,
                                               std::vector<std::string> arguments,
                                               const StoredState& stored);
 
+// Whether `join-file` was renewed while this host waits for its admission.
+bool has_other_token(const Options& options, const trust::Token& pending);
+
 }  // namespace weft::daemon

@@ -105,8 +105,8 @@ Result<void, Failure> MeshRoutes::start() {
 
 Result<void, Failure> MeshRoutes::update_nat() {
   const RoutePlan plan = make_plan();
-  static_cast<void>(installer_.install_nat(plan, Family::ipv6));
-  const host_watch::Finding found = installer_.install_nat(plan, Family::ipv4);
+  static_cast<void>(installer_.keep_nat(plan, Family::ipv6));
+  const host_watch::Finding found = installer_.keep_nat(plan, Family::ipv4);
   if (found.wrong.empty()) return {};
   return Failure{found.wrong.front()};
 }
@@ -132,8 +132,7 @@ void MeshRoutes::watch(host_watch::HostWatcher& watcher) {
     const std::string ip(to_string(linux_net::nft_family(family)));
     watcher.keep(
         {.name = "table " + ip + " weft of nftables", .interval = kNatInterval, .pause = kNatPause},
-        {.own_rules = true},
-        [this, family] { return installer_.install_nat(make_plan(), family); });
+        {.own_rules = true}, [this, family] { return installer_.keep_nat(make_plan(), family); });
   }
   watcher.keep({.name = "subnet routes", .interval = kKernelInterval, .pause = kKernelPause},
                {.links = true, .addresses = true, .own_rules = true, .routes = true},
@@ -174,7 +173,7 @@ host_watch::Finding MeshRoutes::restore() {
   const auto access = access_mode(parts_.options, parts_.peer);
   const bool new_mode = std::exchange(access_, access) != access;
   const bool new_input = read_list() || new_mode;
-  if (idle_ && !new_input) return {};
+  if (idle_ && !new_input) return installer_.remove_tables();
   idle_ = false;
   timer_.arm(parts_.loop.now() + kGatewayInterval);
   std::vector<IpNet> prefixes;

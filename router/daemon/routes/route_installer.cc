@@ -79,10 +79,26 @@ host_watch::Finding RouteInstaller::install(const RoutePlan& plan,
   return out;
 }
 
+host_watch::Finding RouteInstaller::keep_nat(const RoutePlan& plan, Family family) {
+  host_watch::Finding out = install_nat(plan, family);
+  plan_.nat = plan.nat;
+  delete_stale_flows();
+  return out;
+}
+
+host_watch::Finding RouteInstaller::remove_tables() {
+  host_watch::Finding out;
+  for (const Family family : kFamilies)
+    keep_table(family, "", out);
+  return out;
+}
+
 // A host may track millions of flows, so another thread reads them.
 void RouteInstaller::delete_stale_flows() {
   if (scanning_ || !std::exchange(scan_due_, false)) return;
-  if (plan_.tables.empty() && scanned_plan_.tables.empty()) return;
+  const bool masquerades =
+      std::ranges::any_of(plan_.nat, [](const auto& one) { return !one.second.exposed.empty(); });
+  if (!masquerades && plan_.tables.empty() && scanned_plan_.tables.empty()) return;
   scanning_ = helper_.run([this, before = std::exchange(scanned_plan_, plan_), plan = plan_] {
     return [this, done = remove_flows_with_stale_nat(before, plan)] {
       if (!done) {

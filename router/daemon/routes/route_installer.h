@@ -27,12 +27,15 @@ class RouteInstaller {
   // be changed, for whatever reason.
   host_watch::Finding install(const RoutePlan& plan, std::vector<linux_net::Route>& installed);
   // The part of it that every host has, also without routes.
-  host_watch::Finding install_nat(const RoutePlan& plan, Family family);
+  host_watch::Finding keep_nat(const RoutePlan& plan, Family family);
+  // While there are no routes: reloading a saved ruleset can bring their tables back.
+  host_watch::Finding remove_tables();
 
  private:
   using Tables = std::map<Family, linux_net::OwnedTable>;
 
   static Tables tables_named(std::string_view name);
+  host_watch::Finding install_nat(const RoutePlan& plan, Family family);
   void keep_table(Family family, const std::string& text, host_watch::Finding& out);
   void delete_stale_flows();
 

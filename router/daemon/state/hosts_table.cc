@@ -9,7 +9,7 @@ Result<> read_hosts(sqlite3* db, StoredState& state) {
   Statement signer(db, "SELECT value FROM meta WHERE key = 'signed-with'");
   if (const Bytes key = signer.step() ? signer.blob(0) : Bytes();
       key.size() == sizeof(crypto::HostKey::bytes)) {
-    std::ranges::copy(key, state.signed_with.emplace().bytes.begin());
+    std::ranges::copy(key, state.trust.signed_with.emplace().bytes.begin());
   }
   if (signer.failed()) return signer.error();
   const auto exists = has_table(db, "known_hosts");

@@ -13,6 +13,7 @@ constexpr const char* kMakeSwitch =
 constexpr const char* kMakeDocker = "CREATE TABLE IF NOT EXISTS docker(block TEXT, servers TEXT)";
 constexpr const char* kMakeSearch = "CREATE TABLE IF NOT EXISTS docker_search(domains TEXT)";
 constexpr const char* kMakeOptions = "CREATE TABLE IF NOT EXISTS docker_options(options TEXT)";
+constexpr const char* kMakeMtu = "CREATE TABLE IF NOT EXISTS docker_mtu(mtu INTEGER)";
 constexpr const char* kMakeAttached =
     "CREATE TABLE IF NOT EXISTS attached(ident TEXT PRIMARY KEY) WITHOUT ROWID";
 
@@ -62,6 +63,10 @@ Result<> read_names(sqlite3* db, StoredState& state) {
                     if (state.docker.block) state.docker.options = row.text(0);
                   });
   if (!read) return read;
+  read = each_row(db, "docker_mtu", "SELECT mtu FROM docker_mtu", [&](const Statement& row) {
+    if (state.docker.block) state.docker.mtu = static_cast<int>(row.number(0));
+  });
+  if (!read) return read;
   return each_row(db, "attached", "SELECT ident FROM attached",
                   [&](const Statement& row) { state.attached.insert(row.text(0)); });
 }
@@ -88,8 +93,9 @@ bool put_name_server(sqlite3* db, const NameServerSwitch& wanted) {
 }
 
 bool put_docker(sqlite3* db, const DockerSetup& setup) {
-  if (!run_all(db, {kMakeDocker, "DELETE FROM docker", kMakeSearch, "DELETE FROM docker_search",
-                    kMakeOptions, "DELETE FROM docker_options"}))
+  if (!run_all(db,
+               {kMakeDocker, "DELETE FROM docker", kMakeSearch, "DELETE FROM docker_search",
+                kMakeOptions, "DELETE FROM docker_options", kMakeMtu, "DELETE FROM docker_mtu"}))
     return false;
   if (!setup.block) return true;
   Statement insert(db, "INSERT INTO docker VALUES(?1, ?2)");
@@ -98,7 +104,9 @@ bool put_docker(sqlite3* db, const DockerSetup& setup) {
   search.bind(1, setup.search).step();
   Statement options(db, "INSERT INTO docker_options VALUES(?1)");
   options.bind(1, setup.options).step();
-  return !insert.failed() && !search.failed() && !options.failed();
+  Statement mtu(db, "INSERT INTO docker_mtu VALUES(?1)");
+  mtu.bind(1, std::int64_t{setup.mtu}).step();
+  return !insert.failed() && !search.failed() && !options.failed() && !mtu.failed();
 }
 
 bool put_attached(sqlite3* db, const std::set<std::string>& idents) {

@@ -40,6 +40,7 @@ struct DockerSetup {
   std::string servers;        // that we have added to its "dns", between blanks
   std::string search{};       // likewise, to its "dns-search"
   std::string options{};      // and to its "dns-opts"
+  int mtu = 0;  // of the bridge, which must keep it, because Docker's network does; 0: unknown
   friend bool operator==(const DockerSetup&, const DockerSetup&) = default;
 };
 
@@ -70,7 +71,6 @@ struct StoredState {
   DockerSetup docker;
   std::set<std::string> attached;  // holders of addresses that `weave attach` has joined
   std::vector<health::StoredHost> hosts;
-  std::optional<crypto::HostKey> signed_with;  // the admin key that was last used on this host
   RouteMemory routes;
   Bytes own_changes;  // see trust::OwnChanges
   AdoptedOptions adopted;

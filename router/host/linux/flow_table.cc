@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "router/host/linux/flow_table.h"
 
+#include <linux/netfilter/nf_conntrack_common.h>
 #include <linux/netfilter/nf_conntrack_tcp.h>
 #include <linux/netfilter/nfnetlink_conntrack.h>
 
@@ -98,7 +99,8 @@ std::optional<Flow> parse_flow(ByteView message) {
               .tuple = to_bytes(attribute_bytes(attributes.find(CTA_TUPLE_ORIG))),
               .zone = static_cast<std::uint16_t>(attributes.be(CTA_ZONE, 2)),
               .client = reply->to.ip,
-              .picked_up = is_picked_up(attributes.find(CTA_PROTOINFO))};
+              .picked_up = is_picked_up(attributes.find(CTA_PROTOINFO)),
+              .replied = (attributes.be(CTA_STATUS, 4) & IPS_SEEN_REPLY) != 0};
 }
 
 Result<FlowTable> FlowTable::open() {

@@ -26,6 +26,7 @@ struct Flow {
   IpAddr client{};  // as the responder sees it: differs from `from` if it is masqueraded
   // A TCP connection whose SYN the kernel has not seen, so `from` may be its server.
   bool picked_up = false;
+  bool replied = false;
 };
 
 // Parses one connection; nothing if the message has none of IPv4 or IPv6. Pure.

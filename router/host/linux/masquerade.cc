@@ -100,6 +100,17 @@ std::string render_host_rules(const HostRules& rules) {
   return out + preempt_docker(rules, ip, table);
 }
 
+bool masquerades_outbound(const HostRules& rules, const IpAddr& from, const IpAddr& to) {
+  const auto is_exempt = [&](const IpNet& net) {
+    return net.contains(to);
+  };
+  return is_masqueraded(rules) && std::ranges::none_of(rules.unmasqueraded_to, is_exempt) &&
+         std::ranges::any_of(rules.exposed, [&](const ExposedCidr& one) {
+           const IpNet subnet = rules.mapping.in(rules.family, one.address);
+           return one.nat && subnet.contains(from) && !subnet.contains(to);
+         });
+}
+
 Result<> remove_host_rules(Nft& nft) {
   if (auto gone = nft.delete_table(NftFamily::ip, kDnsTable); !gone) return gone;
   if (auto gone = nft.delete_table(NftFamily::ip, kNftTable); !gone) return gone;

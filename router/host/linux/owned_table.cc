@@ -7,7 +7,6 @@ namespace weft::linux_net {
 
 Result<OwnedTable::Change, Failure> OwnedTable::keep(const std::string& text) {
   const bool same = text_ == text;
-  if (same && text.empty()) return Change::none;
   auto nft = Nft::open();
   if (!nft) return Failure{to_string(nft.error())};
   const auto list = [&] {
@@ -15,7 +14,7 @@ Result<OwnedTable::Change, Failure> OwnedTable::keep(const std::string& text) {
     return listed ? std::optional(std::move(*listed)) : std::nullopt;
   };
   const std::optional<Bytes> before = list();
-  if (same && before && before == listed_) return Change::none;
+  if (same && (before || text.empty()) && before == listed_) return Change::none;
   text_.reset();
   if (const auto done = nft->apply(text); !done) return done.error();
   if (text.empty() && before) {

@@ -122,7 +122,7 @@ void Admin::revoke(const Step& step) {
   // A key that has a second name is not revoked, so only the last step removes its host.
   const bool takes_effect = step.verb == Verb::revoke || removal.sharing.empty();
   for (const PeerName name : request.hosts)
-    note_revoked(name, removal.roster, takes_effect);
+    note_revoked(name, removal, takes_effect);
   if (step.verb == Verb::revoke)
     ledger_.on_new_password(draft().number, removal.members, with_newcomers);
   sign(removal.handover);
@@ -140,17 +140,20 @@ void Admin::revoke(const Step& step) {
   sign_with_new_password(std::move(document));
 }
 
-void Admin::note_revoked(PeerName name, const trust::Roster& signed_roster, bool takes_effect) {
+void Admin::note_revoked(PeerName name, const trust::Removal& removal, bool takes_effect) {
   if (takes_effect && mentioned_.contains(name)) ledger_.reserved.try_emplace(name, draft().number);
   for (std::size_t host = 0; host < kHostCount; ++host) {
     if (fleet_.machines.at(host).name != name || !knows(host)) continue;
     HostRecord& record = ledger_.hosts.at(host);
+    const bool may_be_void = record.on_roster == 0 && ledger_.may_be_evicted(host);
     record.named = true;
     record.revoked = record.revoked || takes_effect;
     for (auto& [id, one] : ledger_.tokens) {
       if (&one != record.token && one.token.replaces != name) continue;
-      const trust::Invitation* stored = signed_roster.find(one.token.ticket().public_key());
-      ledger_.require(stored == nullptr || stored->cancelled || record.displaced,
+      const trust::Invitation* stored = removal.roster.find(one.token.ticket().public_key());
+      if (stored == nullptr || stored->cancelled) continue;
+      const bool warned = removal.still_open.contains(trust::invitation_id(stored->ticket));
+      ledger_.require(record.displaced || (warned && may_be_void),
                       "5, revoke leaves its token open", host);
     }
   }

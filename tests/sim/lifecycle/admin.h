@@ -23,7 +23,7 @@ class Admin {
   void tag(std::size_t host);
   void revoke(const Step& step);
   void take_over(std::size_t host);
-  void note_revoked(PeerName name, const trust::Roster& signed_roster, bool takes_effect);
+  void note_revoked(PeerName name, const trust::Removal& removal, bool takes_effect);
 
   trust::MembershipDocument draft() const { return fleet_.members(0).draft().value(); }
   trust::Roster draft_roster() const;

@@ -55,6 +55,7 @@ class Ledger {
   std::string unsettled() const;
   // A listed permanent host that no command has named.
   bool is_protected(std::size_t host) const;
+  bool may_be_evicted(std::size_t host) const;
   // A share was taken from an outdated ring, or two hosts have had one name.
   bool rings_may_conflict() const;
 
@@ -71,7 +72,6 @@ class Ledger {
   bool is_active(std::size_t host) const;
   void check_addresses(std::size_t host);
   bool agrees_on_guests(std::size_t viewer) const;
-  bool may_be_evicted(std::size_t host) const;
 
   const Fleet& fleet_;
   std::map<const TokenRecord*, std::uint64_t> barred_tokens_;

@@ -345,6 +345,12 @@ bool has_stale_nat(const linux_net::Flow& flow, const RoutePlan& before, const R
   if (const auto table = plan.tables.find(flow.family); table != plan.tables.end()) {
     if (const auto wanted = masquerades(table->second, from, to)) return *wanted != masqueraded;
   }
+  // It began while a firewall reload had removed the table, and each retry keeps its entry alive.
+  if (const auto nat = plan.nat.find(flow.family);
+      !masqueraded && !flow.replied && nat != plan.nat.end() &&
+      linux_net::masquerades_outbound(nat->second, from, to)) {
+    return true;
+  }
   // Its route is gone. The kernel itself ends a masqueraded flow whose interface has changed.
   const auto old = before.tables.find(flow.family);
   return !masqueraded && old != before.tables.end() && old->second.range.contains(from) &&

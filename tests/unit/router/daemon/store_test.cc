@@ -117,13 +117,13 @@ TEST_CASE("store: known hosts and the admin key that was used here are read agai
   {
     auto store = opened(path);
     CHECK(store->load()->hosts.empty());
-    CHECK_FALSE(store->load()->signed_with.has_value());
+    CHECK_FALSE(store->load()->trust.signed_with.has_value());
     REQUIRE(store->set_hosts({{.name = PeerName::from_u48(6)}}).has_value());
     REQUIRE(store->set_hosts(hosts).has_value());
     REQUIRE(store->set_signed_with(admin).has_value());
   }
   CHECK(opened(path)->load()->hosts == hosts);
-  CHECK(opened(path)->load()->signed_with == admin);
+  CHECK(opened(path)->load()->trust.signed_with == admin);
 }
 
 TEST_CASE("store: given peers: are remembered, and were none before the first time") {

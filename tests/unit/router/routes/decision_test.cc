@@ -195,6 +195,15 @@ TEST_CASE("routes: service: the default route counts only if there never was a b
   CHECK(check_service(lan, routes, true).hint.ends_with("net/ipv4/conf/lan2/forwarding=1"));
 }
 
+TEST_CASE("routes: service: a container bridge inside the prefix does not replace the LAN") {
+  const IpNet site = net("172.16.0.0/12");
+  std::vector<OwnRoute> routes{{.to = site, .device = "lan", .usable = false},
+                               {net("172.17.0.0/16"), "docker0"}};
+  CHECK_FALSE(check_service(site, routes, false).works);
+  routes.back().device = "br-lan";
+  CHECK(check_service(site, routes, false).works);
+}
+
 TEST_CASE("routes: a gateway without carrier overrides its own route, and uses its partner") {
   Wanted wanted{.prefix = net("192.168.2.0/24"), .via = {gateway(1), gateway(3)}};
   wanted.via[0].self = true;

@@ -1,0 +1,100 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: Apache-2.0
+"""An operator's routine changes and mistakes on a running host: firewall reloads, reboots, and
+repeated or misdirected commands."""
+import time
+
+from harness import check, main, netns, require, wait_for
+from shares_test import namespace, start_container
+from sites import pings, sites
+
+# It makes the kernel track connections without Weft's tables.
+FIREWALL = ("flush ruleset; add table ip filter; "
+            "add chain ip filter forward { type filter hook forward priority 0; }; "
+            "add rule ip filter forward ct state established accept")
+
+
+def saved_ruleset():
+    with sites("site public h1 h2") as lab:
+        admin, host = lab["h1"], lab["h2"]
+        host.weave("join", lab.token())
+
+        def tables():
+            return {"weft_routes", "weft-policy"} & {*host.must("nft", "list", "tables").split()}
+
+        admin.sign("route", "add", "default", "via", "h1", "--for", "h2")
+        admin.sign("policy", "apply", "-", stdin="@h1 -> @h2\n")
+        require("the host has both tables", len(tables()) == 2)
+        saved = "flush ruleset\n" + host.must("nft", "list", "ruleset") + "\n"
+        admin.sign("route", "remove", "default")
+        admin.sign("policy", "remove")
+        time.sleep(6)  # past the last check that the removal itself causes
+        host.must("nft", "-f", "-", stdin=saved)
+        wait_for("tables that a reload brings back are removed", 15, lambda: not tables())
+
+
+def flow_during_reload():
+    with sites("site public h1 h2") as lab:
+        host = lab["h1"]
+        gateway = host.weave("expose")
+        start_container(host, "web")
+        netns.ip(namespace("web"), f"route replace default via {gateway}")
+
+        def is_answered():
+            """With a fixed ID, all echoes are one flow."""
+            return " 1 received" in netns.sh(*netns.command(
+                namespace("web"), "ping", "-e7", "-c1", "-W1", "10.99.0.2"), check=False)
+
+        host.signal_weaver("STOP")
+        host.must("nft", FIREWALL)
+        answered = is_answered()
+        host.signal_weaver("CONT")
+        require("without masquerading, there is no reply", not answered)
+        wait_for("the flow recovers with the table", 15, is_answered)
+
+
+def mtu_after_reboot():
+    with sites("site public h1") as lab:
+        host = lab["h1"]
+
+        def restart_after(*change):
+            host.weave("stop")
+            host.must("ip", "link", *change)
+            host.weave("launch")
+            return int(host.must("ip", "link", "show", "weave").split()[4])
+
+        start_container(host, "web")
+        require("a bridge keeps its MTU", restart_after("set", "weave", "mtu", "1420") == 1420)
+        wait_for("a container with a smaller one is reported", 15,
+                 lambda: "MTU is below 1420" in host.weave("status"))
+        host.must("curl", "-sf", "--noproxy", "*", "-XPUT", "127.0.0.1:6784/docker")
+        check("once Docker has it, it survives a reboot", restart_after("del", "weave") == 1420)
+        check("even if Docker makes the bridge",
+              restart_after("set", "weave", "mtu", "1500") == 1420)
+
+
+def target_inside_mesh():
+    with sites("site public h1 h2") as lab:
+        host = lab["h1"]
+        lab["h2"].weave("join", lab.token())
+        host.weave("expose")
+        address = lab["h2"].weave("expose")
+        time.sleep(2)
+        host.run("weave", "connect", address)
+        wait_for("a link through the mesh itself is refused", 15,
+                 lambda: "inside the mesh" in host.weave("status", "connections"))
+        check("and traffic continues", pings(host, address))
+
+
+def repeated_route():
+    with sites("site public h1 h2 h3") as lab:
+        admin, client = lab["h1"], lab["h3"]
+        lab["h2"].weave("join", lab.token())
+        client.weave("join", lab.token("--tag", "pay,web"))
+        for via, tag in (("h1", "pay"), ("h2", "web"), ("h1", "pay")):
+            admin.sign("route", "add", "default", "via", via, "--for", f"tag:{tag}")
+        check("repeating a route does not change the exit host", admin.weave("expose")
+              in client.must("ip", "route", "show", "default", "table", "6783").split())
+
+
+main(saved_ruleset, flow_during_reload, mtu_after_reboot, target_inside_mesh, repeated_route)
