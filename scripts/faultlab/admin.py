@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """What administrators do to a mesh, with the commands that the documentation gives."""
 import contextlib
+import re
 import shutil
 import subprocess
 import time
@@ -23,7 +24,7 @@ GONE_SECONDS = 60  # until all have noticed that a host is off
 
 class Admin:
     def __init__(self, mesh: Mesh, judge: Judge) -> None:
-        self._mesh = mesh
+        self._mesh, self._judge = mesh, judge
         self._guests = Guests(mesh, judge, self._configure)
 
     def perform(self, one: Line, world: World) -> None:
@@ -79,9 +80,30 @@ class Admin:
     def _replace(self, one: Line, world: World) -> None:
         host = world.hosts[one.words[0]]
         self._lose(world, host)
+        options = (self._revoke_for_replacement(host) if "revoked" in one.words
+                   else ["--replace", self._mesh.machines[host.name].peer_name])
         self._mesh.power_on(world, host)
-        self._enroll(world, host, "--replace", self._mesh.machines[host.name].peer_name)
+        self._enroll(world, host, *options)
         self._finish_installation(world, host)
+        if host.tagged and "revoked" in one.words:
+            self._check_tag(host)
+
+    def _check_tag(self, host: Host) -> None:
+        """Probes notice a lost tag only if a rule depends on it."""
+        listed = self._mesh.machines[host.name].weave("tag")
+        if not any(TAG.removeprefix("tag:") in row and re.search(rf"\b{host.name}\b", row)
+                   for row in listed.splitlines()):
+            self._judge.violate("command", f"tags of {host.name}", f"weave tag prints {listed!r}",
+                                [host.name], ["missing:tag"])
+
+    def _revoke_for_replacement(self, host: Host) -> list[str]:
+        """Returns the options of the `weave invite` command that revoke advises."""
+        said = self._signer().checked("weave", "revoke", self._mesh.machines[host.name].peer_name,
+                                      ADMIN_KEY, accepted=(0, 3)).stderr
+        advice = re.search(r"run: weave invite (--replace .*)", said)
+        if not advice:
+            raise CommandFailed(f"`weave revoke` advised no replacement: {said.strip()}")
+        return advice[1].split()
 
     def _tag(self, one: Line, _: World) -> None:
         self._signer().sign("tag", "add", one.words[0], TAG)
@@ -164,6 +186,7 @@ class Admin:
         mesh = self._mesh
         mesh.power_off(world, host)
         del mesh.known[host.name]
+        mesh.saved_tables.pop(host.name, None)
         mesh.update_probes(world)
         mesh.machines[host.name].wipe()
         end = time.monotonic() + GONE_SECONDS

@@ -12,7 +12,7 @@ FILE_BYTES_MAX = 100_000
 PORT_MAX = 65535
 LIST_MAX = 64  # access-rules.md: of a rule's sources, targets and ports each
 SOFTWARE = ("rp-filter", "forward-drop", "br-netfilter", "connmark", "tproxy", "docker",
-            "docker-first")
+            "docker-first", "libvirt")
 TAG = "tag:edge"
 _HOST = r"h[1-7]"
 _PREFIX = r"192\.168\.(?:[1-3]\.0/24|0\.0/16)"
@@ -66,7 +66,7 @@ ADMIN = {
     "join": "HOST HOST [token]",
     "visitor": "HOST [partitioned] [returns] [rmpeer]",
     "cancel": "HOST",
-    "replace": "HOST",
+    "replace": "HOST [revoked]",
     "tag": "HOST",
     "untag": "HOST",
     "crowd": "COUNT",
@@ -94,7 +94,7 @@ INSTANT = {
     "rollback": "HOST",
     "reboot": "HOST...",
     "vpn": "HOST",
-    "flushed-rules": "HOST",
+    "flushed-rules": "HOST [saved]",
     "deleted-ip-rules": "HOST",
     "downed-devices": "HOST",
     "source-address": "HOST",
@@ -125,6 +125,7 @@ FAULTS = {
 }
 SYNTAX = {**LAYOUT, **ADMIN, **INSTANT, **FAULTS}
 RESTARTS = ("restart", "upgrade", "rollback")  # weaver stops, and starts again at once
+REMOVALS = ("unrules", "unroute", "unexit")
 
 
 class Invalid(Exception):
@@ -257,7 +258,7 @@ def options_of(one: Line) -> set[str]:
     details = {
         **{flag: flag in one.words for flag in (
             "drops-icmp", "password-file", "ipv6", "no-masquerade", "enforce", "audit",
-            "partitioned", "returns", "rmpeer", "keep-secret")},
+            "partitioned", "returns", "rmpeer", "keep-secret", "revoked", "saved")},
         "route-back": bool(one.value("via")),
         "second-admin": bool(one.value("by")),
         "two-gateways": one.kind == "route" and len(one.hosts) > 1,
@@ -272,5 +273,5 @@ OPTIONS = frozenset({
     *SYNTAX, *SOFTWARE, "nat", "symmetric-nat", "no-udp-site", "proxy", "attach", "subnet",
     "second-hub", "drops-icmp", "password-file", "ipv6", "no-masquerade", "enforce", "audit",
     "route-back", "second-admin", "two-gateways", "nested", "token", "bound-name", "partitioned",
-    "returns", "rmpeer", "keep-secret",
+    "returns", "rmpeer", "keep-secret", "revoked", "saved",
 } - {"site", "software", "container", "wait", "join", "init", *NEVER_GENERATED})

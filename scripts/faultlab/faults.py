@@ -105,7 +105,8 @@ def _change_host_network(mesh: Mesh, one: Line, world: World, host: Host) -> Non
         mesh.before_weft[host.name] |= software.state_of(ns) - before
         mesh.before_weft[host.name].add(software.VPN_SETTING)
     elif kind == "flushed-rules":
-        software.load_firewall(host, ns)
+        saved = mesh.saved_tables.get(host.name, "") if "saved" in one.words else ""
+        software.load_firewall(host, ns, saved)
     elif kind == "deleted-ip-rules":
         software.delete_ip_rules(ns)
     elif kind == "downed-devices":

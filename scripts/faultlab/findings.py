@@ -48,7 +48,7 @@ TRAITS = {
              "bridge-nf-call-ip6tables", "bridge-nf-call-arptables", "other"),
     "status": ("unreachable", "exit", "refused", "route"),
     "version": ("released",),
-    "missing": ("rules", "routes"),
+    "missing": ("rules", "routes", "tag"),
     "lost": ("change",),
     "failed": tuple(SYNTAX),
 }

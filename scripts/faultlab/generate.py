@@ -27,9 +27,9 @@ STEPS = {
     "no-udp": 1, "udp-one-way": 1, "udp-both-ways": 1, "partition": 4, "flushed-rules": 2,
     "unplug": 7, "deleted-ip-rules": 3, "stalled-proxy": 8, "docker-restart": 6, "docker-prune": 6,
     "vpn": 3, "upgrade": 8, "join": 8, "password": 2, "revoke": 6, "reinstall": 3, "container": 1,
-    "remove": 1, "reuse": 4, "rules": 7, "unrules": 1, "route": 4, "unroute": 1, "exit": 1,
+    "remove": 1, "reuse": 4, "rules": 7, "unrules": 4, "route": 4, "unroute": 1, "exit": 1,
     "stalled-helper": 3,
-    "unexit": 1, "pause": 4, "visitor": 6, "replace": 5, "tag": 3, "untag": 5, "duplicate": 12,
+    "unexit": 4, "pause": 4, "visitor": 6, "replace": 8, "tag": 3, "untag": 5, "duplicate": 12,
     "move": 8, "downed-devices": 2, "packet-loss": 3, "foreign-address": 2, "cancel": 4,
     "rollback": 8,
 }
@@ -74,15 +74,18 @@ class _Generator:
         dice, world = self._dice, self._world
         routes = [route for document in world.hosts["h1"].routes for route in document.content]
         routes = [route for route in routes if len(route.gateways) > 1] or routes
+        cables = [f"unplug {nickname(route.gateways[0])} {lan.number}"
+                  for lan in world.lans.values() for route in routes if route.prefix == lan.prefix]
         gateways = sorted(nickname(route.gateways[0]) for route in routes)
         for _ in range(20):
             host = dice.choice(gateways if gateways and self._chance(0.8) else world.members())
             kind = dice.choice(("kill", "kill", "pause", "power-off", "dead-uplink", "partition"))
-            if self._add(f"{kind} {host}"):
+            fault = dice.choice(cables) if cables and self._chance(0.25) else f"{kind} {host}"
+            if self._add(fault):
                 self._add(f"wait {HELD_SECONDS}")
                 if self._world.is_isolated(host):
                     self._add(f"restart {host}")
-                return self._add(f"repair {kind} {host}")
+                return self._add(f"repair {fault}")
         return False
 
     def _add(self, text: str) -> bool:
@@ -121,6 +124,8 @@ class _Generator:
             on_it = dice.sample(near, min(len(near), dice.choice((1, 2, 2))))
             via = f"via={dice.choice(on_it)}" if on_it and self._chance(0.6, "route-back") else ""
             yield f"lan {number} {' '.join(on_it)} {via} {self._flag(0.3, 'drops-icmp')}"
+            if self._chance(0.4):
+                yield from (f"software {host} libvirt" for host in on_it)
         for name in ("rp-filter", "forward-drop", "br-netfilter", "connmark", "tproxy"):
             if self._chance(0.2):
                 yield from (f"software {host} {name}" for host in self._some(every, 3))
@@ -144,7 +149,8 @@ class _Generator:
             yield f"join-policy {dice.choice(('weave', 'invited'))}"
         is_late = len(hosts) > 3 and not self._world.hosts[hosts[-1]].software and self._chance(0.2)
         for host in hosts[1:len(hosts) - is_late]:
-            hub = "h2" if self._chance(0.3) else "h1"
+            needs_its_hub = self._world.hosts[host].kind == "proxy"
+            hub = "h2" if self._chance(0.6 if needs_its_hub else 0.3) else "h1"
             if not self._add(f"join {host} {hub} {self._flag(0.4, 'token')}"):
                 yield f"join {host} h1"
         members = self._world.members()
@@ -221,8 +227,18 @@ class _Generator:
                       for name in self._some(names, 2)]
         return " ; ".join(rules)
 
+    def _replace(self, host: str) -> str:
+        """A revoked host is preferably a hub."""
+        if not self._chance(0.6, "revoked"):
+            return f"replace {host}"
+        hubs = [one.hub for one in self._world.hosts.values() if one.hub not in ("", "h1")]
+        return f"replace {self._dice.choice([*hubs, *hubs, host])} revoked"
+
     def _step(self) -> str:
         dice, world = self._dice, self._world
+        latest = next(one for one in reversed(world.done) if one.kind != "wait")
+        if latest.kind in deployment.REMOVALS and self._chance(0.7, "saved"):
+            return f"flushed-rules {dice.choice(world.members())} saved"
         if world.faults and self._chance(0.2 + 0.2 * len(world.faults)):
             return f"repair {dice.choice(world.faults)}"
         members = world.members()
@@ -247,6 +263,8 @@ class _Generator:
                 self._flag(0.3, "partitioned") or self._flag(0.4, "returns")
                 or self._flag(0.6, "rmpeer")),
             "revoke": lambda: f"revoke {host} {self._flag(0.5, 'keep-secret')}",
+            "replace": lambda: self._replace(host),
+            "flushed-rules": lambda: f"{kind} {host} {self._flag(0.3, 'saved')}",
             "rollback": lambda: f"rollback {host}" if is_mixed else "none",
             "container": lambda: self._container(host),
             "remove": lambda: f"remove {slot}",

@@ -96,6 +96,10 @@ class Machine:
 
     def must(self, *argv: str, stdin: str = "", accepted: tuple[int, ...] = (0,),
              **variables: str) -> str:
+        return self.checked(*argv, stdin=stdin, accepted=accepted, **variables).stdout.strip()
+
+    def checked(self, *argv: str, stdin: str = "", accepted: tuple[int, ...] = (0,),
+                **variables: str) -> subprocess.CompletedProcess[str]:
         begin = time.monotonic()
         done = self.run(*argv, stdin=stdin, seconds=COMMAND_SECONDS, **variables)
         if done.returncode not in accepted:
@@ -103,7 +107,7 @@ class Machine:
             raise CommandFailed(f"on {self.name}, `{shlex.join(argv)}` exited with "
                                 f"{done.returncode}: {(done.stderr or done.stdout).strip()}",
                                 (begin, end) if end - begin >= TIMEOUT_SECONDS_MIN else None)
-        return done.stdout.strip()
+        return done
 
     def weave(self, *words: str) -> str:
         return self.must("weave", *words)

@@ -36,6 +36,7 @@ class Mesh:
         self.containers: dict[str, Containers] = {}
         self.dockers: dict[str, DockerHost] = {}
         self.before_weft: dict[str, set[str]] = {}  # each host's state at its latest boot
+        self.saved_tables: dict[str, str] = {}
         self.known: dict[str, Place] = {}
         self._up: dict[str, Place] = {}
         self._updating = threading.Lock()
@@ -84,9 +85,17 @@ class Mesh:
         machine.power_on()
         self.network.plug(world, host, machine.ns)
         software.boot(self.network, host, machine.ns)
+        if "libvirt" in host.software:
+            software.add_libvirt_bridge(
+                machine.ns, (one for one in world.lans.values() if host.name in one.hosts))
         self.before_weft[host.name] = software.state_of(machine.ns)
         self.note_public_address(world, host)
         self._own(software.vpn_address(host), f"{host.name}:vpn")
+
+    def save_rulesets(self, world: World) -> None:
+        for name in world.members():
+            if not world.has(name, "power-off"):
+                self.saved_tables[name] = software.tables_of_weft(self.machines[name].ns)
 
     def note_public_address(self, world: World, host: Host) -> None:
         self._own(network.public_address(world, host), f"{host.name}:wan")

@@ -126,6 +126,8 @@ class _Run:
         # The model knows who has which rules and routes only if no link is about to come or go.
         if one.kind in deployment.ADMIN:
             self._sleep_until(timeline.paths_settled_at())
+        if one.kind in deployment.REMOVALS:
+            self._mesh.save_rulesets(timeline.world)
         first = transitions.apply(timeline.world, one)
         world = transitions.gossip(first)
         step = Step(one, (first, world), time.monotonic())

@@ -1,12 +1,14 @@
 # SPDX-License-Identifier: Apache-2.0
 """Other software on a host, as the settings and rules that it leaves in the kernel."""
 import os
+import re
+from collections.abc import Iterable
 
 from netlab import netns
 
 from .network import Network, nft
 from .selection import PORT
-from .world import Host
+from .world import Host, Lan
 
 PROXIED_SERVER = "203.0.113.80"  # a transparent proxy answers in its place
 VPN_MARK = 51820
@@ -76,10 +78,23 @@ def start_vpn(network: Network, host: Host, ns: str) -> None:
     nft(ns, _TABLES["vpn"])
 
 
-def load_firewall(host: Host, ns: str) -> None:
-    """As a firewall's start or reload does it: all other programs' tables go."""
+def add_libvirt_bridge(ns: str, lans: Iterable[Lan]) -> None:
+    """Its subnets lie inside the LANs' prefixes. A veth pair gives it a carrier, as a VM would."""
+    netns.ip(ns, "link add virbr0 up type bridge",
+             "link add vnet0 up master virbr0 type veth peer name vm0", "link set vm0 up",
+             *(f"addr add 192.168.{one.number}.241/28 dev virbr0" for one in lans))
+
+
+def tables_of_weft(ns: str) -> str:
+    """Their part of a saved ruleset. nft cannot load all that it lists of iptables' tables."""
+    ruleset = netns.sh(*netns.command(ns, "nft", "list", "ruleset"))
+    return "\n".join(re.findall(r"^table \w+ weft.*?^}", ruleset, re.MULTILINE | re.DOTALL))
+
+
+def load_firewall(host: Host, ns: str, saved: str = "") -> None:
+    """As a firewall's start or reload does it: all other programs' tables go, except `saved`."""
     nft(ns, "\n".join(["flush ruleset", *(text for name, text in _TABLES.items()
-                                          if name in host.software), ""]))
+                                          if name in host.software), saved, ""]))
     if "forward-drop" in host.software:
         netns.sh(*netns.command(ns, "iptables", "-P", "FORWARD", "DROP"))
 

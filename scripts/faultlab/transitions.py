@@ -169,6 +169,8 @@ def _visitor(world: World, one: Line) -> None:
 def _replace(world: World, one: Line) -> None:
     _need_calm(world)
     _need(one.words[0] != "h1", "h1 has the admin key")
+    _need("revoked" not in one.words or world.is_named(one.words[0]),
+          "revoke advises a replacement only if a rule or route names the host")
     _need("docker" not in world.hosts[one.words[0]].software, "it runs Docker")
     _need(not any(other.value("by") for other in world.done), "there is a second administrator")
 
@@ -348,6 +350,9 @@ def _instant(world: World, one: Line) -> None:
         elif one.kind == "source-address":
             _need(host.kind == "public", "it must be public")
             _need(not world.has(host.name, *OF_AN_UPLINK), "its uplink has a fault")
+        elif "saved" in one.words:
+            _need(any(other.kind in deployment.REMOVALS for other in world.done),
+                  "a ruleset is saved only before unrules, unroute or unexit")
         elif one.kind == "stalled-helper":
             _need(not host.released, "the release waits for its helper without a limit")
         elif one.kind == "stalled-proxy":

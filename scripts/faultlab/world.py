@@ -147,6 +147,13 @@ class World:
         host = self.hosts[nickname(identity)]
         return host.member and host.identity == identity
 
+    def is_named(self, host: str) -> bool:
+        """Whether h1's rules or routes name this host, which reserves its peer name."""
+        admin, identity = self.hosts["h1"], self.hosts[host].identity
+        return any(identity in one.content.bound for one in admin.rules) or any(
+            identity in route.gateways + route.clients
+            for one in admin.routes for route in one.content)
+
     def is_whole(self) -> bool:
         return all(self.connected("h1", host) for host in self.members())
 

@@ -2,6 +2,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """The pure parts of scripts/chaos: its generator, model, judge and reducer."""
 import os
+import re
 import sys
 import unittest
 
@@ -59,6 +60,15 @@ class Generator(unittest.TestCase):
     def test_nearly_every_seed_holds_a_fault_for_longer_than_all_bounds(self):
         held = deployment.line(f"wait {generate.HELD_SECONDS}")
         self.assertGreater(sum(held in lines for lines in self.deployments), 270)
+
+    def test_some_seeds_combine_lines_that_matter_only_together(self):
+        texts = [deployment.text_of(lines) for lines in self.deployments]
+        for pattern in (r"unrules\nwait \d+\nflushed-rules h. saved",
+                        r"unexit\nwait \d+\nflushed-rules h. saved",
+                        rf"software (h.) libvirt.*\nunplug \1 .\nwait {generate.HELD_SECONDS}",
+                        r"site proxy (h.).*join \1 h2.*replace h2 revoked",
+                        r"join (h.) h. token.*replace \1 revoked"):
+            self.assertTrue(any(re.search(pattern, text, re.DOTALL) for text in texts), pattern)
 
     def test_some_seeds_have_ten_hosts(self):
         worlds = map(transitions.check, self.deployments[:40])
