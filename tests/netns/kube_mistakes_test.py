@@ -97,6 +97,24 @@ def gateway():
                  and "NetworkUnavailable" in api.reasons(host.name))
 
 
+def ineffective_settings():
+    with Cluster(1, tls=False) as cluster:
+        api, host = cluster.api, cluster.hosts[0]
+        cluster.api_up()
+        host.start(WEFT_PASSWORD_SECRET="", WEFT_DOOR="invited",
+                   WEFT_CNI_CHAIN='[{"type": "bandwith"}]')
+        wait_for("a join policy without a password is reported", 30,
+                 lambda: "any host can join" in host.operator("status")[1])
+        wait_for("a missing chained plugin stops a rollout", 20,
+                 lambda: "no bandwith plugin" in host.get("/readyz")[1])
+        node = api.store.get("nodes", host.name)
+        node["status"]["conditions"] = [
+            {"type": "Ready", "status": "False", "message": "reason:NetworkPluginNotReady"}]
+        api.store.put("nodes", node)
+        wait_for("a configuration that the runtime does not read is reported", 45,
+                 lambda: "paths.cniConfig" in host.operator("status")[1])
+
+
 @slow
 def no_network():
     with Cluster(2, tls=False) as cluster:
@@ -119,4 +137,4 @@ def no_network():
         wait_for("the wait for a peer is bounded", 60, host.ready)
 
 
-main(successors, gateway, no_network)
+main(successors, gateway, ineffective_settings, no_network)

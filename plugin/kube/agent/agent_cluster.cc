@@ -126,9 +126,17 @@ std::vector<Problem> Agent::problems() const {
   add(Source::network_policies, policies_.status().last_error);
   if (seed_) add(Source::seed, (*seed_)->trouble());
   add(Source::password, password_.trouble());
+  if (launched_ && options_.join_policy != "weave" && !password_.encrypts()) {
+    add(Source::password, "any host can join, because the join policy " + options_.join_policy +
+                              " needs a password; enable encryption, or unset trust.door");
+  }
   add(Source::plugin, host_.findings().of(Source::plugin));
   add(Source::portmap, host_.findings().of(Source::portmap));
   add(Source::cni_config, network_.config_fault());
+  if (status_.runtime_lacks_network()) {
+    add(Source::cni_config,
+        "the container runtime does not find it; check the chart value paths.cniConfig");
+  }
   add(Source::kernel_options, host_.findings().of(Source::kernel_options));
   add(Source::bridge_filter, host_.findings().of(Source::bridge_filter));
   add(Source::ip_forward, host_.findings().of(Source::ip_forward));
@@ -187,7 +195,12 @@ std::string Agent::not_ready() const {
   if (!host_.obstacle().empty()) return host_.obstacle();
   if (!network_.config_fault().empty()) return network_.config_fault();
   if (mesh_probe_.awaits_peer()) return "weaver has not reconnected to a peer yet";
-  return policy_probe_ ? policy_probe_->trouble() : "";
+  // The rest stops a rollout whose settings would let no new pod start.
+  if (const std::string& missing = host_.findings().of(Problem::Source::portmap); !missing.empty())
+    return missing;
+  if (!policy_probe_) return "";
+  if (!policy_probe_->trouble().empty()) return policy_probe_->trouble();
+  return mesh_.nodes().synced ? "" : "new pods need the API server, which has not answered yet";
 }
 
 }  // namespace weft::kube

@@ -29,6 +29,9 @@ void NodeStatus::on_state(const NetworkState& state) {
 void NodeStatus::on_node(const Node& node) {
   if (node.meta.name != node_) return;
   send(events_.on_server(loop_.now()));
+  const NodeCondition* ready = node.condition("Ready");
+  plugin_not_ready_ =
+      ready != nullptr && ready->message.find("NetworkPluginNotReady") != std::string::npos;
   if (!state_) return;
   const bool says_so = condition_says(node, *state_);
   if (says_so) {
@@ -38,6 +41,11 @@ void NodeStatus::on_node(const Node& node) {
   // The watch may be behind our own write, so check once more before writing again.
   if (!says_so && written_ && !writing_) retry_.arm(loop_.now() + kRetry);
   if (!says_so) written_ = false;
+}
+
+bool NodeStatus::runtime_lacks_network() const {
+  constexpr Duration kKubeletDelay = std::chrono::seconds(30);
+  return plugin_not_ready_ && state_ && state_->up && loop_.now() - changed_at_ >= kKubeletDelay;
 }
 
 void NodeStatus::write() {

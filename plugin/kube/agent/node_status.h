@@ -32,6 +32,8 @@ class NodeStatus {
   void event(const EventText& text);
   // Why the API server does not take the node's state; empty: it does, or did not answer.
   const std::string& refusal() const { return refusal_; }
+  // Whether the kubelet reports no CNI configuration, long after ours was written.
+  bool runtime_lacks_network() const;
   std::optional<bool> up() const { return state_ ? std::optional(state_->up) : std::nullopt; }
 
  private:
@@ -51,6 +53,7 @@ class NodeStatus {
   TimePoint changed_at_;
   TimePoint sent_at_;
   std::string refusal_;
+  bool plugin_not_ready_ = false;
   bool written_ = false;
   bool writing_ = false;
 };

@@ -50,6 +50,7 @@ class PasswordSource {
   void start();
   // Whether weaver can be started: it has a password, or is to have none.
   bool known() const { return known_; }
+  bool encrypts() const { return config_.given || !history_.accepted().empty(); }
   void do_without() { known_ = true; }
   // Takes the password from the Secret, and puts one there if it has none. Does nothing if the
   // files or the environment have one.

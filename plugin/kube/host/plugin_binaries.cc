@@ -69,6 +69,9 @@ std::vector<std::string> chained_plugins(const std::string& chain) {
 
 std::vector<std::string> missing_plugins(const std::string& folder, const std::string& chain) {
   std::vector<std::string> out = chained_plugins(chain);
+  // A link may lead to a part of the host that the pod does not see.
+  std::erase_if(out,
+                [&](const std::string& name) { return !link_target(folder + "/" + name).empty(); });
   out.insert(out.end(), kNames.begin(), kNames.end());
   std::erase_if(out, [&](const std::string& name) { return executable(folder + "/" + name); });
   return out;

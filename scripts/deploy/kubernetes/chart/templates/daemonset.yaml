@@ -181,10 +181,10 @@ spec:
             # Unlike environment variables, this file follows changes to the Secret.
             - name: WEFT_PASSWORD_FILE
               value: "/secret/{{ $.Values.encryption.secretName }}"
+{{- end }}
 {{- if ne $.Values.trust.door "weave" }}
             - name: WEFT_DOOR
               value: {{ $.Values.trust.door }}
-{{- end }}
 {{- end }}
 {{- with $.Values.user }}
             - name: WEFT_USER

@@ -221,7 +221,8 @@ TEST_CASE("plugin: a running program keeps its file; a missing source or portmap
   CHECK(missing_plugins(binaries.folder, "") ==
         std::vector<std::string>{"portmap", "weave-net", "weave-ipam"});
   REQUIRE(install_plugin(binaries).has_value());
-  CHECK(missing_plugins(binaries.folder, R"([{"type": "bandwith"}])") ==
+  fs::create_symlink("/not/mounted", binaries.folder + "/tuning");
+  CHECK(missing_plugins(binaries.folder, R"([{"type": "bandwith"}, {"type": "tuning"}])") ==
         std::vector<std::string>{"portmap", "bandwith"});
   std::string text;
   running >> text;
