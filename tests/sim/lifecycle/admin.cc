@@ -146,6 +146,8 @@ void Admin::note_revoked(PeerName name, const trust::Removal& removal, bool take
     if (fleet_.machines.at(host).name != name || !knows(host)) continue;
     HostRecord& record = ledger_.hosts.at(host);
     const bool may_be_void = record.on_roster == 0 && ledger_.may_be_evicted(host);
+    record.key_spared =
+        !removal.sharing.empty() && !removal.keys.contains(fleet_.machines.at(host).key);
     record.named = true;
     record.revoked = record.revoked || takes_effect;
     for (auto& [id, one] : ledger_.tokens) {

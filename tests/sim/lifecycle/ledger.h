@@ -25,6 +25,7 @@ struct HostRecord {
   // The documented limits:
   bool displaced = false;        // before it was listed, another host has claimed its name
   bool forged = false;           // the thief has signed an admission with its name
+  bool key_spared = false;       // by `revoke`, which has warned of the key's second name
   bool late = false;             // a slow clock has admitted it
   bool missed_password = false;  // so only it can bring its unknown guests up to date
   bool unheard = false;          // its guests may never reach the admin's host
@@ -58,6 +59,7 @@ class Ledger {
   bool may_be_evicted(std::size_t host) const;
   // A share was taken from an outdated ring, or two hosts have had one name.
   bool rings_may_conflict() const;
+  bool has_outdated_ring() const { return outdated_ring_; }
 
   void require(bool holds, const std::string& invariant, std::size_t host);
   const std::string& breach() const { return breach_; }

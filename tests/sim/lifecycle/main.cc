@@ -168,6 +168,10 @@ class Player {
       HostRecord& record = ledger_.hosts.at(host);
       if (record.listed == 0 && (host == step.b || fleet_.machines.at(host).name == name))
         record.displaced = true;
+      // It now holds an uncancelled token, in effect.
+      if (record.key_spared && !token.cancelled && host == step.b &&
+          fleet_.machines.at(host).name == name)
+        record.displaced = true;
     }
     ledger_.hosts.at(step.a).forged = true;
     world_.kill(stolen_);
@@ -239,7 +243,11 @@ class Player {
       if (host == kHostCount) continue;
       if (verbose_) std::cout << "followed: " << one.text << '\n';
       world_.run_for(seconds(3));
+      // A takeover from an outdated ring can bring the owner's last entries to light.
+      if (ledger_.has_outdated_ring() && one.code == "peer-unreachable")
+        follow(one.text, host, false);
       for (const Condition& left : admins_conditions(fleet_)) {
+        if (verbose_) std::cout << "left: " << left.text << '\n';
         ledger_.require(left.code != one.code || left.subject != one.subject,
                         "11, the advice does not end " + one.code, host);
       }
