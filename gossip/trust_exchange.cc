@@ -166,13 +166,6 @@ void TrustExchange::turn_away(const Peer& peer, trust::Verdict verdict) {
       orders_.emplace_back(Tell{{peer.link}, trust::GuestRecords{.expiries = {expiry->second}}});
     }
   }
-  // A newer member lacks old expiries. The roster shows an expired host that it is out.
-  if (verdict == trust::Verdict::uninvited && peer.standing && peer.standing->roster_number != 0 &&
-      peer.standing->roster_number < members_.roster_number() && peer.who.secret &&
-      trust::accepts(members_.document(), *peer.who.secret)) {
-    orders_.emplace_back(
-        Tell{{peer.link}, trust::Credentials{.roster = members_.guests().document()}});
-  }
   if (peer.who.key) orders_.emplace_back(Tell{{peer.link}, trust::Refused{verdict}});
   orders_.emplace_back(End{peer.link, why_refused(peer, verdict)});
 }

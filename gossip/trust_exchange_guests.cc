@@ -50,10 +50,10 @@ std::optional<Standing> TrustExchange::standing() const {
 // A replacement may be unable to dial anybody. A member that has missed a password change may reach
 // only hosts that joined later, and needs their credentials to recognize them.
 bool TrustExchange::offers_guest_secret(bool outbound, bool was_rejected) const {
-  if (outbound && was_rejected && members_.has_signed_document()) return true;
   const trust::Guests& guests = members_.guests();
-  if (!guests.is_current() || guests.roster().invitations.empty()) return false;
-  return !outbound || guests.awaits_replacement(members_.knowledge().struck);
+  return members_.has_signed_document() &&
+         (!outbound || was_rejected ||
+          (guests.is_current() && guests.awaits_replacement(members_.knowledge().struck)));
 }
 
 TrustExchange::Decision TrustExchange::decide(TimePoint now, Peer peer) {
@@ -69,6 +69,13 @@ TrustExchange::Decision TrustExchange::decide(TimePoint now, Peer peer) {
                         peer.standing->roster_number > members_.roster_number());
   if (knows_more && peer.who.key && verdict != Verdict::revoked)
     return Decision::awaits_credentials;
+  // A newer member lacks old expiries. The roster shows an expired host that it is out.
+  if (verdict == Verdict::uninvited && peer.standing && peer.standing->roster_number != 0 &&
+      peer.standing->roster_number < members_.roster_number() && peer.who.secret &&
+      trust::accepts(members_.document(), *peer.who.secret)) {
+    orders_.emplace_back(
+        Tell{{peer.link}, trust::Credentials{.roster = members_.guests().document()}});
+  }
   turn_away(peer, verdict);
   return Decision::refused;
 }

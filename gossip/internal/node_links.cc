@@ -45,8 +45,11 @@ bool has_only_guest_secret(const trust::Members& members, const PeerLink& link) 
          link.offered[*secret] == trust::digest_of(trust::guest_secret(members.document().admin));
 }
 
-// A token that no longer works is no problem of this host.
-bool is_refused_guest(const PeerLink& link) {
+// A token that no longer works is no problem of this host. Nor is a neighbor that the roster drops
+// before its revocation arrives; if it dials again, that is a refusal.
+bool is_refused_guest(const trust::Members& members, const PeerLink& link) {
+  if (const auto key = link.established ? link.stream->peer() : std::nullopt)
+    return members.roster_number() != 0 && !trust::recognises(members.knowledge(), *key);
   return !link.ready && link.theirs && link.theirs->standing && link.theirs->standing->applies();
 }
 
@@ -220,7 +223,7 @@ void Node::close_link(LinkId id, LinkEnding ending) {
                               .greeted = greeted,
                               .refused_secret = refused});
   } else if (!ending.duplicate && !ending.ourselves && !went_away && !revoked &&
-             !is_refused_guest(link) && !link.remote.ip.any()) {
+             !is_refused_guest(members(), link) && !link.remote.ip.any()) {
     // A connection that was reset while it waited to be accepted has no address.
     failed_inbound_.add(
         now_, {.address = link.remote,

@@ -71,8 +71,7 @@ std::optional<Invitation> add_invitation(Roster& roster, const MemberList& membe
     for (Invitation& other : roster.invitations)
       other.cancelled = other.cancelled || other.replaces == host;
     invitation.replaced_key = members.at(host);
-    if (roster.hosts.contains(host) && invitation.tags.empty())
-      invitation.tags = roster.hosts.at(host).tags;
+    if (roster.hosts.contains(host)) invitation.tags.merge(Tags(roster.hosts.at(host).tags));
   }
   const auto closed = std::ranges::find_if(roster.invitations, &Invitation::cancelled);
   if (roster.invitations.size() >= kInvitationsMax && closed != roster.invitations.end())
@@ -112,7 +111,9 @@ Removal draft_removal(Roster roster, MemberList members, const Directory& direct
     if (out.keys.erase(key) != 0) out.sharing.insert(name);
   }
   for (const Invitation& one : out.handover.invitations) {
-    if (!one.cancelled) out.still_open.insert(invitation_id(one.ticket));
+    const auto successor = remaining.find(one.replaces);
+    const bool used = successor != remaining.end() && successor->second != one.replaced_key;
+    if (!one.cancelled && !used) out.still_open.insert(invitation_id(one.ticket));
   }
   out.roster = out.handover;
   for (const PeerName host : request.hosts)

@@ -59,6 +59,7 @@ Result<void, Failure> make_replacement(const HostProgress& host, trust::Roster& 
                    " is not a permanent member with a host key of its own. If weave hosts lists "
                    "one that you do not recognize, revoke that first"};
   }
+  if (stored->tags.size() > kTagsMax) return Failure{"a host has at most 16 tags"};
   if (trust::is_placeholder(stored->replaced_key) && !signer.has_reserved(host.name))
     return Failure{"first finish its revocation: weave revoke " + host.name.text()};
   out.token.retirement = trust::revocation(stored->replaced_key, signer.admin()).signature;

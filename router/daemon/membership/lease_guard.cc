@@ -11,6 +11,7 @@ namespace {
 
 constexpr std::chrono::seconds kFenceInterval{1};
 constexpr std::chrono::seconds kRenewalAwaited{10};
+constexpr std::chrono::seconds kRevocationAwaited{15};
 // The token file may be renewed at any time.
 constexpr std::chrono::seconds kRejoinInterval{5};
 
@@ -56,6 +57,14 @@ void LeaseGuard::update() {
 
 void LeaseGuard::try_rejoin() {
   if (loop_.now() < rejoin_at_ || !peer_.should_rejoin(loop_.now())) return;
+  // A roster omits revoked hosts too, and may overtake the revocation.
+  const auto& expiries = peer_.node().members().guests().expiries();
+  const auto own = expiries.find(config_.self());
+  if (own != expiries.end() && !own->second.signer.known() &&
+      !std::exchange(awaited_revocation_, true)) {
+    rejoin_at_ = loop_.now() + kRevocationAwaited;
+    return;
+  }
   rejoin_at_ = loop_.now() + kRejoinInterval;
   // Once the host is admitted again, only the fence keeps its addresses out of the mesh.
   const auto begun = problem_.empty() ? rejoin_() : Failure{problem_};

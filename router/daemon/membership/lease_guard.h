@@ -39,6 +39,7 @@ class LeaseGuard {
   const MeshConfig& config_;
   Rejoin rejoin_;
   TimePoint rejoin_at_{};
+  bool awaited_revocation_ = false;
   std::string rejoin_obstacle_;
   linux_net::OwnedTable fence_{linux_net::NftFamily::bridge, linux_net::kFenceTable};
   std::optional<bool> fenced_;
