@@ -111,7 +111,8 @@ Allocator::Progress Allocator::try_allocate(PendingAllocate& request) {
 }
 
 // Picks the lowest free address that does not rest. If all do, picks the one that has rested
-// longest. The last owner of a resting address gets it back at once.
+// longest. The last owner of a resting address gets it back at once. A range of one address is
+// usually left from a static address, whose container may return, so other free ones come first.
 IpRange Allocator::choose(const std::string& owner, IpRange range) {
   const auto rests = [&](const Released& r) {
     return now_ < r.at + config_.rest_time && range.contains(r.addr) &&
@@ -123,15 +124,17 @@ IpRange Allocator::choose(const std::string& owner, IpRange range) {
     if (r.owner == owner) return {r.addr, r.addr + 1};
     if (longest.empty()) longest = {r.addr, r.addr + 1};
   }
-  IpRange left = range;
+  IpRange left = range, lone;
   while (auto addr = space_.free().first_in(left)) {
     const bool is_resting = std::any_of(resting_.begin(), resting_.end(), [&](const Released& r) {
       return r.addr == *addr && rests(r);
     });
-    if (!is_resting) return {*addr, *addr + 1};
+    const bool is_lone = !space_.owns(Ipv4Addr{addr->value - 1}) && !space_.owns(*addr + 1);
+    if (!is_resting && !is_lone) return {*addr, *addr + 1};
+    if (!is_resting && lone.empty()) lone = {*addr, *addr + 1};
     left.start = *addr + 1;
   }
-  return longest;
+  return lone.empty() ? longest : lone;
 }
 
 // Another program has used our range since we stored the ring, so others may have given out

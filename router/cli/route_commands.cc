@@ -284,7 +284,7 @@ ExitCode add_route(const Context& context, const RouteOptions& options) {
     return context.fail(meant.error());
   // Of two exit routes for a host's tags, the earlier one applies, so a route keeps its place.
   const auto previous = std::ranges::find_if(old, [&](const RouteLine& one) {
-    return !one.prefix && !route->prefix && one.clients == route->clients;
+    return std::ranges::find_first_of(one.clients, route->clients) != one.clients.end();
   });
   std::size_t line = std::min(static_cast<std::size_t>(previous - old.begin()), lines.size() - 1);
   std::rotate(lines.begin() + static_cast<std::ptrdiff_t>(line), lines.end() - 1, lines.end());

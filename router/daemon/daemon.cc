@@ -451,7 +451,8 @@ void Daemon::on_upkeep() {
   }
   if (stored_.reclaiming) follow_reclaiming();
   const auto& token = peer_->node().members().token();
-  if (token && ready_ && has_other_token(options_, *token) && state_.writable()) restart();
+  if (token && ready_ && has_other_token(options_, *token, stored_.targets) && state_.writable())
+    restart();
   old_prefixes_.refresh();
   names_->on_upkeep();
   docker_->on_upkeep();

@@ -244,7 +244,7 @@ void Planner::report_as_gateway(TimePoint now, std::vector<Wanted>& wanted) {
     const auto line = std::ranges::find(lines_, std::optional(one.prefix), &RouteLine::prefix);
     const bool by_tag = line != lines_.end() &&
                         std::ranges::none_of(line->via, std::bind_front(&Planner::is_self, this));
-    if (by_tag && service.works && !check_service(one.prefix, routes, true).works) {
+    if (by_tag && service.works && !service.by_own_route) {
       service = {.hint =
                      "a gateway by tag needs a route of its own; if the default route leads there, "
                      "name this host"};

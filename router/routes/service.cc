@@ -30,7 +30,9 @@ Service check_service(const IpNet& prefix, const std::vector<OwnRoute>& routes,
   for (const OwnRoute& route : routes) {
     const bool inside = !is_catch_all(prefix) && route.to != prefix && covers(prefix, route.to);
     if (!route.usable || (!inside && &route != covering)) continue;
-    if (inside && out.needs_own_route && is_local_bridge(route.device)) continue;
+    const bool local = inside && is_local_bridge(route.device);
+    if (local && out.needs_own_route) continue;
+    if (inside && !local) out.needs_own_route = true;
     if (!inside && !specific && needs_own_route) {
       out.hint =
           "its route to that network is gone; if the default route leads there now, remove the "
@@ -39,6 +41,7 @@ Service check_service(const IpNet& prefix, const std::vector<OwnRoute>& routes,
       out.hint = forwarding_hint(route.device);
     } else {
       out.works = true;
+      out.by_own_route = out.by_own_route || inside || specific;
     }
   }
   if (covering != nullptr && !covering->usable && !covering->rejects && !covering->device.empty()) {

@@ -11,6 +11,7 @@ namespace weft::routes {
 
 struct Service {
   bool works = false;
+  bool by_own_route = false;  // and not only by the default route
   // It has, or once had, a route there other than the default route. When a LAN's interface goes
   // down, the default route does not lead there in its place.
   bool needs_own_route = false;

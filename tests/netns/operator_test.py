@@ -5,7 +5,7 @@ repeated or misdirected commands."""
 import time
 
 from harness import check, main, netns, require, wait_for
-from shares_test import namespace, start_container
+from shares_test import namespace, remove_container, restart, start_container
 from sites import pings, sites
 
 # It makes the kernel track connections without Weft's tables.
@@ -91,10 +91,34 @@ def repeated_route():
         admin, client = lab["h1"], lab["h3"]
         lab["h2"].weave("join", lab.token())
         client.weave("join", lab.token("--tag", "pay,web"))
-        for via, tag in (("h1", "pay"), ("h2", "web"), ("h1", "pay")):
+        for via, tag in (("h1", "pay"), ("h2", "web"), ("h1", "pay"), ("h1", "pay,tag:bill")):
             admin.sign("route", "add", "default", "via", via, "--for", f"tag:{tag}")
-        check("repeating a route does not change the exit host", admin.weave("expose")
+        check("repeating or extending a route keeps the exit host", admin.weave("expose")
               in client.must("ip", "route", "show", "default", "table", "6783").split())
 
 
-main(saved_ruleset, flow_during_reload, mtu_after_reboot, target_inside_mesh, repeated_route)
+def edited_range():
+    with sites("site public h1 h2") as lab:
+        founder = lab["h1"]
+        lab["h2"].weave("join", lab.token())
+        lab["h2"].weave("expose")
+        founder.weave("stop")
+        done = founder.run("weave", "launch", "--ipalloc-range=172.30.0.0/15")
+        check("the first host does not start a second ring", done.returncode == 1
+              and "differs from the mesh's range" in done.stderr, done.stderr)
+
+
+def static_address():
+    with sites("site public h1 h2") as lab:
+        host = lab["h2"]
+        host.weave("join", lab.token())
+        host.weave("expose")
+        static = start_container(host, "db", "172.30.7.7/16")
+        remove_container(host, "db")
+        restart(host)
+        check("a static address stays free for its container",
+              start_container(host, "web") != static)
+
+
+main(saved_ruleset, flow_during_reload, mtu_after_reboot, target_inside_mesh, repeated_route,
+     edited_range, static_address)

@@ -4,6 +4,7 @@
 import concurrent.futures
 import json
 import pathlib
+import time
 
 from harness import check, main, require, wait_for
 from faultlab.machine import ADMIN_KEY  # by the path that harness has set
@@ -97,7 +98,9 @@ def replaced_host_returns():
         admin.sign("tag", "add", "h2", "web")
         old.weave("stop")
         wait_for("the old host is offline", 10, lambda: "offline" in admin.weave("hosts"))
-        lab["h3"].weave("join", admin.sign("invite", "--replace", "h2", "--address", "10.99.0.1"))
+        lab["h3"].weave("join", admin.sign("invite", "--replace", "h2", "--address", "10.99.0.1",
+                                           "--tag", "ssd"))
+        check("--tag adds to the inherited tags", "ssd,web" in admin.weave("tag").replace(" ", ""))
         old.weave("launch")
         wait_for("it learns that it is out", 20, lambda: "host-revoked" in old.condition_codes())
         check("and does not advise revoking its name", "weave revoke" not in old.problems(),
@@ -181,6 +184,28 @@ def revoked_hub():
         wait_for("the site behind it gets the new password", 45, lambda: pings(admin, address))
 
 
+def new_hub_without_tokens():
+    with sites("site public h1 h2 h3", init=()) as lab:
+        def invite(member, guest):
+            with lab[member].start("weave", "invite", "--for", "40s", ADMIN_KEY) as waiting:
+                lab[guest].weave("join", waiting.stdout.readline().split()[-1])
+                waiting.communicate()
+
+        invite("h1", "h2")
+        invite("h1", "h3")
+        lab["h3"].weave("connect", "10.99.0.2")
+        address = lab["h3"].weave("expose")
+        lab["h1"].weave("expose")
+        lab["h3"].weave("stop")
+        separate(lab, "h1", "h3")
+        lose(lab, "h2")
+        lab["h1"].sign("revoke", "h2")
+        invite("h1", "h2")
+        lab["h3"].weave("launch")
+        wait_for("a host gets the new password from a member that it does not know", 45,
+                 lambda: pings(lab["h1"], address))
+
+
 def expiry_behind_new_hub(policy):
     with sites("site public h1 h2 h3", init=("--join-policy", policy)) as lab:
         admin, hub, worker = (lab[f"h{number}"] for number in (1, 2, 3))
@@ -229,8 +254,35 @@ def renewed_token():
         worker.configure('join-file = "/var/lib/token"')
         worker.weave("launch")
         require("a cancelled token is refused", "join-pending" in worker.condition_codes())
-        path.write_text(lab.token(), encoding="utf-8")
-        wait_for("a new one needs no restart", 30, lambda: "h2" in admin.weave("hosts"))
+        token = lab.token()
+        path.write_text(token + "9", encoding="utf-8")
+        wait_for("a new one needs no restart", 30,
+                 lambda: "10.99.0.19" in worker.run("weave", "status", "targets").stdout)
+        path.write_text(token, encoding="utf-8")
+        wait_for("nor does a corrected address", 30, lambda: "h2" in admin.weave("hosts"))
+
+
+def late_revocation():
+    with sites("site public h1 h2 h3") as lab:
+        admin, hub, worker = (lab[f"h{number}"] for number in (1, 2, 3))
+        separate(lab, "h1", "h3")
+        hub.weave("join", lab.token())
+        options = ("--ephemeral", "--address", "10.99.0.2")
+        launch_with_token(worker, lab.token(*options))
+        name = peer_name(worker)
+        pathlib.Path(worker.disk, "token").write_text(lab.token(*options), encoding="utf-8")
+        restart(worker)
+        worker.weave("status", "--check", "--wait", "30s")
+        admin.weave("stop")
+        lab.uplink("h1", "down")
+        admin.weave("launch")
+        admin.sign("revoke", name)
+        lab.uplink("h1", "up")
+        restart(admin)
+        wait_for("the worker is out", 30, lambda: "host-revoked" in worker.condition_codes())
+        time.sleep(20)  # an expired host would have returned by now
+        check("and does not use its renewed token", peer_name(worker) == name)
+        check("its neighbor is healthy", not hub.problems(), hub.problems())
 
 
 def second_admin():
@@ -273,4 +325,4 @@ def names_stay_private():
 
 main(new_admin_key, password_files, successor, replaced_host_returns, exit_route_after_expiry,
      changes_meet, revoked_hub, new_hub_invite_only, new_hub_with_password, removed_witness,
-     renewed_token, second_admin, names_stay_private)
+     new_hub_without_tokens, renewed_token, late_revocation, second_admin, names_stay_private)

@@ -101,7 +101,10 @@ Result<void, Failure> add_dns(config::JsonText& config, const DnsRequest& reques
 Result<void, Failure> add_bridge(config::JsonText& config, const DefaultBridge& bridge,
                                  const std::vector<std::string>& arguments) {
   const json& now = config.values();
-  if (has_bridge(now, bridge.name)) return {};
+  if (has_bridge(now, bridge.name)) {
+    if (!now.contains("mtu") && flag_for("mtu", arguments).empty()) config.set("mtu", bridge.mtu);
+    return {};
+  }
   // These apply to the default bridge, whichever it is.
   constexpr std::array kOfAnotherNetwork{
       "bip",        "bip6",         "bridge", "default-gateway", "default-gateway-v6",

@@ -35,7 +35,9 @@ class DockerPreparation {
         docker_(info_.api),
         file_(std::move(file)),
         mapping_(mapping),
-        as_default_(options.as_default || has_bridge(file_.text.values(), info_.bridge)) {}
+        // The unit's file outlasts an overwritten daemon.json.
+        as_default_(options.as_default || has_bridge(file_.text.values(), info_.bridge) ||
+                    !text_of_file(std::string(kDockerUnitFile)).empty()) {}
 
   ExitCode run();
 

@@ -53,11 +53,29 @@ bool is_about_to_join(const Options& options) {
 }
 
 // The host that ran `weave init` has no peers configured, so it would be its own quorum again.
-bool has_lost_ring(const Options& options, const StoredState& stored) {
+bool is_own_quorum(const Options& options, const StoredState& stored) {
   const auto* consensus = std::get_if<ipam::InitConsensus>(&options.ipam->init);
-  return consensus != nullptr && consensus->peer_count == 0 && !stored.allocator.ring &&
-         options.peers.empty() && stored.targets.empty() && !options.joined_marker.empty() &&
-         os::stat_file(options.joined_marker);
+  return consensus != nullptr && consensus->peer_count == 0 && options.peers.empty() &&
+         stored.targets.empty();
+}
+
+Result<void, Failure> prevent_second_ring(Options& options, const StoredState& stored) {
+  if (!options.ipam || !is_own_quorum(options, stored)) return {};
+  if (!stored.allocator.ring) {
+    if (!options.joined_marker.empty() && os::stat_file(options.joined_marker))
+      options.ipam->init = ipam::InitObserver{};
+    return {};
+  }
+  const auto ring = ipam::parse_ring(*stored.allocator.ring);
+  if (!ring || ring->universe == options.ipam->range.range() ||
+      std::ranges::all_of(ring->entries,
+                          [&](const auto& one) { return one.peer == ring->holder; })) {
+    return {};
+  }
+  return Failure{
+      "--ipalloc-range " + options.ipam->range.text() + " differs from the mesh's range [" +
+      ring->universe.start.text() + "," + ring->universe.end.text() +
+      "): restore the setting, or run weave reset --force on all hosts to change the range"};
 }
 
 }  // namespace
@@ -94,10 +112,11 @@ Result<void, Failure> check_rejoin(const Options& options, const crypto::HostKey
   return {};
 }
 
-bool has_other_token(const Options& options, const trust::Token& pending) {
+bool has_other_token(const Options& options, const trust::Token& pending,
+                     const std::vector<std::string>& targets) {
   if (options.join_file.empty()) return false;
   const auto join = read_join_file(options.join_file, {});
-  return join && join->token.ticket_seed != pending.ticket_seed;
+  return join && (join->token.ticket_seed != pending.ticket_seed || join->targets != targets);
 }
 
 bool has_borrowed_name(const StoredState& stored, const std::optional<TokenJoin>& join) {
@@ -158,7 +177,7 @@ Result<Options, Failure> with_adopted_options(const Options& configured,
       (stored.adopted.contains(kBorrowedName) || (joins && out.peers.empty()))) {
     out.ipam->init = ipam::InitConsensus{2};
   }
-  if (out.ipam && has_lost_ring(out, stored)) out.ipam->init = ipam::InitObserver{};
+  if (auto done = prevent_second_ring(out, stored); !done) return done.error();
   return out;
 }
 

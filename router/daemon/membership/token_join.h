@@ -39,6 +39,7 @@ Result<Options, Failure> with_adopted_options(const Options& configured,
                                               const StoredState& stored);
 
 // Whether `join-file` was renewed while this host waits for its admission.
-bool has_other_token(const Options& options, const trust::Token& pending);
+bool has_other_token(const Options& options, const trust::Token& pending,
+                     const std::vector<std::string>& targets);
 
 }  // namespace weft::daemon

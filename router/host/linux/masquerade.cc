@@ -100,14 +100,10 @@ std::string render_host_rules(const HostRules& rules) {
   return out + preempt_docker(rules, ip, table);
 }
 
-bool masquerades_outbound(const HostRules& rules, const IpAddr& from, const IpAddr& to) {
-  const auto is_exempt = [&](const IpNet& net) {
-    return net.contains(to);
-  };
-  return is_masqueraded(rules) && std::ranges::none_of(rules.unmasqueraded_to, is_exempt) &&
-         std::ranges::any_of(rules.exposed, [&](const ExposedCidr& one) {
+bool may_masquerade(const HostRules& rules, const IpAddr& from, const IpAddr& to) {
+  return is_masqueraded(rules) && std::ranges::any_of(rules.exposed, [&](const ExposedCidr& one) {
            const IpNet subnet = rules.mapping.in(rules.family, one.address);
-           return one.nat && subnet.contains(from) && !subnet.contains(to);
+           return one.nat && subnet.contains(from) != subnet.contains(to);
          });
 }
 

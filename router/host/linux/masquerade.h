@@ -47,8 +47,8 @@ NftFamily nft_family(Family family);
 
 // The commands that delete the table and recreate it, as one transaction. Pure.
 std::string render_host_rules(const HostRules& rules);
-// Whether that table masquerades a flow that leaves an exposed subnet.
-bool masquerades_outbound(const HostRules& rules, const IpAddr& from, const IpAddr& to);
+// Whether the flow enters or leaves a masqueraded subnet. It ignores the exemptions.
+bool may_masquerade(const HostRules& rules, const IpAddr& from, const IpAddr& to);
 // Of both families, and the table of dns_rules.h. Absent is a success.
 Result<> remove_host_rules(Nft& nft);
 

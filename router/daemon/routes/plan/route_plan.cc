@@ -345,10 +345,11 @@ bool has_stale_nat(const linux_net::Flow& flow, const RoutePlan& before, const R
   if (const auto table = plan.tables.find(flow.family); table != plan.tables.end()) {
     if (const auto wanted = masquerades(table->second, from, to)) return *wanted != masqueraded;
   }
-  // It began while a firewall reload had removed the table, and each retry keeps its entry alive.
+  // It may have begun while a firewall reload had removed the table, and each retry keeps its entry
+  // alive. If it is exempt instead, its next packet makes the same entry again.
   if (const auto nat = plan.nat.find(flow.family);
       !masqueraded && !flow.replied && nat != plan.nat.end() &&
-      linux_net::masquerades_outbound(nat->second, from, to)) {
+      linux_net::may_masquerade(nat->second, from, to)) {
     return true;
   }
   // Its route is gone. The kernel itself ends a masqueraded flow whose interface has changed.

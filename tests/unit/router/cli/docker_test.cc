@@ -100,6 +100,9 @@ TEST_CASE("docker config: what Docker would refuse at its next start is refused 
   auto small = text_of(R"({"mtu": 1300})");
   CHECK(add_bridge(small, kBridge, {}).has_value());
   CHECK(small.values()["mtu"] == 1300);
+  small.remove("mtu");
+  CHECK(add_bridge(small, kBridge, {}).has_value());
+  CHECK(small.values().value("mtu", 0) == kBridge.mtu);
 }
 
 TEST_CASE("docker config: network: newer Docker is told to let others' packets in") {

@@ -204,6 +204,17 @@ TEST_CASE("routes: service: a container bridge inside the prefix does not replac
   CHECK(check_service(site, routes, false).works);
 }
 
+TEST_CASE("routes: service: the default route does not replace a LAN inside a wider prefix") {
+  const IpNet site = net("192.168.0.0/16");
+  std::vector<OwnRoute> routes{{net("0.0.0.0/0"), "wan"}, {net("192.168.2.0/24"), "lan"}};
+  const Service before = check_service(site, routes, false);
+  CHECK(before.works);
+  routes.back().usable = false;
+  CHECK_FALSE(check_service(site, routes, before.needs_own_route).works);
+  routes.back() = {net("192.168.122.0/24"), "virbr0"};
+  CHECK(check_service(site, routes, false).by_own_route);
+}
+
 TEST_CASE("routes: a gateway without carrier overrides its own route, and uses its partner") {
   Wanted wanted{.prefix = net("192.168.2.0/24"), .via = {gateway(1), gateway(3)}};
   wanted.via[0].self = true;
