@@ -55,7 +55,9 @@ void Peer::on_lease_deadline(TimePoint now, PeerEffects& out) {
   // A permanent host may have been given the name since.
   std::set<PeerName> expired;
   for (const ipam::RingEntry& entry : allocator_->ring_data().entries) {
-    if (leases_.may_reclaim(now, entry.peer) && !known.met.contains(entry.peer) &&
+    if (!leases_.may_reclaim(now, entry.peer)) continue;
+    const auto met = known.met.find(entry.peer);
+    if ((met == known.met.end() || trust::has_ended(known, entry.peer, met->second.key)) &&
         !known.document.member_list.contains(entry.peer)) {
       expired.insert(entry.peer);
     }
