@@ -106,6 +106,10 @@ std::optional<LinkSecurity> TrustExchange::security(TimePoint now, bool outbound
   if (!encrypts()) return std::nullopt;
   auto secrets = members_.document().secrets;
   if (!outbound && invites(now)) secrets.push_back(invitation_->secret);
+  // After a rejection, the guest secret has a better chance than the middle one of three.
+  if (outbound && was_rejected && members_.has_signed_document() &&
+      secrets.size() == trust::kSecretsMax)
+    secrets.erase(secrets.begin() + 1);
   if (offers_guest_secret(outbound, was_rejected))
     secrets.push_back(trust::guest_secret(members_.document().admin));
   return LinkSecurity{

@@ -13,6 +13,15 @@
 namespace weft::ipam {
 namespace {
 
+// A tiny range in a large subnet is usually left from static addresses, whose containers may
+// return.
+bool is_in_fragment(const Space& space, Ipv4Addr addr, IpRange subnet) {
+  const auto limit =
+      static_cast<std::uint32_t>(std::clamp<std::uint64_t>(subnet.size() / 256, 1, 32));
+  const IpRange around{Ipv4Addr{addr.value - std::min(limit, addr.value)}, addr + (limit + 1)};
+  return space.owned().size_in(around) <= limit;
+}
+
 constexpr std::string_view kUnknownOwner = "_";
 
 // Addresses of unknown owners are stored under the address itself, so that each can be freed.
@@ -111,8 +120,8 @@ Allocator::Progress Allocator::try_allocate(PendingAllocate& request) {
 }
 
 // Picks the lowest free address that does not rest. If all do, picks the one that has rested
-// longest. The last owner of a resting address gets it back at once. A range of one address is
-// usually left from a static address, whose container may return, so other free ones come first.
+// longest. The last owner of a resting address gets it back at once. Fragments come after other
+// free addresses.
 IpRange Allocator::choose(const std::string& owner, IpRange range) {
   const auto rests = [&](const Released& r) {
     return now_ < r.at + config_.rest_time && range.contains(r.addr) &&
@@ -124,17 +133,17 @@ IpRange Allocator::choose(const std::string& owner, IpRange range) {
     if (r.owner == owner) return {r.addr, r.addr + 1};
     if (longest.empty()) longest = {r.addr, r.addr + 1};
   }
-  IpRange left = range, lone;
+  IpRange left = range, fragment;
   while (auto addr = space_.free().first_in(left)) {
     const bool is_resting = std::any_of(resting_.begin(), resting_.end(), [&](const Released& r) {
       return r.addr == *addr && rests(r);
     });
-    const bool is_lone = !space_.owns(Ipv4Addr{addr->value - 1}) && !space_.owns(*addr + 1);
-    if (!is_resting && !is_lone) return {*addr, *addr + 1};
-    if (!is_resting && lone.empty()) lone = {*addr, *addr + 1};
+    const bool in_fragment = is_in_fragment(space_, *addr, range);
+    if (!is_resting && !in_fragment) return {*addr, *addr + 1};
+    if (!is_resting && fragment.empty()) fragment = {*addr, *addr + 1};
     left.start = *addr + 1;
   }
-  return lone.empty() ? longest : lone;
+  return fragment.empty() ? longest : fragment;
 }
 
 // Another program has used our range since we stored the ring, so others may have given out

@@ -249,7 +249,13 @@ void Planner::report_as_gateway(TimePoint now, std::vector<Wanted>& wanted) {
                      "a gateway by tag needs a route of its own; if the default route leads there, "
                      "name this host"};
     }
-    if (service.needs_own_route) memory_.needs_own_route.insert(one.prefix);
+    // A route that appears later may be a passing VPN's.
+    const bool begins = std::ranges::none_of(decisions_, [&](const Decision& last) {
+      return last.wanted.prefix == one.prefix &&
+             std::ranges::any_of(last.wanted.via, &Gateway::self);
+    });
+    if (service.needs_own_route || (begins && service.has_inner_lan))
+      memory_.needs_own_route.insert(one.prefix);
     if (!service.works) facts.unreached.push_back(one.prefix);
     if (!service.hint.empty()) hints_[one.prefix] = service.hint;
   }

@@ -32,7 +32,7 @@ Service check_service(const IpNet& prefix, const std::vector<OwnRoute>& routes,
     if (!route.usable || (!inside && &route != covering)) continue;
     const bool local = inside && is_local_bridge(route.device);
     if (local && out.needs_own_route) continue;
-    if (inside && !local) out.needs_own_route = true;
+    if (inside && !local) out.has_inner_lan = true;
     if (!inside && !specific && needs_own_route) {
       out.hint =
           "its route to that network is gone; if the default route leads there now, remove the "

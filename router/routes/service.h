@@ -15,7 +15,8 @@ struct Service {
   // It has, or once had, a route there other than the default route. When a LAN's interface goes
   // down, the default route does not lead there in its place.
   bool needs_own_route = false;
-  std::string hint;  // at the cause, if it is known
+  bool has_inner_lan = false;  // a working route to a part of the prefix
+  std::string hint;            // at the cause, if it is known
 };
 
 // `needs_own_route` is that of the previous result, also of an earlier run.

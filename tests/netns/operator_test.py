@@ -97,15 +97,31 @@ def repeated_route():
               in client.must("ip", "route", "show", "default", "table", "6783").split())
 
 
+def wide_prefix():
+    with sites("site public h1") as lab:
+        host = lab["h1"]
+        host.must("ip", "link", "add", "lan", "up", "type", "veth", "peer", "switch")
+        host.must("ip", "link", "set", "switch", "up")
+        host.must("ip", "address", "add", "192.168.2.1/24", "dev", "lan")
+        for prefix in ("192.168.0.0/16", "172.20.0.0/16"):
+            host.sign("route", "add", prefix, "via", "h1")
+        host.must("ip", "address", "add", "172.20.9.1/24", "dev", "lan")
+        time.sleep(4)
+        host.must("ip", "link", "del", "lan")
+        wait_for("a gateway needs the LAN that it began with", 30,
+                 lambda: "192.168.0.0/16" in host.problems())
+        check("but not one that came and went", "172.20.0.0/16" not in host.problems())
+
+
 def edited_range():
     with sites("site public h1 h2") as lab:
-        founder = lab["h1"]
         lab["h2"].weave("join", lab.token())
         lab["h2"].weave("expose")
-        founder.weave("stop")
-        done = founder.run("weave", "launch", "--ipalloc-range=172.30.0.0/15")
-        check("the first host does not start a second ring", done.returncode == 1
-              and "differs from the mesh's range" in done.stderr, done.stderr)
+        for name in ("h1", "h2"):
+            lab[name].weave("stop")
+            done = lab[name].run("weave", "launch", "--ipalloc-range=172.30.0.0/15")
+            check(f"{name} does not start a second ring", done.returncode == 1
+                  and "differs from the mesh's range" in done.stderr, done.stderr)
 
 
 def static_address():
@@ -113,12 +129,12 @@ def static_address():
         host = lab["h2"]
         host.weave("join", lab.token())
         host.weave("expose")
-        static = start_container(host, "db", "172.30.7.7/16")
+        start_container(host, "db", "172.30.7.7/16", "172.30.7.8/16")
         remove_container(host, "db")
         restart(host)
-        check("a static address stays free for its container",
-              start_container(host, "web") != static)
+        check("static addresses stay free for their container",
+              not start_container(host, "web").startswith("172.30.7."))
 
 
 main(saved_ruleset, flow_during_reload, mtu_after_reboot, target_inside_mesh, repeated_route,
-     edited_range, static_address)
+     wide_prefix, edited_range, static_address)

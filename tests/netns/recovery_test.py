@@ -194,6 +194,8 @@ def new_hub_without_tokens():
         invite("h1", "h2")
         invite("h1", "h3")
         lab["h3"].weave("connect", "10.99.0.2")
+        for _ in range(2):  # three passwords fill a handshake
+            lab["h1"].sign("secret", "change")
         address = lab["h3"].weave("expose")
         lab["h1"].weave("expose")
         lab["h3"].weave("stop")

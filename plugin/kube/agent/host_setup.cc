@@ -57,7 +57,8 @@ std::string HostSetup::missing_text() const {
   const auto missing = missing_plugins(options_.cni_bin_dir, options_.launch.cni_chain);
   if (missing.empty()) return "";
   return "there is no " + join(missing, " or ") + " plugin in " + options_.cni_bin_dir +
-         ": no pod can start; install the CNI project's plugins there, or correct cni.chain";
+         ": no pod can start; install the CNI project's plugins there, or correct cni.chain or "
+         "paths.cniBin";
 }
 
 void HostSetup::on_unenforced() {

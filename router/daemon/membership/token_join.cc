@@ -52,17 +52,14 @@ bool is_about_to_join(const Options& options) {
   return options.passwords.empty() && (marked || std::getenv(config::kJoiningVariable) != nullptr);
 }
 
-// The host that ran `weave init` has no peers configured, so it would be its own quorum again.
-bool is_own_quorum(const Options& options, const StoredState& stored) {
-  const auto* consensus = std::get_if<ipam::InitConsensus>(&options.ipam->init);
-  return consensus != nullptr && consensus->peer_count == 0 && options.peers.empty() &&
-         stored.targets.empty();
-}
-
 Result<void, Failure> prevent_second_ring(Options& options, const StoredState& stored) {
-  if (!options.ipam || !is_own_quorum(options, stored)) return {};
+  if (!options.ipam) return {};
+  const auto* consensus = std::get_if<ipam::InitConsensus>(&options.ipam->init);
+  if (consensus == nullptr) return {};
   if (!stored.allocator.ring) {
-    if (!options.joined_marker.empty() && os::stat_file(options.joined_marker))
+    // The host that ran `weave init` has no peers configured, so it would be its own quorum again.
+    if (consensus->peer_count == 0 && options.peers.empty() && stored.targets.empty() &&
+        !options.joined_marker.empty() && os::stat_file(options.joined_marker))
       options.ipam->init = ipam::InitObserver{};
     return {};
   }

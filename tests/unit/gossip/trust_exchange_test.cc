@@ -254,7 +254,7 @@ TEST_CASE("trust exchange: an invitation lets in one host with a key, which coun
   CHECK_FALSE(host->invite(host.now, crypto::Password("token"), 1min));  // nobody signs
   REQUIRE(host.sign({"first"}));
   REQUIRE(host->invite(host.now, crypto::Password("token"), 1min));
-  CHECK(host->security(host.now, false)->secrets.size() == 2);
+  CHECK(host->security(host.now, false)->secrets.size() == 3);  // with the guest secret
   CHECK(host->security(host.now, true)->secrets.size() == 1);
   auto without_key = peer_of(2, "token");
   without_key.who.key.reset();

@@ -210,7 +210,7 @@ TEST_CASE("routes: service: the default route does not replace a LAN inside a wi
   const Service before = check_service(site, routes, false);
   CHECK(before.works);
   routes.back().usable = false;
-  CHECK_FALSE(check_service(site, routes, before.needs_own_route).works);
+  CHECK_FALSE(check_service(site, routes, before.has_inner_lan).works);
   routes.back() = {net("192.168.122.0/24"), "virbr0"};
   CHECK(check_service(site, routes, false).by_own_route);
 }
