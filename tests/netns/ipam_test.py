@@ -136,6 +136,9 @@ def other_range():
     with running("--hosts", "2", "--no-pods", "--", "--ipalloc-range", APART):
         check("another range: there is a ring", state().host("h2").http("POST", "/ip/a")[0] == 200)
         lab("stop", "h1")
+        # With the mesh's ring in its state, weaver would refuse to start.
+        for path in glob.glob(f"{state().host('h1').folder}/weft.db*"):
+            os.remove(path)
         lab("start", "h1", "--", "--ipalloc-range", "10.64.0.0/16")
         wait_for("another range: that is a problem before any container needs an address", 40,
                  lambda: re.search("no address can be .* same --ipalloc-range", problems("h1")))

@@ -31,7 +31,7 @@ void NodeStatus::on_node(const Node& node) {
   send(events_.on_server(loop_.now()));
   const NodeCondition* ready = node.condition("Ready");
   plugin_not_ready_ =
-      ready != nullptr && ready->message.find("NetworkPluginNotReady") != std::string::npos;
+      ready != nullptr && ready->message.find("reason:NetworkPluginNotReady") != std::string::npos;
   if (!state_) return;
   const bool says_so = condition_says(node, *state_);
   if (says_so) {
