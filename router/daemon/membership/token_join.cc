@@ -1,12 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "router/daemon/membership/token_join.h"
 
+#include <algorithm>
 #include <cstdlib>
 #include <utility>
 
 #include "base/os/root_helper.h"
 #include "base/text.h"
 #include "gossip/trust/join_state.h"
+#include "ipam-crdt/ring_wire.h"
 #include "router/config/joined_marker.h"
 #include "router/config/text_file.h"
 #include "router/daemon/options/mesh_options.h"
