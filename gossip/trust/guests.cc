@@ -2,6 +2,7 @@
 #include "gossip/trust/guests.h"
 
 #include <algorithm>
+#include <iterator>
 #include <tuple>
 
 namespace weft::trust {
@@ -59,16 +60,17 @@ Guests::Guests(PeerName self, const crypto::HostKey& key, const std::vector<Stor
 bool Guests::set_roster(const ConfigDocument& document) {
   auto roster = parse_roster(as_bytes(document.text));
   if (!roster) return false;
-  // This host has expired, but members that joined later lack the record. Its own convinces nobody
-  // else, and a roster that lists the host again overtakes it.
-  if (has_host(roster_.hosts, self_, key_) && roster_.hosts.at(self_).ephemeral() &&
-      !roster->hosts.contains(self_) && !expiries_.contains(self_)) {
-    const Lease lease{.seconds = roster_.hosts.at(self_).lease.seconds, .keeper = self_};
+  document_ = document;
+  roster_ = std::move(*roster);
+  const bool admitted = roster_.hosts.contains(self_) ||
+                        (chains_.contains(self_) && is_invited(chains_.at(self_).front()));
+  // This host may have expired, and members that joined later lack the record. Its own convinces
+  // nobody else, and a roster that lists the host again overtakes it.
+  if (!admitted && has_host(all_, self_, key_) && all_.at(self_).ephemeral()) {
+    const Lease lease{.seconds = all_.at(self_).lease.seconds, .keeper = self_};
     expiries_[self_] = {.name = self_, .key = key_, .lease = lease};
     changes_.push_back({.name = self_, .record = {.expiries = {expiries_.at(self_)}}});
   }
-  document_ = document;
-  roster_ = std::move(*roster);
   return true;
 }
 
@@ -173,8 +175,9 @@ bool Guests::has_free_name(const Knowledge& known, const Admission& admission) c
 // Everything but the signatures. A sponsor that has expired since still counts.
 bool Guests::counts(const Knowledge& known, const Chain& chain) const {
   const Admission& own = chain.front();
-  if (known.struck.contains(own.key) || is_placeholder(own.key) || !is_invited(own) ||
-      !has_free_name(known, own))
+  // A new member has the roster, which names replaced keys, before it has their revocations.
+  if (known.struck.contains(own.key) || is_replaced(own.key) || is_placeholder(own.key) ||
+      !is_invited(own) || !has_free_name(known, own))
     return false;
   const Admission* sponsored = nullptr;
   for (const Admission& one : chain) {
@@ -183,7 +186,11 @@ bool Guests::counts(const Knowledge& known, const Chain& chain) const {
     if (!follows || one.sponsor == own.name || !is_invited(one)) return false;
     if (has_replaced_sponsor(one)) return true;
     if (known.struck.contains(one.sponsor_key)) return false;
-    if (is_listed(known, one.sponsor, one.sponsor_key)) return true;
+    // The password does not vouch for an ephemeral sponsor: only some members know of its expiry.
+    const bool ephemeral = &one != &chain.back() && std::next(&one)->lease.seconds != 0;
+    if (ephemeral ? has_host(roster_.hosts, one.sponsor, one.sponsor_key)
+                  : is_listed(known, one.sponsor, one.sponsor_key))
+      return true;
     sponsored = &one;
   }
   return false;

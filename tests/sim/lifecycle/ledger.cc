@@ -43,6 +43,11 @@ void Ledger::on_signed(const trust::Roster& roster, std::uint64_t number) {
           (one.cancelled || fleet_.true_time() >= one.token.expires))
         hosts.at(host).unheard = true;
     }
+    // An expired invitation is closed without waiting for a sponsor that was replaced.
+    for (const std::size_t sponsor : hosts.at(host).sponsors) {
+      if (hosts.at(sponsor).named && fleet_.true_time() >= hosts.at(host).token->token.expires)
+        hosts.at(sponsor).unheard = true;
+    }
   }
 }
 

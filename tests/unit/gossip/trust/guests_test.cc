@@ -211,6 +211,25 @@ TEST_CASE_FIXTURE(Inviter, "guests: only those who grant the new lease keep an o
   }
 }
 
+TEST_CASE_FIXTURE(Inviter, "guests: an unlisted ephemeral host expires with its invitation") {
+  roster.invitations.front().lease_seconds = 60;
+  publish();
+  const auto own = keys_of(3);
+  Members runner({.name = name_of(3), .host = &own, .given = {crypto::Password("x")}});
+  const auto has_expired = [&] {
+    publish();
+    runner.offer(Credentials{.members = members.document(), .roster = members.guests().document()});
+    return has_ended(runner.knowledge(), name_of(3), own.public_key());
+  };
+  REQUIRE_FALSE(has_expired());
+  Admission admission = application(3);
+  admission.lease = {.seconds = 60, .keeper = name_of(2)};
+  REQUIRE_FALSE(runner.offer(GuestRecords{.chains = {{by(2, admission)}}}).empty());
+  CHECK_FALSE(has_expired());
+  roster.invitations.front().cancelled = true;
+  CHECK(has_expired());
+}
+
 TEST_CASE_FIXTURE(Inviter, "join state: the state file and the running host agree") {
   const StoreDocument invited = joining(crypto::Password(kMade));
   StoreDocument joined = invited;
