@@ -249,12 +249,12 @@ void Planner::report_as_gateway(TimePoint now, std::vector<Wanted>& wanted) {
                      "a gateway by tag needs a route of its own; if the default route leads there, "
                      "name this host"};
     }
-    // A route that appears later may be a passing VPN's.
+    // A route that appears later may be a passing VPN's, which must not disable the only gateway.
     const bool begins = std::ranges::none_of(decisions_, [&](const Decision& last) {
       return last.wanted.prefix == one.prefix &&
              std::ranges::any_of(last.wanted.via, &Gateway::self);
     });
-    if (service.needs_own_route || (begins && service.has_inner_lan))
+    if (service.needs_own_route || (service.has_inner_lan && (begins || one.via.size() > 1)))
       memory_.needs_own_route.insert(one.prefix);
     if (!service.works) facts.unreached.push_back(one.prefix);
     if (!service.hint.empty()) hints_[one.prefix] = service.hint;

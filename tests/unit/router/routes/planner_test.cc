@@ -98,6 +98,21 @@ TEST_CASE("planner: a tag's gateway is not listed once it has departed and is go
   }
 }
 
+TEST_CASE("planner: a gateway that loses a later LAN inside the prefix yields to another one") {
+  for (const bool has_standby : {true, false}) {
+    Mesh mesh(3, has_standby ? "192.168.0.0/16 via h2,h3" : "192.168.0.0/16 via h2");
+    std::vector<OwnRoute>& routes = mesh.start(2, "h2").routes;
+    routes.pop_back();
+    mesh.run(5s);
+    routes.push_back(kLan);
+    mesh.run(5s);
+    REQUIRE(mesh.route().next_hop == bridge_of(2));
+    routes.pop_back();
+    mesh.run(5s);
+    CHECK(mesh.route().next_hop == bridge_of(has_standby ? 3 : 2));
+  }
+}
+
 TEST_CASE("planner: the one working gateway of a large tag is used, however the others fail") {
   constexpr std::uint32_t kLast = 20;
   Mesh mesh(kLast, "192.168.2.0/24 via tag:gw");
