@@ -62,15 +62,6 @@ bool Guests::set_roster(const ConfigDocument& document) {
   if (!roster) return false;
   document_ = document;
   roster_ = std::move(*roster);
-  const bool admitted = roster_.hosts.contains(self_) ||
-                        (chains_.contains(self_) && is_invited(chains_.at(self_).front()));
-  // This host may have expired, and members that joined later lack the record. Its own convinces
-  // nobody else, and a roster that lists the host again overtakes it.
-  if (!admitted && has_host(all_, self_, key_) && all_.at(self_).ephemeral()) {
-    const Lease lease{.seconds = all_.at(self_).lease.seconds, .keeper = self_};
-    expiries_[self_] = {.name = self_, .key = key_, .lease = lease};
-    changes_.push_back({.name = self_, .record = {.expiries = {expiries_.at(self_)}}});
-  }
   return true;
 }
 
@@ -97,6 +88,7 @@ void Guests::review(const Knowledge& known) {
     if (!stays) changes_.push_back({.name = entry.first});
     return !stays;
   });
+  const std::uint32_t own_lease = has_host(all_, self_, key_) ? all_.at(self_).lease.seconds : 0;
   ++revision_;
   all_.clear();
   keys_.clear();
@@ -105,6 +97,14 @@ void Guests::review(const Knowledge& known) {
   }
   for (const auto& [name, chain] : chains_)
     enter(chain.front());
+  // This host may have expired, and members that joined later lack the record. Its own convinces
+  // nobody else, and a roster that lists the host again overtakes it.
+  if (own_lease != 0 && !all_.contains(self_) && !known.struck.contains(key_) &&
+      !known.document.member_list.contains(self_)) {
+    expiries_[self_] = {
+        .name = self_, .key = key_, .lease = {.seconds = own_lease, .keeper = self_}};
+    changes_.push_back({.name = self_, .record = {.expiries = {expiries_.at(self_)}}});
+  }
 }
 
 // The member list may show a replacement or a placeholder before the key's revocation has arrived.

@@ -208,6 +208,11 @@ void Ledger::check_guests() {
   for (std::size_t host = 1; host < kHostCount; ++host) {
     if (hosts.at(host).token == nullptr || !fleet_.world.up(host) || fleet_.members(host).token())
       continue;
+    const HostRecord& record = hosts.at(host);
+    require(!record.ephemeral() || record.listed != 0 || record.named || record.displaced ||
+                record.hostile ||
+                fleet_.members(host).guests().is_ephemeral(fleet_.machines.at(host).name),
+            "8, it has forgotten that it needs a lease", host);
     const trust::Guest* guest = fleet_.members(0).guests().find(fleet_.machines.at(host).name);
     const bool stays = guest != nullptr && guest->key == fleet_.machines.at(host).key;
     require(stays || may_be_evicted(host), "2, it has joined properly, and is evicted", host);

@@ -228,6 +228,7 @@ TEST_CASE_FIXTURE(Inviter, "guests: an unlisted ephemeral host expires with its 
   CHECK_FALSE(has_expired());
   roster.invitations.front().cancelled = true;
   CHECK(has_expired());
+  CHECK(std::get<StoreGuest>(runner.take_changes().back()).record.expiries.size() == 1);
 }
 
 TEST_CASE_FIXTURE(Inviter, "join state: the state file and the running host agree") {
