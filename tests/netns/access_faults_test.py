@@ -236,7 +236,7 @@ def spoofing():
 
 def beside(what, start):
     """The relay is replaced by a program without access rules."""
-    with running("--hosts", "3", "--no-pods", "--topology", "line", "--", "--dns"):
+    with running("--hosts", "3", "--no-pods", "--topology", "line"):
         ends = shop(db="h3")
         apply("* -> *")  # tells h3 the admin key, which Weave would not pass on
         policy("remove")

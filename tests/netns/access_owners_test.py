@@ -337,8 +337,8 @@ def exemptions():
 
 
 def released_weft():
-    if not released.DIRECTORY:
-        print("SKIP: the lines name and floating beside a released version need WEFT_RELEASED")
+    if not released.DIRECTORY or not released.has_ipv6_and_direct_paths():
+        print("SKIP: the lines name and floating beside a release need WEFT_RELEASED, with IPv6")
         return
     with running("--hosts", "2", "--no-pods", *FLAGS):
         ends = shop()

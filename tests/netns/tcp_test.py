@@ -192,6 +192,9 @@ def old_version():
             block('iifname "h3" meta l4proto udp', 'oifname "h3" meta l4proto udp')
             start("h2", [1, 3], program=old)
             lab("start", "h3")
+            if not released.has_command("secret"):  # a step of that rollback
+                wait_for("h3 accepts that h2 has no key", 20,
+                         lambda: weave("h3", "secret", "forget-keys", "h2").returncode == 0)
             wait_for("a released version reaches a host without UDP", 20,
                      lambda: talk("p2", "p3") and "tcp" in overlays("h3"))
             done = weave("h1", "ping", "-c", "1", "h2")

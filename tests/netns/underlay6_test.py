@@ -74,7 +74,11 @@ def both_families():
             with running("--hosts", "3", "--underlay", "ipv4,both,ipv6"):
                 reaches("p1", "p3", "IPv4 reaches IPv6 through a host with both")
                 done = weave("h2", "secret", "door", "invited", f"--admin-key={directory}/key")
-                check("the door is closed", done.returncode == 0, done.stderr)
+                if old and not released.has_command("secret"):
+                    check("a host without a key prevents the join policy",
+                          done.returncode == 1 and "disconnect h1" in done.stderr, done.stderr)
+                else:
+                    check("the door is closed", done.returncode == 0, done.stderr)
                 restart("h3")  # its record is new, and must pass the closed door
                 wait_for("h1 hears of the link over IPv6, from both its ends", PATIENCE,
                          lambda: len(re.findall(r"\[fd99::[23]\]:\d+ .*established",
