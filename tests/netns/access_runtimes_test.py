@@ -23,6 +23,7 @@ def start_docker(name):
     host.start("Docker starts")
     host.make_image()
     host.run("weave", "setup", "docker")
+    host.restart("Docker restarts")
     return host
 
 
@@ -93,7 +94,6 @@ def count_on_h1():
 def real_causes():
     with running("--hosts", "2", "--no-pods"):
         docker = start_docker("h1")
-        docker.restart("Docker restarts")
         make_lan(2, 2)
         route("add", LAN, "via", "h2")
         docker.docker("network", "create", "other")
