@@ -75,15 +75,16 @@ void match_by_source(FirewalldCalls& bus, const std::string& zone, const std::st
   const auto has = [&](const std::string& query, const std::string& name) {
     return bus.call(stored, ".config.zone", {query, "s", name}) == true;
   };
+  // First, because firewalld 2 can lose track of its rules if the zone also has a source.
+  if (has("queryInterface", bridge))
+    bus.call(stored, ".config.zone", {"removeInterface", "s", bridge});
+  if (bus.zone_of("Interface", bridge) == zone)
+    bus.call(kFirewalldPath, ".zone", {"removeInterface", "ss", zone, bridge});
   for (const std::string& subnet : subnets) {
     if (!has("querySource", subnet)) bus.call(stored, ".config.zone", {"addSource", "s", subnet});
     if (bus.zone_of("Source", subnet).empty())
       bus.call(kFirewalldPath, ".zone", {"addSource", "ss", zone, subnet});
   }
-  if (has("queryInterface", bridge))
-    bus.call(stored, ".config.zone", {"removeInterface", "s", bridge});
-  if (bus.zone_of("Interface", bridge) == zone)
-    bus.call(kFirewalldPath, ".zone", {"removeInterface", "ss", zone, bridge});
 }
 
 bool has_firewalld_rules() {
