@@ -46,7 +46,7 @@ void Ledger::on_signed(const trust::Roster& roster, std::uint64_t number) {
     // An expired invitation is closed without waiting for a sponsor that was replaced.
     for (const std::size_t sponsor : hosts.at(host).sponsors) {
       if (hosts.at(sponsor).named && fleet_.true_time() >= hosts.at(host).token->token.expires)
-        hosts.at(sponsor).unheard = true;
+        hosts.at(host).late = true;
     }
   }
 }

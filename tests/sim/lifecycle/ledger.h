@@ -26,7 +26,7 @@ struct HostRecord {
   bool displaced = false;        // before it was listed, another host has claimed its name
   bool forged = false;           // the thief has signed an admission with its name
   bool key_spared = false;       // by `revoke`, which has warned of the key's second name
-  bool late = false;             // a slow clock has admitted it
+  bool late = false;             // its token expired before a roster could list it
   bool missed_password = false;  // so only it can bring its unknown guests up to date
   bool unheard = false;          // its guests may never reach the admin's host
   bool removed = false;          // its share was taken while it had containers
