@@ -43,6 +43,8 @@ def cross(script, *arguments):
 def machines(directory):
     """What kinds of machine the programs and libraries below a directory are for."""
     paths = [os.path.join(at, name) for at, _, names in os.walk(directory) for name in names]
+    # An absolute link leads to a file of this machine.
+    paths = [path for path in paths if not os.path.islink(path)]
     return set(re.findall(r"Machine: +(.*)", subprocess.run(
         ["readelf", "-h", *paths], capture_output=True, text=True, check=False).stdout))
 

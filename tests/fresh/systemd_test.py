@@ -35,7 +35,8 @@ def package():
 def needed_by(deb):
     said = subprocess.run(["dpkg-deb", "-f", deb, "Depends", "Recommends"], check=True,
                           capture_output=True, text=True).stdout
-    return re.findall(r"(?:^|[:,]) ([a-z0-9][a-z0-9.+-]+)", said, re.MULTILINE)
+    # Of alternatives, Debian 12 has the last.
+    return re.findall(r"[:,] (?:[^,\n]*\| )?([a-z0-9][a-z0-9.+-]+)", said)
 
 
 class Booted:
