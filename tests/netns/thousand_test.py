@@ -13,8 +13,8 @@ from harness import (PREFIX, alone, check, cpu_seconds, lab, main, netns, reside
 from levels import scale, sim
 
 PEERS = 1000
-LIMIT = 30
-CONNECTIONS_MIN = 25
+CONNECTIONS = 30  # of each simulated peer, and at least of the real one
+LIMIT = 2 * CONNECTIONS  # a host is sure to get only half of its limit
 FEED = f"{PREFIX}feed"
 SETTLE_SECONDS = 90
 QUIET_SECONDS = 60
@@ -40,7 +40,7 @@ def join_networks(host):
 
 
 def begin(program):
-    command = netns.command(FEED, program, str(PEERS - 1), str(LIMIT))
+    command = netns.command(FEED, program, str(PEERS - 1), str(CONNECTIONS))
     feed = subprocess.Popen(command, stdout=subprocess.PIPE, text=True,
                             env=dict(os.environ, **scale.ENVIRONMENT))
     line = feed.stdout.readline()
@@ -50,7 +50,7 @@ def begin(program):
 
 def addresses():
     """The last ones of 10.101.0.1 and onwards."""
-    numbers = range(PEERS - LIMIT, PEERS)
+    numbers = range(PEERS - CONNECTIONS, PEERS)
     return [f"10.101.{n >> 8}.{n & 255}" for n in numbers]
 
 
@@ -79,11 +79,11 @@ def thousand():
             lab("weave", "h1", "connect", *addresses())
             wait_for("join: it knows all thousand", 120,
                      lambda: f"Peers: {PEERS} " in status("h1"))
-            wait_for("join: it has nearly as many connections as it may", 60,
-                     lambda: established() >= CONNECTIONS_MIN)
+            wait_for("join: it has as many connections as the others", 60,
+                     lambda: established() >= CONNECTIONS)
             time.sleep(SETTLE_SECONDS)
             count = established()
-            check("join: it keeps them, and to its limit", CONNECTIONS_MIN <= count <= LIMIT,
+            check("join: it keeps them, and to its limit", CONNECTIONS <= count <= LIMIT,
                   str(count))
             measure()
             code, text = state().host("h1").http("POST", "/ip/somebody")
