@@ -228,9 +228,11 @@ Result<MembershipDocument> Members::draft() const {
   }
   // A new host gets the roster before the revocations, so it must not outrank them.
   for (const auto& [name, guest] : guests_.roster().hosts) {
+    const auto listed = next.member_list.find(name);
     if (struck_.contains(guest.key) && !guests_.is_replaced(guest.key) &&
-        guests_.find(name) == nullptr)
-      next.member_list.try_emplace(name, placeholder_for(guest.key));
+        guests_.find(name) == nullptr &&
+        (listed == next.member_list.end() || is_placeholder(listed->second)))
+      next.member_list[name] = placeholder_for(guest.key);
   }
   if (host_ != nullptr && !guests_.is_ephemeral(name_)) {
     next.member_list.insert_or_assign(name_, host_->public_key());
