@@ -14,8 +14,9 @@ using Verb = ElementChange::Verb;
 constexpr std::size_t kDeletionsMax = 500;
 // Elements per batch while filling sets that are not in use yet.
 constexpr std::size_t kFillMax = 50'000;
-// Compiling a transaction takes several times the size of its text in memory.
-constexpr std::size_t kTransactionText = 2UL << 20U;
+// Until a transaction ends, the kernel holds a notification of 4 KiB for each rule and element.
+// Smaller transactions take longer in all.
+constexpr std::size_t kTransactionText = 512UL << 10U;
 
 std::string of(const std::string& name) {
   return " inet " + std::string(kTableName) + " " + name + "\n";
