@@ -224,8 +224,11 @@ bool Ledger::agrees_on_guests(std::size_t viewer) const {
   const bool forgeable = std::ranges::any_of(hosts, [](const HostRecord& one) {
     return one.hostile && one.token != nullptr && !one.token->cancelled;
   });
-  for (std::size_t host = 0; host < kHostCount && forgeable; ++host) {
-    if (!hosts.at(host).forged && !hosts.at(host).displaced) continue;
+  for (std::size_t host = 0; host < kHostCount; ++host) {
+    const HostRecord& one = hosts.at(host);
+    const bool is_new = one.listed == 0 && one.on_roster == 0;
+    const bool disputed = forgeable ? one.forged || one.displaced : one.name_expired && is_new;
+    if (!disputed) continue;
     ours.erase(fleet_.machines.at(host).name);
     theirs.erase(fleet_.machines.at(host).name);
   }

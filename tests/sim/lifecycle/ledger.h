@@ -25,6 +25,7 @@ struct HostRecord {
   // The documented limits:
   bool displaced = false;        // before it was listed, another host has claimed its name
   bool forged = false;           // the thief has signed an admission with its name
+  bool name_expired = false;     // and then its expiry, which only older members have
   bool key_spared = false;       // by `revoke`, which has warned of the key's second name
   bool late = false;             // its token expired before a roster could list it
   bool missed_password = false;  // so only it can bring its unknown guests up to date

@@ -148,6 +148,8 @@ class Player {
     if (!world_.up(stolen_) || fleet_.members(stolen_).token()) return;
     if (step.verb == Verb::forge) forge(step, *token);
     if (step.verb != Verb::expire) return;
+    for (HostRecord& record : ledger_.hosts)
+      record.name_expired = record.name_expired || (record.forged && token->ephemeral);
     world_.call(stolen_, [&](peer::Peer& peer, auto& out) {
       for (const Machine& victim : fleet_.machines)
         peer.on_mesh(world_.now(), out, &gossip::Node::expire, victim.name);
