@@ -235,11 +235,10 @@ bool Guests::offer(const Knowledge& known, const Expiry& expiry) {
     lease.keeper = expiry.lease.keeper;
   const bool grants = lease.is_granted_by(expiry.signer);
   if (unlisted) lease.witnesses = expiry.lease.witnesses;
-  const bool member = (is_listed(known, expiry.signer, expiry.signer_key) ||
-                       has_host(all_, expiry.signer, expiry.signer_key)) &&
-                      !has_ended(known, expiry.signer, expiry.signer_key);
-  const bool former = unlisted && known.struck.contains(expiry.signer_key);
-  if (lease != expiry.lease || (!member && !former) || !grants || !is_signed(expiry)) return false;
+  const bool member = is_listed(known, expiry.signer, expiry.signer_key) ||
+                      has_host(all_, expiry.signer, expiry.signer_key);
+  const bool believed = has_ended(known, expiry.signer, expiry.signer_key) ? unlisted : member;
+  if (lease != expiry.lease || !believed || !grants || !is_signed(expiry)) return false;
   if (expiries_.size() >= kHostsMax) {
     const auto oldest =
         std::ranges::min_element(expiries_, {}, [](const auto& entry) { return entry.second.at; });
@@ -279,7 +278,8 @@ const Guest* Guests::overtaken(const Knowledge& known, PeerName name) const {
   if (held == expiries_.end() || !has_host(roster_.hosts, name, held->second.key)) return nullptr;
   const Guest& entry = roster_.hosts.at(name);
   const Expiry& expiry = held->second;
-  return entry.lease != expiry.lease || known.struck.contains(expiry.signer_key) ? &entry : nullptr;
+  const bool signer_ended = has_ended(known, expiry.signer, expiry.signer_key);
+  return entry.lease != expiry.lease || signer_ended ? &entry : nullptr;
 }
 
 Chain Guests::chain_of(PeerName name) const {

@@ -41,7 +41,7 @@ class Guests {
   const std::map<PeerName, Guest>& all() const { return all_; }
   const Guest* find(PeerName name) const;
   // The roster's entry of a host that has expired here, if others no longer accept that expiry:
-  // its lease has changed, or its signer was revoked. The keeper or a witness signs it again.
+  // its lease has changed, or its signer has ended. The keeper or a witness signs it again.
   const Guest* overtaken(const Knowledge& known, PeerName name) const;
   // The keys that are admitted like those of the member list.
   const MemberList& keys() const { return keys_; }
