@@ -423,6 +423,9 @@ void Peer::carry(TimePoint now, ipam::Effects& asked, gossip::Effects& raised, P
                effect);
   }
   asked.clear();
+  // A keeper's replacement renews a lease without knowing that its addresses were taken.
+  if (leases_.has_lapsed(now) && allocator_->has_ring() && !allocator_->owns_all_in_use())
+    reclaiming_ = true;
   if (reclaiming_ && allocator_->owns_all_in_use()) {
     reclaiming_ = false;
     out.config_news = true;

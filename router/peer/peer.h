@@ -148,7 +148,7 @@ class Peer final : private gossip::ChannelStates, private ipam::MeshView {
   std::string_view why_barred(TimePoint now) const;
   // Whether this ephemeral host has expired, and can return only under a new name and key.
   bool should_rejoin(TimePoint now) const;
-  // It has done so, and the addresses that it got under its last name are not all its own yet.
+  // It has done so, or lost ranges while it had no lease, and does not own all its addresses yet.
   bool is_reclaiming() const { return reclaiming_; }
   // Whether its containers must be disconnected, because others may have their addresses.
   bool is_fenced(TimePoint now) const { return reclaiming_ || leases_.has_lapsed(now); }

@@ -105,8 +105,8 @@ void LeaseGuard::add_conditions(Conditions& out) const {
   } else if (peer_.is_reclaiming()) {
     out.push_back(Condition::problem(
         "lease-lapsed"_code,
-        "this host had expired, so its containers are disconnected from the mesh until it has "
-        "joined again and claimed their addresses back; if other hosts have some now, remove those "
+        "this host had expired or was removed, so its containers are disconnected from the mesh "
+        "until it has claimed their addresses back; if other hosts have some now, remove those "
         "containers; with Docker, then run weave setup docker --remove and weave reset --force, "
         "and join again"));
   }
