@@ -39,7 +39,7 @@ struct PeerLink {
   std::uint64_t conn_uid = 0;
   bool ready = false;  // in the table
   bool established = false;
-  bool silent = false;        // established, but the peer does not answer over UDP now
+  bool silent = false;        // the peer has stopped answering: over UDP, or in the handshake
   bool stalled = false;       // silent, and advertised as not established until it answers
   bool ring_checked = false;  // the peer has our address ring's ID, or was sent the ring
   bool overlay_encrypted = false;

@@ -80,7 +80,7 @@ struct LinkStatus {
   bool answered = false;
   // It ended at the connection limit of one end, and other hosts relay frames to the peer.
   bool at_limit = false;
-  bool hung_up = false;  // an inbound connection that its dialer closed before the introduction
+  bool hung_up = false;  // an inbound connection that its dialer left before the introduction
   bool greeted = false;  // likewise: something there speaks the protocol, even if it told no name
   RefusedSecret refused_secret = RefusedSecret::none;
   std::optional<IpNet> pods6{};  // of a live connection: the prefix of the peer's pods, if any

@@ -234,7 +234,7 @@ void Node::close_link(LinkId id, LinkEnding ending) {
                .cause = ending.cause,
                .answered = link.theirs.has_value(),
                .at_limit = ending.at_limit && (link.ready || reachable(link.theirs->name)),
-               .hung_up = ending.by_peer && !link.theirs && !unproved,
+               .hung_up = (ending.by_peer || link.silent) && !link.theirs && !unproved,
                .refused_secret = refused});
     if (unproved) call_back(link);
   }

@@ -182,7 +182,9 @@ void Node::tend_links() {
     Bytes heartbeat;
     link->stream->on_deadline(now_, heartbeat);
     if (!heartbeat.empty()) outbox_.send_framed(*link, std::move(heartbeat));
-    if (link->stream->failed()) close_link(id, {.reason = link->stream->error()});
+    if (!link->stream->failed()) continue;
+    if (!link->outbound && !link->theirs) link->silent = true;
+    close_link(id, {.reason = link->stream->error()});
   }
   timers_.cancel(Timer::links);
   for (const auto& [id, link] : links_.all()) {

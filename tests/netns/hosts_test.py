@@ -95,6 +95,12 @@ def single_point_of_failure():
     check("advice: it does not fail the check", weave("h5", "hosts", "--check").returncode == 0)
 
 
+def leave_during_the_handshake():
+    """From an address that no member has."""
+    with socket.create_connection(("127.0.0.1", GOSSIP_PORT), timeout=5) as connection:
+        connection.sendall(connection.recv(7))  # the protocol header
+
+
 def strangers():
     def visit(port, request):
         with socket.create_connection(("10.99.0.1", port), timeout=5) as connection:
@@ -106,6 +112,9 @@ def strangers():
             netns.inside(state().host("h3").ns, lambda p=port, r=request: visit(p, r))
     wait_for("strangers: all six are counted", 10,
              lambda: metric("h1", "weft_stray_connections_total") == before + 6)
+    netns.inside(state().host("h1").ns, leave_during_the_handshake)
+    wait_for("strangers: an abandoned handshake is listed", 10,
+             lambda: "during the introduction" in weave("h1", "status", "connections").stdout)
     done = weave("h1", "status", "--check")
     check("strangers: the host stays healthy", done.returncode == 0, done.stderr)
 

@@ -188,6 +188,8 @@ bool add_links(const Snapshot& snapshot, Conditions& out) {
         (link.state == LinkState::pending && is_vanishing(snapshot, link.peer))) {
       continue;
     }
+    // Nobody was refused: its dialer may have been switched off, and otherwise reports it itself.
+    if (link.hung_up && link.cause == gossip::LinkCause::other) continue;
     const LinkText words = describe(snapshot, link);
     if (words.reason.empty() || words.spare || is_told(mesh, link)) continue;
     const std::string address = address_text(link);

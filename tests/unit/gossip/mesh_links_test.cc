@@ -439,6 +439,7 @@ TEST_CASE("links: half open: silence ends in a refusal within the limits") {
   });
   mesh.run_for(61s);
   CHECK(mesh.error(1, 78) == "no introduction within 60 s");
+  CHECK(std::ranges::any_of(mesh.node(1).status(mesh.now()).links, &LinkStatus::hung_up));
 }
 
 TEST_CASE("links: flood: who knocks too often from one address keeps nobody else out") {
