@@ -449,7 +449,7 @@ void Daemon::on_upkeep() {
     state_.set(StateWriter::Setting::revoked,
                [revoked](Store& store) { return store.set_revoked(revoked); });
   }
-  if (stored_.reclaiming) follow_reclaiming();
+  if (stored_.reclaiming || peer_->is_reclaiming()) follow_reclaiming();
   const auto& token = peer_->node().members().token();
   if (token && ready_ && has_other_token(options_, *token, stored_.targets) && state_.writable())
     restart();

@@ -117,6 +117,7 @@ void Daemon::follow_reclaiming() {
     state_.set(StateWriter::Setting::reclaimed, [](Store& store) { return store.set_reclaimed(); });
     return;
   }
+  if (!peer_->why_barred(loop_.now()).empty()) return;
   const std::string owner(kExposeIdent);
   const ipam::Allocator& allocator = *peer_->allocator();
   if (owned().size() != 1 || !owned().contains(owner) || !allocator.status().pending_claims.empty())

@@ -107,8 +107,8 @@ void LeaseGuard::add_conditions(Conditions& out) const {
         "lease-lapsed"_code,
         "this host had expired or was removed, so its containers are disconnected from the mesh "
         "until it has claimed their addresses back; if other hosts have some now, remove those "
-        "containers; with Docker, then run weave setup docker --remove and weave reset --force, "
-        "and join again"));
+        "containers, and run weave ipam check --fix; with Docker, then run weave setup docker "
+        "--remove and weave reset --force, and join again"));
   }
 }
 
