@@ -135,6 +135,10 @@ bool Guests::is_listed(const Knowledge& known, PeerName name, const crypto::Host
   if (listed != known.document.member_list.end() && listed->second == key) return true;
   if (has_host(roster_.hosts, name, key)) return true;
   if (known.document.join_policy == JoinPolicy::invited) return false;
+  // Its name is another key's, so members that have not met it yet never will.
+  if ((listed != known.document.member_list.end() && !known.struck.contains(listed->second)) ||
+      (roster_.hosts.contains(name) && !has_ended(known, name, roster_.hosts.at(name).key)))
+    return false;
   return (name == self_ && key == key_) ||
          (has_host(known.met, name, key) && accepts(known.document, known.met.at(name).secret));
 }
