@@ -184,6 +184,14 @@ void Ledger::check_directory() {
   }
 }
 
+// Only the members that have met such a sponsor know that it had the password.
+bool Ledger::has_unknown_sponsor(std::size_t host) const {
+  return std::ranges::any_of(hosts.at(host).sponsors, [this](std::size_t sponsor) {
+    const HostRecord& one = hosts.at(sponsor);
+    return fleet_.machines.at(sponsor).lost && one.token == nullptr && one.listed == 0;
+  });
+}
+
 // Whether a command or a documented limit concerns the host or its chain of sponsors.
 bool Ledger::may_be_evicted(std::size_t host) const {
   const HostRecord& own = hosts.at(host);
@@ -194,7 +202,7 @@ bool Ledger::may_be_evicted(std::size_t host) const {
     const bool gone = one.named || fleet_.machines.at(chain[at]).lost;
     if ((gone && one.missed_password) || one.revoked || one.late || one.displaced || one.hostile ||
         one.ephemeral() || (one.token != nullptr && one.token->cancelled) ||
-        (at == 0 ? one.named : one.unheard)) {
+        has_unknown_sponsor(chain[at]) || (at == 0 ? one.named : one.unheard)) {
       return true;
     }
     for (const std::size_t sponsor : one.sponsors) {
@@ -224,11 +232,13 @@ bool Ledger::agrees_on_guests(std::size_t viewer) const {
   const bool forgeable = std::ranges::any_of(hosts, [](const HostRecord& one) {
     return one.hostile && one.token != nullptr && !one.token->cancelled;
   });
+  const bool spared = std::ranges::any_of(hosts, &HostRecord::key_spared);
   for (std::size_t host = 0; host < kHostCount; ++host) {
     const HostRecord& one = hosts.at(host);
     const bool is_new = one.listed == 0 && one.on_roster == 0;
     const bool disputed = forgeable ? one.forged || one.displaced : one.name_expired && is_new;
-    if (!disputed) continue;
+    const bool unprovable = has_unknown_sponsor(host) || (spared && one.ephemeral());
+    if (!disputed && !(unprovable && one.on_roster == 0)) continue;
     ours.erase(fleet_.machines.at(host).name);
     theirs.erase(fleet_.machines.at(host).name);
   }

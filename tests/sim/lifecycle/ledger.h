@@ -72,6 +72,7 @@ class Ledger {
  private:
   void note_admission(std::size_t viewer, const trust::Admission& admission);
   void check_view(std::size_t viewer);
+  bool has_unknown_sponsor(std::size_t host) const;
   bool is_active(std::size_t host) const;
   void check_addresses(std::size_t host);
   bool agrees_on_guests(std::size_t viewer) const;
