@@ -116,6 +116,7 @@ class Mesh:
         self.start_containers(world, host.name)
 
     def power_off(self, world: World, host: Host) -> None:
+        software.unplug_vpn(self.network, host)  # or it would carry what was meant for a LAN
         self.network.unplug(world, host)
         self.disappear(world, host.name, f"{host.name}:client", *self.containers[host.name].running)
         software.shut_down(self.network, host)  # first, or its tunnel may go with the namespace

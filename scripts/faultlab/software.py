@@ -61,6 +61,12 @@ def boot(network: Network, host: Host, ns: str) -> None:
     load_firewall(host, ns)
 
 
+def unplug_vpn(network: Network, host: Host) -> None:
+    """Its routes stay, so that its traffic takes no other way."""
+    if "vpn" in host.software:
+        netns.ip(network.internet, f"link set vpn{host.name[1]} down")
+
+
 def shut_down(network: Network, host: Host) -> None:
     netns.delete(client_namespace(network, host))
     if "vpn" in host.software:
