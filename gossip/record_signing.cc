@@ -41,9 +41,15 @@ RecordSigning::Findings RecordSigning::sift(TimePoint now, PeerName from,
       excluded_ = true;
       return true;
     }
-    // Each check takes a while, so who brings one wrong signature gets no others checked.
-    if (!(lied && record.signature) && vouched_for(from, record)) return false;
-    lied |= record.signature.has_value();
+    if (record.signature && !lied && open && stored != nullptr && record.signer == stored->signer) {
+      return false;  // while unsigned records count, a signature only shows whose the key is
+    }
+    if (vouched_for(from, record)) {
+      // A check costs 56 us, so a wrong signature ends them. A rejected key does not: an honest
+      // neighbor may not know that its host has expired.
+      lied = lied || (record.signature && !is_signed(record));
+      if (!record.signature || !lied) return false;
+    }
     if (!open) {
       forged.push_back(record);
       return true;
@@ -76,6 +82,7 @@ RecordSigning::Findings RecordSigning::report(TimePoint now,
   return findings;
 }
 
+// Checks the key, and leaves the signature to the caller.
 bool RecordSigning::vouched_for(PeerName from, const PeerRecord& record) const {
   const auto* stored = topology_.find(record.name);
   const bool signs = stored != nullptr && stored->signer;
@@ -85,14 +92,12 @@ bool RecordSigning::vouched_for(PeerName from, const PeerRecord& record) const {
     const bool bare = record.version == 0 && record.connections.empty();
     return open || bare || record.name == from;
   }
-  // As long as unsigned ones count, a signature only shows whose the key is; a check costs 56 us.
-  if (open && signs && record.signer == stored->signer) return true;
   // A neighbour has shown its key on the link itself.
   const auto shown = trust_.key_of(record.name);
   if (shown && *shown != record.signer->key) return false;
-  if (shown && trust_.members().is_unlisted(record.name, *shown)) return is_signed(record);
+  if (shown && trust_.members().is_unlisted(record.name, *shown)) return true;
   const bool in_use = signs && stored->signer->key != record.signer->key;
-  return trust_.members().may_have(record.name, record.signer->key, in_use) && is_signed(record);
+  return trust_.members().may_have(record.name, record.signer->key, in_use);
 }
 
 bool RecordSigning::is_excluded(const PeerRecord& record) const {
