@@ -133,6 +133,11 @@ bool is_told(const gossip::MeshStatus& mesh, const gossip::LinkStatus& link) {
   return mesh.name_collision && link.cause == gossip::LinkCause::name_collision;
 }
 
+// Nobody was refused. The dialer may have been switched off, and otherwise reports it itself.
+bool dialer_left(const gossip::LinkStatus& link) {
+  return link.hung_up && link.cause == gossip::LinkCause::other;
+}
+
 // The host that we dial may also dial us.
 bool is_target(const gossip::MeshStatus& mesh, const gossip::LinkStatus& refused) {
   return std::ranges::any_of(mesh.links, [&](const gossip::LinkStatus& link) {
@@ -188,10 +193,8 @@ bool add_links(const Snapshot& snapshot, Conditions& out) {
         (link.state == LinkState::pending && is_vanishing(snapshot, link.peer))) {
       continue;
     }
-    // Nobody was refused: its dialer may have been switched off, and otherwise reports it itself.
-    if (link.hung_up && link.cause == gossip::LinkCause::other) continue;
     const LinkText words = describe(snapshot, link);
-    if (words.reason.empty() || words.spare || is_told(mesh, link)) continue;
+    if (words.reason.empty() || words.spare || is_told(mesh, link) || dialer_left(link)) continue;
     const std::string address = address_text(link);
     const std::string subject = link.address.ip.any() ? address : link.address.ip.text();
     if (link.state == LinkState::pending && snapshot.uptime < kFirstHeartbeats) {
