@@ -271,6 +271,14 @@ std::optional<bool> masquerades(const linux_net::RouteRules& rules, const IpAddr
   return from_mesh && any_contains(rules.served, to) ? std::optional(wanted) : std::nullopt;
 }
 
+// Whether containers' packets to the flow's source are untracked, so that a reply may have begun
+// it.
+bool may_be_backward(const linux_net::Flow& flow, const RoutePlan& plan) {
+  const auto table = plan.tables.find(flow.family);
+  return table != plan.tables.end() && table->second.range.contains(flow.to.ip) &&
+         any_contains(table->second.untracked, flow.from.ip);
+}
+
 }  // namespace
 
 bool RoutePlan::enters_mesh(const IpAddr& to) const {
@@ -336,6 +344,9 @@ bool has_stale_nat(const linux_net::Flow& flow, const RoutePlan& before, const R
       std::ranges::count(plan.bridge_addresses, from, &IpNet::addr) != 0) {
     return false;
   }
+  // A client can use a new gateway just before that has its rules, whose reply paths need the
+  // right direction.
+  if (may_be_backward(flow, before) && !may_be_backward(flow, plan)) return true;
   const bool masqueraded = flow.client != from;
   // The route of its source is gone, and with it the way back.
   if (!masqueraded && keeps_network(before, from) && !keeps_network(plan, from) &&

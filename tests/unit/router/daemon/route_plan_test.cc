@@ -118,6 +118,21 @@ TEST_CASE("route plan: only flows whose masquerading contradicts the plan are st
   CHECK_FALSE(has_stale_nat(flow, masquerading, keeping));
 }
 
+TEST_CASE("route plan: a flow that a reply may have begun is stale once requests are tracked") {
+  RoutedHost host;
+  host.use("192.168.2.0/24");
+  const RoutePlan tracking = host.plan();
+  RoutePlan skipping = tracking;
+  linux_net::RouteRules& rules = skipping.tables.at(Family::ipv4);
+  rules.untracked = rules.routed;
+  const Endpoint from{ip_of("192.168.2.50"), 5060}, to{ip_of("10.32.0.9"), 5060};
+  const linux_net::Flow flow{
+      .protocol = 17, .from = from, .to = to, .server = to, .client = from.ip, .replied = true};
+  CHECK(has_stale_nat(flow, skipping, tracking));
+  CHECK_FALSE(has_stale_nat(flow, skipping, skipping));
+  CHECK_FALSE(has_stale_nat(flow, tracking, tracking));
+}
+
 TEST_CASE("route plan: both tables keep only the sources that other hosts accept from this one") {
   RoutedHost host;
   host.settings.subnets[Family::ipv4] = {};
