@@ -26,6 +26,12 @@ def relayed(host):
     return {peer["NickName"]: peer for peer in report["Router"].get("Relayed", [])}
 
 
+def know_host_keys(one, other):
+    """In both directions: a host ignores a key exchange until it knows the sender's host key."""
+    return all(relayed(host).get(peer, {}).get("Readable") is False
+               for host, peer in ((one, other), (other, one)))
+
+
 def send_canaries(source, target):
     """One TCP connection full of them; how many bytes arrived."""
     address, port = pod_address(target), 9200
@@ -82,7 +88,7 @@ def largest_answer():
 def sealed():
     with running("--hosts", "4", *LINE, "--", "--pkt-debug", "--rekey-interval=4"):
         wait_for("the ends know each other's keys", 10,
-                 lambda: "h4" in relayed("h1") and not relayed("h1")["h4"]["Readable"])
+                 lambda: know_host_keys("h1", "h4"))
         check("the first datagrams wait for keys", ping("p1", pod_address("p4"), 5) == 100)
         check("a megabyte arrives", send_canaries("p1", "p4"))
         for host in ("h2", "h3"):
@@ -111,7 +117,7 @@ def sealed():
 def by_sleeve():
     with running("--hosts", "3", *LINE, "--", "--pkt-debug", "--overlays=sleeve"):
         wait_for("sleeve: the ends know each other's keys", 10,
-                 lambda: "h3" in relayed("h1") and not relayed("h1")["h3"]["Readable"])
+                 lambda: know_host_keys("h1", "h3"))
         check("sleeve: a megabyte arrives", send_canaries("p1", "p3"))
         check("sleeve: it is encrypted end to end", canaries_in_memory("h2") == 0)
 
@@ -122,7 +128,7 @@ def no_cipher():
         lab("stop", "h3")
         lab("start", "h3", "--", "--ciphers=chacha20-poly1305")
         wait_for("no cipher: the ends know each other's keys", 20,
-                 lambda: "h3" in relayed("h1") and not relayed("h1")["h3"]["Readable"])
+                 lambda: know_host_keys("h1", "h3"))
         check("no cipher: pods do not reach each other", ping("p1", pod_address("p3"), 5) == 0)
         count, readable = readable_frames("h2")
         check("no cipher: nothing passes readable", readable == 0, f"{readable} of {count}")
@@ -170,7 +176,7 @@ def unsigned_record():
             return print("SKIP: an unsigned record: WEFT_RELEASED names no release")
         with running("--hosts", "3", *LINE, "--", "--pkt-debug"):
             wait_for("unsigned: the ends know each other's keys", 10,
-                     lambda: "h3" in relayed("h1") and not relayed("h1")["h3"]["Readable"])
+                     lambda: know_host_keys("h1", "h3"))
             lab("stop", "h3")
             with mock.patch.dict(os.environ, WEFT_LAB_WEAVER_h3=older):
                 lab("start", "h3")
