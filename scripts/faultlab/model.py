@@ -20,6 +20,7 @@ DIRECT_PATH = "direct-paths.md: without a relay, only an existing direct path go
 FEW_LINKS = "gossip.md promises no second relay at a connection limit"
 ROUTE_BACK = "routes.md: the route back must lead to the gateway in use"
 NEEDS_ROUTE = "access-rules.md: another host's LAN needs a subnet route"
+NEEDS_ICMP = "limits.md: through a relay, a LAN needs ICMP errors or a subnet route"
 OWN_CABLE = "chaos.md: the veth pair that stands for a VPN does not use the uplink"
 TWO_CHANGES = "secrets.md: of changes on both sides of a partition, only one wins"
 REVOKED_HOST = "secrets.md says nothing of a revoked host's own traffic"
@@ -156,6 +157,10 @@ class _Walk:
             found = dataclasses.replace(found, sources=found.sources | {self._entry})
             if not self._passes_as_its_host():
                 return dataclasses.replace(found, passes=None, why=NEEDS_ROUTE)
+        may_be_relayed = len(found.hosts) > 2
+        if (self._entry not in gateways and self._from_lan.drops_icmp and may_be_relayed
+                and self._probe.kind in ("tcp", "stream") and not found.routed):
+            return dataclasses.replace(found, passes=None, why=NEEDS_ICMP)
         if route and not route.masquerade and gateways != [self._entry]:
             return dataclasses.replace(found, passes=None, why=ROUTE_BACK)
         return dataclasses.replace(found, routed=True)

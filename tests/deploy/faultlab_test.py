@@ -127,6 +127,17 @@ class Model(unittest.TestCase):
         self.assertEqual(resolved(rules), {"c2"})
         self.assertEqual(resolved(rules.replace("enforce", "audit")), {"c2", "c3"})
 
+    def test_a_lan_that_drops_icmp_needs_a_route_only_for_tcp_through_a_relay(self):
+        def passes(more, target, kind="tcp"):
+            mesh = MESH.replace("via=h2", "via=h2 drops-icmp").replace("site nat", "site no-udp")
+            world = transitions.check(deployment.parse(mesh + more))
+            return model.verdict(world, Probe(kind, "lan1", target, 8000)).passes
+
+        self.assertIsNone(passes("", "c4"))
+        self.assertTrue(passes("", "c4", "udp"))
+        self.assertTrue(passes("", "c1"))
+        self.assertTrue(passes("route 192.168.1.0/24 h2", "c4"))
+
     def test_audit_mode_and_a_rule_for_everything_change_no_verdict(self):
         for seed in range(40):
             lines = generate.make(seed, 1, unwanted=["rules", "trusted"])
