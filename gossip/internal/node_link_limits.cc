@@ -19,7 +19,17 @@ bool is_hub(const PeerRecord& record) {
 }  // namespace
 
 bool Node::admit_at_limit(PeerLink& link) {
-  if (config_.conn_limit == 0 || links_.table().size() < config_.conn_limit) return true;
+  if (config_.conn_limit == 0) return true;
+  // With so few connections, all can fail at once. They were kept for lack of an alternative, and
+  // would now lead the rest of the mesh to hosts that it has already given up.
+  if (config_.conn_limit < kSharingLimitMin &&
+      std::ranges::all_of(links_.connections(), &PeerLink::silent)) {
+    while (!links_.table().empty()) {
+      close_link(links_.table().begin()->second,
+                 {.reason = "no answer, and another host has connected", .no_overlay = true});
+    }
+  }
+  if (links_.table().size() < config_.conn_limit) return true;
   settle_routes();
   if (let_in(*link.theirs)) {
     shed(config_.conn_limit - 1, "to make room for a new host");

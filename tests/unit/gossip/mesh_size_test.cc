@@ -322,3 +322,24 @@ TEST_CASE("health: stall: beside an older host the link is closed, so that it lo
   mesh.act(2, [&](Node& node, Effects& out) { node.on_overlay_stalled(mesh.now(), link, out); });
   CHECK(mesh.run_until([&] { return !mesh.node(1).reachable(name_of(3)); }, 2s));
 }
+
+TEST_CASE("health: limit: a host whose links are all silent rejoins without its dead neighbors") {
+  bool answering = false;
+  SUBCASE("silent") {}
+  SUBCASE("answering") {
+    answering = true;
+  }
+  const HostOptions options{.discovery = false, .conn_limit = 2};
+  Mesh mesh;
+  mesh.start(1, options);
+  mesh.start(2, options, {"10.99.0.1"});
+  REQUIRE(mesh.run_until([&] { return mesh.converged(); }, 10s));
+  const LinkId link = link_to(mesh, 2, 1);
+  mesh.cut(1, 2);
+  mesh.act(2, [&](Node& node, Effects& out) {
+    node.on_overlay_answering(mesh.now(), link, answering, out);
+  });
+  mesh.start(3, options, {"10.99.0.2"});
+  CHECK(mesh.run_until([&] { return mesh.node(3).reachable(name_of(1)); }, 2s) == answering);
+  CHECK(mesh.linked(3, 2));
+}
