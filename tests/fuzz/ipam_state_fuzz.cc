@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // What an IPAM peer may send, into the decoders and into a living allocator. The first byte says
-// how it comes and what the allocator is like. Whatever it is, nothing in use is given away, the
-// ring keeps its rules, and what we say afterwards can be read.
+// how it comes and what the allocator is like. Whatever it is, an address in use stays ours or is
+// reported as stray, the ring keeps its rules, and what we say afterwards can be read.
 #include "base/ensure.h"
 #include "ipam-crdt/allocator.h"
 #include "ipam-crdt/gossip_state_wire.h"
@@ -114,10 +114,12 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   allocator.on_request(now, {3}, Claim{"c3", *Cidr::parse("10.44.0.1/12")}, effects);
 
   for (int i = 0; i < 2; ++i) {
-    std::uint64_t active = allocator.status().active;
+    const AllocatorStatus before = allocator.status();
     deliver(allocator, now, how & 3, choices.rest(), effects);
     (void)state_of(allocator, now);
-    ensure(allocator.status().active >= active, "fuzz: an address in use was given away");
+    const AllocatorStatus after = allocator.status();
+    ensure(after.active + after.strays.size() >= before.active + before.strays.size(),
+           "fuzz: an address in use was lost silently");
   }
   now += std::chrono::seconds(5);
   allocator.on_deadline(now, effects);

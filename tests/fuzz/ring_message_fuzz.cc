@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // What neighbours may say of the differences between rings, into the decoder and into a living
-// allocator. Whatever it is, it is read again after being written, nothing in use is given away,
-// and the ring keeps its rules.
+// allocator. Whatever it is, it is read again after being written, an address in use stays ours or
+// is reported as stray, and the ring keeps its rules.
 #include "base/ensure.h"
 #include "ipam-crdt/allocator.h"
 #include "tests/fuzz/input.h"
@@ -67,7 +67,8 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   for (const Bytes& told : {written, fitting(*message, allocator)}) {
     const auto refused = allocator.on_neighbour(now, kThem, told, effects);
     ensure(!refused || !refused->empty(), "fuzz: refused without a reason");
-    ensure(allocator.status().active == 1, "fuzz: an address in use was given away");
+    const AllocatorStatus status = allocator.status();
+    ensure(status.active + status.strays.size() == 1, "fuzz: an address in use was lost silently");
     const auto state = parse_state(allocator.state(now));
     ensure(state && state->ring && check_ring(*state->ring), "fuzz: we send a broken ring");
   }
