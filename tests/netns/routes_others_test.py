@@ -2,7 +2,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """Subnet routes beside other software: older versions, Weave, Docker, ufw, firewalld, WireGuard."""
 import contextlib
-import re
 import socket
 import subprocess
 
@@ -24,8 +23,9 @@ def across(what, start, has_routes=False):
         add("192.168.9.1/32", "via", "h1")
         lab("stop", "h2")
         start("h2")
-        wait_for(f"{what}: the mesh is whole", 40, lambda: len(re.findall(
-            r"^\w", status("h1", "peers"), re.MULTILINE)) == 3 and "h1" in status("h3", "peers"))
+        # A peer is listed without its nickname until its own record arrives.
+        wait_for(f"{what}: the mesh is whole", 40,
+                 lambda: "(h3)" in status("h1", "peers") and "(h1)" in status("h3", "peers"))
         wait_for(f"{what}: it is connected", 30, lambda: all(
             " established " in status(host, "connections") for host in ("h1", "h3")))
         done = route("add", LAN, "via", "h3")
