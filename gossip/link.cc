@@ -164,12 +164,22 @@ std::string Link::explain_close(std::string_view reason) const {
     case State::secret:
     case State::handshake:
     case State::features:
-      return text + " (during the introduction)";
+      return text + (cause_of_close() == trust::LinkCause::wrong_password
+                         ? " (during the introduction; perhaps the passwords differ)"
+                         : " (during the introduction)");
     case State::open:
     case State::failed:
       break;
   }
   return text;
+}
+
+// Weave sends and receives at the same time, so it can hang up on a mismatch before we have seen
+// it.
+trust::LinkCause Link::cause_of_close() const {
+  const bool compares = state_ == State::flag || state_ == State::secret;
+  return compares && !options_.outbound ? trust::LinkCause::wrong_password
+                                        : trust::LinkCause::other;
 }
 
 void Link::fail(std::string why) {

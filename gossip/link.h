@@ -17,6 +17,7 @@
 #include "gossip/features_wire.h"
 #include "gossip/handshake.h"
 #include "gossip/tag.h"
+#include "gossip/trust/link_cause.h"
 
 namespace weft::gossip {
 
@@ -98,6 +99,7 @@ class Link {
   const std::string& error() const { return error_; }
   // Explains for people what it means that the stream ended at this point.
   std::string explain_close(std::string_view reason) const;
+  trust::LinkCause cause_of_close() const;
   // Available from the introduction on, if the link is sealed: its key, also for the overlay's
   // traffic; the index of our secret that the peer has, if it has one; and in version 3 the peer's
   // host key.

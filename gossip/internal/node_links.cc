@@ -157,8 +157,9 @@ void Node::on_closed(TimePoint now, LinkId id, std::string_view reason, Effects&
         "another connection to us)";
   }
   // A peer does not say that it makes room for another. If it has exited, the next dial shows that.
-  const bool displaced = link->established && discovery_.is_partial();
-  close_link(id, LinkEnding{.reason = text, .by_peer = true, .at_limit = refused || displaced});
+  const bool at_limit = refused || (link->established && discovery_.is_partial());
+  const LinkCause cause = link->stream->cause_of_close();
+  close_link(id, LinkEnding{.reason = text, .cause = cause, .by_peer = true, .at_limit = at_limit});
 }
 
 void Node::on_overlay_established(TimePoint now, LinkId id, Effects& out) {

@@ -18,6 +18,7 @@ HOSTS = 14
 OBSERVER = "--ipalloc-init=observer"
 SHOWN_WITHIN = 10  # seconds
 GOSSIP_PORT = 6783
+WEAVE_HEADER = b"weave\x01\x02"
 
 
 def listed(viewer):
@@ -95,10 +96,11 @@ def single_point_of_failure():
     check("advice: it does not fail the check", weave("h5", "hosts", "--check").returncode == 0)
 
 
-def leave_during_the_handshake():
+def leave_during_the_handshake(header=None):
     """From an address that no member has."""
     with socket.create_connection(("127.0.0.1", GOSSIP_PORT), timeout=5) as connection:
-        connection.sendall(connection.recv(7))  # the protocol header
+        theirs = connection.recv(len(WEAVE_HEADER))
+        connection.sendall(header or theirs)
 
 
 def strangers():
@@ -117,6 +119,9 @@ def strangers():
              lambda: "during the introduction" in weave("h1", "status", "connections").stdout)
     done = weave("h1", "status", "--check")
     check("strangers: the host stays healthy", done.returncode == 0, done.stderr)
+    netns.inside(state().host("h1").ns, lambda: leave_during_the_handshake(WEAVE_HEADER))
+    wait_for("a Weave host that hangs up on our password is reported", 10,
+             lambda: "passwords differ" in weave("h1", "status", "--check").stderr)
 
 
 def fourteen():
