@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // The part of Daemon that configures the peer, and tells it what only the daemon knows.
 #include <algorithm>
+#include <set>
 #include <utility>
 
 #include "base/ident.h"
@@ -11,6 +12,31 @@
 #include "router/daemon/options/mesh_options.h"
 
 namespace weft::daemon {
+namespace {
+
+// Those that `weave expose -h` has given to an address of this host.
+std::set<std::string> exposed_names(const peer::Peer& peer, Ipv4Addr address) {
+  if (peer.names() == nullptr) return {};
+  std::set<std::string> out;
+  for (const dns::Entry& entry : peer.names()->entries()) {
+    if (entry.alive() && entry.origin == peer.node().name() && entry.container == kExposeIdent &&
+        entry.address.last_32_bits() == address) {
+      out.insert(entry.name);
+    }
+  }
+  return out;
+}
+
+// The service logs a refusal.
+void add_exposed_names(NameControl& service, const std::set<std::string>& names,
+                       const std::vector<IpAddr>& addresses) {
+  for (const std::string& name : names) {
+    for (const IpAddr& address : addresses)
+      (void)service.add_name(std::string(kExposeIdent), address, name, [] {});
+  }
+}
+
+}  // namespace
 
 peer::PeerConfig Daemon::peer_config() {
   const PeerUid uid{rng_.next() | 1};  // 0 would mean "unknown"
@@ -124,14 +150,17 @@ void Daemon::follow_reclaiming() {
     return;
   for (const Exposed& lost : std::vector<Exposed>(network_.exposed())) {
     const Ipv4Addr addr = lost.address.addr();
-    if (!allocator.range_owner(addr) || allocator.gave(addr) || !hide(lost.address)) continue;
+    if (!allocator.range_owner(addr) || allocator.gave(addr)) continue;
+    const std::set<std::string> names = exposed_names(*peer_, addr);
+    if (!hide(lost.address)) continue;
     log(LogLevel::warning, "ipam", addr.text() + " is another host's now: exposing a new address");
     (void)ask(ipam::Release{.owner = owner, .address = addr}, [](const ipam::Outcome&) {});
     const Cidr subnet = *Cidr::make(lost.address.first(), lost.address.prefix_len());
-    (void)ask(ipam::Allocate{owner, subnet}, [this, lost](const ipam::Outcome& outcome) {
+    (void)ask(ipam::Allocate{owner, subnet}, [this, lost, names](const ipam::Outcome& outcome) {
       const auto* got = std::get_if<ipam::effect::Allocated>(&outcome);
       if (got == nullptr || !expose(got->address, lost.skip_nat))
-        log(LogLevel::warning, "ipam", "cannot expose a new address: run weave expose");
+        return log(LogLevel::warning, "ipam", "cannot expose a new address: run weave expose");
+      add_exposed_names(*names_, names, mapping_of(options_).of(got->address.addr()));
     });
   }
 }

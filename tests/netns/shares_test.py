@@ -156,7 +156,7 @@ def expired_hosts_return():
             launch_with_token(guest, token)
         web, kept = start_container(lucky, "web"), start_container(late, "kept")
         require("it has a block for Docker", lucky.host.http("PUT", "/docker", 10)[0] < 300)
-        taken = [start_container(late, "lost"), idle.weave("expose")]
+        taken = [start_container(late, "lost"), idle.weave("expose", "-h", "idle.weave.local")]
         wait_for("the hub reaches the containers", 15, lambda: pings(hub, web) and pings(hub, kept))
         old_names = {*map(peer_name, guests)}
         idle.weave("stop")
@@ -177,6 +177,8 @@ def expired_hosts_return():
         check("Docker's block takes few ring entries", len(ring(hub)) < 40, str(len(ring(hub))))
         wait_for("a host without containers replaces a lost address", 30,
                  lambda: pings(idle, gateway) and idle.weave("expose") not in taken)
+        wait_for("its DNS name follows", 10, lambda: hub.run(
+            "weave", "dns-lookup", "idle").stdout.strip() == idle.weave("expose"))
         _check_fence_holds(lab, late, kept)
         lab.all_healthy("all are healthy", "h1", "h2", "h3", "h4")
         check("under new names", not old_names & {*map(peer_name, guests)})
