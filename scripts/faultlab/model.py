@@ -194,7 +194,8 @@ class _Walk:
         found = dataclasses.replace(self._across(serving, set()), routed=True, may_stray=strays)
         if found.passes is False:
             return found
-        reached = [name for name in serving if world.carries(entry, name) is not False]
+        reached = [name for name in serving
+                   if name == entry or world.carries(entry, name) is not False]
         if lan and all(world.is_plugged(name, lan) for name in reached):
             return self._limited_by_way_back(self._delivered(found, reached, lan, route))
         return self._by_uplink(found, reached[0], lan)

@@ -101,6 +101,10 @@ class Generator(unittest.TestCase):
 
 
 class Model(unittest.TestCase):
+    def test_a_gateway_does_not_reach_a_lan_of_its_prefix_that_it_is_not_on(self):
+        for fault in ("", "kill h1\n"):
+            self.assertIs(verdict("route 192.168.0.0/16 h1\n" + fault, "c1", "lan1").passes, False)
+
     def test_rules_allow_only_their_sources_ports_and_direction(self):
         rules = "rules enforce web@h1 -> db tcp/80,8000 udp/8001-8005"
         self.assertTrue(verdict(rules, "c1", "c2").passes)
