@@ -189,7 +189,7 @@ def _hears_multicast(lab, source, target):
 
 def _check_closed_egress(lab):
     npc, stray = lab.npc["n1"], six("10.32.0.66")
-    netns.ip(lab.ns_of("x/a"), f"addr add {stray}/128 dev eth0 preferred_lft 0")
+    netns.ip(lab.ns_of("x/a"), f"addr add {stray}/128 dev eth0 nodad preferred_lft 0")
     strays = [("x/a", target, 81, "tcp", stray) for target in (B6, SIX["o"])]
     settles(lab, "without a guard an open pod may use any address", strays,
             {attempt[:3] for attempt in strays}, PATIENCE)
