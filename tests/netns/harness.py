@@ -12,6 +12,7 @@ import subprocess
 import sys
 import threading
 import time
+import traceback
 
 ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 sys.path.insert(0, f"{ROOT}/scripts")
@@ -369,4 +370,6 @@ def main(*tests):
                 test()
         except Exception as error:  # a test that breaks is a test that fails
             check(f"{test.__name__} runs to its end", False, f"{type(error).__name__}: {error}")
+            frames = traceback.extract_tb(error.__traceback__)[1:]
+            print("    at", *(f"{os.path.basename(one.filename)}:{one.lineno}" for one in frames))
     sys.exit(1 if _failures else 0)
