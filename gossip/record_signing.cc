@@ -77,7 +77,7 @@ RecordSigning::Findings RecordSigning::report(TimePoint now,
   const auto* about = topology_.find(claim.name);
   findings.complaint = "sent a topology record of " +
                        display_name(claim.name, about == nullptr ? "" : about->nickname) +
-                       " that its host has not signed: ignored; so far " +
+                       " that is not signed with an accepted key: ignored; so far " +
                        std::to_string(forged_count_);
   return findings;
 }

@@ -102,7 +102,7 @@ std::string why_token_failed(const trust::Token& token, const std::string& peer,
   }
   if (peer.empty()) {
     return "no member that has the invitation has dialed this host. Check that it has the old "
-           "host's address and open ports, run weave connect with its new address on a member, or "
+           "host's address and open ports, run weave connect with its address on a member, or "
            "add @HOST to the token to dial a member";
   }
   const std::string failed = "cannot join through " + peer + ": ";
@@ -120,7 +120,7 @@ Result<void, Failure> enter_with_token(const Context& context, const Joining& jo
   if (auto answer = client.join(secret, peer, joining.http_proxy); !answer) return answer.error();
   if (peer.empty()) {
     context.err << "weave: waiting up to 10 minutes for a member to dial this host. If its address "
-                   "is new, run on a member: weave connect ADDRESS"
+                   "is new, or the old host was removed, run on a member: weave connect ADDRESS"
                 << std::endl;
   }
   int refusals = 0;  // another member may be admitting it at the same time
