@@ -136,7 +136,7 @@ void Allocator::arm_tick() {
 }
 
 bool Allocator::anything_pending() const {
-  return !primes_.empty() || !claims_.empty() || !allocates_.empty();
+  return !primes_.empty() || !claims_.empty() || !allocates_.empty() || !blocks_.empty();
 }
 
 void Allocator::create_ring(const std::vector<PeerName>& peers) {
@@ -177,6 +177,8 @@ void Allocator::follow_ring() {
     ask.peer = PeerName();
     ask.unanswered.clear();
   }
+  for (PendingBlock& request : blocks_)
+    request.asked = PeerName();
 }
 
 // Handles addresses that containers hold though they are not ours (any more). It asks the owner for

@@ -181,6 +181,14 @@ class Allocator {
     std::string waits_for;
     bool denied = false;  // and held here, so it is repeated until the owner has it free
   };
+  struct PendingBlock {
+    RequestId id;
+    std::uint64_t size = 0;
+    unsigned asks = 0;
+    PeerName asked{};  // unknown: no request is in flight
+    TimePoint asked_at{};
+    std::set<PeerName> silent{};
+  };
   // One space request in flight, for all requests that wait for an address in the same subnet.
   struct Ask {
     PeerName peer;  // unknown: none in flight
@@ -274,6 +282,9 @@ class Allocator {
   std::map<PeerName, std::uint64_t> donors(IpRange range) const;
   bool lacks_share() const;
   void ask_for_share();
+  void serve(RequestId id, const AwaitBlock& wanted);
+  Progress try_block(PendingBlock& request);
+  std::map<PeerName, std::uint64_t> block_donors(const PendingBlock& request) const;
   Verdict refusal(Cidr subnet, const std::map<PeerName, std::uint64_t>& free) const;
   void note_shortage(Cidr subnet);
   std::vector<ShortageStatus> shortages() const;
@@ -346,6 +357,7 @@ class Allocator {
   std::map<PeerName, OtherSeeds> seed_conflicts_;  // by the peer that reported them
 
   std::vector<RequestId> primes_;
+  std::vector<PendingBlock> blocks_;
   std::vector<PendingClaim> claims_;
   std::vector<PendingAllocate> allocates_;
   std::map<Cidr, Ask> asks_;

@@ -25,6 +25,14 @@ constexpr std::uint64_t kReserveDivisor = 8;
 constexpr std::size_t kRotatedBlocksMax = 128;
 // With fewer, Space::donate() decides how much the donor must keep.
 constexpr std::size_t kRotatedBlocksMin = 4;
+// Grants double, so eight lead from the smallest to Docker's largest block. Each adds ring entries.
+constexpr unsigned kBlockAsksMax = 12;
+// Free space of this many blocks without a whole one shows that the range is too fragmented.
+constexpr std::uint64_t kFragmentedBlocksMax = 4;
+
+bool has_block(IpRange range, std::uint64_t size) {
+  return !range.empty() && biggest_cidr(range).size() >= size;
+}
 
 // An expired host that returns needs its addresses again, so its block is given out last.
 std::optional<IpRange> least_reclaimed_block(const Ring& ring, std::vector<IpRange> free,
@@ -103,6 +111,54 @@ void Allocator::ask_for_share() {
                           [](const auto& donor) { return donor.second >= kGrantMin; })) {
     ask_for_space(config_.default_subnet);
   }
+}
+
+void Allocator::serve(RequestId id, const AwaitBlock& wanted) {
+  if (shut_down_) return reply(id, effect::Cancelled{});
+  if (ring_.empty() || mesh_.is_barred(now_) || blocks_.size() >= kPendingMax)
+    return reply(id, effect::Refused{"this host cannot ask for addresses now"});
+  PendingBlock request{.id = id, .size = wanted.size};
+  if (try_block(request) == Progress::waiting) blocks_.push_back(std::move(request));
+}
+
+Allocator::Progress Allocator::try_block(PendingBlock& request) {
+  const Cidr subnet = config_.default_subnet;
+  if (std::ranges::any_of(space_.free().ranges_in(subnet.host_range()),
+                          [&request](IpRange free) { return has_block(free, request.size); })) {
+    reply(request.id, effect::Done{});
+    return Progress::done;
+  }
+  if (request.asked.known()) {
+    if (now_ < request.asked_at + kRetryInterval) return Progress::waiting;
+    // A paused donor would later grant every repeated request.
+    request.silent.insert(request.asked);
+  }
+  const auto candidates = block_donors(request);
+  if (candidates.empty() || ++request.asks > kBlockAsksMax ||
+      space_.free_in(subnet.range()) >= kFragmentedBlocksMax * request.size) {
+    reply(request.id, effect::Refused{"no peer gives a free block of that size"});
+    return Progress::done;
+  }
+  request.asked = choose_donor(candidates, subnet.range());
+  request.asked_at = now_;
+  unicast(request.asked, write_space_request(subnet.range()));
+  return Progress::waiting;
+}
+
+// Those whose ring entries have room for the block. A donor keeps half of its free addresses.
+std::map<PeerName, std::uint64_t> Allocator::block_donors(const PendingBlock& request) const {
+  const auto all = donors(config_.default_subnet.range());
+  std::map<PeerName, std::uint64_t> out;
+  for (const RangeOwner& part : ranges(ring_.data())) {
+    const RingEntry& entry = ring_.entries()[part.entry];
+    const auto donor = all.find(entry.peer);
+    if (donor != all.end() && donor->second >= 2 * request.size && entry.free >= request.size &&
+        !request.silent.contains(entry.peer) &&
+        has_block(part.range.intersection(config_.default_subnet.host_range()), request.size)) {
+      out.insert(*donor);
+    }
+  }
+  return out;
 }
 
 // Chooses at random, in proportion to free space, so that peers which ask at the same time spread

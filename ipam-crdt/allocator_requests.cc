@@ -58,6 +58,7 @@ void Allocator::on_request(TimePoint now, RequestId id, Request request, Effects
 void Allocator::cancel(TimePoint now, RequestId id, Effects& out) {
   const EventScope event(*this, now, out);
   std::erase(primes_, id);
+  take_if(blocks_, [&](const PendingBlock& r) { return r.id == id; });
   take_if(allocates_, [&](const PendingAllocate& r) { return r.id == id; });
   // A claim that was answered continues without its client.
   take_if(claims_, [&](const PendingClaim& r) { return r.id == id && !r.answered; });
@@ -70,6 +71,7 @@ void Allocator::retry_pending() {
   primes_.clear();
   retry(claims_, [&](PendingClaim& r) { return try_claim(r) == Progress::done; });
   retry(allocates_, [&](PendingAllocate& r) { return try_allocate(r) == Progress::done; });
+  retry(blocks_, [&](PendingBlock& r) { return try_block(r) == Progress::done; });
 }
 
 void Allocator::serve(RequestId id, Allocate wanted) {
@@ -356,6 +358,8 @@ bool Allocator::cancel_claims(const std::function<bool(const PendingClaim&)>& ma
 }
 
 void Allocator::cancel_all() {
+  for (const PendingBlock& r : std::exchange(blocks_, {}))
+    reply(r.id, effect::Cancelled{});
   for (RequestId id : primes_)
     reply(id, effect::Cancelled{});
   for (const PendingAllocate& r : allocates_)

@@ -43,6 +43,11 @@ struct Release {
 };
 // Done as soon as there is a ring (`weave prime`).
 struct AwaitRing {};
+// Asks peers for space until we have a free CIDR block of that many addresses in the default
+// subnet. It reserves nothing. Replies: Done, Refused.
+struct AwaitBlock {
+  std::uint64_t size = 0;
+};
 // Takes over the ranges of a dead peer, given by name or nickname (`weave rmpeer`). Replies:
 // TakenOver; Refused if it is alive and this is not forced, or if several hosts have the nickname.
 struct TakeOver {
@@ -53,7 +58,8 @@ struct TakeOver {
 // Replies: Done; Refused if others own ranges, too, but no peer would hear of it.
 struct GiveAllAway {};
 
-using Request = std::variant<Allocate, Claim, Release, AwaitRing, TakeOver, GiveAllAway>;
+using Request =
+    std::variant<Allocate, Claim, Release, AwaitRing, AwaitBlock, TakeOver, GiveAllAway>;
 
 namespace effect {
 struct Allocated {

@@ -74,6 +74,29 @@ def first_host_off():
         check("so does a token while the first host is off", not done.returncode, done.stderr)
 
 
+def docker_outgrows_share():
+    """From the ninth host on, a share has at most 256 addresses, and the bridge takes one."""
+    names = [f"h{number}" for number in range(1, 11)]
+    with sites("site public h1", init=None) as lab:
+        lab["h1"].configure('ipalloc-range = "172.30.0.0/19"')
+        lab["h1"].sign("init")
+        token, blocks = lab.token(), set()
+        for name in names[1:]:
+            lab.add(name).weave("join", token)
+        for name in names[-4:]:
+            status, text = lab[name].host.http("PUT", "/docker", 30)
+            if check(f"{name} gets a block for Docker", status == 200, text * (status != 200)):
+                blocks.add(json.loads(text)["block"])
+        check("all blocks differ", len(blocks) == 4)
+        last = lab[names[-1]]
+        last.host.http("DELETE", "/docker", 10)
+        lab.all_healthy("the mesh is healthy", names[-1])
+        for name in names[:-1]:
+            lab[name].weave("stop")
+        status, text = last.host.http("PUT", "/docker?size=22", 30)
+        check("alone, it is refused a larger one", status == 409 and "--size" in text, text)
+
+
 def first_host_loses_state():
     with sites("site public h1 h2", init=()) as lab:
         first, other = lab["h1"], lab["h2"]
@@ -294,4 +317,4 @@ def older_mesh():
 if __name__ == "__main__":
     main(first_host_off, first_host_loses_state, removed_while_running, expired_hosts_return,
          many_runners, older_keeper, older_admin, older_mesh, removed_hosts_are_not_dialed,
-         replacement_gets_current_tags)
+         replacement_gets_current_tags, docker_outgrows_share)

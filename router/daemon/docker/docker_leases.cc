@@ -33,6 +33,11 @@ std::optional<Cidr> DockerLeases::free_one(unsigned prefix_len) const {
   return free_block(std::move(ours), held, control_.ipam_config().default_subnet, prefix_len);
 }
 
+void DockerLeases::make_room(unsigned prefix_len, std::function<void()> then) {
+  (void)control_.ask(ipam::AwaitBlock{.size = std::uint64_t{1} << (32 - prefix_len)},
+                     [then = std::move(then)](const ipam::Outcome&) { then(); });
+}
+
 std::string DockerLeases::other_holder(Cidr block) const {
   for (const auto& [owner, addresses] : control_.owned()) {
     for (const Cidr address : addresses) {

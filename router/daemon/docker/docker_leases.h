@@ -23,6 +23,8 @@ class DockerLeases {
   DockerLeases(Control& control, const peer::Peer& peer) : control_(control), peer_(peer) {}
 
   std::optional<Cidr> free_one(unsigned prefix_len) const;
+  // Asks other hosts for addresses until free_one() finds a block, or none is to be expected.
+  void make_room(unsigned prefix_len, std::function<void()> then);
   // Who else has an address of the block; empty: nobody.
   std::string other_holder(Cidr block) const;
   // Claims what is missing of it. Also fails while a claim waits.

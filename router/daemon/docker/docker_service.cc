@@ -291,13 +291,14 @@ void DockerService::set_up(const DockerRequest& request, Done done) {
     return done(
         Failure{"Docker's containers already use the address block " + setup_.block->text()});
   }
-  names_.need_address([this, request, wanted, done = std::move(done)]() mutable {
+  const std::function<void()> choose = [this, request, wanted, done = std::move(done)]() mutable {
     if (setup_.block || changing_) return set_up(request, done);  // by another request, meanwhile
     wanted.block = request.block ? request.block : leases_.free_one(request.prefix_len);
     if (!wanted.block) {
+      if (const auto writable = state_.writable(); !writable) return done(writable);
       return done(
-          Failure{"this host's share of addresses has no free block of that size: see weave "
-                  "status ipam, and ask for a smaller one, such as --size 26"});
+          Failure{"found no free block of that size here or on the hosts that answered: see "
+                  "weave status ipam, and ask for a smaller one, such as --size 26"});
     }
     if (const std::string other = leases_.other_holder(*wanted.block); !other.empty()) {
       return done(Failure{"cannot reserve for Docker the addresses of " + wanted.block->text() +
@@ -305,7 +306,9 @@ void DockerService::set_up(const DockerRequest& request, Done done) {
     }
     log(LogLevel::info, "docker", "Docker assigns the addresses of " + wanted.block->text());
     reserve(wanted, done);
-  });
+  };
+  if (request.block) return names_.need_address(choose);
+  names_.need_address([this, request, choose] { leases_.make_room(request.prefix_len, choose); });
 }
 
 // The block reaches the disk before its addresses do, and leaves it after them. So after a crash

@@ -64,6 +64,7 @@ std::optional<AddressRequest> address_request(const ipam::Request& request) {
                                },
                                [](const ipam::Release&) { return Asked(); },
                                [](const ipam::AwaitRing&) { return Asked(); },
+                               [](const ipam::AwaitBlock&) { return Asked(); },
                                [](const ipam::TakeOver&) { return Asked(); },
                                [](const ipam::GiveAllAway&) {
                                  return Asked();

@@ -1,5 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // The shares of hosts that join by invitation.
+#include <algorithm>
+
 #include "tests/unit/ipam-crdt/solo.h"
 
 namespace weft::ipam::test {
@@ -33,6 +35,54 @@ TEST_CASE("allocator: shares: an idle member asks until it has one") {
       donor.allocate(std::to_string(container));
     CHECK_FALSE(asks());
   }
+}
+
+TEST_CASE("allocator: shares: one grows until a block fits") {
+  Solo solo({.universe = "10.32.0.0/22", .init = "seed=7a:0:0:0:0:2"});
+  Solo donor({.universe = "10.32.0.0/22", .init = "seed=7a:0:0:0:0:2", .name = kOther});
+  for (std::uint64_t count = 1; count < 64; ++count)  // so that the first grant has 8 addresses
+    donor.reachable.insert(PeerName::from_u48(kOther.value() + count));
+  const auto ask_and_grant = [&](std::uint64_t size) {
+    solo.ask(AwaitBlock{.size = size});
+    while (solo.said("ask 10.32.0.0-10.32.3.255")) {
+      solo.quiet();
+      donor.ask(donor.ring().universe, kSelf);
+      REQUIRE(solo.hear(donor.ring()).empty());
+    }
+    return solo.answer();
+  };
+  const auto share = [&] {
+    return IntervalSet(ranges_of(solo.ring(), kSelf)).size();
+  };
+  solo.reachable = {kOther};
+  SUBCASE("and no further") {
+    for (int repeat = 0; repeat < 2; ++repeat) {
+      CHECK(ask_and_grant(64) == "done");
+      CHECK(share() == 128);
+    }
+  }
+  SUBCASE("unless no peer has room") {
+    CHECK(ask_and_grant(512).starts_with("refused"));
+    CHECK(share() == 0);
+  }
+  SUBCASE("unless the range is fragmented") {
+    for (std::uint32_t offset = 1; offset < 1024; offset += 64) {
+      const std::string address = (donor.ring().universe.start + offset).text();
+      REQUIRE(donor.claim(address, address + "/22") == "done");
+    }
+    for (int repeat = 0; repeat < 3; ++repeat)
+      CHECK(ask_and_grant(64).starts_with("refused"));
+    CHECK(share() < 5 * 64);
+  }
+}
+
+TEST_CASE("allocator: shares: each silent donor is asked for a block only once") {
+  Solo solo({.init = "seed=7a:0:0:0:0:2,7a:0:0:0:0:3"});
+  solo.reachable = {kOther, PeerName::from_u48(kOther.value() + 1)};
+  CHECK(solo.ask(AwaitBlock{.size = 16}).empty());
+  solo.pass(std::chrono::seconds(11));
+  CHECK(solo.answer().starts_with("refused"));
+  CHECK(std::ranges::count(solo.said(), "ask 10.32.0.0-10.32.0.255") == 2);
 }
 
 TEST_CASE("allocator: shares: those of vanished ephemeral hosts shrink, after many with a block") {

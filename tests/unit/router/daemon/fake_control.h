@@ -73,6 +73,7 @@ class FakeControl final : public Control {
   ipam::Outcome serve(const ipam::Claim& wanted);
   ipam::Outcome serve(const ipam::Release& wanted);
   ipam::Outcome serve(const ipam::AwaitRing& wanted);
+  static ipam::Outcome serve(const ipam::AwaitBlock&) { return ipam::effect::Refused{"no peers"}; }
   ipam::Outcome serve(const ipam::TakeOver& wanted);
   ipam::Outcome serve(const ipam::GiveAllAway& wanted);
 
