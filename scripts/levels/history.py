@@ -11,7 +11,7 @@ from .tally import ROOT
 LAST_RELEASE = "469d93531ac728a09a1e3ffcca145d7189c98358"
 # At this commit, clang-tidy passed on every file, and the chaos test caught all its breakages.
 # CI repeats these checks for what differs from it. Move it to any commit on which CI has passed.
-CHECKED = "f1106fa12d08a2c5d684e32685db4755a30f85de"
+CHECKED = "42222d4b43f40de9b10b4846c50ba450b2617f20"
 CACHE = os.path.join(os.environ.get("XDG_CACHE_HOME") or os.path.expanduser("~/.cache"),
                      "weft-releases")
 
