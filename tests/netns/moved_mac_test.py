@@ -4,6 +4,8 @@
 Every pod has talked to it, so all hosts and their bridges have learned the old place. Also a
 virtual router's MAC address, which moves between containers that stay."""
 import re
+import select
+import socket
 import time
 
 from harness import check, main, netns, ping, pod_address, running, state, status, wait_for, weave
@@ -79,4 +81,25 @@ def anti_spoofing():
               ping("p3", pod_address("p1"), 20) == 100)
 
 
-main(swift, sleeve, fastdp, anti_spoofing)
+def is_announced_after_leaving(lifetime):
+    def listen():
+        return socket.socket(socket.AF_PACKET, socket.SOCK_RAW, socket.htons(3))  # ETH_P_ALL
+
+    with silent_container("h1"):
+        time.sleep(lifetime)
+    with netns.inside(state().host("h1").ns, listen) as capture:
+        time.sleep(1)
+        while select.select([capture], [], [], 0)[0]:
+            if capture.recv(14)[6:12].hex(":") == MAC:
+                return True
+    return False
+
+
+def short_lived():
+    with running("--hosts", "2", "--password", "x"):
+        late = sum(map(is_announced_after_leaving, (0.1, 0.35) * 4))
+        # An announcement can coincide with the removal.
+        check("a container that has left is not announced", late <= 1, f"{late} of 8 were")
+
+
+main(swift, sleeve, fastdp, anti_spoofing, short_lived)

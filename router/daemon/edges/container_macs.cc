@@ -84,11 +84,15 @@ Result<void> ContainerMacs::read_ports() {
   if (!bridge) return {};
   const auto ports = net::bridge_ports(*nl, bridge->index);
   if (!ports) return ports.error();
-  announce(*nl, *bridge, *ports);
   auto macs = macs_behind(*nl, *ports);
   if (!macs) return macs.error();
-  for (const auto& [port, mac] : *macs) {
+  for (const auto& [port, mac] : *macs)
     present_.push_back(mac);
+  // A container that has left since the last look may already run on another host.
+  std::erase_if(unannounced_,
+                [this](MacAddr mac) { return std::ranges::count(present_, mac) == 0; });
+  announce(*nl, *bridge, *ports);
+  for (const auto& [port, mac] : *macs) {
     // A restart of weaver moves no container.
     if (known_ && !known_->contains(port)) unannounced_.insert(mac);
   }
