@@ -8,7 +8,7 @@ import subprocess
 import time
 
 from netlab import lab as lab_of
-from netlab import netns, slow_link, underlay
+from netlab import netns, poor_link, underlay
 
 from . import npc, others
 
@@ -20,6 +20,7 @@ NO_KERNEL_PATH = "--no-fastdp"
 IPV6_ALONE = ("--ipalloc-range6=fd10:32::/64", "--ipalloc-families=ipv6")
 MTU_OVER_IPV6 = 1390
 SLOW_MBITS, SLOW_ROUND_TRIP_MS = 20, 40
+SLOW_LINK = f"rate={SLOW_MBITS}mbit queue={SLOW_ROUND_TRIP_MS}ms delay={SLOW_ROUND_TRIP_MS / 2}ms"
 
 
 @dataclasses.dataclass(frozen=True)
@@ -60,10 +61,11 @@ def over(name, wire):
     """A variant over such a wire."""
     _WIRE.append(wire)
     try:
-        with ALL[name]() as pods, contextlib.ExitStack() as stack:
+        with ALL[name]() as pods:
             if wire.slow:
-                stack.enter_context(
-                    slow_link.behind(f"{settings().prefix}sw", 2, SLOW_MBITS, SLOW_ROUND_TRIP_MS))
+                poor_link.shape(f"{settings().prefix}sw", "h2", SLOW_LINK)
+            for ns in (pods.first, pods.second):
+                netns.select_cubic(ns)
             yield pods
     finally:
         _WIRE.pop()

@@ -11,7 +11,7 @@ import threading
 import time
 
 from . import host as hosts_of
-from . import nat, netns, pod, underlay
+from . import nat, netns, pod, poor_link, underlay
 
 ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 # For routes that flags may prevent.
@@ -215,8 +215,17 @@ class Lab:
         self._update(lambda state: state.update(loss=percent))
         self._apply_faults()
 
+    def shape_link(self, name: str, text: str) -> None:
+        """Replaces the shape of a host's link; see poor_link.shape()."""
+        number = self.host(name).number
+        poor_link.shape(self._ns(nat.attachment(self.state.get("nat", []), number)), name, text)
+        self._update(lambda state: state["hosts"][name].update(link=text))
+
     def heal(self):
         self.need_up()
+        for host in self.hosts():
+            if host.record.get("link"):
+                self.shape_link(host.name, "")
         self._update(lambda state: state.update(cuts=[], loss=0))
         self._apply_faults()
 

@@ -54,6 +54,13 @@ def behind(kinds: list[str]) -> set[int]:
     return {number for number, kind in enumerate(kinds, 1) if kind != "open"}
 
 
+def attachment(kinds: list[str], number: int) -> str:
+    """The router or switch that a host is plugged into, without the lab's prefix."""
+    if number not in behind(kinds):
+        return "sw"
+    return f"r{kinds.index('same') + 1 if kinds[number - 1] == 'same' else number}"
+
+
 def place(prefix: str, kinds: list[str]) -> None:
     """Puts a router before each host whose kind is not `open`; the first kind is h1's."""
     netns.sh(*netns.command(f"{prefix}sw", "nft", "-f", "-"), stdin=FAR_APART)
@@ -115,6 +122,7 @@ def _connect(prefix: str, number: int, router: str, inside: str) -> None:
              f"link set h{number} master br0 up")
     netns.ip(host, f"addr add {inside}.{1 + number}/24 dev eth0", "link set eth0 up",
              f"route add default via {inside}.1")
+    netns.select_cubic(host)
 
 
 def _tell_way(prefix: str, number: int) -> None:

@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """Network namespaces: make, enter and remove them, and spawn into all namespaces of a host."""
+import contextlib
 import ctypes
 import os
 import re
@@ -7,6 +8,7 @@ import signal
 import subprocess
 import threading
 import time
+from pathlib import Path
 
 CLONE_NEWTIME = 0x00000080
 CLONE_NEWNS = 0x00020000
@@ -48,6 +50,22 @@ def exists(ns):
 def add(ns):
     sh("ip", "netns", "add", ns)
     ip(ns, "link set lo up")
+    # A namespace may select only what the machine lists in tcp_allowed_congestion_control. Reno is
+    # always listed, and like CUBIC it fills queues and slows down on loss.
+    for algorithm in ("cubic", "reno"):
+        with contextlib.suppress(OSError):
+            sysctl(ns, net__ipv4__tcp_congestion_control=algorithm)
+            break
+
+
+def select_cubic(ns: str) -> None:
+    """Where add() could not make CUBIC the default, selects it on the IPv4 routes that exist now.
+    Does nothing on a kernel without CUBIC."""
+    if inside(ns, Path("/proc/sys/net/ipv4/tcp_congestion_control").read_text) == "cubic\n":
+        return
+    routes = sh("ip", "-n", ns, "-4", "route").replace(" linkdown", "").splitlines()
+    sh("ip", "-n", ns, "-force", "-batch", "-", check=False, stdin="".join(
+        f"route change {route} congctl cubic\n" for route in routes if "congctl" not in route))
 
 
 def pids(ns):

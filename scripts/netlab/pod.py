@@ -42,6 +42,7 @@ def attach(host, bin_dir, name, ns):
     except (netns.LabError, KeyError, IndexError) as error:
         netns.delete(ns)
         raise netns.LabError(str(error)) from error
+    netns.select_cubic(ns)
     return record
 
 

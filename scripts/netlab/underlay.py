@@ -75,6 +75,7 @@ def _set_uplink(number, ns):
     netns.ip(ns, f"link set eth0 mtu {MTU}", f"addr add {address(number)}/24 dev eth0",
              "link set eth0 up")
     netns.sysctl(ns, net__ipv4__ip_forward=1)
+    netns.select_cubic(ns)
 
 
 def cut_trains(hosts):

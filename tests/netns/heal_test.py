@@ -2,8 +2,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """Failures of the network between hosts: the mesh heals within seconds, and says so meanwhile."""
 import re
-import subprocess
-import sys
 import tempfile
 import time
 
@@ -11,7 +9,6 @@ import released
 from harness import (PREFIX, check, empty_lab, lab, main, metric, netns, ping, pod_address,
                      pods_talk, running, slow, state, status, wait_for, weave)
 from netlab import underlay
-from netlab.slow_link import DELAY_LINE
 from probes import is_clean, ping_from
 
 SWITCH = f"{PREFIX}sw"
@@ -162,24 +159,17 @@ def satellite():
     """h2 is behind a round trip of 640 ms that loses 5 % each way. h1 and h3 answer each other
     quickly, so either may blame h2."""
     with running("--hosts", "3"):
-        bridge = re.search(r"master (\S+)", netns.sh("ip", "-n", SWITCH, "link", "show", "h2"))[1]
-        netns.ip(SWITCH, "link add near type veth peer name far",
-                 f"link set near master {bridge} up", "link set far up")
-        line = netns.command(SWITCH, sys.executable, DELAY_LINE, "h2", "far", "0.32", "0.05")
-        with subprocess.Popen(line, stdin=subprocess.PIPE):
-            wait_for("satellite: the wire is ready", 10, lambda: len(netns.sh(
-                *netns.command(SWITCH, "cat", "/proc/net/packet")).splitlines()) == 3)
-            netns.ip(SWITCH, "link set h2 nomaster")
-            before = {name: lab("log", name) for name in ("h1", "h2", "h3")}
-            said = lab("exec", "p1", "ping", "-q", "-c", "300", "-i", "0.2", pod_address("p2"))
-            received = int(re.search(r"(\d+) received", said)[1])
-            shortest = float(re.search(r"= ([\d.]+)/", said)[1])
-            check("satellite: pods talk, as slowly and with as much loss as the wire has",
-                  240 < received < 300 and shortest >= 640, said.strip()[-140:])
-            for name, old in before.items():
-                since = lab("log", name).removeprefix(old)
-                check(f"satellite: {name} drops no link in a minute",
-                      "connection closed" not in since.replace("closed: Multiple", ""), since)
+        lab("link", "h2", "delay=320ms", "loss=5%")
+        before = {name: lab("log", name) for name in ("h1", "h2", "h3")}
+        said = lab("exec", "p1", "ping", "-q", "-c", "300", "-i", "0.2", pod_address("p2"))
+        received = int(re.search(r"(\d+) received", said)[1])
+        shortest = float(re.search(r"= ([\d.]+)/", said)[1])
+        check("satellite: pods talk, as slowly and with as much loss as the wire has",
+              240 < received < 300 and shortest >= 640, said.strip()[-140:])
+        for name, old in before.items():
+            since = lab("log", name).removeprefix(old)
+            check(f"satellite: {name} drops no link in a minute",
+                  "connection closed" not in since.replace("closed: Multiple", ""), since)
 
 
 main(without_the_first_host, dead_udp, black_hole, late_black_hole, unequal_rekey_intervals,

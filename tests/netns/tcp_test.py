@@ -85,8 +85,6 @@ def udp_stops():
               hosts["h2"]["step"] == "mtu" and code == 1 or hosts["h2"]["mtu"] < 1000, str(hosts))
         block()
         shape("rate 20mbit burst 16kb latency 40ms")
-        # BBR can take the outage and the flood for a rate limit, and then sends about 1 kbit/s.
-        netns.sysctl(state().pod("p1")["netns"], net__ipv4__tcp_congestion_control="reno")
         transfer = harness.Transfer("p1", "p2", 40_000_000)
         time.sleep(1)
         block("meta l4proto udp")
