@@ -316,10 +316,11 @@ void Connector::on_terminated(TimePoint now, Endpoint to, Ending ending) {
   candidate.at_limit = ending.at_limit;
   candidate.greeted = ending.greeted;
   candidate.refused_secret = ending.refused_secret;
-  candidate.never_retry = ending.never_retry;
-  if (ending.never_retry) return;
+  candidate.never_retry = ending.retry == Retry::never;
+  if (candidate.never_retry) return;
   const bool was_tunnel = candidate.answered && !proxy_target(to).empty();
-  if (ending.at_once || now > candidate.retry.due + (was_tunnel ? kTunnelLivedLong : kLivedLong)) {
+  if (ending.retry == Retry::at_once ||
+      now > candidate.retry.due + (was_tunnel ? kTunnelLivedLong : kLivedLong)) {
     candidate.retry = BackOff{.due = now, .quick = std::size(kQuickRetries)};
   } else {
     back_off(now, candidate.retry, false);

@@ -15,6 +15,7 @@
 #include "base/endpoint.h"
 #include "base/rng.h"
 #include "base/time_point.h"
+#include "gossip/link_end.h"
 #include "gossip/status.h"
 #include "gossip/target.h"
 
@@ -116,9 +117,8 @@ class Connector {
   struct Ending {
     std::string error;
     LinkCause cause = LinkCause::other;
-    bool never_retry = false;
+    Retry retry = Retry::after_back_off;
     PeerName peer;          // if it got so far as to introduce itself
-    bool at_once = false;   // another connection may do better: no back-off
     bool at_limit = false;  // see LinkStatus
     bool greeted = false;   // see LinkStatus
     RefusedSecret refused_secret = RefusedSecret::none;

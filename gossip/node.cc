@@ -74,7 +74,7 @@ void Node::on_network_change(TimePoint now, Effects& out) {
 
 void Node::on_overlay_failed(TimePoint now, LinkId link, std::string_view reason, Effects& out) {
   const EventScope event(*this, now, out);
-  close_link(link, {.reason = "overlay: " + std::string(reason), .no_overlay = true});
+  close_link(link, {.reason = "overlay: " + std::string(reason), .end = LinkEnd::no_overlay});
 }
 
 void Node::broadcast(TimePoint now, Channel channel, Effects& out) {

@@ -25,6 +25,7 @@
 #include "gossip/discovery.h"
 #include "gossip/effects.h"
 #include "gossip/failed_inbound.h"
+#include "gossip/link_end.h"
 #include "gossip/link_plan.h"
 #include "gossip/links.h"
 #include "gossip/outbox.h"
@@ -72,19 +73,6 @@ struct NodeConfig {
   bool signed_config = false;  // the channel "weft-config" has an owner here
   GuestChecks guest_checks{};
   Duration rekey_interval = std::chrono::seconds(120);
-};
-
-// Why a link ends.
-struct LinkEnding {
-  std::string reason;
-  LinkCause cause = LinkCause::other;
-  bool by_peer = false;     // the stream is gone already: there is nothing to close
-  bool ourselves = false;   // never dialled again
-  bool duplicate = false;   // the other of two connections survives: no need to tell anybody
-  bool no_overlay = false;  // packets did not get through: another connection is tried at once
-  bool at_limit = false;    // see LinkStatus
-  bool abandoned = false;   // the peer's record shows that it has closed its end
-  bool spare = false;       // a partial mesh does not need it, which is no error
 };
 
 class Node {
@@ -260,11 +248,8 @@ class Node {
   void run_connector_now();
 
   // node_links.cc
-  void close_link(LinkId id, LinkEnding ending);
   void open_stream(PeerLink& link);
   void give_up_dial(const PeerLink& link, std::string_view reason, LinkCause cause);
-  void call_back(const PeerLink& refused);
-  void end_call_back(const PeerLink& link);
   void pump(LinkId id);
   void on_introduced(PeerLink& link, const FeatureMap& features);
   void on_credentials(PeerLink& link, ByteView message);
@@ -275,8 +260,14 @@ class Node {
   bool make_room(PeerLink& link);
   void refuse_double(PeerLink& link, PeerLink& other);
   void add_to_table(PeerLink& link);
-  void remove_from_table(const PeerLink& link, const LinkEnding& ending);
   void log(LogLevel level, const PeerLink& link, std::string text) const;
+
+  // node_link_end.cc
+  void close_link(LinkId id, LinkEnding ending);
+  void report_inbound(const PeerLink& link, const LinkEnding& ending, RefusedSecret refused);
+  void call_back(const PeerLink& refused);
+  void end_call_back(const PeerLink& link);
+  void remove_from_table(const PeerLink& link, LinkEnd end);
 
   // node_strangers.cc
   // Makes room for one more.

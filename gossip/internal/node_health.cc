@@ -34,7 +34,8 @@ void Node::on_overlay_stalled(TimePoint now, LinkId id, Effects& out) {
     return other != link && !other->theirs->watch;
   });
   if (scarce || misleads) {
-    return close_link(id, {.reason = "the peer's weaver does not respond", .no_overlay = true});
+    return close_link(id,
+                      {.reason = "the peer's weaver does not respond", .end = LinkEnd::no_overlay});
   }
   log(LogLevel::warning, *link,
       "the peer's host is up, but its weaver does not respond; routing around it");
@@ -101,7 +102,7 @@ void Node::close_abandoned_links() {
     }
   }
   for (const LinkId id : abandoned)
-    close_link(id, {.reason = "the peer has closed its end", .abandoned = true});
+    close_link(id, {.reason = "the peer has closed its end", .end = LinkEnd::abandoned});
   note_abandoned_links();
 }
 

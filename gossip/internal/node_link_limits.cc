@@ -25,8 +25,9 @@ bool Node::admit_at_limit(PeerLink& link) {
   if (config_.conn_limit < kSharingLimitMin &&
       std::ranges::all_of(links_.connections(), &PeerLink::silent)) {
     while (!links_.table().empty()) {
-      close_link(links_.table().begin()->second,
-                 {.reason = "no answer, and another host has connected", .no_overlay = true});
+      close_link(
+          links_.table().begin()->second,
+          {.reason = "no answer, and another host has connected", .end = LinkEnd::no_overlay});
     }
   }
   if (links_.table().size() < config_.conn_limit) return true;
@@ -37,7 +38,7 @@ bool Node::admit_at_limit(PeerLink& link) {
   }
   close_link(link.id, {.reason = "connection limit (" + std::to_string(config_.conn_limit) +
                                  ") reached on this host",
-                       .at_limit = true});
+                       .end = LinkEnd::at_limit});
   return false;
 }
 
@@ -75,7 +76,7 @@ void Node::shed(std::size_t keep, std::string_view why) {
     auto reason = "closed " + std::string(why) + ": connection limit (" +
                   std::to_string(config_.conn_limit) +
                   ") reached on this host, and the peer is reachable through other hosts";
-    return close_link(id, {.reason = reason, .at_limit = true});
+    return close_link(id, {.reason = reason, .end = LinkEnd::at_limit});
   }
 }
 
@@ -117,7 +118,7 @@ void Node::close_spare_links() {
   if (later) timers_.arm(Timer::spare_links, now_ + kGossipInterval);
   if (spare.empty() || !LinkPlan::is_well_connected(topology_, topology_.self())) return;
   for (const LinkId id : spare)
-    close_link(id, {.reason = "not needed in a mesh of this size", .spare = true});
+    close_link(id, {.reason = "not needed in a mesh of this size", .end = LinkEnd::spare});
   run_connector_now();
 }
 
@@ -140,7 +141,7 @@ void Node::cancel_unneeded_handshakes() {
     }
   }
   for (const LinkId id : unneeded)
-    close_link(id, {.reason = "not needed: other hosts lead there", .spare = true});
+    close_link(id, {.reason = "not needed: other hosts lead there", .end = LinkEnd::spare});
 }
 
 }  // namespace weft::gossip

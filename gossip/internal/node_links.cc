@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// Life of the node's links: from accept or dial through the introduction into the connection table,
-// and out of it again.
+// Life of the node's links: from accept or dial through the introduction into the connection table.
 #include <algorithm>
 #include <utility>
 
@@ -11,46 +10,11 @@
 namespace weft::gossip {
 namespace {
 
-std::string_view log_text(RefusedSecret secret) {
-  switch (secret) {
-    case RefusedSecret::earlier:
-      return "; it has an earlier password of this mesh";
-    case RefusedSecret::foreign:
-      return "; its password was never used in this mesh";
-    case RefusedSecret::none:
-    case RefusedSecret::unsure:
-      break;
-  }
-  return "";
-}
-
-bool is_revoked(const trust::Members& members, const PeerLink& link) {
-  if (!link.stream) return false;
-  const auto unproved = link.stream->unproved();
-  const auto key = unproved ? unproved->peer : link.stream->peer();
-  return key && members.is_locked_out(*key);
-}
-
-// A revoked host lacks the new password, so it is turned away before anybody could say why.
-void explain_password(const PeerLink& link, bool revoked, LinkEnding& ending) {
-  if (!link.stream || !link.stream->lacks_common_secret()) return;
-  ending.cause = revoked ? LinkCause::revoked : LinkCause::wrong_password;
-  if (revoked) ending.reason = kRevoked;
-}
-
 // Such a peer may have tried passwords beside it, so it counts as a stranger until it is admitted.
 bool has_only_guest_secret(const trust::Members& members, const PeerLink& link) {
   const auto secret = link.stream->secret();
   return secret && members.has_signed_document() &&
          link.offered[*secret] == trust::digest_of(trust::guest_secret(members.document().admin));
-}
-
-// A token that no longer works is no problem of this host. Nor is a neighbor that the roster drops
-// before its revocation arrives; if it dials again, that is a refusal.
-bool is_refused_guest(const trust::Members& members, const PeerLink& link) {
-  if (const auto key = link.established ? link.stream->peer() : std::nullopt)
-    return members.roster_number() != 0 && !trust::recognises(members.knowledge(), *key);
-  return !link.ready && link.theirs && link.theirs->standing && link.theirs->standing->applies();
 }
 
 // The peer of an introduced link, as the trust exchange knows it.
@@ -72,12 +36,6 @@ bool is_redial(const PeerLink& link, const PeerLink& old, std::uint16_t extra_po
   constexpr std::chrono::seconds kOneAttempt{3};
   return !link.outbound && !old.outbound && !old.established && old.local.port == extra_port &&
          link.local == old.local && now - old.ready_since > kOneAttempt;
-}
-
-// Its peer could have used the TCP fallback, and did not need to. If it is alive, it dials again.
-bool was_spare(const PeerLink& link, TimePoint now) {
-  return link.ready && now - link.ready_since >= kRefusedWithin &&
-         std::ranges::count(link.theirs->overlays, "tcp") != 0;
 }
 
 }  // namespace
@@ -159,7 +117,9 @@ void Node::on_closed(TimePoint now, LinkId id, std::string_view reason, Effects&
   // A peer does not say that it makes room for another. If it has exited, the next dial shows that.
   const bool at_limit = refused || (link->established && discovery_.is_partial());
   const LinkCause cause = link->stream->cause_of_close();
-  close_link(id, LinkEnding{.reason = text, .cause = cause, .by_peer = true, .at_limit = at_limit});
+  close_link(id, LinkEnding{.reason = text,
+                            .cause = cause,
+                            .end = at_limit ? LinkEnd::peer_at_limit : LinkEnd::closed_by_peer});
 }
 
 void Node::on_overlay_established(TimePoint now, LinkId id, Effects& out) {
@@ -171,99 +131,6 @@ void Node::on_overlay_established(TimePoint now, LinkId id, Effects& out) {
   request_routes();
   exchange_.on_established(now, link->theirs->name);
   carry_out_topology();
-}
-
-void Node::close_link(LinkId id, LinkEnding ending) {
-  auto found = links_.take(id);
-  if (!found) return;
-  const PeerLink& link = *found;
-  if (link.called_back) {
-    if (!ending.by_peer) out_->emplace_back(Close{id});
-    return end_call_back(link);
-  }
-  // A web client or a port scan says nothing about this host's health.
-  if (!link.outbound && link.stream && !link.stream->greeted()) {
-    log(LogLevel::debug, link, "stray connection closed: " + ending.reason);
-    if (!ending.by_peer) out_->emplace_back(Close{id});
-    ++stray_connections_;
-    return;
-  }
-  explain_password(link, trust_.revoked(), ending);
-  const bool unproved = link.stream && link.stream->unproved();
-  // Refusing it is no problem of this host, and nobody must be advised to give it the password.
-  const bool revoked = is_revoked(members(), link);
-  if (revoked && unproved) ending.reason = "that host was revoked";
-  if (revoked && connector_.is_direct(link.remote)) ending.reason += "; run weave forget for it";
-  const RefusedSecret refused = unproved && !revoked
-                                    ? trust_.on_unproved(now_, *link.stream->unproved())
-                                    : RefusedSecret::none;
-  log(ending.duplicate ? LogLevel::debug : LogLevel::info, link,
-      "connection closed: " + ending.reason + std::string(log_text(refused)));
-  if (!ending.by_peer) out_->emplace_back(Close{id});
-  if (!ending.ourselves && !ending.spare) ++terminations_;
-  if (link.ready) remove_from_table(link, ending);
-  if (trust_.revoked()) book_.clear();
-  // Not a refusal: the peer has ended a connection, or has stopped answering on one that worked.
-  const bool went_away = (link.ready && ending.by_peer) || ending.abandoned ||
-                         (ending.no_overlay && was_spare(link, now_)) ||
-                         (link.established && (ending.no_overlay || link.silent));
-  if (link.outbound) {
-    if (!link.established) discovery_.on_dial_failed();
-    const bool greeted = link.stream && link.stream->greeted();
-    if (greeted && !link.established && !ending.duplicate && !ending.no_overlay && !ending.spare &&
-        !ending.abandoned) {
-      book_.on_refused(link.remote);
-    }
-    connector_.on_terminated(now_, link.remote,
-                             {.error = ending.spare ? std::string() : ending.reason,
-                              .cause = ending.cause,
-                              .never_retry = ending.ourselves,
-                              .peer = link.theirs ? link.theirs->name : PeerName(),
-                              .at_once = ending.no_overlay || link.silent,
-                              .at_limit = ending.at_limit,
-                              .greeted = greeted,
-                              .refused_secret = refused});
-  } else if (!ending.duplicate && !ending.ourselves && !went_away && !revoked &&
-             !is_refused_guest(members(), link) && !link.remote.ip.any()) {
-    // A connection that was reset while it waited to be accepted has no address.
-    failed_inbound_.add(
-        now_, {.address = link.remote,
-               .state = LinkState::failed,
-               .peer = link.theirs ? link.theirs->name : PeerName(),
-               .nickname = link.theirs ? link.theirs->nickname : std::string(),
-               .error = ending.reason,
-               .cause = ending.cause,
-               .answered = link.theirs.has_value(),
-               .at_limit = ending.at_limit && (link.ready || reachable(link.theirs->name)),
-               .hung_up = (ending.by_peer || link.silent) && !link.theirs && !unproved,
-               .refused_secret = refused});
-    if (unproved) call_back(link);
-  }
-  connector_due_ = true;
-}
-
-// Without discovery we dial only whom the operator names. And where we dial anyway, or have a
-// neighbour behind the same router, a call tells nothing new.
-void Node::call_back(const PeerLink& refused) {
-  const auto& key = refused.stream->unproved()->peer;
-  const Endpoint to = refused.remote.with_port(config_.port);
-  if (!key || !config_.discovery || connector_.failed(to)) return;
-  const bool in_touch = std::ranges::any_of(links_.all(), [&](const auto& one) {
-    return one.second.remote.ip == to.ip && (one.second.outbound || one.second.ready);
-  });
-  if (in_touch || !trust_.calls_back(now_, *key)) return;
-  out_->emplace_back(Dial{links_.add({.outbound = true, .remote = to, .called_back = key}).id, to});
-}
-
-void Node::end_call_back(const PeerLink& link) {
-  const auto answered = link.stream ? link.stream->unproved() : std::nullopt;
-  if (!answered || answered->peer != link.called_back) {
-    return log(LogLevel::debug, link, "called back, but the refused host does not answer there");
-  }
-  const RefusedSecret found = trust_.on_unproved(now_, *answered);
-  failed_inbound_.on_found(link.remote.ip, found);
-  log(found == RefusedSecret::unsure ? LogLevel::debug : LogLevel::info, link,
-      "called the refused host back" + std::string(log_text(found)));
 }
 
 void Node::open_stream(PeerLink& link) {
@@ -367,7 +234,7 @@ std::optional<LinkEnding> Node::refuse(PeerLink& link, const Introduction& their
     const LinkCause cause = refusal->ourselves ? LinkCause::own_address : LinkCause::other;
     return LinkEnding{.reason = refusal->reason,
                       .cause = refusal->collision ? LinkCause::name_collision : cause,
-                      .ourselves = refusal->ourselves};
+                      .end = refusal->ourselves ? LinkEnd::own_address : LinkEnd::failed};
   }
   if (config_.host_key && link.stream->peer() == config_.host_key->public_key()) {
     return LinkEnding{.reason = display_name(theirs.name, theirs.nickname) +
@@ -398,10 +265,10 @@ bool Node::make_room(PeerLink& link) {
                 link.conn_uid < other->conn_uid;
     // Equal numbers mean that something is badly wrong: close both.
     if (wins || link.conn_uid == other->conn_uid) {
-      close_link(other->id, LinkEnding{.reason = reason, .duplicate = true});
+      close_link(other->id, LinkEnding{.reason = reason, .end = LinkEnd::duplicate});
     }
     if (!wins) {
-      close_link(link.id, LinkEnding{.reason = reason, .duplicate = true});
+      close_link(link.id, LinkEnding{.reason = reason, .end = LinkEnd::duplicate});
       return false;
     }
   }
@@ -470,27 +337,6 @@ void Node::add_to_table(PeerLink& link) {
   carry_out_trust();
   check_ring_first(link);
   if (restarted || !was_reachable) outbox_.gossip_everything(link);
-}
-
-// A neighbour is lost: removes its connection from the topology, and then the peers to which no
-// other way is known. If the link was a duplicate, the surviving one takes its place instead.
-void Node::remove_from_table(const PeerLink& link, const LinkEnding& ending) {
-  const PeerName peer = link.theirs->name;
-  trust_.on_neighbour_gone(peer);
-  exchange_.on_neighbour_gone(now_, peer);
-  out_->emplace_back(LinkGone{.link = link.id, .peer = peer});
-  // Such a peer may have dialed us by mistake, at an address that was another host's.
-  const bool hung_up = !link.outbound && !link.established && ending.by_peer;
-  if (!ending.duplicate && !hung_up && link.proxy_target.empty()) {
-    discovery_.remember(now_, peer, address_of(link));
-  }
-  request_routes();
-  if (ending.duplicate) {
-    // The surviving link is about to take its place: do not drop our knowledge of the peer.
-    if (!timers_.armed(Timer::collection)) schedule_collection();
-  } else {
-    collect_peers();
-  }
 }
 
 void Node::log(LogLevel level, const PeerLink& link, std::string text) const {

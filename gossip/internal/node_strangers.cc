@@ -30,7 +30,7 @@ void Node::await_credentials(PeerLink& link) {
       others.push_back({.link = id, .from = other.remote.ip});
   }
   if (others.size() < kAwaitedMax) return;
-  close_link(link_to_evict(others), {.reason = "too many are unfinished", .duplicate = true});
+  close_link(link_to_evict(others), {.reason = "too many are unfinished", .end = LinkEnd::evicted});
 }
 
 void Node::answer_strangers() {

@@ -110,7 +110,7 @@ TEST_CASE("connector: never: a hopeless target waits for the operator's word") {
   Fixture f;
   f.connector.add(kStart, targets({"10.0.0.1", "10.0.0.2"}), false);
   f.dials(kStart);
-  f.connector.on_terminated(kStart, at(1), {.error = "ourself", .never_retry = true});
+  f.connector.on_terminated(kStart, at(1), {.error = "ourself", .retry = Retry::never});
   CHECK(f.connector.active_count() == 1);
   f.connector.on_connected(at(2), name(2));
   CHECK(f.only().retry_never);
