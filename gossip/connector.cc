@@ -14,12 +14,14 @@ namespace {
 
 // Failed dials of a discovered address that are told: who is behind a router is dialled for ever.
 constexpr std::uint64_t kTriesTold = 2;
+// Of a target that stays dead, only one in so many failures is logged.
+constexpr std::uint64_t kTriesPerLogLine = 16;
+constexpr std::uint64_t kFailuresRanked = 3;
 // Some proxies end every tunnel after a fixed time, which is no reason to back off.
 constexpr Duration kTunnelLivedLong = std::chrono::seconds(5);
 
-LinkState state_of(bool under_way, const std::string& error) {
-  if (under_way) return error.empty() ? LinkState::connecting : LinkState::retrying;
-  return error.empty() ? LinkState::waiting : LinkState::failed;
+Duration random_below(Duration bound, Rng& rng) {
+  return Duration(static_cast<Duration::rep>(rng.below(static_cast<std::uint64_t>(bound.count()))));
 }
 
 }  // namespace
@@ -61,7 +63,7 @@ Connector::Plan Connector::plan(TimePoint now, const Surroundings& around) {
 }
 
 // Addresses that have failed least often come first, so that those that never answer cannot use up
-// all turns. Among equals, the operator's targets do.
+// all turns. Among equals, the operator's targets do. Those that keep failing take turns.
 std::vector<Endpoint> Connector::due_candidates(TimePoint now, const Surroundings& around) {
   const bool joined = around.is_unneeded && around.connections >= kJoinedConnections;
   std::vector<Endpoint> found;
@@ -69,6 +71,7 @@ std::vector<Endpoint> Connector::due_candidates(TimePoint now, const Surrounding
     if (candidate.state == State::waiting) {
       const bool discovered = around.discovered != nullptr && around.discovered->contains(to);
       candidate.paced = joined && candidate.direct && !discovered;
+      limit_back_off(now, to, candidate, around);
     }
     if (!due(candidate, now) || awaits_lookup(to)) continue;
     if (has_room(to, candidate, around)) {
@@ -84,7 +87,9 @@ std::vector<Endpoint> Connector::due_candidates(TimePoint now, const Surrounding
   if (found.size() <= kHandshakesMax && !joined) return found;
   std::ranges::stable_sort(found, {}, [&](const Endpoint& to) {
     const Candidate& candidate = candidates_.at(to);
-    return std::tuple(candidate.failures, !candidate.direct,
+    const bool dead = candidate.failures >= kFailuresRanked;
+    return std::tuple(std::min(candidate.failures, kFailuresRanked),
+                      dead ? candidate.dialed_at : TimePoint(), !candidate.direct,
                       mix(mix(around.order) ^ to.ip.last_32_bits().value));
   });
   return found;
@@ -95,7 +100,21 @@ std::vector<Endpoint> Connector::due_candidates(TimePoint now, const Surrounding
 bool Connector::has_room(Endpoint to, const Candidate& candidate,
                          const Surroundings& around) const {
   if (config_.conn_limit == 0 || around.connections < config_.conn_limit) return true;
-  if (!around.within_reach) return false;
+  return is_cut_off(to, candidate, around);
+}
+
+// This is checked at every turn, because the other routes to a peer may fail during its back-off. A
+// peer that rejects us is no outage, and each attempt counts against its limit of password guesses.
+void Connector::limit_back_off(TimePoint now, Endpoint to, Candidate& candidate,
+                               const Surroundings& around) {
+  const TimePoint soon = std::max(now, candidate.dialed_at + kCutOffRetry);
+  if (candidate.retry.due <= soon + kCutOffSpread || trust::is_rejection(candidate.cause)) return;
+  if (is_cut_off(to, candidate, around))
+    candidate.retry.due = soon + random_below(kCutOffSpread, rng_);
+}
+
+bool Connector::is_cut_off(Endpoint to, const Candidate& candidate, const Surroundings& around) {
+  if (!around.within_reach || std::ranges::count(around.shortcuts, to) != 0) return false;
   auto peer = candidate.peer;
   if (!peer.known() && around.discovered != nullptr) {
     auto said = around.discovered->find(to);
@@ -259,6 +278,7 @@ void Connector::on_resolved(TimePoint now, std::string_view host, std::vector<En
     direct.error = "cannot resolve '" + direct.target.host +
                    "': " + (error.empty() ? std::string("no address") : std::string(error));
     back_off(now, direct.retry, true);
+    direct.retry.due = std::min(direct.retry.due, now + kCutOffRetry);
   }
   mark_direct();
 }
@@ -281,7 +301,9 @@ bool Connector::on_dial_failed(TimePoint now, Endpoint to, std::string_view erro
   const bool eager = is_member && candidate.failures < kMemberRetries;
   if (eager) candidate.retry.interval = std::min(candidate.retry.interval, kMemberRetryMax);
   back_off(now, candidate.retry, candidate.direct && !candidate.reached);
-  return ++candidate.failures <= kTriesTold || (candidate.direct && !eager);
+  const std::uint64_t failures = ++candidate.failures;
+  const bool sampled = failures < kTriesPerLogLine || failures % kTriesPerLogLine == 0;
+  return failures <= kTriesTold || (candidate.direct && !eager && sampled);
 }
 
 void Connector::retry_now(TimePoint now) {
@@ -374,7 +396,7 @@ bool Connector::worthwhile(const Direct& direct, Endpoint to, const Surroundings
 }
 
 std::set<Endpoint> Connector::valid_targets(const Surroundings& around) const {
-  std::set<Endpoint> valid;
+  std::set<Endpoint> valid(around.shortcuts.begin(), around.shortcuts.end());
   for (const auto& direct : directs_) {
     for (auto to : direct.addresses) {
       if (worthwhile(direct, to, around)) valid.insert(to);
@@ -446,50 +468,8 @@ void Connector::back_off(TimePoint now, BackOff& retry, bool quick) {
     retry.due = now + kQuickRetries[retry.quick++];
     return;
   }
-  auto spread = static_cast<std::uint64_t>(retry.interval.count());
-  retry.due = now + retry.interval / 2 + Duration(static_cast<Duration::rep>(rng_.below(spread)));
+  retry.due = now + retry.interval / 2 + random_below(retry.interval, rng_);
   retry.interval = std::min(retry.interval * 3 / 2, kRetryMax);
-}
-
-std::string Connector::target_text(Endpoint to) const {
-  for (const auto& direct : directs_) {
-    for (auto address : direct.addresses) {
-      if (address == to) return direct.target.text;
-    }
-  }
-  return {};
-}
-
-void Connector::report(std::vector<LinkStatus>& out) const {
-  for (const auto& [to, candidate] : candidates_) {
-    if (candidate.state == State::connected || candidate.state == State::suspended) continue;
-    LinkStatus status{.outbound = true, .address = to, .peer = candidate.peer};
-    status.error = candidate.error;
-    status.cause = candidate.cause;
-    status.target = target_text(to);
-    status.proxied = !proxy_target(to).empty();
-    status.attempts = candidate.attempts;
-    status.retry_never = candidate.never_retry;
-    status.answered = candidate.answered;
-    status.at_limit = candidate.at_limit;
-    status.greeted = candidate.greeted;
-    status.refused_secret = candidate.refused_secret;
-    status.state = state_of(candidate.state == State::attempting, candidate.error);
-    bool waits = candidate.state != State::attempting && !candidate.never_retry;
-    if (waits) status.retry = candidate.retry.due;
-    out.push_back(std::move(status));
-  }
-  for (const auto& direct : directs_) {
-    if (!direct.addresses.empty()) continue;
-    LinkStatus status{.outbound = true, .address = {.port = port_of(direct.target)}};
-    status.error = direct.error;
-    if (!direct.error.empty()) status.cause = LinkCause::unresolved;
-    status.target = direct.target.text;
-    status.attempts = direct.attempts;
-    status.state = state_of(direct.resolving, direct.error);
-    if (!direct.resolving) status.retry = direct.retry.due;
-    out.push_back(std::move(status));
-  }
 }
 
 }  // namespace weft::gossip

@@ -35,6 +35,10 @@ inline constexpr Duration kQuickRetries[] = {
 // outage that no interface shows. After so many failures the usual back-off takes over. Weft only.
 inline constexpr Duration kMemberRetryMax = std::chrono::seconds(4);
 inline constexpr std::uint64_t kMemberRetries = 256;
+// While the mesh does not lead to an address, its dials are 20 to 25 s apart at most, however long
+// that lasts. A host behind NAT cannot be dialed, so nothing else would end its outage.
+inline constexpr Duration kCutOffRetry = std::chrono::seconds(20);
+inline constexpr Duration kCutOffSpread = std::chrono::seconds(5);
 // Limits on the dials that peers' reports can cause.
 inline constexpr std::size_t kDiscoveredMax = 4'096;
 inline constexpr std::size_t kDiallingMax = 64;
@@ -74,6 +78,7 @@ class Connector {
     // is as above, and the flag tells whether that peer has refused us at its connection limit.
     std::function<bool(Endpoint, PeerName, bool)> is_unneeded{};
     std::uint64_t order = 0;  // of dials; it differs between hosts, so that they spread their load
+    std::vector<Endpoint> shortcuts{};  // better addresses of peers that are connected
   };
   struct Plan {
     std::vector<Endpoint> dial;
@@ -180,6 +185,8 @@ class Connector {
   void plan_lookups(TimePoint now, Plan& plan);
   std::vector<Endpoint> due_candidates(TimePoint now, const Surroundings& around);
   bool awaits_lookup(Endpoint to) const;
+  static bool is_cut_off(Endpoint to, const Candidate& candidate, const Surroundings& around);
+  void limit_back_off(TimePoint now, Endpoint to, Candidate& candidate, const Surroundings& around);
   bool has_room(Endpoint to, const Candidate& candidate, const Surroundings& around) const;
   bool due(const Candidate& candidate, TimePoint now) const {
     return candidate.state == State::waiting && !candidate.never_retry &&

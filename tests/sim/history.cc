@@ -13,6 +13,8 @@ constexpr std::size_t kStepsMin = 60;
 constexpr std::size_t kStepsMax = 120;
 // Limits on connections are drawn apart from everything else.
 constexpr std::uint64_t kLimitSalt = 0x6c696d6974;
+constexpr std::uint64_t kLongOutageEvery = 25;  // histories
+constexpr Duration kBackAfterOutage = 45s;
 
 class History {
  public:
@@ -32,6 +34,7 @@ class History {
       step();
     report_.disputed = world_->ledger().disputed();
     recover(*world_, report_);
+    if (report_.failure.empty() && below(kLongOutageEvery) == 0) long_outage();
     report_.events = world_->events();
     return report_;
   }
@@ -207,6 +210,24 @@ class History {
         cut(Fault::partition, a, b);
         if (is_reset) world_->network().break_connections(a, b);
       }
+    }
+  }
+
+  // One host, or a site whose hosts still see each other, is cut off for one to three hours.
+  void long_outage() {
+    const HostId first = world_->size() - 1 - below(3);
+    world_->tell("network: long outage from h" + std::to_string(first + 1) + " on");
+    for (HostId inside = first; inside < world_->size(); ++inside) {
+      for (HostId outside = 0; outside < first; ++outside)
+        world_->network().cut(inside, outside, true);
+    }
+    world_->run_for(1h + std::chrono::seconds(below(7200)));
+    world_->network().heal();
+    world_->run_for(kBackAfterOutage);
+    report_.failure = world_->breach();
+    for (HostId host = 0; host < world_->size() && report_.failure.empty(); ++host) {
+      if (world_->peer(host).node().routes().unicast().size() == world_->size()) continue;
+      report_.failure = "h" + std::to_string(host + 1) + " lacks routes after a long outage";
     }
   }
 

@@ -92,6 +92,37 @@ TEST_CASE("connector: proxy: a target that has answered is retried like a stored
   CHECK(pauses.back() >= 3min);
 }
 
+TEST_CASE("connector: outage: 200 dead targets are each dialed every 30 s, at a bounded rate") {
+  for (const Duration timeout : {0s, 10s}) {
+    Fixture f;
+    f.around.within_reach = [](Endpoint, PeerName) {
+      return false;
+    };
+    std::vector<std::string> texts;
+    for (std::uint32_t i = 1; i <= 200; ++i)
+      texts.push_back(at(i).ip.text());
+    f.connector.add(kStart, targets(texts), false);
+    std::multimap<TimePoint, Endpoint> failing;
+    std::map<Endpoint, TimePoint> last;
+    Duration longest{};
+    int dials = 0;
+    for (TimePoint now = kStart; now < kStart + 10min; now += 500ms) {
+      for (; !failing.empty() && failing.begin()->first <= now; failing.erase(failing.begin()))
+        f.connector.on_dial_failed(now, failing.begin()->second, "no answer");
+      for (const Endpoint to : f.dials(now)) {
+        failing.emplace(now + timeout, to);
+        const TimePoint before = std::exchange(last[to], now);
+        if (now < kStart + 5min) continue;
+        longest = std::max(longest, now - before);
+        ++dials;
+      }
+    }
+    CHECK(longest <= 30s);
+    CHECK(dials >= 200 * 300 / 30);
+    CHECK(dials <= 10 * 300);
+  }
+}
+
 TEST_CASE("connector: lived long: an old connection is tried again at once, a young one later") {
   Fixture f;
   f.connector.add(kStart, targets({"10.0.0.1"}), false);
