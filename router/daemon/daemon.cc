@@ -30,6 +30,7 @@
 #include "router/dataplane/dataplane.h"
 #include "router/host/netfilter/core/forward_gate.h"
 #include "router/io/hang_up.h"
+#include "router/io/udp.h"
 #include "router/peer/peer.h"
 
 namespace weft::daemon {
@@ -336,7 +337,7 @@ Result<void, Failure> Daemon::start_packets() {
     log(LogLevel::info, "swift", "cipher " + crypto::describe(choice));
   dataplane_->enable_swift({.aeads = allowed_aeads(options_),
                             .stream_ports = packets_->workers()->ports(),
-                            .mtu_ceiling = network_.underlay_mtu(families()),
+                            .route_mtu = io::path_mtu,
                             .rekey_interval = options_.rekey_interval,
                             .host_key = peer_->node().own_keys(),
                             .direct_port = edges_.direct_port,

@@ -36,6 +36,12 @@ Snapshot Daemon::diagnosed(gossip::Detail detail) const {
   }
   s.unicast_routes = peer_->node().routes().unicast();
   s.relayed = dataplane_->relayed();
+  // Frames take the nearest relay, which need not be the one of gossip's routes.
+  for (const dataplane::RelayedPeer& relayed : s.relayed) {
+    const auto route = s.unicast_routes.find(relayed.peer);
+    if (route != s.unicast_routes.end() && relayed.by.known()) route->second = relayed.by;
+  }
+  s.bridge_mtu = network_.mtu();
   s.capture = packets_->capture_status();
   s.capture.why_no_tap = why_no_tap_;
   s.capture.big_tcp = big_tcp_.text;
@@ -136,7 +142,6 @@ Snapshot Daemon::snapshot(gossip::Detail detail) const {
     s.kernel = {.counters = kernel->path().counters(), .flows = kernel->path().flows()};
     add_kernel(s.kernel->counters, s.counters);
   }
-  s.bridge_mtu = network_.mtu();
   s.forwarding_accepted_in = network_.forwarding().accepted_in;
   s.route_table = route_table_.status();
   return s;

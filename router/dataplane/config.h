@@ -45,7 +45,7 @@ struct Config {
 struct SwiftConfig {
   std::vector<crypto::AeadChoice> aeads;    // crypto::usable_aeads(), or some of them
   std::vector<std::uint16_t> stream_ports;  // the own source port of each worker, in order
-  int mtu_ceiling = 1500;                   // of the underlay, in bytes of IP packet
+  swift::RouteMtu route_mtu{};
   Duration rekey_interval = std::chrono::seconds(120);
   // With a password: what relays pass on between us and hosts that can do it is sealed. Outlives
   // the data plane.

@@ -20,6 +20,7 @@ void Output::clear() {
   established.clear();
   failed.clear();
   answering.clear();
+  lossy.clear();
   stalled.clear();
   overdue.clear();
   in_use.clear();

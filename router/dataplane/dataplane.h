@@ -102,6 +102,10 @@ class Dataplane {
   // The address from which this host sends to the IPv6 internet, if any. Direct paths try it, even
   // if all links are of IPv4.
   void on_global_address(const std::optional<IpAddr>& address) { global_address_ = address; }
+  // Direct paths try the private addresses of hosts in these subnets of ours.
+  void on_lan_subnets(const std::vector<IpNet>& subnets) {
+    if (pairs_) pairs_->set_subnets(subnets);
+  }
   // The hosts that gossip::Node::pairing_hosts names.
   void on_pairing_hosts(std::map<PeerName, gossip::Signer> hosts,
                         const swift::Pairs::Membership& is_member = {});
@@ -152,6 +156,10 @@ class Dataplane {
     return pairs_ ? pairs_->path_counters() : swift::PathCounters{};
   }
   LinkOverlayStatus link_status(gossip::LinkId id) const;
+  // The shortest recent round trip to each neighbor that answers over UDP. `by_tcp` is asked
+  // where swift has measured none.
+  std::map<PeerName, Duration> distances(
+      const std::function<std::optional<Duration>(gossip::LinkId)>& by_tcp) const;
   // Learnt here and by the kernel's programs, by address.
   std::vector<MacStatus> macs(TimePoint now) const;
   const Counters& counters() const { return counters_; }
@@ -178,6 +186,7 @@ class Dataplane {
     TimePoint probed_at;  // when the peer's last heartbeat or probe came by sleeve
     TimePoint busy_until;
     bool watched = false;
+    bool lossy = false;            // as the mesh node was told
     std::optional<TimePoint> due;  // the earliest deadline of its tunnels and its check
 
     bool sleeve_alive() const { return sleeve && sleeve->alive(); }
@@ -235,6 +244,9 @@ class Dataplane {
   void poll_kernel_use(TimePoint now, Output& out);
   void settle_pace(Link& link);
   void choose_watched();
+
+  // quality.cc
+  void settle_loss(Link& link, Output& out) const;
 
   // fallback.cc
   // Starts or ends the link's check as its overlays require. `lost`: a better one has just failed.

@@ -153,7 +153,8 @@ void Dataplane::start_swift(TimePoint now, Link& link, const gossip::LinkReady& 
                                    .key = key_for(ready, "weft swift link 1"),
                                    .aeads = swift_->aeads,
                                    .stream_ports = swift_->stream_ports,
-                                   .mtu_ceiling = swift_->mtu_ceiling,
+                                   .route_mtu = swift_->route_mtu,
+                                   .second_port = swift_->direct_port,
                                    .rekey_interval = swift_->rekey_interval};
   // An index is random, so repeat if another tunnel has it.
   do {
@@ -249,6 +250,7 @@ void Dataplane::take_swift(Link& link, swift::TunnelEffects& effects, Output& ou
     const bool unanswered = link.swift->status().fault == swift::TunnelFault::path;
     ++(unanswered ? counters_.swift_lost_unanswered : counters_.swift_lost_keys);
   }
+  settle_loss(link, out);
   settle(link, *link.swift, out);
 }
 

@@ -71,14 +71,15 @@ struct Output {
     std::uint64_t id = 0;
     int mtu = 0;  // of the peer's first hop towards us
   };
-  std::vector<Control> control;             // send_overlay_control
-  std::vector<gossip::LinkId> established;  // on_overlay_established
-  std::vector<Failed> failed;               // on_overlay_failed
-  std::vector<Answering> answering;         // on_overlay_answering
-  std::vector<gossip::LinkId> stalled;      // on_overlay_stalled
-  std::vector<gossip::LinkId> overdue;      // on_overlay_overdue
-  std::vector<PeerName> in_use;             // on_traffic
-  std::vector<TcpFrames> tcp_frames;        // send_overlay_frames, after `control`
+  std::vector<Control> control;                        // send_overlay_control
+  std::vector<gossip::LinkId> established;             // on_overlay_established
+  std::vector<Failed> failed;                          // on_overlay_failed
+  std::vector<Answering> answering;                    // on_overlay_answering
+  std::vector<std::pair<gossip::LinkId, bool>> lossy;  // on_overlay_lossy
+  std::vector<gossip::LinkId> stalled;                 // on_overlay_stalled
+  std::vector<gossip::LinkId> overdue;                 // on_overlay_overdue
+  std::vector<PeerName> in_use;                        // on_traffic
+  std::vector<TcpFrames> tcp_frames;                   // send_overlay_frames, after `control`
   std::vector<PingReply> ping_replies;
   std::vector<LogLine> log;
 

@@ -42,7 +42,7 @@ void Dataplane::poll_kernel_use(TimePoint now, Output& out) {
 
 void Dataplane::settle_pace(Link& link) {
   if (!link.swift) return;
-  const bool busy = links_.size() <= kWatchedCount || now_ < link.busy_until;
+  const bool busy = now_ < link.busy_until;
   const swift::Pace idle = link.watched ? swift::Pace::watched : swift::Pace::resting;
   link.swift->set_pace(now_, busy ? swift::Pace::busy : idle);
 }

@@ -223,8 +223,10 @@ void Dataplane::add_direct(RelayedPeer& host) const {
     host.direct =
         DirectPath{.to = hole_punch->remote(),
                    .mtu = hole_punch->mtu() - swift::overhead_max(hole_punch->remote().ip.family()),
-                   .round_trip = hole_punch->round_trip(),
-                   .since = hole_punch->up_since()};
+                   .round_trip = hole_punch->path().round_trip(),
+                   .since = hole_punch->up_since(),
+                   .lost_percent = hole_punch->path().quality().lost_percent(),
+                   .heavy_loss = hole_punch->path().heavy_loss()};
     return;
   }
   host.why_relayed = hole_punch->trouble();

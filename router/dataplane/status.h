@@ -63,6 +63,8 @@ struct DirectPath {  // beside the relays
   int mtu = 0;  // for pods' packets
   std::optional<Duration> round_trip;
   TimePoint since;
+  std::optional<unsigned> lost_percent{};
+  swift::HeavyLoss heavy_loss = swift::HeavyLoss::none;
 };
 
 struct RelayedPeer {  // a host that we have no link with

@@ -27,7 +27,7 @@ std::optional<swift::Pairs::Direct> Dataplane::direct_paths() const {
   if (swift_->direct_port == 0) return std::nullopt;
   return swift::Pairs::Direct{.port = swift_->direct_port,
                               .stream_ports = swift_->stream_ports,
-                              .mtu_ceiling = swift_->mtu_ceiling,
+                              .route_mtu = swift_->route_mtu,
                               .pods = swift_->pods,
                               .families = swift_->families,
                               .paths_max = swift_->direct_paths_max};

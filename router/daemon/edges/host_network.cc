@@ -23,18 +23,14 @@ constexpr int kMtuFloor = 576;
 // A link with less loses IPv6 altogether. What does not fit the underlay travels in fragments.
 constexpr int kMtuFloor6 = packet::kIpv6MtuMin;
 
-int mtu_below(net::Netlink& nl, net::IfIndex bridge, SocketFamilies families) {
-  auto underlay = net::underlay_mtu(nl, bridge, families);
-  return underlay ? *underlay : 1500;
-}
-
 // Leaves room for the largest overhead of an overlay: swift, relayed. Encrypted sleeve adds 4 bytes
 // less. All pods have one MTU, so that it does not depend on who their peers are.
 int mtu_for_pods(net::Netlink& nl, SocketFamilies families) {
   // A host without IPv4 will have links over IPv6, once it is told of a peer.
   families.ipv6 = families.ipv6 || !net::underlay_address(nl, {}, families);
   const auto own = net::underlay_address(nl, {}, families);
-  return mtu_below(nl, {}, families) - swift::overhead_max(own ? own->family() : Family::ipv4);
+  const auto underlay = net::underlay_mtu(nl, {}, families);
+  return (underlay ? *underlay : 1500) - swift::overhead_max(own ? own->family() : Family::ipv4);
 }
 
 // The requested MTU, limited to that of the capture port: a TAP device has a slightly smaller
@@ -116,13 +112,6 @@ std::optional<net::FoundBridge> HostNetwork::existing_bridge(const std::string& 
   auto found = net::find_bridge(*nl, bridge);
   if (!found) return std::nullopt;
   return *found;
-}
-
-int HostNetwork::underlay_mtu(SocketFamilies families) const {
-  auto nl = net::Netlink::open();
-  if (!nl) return 1500;
-  const auto bridge = net::find_link(*nl, options_.bridge);
-  return mtu_below(*nl, bridge ? bridge->index : net::IfIndex{}, families);
 }
 
 Result<void, Failure> HostNetwork::prepare(PeerName name, const StoredState& stored,

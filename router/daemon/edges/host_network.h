@@ -70,8 +70,6 @@ class HostNetwork {
   // The MTU that Weave's pods are assumed to have, unless our bridge's MTU was chosen to match it.
   std::optional<int> weave_mtu() const { return weave_mtu_; }
   int mtu() const { return mtu_; }
-  // The largest IP packet that the underlay carries on its first hop, in bytes.
-  int underlay_mtu(SocketFamilies families) const;
   // Those of the exposed numbers, in each family.
   std::vector<IpNet> exposed_addresses() const;
   const std::vector<Exposed>& exposed() const { return exposed_; }

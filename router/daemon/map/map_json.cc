@@ -210,15 +210,8 @@ class Map {
 
   MapObject link_of(const HostReach& host) const {
     const LinkText words = describe(snapshot_, *host.link);
-    std::optional<Duration> trip;
-    std::optional<unsigned> lost;
-    if (host.link->link) {
-      const auto found = snapshot_.overlays.find(*host.link->link);
-      if (found != snapshot_.overlays.end() && found->second.swift) {
-        trip = found->second.swift->round_trip;
-        lost = found->second.swift->lost_percent;
-      }
-    }
+    std::optional<Duration> trip = words.round_trip;
+    const std::optional<unsigned> lost = words.lost_percent;
     const auto at = exchanged_.find(host.peer);
     const Exchanged exchanged = at == exchanged_.end() ? Exchanged{} : at->second;
     if (!trip) trip = exchanged.trip;

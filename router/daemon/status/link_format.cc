@@ -47,12 +47,16 @@ std::string retry_text(const Snapshot& snapshot, const gossip::LinkStatus& link)
 
 void describe_swift(const Snapshot& snapshot, const gossip::LinkStatus& link,
                     const dataplane::LinkOverlayStatus& overlay, LinkText& out) {
-  if (!overlay.swift || overlay.overlay == "fastdp") return;
+  if (!overlay.swift) return;
   const swift::TunnelStatus& swift = *overlay.swift;
+  if (swift.fault == swift::TunnelFault::none) out.round_trip = swift.round_trip;
+  out.lost_percent = swift.lost_percent;
+  if (overlay.overlay == "fastdp") return;
   if (overlay.overlay == "swift") {
     if (swift.aead) out.cipher = crypto::to_string(swift.aead->cipher);
     out.epoch = swift.epoch;
     out.one_source_port = swift.one_source_port;
+    out.no_batches = swift.no_batches;
     return;
   }
   if (link.state != LinkState::established || swift.trouble.empty()) return;

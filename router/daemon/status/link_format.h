@@ -30,6 +30,10 @@ struct LinkText {
   bool older_password = false;
   // Swift sends from one port only, which is slower: the path has a NAT or drops the other ports.
   bool one_source_port = false;
+  bool no_batches = false;  // the path loses GSO batches, so datagrams are sent one by one
+  // As swift measures them, also while the kernel carries the frames.
+  std::optional<Duration> round_trip;
+  std::optional<unsigned> lost_percent;
   // Why an established connection does not use swift, though both ends know it, and when it is
   // tried again. Also part of `info`.
   std::string fallback;

@@ -7,6 +7,7 @@
 #include "router/daemon/status/format.h"
 #include "router/daemon/status/ipam_format.h"
 #include "router/daemon/status/link_format.h"
+#include "router/daemon/status/link_quality.h"
 
 namespace weft::daemon {
 namespace {
@@ -394,29 +395,6 @@ void add_tcp_fallbacks(const Snapshot& snapshot, Conditions& out) {
   append_some(out, std::move(found), "connections carry frames over TCP");
 }
 
-// Linux does not lower a path MTU below this (net.ipv4.route.min_pmtu). No usual link is so small:
-// the likely cause is a filter on packet size, which also drops datagrams that GSO or GRO joined.
-constexpr int kPathMtuMin = 552;
-
-void add_small_mtus(const Snapshot& snapshot, Conditions& out) {
-  Conditions found;
-  for (const gossip::LinkStatus& link : snapshot.mesh.links) {
-    if (link.state != LinkState::established || !link.link) continue;
-    const auto overlay = snapshot.overlays.find(*link.link);
-    if (overlay == snapshot.overlays.end()) continue;
-    const int mtu = overlay->second.mtu.value_or(kPathMtuMin);
-    if (mtu >= kPathMtuMin) continue;
-    found.push_back(Condition::problem(
-        "path-mtu-too-small"_code,
-        "the path to " + peer_label(link.peer, link.nickname) + " carries packets of only " +
-            std::to_string(mtu) +
-            " bytes, and larger ones may be lost; look for a firewall or link that drops large UDP "
-            "packets",
-        link.peer.text()));
-  }
-  append_some(out, std::move(found), "paths carry only very small packets");
-}
-
 void add_cut_vertices(const Snapshot& snapshot, Conditions& out) {
   Conditions found;
   for (const auto& [host, cut_off] : snapshot.cut_vertices) {
@@ -455,7 +433,7 @@ void add_mesh_conditions(const Snapshot& snapshot, Conditions& out) {
   const bool waits_for_links = add_links(snapshot, out);
   add_unrouted(snapshot, out);
   add_relayed(snapshot, out);
-  add_small_mtus(snapshot, out);
+  add_quality_conditions(snapshot, out);
   const bool waits_for_owners =
       snapshot.ipam && !snapshot.mesh.revoked && add_unreachable(snapshot, *snapshot.ipam, out);
   const bool waits_for_routes = snapshot.uptime < kFirstHeartbeats &&

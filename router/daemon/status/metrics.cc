@@ -11,6 +11,7 @@
 #include "router/daemon/status/ipam_format.h"
 #include "router/daemon/status/kernel_format.h"
 #include "router/daemon/status/link_format.h"
+#include "router/daemon/status/link_quality.h"
 #include "router/daemon/status/paths_format.h"
 #include "router/daemon/status/routes_format.h"
 #include "router/daemon/status/rules_format.h"
@@ -250,6 +251,7 @@ void add_process(const ProcessStats& process, MetricsText& out) {
 std::string metrics_text(const Snapshot& snapshot, const ProcessStats& process) {
   MetricsText out;
   add_connections(snapshot, out);
+  add_quality_metrics(snapshot, out);
   add_ipam(snapshot, out);
   add_dns(snapshot, out);
   add_data_plane(snapshot, out);

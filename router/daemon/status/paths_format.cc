@@ -78,6 +78,7 @@ Json paths_report(const Snapshot& snapshot) {
       path["Address"] = host.direct->to.text();
       path["MTU"] = host.direct->mtu;
       if (host.direct->round_trip) path["RoundTripMs"] = milliseconds(*host.direct->round_trip);
+      if (host.direct->lost_percent) path["LostPercent"] = *host.direct->lost_percent;
       path["Since"] = rfc3339(snapshot.wall.wall(host.direct->since));
     } else {
       path["By"] = host.by.text();

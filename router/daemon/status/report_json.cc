@@ -86,6 +86,10 @@ Json attributes(const LinkText& words) {
   if (words.epoch) out["epoch"] = *words.epoch;
   if (words.key_age) out["keyAgeSeconds"] = words.key_age->count();
   if (words.one_source_port) out["oneSourcePort"] = true;
+  if (words.no_batches) out["noBatches"] = true;
+  if (words.round_trip)
+    out["roundTripMs"] = std::chrono::duration<double, std::milli>(*words.round_trip).count();
+  if (words.lost_percent) out["lostPercent"] = *words.lost_percent;
   if (!words.fallback.empty()) out["fallback"] = words.fallback;
   if (!words.trust.empty()) out["trust"] = words.trust;
   if (words.older_password) out["password"] = "older";

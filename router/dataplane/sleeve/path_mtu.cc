@@ -31,13 +31,22 @@ bool PathMtu::on_verified(TimePoint now, int size) {
     good_ = candidate_;
     return search(now);
   }
-  if (size != witness()) return false;
-  if (++losses_ == kLossesPerCandidate) {
+  if (last_test_) {
+    // Each round has witnesses of another size, and counts only if all of them arrive.
+    if (size > good_ || size <= good_ - kWitnessSizes) return false;
+    answered_count_ = std::exchange(answered_size_, size) == size ? answered_count_ + 1 : 1;
+    if (answered_count_ != witness_count()) return false;
+  } else if (size != witness()) {
+    return false;
+  }
+  // A round with many witnesses takes longer, and proves more.
+  losses_ += std::max(1, witness_count() / 2);
+  if (losses_ >= kLossesPerCandidate) {
     bad_ = std::min(bad_, candidate_);
     return search(now);
   }
   doublings_ = 0;
-  deadline_ = earliest(deadline_, now + kRetryInterval);
+  deadline_ = earliest(deadline_, now + kRetryInterval * witness_count());
   return false;
 }
 
@@ -50,15 +59,24 @@ bool PathMtu::on_use(TimePoint now) {
 void PathMtu::on_deadline(TimePoint now) {
   if (!deadline_ || now < *deadline_) return;
   if (!searching()) return start(now, mtu_);
-  test_due_ = witness_due_ = true;
-  deadline_ = now + (kRetryInterval * (1 << doublings_));
+  if (last_test_ && doublings_ == kDoublingsMax) return settle(now, mtu_);
+  if (last_test_) witness_offset_ = (witness_offset_ + 1) % kWitnessSizes;
+  test_due_ = true;
+  witnesses_due_ = witness_count();
+  deadline_ = now + (kRetryInterval * witness_count() * (1 << doublings_));
   doublings_ = std::min(doublings_ + 1, kDoublingsMax);
 }
 
 std::optional<int> PathMtu::take_test() {
   if (std::exchange(test_due_, false)) return candidate_;
-  if (std::exchange(witness_due_, false)) return witness();
-  return std::nullopt;
+  if (witnesses_due_ == 0) return std::nullopt;
+  --witnesses_due_;
+  return witness();
+}
+
+int PathMtu::witness_count() const {
+  constexpr int kWitnessesMax = 8;
+  return last_test_ ? std::min(candidate_ / good_ + 1, kWitnessesMax) : 1;
 }
 
 std::size_t PathMtu::max_payload() const {
@@ -77,7 +95,8 @@ void PathMtu::try_candidate(TimePoint now, int candidate) {
   witness_offset_ = (witness_offset_ + 1) % kWitnessSizes;
   losses_ = doublings_ = 0;
   test_due_ = true;
-  witness_due_ = false;
+  last_test_ = false;
+  witnesses_due_ = answered_size_ = 0;
   deadline_ = now + kRetryInterval;
 }
 
@@ -88,16 +107,22 @@ bool PathMtu::search(TimePoint now) {
     return false;
   }
   // A full queue drops large packets more often than small ones, so the old MTU gets another try.
-  if (good_ < mtu_ && candidate_ != mtu_) {
+  if (good_ < mtu_ && !last_test_) {
     try_candidate(now, mtu_);
+    last_test_ = true;
     return false;
   }
-  mtu_ = good_;
+  settle(now, good_);
+  return true;
+}
+
+void PathMtu::settle(TimePoint now, int mtu) {
+  mtu_ = mtu;
   candidate_ = 0;
-  test_due_ = witness_due_ = false;
+  test_due_ = false;
+  witnesses_due_ = 0;
   settled_at_ = now;
   deadline_.reset();
-  return true;
 }
 
 }  // namespace weft::sleeve

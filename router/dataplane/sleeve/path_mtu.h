@@ -10,6 +10,8 @@
 //
 // A repeated test is followed by a tiny *witness* test, and counts as lost only if that arrives.
 // So an outage or a stalled peer never lowers the MTU, and a verdict needs no long timeout.
+// Congestion passes tiny packets, though. So before the MTU is lowered, it gets a last test whose
+// witnesses have as many bytes as the test itself.
 #pragma once
 
 #include <cstddef>
@@ -59,7 +61,11 @@ class PathMtu {
   void start(TimePoint now, int limit);
   void try_candidate(TimePoint now, int candidate);
   bool search(TimePoint now);
-  int witness() const { return kWitnessMin + witness_offset_; }
+  void settle(TimePoint now, int mtu);
+  int witness() const {
+    return last_test_ ? good_ - witness_offset_ : kWitnessMin + witness_offset_;
+  }
+  int witness_count() const;
 
   std::size_t ip_udp_size_;
   int overhead_;  // IP, UDP, datagram, frame header, Ethernet
@@ -71,7 +77,9 @@ class PathMtu {
   int losses_ = 0;
   int doublings_ = 0;
   bool test_due_ = false;
-  bool witness_due_ = false;
+  bool last_test_ = false;
+  int witnesses_due_ = 0;
+  int answered_size_ = 0, answered_count_ = 0;  // the latest witnesses of the last test
   TimePoint settled_at_;
   std::optional<TimePoint> deadline_;  // of the next test, or of the next search
 };

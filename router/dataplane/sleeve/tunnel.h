@@ -91,6 +91,8 @@ class Tunnel {
 
   // Call this after each batch of frames. True if that has changed next_deadline().
   bool on_use(TimePoint now) { return path_mtu_.on_use(now); }
+  // The peer answers over UDP by another overlay.
+  void on_sign_of_life(TimePoint now) { timers_.arm(Timer::timeout, now + kHeartbeatTimeout); }
   // Frames use this tunnel after all.
   void on_needed(TimePoint now, Effects& out);
   // Sends a small MTU test, which every peer answers over TCP.

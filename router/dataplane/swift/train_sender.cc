@@ -106,7 +106,8 @@ int TrainSender::socket_of(const Train& train) const {
 
 Sent TrainSender::send(TimePoint now, const Train& train) {
   const int fd = socket_of(train);
-  if (train.segments > 1 && refuses(now, train.to.ip)) return send_singly(fd, train);
+  if (train.segments > 1 && (train.singly || refuses(now, train.to.ip)))
+    return send_singly(fd, train);
   const int failed = send_whole(fd, train);
   if (failed == 0) return Sent::done;
   const bool refused = failed == EIO || failed == EINVAL || failed == EOPNOTSUPP;

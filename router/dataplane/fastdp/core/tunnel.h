@@ -98,6 +98,8 @@ class Tunnel {
   void on_other_overlay() {
     if (one_way_) one_way_->on_other_overlay();
   }
+  // The path is lossy, so a tunnel that was lost would soon be lost again.
+  void postpone_return() { streak_ = 0; }
   void on_control(TimePoint now, std::uint8_t tag, ByteView body, Effects& out);
   void on_path_mtu(TimePoint now, int mtu, Effects& out);
   void on_deadline(TimePoint now, Effects& out);

@@ -53,6 +53,8 @@ struct TunnelSpec {
   bool one_source_port = false;
   // The peer advertises `flood1`. Others drop a payload that has a flood mark.
   bool marks_floods = false;
+  bool no_batches = false;      // the path loses GSO batches
+  bool on_second_port = false;  // the port of direct paths stands in for the one that we receive on
 };
 
 struct Spec {

@@ -47,6 +47,12 @@ struct PathCounters {  // of direct paths
   std::uint64_t made = 0, failed = 0, lost = 0;
 };
 
+enum class HeavyLoss : std::uint8_t {
+  none,
+  all_sizes,  // see PathQuality
+  full_size,  // small packets arrive, but see MtuSearch::starved()
+};
+
 // Why a tunnel carries no frames: no answer to datagrams, or no keys to use.
 enum class TunnelFault : std::uint8_t { none, path, keys };
 
@@ -60,6 +66,8 @@ struct TunnelStatus {
   Endpoint remote;  // port 0: not known yet
   std::optional<Duration> round_trip;
   std::optional<unsigned> lost_percent;  // of heartbeats, in the last minute or so
+  HeavyLoss heavy_loss = HeavyLoss::none;
+  bool no_batches = false;  // see BatchCheck
   TunnelFault fault = TunnelFault::none;
   std::string trouble;             // why it carries nothing; empty if it could
   std::optional<TimePoint> retry;  // when a path that is down is tried again

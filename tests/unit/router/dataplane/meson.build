@@ -5,6 +5,8 @@ test('dataplane', executable('test_dataplane',
 test('dataplane_swift', executable('test_dataplane_swift', ['direct_test.cc', 'fallback_test.cc', 'kernel_links_test.cc', 'kernel_test.cc', 'pace_test.cc', 'relays_test.cc',
   'requests_test.cc', 'swift_test.cc'],
   dependencies: [dataplane_dep, test_dep]), suite: 'unit', timeout: 120)
+test('dataplane_poor_links', executable('test_dataplane_poor_links', 'poor_links_test.cc',
+  dependencies: [dataplane_dep, test_dep]), suite: 'unit', timeout: 240)
 test('dataplane_flood', executable('test_dataplane_flood', 'flood_test.cc',
   dependencies: [dataplane_dep, test_dep]), suite: 'unit', timeout: 120)
 test('dataplane_tcp', executable('test_dataplane_tcp', 'tcp_test.cc',

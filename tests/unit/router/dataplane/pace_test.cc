@@ -48,7 +48,7 @@ struct Star {
     };
   }
   void send() { world.capture(0, opaque_frame(mac(kResting), mac(100), "data")); }
-  // Datagrams from the hub in ten seconds. Each leaf has one link, and so sends at the busy pace.
+  // Datagrams from the hub in ten seconds. Each leaf has one link, which it watches.
   std::size_t datagrams_to(std::size_t leaf) {
     std::size_t count = 0;
     world.passes = [&, ip = world.host(leaf).address.ip](IpAddr, IpAddr to) {

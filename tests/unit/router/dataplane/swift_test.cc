@@ -29,6 +29,9 @@ TEST_CASE("dataplane: swift: two hosts with workers choose it, and frames cross 
   REQUIRE(status.swift.has_value());
   CHECK(status.swift->epoch == 1);
   CHECK(line.world.host(0).established.contains(line.links[0]));
+  // The first unicast frame causes full-size probes.
+  line.greet();
+  line.say(0, mac(2));
   line.world.recorded.clear();
   CHECK(line.say(0, kBroadcast) == Line::Hosts{1});
   CHECK(line.say(1, mac(1)) == Line::Hosts{0});

@@ -57,6 +57,12 @@ class SwiftWorld {
   std::function<bool(IpAddr, IpAddr)> passes = [](IpAddr, IpAddr) {
     return true;
   };
+  // The same by flow, before any NAT, and by the size of the IP packet.
+  std::function<bool(Endpoint, Endpoint, std::size_t)> carries = [](Endpoint, Endpoint,
+                                                                    std::size_t) {
+    return true;
+  };
+  bool loses_batches = false;
   std::function<bool(std::size_t from)> keep_pair_message = [](std::size_t) {
     return true;
   };
@@ -283,6 +289,7 @@ class SwiftWorld {
     const std::array<std::uint16_t, 3> ports{static_cast<std::uint16_t>(40000 + w), h.address.port,
                                              h.direct_port};
     for (const swift::Train& train : out.trains) {
+      if (loses_batches && train.segments > 1 && !train.singly) continue;
       const Endpoint from{h.address.ip, ports.at(static_cast<std::size_t>(train.from))};
       for (ByteView rest = train.bytes; !rest.empty();) {
         const std::size_t size = std::min<std::size_t>(train.segment_size, rest.size());
@@ -318,6 +325,7 @@ class SwiftWorld {
   void transmit(Endpoint from, Endpoint to, Bytes datagram, bool dies = false) {
     recorded.push_back(datagram);
     if (!keep(datagram) || !passes(from.ip, to.ip) || datagram.size() > 1472) return;
+    if (!carries(from, to, datagram.size() + 28)) return;
     for (const auto& h : hosts_) {
       if (h->nat && h->address.ip == from.ip) from = h->nat->translate(now, from, to);
     }

@@ -63,7 +63,7 @@ void HolePunch::on_own_addresses(TimePoint now, const OwnAddresses& own, HolePun
     return ask(now, out);
   }
   theirs_ = own.worth_trying(asked_);
-  their_port_kept_ = keeps_port(asked_);
+  named_ = asked_;
   state_ = State::punching;
   opened_ = false;
   open_router(out);
@@ -107,7 +107,7 @@ void HolePunch::on_answer(TimePoint now, const Candidates& theirs, const OwnAddr
   // The second answer says that both routers are open.
   if (state_ == State::probing && std::exchange(opened_, false)) return probe_all(now, out);
   if (!awaits(now, State::asked)) return;
-  their_port_kept_ = keeps_port(theirs);
+  named_ = theirs;
   for (const Endpoint address : own.worth_trying(theirs)) {
     if (std::ranges::find(theirs_, address) == theirs_.end()) theirs_.push_back(address);
   }
@@ -211,7 +211,8 @@ void HolePunch::with_path(TimePoint now, Endpoint from, HolePunchEffects& out, I
   TunnelEffects effects;
   input(effects);
   for (ProbeOut& probe : effects.probes) {
-    probe.way = {.to = is_answer(probe.probe) ? from : path_->remote(), .direct = true};
+    probe.way.to = is_answer(probe.probe) ? from : path_->remote();
+    probe.way.direct = true;
     out.probes.push_back(probe);
   }
   out.spec_changed |= effects.spec_changed;
@@ -289,8 +290,10 @@ void HolePunch::rest(TimePoint now, std::string why) {
 }
 
 std::string HolePunch::why_nothing_came() const {
+  if (lacks_public_address(named_, ours_)) return "it knows no public address of its own";
+  if (lacks_public_address(ours_, named_)) return "this host knows no public address of its own";
   if (!keeps_port(ours_)) return "our NAT sends from another port";
-  if (!their_port_kept_) return "its NAT sends from another port";
+  if (!keeps_port(named_)) return "its NAT sends from another port";
   return "no datagram gets through between the two";
 }
 

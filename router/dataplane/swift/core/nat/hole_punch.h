@@ -89,7 +89,7 @@ class HolePunch {
   // Of the path, if it is up.
   Endpoint remote() const { return path_->remote(); }
   int mtu() const { return path_->mtu(); }
-  std::optional<Duration> round_trip() const { return path_->round_trip(); }
+  const Path& path() const { return *path_; }
   TimePoint up_since() const { return *up_since_; }
   // Why there is none; empty: nobody has tried.
   std::string trouble() const;
@@ -134,9 +134,9 @@ class HolePunch {
   bool met_ = false;                  // that attempt led to a path
   Duration ask_pause_ = kBackOffMin;  // if not, the next ask counts after this time
   std::size_t punch_choice_ = 0;      // among kPunchTimesToLive
-  bool their_port_kept_ = true;
-  std::vector<Endpoint> theirs_;  // worth trying
-  std::uint64_t number_ = 0;      // of our latest probe
+  Candidates named_;                  // by the other host, in the latest attempt
+  std::vector<Endpoint> theirs_;      // worth trying
+  std::uint64_t number_ = 0;          // of our latest probe
   int tries_ = 0;
   std::optional<TimePoint> deadline_;
   std::optional<TimePoint> retry_at_;  // by whichever host asks

@@ -5,6 +5,8 @@
 #include <array>
 #include <utility>
 
+#include "base/private_address.h"
+
 namespace weft::swift {
 namespace {
 
@@ -19,22 +21,9 @@ bool lies_in_global_unicast(const IpAddr& ip) {
   return (ip.octets()[0] >> 5) == std::byte{1};
 }
 
-// fc00::/7
-bool is_unique_local(const IpAddr& ip) {
-  return (ip.octets()[0] >> 1) == std::byte{0x7e};
-}
-
-// Sites use these again and again, so one of them may be another machine there than here.
-bool is_private(const IpAddr& address) {
-  if (!address.is_ipv4()) return !lies_in_global_unicast(address);
-  const Ipv4Addr ip = address.last_32_bits();
-  return lies_in(ip, 0x0a000000, 8) || lies_in(ip, 0xac100000, 12) || lies_in(ip, 0xc0a80000, 16) ||
-         lies_in(ip, 0x64400000, 10);
-}
-
 bool is_unicast(const IpAddr& address) {
   // The rest of IPv6 includes ways to write IPv4, such as 64:ff9b::/96.
-  if (!address.is_ipv4()) return lies_in_global_unicast(address) || is_unique_local(address);
+  if (!address.is_ipv4()) return lies_in_global_unicast(address) || is_private_address(address);
   const Ipv4Addr ip = address.last_32_bits();
   return !lies_in(ip, 0, 8) && !lies_in(ip, 0x7f000000, 8) && !lies_in(ip, 0xa9fe0000, 16) &&
          ip.value < 0xe0000000;
@@ -79,6 +68,9 @@ Candidates OwnAddresses::candidates() const {
   for (const IpAddr& ip : local_) {
     if (ip.is_ipv4() || !ip.link_local()) all.add({ip, port_}, false);
   }
+  for (const IpNet& subnet : subnets_) {
+    if (std::ranges::count(local_, subnet.addr()) == 0) all.add({subnet.addr(), port_}, false);
+  }
   return all;
 }
 
@@ -101,9 +93,27 @@ std::vector<Endpoint> OwnAddresses::worth_trying(const Candidates& theirs) const
   }
   const bool one_site = same_outside(theirs);
   for (const Endpoint address : theirs.local()) {
-    if (may_be_host(address) && (one_site || !is_private(address.ip))) good.push_back(address);
+    if (!may_be_host(address)) continue;
+    const auto has_it = [&](const IpNet& subnet) {
+      return subnet.contains(address.ip);
+    };
+    // The first echo decides, so the LAN gets a head start.
+    if (std::ranges::any_of(subnets_, has_it)) {
+      std::erase(good, address);
+      good.insert(good.begin(), address);
+    } else if (one_site || !is_private_address(address.ip)) {
+      good.push_back(address);
+    }
   }
   return good;
+}
+
+bool lacks_public_address(const Candidates& host, const Candidates& other) {
+  const auto is_public = [](Endpoint seen) {
+    return !is_private_address(seen.ip);
+  };
+  return std::ranges::none_of(host.outside(), is_public) &&
+         std::ranges::any_of(other.outside(), is_public);
 }
 
 bool keeps_port(const Candidates& candidates) {

@@ -29,6 +29,8 @@ class OwnAddresses {
 
   // `asked` neighbours will tell. `local`: addresses of this host, the best first.
   void on_asked(TimePoint now, std::size_t asked, std::vector<IpAddr> local);
+  // This host's private addresses, with their subnets.
+  void set_subnets(const std::vector<IpNet>& subnets) { subnets_ = subnets; }
   void on_seen(Endpoint seen);
   // True if the neighbors must be asked again, because none has ever replied. An attempt without
   // an outside address would fail, and the next one comes minutes later.
@@ -48,7 +50,7 @@ class OwnAddresses {
   bool same_outside(const Candidates& theirs) const;
 
   std::uint16_t port_;
-  std::vector<IpNet> pods_;
+  std::vector<IpNet> pods_, subnets_;
   SocketFamilies families_;
   std::optional<TimePoint> until_;
   std::size_t missing_ = 0;  // neighbours that have not told yet
@@ -61,5 +63,7 @@ class OwnAddresses {
 // A NAT that gives each target another port lets nobody in whom it does not know. False: the ports
 // that neighbours saw are not the host's own.
 bool keeps_port(const Candidates& candidates);
+// Only neighbors on its own LAN have seen `host`, while `other` is at a public address.
+bool lacks_public_address(const Candidates& host, const Candidates& other);
 
 }  // namespace weft::swift

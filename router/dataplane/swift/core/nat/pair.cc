@@ -363,7 +363,8 @@ void Pair::append_to(std::vector<TunnelSpec>& pairs) const {
                      .path_mtu = path != nullptr ? path->mtu() : kPathMtuMax,
                      .epochs = keys.epochs(),
                      .send_epoch = keys.send_epoch(),
-                     .carries_frames = run == &current_ && keys.ready()});
+                     .carries_frames = run == &current_ && keys.ready(),
+                     .no_batches = path != nullptr && path->path().no_batches()});
   }
 }
 

@@ -114,7 +114,7 @@ std::optional<PathConfig> Pairs::direct_with(const gossip::Signer& host) const {
   if (!config_.direct || (host.abilities & gossip::Signer::kDirectPaths) == 0) return std::nullopt;
   return PathConfig{.port = config_.direct->port,
                     .stream_ports = config_.direct->stream_ports,
-                    .mtu_ceiling = config_.direct->mtu_ceiling};
+                    .route_mtu = config_.direct->route_mtu};
 }
 
 const Pair* Pairs::find(PeerName peer) const {

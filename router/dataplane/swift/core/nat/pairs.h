@@ -51,7 +51,7 @@ class Pairs {
   struct Direct {
     std::uint16_t port = 0;                   // ours, on which we receive
     std::vector<std::uint16_t> stream_ports;  // one for each packet worker
-    int mtu_ceiling = 1500;
+    RouteMtu route_mtu{};
     std::vector<IpNet> pods;  // whose addresses are no host's
     SocketFamilies families{};
     std::size_t paths_max = kPathsMax;
@@ -114,6 +114,7 @@ class Pairs {
   void on_traffic(TimePoint now, PeerName peer, Effects& out);
   // As in OwnAddresses.
   void on_asked(TimePoint now, std::size_t asked, std::vector<IpAddr> local, Effects& out);
+  void set_subnets(const std::vector<IpNet>& subnets) { own_.set_subnets(subnets); }
   void on_seen(TimePoint now, Endpoint seen, Effects& out);
   void on_path_mtu(TimePoint now, std::uint32_t index, int mtu, Effects& out);
   // Returns how many frames have waited too long.

@@ -24,11 +24,13 @@ std::size_t Channel::reconcile(const TunnelSpec& spec) {
   const int path_mtu = std::clamp(spec.path_mtu, kPathMtuMin, kPathMtuMax);
   text_max_ = static_cast<std::size_t>(path_mtu) - ip_udp_size(spec.remote.ip.family()) -
               kOuterSize - tag_size();
-  const SourcePort port = spec.one_source_port ? SourcePort::common : SourcePort::own;
+  main_port_ = spec.on_second_port ? SourcePort::direct : SourcePort::common;
+  const SourcePort port = spec.one_source_port ? main_port_ : SourcePort::own;
   model_ = {.tunnel = index_,
             .to = spec.remote,
             .local = spec.local,
-            .from = config_.behind_relays ? SourcePort::direct : port};
+            .from = config_.behind_relays ? SourcePort::direct : port,
+            .singly = spec.no_batches};
   const std::size_t refused = reconcile_epochs(spec);
   std::array<Byte, kOuterSize> header{};
   Outer{.kind = encrypted_ ? Kind::sealed : Kind::plain,
@@ -124,18 +126,24 @@ Sealed Channel::seal_probe(const Probe& probe, const ProbeWay& way, Output& out)
   if (padded) size = std::max(size, std::max<std::size_t>(probe.packet_size, around) - around);
   size = std::min(size, kDatagramMax - kOuterSize - tag_size());
   probe_.resize(size);
-  probe.write(probe_);
   trains_.close(out);
   Train model = model_;
   // The probe decides the port, not the tunnel: workers' ports must be probed before they may carry
   // frames.
-  model.from = probe.main_port ? SourcePort::common : SourcePort::own;
+  model.from = probe.main_port ? main_port_ : SourcePort::own;
   if (config_.behind_relays || way.direct) model.from = SourcePort::direct;
   if (way.to.port != 0) model.to = way.to;
   model.time_to_live = way.time_to_live;
   model.first_hop_only = way.first_hop_only;
   model.mtu_probe = padded;
-  write_datagram(probe_, trains_.slot(kOuterSize + size + tag_size(), model, out), out);
+  model.singly = false;
+  // Only the last datagram has the number, because a faulty driver may deliver the first.
+  for (int left = way.datagrams; left > 0 && ready() == Sealed::ok; --left) {
+    Probe one = probe;
+    if (left > 1) one.number = 0;
+    one.write(probe_);
+    write_datagram(probe_, trains_.slot(kOuterSize + size + tag_size(), model, out), out);
+  }
   trains_.close(out);
   return Sealed::ok;
 }

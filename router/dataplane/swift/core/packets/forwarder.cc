@@ -129,7 +129,7 @@ void Forwarder::on_probe(std::uint32_t tunnel, const Probe& probe, const ProbeWa
   if (channel == nullptr) return;
   const std::size_t before = out.trains.size();
   if (channel->seal_probe(probe, way, out) != Sealed::ok) return;
-  ++counters_.sent_datagrams;
+  counters_.sent_datagrams += out.trains[before].segments;
   counters_.sent_bytes += out.trains[before].bytes.size();
 }
 

@@ -2,7 +2,6 @@
 #include "router/dataplane/swift/core/tunnel/path.h"
 
 #include <algorithm>
-#include <bit>
 #include <tuple>
 #include <utility>
 
@@ -14,9 +13,11 @@ namespace {
 // Probes whose answer may still come; an MTU search sends twenty at a time.
 constexpr std::size_t kSentMax = 256;
 constexpr std::chrono::seconds kSentAgeMax{10};
-// Heartbeats whose fate is remembered, and how many it takes to speak of a share.
-constexpr unsigned kBeatsMax = 64;
-constexpr unsigned kBeatsMin = 10;
+constexpr int kBatchProbeMax = 9216;
+constexpr int kMtuWithoutRoute = 1500;
+constexpr std::chrono::minutes kRouteReadEvery{1};
+// The second port is tried so rarely that a NAT's entry for it expires in between.
+constexpr unsigned kSecondPortEvery = 4;
 // A direct path may be one of a hundred, each used by few pods.
 constexpr std::chrono::seconds kCheckDirect{30};
 // No frame waits for a resting direct path, and replacing it would add to an overload.
@@ -31,12 +32,14 @@ std::string seconds_text(Duration d) {
 Path::Path(PathConfig config)
     : config_(std::move(config)),
       remote_(config_.remote),
-      mtu_(new_search()),
+      mtu_(kMtuWithoutRoute, config_.direct ? kCheckDirect : MtuSearch::kCheckInterval),
       ports_(config_.direct ? std::vector<std::uint16_t>() : config_.stream_ports),
       number_(config_.last_number) {}
 
-MtuSearch Path::new_search() const {
-  return MtuSearch(config_.mtu_ceiling, config_.direct ? kCheckDirect : MtuSearch::kCheckInterval);
+void Path::read_route(TimePoint now) {
+  route_read_at_ = now;
+  const int mtu = config_.route_mtu ? config_.route_mtu(config_.local, remote_) : 0;
+  if (mtu > 0) mtu_.set_ceiling(mtu);
 }
 
 std::optional<TimePoint> Path::lost_at() const {
@@ -44,18 +47,24 @@ std::optional<TimePoint> Path::lost_at() const {
     if (unanswered_ < kProbingMax / kHeartbeatProbing) return std::nullopt;
     return silent_from_ + kProbingMax;
   }
-  const Duration silence_max = config_.direct ? Duration(kSilenceMaxDirect) : kSilenceMax;
   // The first heartbeat follows the last answer by up to one and a half intervals.
-  if (unanswered_ <= (silence_max - 3 * heartbeat_interval() / 2) / kHeartbeatAgain) {
+  if (unanswered_ <= (silence_max() - 3 * heartbeat_interval() / 2) / kHeartbeatAgain) {
     return std::nullopt;
   }
-  return silent_from_ + silence_max;
+  return silent_from_ + (quality_.congested() ? kSilenceMaxCongested : silence_max());
+}
+
+// A host that runs late itself does not add to its load.
+std::optional<TimePoint> Path::next_urgent() const {
+  const bool unhurried = stretch_ > 1 || (config_.direct && pace_ == Pace::resting);
+  if (!up() || unhurried || unanswered_ <= kOverdueAfter) return std::nullopt;
+  return std::max(silent_from_ + 2 * silence_max() / 3, heartbeat_sent_at_ + kHeartbeatUrgent);
 }
 
 template <class Change>
 void Path::watch(TunnelEffects& out, Change change) {
   const auto seen = [this] {
-    return std::tuple(up(), mtu(), one_source_port(), remote_);
+    return std::tuple(up(), mtu(), one_source_port(), no_batches(), remote_);
   };
   const auto before = seen();
   change();
@@ -73,6 +82,7 @@ void Path::set_ready(TimePoint now, bool ready, TunnelEffects& out) {
     retry_at_.reset();
     mtu_.stop();
     ports_.stop();
+    batches_.stop();
   });
 }
 
@@ -83,8 +93,6 @@ void Path::begin_probing(TimePoint now, TunnelEffects& out) {
     echoes_ = 0;
     good_at_ = answered_at_ = silent_from_ = now;
     unanswered_ = 0;
-    // This may be another path than before.
-    mtu_ = new_search();
     translated_ = false;
     send_heartbeat(now, out);
   });
@@ -96,11 +104,25 @@ void Path::maybe_up(TimePoint now, TunnelEffects& out) {
   state_ = State::up;
   was_up_ = true;
   up_since_ = now;
-  beats_ = 0;
+  idle_check_at_ = now + kCheckWatched;
+  batches_.start(now);
   ports_.start(now);
   out.log.push_back(
       {.level = LogLevel::info,
-       .text = "path is up: packets of " + std::to_string(mtu()) + " bytes to " + remote_.text()});
+       .text = "path is up: packets of " + std::to_string(mtu()) + " bytes to " + remote_.text() +
+               (on_second_port_ ? ", from UDP port " + std::to_string(config_.second_port) +
+                                      " because the usual one got no answer"
+                                : "")});
+}
+
+// A NAT can keep a dead entry for one flow for as long as probes refresh it. A path that was up
+// keeps its port: if that flow dies, the link is closed, and its successor starts here.
+void Path::on_silence(TimePoint now, TunnelEffects& out) {
+  if (was_up_ || config_.second_port == 0) return go_down(now, out);
+  const bool second =
+      !on_second_port_ && echoes_ == 0 && failed_attempts_++ % kSecondPortEvery == 0;
+  out.spec_changed |= std::exchange(on_second_port_, second) != second;
+  second ? begin_probing(now, out) : go_down(now, out);
 }
 
 void Path::go_down(TimePoint now, TunnelEffects& out) {
@@ -111,6 +133,7 @@ void Path::go_down(TimePoint now, TunnelEffects& out) {
     heartbeat_at_.reset();
     mtu_.stop();
     ports_.stop();
+    batches_.stop();
   });
   retry_at_ = now + back_off_;
   // For a path that never worked this is logged once.
@@ -134,17 +157,35 @@ void Path::send(TimePoint now, Sent what, bool main_port, TunnelEffects& out) {
   what.at = now;
   if (sent_.size() == kSentMax) sent_.pop_front();
   sent_.push_back(what);
-  const bool sized = what.purpose == Purpose::size;
+  const bool sized = what.size != 0;
   out.probes.push_back({.stream = what.stream,
                         .probe = {.kind = sized ? ProbeKind::mtu_probe : ProbeKind::heartbeat,
                                   .main_port = main_port,
                                   .number = what.number,
                                   .packet_size = static_cast<std::uint16_t>(what.size)}});
+  if (what.purpose == Purpose::batch) out.probes.back().way.datagrams = BatchCheck::kDatagrams;
+  if (what.purpose == Purpose::heartbeat) heartbeat_sent_at_ = now;
+}
+
+// One stream keeps the order, on which ProbeTrial relies.
+void Path::send_round(TimePoint now, const ProbeRound& round, Purpose probe, Purpose control,
+                      TunnelEffects& out) {
+  if (round.sizes.empty()) return;
+  const std::uint8_t stream = next_stream();
+  const auto send_one = [&](Purpose purpose, int size) {
+    send(now, {.purpose = purpose, .stream = stream, .size = size}, true, out);
+  };
+  for (const int size : round.sizes)
+    send_one(probe, size);
+  for (int i = 0; i < round.controls; ++i)
+    send_one(control, round.control_size);
+  if (round.controls > 0) send_one(probe, round.sizes.front());
 }
 
 void Path::send_heartbeat(TimePoint now, TunnelEffects& out) {
   // Heartbeats take turns over all streams, so that no worker can fail unnoticed.
   send(now, {.stream = next_stream()}, true, out);
+  if (up() && unanswered_ == 0) quality_.on_sample_sent(number_);
   const bool unhurried = config_.direct && up() && pace_ == Pace::resting;
   const int stretch = unhurried ? kRestingDirectStretch : stretch_;
   heartbeat_at_ = now + stretch * (up() ? kHeartbeatAgain : kHeartbeatProbing);
@@ -243,10 +284,11 @@ void Path::on_echo(TimePoint now, const Probe& echo, TunnelEffects& out) {
   const auto at = std::ranges::find(sent_, echo.number, &Sent::number);
   if (at == sent_.end()) return;
   const Sent sent = *at;
-  const bool sized = sent.purpose == Purpose::size;
+  const bool sized = sent.size != 0;
   if (sized != (echo.kind == ProbeKind::mtu_echo) || sent.size != echo.packet_size) return;
   sent_.erase(at);
   if (state_ != State::probing && state_ != State::up) return;
+  const bool had_batches = batches_.usable();
   watch(out, [&] {
     switch (sent.purpose) {
       case Purpose::heartbeat:
@@ -258,25 +300,41 @@ void Path::on_echo(TimePoint now, const Probe& echo, TunnelEffects& out) {
       case Purpose::size:
         mtu_.on_echo(now, sent.size);
         break;
+      case Purpose::size_control:
+        mtu_.on_control(now, sent.at);
+        break;
+      case Purpose::batch:
+        batches_.on_echo(now);
+        break;
+      case Purpose::batch_control:
+        batches_.on_control(now, sent.at);
+        break;
       case Purpose::outside:
         out.outside = echo.seen;
         break;
     }
     maybe_up(now, out);
   });
+  if (!had_batches || batches_.usable()) return;
+  out.log.push_back({.level = LogLevel::warning,
+                     .text = "GSO batches to " + remote_.text() +
+                             " are lost while single datagrams arrive, so datagrams are now sent "
+                             "one by one; retrying every minute"});
 }
 
 void Path::on_good(TimePoint now, const Sent& sent, Endpoint seen) {
   good_at_ = std::max(good_at_, sent.at);
   answered_at_ = silent_from_ = now;
   unanswered_ = 0;
-  note_beat(false);
-  if (state_ == State::up) heartbeat_at_ = next_heartbeat();
+  quality_.on_echo(sent.number, now - sent.at);
+  // Behind a long queue, each late echo would otherwise cause another heartbeat.
+  if (up()) heartbeat_at_ = std::max(next_heartbeat(), heartbeat_sent_at_ + kHeartbeatAgain);
   round_trip_ = now - sent.at;
-  translated_ = seen.port != config_.port;
+  translated_ = seen.port != (on_second_port_ ? config_.second_port : config_.port);
   if (state_ == State::up && now - up_since_ >= kSettled) back_off_ = kBackOffMin;
   // The MTU search starts once the path carries anything.
   if (state_ != State::probing || ++echoes_ != 1) return;
+  read_route(now);
   // Relays carry the frames until a direct path is up.
   if (config_.direct) return mtu_.start_at_ceiling(now, now - sent.at);
   mtu_.start(now);
@@ -288,20 +346,16 @@ Duration Path::heartbeat_interval() const {
 }
 
 TimePoint Path::next_heartbeat() const {
-  if (pace_ != Pace::resting) return overlay::next_beat(good_at_, heartbeat_interval());
+  // A lossy link does not rest, so that its status follows its repair.
+  if (pace_ != Pace::resting || quality_.heavy_loss())
+    return overlay::next_beat(good_at_, heartbeat_interval());
   // The next multiple of the interval, so that the pause is never longer than one interval.
   return good_at_ - good_at_.time_since_epoch() % kHeartbeatResting + kHeartbeatResting;
 }
 
-void Path::note_beat(bool lost) {
-  lost_beats_ = lost_beats_ << 1 | (lost ? 1 : 0);
-  beats_ = std::min(beats_ + 1, kBeatsMax);
-}
-
-std::optional<unsigned> Path::lost_percent() const {
-  if (!up() || beats_ < kBeatsMin) return std::nullopt;
-  const std::uint64_t counted = lost_beats_ << (kBeatsMax - beats_);
-  return 100U * static_cast<unsigned>(std::popcount(counted)) / beats_;
+HeavyLoss Path::heavy_loss() const {
+  if (quality_.heavy_loss()) return HeavyLoss::all_sizes;
+  return mtu_.starved() ? HeavyLoss::full_size : HeavyLoss::none;
 }
 
 void Path::look_outside(TimePoint now, TunnelEffects& out) {
@@ -316,33 +370,39 @@ void Path::on_path_mtu(TimePoint now, int mtu, TunnelEffects& out) {
 }
 
 void Path::on_deadline(TimePoint now, TunnelEffects& out) {
-  while (!sent_.empty() && now - sent_.front().at > kSentAgeMax) {
-    // Those from before the path came up were lost for certain.
-    if (sent_.front().purpose == Purpose::heartbeat && sent_.front().at >= up_since_) {
-      note_beat(true);
-    }
+  while (!sent_.empty() && now - sent_.front().at > kSentAgeMax)
     sent_.pop_front();
-  }
   if (state_ == State::down && retry_at_ && *retry_at_ <= now) return begin_probing(now, out);
   if (state_ != State::probing && state_ != State::up) return;
   if (heartbeat_at_ && *heartbeat_at_ <= now) {
     send_heartbeat(now, out);
     mtu_.hasten(now, kWithHeartbeat);
     ports_.hasten(now, kWithHeartbeat);
+    batches_.hasten(now, kWithHeartbeat);
+  } else if (const auto urgent = next_urgent(); urgent && *urgent <= now) {
+    send(now, {.stream = next_stream()}, true, out);
   }
-  run_checks(now, out);
-  if (const auto lost = lost_at(); lost && *lost <= now) go_down(now, out);
+  const bool idle_check = pace_ == Pace::watched && now >= idle_check_at_;
+  if (idle_check) idle_check_at_ = now + kCheckWatched;
+  run_checks(now, idle_check, out);
+  if (const auto lost = lost_at(); lost && *lost <= now) on_silence(now, out);
 }
 
-void Path::run_checks(TimePoint now, TunnelEffects& out) {
+void Path::run_checks(TimePoint now, bool even_if_idle, TunnelEffects& out) {
   watch(out, [&] {
-    std::vector<int> sizes;
-    if (!mtu_paused()) mtu_.on_deadline(now, sizes);
-    for (const int size : sizes)
-      send(now, {.purpose = Purpose::size, .stream = next_stream(), .size = size}, true, out);
+    if (even_if_idle || !mtu_paused()) {
+      if (mtu_.between_checks() && now - route_read_at_ >= kRouteReadEvery) read_route(now);
+      send_round(now, mtu_.on_deadline(now, round_trip_.value_or(Duration())), Purpose::size,
+                 Purpose::size_control, out);
+    }
+    if (even_if_idle || !batches_paused()) {
+      // The size of most datagrams: the MTU leaves room for peer names, which only relays need.
+      const int size = std::min(mtu(), kBatchProbeMax) - static_cast<int>(kNamesSize);
+      send_round(now, batches_.on_deadline(now, size), Purpose::batch, Purpose::batch_control, out);
+    }
     maybe_up(now, out);
     std::vector<std::uint8_t> streams;
-    if (!ports_paused()) ports_.on_deadline(now, streams);
+    if (even_if_idle || !ports_paused()) ports_.on_deadline(now, streams);
     for (const std::uint8_t stream : streams)
       send(now, {.purpose = Purpose::port, .stream = stream}, false, out);
   });
@@ -358,7 +418,8 @@ std::optional<TimePoint> Path::next_deadline() const {
     case State::up:
       break;
   }
-  auto next = earliest(heartbeat_at_, lost_at());
+  auto next = earliest(earliest(heartbeat_at_, next_urgent()), lost_at());
+  if (!batches_paused()) next = earliest(next, batches_.next_deadline());
   if (!mtu_paused()) next = earliest(next, mtu_.next_deadline());
   return ports_paused() ? next : earliest(next, ports_.next_deadline());
 }

@@ -12,6 +12,7 @@
 #include <algorithm>
 #include <cstdint>
 #include <deque>
+#include <functional>
 #include <optional>
 #include <string>
 #include <vector>
@@ -19,11 +20,17 @@
 #include "base/endpoint.h"
 #include "base/time_point.h"
 #include "router/dataplane/forwarding/log_limiter.h"
+#include "router/dataplane/swift/core/status.h"
+#include "router/dataplane/swift/core/tunnel/batch_check.h"
 #include "router/dataplane/swift/core/tunnel/mtu_search.h"
+#include "router/dataplane/swift/core/tunnel/path_quality.h"
 #include "router/dataplane/swift/core/tunnel/port_check.h"
 #include "router/dataplane/swift/core/tunnel_effects.h"
 
 namespace weft::swift {
+
+// The MTU of the kernel's route from `local`, which may be unspecified; 0 if there is none.
+using RouteMtu = std::function<int(const IpAddr& local, Endpoint remote)>;
 
 struct PathConfig {
   // The end that dialled knows where to send. For the other end the port is 0 until a heartbeat
@@ -33,7 +40,10 @@ struct PathConfig {
   std::optional<IpAddr> only;
   std::uint16_t port = 0;                   // our UDP port, on which we receive
   std::vector<std::uint16_t> stream_ports;  // the source port of each packet worker
-  int mtu_ceiling = 1500;                   // of our side of the path, in bytes of IP packet
+  IpAddr local{};
+  RouteMtu route_mtu{};  // null: that of Ethernet
+  // Another port on which we receive, to try if the first gets no answer; 0: none.
+  std::uint16_t second_port = 0;
   // A direct path beside relays (hole_punch.h): all streams use one port, and frames have another
   // way as soon as answers are missing.
   bool direct = false;
@@ -42,8 +52,8 @@ struct PathConfig {
 
 // How closely a working path is monitored.
 enum class Pace : std::uint8_t {
-  busy,     // fast heartbeats, and periodic checks of its MTU and source ports
-  watched,  // fast heartbeats only
+  busy,     // fast heartbeats, and periodic checks of its MTU, batches and source ports
+  watched,  // fast heartbeats, and rare checks
   resting,  // slow heartbeats only
 };
 
@@ -62,6 +72,12 @@ class Path {
   // time must also have been sent, so that a stall of this host is not blamed on the path.
   static constexpr std::chrono::seconds kSilenceMax{3};
   static constexpr std::chrono::milliseconds kSilenceMaxDirect{1500};
+  static constexpr std::chrono::seconds kSilenceMaxCongested{10};
+  // Interval in the last third of that silence. An overloaded queue drops most heartbeats, but not
+  // fifty in a row. It is no round number, so that it cannot keep step with a paced sender.
+  static constexpr std::chrono::microseconds kHeartbeatUrgent{18'700};
+  // For paths that carry only floods, which do not make a path busy.
+  static constexpr std::chrono::minutes kCheckWatched{10};
   static constexpr std::chrono::seconds kProbingMax{3};
   // After this many unanswered heartbeats, TunnelEffects::overdue is set.
   static constexpr int kOverdueAfter = 2;
@@ -106,12 +122,22 @@ class Path {
   // When the next attempt is, if the path is down.
   std::optional<TimePoint> retry() const;
   std::optional<Duration> round_trip() const { return round_trip_; }
-  // Of the last 64 heartbeats since the path is up; nothing before there were a few.
-  std::optional<unsigned> lost_percent() const;
+  const PathQuality& quality() const { return quality_; }
+  HeavyLoss heavy_loss() const;
+  bool no_batches() const { return !batches_.usable(); }
+  bool on_second_port() const { return on_second_port_; }
 
  private:
   enum class State : std::uint8_t { idle, probing, up, down };
-  enum class Purpose : std::uint8_t { heartbeat, port, size, outside };
+  enum class Purpose : std::uint8_t {
+    heartbeat,
+    port,
+    outside,
+    size,
+    size_control,
+    batch,
+    batch_control
+  };
   struct Sent {
     std::uint64_t number = 0;
     TimePoint at;
@@ -122,6 +148,7 @@ class Path {
 
   void begin_probing(TimePoint now, TunnelEffects& out);
   void maybe_up(TimePoint now, TunnelEffects& out);
+  void on_silence(TimePoint now, TunnelEffects& out);
   void go_down(TimePoint now, TunnelEffects& out);
   void on_heartbeat(TimePoint now, Endpoint from, const Probe& probe, TunnelEffects& out);
   void tell_moved(TimePoint now, Endpoint to, TunnelEffects& out);
@@ -130,16 +157,26 @@ class Path {
   void on_echo(TimePoint now, const Probe& echo, TunnelEffects& out);
   void on_good(TimePoint now, const Sent& sent, Endpoint seen);
   TimePoint next_heartbeat() const;
-  void note_beat(bool lost);
+  std::optional<TimePoint> next_urgent() const;
+  void send_round(TimePoint now, const ProbeRound& round, Purpose probe, Purpose control,
+                  TunnelEffects& out);
   void send_heartbeat(TimePoint now, TunnelEffects& out);
   void send(TimePoint now, Sent what, bool main_port, TunnelEffects& out);
-  void run_checks(TimePoint now, TunnelEffects& out);
+  void run_checks(TimePoint now, bool even_if_idle, TunnelEffects& out);
   Duration heartbeat_interval() const;  // of a path that is up and not resting
   // When the path counts as lost; nothing until enough heartbeats are unanswered.
   std::optional<TimePoint> lost_at() const;
   bool mtu_paused() const { return pace_ != Pace::busy && mtu_.between_checks(); }
-  bool ports_paused() const { return pace_ != Pace::busy && ports_.between_rounds(); }
-  MtuSearch new_search() const;
+  // A failed check is repeated only once a minute, so a watched path can afford it.
+  bool ports_paused() const {
+    return ports_.between_rounds() &&
+           (ports_.usable() ? pace_ != Pace::busy : pace_ == Pace::resting);
+  }
+  bool batches_paused() const { return pace_ != Pace::busy && batches_.between_checks(); }
+  Duration silence_max() const {
+    return config_.direct ? Duration(kSilenceMaxDirect) : kSilenceMax;
+  }
+  void read_route(TimePoint now);
   std::uint8_t next_stream();
   // Runs `change` and notes in `out` whether it changed a field of the Spec.
   template <class Change>
@@ -153,7 +190,13 @@ class Path {
   Endpoint remote_;
   MtuSearch mtu_;
   PortCheck ports_;
-  bool translated_ = false;  // the other end sees another port than ours
+  BatchCheck batches_;
+  PathQuality quality_;
+  TimePoint route_read_at_;
+  TimePoint idle_check_at_;
+  bool on_second_port_ = false;
+  unsigned failed_attempts_ = 0;  // from the first port, before the path was ever up
+  bool translated_ = false;       // the other end sees another port than ours
 
   std::uint64_t number_ = 0;        // of our latest probe
   std::uint64_t heard_number_ = 0;  // the highest of theirs from their receiving port
@@ -167,12 +210,11 @@ class Path {
   int unanswered_ = 0;     // heartbeats since that answer
   TimePoint up_since_;
   std::optional<TimePoint> heartbeat_at_;
+  TimePoint heartbeat_sent_at_;
   std::optional<TimePoint> retry_at_;
   std::optional<TimePoint> hinted_at_;
   Duration back_off_ = kBackOffMin;
   std::optional<Duration> round_trip_;
-  std::uint64_t lost_beats_ = 0;  // a bit for each heartbeat, the latest last
-  unsigned beats_ = 0;            // that have a bit
   TimePoint answers_since_;
   int answers_ = 0;
   overlay::LogLimiter moved_log_;

@@ -18,9 +18,14 @@ KeyExchangeConfig keys_of(const TunnelConfig& config) {
 }
 
 PathConfig path_of(const TunnelConfig& config) {
-  PathConfig path{
-      .port = config.port, .stream_ports = config.stream_ports, .mtu_ceiling = config.mtu_ceiling};
-  if (config.outbound) path.remote = config.tcp_remote;
+  PathConfig path{.port = config.port,
+                  .stream_ports = config.stream_ports,
+                  .local = config.local,
+                  .route_mtu = config.route_mtu};
+  if (config.outbound) {
+    path.remote = config.tcp_remote;
+    path.second_port = config.second_port;
+  }
   if (!config.key) path.only = config.tcp_remote.ip;
   return path;
 }
@@ -116,7 +121,9 @@ std::optional<TunnelSpec> Tunnel::spec() const {
                     .epochs = keys_.epochs(),
                     .send_epoch = keys_.send_epoch(),
                     .carries_frames = false,
-                    .one_source_port = path_.one_source_port()};
+                    .one_source_port = path_.one_source_port(),
+                    .no_batches = path_.no_batches(),
+                    .on_second_port = path_.on_second_port()};
 }
 
 TunnelStatus Tunnel::status() const {
@@ -128,7 +135,9 @@ TunnelStatus Tunnel::status() const {
                       .one_source_port = path_.one_source_port(),
                       .remote = path_.remote(),
                       .round_trip = path_.round_trip(),
-                      .lost_percent = path_.lost_percent()};
+                      .lost_percent = up() ? quality().lost_percent() : std::nullopt,
+                      .heavy_loss = up() ? path_.heavy_loss() : HeavyLoss::none,
+                      .no_batches = path_.no_batches()};
   if (up()) return status;
   status.retry = path_.retry();
   const bool has_keys = keys_.ready() && !dead_;

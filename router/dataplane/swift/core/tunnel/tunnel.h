@@ -33,7 +33,8 @@ struct TunnelConfig {
   std::optional<crypto::SessionKey> key;    // present: everything is sealed, both ways
   std::vector<crypto::AeadChoice> aeads;    // of this machine, fastest first
   std::vector<std::uint16_t> stream_ports;  // the source port of each packet worker
-  int mtu_ceiling = 1500;                   // of our side of the path, in bytes of IP packet
+  RouteMtu route_mtu{};
+  std::uint16_t second_port = 0;  // see PathConfig
   Duration rekey_interval = std::chrono::seconds(120);
 };
 
@@ -71,6 +72,7 @@ class Tunnel {
   bool answers(TimePoint now) const {
     return up() && now - path_.answered_at() <= Path::kSilenceMax;
   }
+  const PathQuality& quality() const { return path_.quality(); }
   overlay::Condition condition() const;
   bool encrypted() const { return keys_.sealed(); }
   std::string waiting_for() const { return status().trouble; }

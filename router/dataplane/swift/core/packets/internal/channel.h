@@ -83,6 +83,7 @@ class Channel {
   bool carries_frames_ = false;
   bool marks_floods_ = false;
   std::size_t text_max_ = 0;
+  SourcePort main_port_ = SourcePort::common;
   Train model_;
   // The first half of the outer header.
   std::array<Byte, 8> header_{};

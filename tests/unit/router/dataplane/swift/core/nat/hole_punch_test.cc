@@ -363,3 +363,21 @@ TEST_CASE("hole punching: on one segment, the initiator probes with or without a
     CHECK(host.pass(1s).punches.at(0).way.time_to_live == 0);
   }
 }
+
+TEST_CASE("hole punch: a private address in our own subnet is tried first, whatever its NAT") {
+  Host host(true);
+  host.own.set_subnets({*IpNet::parse("192.168.1.2/24")});
+  host.tell_addresses();
+  const auto theirs = named({"198.51.100.1:45000"}, {"192.168.2.3:45000", "192.168.1.3:45000"});
+  CHECK(host.own.worth_trying(theirs) ==
+        std::vector{at("192.168.1.3:45000"), at("198.51.100.1:45000")});
+}
+
+TEST_CASE("hole punch: a host that only its own LAN has seen is said to know no public address") {
+  Host host(true);
+  host.hole_punch.set_in_use(true, host.out);
+  host.tell_addresses();
+  host.hear(named({"192.168.7.3:45000"}), true, 1);
+  host.pass(10s);
+  CHECK(host.hole_punch.trouble() == "it knows no public address of its own");
+}

@@ -20,13 +20,17 @@ struct Run {
     const TimePoint end = now + d;
     while (search.next_deadline() && *search.next_deadline() <= end) {
       now = std::max(now, *search.next_deadline());
-      std::vector<int> probes;
-      search.on_deadline(now, probes);
+      const ProbeRound round = search.on_deadline(now);
+      std::vector<int> probes = round.sizes;
+      if (round.controls > 0) probes.push_back(round.sizes.front());
       REQUIRE((!search.next_deadline() || *search.next_deadline() > now));
       sent += static_cast<int>(probes.size());
       for (const int size : probes) {
         largest = std::max(largest, size);
         if (size <= path && rng.unit() >= loss) search.on_echo(now, size);
+      }
+      for (int i = 0; i < round.controls; ++i) {
+        if (round.control_size <= path && rng.unit() >= loss) search.on_control(now, now);
       }
     }
     now = end;
@@ -76,7 +80,7 @@ TEST_CASE("swift mtu: search: usual sizes are known exactly, and before the seco
   }
 }
 
-TEST_CASE("swift mtu: search: half the probes lost still give a size that arrives") {
+TEST_CASE("swift mtu: search: half the probes lost still give the right size") {
   for (std::uint64_t seed = 1; seed <= 50; ++seed) {
     Run run(1500);
     run.rng.next();
@@ -85,8 +89,7 @@ TEST_CASE("swift mtu: search: half the probes lost still give a size that arrive
       run.rng.next();
     run.search.start(run.now);
     run.run_for(60s);
-    CHECK(run.search.mtu() <= 1500);
-    CHECK(run.search.mtu() >= MtuSearch::kFloor);
+    CHECK(run.search.mtu() == 1500);
   }
 }
 
@@ -144,4 +147,21 @@ TEST_CASE("swift mtu: cost: a settled path is probed about once in five seconds"
   CHECK(run.sent <= 30);
   run.search.stop();
   CHECK_FALSE(run.search.next_deadline().has_value());
+}
+
+TEST_CASE(
+    "swift mtu: change: a drop to any size is followed in 15 s, without a lower value before") {
+  for (int path = MtuSearch::kFloor; path < 1500; path += 7) {
+    CAPTURE(path);
+    Run run(1500);
+    run.search.start(run.now);
+    run.run_for(8s);
+    run.path = path;
+    run.loss = 0.02;
+    for (int step = 0; step < 150; ++step) {
+      run.run_for(100ms);
+      REQUIRE(run.search.mtu() + MtuSearch::kPrecision >= path);
+    }
+    CHECK(run.search.mtu() <= path);
+  }
 }

@@ -135,6 +135,16 @@ TEST_CASE("swift path: mtu: one that narrows is followed within ten seconds") {
   CHECK(ends.both_up());
 }
 
+TEST_CASE("swift path: mtu: the route to the peer sets the limit, also when it widens later") {
+  TwoEnds ends(7, {.mtu_ceiling = 1450, .data_interval = 1s});
+  ends.faults.mtu = 9000;
+  ends.run_for(2s);
+  CHECK(ends.dialler.applied->path_mtu == 1450);
+  ends.options.mtu_ceiling = 9000;
+  ends.run_for(MtuSearch::kSearchInterval + 10s);
+  CHECK(ends.dialler.applied->path_mtu == 9000);
+}
+
 TEST_CASE("swift path: ports: streams use their own where those get through") {
   TwoEnds ends(8);
   ends.run_for(5s);

@@ -162,7 +162,7 @@ class TwoEnds {
         .port = 6783,
         .aeads = outbound ? options.dialler_aeads : options.acceptor_aeads,
         .stream_ports = end.ports,
-        .mtu_ceiling = options.mtu_ceiling,
+        .route_mtu = [this](const IpAddr&, Endpoint) { return options.mtu_ceiling; },
         .rekey_interval = options.rekey_interval};
     if (sealed) config.key.emplace(crypto::Secret<32>(key));
     end.tunnel = std::make_unique<swift::Tunnel>(config, rng_);
