@@ -11,7 +11,7 @@ template <class Matches>
 void AddressBook::erase(Matches matches) {
   const auto erased = std::erase_if(entries_, [&](const auto& entry) {
     if (!matches(entry.first, entry.second)) return false;
-    refusals_.erase(entry.second);
+    std::erase_if(refusals_, [&](const auto& one) { return one.first.ip == entry.second.ip; });
     return true;
   });
   if (erased != 0) ++revision_;
@@ -54,7 +54,9 @@ void AddressBook::on_answer(PeerName peer, Endpoint at) {
 }
 
 void AddressBook::on_refused(Endpoint at) {
-  if (has(at) && !refuses(at) && ++refusals_[at] == kRefusalsMax) ++revision_;
+  const bool known =
+      std::ranges::any_of(entries_, [&](const auto& entry) { return entry.second.ip == at.ip; });
+  if (known && !refuses(at) && ++refusals_[at] == kRefusalsMax) ++revision_;
 }
 
 void AddressBook::forget(PeerName peer) {

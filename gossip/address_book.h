@@ -55,7 +55,7 @@ class AddressBook {
   void erase(Matches matches);
 
   PeerAddresses entries_;
-  std::map<Endpoint, unsigned> refusals_;  // in a row; only of addresses in entries_
+  std::map<Endpoint, unsigned> refusals_;  // in a row; only of IP addresses in entries_
   std::uint64_t revision_ = 0;
 };
 

@@ -47,7 +47,15 @@ void Discovery::forget(PeerName peer) {
     revision_ = 0;
 }
 
+void Discovery::expect(PeerAddresses peers) {
+  expected_ = std::move(peers);
+  revision_ = 0;
+}
+
 bool Discovery::remembers(PeerName peer, Endpoint at) const {
+  if (const auto found = found_.find(at);
+      found != found_.end() && found->second == peer && is_from_book(at))
+    return true;
   return std::any_of(lost_.begin(), lost_.end(),
                      [&](const Lost& lost) { return lost.peer == peer && lost.at == at; });
 }
@@ -57,14 +65,20 @@ void Discovery::avoid(Avoided avoided) {
   revision_ = 0;  // no topology has it
 }
 
-void Discovery::set_lan_addresses(PeerAddresses addresses) {
+void Discovery::set_lan_addresses(LanNeighbors::Reported addresses) {
   std::erase_if(addresses, [this](const auto& entry) {
-    const IpAddr& address = entry.second.ip;
+    const IpAddr& address = entry.second.inside.ip;
     return !is_dialable(address) || address.loopback() || address.link_local() ||
            !config_.families.has(address.family());
   });
-  lan_addresses_ = std::move(addresses);
+  lan_.assign(std::move(addresses));
   revision_ = 0;
+}
+
+std::optional<Endpoint> Discovery::shortcut(PeerName peer, const IpAddr& remote,
+                                            const AddressBook& book) const {
+  const auto at = config_.enabled ? lan_.shortcut(peer, remote, book) : std::nullopt;
+  return at && avoided_ && avoided_(at->ip) ? std::nullopt : at;
 }
 
 void Discovery::refresh(TimePoint now, const Mesh& mesh) {
@@ -207,9 +221,8 @@ Discovery::Votes Discovery::reported_addresses(const Mesh& mesh, const PeerRecor
 // above IPv6, and more reports rank higher. If the best one failed, the next is tried.
 Discovery::Outlook Discovery::find(const Mesh& mesh, const PeerRecord& record) {
   Votes votes = reported_addresses(mesh, record, kReportsMax);
-  if (const auto near = lan_addresses_.find(record.name); near != lan_addresses_.end()) {
-    votes[near->second] = SIZE_MAX;
-  }
+  const auto near = lan_.address_of(record.name, mesh.book);
+  if (near && !(avoided_ && avoided_(near->ip))) votes[*near] = SIZE_MAX;
   const bool has_address = !votes.empty();
   while (!votes.empty() && found_.size() < kDiscoveredMax) {
     const auto best =
@@ -234,10 +247,19 @@ void Discovery::find_lost(TimePoint now, const Mesh& mesh) {
 // Of a peer in the topology, gossip reports newer addresses.
 void Discovery::find_in_book(const Mesh& mesh) {
   from_book_.clear();
+  const auto add = [&](PeerName peer, Endpoint at) {
+    if (mesh.topology.find(peer) != nullptr || mesh.book.refuses(at)) return;
+    if (config_.families.has(at.ip.family()) && found_.emplace(at, peer).second)
+      from_book_.insert(at);
+  };
   for (const auto& [peer, at] : mesh.book.entries()) {
-    if (mesh.topology.find(peer) != nullptr || mesh.book.refuses(at)) continue;
-    if (!config_.families.has(at.ip.family())) continue;
-    if (found_.emplace(at, peer).second) from_book_.insert(at);
+    add(peer, at);
+    // The whole mesh may have moved to our port since the address was stored.
+    const Endpoint moved = at.with_port(config_.port);
+    if (moved != at && mesh.connector.failed(at) && !mesh.book.has(moved)) add(peer, moved);
+  }
+  for (const auto& [peer, at] : expected_) {
+    if (!mesh.book.has(at)) add(peer, at);
   }
 }
 

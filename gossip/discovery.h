@@ -18,6 +18,7 @@
 #include "gossip/address_book.h"
 #include "gossip/connector.h"
 #include "gossip/join_wave.h"
+#include "gossip/lan_neighbors.h"
 #include "gossip/link_id.h"
 #include "gossip/link_plan.h"
 #include "gossip/topology.h"
@@ -47,6 +48,9 @@ class Discovery {
   // Call when a neighbour at this address was lost.
   void remember(TimePoint now, PeerName peer, Endpoint at);
   void forget(PeerName peer);
+  // Peers that are dialed like those in the address book, although it has dropped them.
+  void expect(PeerAddresses peers);
+  const PeerAddresses& expected() const { return expected_; }
   bool remembers(PeerName peer, Endpoint at) const;
   // Another address of the same peer may be worth a try.
   void on_dial_failed() { is_stale_ = true; }
@@ -56,7 +60,12 @@ class Discovery {
   using Avoided = std::function<bool(const IpAddr&)>;
   void avoid(Avoided avoided);
   // These are tried before the addresses that gossip reports.
-  void set_lan_addresses(PeerAddresses addresses);
+  void set_lan_addresses(LanNeighbors::Reported addresses);
+  const LanNeighbors& lan() const { return lan_; }
+  // See LanNeighbors.
+  void on_unusable(Endpoint at) { lan_.on_unusable(at); }
+  std::optional<Endpoint> shortcut(PeerName peer, const IpAddr& remote,
+                                   const AddressBook& book) const;
   // Brings found() up to date, if something has changed.
   void refresh(TimePoint now, const Mesh& mesh);
   // When refresh() is due although nothing has changed.
@@ -96,7 +105,8 @@ class Discovery {
 
   Config config_;
   Avoided avoided_;
-  PeerAddresses lan_addresses_;
+  LanNeighbors lan_;
+  PeerAddresses expected_;
   JoinWave wave_;
   std::map<Endpoint, PeerName> found_;
   std::uint64_t revision_ = 0;  // of the topology that found_ was made of

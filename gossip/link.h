@@ -89,6 +89,8 @@ class Link {
 
   void on_deadline(TimePoint now, Bytes& out);
   std::optional<TimePoint> next_deadline() const;
+  // The peer of an open link was heard in another way.
+  void on_sign_of_life(TimePoint now) { limit_ = now + kSilenceMax; }
 
   // Version 3, dialled by the peer: it waits for answer() (see Handshake::asked).
   bool asked() const { return handshake_ && handshake_->asked(); }

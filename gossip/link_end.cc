@@ -35,6 +35,14 @@ bool is_refused_dial(LinkEnd end, const EndedLink& link) {
          link.stage < LinkStage::established;
 }
 
+// A stranger is at the address, or it admits TCP but not UDP.
+bool is_unusable(LinkEnd end, const EndedLink& link) {
+  if (link.stage == LinkStage::greeted) return is_refused_dial(end, link);
+  return link.stage == LinkStage::standby
+             ? end == LinkEnd::no_overlay || is_by_peer(end)
+             : link.stage == LinkStage::admitted && end == LinkEnd::no_overlay;
+}
+
 Retry retry_after(LinkEnd end, const EndedLink& link) {
   if (end == LinkEnd::own_address) return Retry::never;
   // The path has failed, and a new connection may find a better one.
@@ -46,6 +54,7 @@ Retry retry_after(LinkEnd end, const EndedLink& link) {
 EndDecision decide_end(LinkEnd end, const EndedLink& link) {
   return {.retry = retry_after(end, link),
           .address_refused = is_refused_dial(end, link),
+          .address_unusable = is_unusable(end, link),
           .counted = end != LinkEnd::own_address && end != LinkEnd::spare,
           .reported = link.outbound ? end != LinkEnd::spare : is_inbound_failure(end, link),
           .logged = end != LinkEnd::duplicate && end != LinkEnd::evicted};

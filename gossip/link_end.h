@@ -57,6 +57,7 @@ enum class Retry : std::uint8_t { after_back_off, at_once, never };
 struct EndDecision {
   Retry retry = Retry::after_back_off;  // if we had dialed
   bool address_refused = false;         // the address book gives up after a few refusals
+  bool address_unusable = false;        // a LAN address is not preferred again
   bool counted = false;                 // as a terminated connection
   bool reported = false;                // the status shows the reason
   bool logged = false;                  // above the debug level

@@ -110,6 +110,8 @@ class Node {
   void on_overlay_answering(TimePoint now, LinkId id, bool answering, Effects& out);
   // The other end's kernel answers, but its daemon does not: the link stays, without routes.
   void on_overlay_stalled(TimePoint now, LinkId id, Effects& out);
+  // While the peer answers over a lossy path, late gossip does not end the link.
+  void on_overlay_lossy(TimePoint now, LinkId id, bool lossy, Effects& out);
   // Heartbeats are missing: the peer's other neighbors are asked to probe it.
   void on_overlay_overdue(TimePoint now, LinkId id, Effects& out);
   // Unicast frames go to the peer, or over the link to it. Traffic is reported every second.
@@ -174,8 +176,10 @@ class Node {
   std::vector<Neighbor> neighbors() const;
   // Where the operator's targets are, as far as their names are resolved.
   std::vector<IpAddr> target_addresses() const { return connector_.direct_addresses(); }
-  // Of peers behind the same NAT router or proxy, which gossip reports only by its address.
-  void set_lan_addresses(TimePoint now, PeerAddresses addresses, Effects& out);
+  // Of peers on our LAN, which gossip reports only by their public addresses.
+  void set_lan_addresses(TimePoint now, LanNeighbors::Reported addresses, Effects& out);
+  // The last addresses of removed hosts, where their replacements wait to be dialed.
+  void expect_peers(TimePoint now, const std::map<PeerName, IpAddr>& peers, Effects& out);
   // Keeps discovery from dialing addresses that the host routes into the overlay.
   void avoid_addresses(TimePoint now, Discovery::Avoided avoided, Effects& out);
 

@@ -87,25 +87,39 @@ const std::vector<PeerName>& Routes::broadcast_all(PeerName origin) const {
   return broadcast_all_[origin] = broadcast_hops(origin, Links::all);
 }
 
-// Our parent is the lowest of the neighbors that are one step nearer to the origin. A search whose
-// queue is not sorted by name reaches each origin through that neighbor first.
+// Our parent is the lowest of the neighbors that are one step nearer to the origin.
 std::map<PeerName, PeerName> Routes::broadcast_parents() const {
-  std::map<PeerName, PeerName> parents;
-  const Index self = index_of(self_);
-  if (self == kNone) return parents;
+  std::vector<PeerName> neighbors;
+  for (const auto& [peer, hop] : unicast_) {
+    if (peer == hop) neighbors.push_back(peer);
+  }
+  return hops_preferring(neighbors);
+}
+
+// A search whose queue is never sorted reaches each peer through the earliest neighbor first.
+std::map<PeerName, PeerName> Routes::hops_preferring(const std::vector<PeerName>& neighbors) const {
+  std::map<PeerName, PeerName> hops;
   std::vector<Index> first_hop(names_.size(), kNone);
-  first_hop[self] = self;
-  std::vector<Index> open{self};
-  for (std::size_t i = 0; i < open.size() && open.size() < unicast_.size(); ++i) {
-    for (const auto& edge : edges_[open[i]]) {
-      if (first_hop[edge.to] != kNone || !edge.usable(Links::strict)) continue;
-      const Index hop = i == 0 ? edge.to : first_hop[open[i]];
-      first_hop[edge.to] = hop;
+  std::vector<Index> open;
+  for (const PeerName neighbor : neighbors) {
+    const Index at = index_of(neighbor);
+    if (at == kNone || strict_.level[at] != 1) continue;
+    first_hop[at] = at;
+    open.push_back(at);
+  }
+  for (std::size_t i = 0; i < open.size() && open.size() + 1 < unicast_.size(); ++i) {
+    const Index from = open[i];
+    for (const auto& edge : edges_[from]) {
+      if (first_hop[edge.to] != kNone || !edge.usable(Links::strict) ||
+          strict_.level[edge.to] != strict_.level[from] + 1) {
+        continue;
+      }
+      const Index hop = first_hop[edge.to] = first_hop[from];
       open.push_back(edge.to);
-      if (hop != strict_.next_hop[edge.to]) parents.emplace(names_[edge.to], names_[hop]);
+      if (hop != strict_.next_hop[edge.to]) hops.emplace(names_[edge.to], names_[hop]);
     }
   }
-  return parents;
+  return hops;
 }
 
 std::vector<PeerName> Routes::random_neighbours(const std::set<PeerName>& except, Rng& rng) const {

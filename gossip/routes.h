@@ -41,6 +41,9 @@ class Routes {
   // Our parent in each origin's broadcast tree, for the origins where that is not the next hop in
   // unicast(). The two can differ from a distance of three on.
   std::map<PeerName, PeerName> broadcast_parents() const;
+  // For each peer, the first of these neighbors that begins a shortest strict path to it, where
+  // that is not the next hop in unicast().
+  std::map<PeerName, PeerName> hops_preferring(const std::vector<PeerName>& neighbors) const;
   // Our neighbours in a spanning tree of all peers over connections that both ends list: the tree
   // of first paths from the lowest name among them. Ordered.
   const std::vector<PeerName>& tree_neighbours() const { return tree_neighbours_; }

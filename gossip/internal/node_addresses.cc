@@ -25,9 +25,19 @@ std::vector<Node::Neighbor> Node::neighbors() const {
   return out;
 }
 
-void Node::set_lan_addresses(TimePoint now, PeerAddresses addresses, Effects& out) {
+void Node::set_lan_addresses(TimePoint now, LanNeighbors::Reported addresses, Effects& out) {
   const EventScope event(*this, now, out);
   discovery_.set_lan_addresses(std::move(addresses));
+  run_connector_now();
+}
+
+void Node::expect_peers(TimePoint now, const std::map<PeerName, IpAddr>& peers, Effects& out) {
+  PeerAddresses expected;
+  for (const auto& [peer, address] : peers)
+    expected[peer] = {address, config_.port};
+  if (expected == discovery_.expected()) return;
+  const EventScope event(*this, now, out);
+  discovery_.expect(std::move(expected));
   run_connector_now();
 }
 

@@ -43,6 +43,11 @@ void Node::on_overlay_stalled(TimePoint now, LinkId id, Effects& out) {
   exchange_.on_stalled(now, link->theirs->name);
 }
 
+void Node::on_overlay_lossy(TimePoint now, LinkId id, bool lossy, Effects& out) {
+  const EventScope event(*this, now, out);
+  if (auto* link = links_.find(id)) link->lossy = lossy;
+}
+
 void Node::on_overlay_overdue(TimePoint now, LinkId id, Effects& out) {
   const EventScope event(*this, now, out);
   auto* link = links_.find(id);

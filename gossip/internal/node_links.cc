@@ -260,9 +260,12 @@ bool Node::make_room(PeerLink& link) {
     auto reason = "Multiple connections to " + display_name(peer, link.theirs->nickname) +
                   " added to " + display_name(config_.name, config_.nickname);
     // After a restart the peer cannot be at the other end of the old link, and one that has gone
-    // silent it has most likely given up.
+    // silent it has most likely given up. Otherwise a link within the LAN is preferred.
+    const auto rank = [&](const PeerLink& one) {
+      return std::pair(!discovery_.lan().is_near(peer, one.remote.ip), one.conn_uid);
+    };
     bool wins = restarted || other->silent || is_redial(link, *other, config_.extra_port, now_) ||
-                link.conn_uid < other->conn_uid;
+                rank(link) < rank(*other);
     // Equal numbers mean that something is badly wrong: close both.
     if (wins || link.conn_uid == other->conn_uid) {
       close_link(other->id, LinkEnding{.reason = reason, .end = LinkEnd::duplicate});

@@ -130,10 +130,10 @@ MeshStatus Node::status(TimePoint now, Detail detail) const {
   for (const auto* link : links_.connections())
     status.links.push_back(status_of(*link, trust_));
   connector_.report(status.links);
-  // A remembered address at which nothing answers is no problem.
+  // A remembered or guessed address at which nothing answers is no problem.
   std::erase_if(status.links, [this](const LinkStatus& link) {
     return !link.link && link.target.empty() && !link.greeted &&
-           discovery_.is_from_book(link.address);
+           (discovery_.is_from_book(link.address) || discovery_.lan().is_guess(link.address));
   });
   failed_inbound_.report(now, status.links);
   // A refusal is forgotten when that host connects. In a partial mesh it may join elsewhere

@@ -179,6 +179,7 @@ void Node::tend_links() {
   for (auto id : late) {
     auto* link = links_.find(id);
     if (link == nullptr) continue;
+    if (link->lossy) link->stream->on_sign_of_life(now_);
     Bytes heartbeat;
     link->stream->on_deadline(now_, heartbeat);
     if (!heartbeat.empty()) outbox_.send_framed(*link, std::move(heartbeat));
@@ -237,6 +238,8 @@ Connector::Surroundings Node::surroundings() const {
     around.peers.insert(link->theirs->name);
     around.remotes.insert(link->remote);
     if (!link->outbound) around.inbound_ips.insert(link->remote.ip);
+    if (const auto at = discovery_.shortcut(link->theirs->name, link->remote.ip, book_))
+      around.shortcuts.push_back(*at);
   }
   return around;
 }

@@ -120,7 +120,7 @@ Result<void, Failure> enter_with_token(const Context& context, const Joining& jo
   if (auto answer = client.join(secret, peer, joining.http_proxy); !answer) return answer.error();
   if (peer.empty()) {
     context.err << "weave: waiting up to 10 minutes for a member to dial this host. If its address "
-                   "is new, or the old host was removed, run on a member: weave connect ADDRESS"
+                   "is new, run on a member: weave connect ADDRESS"
                 << std::endl;
   }
   int refusals = 0;  // another member may be admitting it at the same time

@@ -8,6 +8,7 @@
 #include "base/endpoint.h"
 #include "base/json/dump.h"
 #include "base/printable.h"
+#include "base/private_address.h"
 #include "base/text.h"
 #include "crypto/sodium_rng.h"
 #include "gossip/trust/drafts.h"
@@ -83,8 +84,7 @@ void print_invitation_advice(const Context& context, const InviteOptions& option
   } else {
     context.err << "It works once. On the new host, run: weave join TOKEN\n";
     if (options.address.empty()) {
-      context.err << "The members dial it at the old host's address. If it has another, or the old "
-                     "host was removed or revoked, run weave "
+      context.err << "The members dial it at the old host's address. If it has another, run weave "
                      "connect NEW_ADDRESS on a member, or add @HOST to the token, with a member "
                      "that it can dial.\n";
     }
@@ -254,15 +254,10 @@ std::string private_address_hint(const std::string& address) {
       endpoint ? endpoint->ip
                : IpAddr::parse(address.starts_with('[') ? address.substr(1, address.size() - 2)
                                                         : address);
-  for (const char* text :
-       {"10.0.0.0/8", "100.64.0.0/10", "172.16.0.0/12", "192.168.0.0/16", "fc00::/7"}) {
-    const auto network = IpNet::parse(text);
-    if (!ip || !network || !network->contains(*ip)) continue;
-    return ip->text() +
-           " is a private address. For a host on another network, put a public one "
-           "after the @, or use weave invite --address.\n";
-  }
-  return "";
+  if (!ip || !is_private_address(*ip)) return "";
+  return ip->text() +
+         " is a private address. For a host on another network, put a public one "
+         "after the @, or use weave invite --address.\n";
 }
 
 }  // namespace weft::cli

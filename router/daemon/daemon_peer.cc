@@ -11,6 +11,7 @@
 #include "router/daemon/dns/name_service.h"
 #include "router/daemon/edges/engine.h"
 #include "router/daemon/edges/mesh_config.h"
+#include "router/daemon/edges/mesh_driver.h"
 #include "router/daemon/health_monitor.h"
 #include "router/daemon/membership/lease_guard.h"
 #include "router/daemon/membership/token_join.h"
@@ -173,8 +174,10 @@ void Daemon::follow_reclaiming() {
 }
 
 void Daemon::keep_neighbors() {
+  dataplane_->on_lan_subnets(mesh_->subnets());
+  engine_->on_mesh(&gossip::Node::expect_peers, health_->awaited_replacements());
   engine_->with_peer([this](TimePoint now, auto& out) {
-    peer_->find_lan_neighbors(now, out);
+    peer_->find_lan_neighbors(now, mesh_->subnets(), out);
     const auto& reports = peer_->config_news().reports();
     if (std::ranges::none_of(reports,
                              [](const auto& one) { return one.second.stale_since.has_value(); }))

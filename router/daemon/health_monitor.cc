@@ -106,6 +106,18 @@ bool HealthMonitor::is_leaving(PeerName host) const {
   return report && report->health->leaving;
 }
 
+std::map<PeerName, IpAddr> HealthMonitor::awaited_replacements() const {
+  std::map<PeerName, IpAddr> out;
+  const std::int64_t now = parts_.loop.wall_offset().unix_seconds(parts_.loop.now());
+  for (const trust::Invitation& one : parts_.node.members().guests().roster().invitations) {
+    if (!one.replaces.known() || one.cancelled || std::cmp_greater_equal(now, one.expires))
+      continue;
+    if (const auto address = IpAddr::parse(table_.address(one.replaces)))
+      out[one.replaces] = *address;
+  }
+  return out;
+}
+
 void HealthMonitor::store() {
   stored_revision_ = table_.revision();
   stored_at_ = parts_.loop.now();

@@ -51,6 +51,8 @@ class HealthMonitor {
   void on_leaving();
   // Stores when the hosts were last seen.
   void on_stop() { store(); }
+  // The last addresses of the hosts for which `weave invite --replace` has an open invitation.
+  std::map<PeerName, IpAddr> awaited_replacements() const;
 
  private:
   using ReportStamp = std::tuple<PeerUid, std::uint64_t, bool>;  // run, version, and if current

@@ -35,7 +35,8 @@ HostTable::HostTable(PeerName self, TimePoint now, WallOffset wall,
     if (row.departed != 0) {
       departures_[row.name] = {.at = from_unix(row.departed, now, wall),
                                .announced = row.announced,
-                               .nickname = row.nickname};
+                               .nickname = row.nickname,
+                               .address = row.address};
       continue;
     }
     Host& host = hosts_[row.name] = {.name = row.name,
@@ -73,8 +74,9 @@ void HostTable::update(TimePoint now, const MeshView& view) {
       continue;
     }
     if (left) {
-      departures_.try_emplace(host.name, Departure{.at = now}).first->second.nickname =
-          host.nickname;
+      Departure& departure = departures_.try_emplace(host.name, Departure{.at = now}).first->second;
+      departure.nickname = host.nickname;
+      departure.address = host.address;
     }
     at = hosts_.erase(at);
     ++revision_;
@@ -197,6 +199,12 @@ std::string HostTable::nickname(PeerName name) const {
   return departure == departures_.end() ? "" : departure->second.nickname;
 }
 
+std::string HostTable::address(PeerName name) const {
+  if (const auto host = hosts_.find(name); host != hosts_.end()) return host->second.address;
+  const auto departure = departures_.find(name);
+  return departure == departures_.end() ? "" : departure->second.address;
+}
+
 std::vector<PeerName> HostTable::announced() const {
   std::vector<std::pair<TimePoint, PeerName>> by_time;
   for (const auto& [name, departure] : departures_) {
@@ -226,6 +234,7 @@ std::vector<StoredHost> HostTable::stored(WallOffset wall) const {
   for (const auto& [name, departure] : departures_) {
     out.push_back({.name = name,
                    .nickname = nickname(name),
+                   .address = address(name),
                    .departed = std::max<std::int64_t>(wall.unix_seconds(departure.at), 1),
                    .announced = departure.announced});
   }

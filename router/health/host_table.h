@@ -92,6 +92,7 @@ class HostTable {
   bool has_departed(PeerName name) const { return departures_.contains(name); }
   // Also of a host that has departed; empty: unknown.
   std::string nickname(PeerName name) const;
+  std::string address(PeerName name) const;
   // The departures for this host's report.
   std::vector<PeerName> announced() const;
 
@@ -103,7 +104,7 @@ class HostTable {
   struct Departure {
     TimePoint at;
     bool announced = false;
-    std::string nickname{};
+    std::string nickname{}, address{};
   };
 
   void learn_departures(TimePoint now, const MeshView& view);

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "router/io/tcp.h"
 
+#include <array>
 #include <set>
 
 #include <boost/asio/ip/tcp.hpp>
@@ -33,6 +34,7 @@ constexpr std::size_t kKeptQueueMemory = 256 * 1024;
 constexpr int kKeepAliveIdle = 10;  // s
 constexpr int kKeepAliveInterval = 3;
 constexpr int kUnansweredMax = 20'000;  // ms; also for what was sent and not acknowledged
+constexpr int kUnansweredMaxPatient = 180'000;
 
 // Fits IPv6's minimum MTU of 1,280. The SYN announces it, so it also limits what the peer sends.
 constexpr int kLinkSegmentMax = 1200;
@@ -213,6 +215,24 @@ bool TcpStream::is_acknowledged() const {
   socklen_t size = sizeof info;
   return ::getsockopt(state_->socket.native_handle(), IPPROTO_TCP, TCP_INFO, &info, &size) == 0 &&
          info.tcpi_retransmits == 0 && info.tcpi_probes == 0;
+}
+
+std::optional<Duration> TcpStream::min_round_trip() const {
+  // The kernel's tcp_info up to tcpi_min_rtt, which libc's declaration lacks.
+  std::array<std::uint32_t, 38> info{};
+  socklen_t size = sizeof info;
+  if (::getsockopt(state_->socket.native_handle(), IPPROTO_TCP, TCP_INFO, info.data(), &size) !=
+          0 ||
+      size != sizeof info || info.back() == UINT32_MAX) {
+    return std::nullopt;
+  }
+  return std::chrono::microseconds(info.back());
+}
+
+void TcpStream::set_patient(bool patient) {
+  const int fd = state_->socket.native_handle();
+  set_option(fd, IPPROTO_TCP, TCP_THIN_LINEAR_TIMEOUTS, patient ? 1 : 0);
+  set_option(fd, IPPROTO_TCP, TCP_USER_TIMEOUT, patient ? kUnansweredMaxPatient : kUnansweredMax);
 }
 
 void TcpStream::close() {

@@ -52,6 +52,11 @@ class TcpStream {
   std::size_t queued() const;
   // False while the kernel retransmits or probes, because the other end has not acknowledged.
   bool is_acknowledged() const;
+  // The shortest that the kernel has measured in the last five minutes.
+  std::optional<Duration> min_round_trip() const;
+  // For a peer that is known to be alive behind a lossy path: the kernel retransmits more often,
+  // and gives up much later.
+  void set_patient(bool patient);
   // Stops reading, sends what is queued (for at most kCloseGrace), then resets the connection, as
   // Weave does, so that no port lingers. No more callbacks.
   void close();

@@ -3,6 +3,7 @@
 
 #include <algorithm>
 
+#include "base/private_address.h"
 #include "gossip/node.h"
 #include "gossip/trust/report_fields.h"
 
@@ -36,31 +37,51 @@ LanAddresses parse_lan_addresses(ByteView in) {
   return out;
 }
 
-LanAddresses own_lan_addresses(const gossip::Node& node) {
+LanAddresses own_lan_addresses(const gossip::Node& node, const LanSubnets& subnets) {
   LanAddresses out;
   for (const gossip::Node::Neighbor& neighbor : node.neighbors()) {
     const auto* seen = node.topology().connection(neighbor.peer, node.name());
-    // A host that was dialed at that address needs no other.
-    if (seen == nullptr || seen->outbound || neighbor.local.ip.loopback()) continue;
-    const auto outside = seen->remote_address.endpoint();
-    if (outside && outside->ip != neighbor.local.ip && out.size() < kLanAddressesMax) {
+    const auto outside = seen == nullptr ? std::nullopt : seen->remote_address.endpoint();
+    if (!outside || neighbor.local.ip.loopback()) continue;
+    if (outside->ip != neighbor.local.ip) {
       out.insert({outside->ip, neighbor.local});
+    } else if (!is_private_address(outside->ip)) {
+      // The public address is its own, so a private network is on a second interface.
+      for (const IpNet& subnet : subnets)
+        out.insert({outside->ip, {subnet.addr(), neighbor.local.port}});
     }
   }
+  while (out.size() > kLanAddressesMax)
+    out.erase(std::prev(out.end()));
   return out;
 }
 
-gossip::PeerAddresses lan_neighbors(const LanAddresses& own, const ConfigNews& news) {
-  gossip::PeerAddresses out;
+std::optional<gossip::LanNeighbor> match_lan(const LanAddresses& own, const LanSubnets& subnets,
+                                             const LanAddresses& theirs) {
+  std::optional<gossip::LanNeighbor> found;
+  for (const LanAddress& one : theirs) {
+    if (own.contains(one)) continue;
+    if (std::ranges::count(own, one.outside, &LanAddress::outside) != 0) {
+      return gossip::LanNeighbor{.outside = one.outside, .inside = one.inside, .same_nat = true};
+    }
+    const IpAddr& address = one.inside.ip;
+    const bool attached =
+        std::ranges::any_of(subnets, [&](const IpNet& net) { return net.contains(address); });
+    if (!found && attached && std::ranges::count(subnets, address, &IpNet::addr) == 0) {
+      found = gossip::LanNeighbor{.outside = one.outside, .inside = one.inside};
+    }
+  }
+  return found;
+}
+
+gossip::LanNeighbors::Reported lan_neighbors(const LanAddresses& own, const LanSubnets& subnets,
+                                             const ConfigNews& news) {
+  gossip::LanNeighbors::Reported out;
   for (const auto& [name, held] : news.reports()) {
     const auto field = held.report.fields.find(trust::kLanTag);
     if (field == held.report.fields.end()) continue;
-    for (const LanAddress& theirs : parse_lan_addresses(field->second)) {
-      if (!own.contains(theirs) &&
-          std::ranges::count(own, theirs.outside, &LanAddress::outside) != 0) {
-        out.emplace(name, theirs.inside);
-      }
-    }
+    if (const auto near = match_lan(own, subnets, parse_lan_addresses(field->second)))
+      out.emplace(name, *near);
   }
   return out;
 }

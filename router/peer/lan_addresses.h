@@ -1,12 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
-// Hosts behind one NAT router or proxy know each other only by its address. So each reports its
-// own, and those with the same outside address dial it. docs/wire/config.md.
+// Gossip knows hosts only by their public addresses. So each also reports its private ones, which
+// hosts behind the same NAT or in the same subnet then dial. docs/wire/gossip.md.
 #pragma once
 
 #include <optional>
 #include <set>
+#include <vector>
 
 #include "gossip/effects.h"
+#include "gossip/lan_neighbors.h"
 #include "router/peer/config_news.h"
 
 namespace weft::gossip {
@@ -25,8 +27,15 @@ using LanAddresses = std::set<LanAddress>;
 Bytes write(const LanAddresses& addresses);
 LanAddresses parse_lan_addresses(ByteView in);
 
-// Empty if no neighbor sees this host at another address than its own.
-LanAddresses own_lan_addresses(const gossip::Node& node);
-gossip::PeerAddresses lan_neighbors(const LanAddresses& own, const ConfigNews& news);
+// The private addresses of this host's interfaces, each with the length of its subnet.
+using LanSubnets = std::vector<IpNet>;
+
+// Empty if the neighbors already see this host's private address, or if it has none.
+LanAddresses own_lan_addresses(const gossip::Node& node, const LanSubnets& subnets);
+// The one of a peer's addresses that may be on our LAN.
+std::optional<gossip::LanNeighbor> match_lan(const LanAddresses& own, const LanSubnets& subnets,
+                                             const LanAddresses& theirs);
+gossip::LanNeighbors::Reported lan_neighbors(const LanAddresses& own, const LanSubnets& subnets,
+                                             const ConfigNews& news);
 
 }  // namespace weft::peer

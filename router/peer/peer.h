@@ -109,7 +109,7 @@ class Peer final : private gossip::ChannelStates, private ipam::MeshView {
   bool is_fenced(TimePoint now) const { return reclaiming_ || leases_.has_lapsed(now); }
   void on_host_left(PeerName host, PeerUid run) { leases_.on_left(host, run); }
   // Call it every few seconds, and when reports have changed.
-  void find_lan_neighbors(TimePoint now, PeerEffects& out);
+  void find_lan_neighbors(TimePoint now, const LanSubnets& subnets, PeerEffects& out);
   // Call it every few seconds while a direct path works. If gossip has lost that peer, its names
   // and its report stay, and changes come over the path.
   void on_direct_path(TimePoint now, PeerName peer);
@@ -255,6 +255,7 @@ class Peer final : private gossip::ChannelStates, private ipam::MeshView {
   crypto::Signature roster_signature_{};  // of the last one that the node was given
   std::uint64_t guests_revision_ = 0, lan_revision_ = 0;
   LanAddresses lan_addresses_;
+  LanSubnets lan_subnets_;
   PathSync path_sync_;
   std::shared_ptr<const PathSync::Snapshot> snapshot_;
   std::pair<std::uint64_t, std::uint64_t> snapshot_hashes_;  // of its configuration and names

@@ -17,7 +17,7 @@ from harness import FULL_SIZE, check, main, netns, require, wait_for
 from faultlab import dns, network  # by the path that harness has set
 from faultlab.machine import ADMIN_KEY
 from probes import is_blocked, is_clean
-from sites import BIN, sites
+from sites import BIN, peer_name, restart, sites
 
 CROWD = 20
 
@@ -280,6 +280,23 @@ def replaced_hub():
         check_refused("the token works once", lab.add("h8"), f"{token}@10.99.0.9", "replaced")
 
 
+def replaced_after_removal():
+    with sites("site public h1 h2") as lab:
+        admin, lost = lab["h1"], lab["h2"]
+        lost.weave("join", lab.token())
+        lost.weave("expose")
+        name = peer_name(lost)
+        lab.all_healthy("both are healthy", "h1", "h2")
+        lost.weave("stop")
+        wait_for("the host is gone", 30, lambda: "(h2)" not in admin.weave("status", "peers"))
+        admin.weave("rmpeer", name)
+        restart(admin)
+        lost.wipe()
+        lab.install("h2")
+        lost.weave("join", admin.sign("invite", "--replace", name))
+        check("a member has dialed the replacement of a removed host", peer_name(lost) == name)
+
+
 def direct_path_without_relay():
     with sites("site public h1", "site nat h2", "site nat h3") as lab:
         token = lab.token()
@@ -402,4 +419,4 @@ def older_members():
 
 if __name__ == "__main__":
     main(refusals, first_boot, tags, ephemeral, replaced_hub, direct_path_without_relay,
-         departures, older_members, many_at_once)
+         replaced_after_removal, departures, older_members, many_at_once)

@@ -355,6 +355,10 @@ void Engine::pass_on_events() {
     on_mesh(&gossip::Node::on_overlay_established, link);
   for (const dataplane::Output::Answering& change : output_.answering)
     on_mesh(&gossip::Node::on_overlay_answering, change.link, change.answering);
+  for (const auto& [link, lossy] : output_.lossy) {
+    mesh_->set_patient(link, lossy);
+    on_mesh(&gossip::Node::on_overlay_lossy, link, lossy);
+  }
   for (const gossip::LinkId link : output_.stalled)
     on_mesh(&gossip::Node::on_overlay_stalled, link);
   for (const gossip::LinkId link : output_.overdue)
@@ -365,11 +369,23 @@ void Engine::pass_on_events() {
     on_mesh(&gossip::Node::on_overlay_failed, failed.link, failed.reason);
 }
 
+bool Engine::measure_relays() {
+  return relays_.on_round_trips(parts_.dataplane.distances(
+      [this](gossip::LinkId link) { return mesh_->min_round_trip(link); }));
+}
+
+void Engine::review_relays() {
+  if (measure_relays()) copy_routes();
+}
+
 void Engine::copy_routes() {
   const gossip::Node& node = parts_.peer.node();
-  dataplane::Routes routes{.unicast = node.routes().unicast(),
+  // A distant host that has just connected must not become the relay for a moment.
+  measure_relays();
+  auto chosen = relays_.apply(node.routes());
+  dataplane::Routes routes{.unicast = std::move(chosen.unicast),
                            .broadcast_hops = node.routes().broadcast_of_all(),
-                           .broadcast_parents = node.routes().broadcast_parents()};
+                           .broadcast_parents = std::move(chosen.broadcast_parents)};
   if (parts_.dataplane.wants_short_ids()) routes.short_ids = short_ids(node.topology());
   with_packets([&](TimePoint, auto&) {
     parts_.dataplane.on_routes(std::move(routes));

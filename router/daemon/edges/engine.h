@@ -13,6 +13,7 @@
 
 #include "base/address_mapping.h"
 #include "base/result.h"
+#include "gossip/relay_choice.h"
 #include "router/daemon/control/control.h"
 #include "router/daemon/state/state_writer.h"
 #include "router/daemon/state/unstored_turn.h"
@@ -45,6 +46,8 @@ class Engine {
   ~Engine();
 
   void attach(MeshDriver& mesh, PacketDriver& packets);
+  // Moves relayed frames to the nearest relays. Call it every few seconds.
+  void review_relays();
 
   using PeerCall = std::function<void(TimePoint, peer::PeerEffects&)>;
   using PacketCall = std::function<void(TimePoint, dataplane::Output&)>;
@@ -111,6 +114,7 @@ class Engine {
   void carry_out_one(const gossip::Effect& effect);
   void answer(const ipam::effect::Reply& reply);
   void pass_on_events();
+  bool measure_relays();  // returns whether a distance has changed
   void copy_routes();
   void note_restarts();
   void copy_address_owners();
@@ -121,6 +125,7 @@ class Engine {
   WallOffset wall_;  // as the peer knows it
   std::map<PeerName, PeerUid> uids_;
   std::uint64_t identity_revision_ = 0;  // of the topology that they are from
+  gossip::RelayChoice relays_;
   MeshDriver* mesh_ = nullptr;
   PacketDriver* packets_ = nullptr;
   peer::PeerEffects pending_;

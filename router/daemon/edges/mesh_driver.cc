@@ -95,6 +95,16 @@ bool MeshDriver::acknowledges(gossip::LinkId link) const {
   return stream != streams_.end() && stream->second->is_acknowledged();
 }
 
+std::optional<Duration> MeshDriver::min_round_trip(gossip::LinkId link) const {
+  const auto stream = streams_.find(link);
+  return stream == streams_.end() ? std::nullopt : stream->second->min_round_trip();
+}
+
+void MeshDriver::set_patient(gossip::LinkId link, bool patient) {
+  if (const auto stream = streams_.find(link); stream != streams_.end())
+    stream->second->set_patient(patient);
+}
+
 void MeshDriver::dial(const gossip::Dial& dial) {
   gossip::LinkId link = dial.link;
   if (proxy_ && !dial.proxy_target.empty()) return proxy_->dial(link, dial.proxy_target);
@@ -155,6 +165,7 @@ void MeshDriver::on_interfaces_changed(std::string_view bridge) {
   for (const linux_net::IfAddr& one : *addresses) {
     if (own != links->end() && one.link == own->index) bridge_addresses_.push_back(one.address);
   }
+  subnets_ = lan_subnets(*links, *addresses, bridge);
   const UplinkWatch::Change change = uplinks_.on_look(*links, *addresses, bridge);
   bool closed = false;
   for (auto stream = streams_.begin(); stream != streams_.end();) {

@@ -38,6 +38,10 @@ class MeshDriver {
   }
   // Whether the peer's kernel acknowledges what is sent on the link.
   bool acknowledges(gossip::LinkId link) const;
+  // See io::TcpStream.
+  std::optional<Duration> min_round_trip(gossip::LinkId link) const;
+  void set_patient(gossip::LinkId link, bool patient);
+  const std::vector<IpNet>& subnets() const { return subnets_; }  // see lan_subnets()
   // Closes connections whose local address is gone, and tells the node of a new way out.
   void on_interfaces_changed(std::string_view bridge);
 
@@ -63,7 +67,7 @@ class MeshDriver {
   io::TcpConnector connector_;
   io::Resolver resolver_;
   UplinkWatch uplinks_;
-  std::vector<IpNet> bridge_addresses_;
+  std::vector<IpNet> bridge_addresses_, subnets_;
   // Destinations without a route, and when a dial last found that. They are polled: route
   // notifications would be a flood on a host that speaks BGP.
   std::map<IpAddr, TimePoint> unroutable_;

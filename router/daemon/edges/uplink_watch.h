@@ -28,4 +28,9 @@ class UplinkWatch {
   std::optional<std::set<IpAddr>> usable_;
 };
 
+// The private addresses at which other machines of a LAN can reach this host, with their subnets.
+std::vector<IpNet> lan_subnets(const std::vector<linux_net::Link>& links,
+                               const std::vector<linux_net::IfAddr>& addresses,
+                               std::string_view bridge);
+
 }  // namespace weft::daemon

@@ -69,6 +69,58 @@ TEST_CASE("address book: outage: a partition of ten minutes heals within seconds
   CHECK(mesh.run_until([&] { return mesh.converged(); }, 8s));
 }
 
+TEST_CASE("address book: outage: a site whose hosts see each other is back in 30 s after hours") {
+  for (const Duration outage : {Duration(31min), Duration(3h)}) {
+    Mesh mesh;
+    start_star(mesh, 3);
+    mesh.dead = {address_of(2).ip, address_of(3).ip};  // they are behind NAT
+    mesh.forget(2, {"10.99.0.1"});
+    mesh.cut(1, 2);
+    mesh.cut(1, 3);
+    mesh.run_for(outage);
+    REQUIRE(mesh.linked(2, 3));
+    mesh.heal(1, 3);
+    CHECK(mesh.run_until([&] { return mesh.converged(); }, 30s));
+  }
+}
+
+TEST_CASE("address book: outage: a long back-off ends when the other route to that peer fails") {
+  Mesh mesh;
+  start_star(mesh, 3);
+  mesh.cut(2, 3);
+  mesh.run_for(2h);
+  const std::size_t dials = mesh.host(2).dials;
+  mesh.run_for(1h);
+  CHECK(mesh.host(2).dials - dials <= 20);
+  mesh.heal(2, 3);
+  mesh.kill(1);
+  CHECK(mesh.run_until([&] { return mesh.linked(2, 3); }, 30s));
+}
+
+TEST_CASE("address book: a peer is found at our port after the mesh has changed its port") {
+  Mesh mesh;
+  mesh.start(2);
+  boot(mesh, 1, {{name_of(2), address_of(2, 7000)}});
+  CHECK(mesh.run_until([&] { return mesh.converged(); }, 10s));
+  CHECK(book_of(mesh, 1) == hosts({2}));
+}
+
+TEST_CASE("address book: the replacement of a removed host is dialed while it is expected") {
+  Mesh mesh;
+  mesh.start(1);
+  const auto expect = [&](const std::map<PeerName, IpAddr>& peers) {
+    mesh.act(1, [&](Node& node, Effects& out) { node.expect_peers(mesh.now(), peers, out); });
+  };
+  expect({{name_of(2), address_of(2).ip}, {name_of(3), address_of(3).ip}});
+  mesh.run_for(30min);
+  mesh.start(2);
+  CHECK(mesh.run_until([&] { return mesh.converged(); }, 30s));
+  expect({});
+  mesh.run_for(1s);
+  mesh.start(3);
+  CHECK_FALSE(mesh.run_until([&] { return mesh.linked(1, 3); }, 1min));
+}
+
 TEST_CASE("address book: stranger: an address that another peer has now is dropped") {
   Mesh mesh;
   mesh.start(2, {.name = name_of(9)});

@@ -13,16 +13,16 @@ TEST_CASE("link end: each end of a dialed link has its retry, its report and its
     EndDecision expected;
   };
   constexpr Retry kLater = Retry::after_back_off;
-  // The columns are: retry, address refused, counted, reported, logged.
-  for (const Row& row : {Row{LinkEnd::failed, {kLater, true, true, true, true}},
-                         Row{LinkEnd::closed_by_peer, {kLater, true, true, true, true}},
-                         Row{LinkEnd::peer_at_limit, {kLater, true, true, true, true}},
-                         Row{LinkEnd::at_limit, {kLater, true, true, true, true}},
-                         Row{LinkEnd::own_address, {Retry::never, true, false, true, true}},
-                         Row{LinkEnd::duplicate, {kLater, false, true, true, false}},
-                         Row{LinkEnd::no_overlay, {Retry::at_once, false, true, true, true}},
-                         Row{LinkEnd::abandoned, {kLater, false, true, true, true}},
-                         Row{LinkEnd::spare, {kLater, false, false, false, true}}}) {
+  // The columns are: retry, address refused, address unusable, counted, reported, logged.
+  for (const Row& row : {Row{LinkEnd::failed, {kLater, true, false, true, true, true}},
+                         Row{LinkEnd::closed_by_peer, {kLater, true, false, true, true, true}},
+                         Row{LinkEnd::peer_at_limit, {kLater, true, false, true, true, true}},
+                         Row{LinkEnd::at_limit, {kLater, true, false, true, true, true}},
+                         Row{LinkEnd::own_address, {Retry::never, true, false, false, true, true}},
+                         Row{LinkEnd::duplicate, {kLater, false, false, true, true, false}},
+                         Row{LinkEnd::no_overlay, {Retry::at_once, false, true, true, true, true}},
+                         Row{LinkEnd::abandoned, {kLater, false, false, true, true, true}},
+                         Row{LinkEnd::spare, {kLater, false, false, false, false, true}}}) {
     CAPTURE(row.end);
     CHECK(decide_end(row.end, {.outbound = true, .stage = LinkStage::admitted}) == row.expected);
     for (const LinkStage stage : {LinkStage::opened, LinkStage::established})

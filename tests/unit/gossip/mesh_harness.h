@@ -69,6 +69,9 @@ struct HostOptions {
 inline Endpoint address_of(unsigned host, std::uint16_t port = 6783) {
   return {Ipv4Addr{10U << 24 | 99U << 16 | host}, port};
 }
+inline Endpoint private_address_of(unsigned host) {
+  return {Ipv4Addr{172U << 24 | 31U << 16 | host}, 6783};
+}
 inline PeerName name_of(unsigned host) {
   return PeerName::from_u48(std::uint64_t{0x7a} << 40 | host);
 }
@@ -348,6 +351,8 @@ class Mesh {
     if (is_cut(from, j) || dead.contains(to.ip)) return fail("connection timed out");
     if (!up(j) || to.port != 6783) return fail("connection refused");
     auto local = address_of(from, static_cast<std::uint16_t>(32768 + rng_.below(20000)));
+    // A dial within the private network 172.31/16 also comes from there.
+    if (to.ip == private_address_of(j).ip) local.ip = private_address_of(from).ip;
     const WireId id = ++last_wire_;
     std::optional<LinkId> accepted;
     act(j, [&](Node& node, Effects& out) {

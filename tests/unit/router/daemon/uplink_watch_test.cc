@@ -31,4 +31,22 @@ TEST_CASE("uplink watch: a new address or carrier counts, and the bridge and its
   CHECK(moved.gone == std::set{*IpAddr::parse("192.0.2.1")});
 }
 
+TEST_CASE("uplink watch: a LAN is a private subnet, but not that of a VPN or of containers") {
+  const std::vector<linux_net::Link> links{{.index = {2}, .name = "eth0"},
+                                           {.index = {3}, .name = "docker0", .kind = "bridge"},
+                                           {.index = {4}, .name = "wg0", .kind = "wireguard"},
+                                           {.index = {5}, .name = "vmbr0", .kind = "bridge"},
+                                           {.index = {6}, .name = "eth1", .master = {5}}};
+  const auto net = [](std::string_view text) {
+    return *IpNet::parse(text);
+  };
+  const std::vector<linux_net::IfAddr> addresses{{{2}, net("192.0.2.1/24")},
+                                                 {{2}, net("10.128.0.2/32")},
+                                                 {{3}, net("172.17.0.1/16")},
+                                                 {{4}, net("10.8.0.1/24")},
+                                                 {{5}, net("192.168.1.2/24")}};
+  CHECK(lan_subnets(links, addresses, "weave") ==
+        std::vector{net("10.128.0.2/20"), net("192.168.1.2/24")});
+}
+
 }  // namespace uplink_watch_test

@@ -1,0 +1,210 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: Apache-2.0
+"""Real daemons on links that work, but poorly, and on networks with a near and a distant way."""
+import json
+import socket
+import time
+
+import released
+from harness import (FULL_SIZE, PREFIX, Transfer, check, lab, main, metric, netns, ping,
+                     pod_address, require, running, state, status, wait_for, weave)
+from probes import is_clean
+
+FULL_MTU = 1410
+
+
+def report(host):
+    return json.loads(weave(host, "report").stdout)
+
+
+def connection(host, other):
+    """The attributes and the address of an established connection; empty without one."""
+    for link in report(host)["Router"]["Connections"] or []:
+        if link["NickName"] == other and link["State"] == "established":
+            return link["Attrs"] | {"address": link["Address"].rpartition(":")[0]}
+    return {}
+
+
+def has_condition(host, code):
+    return metric(host, f'weft_condition.code="{code}"') > 0
+
+
+def pods_talk(*options):
+    return is_clean(state().pod("p1")["netns"], pod_address("p2"), *options, tries=3)
+
+
+def await_swift():
+    require("the link uses swift", wait_for(
+        "swift comes up", 20, lambda: connection("h1", "h2").get("name") == "swift"))
+
+
+def drop_at_switch(match):
+    netns.sh(*netns.command(f"{PREFIX}sw", "nft", "-f", "-"), stdin=f"""table bridge faulty {{
+  chain crossing {{
+    type filter hook forward priority 0
+    {match} drop
+  }}
+}}
+""")
+
+
+def _overload(bottleneck):
+    with running("--hosts", "2", "--password", "x"):
+        await_swift()
+        lab("link", "h1", "rate=1mbit", bottleneck, "delay=20ms", "only=up")
+        closed = metric("h1", "weave_connection_terminations_total")
+        target, pod = (pod_address("p2"), 9), state().pod("p1")["netns"]
+        with netns.inside(pod, lambda: socket.socket(type=socket.SOCK_DGRAM)) as sender:
+            start = time.monotonic()
+            for number in range(280 * (120 if FULL_SIZE else 30)):  # 3 Mbit/s
+                sender.sendto(bytes(1316), target)
+                time.sleep(max(0.0, start + number / 280 - time.monotonic()))
+        link = connection("h1", "h2")
+        arrived = metric("h2", 'weft_datagrams_total.direction="received"')
+        check("the uplink was overloaded", number / 5 < arrived < number * 3 / 4, arrived)
+        check("the link has its MTU", link.get("mtu") == FULL_MTU, link)
+        check("the pod was never told a lower one",
+              "mtu" not in netns.sh("ip", "-n", pod, "route", "get", target[0]))
+        check("neither end has left swift",
+              not any(metric(host, "weft_swift_paths_lost_total") for host in ("h1", "h2")))
+        check("the connection has lasted",
+              metric("h1", "weave_connection_terminations_total") == closed)
+
+
+def overloaded_policer():
+    _overload("policer=8kb")
+
+
+def overloaded_queue():
+    _overload("queue=20p")
+
+
+def heavy_loss():
+    with running("--hosts", "2", "--password", "x"):
+        await_swift()
+        lab("link", "h1", "delay=15ms", "loss=35%")
+        wait_for("the status reports the loss", 70, lambda: has_condition("h1", "link-lossy"))
+        check("the health check fails", weave("h1", "status", "--check").returncode != 0)
+        link = connection("h1", "h2")
+        check("the report has the loss and the round trip",
+              link.get("lostPercent", 0) >= 15 and link.get("roundTripMs", 0) >= 30, link)
+        check("so do the metrics",
+              0.15 <= metric("h1", 'weft_link_loss_ratio.*nickname="h2"') < 1
+              and 0.03 <= metric("h1", "weft_link_round_trip_seconds") < 3)
+        lab("heal")
+        wait_for("the report ends after the repair", 35,
+                 lambda: not has_condition("h1", "link-lossy"))
+
+
+def lost_batches():
+    with running("--hosts", "2", "--password", "x"):
+        await_swift()
+        drop_at_switch("udp length > 1500")  # a veth hands a batch to the switch in one piece
+        ping("p1", pod_address("p2"))
+        wait_for("the link stops sending batches", 15,
+                 lambda: connection("h1", "h2").get("noBatches"))
+        transfer = Transfer("p1", "p2", 20_000_000)
+        check("a transfer is fast", transfer.finish(20), transfer.text)
+
+
+def dead_flow():
+    with running("--hosts", "2", "--nat", "drop"):
+        await_swift()
+        if released.DIRECTORY:  # only the end that dials needs to know
+            lab("stop", "h2")
+            released.start("h2")
+            await_swift()
+        drop_at_switch("udp sport 6783 udp dport 6783")
+        wait_for("the path fails", 10, lambda: metric("h1", "weft_swift_paths_lost_total"))
+        await_swift()
+        check("pods talk over another source port", pods_talk())
+
+
+def add_cable(mtu, first="172.20.0.1", second="172.20.0.2"):
+    one, two = state().host("h1").ns, state().host("h2").ns
+    netns.ip(one, f"link add eth1 mtu {mtu} up type veth peer name eth1 mtu {mtu} netns {two}",
+             f"addr add {first}/24 dev eth1")
+    netns.ip(two, f"addr add {second}/24 dev eth1", "link set eth1 up")
+
+
+def mtu_of_the_route():
+    with running("--hosts", "2", "--password", "x", "--", "--mtu=8910"):
+        await_swift()
+        check("a link that is narrower than the bridge gets advice",
+              has_condition("h1", "links-narrower-than-bridge"))
+        add_cable(9000)
+        weave("h2", "connect", "--replace", "172.20.0.1")
+        lab("cut", "h1", "h2")
+        wait_for("jumbo frames pass over a second interface", 70,
+                 lambda: connection("h1", "h2").get("mtu") == 8910 and pods_talk("-Mdo", "-s8000"))
+        check("the advice is gone", not has_condition("h1", "links-narrower-than-bridge"))
+
+
+def private_second_interface():
+    with running("--hosts", "2", "--password", "x"):
+        add_cable(1500, "192.0.2.1", "192.0.2.2")
+        weave("h1", "connect", "--replace")
+        weave("h2", "connect", "--replace", "192.0.2.1")
+        lab("cut", "h1", "h2")
+        wait_for("the hosts connect over their public addresses", 60,
+                 lambda: connection("h2", "h1").get("address") == "192.0.2.1")
+        lab("heal")
+        wait_for("the connection moves to the private network", 60,
+                 lambda: connection("h2", "h1").get("address") == "10.99.0.1" and pods_talk())
+
+
+def one_subnet_behind_two_nats():
+    with running("--hosts", "3", "--nat", "drop,drop"):
+        # h2 moves into h1's subnet, and keeps its own router and public address.
+        first, second, host = f"{PREFIX}r1", f"{PREFIX}r2", state().host("h2").ns
+        netns.ip(first, f"link add lan up master br0 type veth peer name lan netns {second}")
+        netns.ip(second, "link set lan up master br0", "addr add 192.168.1.254/24 dev br0")
+        netns.sh(*netns.command(second, "nft", "add rule ip nat post oifname out masquerade"))
+        netns.ip(host, "addr flush dev eth0", "addr add 192.168.1.3/24 dev eth0",
+                 "route add default via 192.168.1.254")
+        wait_for("the neighbors connect over their private addresses", 60,
+                 lambda: connection("h1", "h2").get("address") == "192.168.1.3")
+        for step in (("stop", "h3"), ("stop", "h1"), ("start", "h1")):
+            lab(*step)
+        wait_for("they find each other again without the hub", 20, pods_talk)
+
+
+def _nearest_relay(*security):
+    def relay(host):
+        routes = {route["Dest"]: route["Via"] for route in report(host)["Router"]["UnicastRoutes"]}
+        return names.get(routes.get(peers["h2" if host == "h1" else "h1"]))
+
+    with running("--hosts", "4", *security):
+        peers = {host.name: report(host.name)["Router"]["Name"] for host in state().hosts()}
+        names = {peer: name for name, peer in peers.items()}
+        distant, near = sorted(("h3", "h4"), key=peers.get)
+        lab("stop", distant)
+        lab("link", distant, "delay=100ms")
+        lab("cut", "h1", "h2")
+        lab("start", distant)
+        wait_for("both relays are connected, and the hosts are not", 40, lambda: all(
+            connection(one, distant) and not connection(one, other)
+            for one, other in (("h1", "h2"), ("h2", "h1"))))
+        time.sleep(3)  # for the routes
+        wait_for("both use the near relay, although its name is higher", 15,
+                 lambda: relay("h1") == relay("h2") == near, lambda: status("h1", "paths"))
+        for pod in ("p1", "p2"):
+            netns.ip(state().pod(pod)["netns"], "neigh flush all")
+        wait_for("ARP and traffic pass", 15, pods_talk)
+        output = lab("exec", "p1", "ping", "-c10", "-i0.2", pod_address("p2"))
+        fastest = float(output.rpartition("= ")[2].split("/")[0])
+        check("neither direction takes the distant way", fastest < 200, f"{fastest} ms")
+
+
+def nearest_relay():
+    _nearest_relay("--password", "x")
+
+
+def nearest_relay_in_the_kernel():
+    _nearest_relay("--no-password")
+
+
+if __name__ == "__main__":
+    main(overloaded_policer, overloaded_queue, heavy_loss, lost_batches, dead_flow,
+         mtu_of_the_route, private_second_interface, one_subnet_behind_two_nats, nearest_relay,
+         nearest_relay_in_the_kernel)
