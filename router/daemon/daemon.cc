@@ -19,6 +19,7 @@
 #include "router/daemon/edges/packet_driver.h"
 #include "router/daemon/edges/pinger.h"
 #include "router/daemon/edges/port_tuner.h"
+#include "router/daemon/edges/table_limits.h"
 #include "router/daemon/health_monitor.h"
 #include "router/daemon/membership/lease_guard.h"
 #include "router/daemon/membership/membership.h"
@@ -100,6 +101,8 @@ Result<void, Failure> Daemon::start() {
   if (!resume && !std::exchange(stored_.address_book, {}).empty()) {
     state_.write({peer::StoreAddressBook{}});
   }
+  for (const LogLine& line : raise_neighbor_limits({}))
+    log(line);
   if (auto done = open_packets(); !done) return done;
   peer_ = std::make_unique<peer::Peer>(peer_config(), rng_);
   engine_ = std::make_unique<Engine>(Engine::Parts{.loop = loop_,
@@ -411,6 +414,7 @@ void Daemon::on_upkeep() {
   if (token && ready_ && has_other_token(options_, *token, stored_.targets) && state_.writable())
     restart();
   old_prefixes_.refresh();
+  overflows_.on_reading(loop_.now(), read_kernel_tables());
   names_->on_upkeep();
   docker_->on_upkeep();
   dataplane_->on_global_address(global_address(listening_));

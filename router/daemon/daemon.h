@@ -26,6 +26,7 @@
 #include "router/daemon/state/identity.h"
 #include "router/daemon/state/owed_releases.h"
 #include "router/daemon/state/state_writer.h"
+#include "router/daemon/status/kernel_tables.h"
 #include "router/host/watch/host_watcher.h"
 #include "router/io/http_server.h"
 #include "router/io/service_manager.h"
@@ -192,6 +193,7 @@ class Daemon final : public Control {
   std::set<ipam::RequestId> held_;  // until the access rules are in force, and the lease is valid
   OwedReleases owed_{*this, options_.cni_state_dir};
   Notices notices_;
+  TableOverflows overflows_;
   std::uint64_t last_request_ = 0;
   bool ready_ = false;
   End end_ = End::stop;

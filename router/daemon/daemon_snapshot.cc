@@ -80,6 +80,7 @@ void Daemon::add_own_conditions(Conditions& out) const {
                                   "keeps trying, and notices a new token in join-file"));
   }
   network_.add_conditions(out);
+  append(out, overflows_.conditions(loop_.now()));
   for (const std::string& overlap : range_overlaps_)
     out.push_back(Condition::problem("range-overlap"_code, overlap));
   if (options_.overlays_given && !kernel_.why_not.empty()) {
@@ -142,6 +143,7 @@ Snapshot Daemon::snapshot(gossip::Detail detail) const {
     s.kernel = {.counters = kernel->path().counters(), .flows = kernel->path().flows()};
     add_kernel(s.kernel->counters, s.counters);
   }
+  s.kernel_tables = overflows_.last();
   s.forwarding_accepted_in = network_.forwarding().accepted_in;
   s.route_table = route_table_.status();
   return s;

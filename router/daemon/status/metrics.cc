@@ -207,6 +207,18 @@ void add_kernel_path(const Snapshot& snapshot, MetricsText& out) {
   add_counts(out, "action", kernel_actions(snapshot.kernel->counters));
 }
 
+void add_kernel_tables(const KernelTables& tables, MetricsText& out) {
+  out.family("weft_neighbor_table_overflows_total", "counter",
+             "Neighbor entries that the kernel could not create, because its table was full.");
+  if (tables.arp_overflows) out.value(*tables.arp_overflows, {{"family", "ipv4"}});
+  if (tables.ndp_overflows) out.value(*tables.ndp_overflows, {{"family", "ipv6"}});
+  if (!tables.conntrack_entries || !tables.conntrack_limit) return;
+  out.gauge("weft_conntrack_entries", "Connections that the kernel tracks.",
+            *tables.conntrack_entries);
+  out.gauge("weft_conntrack_entries_limit", "The most connections that the kernel can track.",
+            *tables.conntrack_limit);
+}
+
 void add_conditions(const Conditions& conditions, MetricsText& out) {
   std::map<std::pair<std::string, Severity>, std::size_t> counts;
   for (const Condition& condition : conditions)
@@ -257,6 +269,7 @@ std::string metrics_text(const Snapshot& snapshot, const ProcessStats& process) 
   add_data_plane(snapshot, out);
   add_packet_workers(snapshot, out);
   add_kernel_path(snapshot, out);
+  add_kernel_tables(snapshot.kernel_tables, out);
   add_route_metrics(snapshot.routes, out);
   add_access_rules_metrics(snapshot.access_rules, out);
   add_daemon(snapshot, out);

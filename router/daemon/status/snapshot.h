@@ -13,6 +13,7 @@
 #include "gossip/address_book.h"
 #include "gossip/status.h"
 #include "ipam-crdt/status.h"
+#include "router/daemon/status/kernel_tables.h"
 #include "router/dataplane/fastdp/programs/layout.h"
 #include "router/dataplane/status.h"
 #include "router/dataplane/swift/worker_counters.h"
@@ -150,6 +151,7 @@ struct Snapshot {
   RoutesStatus routes;
   AccessRulesStatus access_rules;
   int bridge_mtu = 0;
+  KernelTables kernel_tables;
   // Other owners' filters that drop forwarded packets, and that hold a pair of our accepts.
   std::vector<std::string> forwarding_accepted_in;
   std::vector<std::string> forwarding_problems;  // filters where we could not add them

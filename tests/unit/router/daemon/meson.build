@@ -21,6 +21,7 @@ test('daemon', executable('test_daemon', [
   'ipam_check_test.cc',
   'ipam_inspector_test.cc',
   'joined_note_test.cc',
+  'kernel_tables_test.cc',
   'living_claims_test.cc',
   'local_api_test.cc',
   'map_json_test.cc',
