@@ -18,6 +18,7 @@ struct ExposeOptions {
   std::vector<std::string> words;
   std::string dns_name;
   bool without_masquerade = false;
+  bool no_forward = false;
 };
 
 ExitCode no_address(const Context& context, const std::string& word) {
@@ -40,7 +41,8 @@ ExitCode expose(const Context& context, const ExposeOptions& options) {
   auto held = Acquired::acquire(api, std::string(kExposeIdent), requests);
   if (!held) return context.fail(held.error());
   for (const Cidr& address : held->numbers()) {
-    auto answer = api.send(daemon_client::expose(address, options.without_masquerade));
+    auto answer = api.send(daemon_client::expose(
+        address, {.skip_nat = options.without_masquerade, .forward = !options.no_forward}));
     if (!answer) {
       // The bridge has an address that could not be stored, so nobody else may get it.
       if (answer.error().status != kNotStoredYet) held->undo(api);
@@ -49,6 +51,11 @@ ExitCode expose(const Context& context, const ExposeOptions& options) {
   }
   name_container(context, api, std::string(kExposeIdent), held->addresses(), options.dns_name, "");
   print_addresses(context, held->addresses());
+  if (!options.no_forward) {
+    context.err << "weave: machines on this host's networks can now reach all containers through "
+                   "it, unless weaver's option forward-from limits that; on hosts that are not "
+                   "gateways, use 'weave expose --no-forward'\n";
+  }
   if (held->addresses().front().family() == Family::ipv4) warn_if_not_forwarding(context);
   return ExitCode::done;
 }
@@ -59,6 +66,8 @@ Action declare_expose(CLI::App& app) {
   app.set_help_flag("--help", "Print this help");
   app.add_option("-h", options->dns_name, "Register this DNS name for the address")
       ->option_text("NAME");
+  app.add_flag("--no-forward", options->no_forward,
+               "Do not make this host a gateway into the mesh");
   app.add_flag("--without-masquerade", options->without_masquerade,
                "Do not masquerade containers' traffic to other networks");
   return [options](const Context& context) {
@@ -147,9 +156,9 @@ std::vector<Command> address_commands() {
        declare_expose,
        {"[OPTIONS] [ADDRESS...]",
         "The host can then reach containers, and containers can reach other networks through "
-        "it.\n" +
+        "it. Without --no-forward, machines on those networks can also reach all containers.\n" +
             std::string(kAddressHelp),
-        {"expose", "expose 10.2.1.1/24 -h gateway"}}},
+        {"expose --no-forward", "expose 10.2.1.1/24 -h gateway"}}},
       {"hide",
        kWeaveGroup,
        "Remove addresses that expose added",

@@ -64,8 +64,10 @@ HttpCall default_subnet() {
   return call("GET", std::string("/ipinfo/defaultsubnet") + kAllFamilies);
 }
 
-HttpCall expose(Cidr address, bool skip_nat) {
-  return call("POST", "/expose/" + address.text() + (skip_nat ? "?skipNAT=true" : ""));
+HttpCall expose(Cidr address, Exposure how) {
+  std::string query = how.skip_nat ? "?skipNAT=true" : "";
+  if (!how.forward) query += how.skip_nat ? "&forward=false" : "?forward=false";
+  return call("POST", "/expose/" + address.text() + query);
 }
 
 HttpCall hide(Cidr address) {

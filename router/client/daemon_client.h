@@ -23,7 +23,11 @@ HttpCall release(std::string_view ident, std::optional<Ipv4Addr> address);
 HttpCall default_subnet();
 
 // Addresses of the bridge.
-HttpCall expose(Cidr address, bool skip_nat = false);
+struct Exposure {
+  bool skip_nat = false;
+  bool forward = false;  // makes the host a gateway from its other networks into the mesh
+};
+HttpCall expose(Cidr address, Exposure how = {});
 HttpCall hide(Cidr address);
 
 // Tells that a container was joined to the bridge by the holder of these addresses.

@@ -83,6 +83,7 @@ class Daemon final : public Control {
   }
   Result<void, Failure> expose(Cidr address, bool skip_nat) override;
   Result<void, Failure> hide(Cidr address) override;
+  Result<void, Failure> become_gateway() override { return network_.become_gateway(); }
   void on_attached(const std::string& ident) override;
   bool ipam_enabled() const override { return options_.ipam.has_value(); }
   const ipam::AllocatorConfig& ipam_config() const override;

@@ -166,8 +166,10 @@ void Daemon::follow_reclaiming() {
     const Cidr subnet = *Cidr::make(lost.address.first(), lost.address.prefix_len());
     (void)ask(ipam::Allocate{owner, subnet}, [this, lost, names](const ipam::Outcome& outcome) {
       const auto* got = std::get_if<ipam::effect::Allocated>(&outcome);
-      if (got == nullptr || !expose(got->address, lost.skip_nat))
-        return log(LogLevel::warning, "ipam", "cannot expose a new address: run weave expose");
+      if (got == nullptr || !expose(got->address, lost.skip_nat)) {
+        return log(LogLevel::warning, "ipam",
+                   "cannot expose a new address: run weave expose --no-forward");
+      }
       add_exposed_names(*names_, names, mapping_of(options_).of(got->address.addr()));
     });
   }

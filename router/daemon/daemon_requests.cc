@@ -42,7 +42,8 @@ bool is_unsaved(const StateWriter& state, Saved what) {
     case Saved::targets:
       return state.holds<peer::StoreTargets>();
     case Saved::exposed:
-      return state.holds(StateWriter::Setting::exposed);
+      return state.holds(StateWriter::Setting::exposed) ||
+             state.holds(StateWriter::Setting::gateway);
     case Saved::names:
       return state.holds<peer::StoreName>();
     case Saved::name_server:
@@ -285,8 +286,9 @@ void Daemon::claim_bridge_addresses() {
                 const auto* refused = std::get_if<ipam::effect::Refused>(&outcome);
                 if (refused == nullptr) return;
                 log(LogLevel::warning, "ipam",
-                    "the bridge's address " + address.text() + " cannot be claimed: " +
-                        refused->reason + "; run 'weave hide' and 'weave expose' to get another");
+                    "the bridge's address " + address.text() +
+                        " cannot be claimed: " + refused->reason +
+                        "; run 'weave hide' and 'weave expose --no-forward' to get another");
               });
   };
   for (const Exposed& e : network_.exposed())

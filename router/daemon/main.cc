@@ -21,6 +21,7 @@
 #include "router/daemon/state/sqlite_files.h"
 #include "router/daemon/state/weave_migration.h"
 #include "router/host/linux/dump_retry.h"
+#include "router/host/linux/link.h"
 #include "router/host/privsep/drop_root.h"
 #include "router/host/privsep/helper_process.h"
 #include "router/io/hang_up.h"
@@ -78,6 +79,13 @@ std::optional<MacAddr> weave_bridge(const Options& options, const Store& store,
   return std::nullopt;
 }
 
+// Docker can also create a bridge of that name, but without Weave's port.
+bool succeeds_weave(const NameCandidates& found) {
+  if (!found.weave_bridge) return found.weave.has_value();
+  auto nl = linux_net::Netlink::open();
+  return nl && linux_net::find_link(*nl, linux_net::kBridgeEnd);
+}
+
 Result<OpenState, Failure> open_state(const Options& options, const std::string& path) {
   OpenState out;
   const auto faulty_disk = [&](const Error& error) {
@@ -113,6 +121,7 @@ Result<OpenState, Failure> open_state(const Options& options, const std::string&
     }
   }
   auto kept = out.store->adopt_name(out.identity.name);
+  if (kept && succeeds_weave(candidates)) kept = out.store->set_gateway();
   if (kept) kept = store_join(options, *before, *join, *out.store);
   if (kept) kept = end_migration(options.db_prefix);
   if (!kept) return faulty_disk(kept.error());

@@ -62,10 +62,13 @@ std::string problem_of(const Gateway& gateway, const IpNet& prefix, const Host& 
   }
   if (gateway.facts->addresses.empty()) return label + " has no address on its bridge yet";
   if (gateway.self || address_of(gateway, prefix.family(), host)) return "";
-  if (host.bridge_addresses.empty())
-    return "this host has no address on its bridge yet; if that lasts, run weave expose";
+  if (host.bridge_addresses.empty()) {
+    return "this host has no address on its bridge yet; if that lasts, run weave expose "
+           "--no-forward";
+  }
   return "the bridges of " + label +
-         " and this host have no addresses in a common subnet; run weave expose on both";
+         " and this host have no addresses in a common subnet; run weave expose --no-forward on "
+         "both";
 }
 
 void choose_gateway(Decision& out) {

@@ -214,7 +214,7 @@ class Mesh(unittest.TestCase):
     def add_route_and_rules(self, hosts):
         names = [host.sh("weave report -f /Router/Name").strip() for host in hosts]
         hosts[2].sh(self.LAN)
-        address = hosts[2].sh("weave expose").split()[0]
+        address = hosts[2].sh("weave expose --no-forward").split()[0]
         hosts[0].sh(f"weave route add 192.168.2.0/24 via {names[2]};"
                     f"echo '@{names[1]} -> @{names[2]},192.168.2.0/24 icmp' | weave policy apply -")
         self.route_and_rules_hold(hosts, address)
@@ -256,7 +256,7 @@ class Mesh(unittest.TestCase):
                     r"weave join \S+", hosts[0].sh("cat invited", check=False)), "invitation")[0])
             self.one_mesh(hosts)
             print(f"one mesh after {time.monotonic() - start:.1f} s")
-            address = hosts[2].sh("weave expose").split()[0]
+            address = hosts[2].sh("weave expose --no-forward").split()[0]
             self.assertRegex(address, r"^10\.50\.", "the invitation brings the range")
             self.add_route_and_rules(hosts)
             self.runs_without_root(hosts[0])

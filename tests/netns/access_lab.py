@@ -98,7 +98,8 @@ class Ends:
                 ("::", port), family=socket.AF_INET6, dualstack_ipv6=True, backlog=4096))
 
     def add_host(self, host):
-        self.add(host, state().host(host).ns, both(lab("weave", host, "expose").split()[0]))
+        address = lab("weave", host, "expose", "--no-forward").split()[0]
+        self.add(host, state().host(host).ns, both(address))
 
     def add_pod(self, name, host, *names):
         state().add_pod(name, host)

@@ -46,7 +46,7 @@ def full_disk():
                  lambda: pods_talk("p1", "p2"))
         check("full: new pods are refused as before", "No space left" in refusal("p4"))
         http = state().host("h1").http
-        exposed = lab("weave", "h1", "expose").strip()
+        exposed = lab("weave", "h1", "expose", "--no-forward").strip()
         check("full: repeating what is stored succeeds", exposed.startswith("10."), exposed)
         for method, path in (("POST", "/connect?peer=10.99.0.2:6783"), ("PUT", "/dns"),
                              ("POST", "/expose/10.77.0.1/24"),

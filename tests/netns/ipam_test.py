@@ -180,6 +180,7 @@ def moved_in():
         lab("start", "h1")
         check("moving in: the name is Weave's", name_of("h1") == "7a:00:00:00:00:01")
         check("moving in: its addresses are held", "weave:expose" in host.http("GET", "/ip")[1])
+        check("moving in: it stays a gateway, with advice", "forward-from" in status("h1"))
         check("moving in: its ring is ours", "7a:00:00:00:00:02" in status("h1", "ipam"))
         lab("stop", "h1")
         lab("start", "h1")

@@ -110,7 +110,7 @@ def suggestions():
 
 def without_a_route():
     """Addresses that neither the range nor a subnet route has."""
-    with running("--hosts", "2", "--no-pods", *FLAGS):
+    with running("--hosts", "2", "--no-pods", *FLAGS, f"--forward-from={LAN}"):
         ends, office = Ends(), make_lan(2, 1)
         netns.ip(office, "route add 10.32.0.0/12 via 192.168.2.1")
         ends.add_host("h1")
@@ -137,7 +137,7 @@ def attached_without_a_route():
             pod, host = ns(f"p{number}"), f"h{number}"
             netns.add(pod)
             address = lab("weave", host, "attach", netns.path(pod)).split()[0].split("/")[0]
-            bridge = lab("weave", host, "expose").split()[0]
+            bridge = lab("weave", host, "expose", "--no-forward").split()[0]
             wait_for(f"a container on {host} answers a LAN through its host", 15,
                      lambda: seen_as(office, pod, address, 80) == bridge)
             check("only on allowed ports", is_denied(office, pod, address, 81))

@@ -46,7 +46,7 @@ constexpr std::array kReplaced{
 constexpr std::string_view kOfWeavePolicy = "WEFT_NPC_DIR";
 
 // Variables that are read, here or by the agent itself.
-constexpr std::array<std::string_view, 35> kRead{"CONN_LIMIT",
+constexpr std::array<std::string_view, 36> kRead{"CONN_LIMIT",
                                                  "EXPECT_NPC",
                                                  "HAIRPIN_MODE",
                                                  "IPALLOC_FAMILIES",
@@ -77,6 +77,7 @@ constexpr std::array<std::string_view, 35> kRead{"CONN_LIMIT",
                                                  "WEFT_CNI_CHAIN",
                                                  "WEFT_ROUTES",
                                                  "WEFT_DOOR",
+                                                 "WEFT_FORWARD_FROM",
                                                  "WEFT_KERNEL_PATH",
                                                  "WEFT_PASSWORD_FILE",
                                                  "WEFT_PASSWORD_SECRET",
@@ -177,6 +178,8 @@ class LaunchReader {
     line_.set("--no-dns");  // pods have the cluster's DNS
     if (text("NO_MASQ_LOCAL") != "0") line_.set("--no-masq-local");
     if (!text("WEFT_ROUTES").empty()) line_.set("--routes", text("WEFT_ROUTES"));
+    // Routers and load balancers are meant to reach pods.
+    if (!line_.has("--forward-from")) line_.set("--forward-from", text("WEFT_FORWARD_FROM", "any"));
     const std::string hairpin = text("HAIRPIN_MODE", "true");
     out_.hairpin = hairpin == "true";
     if (hairpin != "true" && hairpin != "false") {

@@ -48,14 +48,14 @@ std::vector<KernelOption> needed_kernel_options(bool anti_spoofing, bool policie
                                 {"CONFIG_VETH", try_veth},
                                 nft_option("CONFIG_NF_TABLES_IPV4", "ip", filter, "accept"),
                                 nft_option("CONFIG_NFT_NAT", "ip", nat, "accept"),
-                                nft_option("CONFIG_NFT_MASQ", "ip", nat, "masquerade")};
+                                nft_option("CONFIG_NFT_MASQ", "ip", nat, "masquerade"),
+                                nft_option("CONFIG_NFT_CT", "ip", filter, "ct state invalid drop")};
   if (anti_spoofing || policies) {
     out.push_back(nft_option("CONFIG_NF_TABLES_BRIDGE", "bridge", filter, "accept"));
   }
   if (!policies) return out;
   for (const auto& [name, rule] :
        {std::pair("CONFIG_NF_TABLES_INET", "accept"),
-        std::pair("CONFIG_NFT_CT", "ct state established,related accept"),
         std::pair("CONFIG_NF_CONNTRACK_MARK", "ct mark and 0x1 != 0 accept"),
         std::pair("CONFIG_NFT_FIB_INET", "fib saddr type local accept"),
         std::pair("CONFIG_NFT_LIMIT", "limit rate 10/second burst 20 packets accept"),

@@ -229,7 +229,7 @@ Result<void, Failure> DockerPreparation::reserve() {
   info_ = std::move(*answer);
   if (!info_.gateway.empty()) return {};
   return Failure{"the bridge has no address in " + info_.subnet.text() +
-                 ": run weave expose net:default"};
+                 ": run weave expose --no-forward net:default"};
 }
 
 Result<void, Failure> DockerPreparation::put_dns_servers() {

@@ -59,17 +59,27 @@ std::optional<Cidr> parse_address(const ApiCall& call) {
                       "unable to parse ip addr: invalid CIDR address: ");
 }
 
+// A boolean parameter, or nothing after an answer was sent.
+std::optional<bool> parse_switch(const ApiCall& call, const std::string& name, bool otherwise) {
+  const std::string text = call.request().parameter(name).value_or("");
+  const auto value = text.empty() ? std::optional(otherwise) : parse_bool(text);
+  if (!value) {
+    call.reply(error_reply(400, "unable to parse " + name +
+                                    " option: strconv.ParseBool: parsing \"" + text +
+                                    "\": invalid syntax"));
+  }
+  return value;
+}
+
 void expose(const ApiCall& call) {
   const auto address = parse_address(call);
   if (!address) return;
-  const std::string option = call.request().parameter("skipNAT").value_or("");
-  const auto skip_nat = option.empty() ? std::optional(false) : parse_bool(option);
-  if (!skip_nat) {
-    call.reply(error_reply(400, "unable to parse skipNAT option: strconv.ParseBool: parsing \"" +
-                                    option + "\": invalid syntax"));
-    return;
-  }
-  const auto done = call.control.expose(*address, *skip_nat);
+  const auto skip_nat = parse_switch(call, "skipNAT", false);
+  if (!skip_nat) return;
+  const auto forward = parse_switch(call, "forward", true);
+  if (!forward) return;
+  auto done = call.control.expose(*address, *skip_nat);
+  if (done && *forward) done = call.control.become_gateway();
   call.reply_when_saved(Saved::exposed,
                         done ? empty_reply(204) : error_reply(500, done.error().text));
 }

@@ -48,6 +48,8 @@ class Control {
   // The bridge's own addresses. Errors are for people.
   virtual Result<void, Failure> expose(Cidr address, bool skip_nat) = 0;
   virtual Result<void, Failure> hide(Cidr address) = 0;
+  // From now on, --forward-from defaults to `any` on this host.
+  virtual Result<void, Failure> become_gateway() = 0;
   // Somebody has joined a container to the bridge who will not tell when it ends.
   virtual void on_attached(const std::string& ident) = 0;
 

@@ -72,9 +72,9 @@ Conditions NameService::server_problems() const {
   for (const auto& [at, why] : closed_)
     out.push_back(Condition::problem("dns-server-down"_code, why, at.text()));
   if (sockets_ && sockets_->server().endpoints().empty() && closed_.empty() && !awaits_address_) {
-    out.push_back(Condition::problem(
-        "dns-server-down"_code,
-        "containers cannot resolve names, because the bridge has no address: run weave expose"));
+    out.push_back(Condition::problem("dns-server-down"_code,
+                                     "containers cannot resolve names, because the bridge has no "
+                                     "address: run weave expose --no-forward"));
   }
   if (sockets_ && sockets_->resolv_conf().trouble() != 0) {
     out.push_back(Condition::problem("dns-upstream-missing"_code,

@@ -120,6 +120,7 @@ Result<void, Failure> HostNetwork::prepare(PeerName name, const StoredState& sto
   if (!nl) return Failure::of(nl.error(), "rtnetlink", "weaver must run as root");
   name_ = name;
   capture_ = capture;
+  gateway_ = stored.gateway;
   const int floor = mapping_.has(Family::ipv6) ? kMtuFloor6 : kMtuFloor;
   net::BridgeSpec spec{
       .bridge = options_.bridge,
@@ -173,7 +174,7 @@ void HostNetwork::give_back(const Exposed& exposed, const std::vector<IpNet>& pr
     if (added || address != mapping_.first_of(exposed.address)) continue;
     log(LogLevel::warning, "bridge",
         "cannot restore " + address.text() + " on " + options_.bridge + ": " +
-            to_string(added.error()) + "; run 'weave expose' to get another address");
+            to_string(added.error()) + "; run 'weave expose --no-forward' to get another address");
     return;
   }
   exposed_.push_back(exposed);
@@ -230,7 +231,31 @@ bool HostNetwork::forwarding_off() const {
   return value && *value == "0";
 }
 
+std::vector<IpNet> HostNetwork::forward_from() const {
+  if (options_.forward_from) return *options_.forward_from;
+  if (!gateway_ && options_.route_table == 0) return {};
+  return {IpNet::all(Family::ipv4), IpNet::all(Family::ipv6)};
+}
+
+// Whether it forwards from any network, although no option asks for that.
+bool HostNetwork::is_open_by_default() const {
+  if (!gateway_ || options_.forward_from || options_.route_table != 0) return false;
+  return std::ranges::any_of(kFamilies, [this](Family family) {
+    if (!mapping_.has(family) || subnets(family).empty()) return false;
+    const auto forwards = net::read_sysctl(family == Family::ipv4 ? "net/ipv4/ip_forward"
+                                                                  : "net/ipv6/conf/all/forwarding");
+    return forwards && *forwards != "0";
+  });
+}
+
 void HostNetwork::add_conditions(Conditions& out) const {
+  if (is_open_by_default()) {
+    out.push_back(Condition::advice(
+        "forwarding-open"_code,
+        "any machine on this host's networks can reach all containers through it; set "
+        "forward-from = \"none\" (--forward-from=none), or list the subnets that need this "
+        "gateway"));
+  }
   // It is advice, because the CNI plugin's `mtu` asks for it, and TCP works.
   if (!undersized_.empty()) {
     out.push_back(Condition::advice(
@@ -304,6 +329,16 @@ Result<void, Failure> HostNetwork::hide(Cidr address) {
   if (const auto done = on_subnets_change_(); !done)
     return Failure{"cannot set the nftables rules: " + done.error().text};
   store_exposed();
+  return {};
+}
+
+Result<void, Failure> HostNetwork::become_gateway() {
+  if (std::exchange(gateway_, true)) return {};
+  if (const auto done = on_subnets_change_(); !done) {
+    gateway_ = false;
+    return Failure{"cannot set the nftables rules: " + done.error().text};
+  }
+  state_.set(StateWriter::Setting::gateway, [](Store& store) { return store.set_gateway(); });
   return {};
 }
 

@@ -54,6 +54,10 @@ class HostNetwork {
 
   Result<void, Failure> expose(Cidr address, bool skip_nat);
   Result<void, Failure> hide(Cidr address);
+  // Sets StoredState::gateway.
+  Result<void, Failure> become_gateway();
+  // The sources that may enter the mesh by any of the host's other interfaces.
+  std::vector<IpNet> forward_from() const;
   // The exposed and the foreign ones.
   std::vector<linux_net::ExposedCidr> subnets(Family family) const;
   // For a port that the bridge's plumbing cannot make by itself: called before the bridge is
@@ -81,13 +85,15 @@ class HostNetwork {
   const std::vector<Cidr>& foreign() const { return foreign_; }
   // True if the host is no router: packets that pods send to the exposed bridge go no further.
   bool forwarding_off() const;
-  // About containers' MTUs, and what keeps their IPv6 from working, or would with an IPv6 uplink.
+  // About an open gateway, containers' MTUs, and what keeps their IPv6 from working, or would with
+  // an IPv6 uplink.
   void add_conditions(Conditions& out) const;
   // The result of the last look at other owners' filters.
   const netfilter::Forwarding& forwarding() const { return forwarding_; }
 
  private:
   void store_exposed();
+  bool is_open_by_default() const;
   void settle_addresses(const linux_net::BridgeState& bridge, const StoredState& stored);
   void give_back(const Exposed& exposed, const std::vector<IpNet>& present);
   Result<> remove_addresses(const std::function<bool(const IpNet&)>& unwanted) const;
@@ -105,6 +111,7 @@ class HostNetwork {
   OnChange on_subnets_change_;
   std::vector<Exposed> exposed_;
   std::vector<Exposed> exposed_stored_;
+  bool gateway_ = false;
   std::vector<Cidr> foreign_;
   std::vector<Cidr> ipv4_at_start_;
   netfilter::Forwarding forwarding_;

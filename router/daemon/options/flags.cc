@@ -142,6 +142,21 @@ Result<void, Failure> take_trusted(const std::string& word, std::vector<IpNet>& 
   return {};
 }
 
+Result<void, Failure> take_forward_from(const std::string& text,
+                                        std::optional<std::vector<IpNet>>& into) {
+  const std::string value = lower_case(std::string(trim(text)));
+  into.reset();
+  if (value.empty()) return {};
+  std::vector<IpNet>& sources = into.emplace();
+  if (value == "none") return {};
+  const std::string list = value == "any" ? "0.0.0.0/0,::/0" : value;
+  for (const std::string_view word : split(list, ',')) {
+    if (const auto done = take_trusted(std::string(trim(word)), sources); !done)
+      return Failure{done.error().text + "; give a list of CIDRs, or only 'any' or 'none'"};
+  }
+  return {};
+}
+
 Result<void, Failure> take_overlay(const std::string& word, std::vector<std::string>& into) {
   if (word != "swift" && word != "sleeve" && word != "fastdp" && word != "tcp") {
     return Failure{in_quotes(word) + " is not one of swift, sleeve, fastdp, tcp"};
@@ -294,6 +309,9 @@ void declare_routes(CLI::App& app, Options& options) {
       app, "--no-masquerade", "Comma-separated CIDRs of destinations that are not masqueraded",
       [&options] { options.no_masquerade.clear(); },
       [&options](const std::string& word) { return take_trusted(word, options.no_masquerade); });
+  add(app, "--forward-from", "Who may enter the mesh by other interfaces: CIDRs, any or none",
+      [&options](const std::string& text) { return take_forward_from(text, options.forward_from); })
+      ->type_name(std::string(kListType));
   add(app, "--routes", "Subnet routes without an admin key: 'PREFIX via HOST,HOST; ...'",
       [&options](const std::string& text) -> Result<void, Failure> {
         routes::RouteList list = routes::parse_route_list(text);

@@ -87,6 +87,8 @@ struct Options {
   bool print_peer_name = false;
   bool check_config = false;
   bool no_masq_local = false;
+  // Sources that may enter the mesh by other interfaces. Not set: see HostNetwork::forward_from().
+  std::optional<std::vector<IpNet>> forward_from;
   std::vector<IpNet> no_masquerade;       // destinations
   bool accept_routes = true;              // false: this host installs no subnet route
   std::vector<routes::RouteLine> routes;  // beside the signed ones

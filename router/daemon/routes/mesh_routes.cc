@@ -28,6 +28,7 @@ constexpr std::chrono::milliseconds kGatewayInterval{500};
 constexpr std::chrono::seconds kKernelInterval{3};
 constexpr std::chrono::milliseconds kKernelPause{300};
 constexpr std::chrono::seconds kNatInterval{10}, kNatPause{1};
+constexpr std::chrono::seconds kBridgesInterval{60};  // in case a notification is lost
 // `weave join` restarts weaver with the mesh's options within this time. A bridge address taken
 // before that would stay, in a subnet to which the gateways have no route.
 constexpr std::chrono::seconds kOptionsAwaited{20};
@@ -106,6 +107,7 @@ MeshRoutes::MeshRoutes(Parts parts, const RouteMemory& memory)
 }
 
 Result<void, Failure> MeshRoutes::start() {
+  if (auto found = read_host_bridges(parts_.options.bridge)) bridges_ = std::move(*found);
   static_cast<void>(restore());
   return update_nat();
 }
@@ -141,9 +143,19 @@ void MeshRoutes::watch(host_watch::HostWatcher& watcher) {
         {.name = "table " + ip + " weft of nftables", .interval = kNatInterval, .pause = kNatPause},
         {.own_rules = true}, [this, family] { return installer_.keep_nat(make_plan(), family); });
   }
+  watcher.keep({.name = "other bridges", .interval = kBridgesInterval, .pause = kKernelPause},
+               {.links = true, .addresses = true}, [this] { return follow_bridges(); });
   watcher.keep({.name = "subnet routes", .interval = kKernelInterval, .pause = kKernelPause},
                {.links = true, .addresses = true, .own_rules = true, .routes = true},
                [this] { return restore(); });
+}
+
+host_watch::Finding MeshRoutes::follow_bridges() {
+  const auto found = read_host_bridges(parts_.options.bridge);
+  if (!found) return {.wrong = {to_string(found.error())}};
+  // A failure is reported by the table's own check.
+  if (std::exchange(bridges_, *found) != *found) static_cast<void>(update_nat());
+  return {};
 }
 
 // Returns whether the list has changed.
@@ -278,6 +290,7 @@ RoutePlan MeshRoutes::make_plan() const {
   RouteSettings settings =
       read_route_settings(parts_.options, parts_.peer, parts_.network, parts_.docker);
   settings.udp_ports = parts_.udp_ports;
+  settings.bridges = bridges_;
   const auto is_on_network = [](const routes::Decision& route) {
     return route.state == routes::State::gateway || route.state == routes::State::local;
   };

@@ -65,6 +65,7 @@ class MeshRoutes {
   bool read_list();
   void on_timer();
   host_watch::Finding restore();
+  host_watch::Finding follow_bridges();
   // Decides again; returns whether anything that it depends on has changed.
   bool decide();
   RoutePlan make_plan() const;
@@ -89,6 +90,7 @@ class MeshRoutes {
   std::vector<std::string> errors_;  // in the document
   std::optional<rules::Mode> access_;
   RouteSurroundings around_;
+  HostBridges bridges_;
   std::map<IpNet, std::string> obstacles_;  // see RoutesStatus
   bool unguarded_ = false;
   std::vector<std::string> bypassing_;

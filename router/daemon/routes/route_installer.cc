@@ -82,6 +82,8 @@ host_watch::Finding RouteInstaller::install(const RoutePlan& plan,
 host_watch::Finding RouteInstaller::keep_nat(const RoutePlan& plan, Family family) {
   host_watch::Finding out = install_nat(plan, family);
   plan_.nat = plan.nat;
+  // Before the first installation, the plan lacks the routes that the stored guard protects.
+  if (!first_) boot_guard_.keep(plan.boot_guard);
   delete_stale_flows();
   return out;
 }
@@ -90,6 +92,7 @@ host_watch::Finding RouteInstaller::remove_tables() {
   host_watch::Finding out;
   for (const Family family : kFamilies)
     keep_table(family, "", out);
+  if (!boot_guard_.problem().empty()) out.wrong.push_back(boot_guard_.problem());
   return out;
 }
 
@@ -122,7 +125,10 @@ void RouteInstaller::keep_table(Family family, const std::string& text, host_wat
 host_watch::Finding RouteInstaller::install_nat(const RoutePlan& plan, Family family) {
   const auto rules = plan.nat.find(family);
   if (rules == plan.nat.end()) return {};
-  const auto change = nat_.at(family).keep(linux_net::render_host_rules(rules->second));
+  const linux_net::ForwardRules& filter = plan.filters.at(family);
+  const auto change = nat_.at(family).keep(linux_net::render_host_rules(rules->second) +
+                                           linux_net::render_inbound_filter(filter) +
+                                           linux_net::render_invalid_filter(filter));
   if (!change) return {.wrong = {change.error().text}};
   if (*change == TableChange::none) return {};
   scan_due_ = true;

@@ -29,7 +29,8 @@ RouteSettings read_route_settings(const Options& options, const peer::Peer& peer
                     .mapping = mapping_of(options),
                     .no_masq_local = options.no_masq_local,
                     .docker_block = docker.block(),
-                    .dns_via_exit = options.dns.via_exit};
+                    .dns_via_exit = options.dns.via_exit,
+                    .forward_from = network.forward_from()};
   if (options.ipam) out.ranges = out.mapping.of(options.ipam->range);
   out.subnets[Family::ipv4] = network.subnets(Family::ipv4);
   if (out.mapping.has(Family::ipv6)) out.subnets[Family::ipv6] = network.subnets(Family::ipv6);

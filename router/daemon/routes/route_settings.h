@@ -22,7 +22,7 @@ std::optional<rules::Mode> access_mode(const Options& options, const peer::Peer&
 // Whether a change of the address ring can change the plan.
 bool nat_follows_ring(const Options& options, const peer::Peer& peer);
 
-// All except `udp_ports`.
+// All except `udp_ports` and `bridges`.
 RouteSettings read_route_settings(const Options& options, const peer::Peer& peer,
                                   const HostNetwork& network, const DockerService& docker);
 

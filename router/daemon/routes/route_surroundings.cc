@@ -7,6 +7,7 @@
 
 #include "base/os/file.h"
 #include "base/resolv_conf.h"
+#include "router/daemon/routes/plan/forward_plan.h"
 #include "router/host/linux/addr.h"
 #include "router/host/linux/bridge_netfilter.h"
 #include "router/host/linux/link.h"
@@ -166,6 +167,20 @@ Result<RouteSurroundings> SurroundingsReader::read(TimePoint now, const Options&
   }
   read_switches(*nl, options.bridge, out);
   read_interface_switches(options.bridge, out);
+  return out;
+}
+
+Result<HostBridges> read_host_bridges(const std::string& own) {
+  auto nl = linux_net::Netlink::open();
+  if (!nl) return nl.error();
+  const auto links = linux_net::list_links(*nl);
+  if (!links) return links.error();
+  HostBridges out{.own_addresses = {}, .local = find_local_bridges(*links, own)};
+  const auto bridge = std::ranges::find(*links, own, &linux_net::Link::name);
+  if (bridge == links->end()) return out;
+  auto addresses = linux_net::link_addrs(*nl, bridge->index);
+  if (!addresses) return addresses.error();
+  out.own_addresses = std::move(*addresses);
   return out;
 }
 

@@ -37,6 +37,8 @@ class SurroundingsReader {
   bool incomplete_ = false;
 };
 
+Result<HostBridges> read_host_bridges(const std::string& own);
+
 class ProxyAddresses {
  public:
   // `on_change` is called when a name has been resolved to other addresses.

@@ -38,6 +38,7 @@ class StateWriter {
     attached,
     docker,
     exposed,
+    gateway,
     given,
     host_key,
     hosts,

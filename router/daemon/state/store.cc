@@ -131,6 +131,10 @@ class Store::Core {
     auto reclaiming = meta("reclaiming");
     if (!reclaiming) return reclaiming.error();
     state.reclaiming = *reclaiming && as_text(**reclaiming) == "yes";
+    auto gateway = meta("gateway");
+    if (!gateway) return gateway.error();
+    // Only earlier releases stored a name without this key.
+    state.gateway = *gateway ? as_text(**gateway) == "yes" : state.name.has_value();
     auto nicknames = read_nicknames(handle());
     if (!nicknames) return nicknames.error();
     state.nicknames = std::move(*nicknames);
@@ -343,7 +347,9 @@ Result<> Store::adopt_name(PeerName name) {
   }
   Bytes bytes;
   Writer(bytes).u48(name.value());
-  return core_->transaction([&] { return core_->put_meta("peername", bytes); });
+  return core_->transaction([&] {
+    return core_->put_meta("peername", bytes) && core_->put_meta("gateway", as_bytes("no"));
+  });
 }
 
 Result<> Store::renew_identity(PeerName name) {
@@ -474,6 +480,10 @@ Result<> Store::set_signed_with(const crypto::HostKey& admin) {
 
 Result<> Store::set_exposed(const std::vector<Exposed>& exposed) {
   return core_->transaction([&] { return put_exposed(core_->handle(), exposed); });
+}
+
+Result<> Store::set_gateway() {
+  return core_->transaction([&] { return core_->put_meta("gateway", as_bytes("yes")); });
 }
 
 Result<> Store::set_adopted(const AdoptedOptions& options) {

@@ -58,6 +58,8 @@ struct StoredState {
   std::optional<std::string> given;  // the peer arguments that `targets` first came from
   std::string http_proxy;            // the URL that `weave join` was given; empty: none
   std::vector<Exposed> exposed;
+  // It forwards from any network unless --forward-from is set, as Weave and Weft 0.3.0 did.
+  bool gateway = false;
   // Modification time of Weave's database beside ours, as last noticed, in nanoseconds since 1970.
   // Another time means that Weave has served this host since.
   std::optional<std::int64_t> weave_seen;
@@ -106,6 +108,7 @@ class Store {
   Result<> set_given(std::string_view peers);
   Result<> set_http_proxy(std::string_view url);
   Result<> set_exposed(const std::vector<Exposed>& exposed);
+  Result<> set_gateway();
   Result<> set_adopted(const AdoptedOptions& options);
   Result<> set_revoked(bool revoked);
   Result<> set_weave_seen(std::int64_t wrote);

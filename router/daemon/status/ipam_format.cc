@@ -72,8 +72,9 @@ std::string stray_text(const ipam::StrayStatus& stray) {
   std::string fix = "restart " + holder + " to get a new address";
   if (stray.ident == kExposeIdent) {
     fix =
-        "run weave hide and weave expose to get a new address, then restart this host's "
-        "containers, whose gateway it was; with Docker, first run weave setup docker --remove";
+        "run weave hide and weave expose --no-forward to get a new address, then restart this "
+        "host's containers, whose gateway it was; with Docker, first run weave setup docker "
+        "--remove";
   } else if (stray.ident == ipam::kReservedOwner) {
     holder = "a reservation";
     fix =

@@ -8,12 +8,6 @@
 namespace weft::linux_net {
 namespace {
 
-bool is_masqueraded(const HostRules& rules) {
-  if (std::ranges::none_of(rules.exposed, &ExposedCidr::nat)) return false;
-  if (rules.family == Family::ipv4) return true;
-  return IpNet::parse("fc00::/7")->contains(rules.mapping.in(rules.family, Ipv4Addr{}));
-}
-
 // The kernel refuses overlapping intervals; adjacent ones are merged for a smaller set.
 std::vector<IpRange> merged(std::vector<IpRange> ranges) {
   std::erase_if(ranges, [](const IpRange& r) { return r.empty(); });
@@ -43,6 +37,12 @@ std::string preempt_docker(const HostRules& rules, const std::string& ip,
 }
 
 }  // namespace
+
+bool is_masqueraded(const HostRules& rules) {
+  if (std::ranges::none_of(rules.exposed, &ExposedCidr::nat)) return false;
+  if (rules.family == Family::ipv4) return true;
+  return IpNet::parse("fc00::/7")->contains(rules.mapping.in(rules.family, Ipv4Addr{}));
+}
 
 NftFamily nft_family(Family family) {
   return family == Family::ipv4 ? NftFamily::ip : NftFamily::ip6;

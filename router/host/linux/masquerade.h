@@ -47,6 +47,8 @@ NftFamily nft_family(Family family);
 
 // The commands that delete the table and recreate it, as one transaction. Pure.
 std::string render_host_rules(const HostRules& rules);
+// Whether any subnet of this family is.
+bool is_masqueraded(const HostRules& rules);
 // Whether the flow enters or leaves a masqueraded subnet. It ignores the exemptions.
 bool may_masquerade(const HostRules& rules, const IpAddr& from, const IpAddr& to);
 // Of both families, and the table of dns_rules.h. Absent is a success.

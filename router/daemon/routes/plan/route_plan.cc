@@ -3,6 +3,7 @@
 
 #include <algorithm>
 
+#include "router/daemon/routes/plan/forward_plan.h"
 #include "router/daemon/routes/plan/reply_paths.h"
 #include "router/dataplane/packet/headers.h"
 #include "router/host/linux/mesh_routing.h"
@@ -302,8 +303,12 @@ RoutePlan plan_routes(const std::vector<routes::Decision>& decisions, const Rout
                  .unmasqueraded = unmasqueraded_networks(decisions),
                  .src_valid_mark = interfaces_that_need_the_mark(decisions, around),
                  .bridge_addresses = around.bridge_addresses};
-  for (const auto& [family, subnets] : settings.subnets)
+  for (const auto& [family, subnets] : settings.subnets) {
     plan.nat[family] = host_nat(family, decisions, settings, plan.unmasqueraded);
+    plan.filters[family] = plan_forwarding(plan.nat[family], decisions, settings, around);
+    if (settings.docker_block)
+      plan.boot_guard += linux_net::render_inbound_filter(plan.filters[family]);
+  }
   for (const IpNet& range : settings.ranges) {
     const Family family = range.family();
     linux_net::RouteRules rules{

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// All that the kernel should have for masquerading, subnet routes and exit hosts.
+// All that the kernel should have for masquerading, filtering, subnet routes and exit hosts.
 #pragma once
 
 #include <map>
@@ -10,6 +10,7 @@
 
 #include "router/daemon/routes/plan/surroundings.h"
 #include "router/host/linux/flow_table.h"
+#include "router/host/linux/forward_rules.h"
 #include "router/host/linux/masquerade.h"
 #include "router/host/linux/route_rules.h"
 #include "router/rules/rule_set.h"
@@ -29,14 +30,17 @@ struct RouteSettings {
   std::vector<IpRange> local_ranges;  // this host's share of the ring
   std::optional<Cidr> docker_block;
   bool dns_via_exit = false;
+  std::vector<IpNet> forward_from;  // sources that may enter the mesh by any interface
+  HostBridges bridges;
 };
 
 struct RoutePlan {
   std::vector<linux_net::Route> routes;
   std::map<Family, linux_net::HostRules> nat;
-  std::map<Family, linux_net::RouteRules> tables;  // of the families that need one
-  std::vector<IpNet> unmasqueraded;                // in both directions
-  std::set<std::string> src_valid_mark;            // interfaces
+  std::map<Family, linux_net::ForwardRules> filters;  // of the same families
+  std::map<Family, linux_net::RouteRules> tables;     // of the families that need one
+  std::vector<IpNet> unmasqueraded;                   // in both directions
+  std::set<std::string> src_valid_mark;               // interfaces
   std::vector<IpNet> bridge_addresses;
   std::string boot_guard;        // nftables commands
   bool loose_rp_filter = false;  // of the bridge

@@ -17,6 +17,13 @@ inline constexpr std::size_t kForeignRoutesMax = 4096;
 
 enum class ReversePathFilter : std::uint8_t { off, strict, loose };  // the kernel's numbers
 
+// Unlike RouteSurroundings, this is also kept current on a host without routes.
+struct HostBridges {
+  std::vector<IpNet> own_addresses;  // of our bridge, whoever has added them
+  std::vector<std::string> local;    // see find_local_bridges()
+  friend bool operator==(const HostBridges&, const HostBridges&) = default;
+};
+
 struct RouteSurroundings {
   linux_net::IfIndex bridge;  // none: it is missing or down
   std::vector<IpNet> bridge_addresses;

@@ -75,6 +75,9 @@ peers: []
 # Subnet routes through nodes (WEFT_ROUTES), each like `192.168.2.0/24 via node1,node2`. Append
 # `no-masquerade` if the network has a route back.
 routes: []
+# Subnets that may reach pods' addresses through a node, or `[none]` (WEFT_FORWARD_FROM). An empty
+# list admits any.
+forwardFrom: []
 # Extra environment variables for weave-kube, such as `EXTRA_ARGS: --log-level=debug`.
 env: {}
 apiServer:

@@ -26,7 +26,10 @@ TEST_CASE("daemon client: requests: paths are those of the API, with names encod
   CHECK(line(claim("c", kAddress)) == "PUT /ip/c/10.32.0.7/12");
   CHECK(line(release("c", std::nullopt)) == "DELETE /ip/c");
   CHECK(line(release("c", kAddress.addr())) == "DELETE /ip/c/10.32.0.7");
-  CHECK(line(expose(kAddress, true)) == "POST /expose/10.32.0.7/12?skipNAT=true");
+  CHECK(line(expose(kAddress, {.skip_nat = true})) ==
+        "POST /expose/10.32.0.7/12?skipNAT=true&forward=false");
+  CHECK(line(expose(kAddress)) == "POST /expose/10.32.0.7/12?forward=false");
+  CHECK(line(expose(kAddress, {.forward = true})) == "POST /expose/10.32.0.7/12");
   CHECK(line(hide(kAddress)) == "DELETE /expose/10.32.0.7/12");
   CHECK(line(connect({"a", "b:1"}, true)) == "POST /connect peer=a peer=b:1 replace=true");
   CHECK(line(forget({"a"})) == "POST /forget peer=a");

@@ -231,6 +231,16 @@ TEST_CASE("api: notices: too many, too long and empty ones are refused, and what
   CHECK_FALSE(refused(Notices::kCountMax, std::string(Notice::kBytesMax, 'x')));
 }
 
+TEST_CASE("api: expose: the host becomes a gateway unless forward is false") {
+  World w;
+  CHECK(w.status("POST", "/expose/10.32.0.1/12?forward=zzz") == 400);
+  CHECK(w.control.exposed.empty());
+  CHECK(w.status("POST", "/expose/10.32.0.1/12?forward=false") == 204);
+  CHECK_FALSE(w.control.gateway);
+  CHECK(w.status("POST", "/expose/10.32.0.1/12") == 204);
+  CHECK(w.control.gateway);
+}
+
 TEST_CASE("api: expose: addresses, skipNAT and failures of the bridge") {
   World w;
   const Cidr address = *Cidr::parse("10.32.0.1/12");

@@ -32,6 +32,10 @@ class FakeControl final : public Control {
   void on_leaving() override { leaving = true; }
   void set_notices(std::vector<Notice> notices) override { told.set(seen.now, std::move(notices)); }
   Result<void, Failure> expose(Cidr address, bool skip_nat) override;
+  Result<void, Failure> become_gateway() override {
+    gateway = true;
+    return {};
+  }
   Result<void, Failure> hide(Cidr address) override;
   void on_attached(const std::string& ident) override { attached.push_back(ident); }
   bool ipam_enabled() const override { return ipam_on; }
@@ -62,6 +66,7 @@ class FakeControl final : public Control {
   std::vector<std::string> targets, attached, removed;
   bool leaving = false;
   std::map<Cidr, bool> exposed;  // → skip NAT
+  bool gateway = false;
   std::optional<std::string> bridge_failure;
   std::map<std::string, std::uint64_t> dead_peers;  // → addresses they own
   std::vector<std::string> live_peers;

@@ -158,6 +158,10 @@ spec:
             - name: WEFT_ROUTES
               value: {{ join ";" . | quote }}
 {{- end }}
+{{- with $.Values.forwardFrom }}
+            - name: WEFT_FORWARD_FROM
+              value: {{ join "," . | quote }}
+{{- end }}
 {{- with $.Values.cni.chain }}
             - name: WEFT_CNI_CHAIN
               value: {{ toJson . | quote }}

@@ -54,8 +54,9 @@ TEST_CASE("launch: defaults: they are those of Weave's launch script, but for AP
   const LaunchSettings s = good({});
   CHECK(s.weaver_args == Texts{"--port=6783", "--http-addr=127.0.0.1:6784", "--api-access=root",
                                "--metrics-addr=0.0.0.0:6782", "--no-dns", "--no-masq-local",
-                               "--db-prefix=/weavedb/weave-net", "--cni-state-dir=/weavedb/cni",
-                               "--nickname=node1", "--ipalloc-range=10.32.0.0/12"});
+                               "--forward-from=any", "--db-prefix=/weavedb/weave-net",
+                               "--cni-state-dir=/weavedb/cni", "--nickname=node1",
+                               "--ipalloc-range=10.32.0.0/12"});
   CHECK(s.range == *Cidr::parse("10.32.0.0/12"));
   CHECK(s.node_name == "node1");
   CHECK(s.host_root == "/host");
@@ -113,6 +114,8 @@ TEST_CASE("launch: variables: each that becomes a setting of the agent's") {
   CHECK(good({{"WEFT_ALLOW_UNENFORCED_POLICIES", "1"}}).allow_unenforced);
   CHECK(!has_flag(good({{"NO_MASQ_LOCAL", "0"}}), "--no-masq-local"));
   CHECK(has(good({{"NO_MASQ_LOCAL", "1"}}), "--no-masq-local"));
+  CHECK(has(good({{"WEFT_FORWARD_FROM", "none"}}), "--forward-from=none"));
+  CHECK(!has(good({{"EXTRA_ARGS", "--forward-from=none"}}), "--forward-from=any"));
   CHECK(has(good({{"WEFT_ROUTES", "10.8.0.0/24 via a;"}}), "--routes=10.8.0.0/24 via a;"));
   CHECK(!has_flag(good({}), "--no-fastdp"));
   CHECK(!has_flag(good({{"WEFT_KERNEL_PATH", "1"}}), "--no-fastdp"));
