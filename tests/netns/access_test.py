@@ -42,7 +42,7 @@ def add_unknown(ends, number):
 
 def add_lan(ends, number):
     ns = make_lan(number, number)
-    lab("weave", f"h{number}", "expose")  # so that only the rules keep this LAN out
+    weave(f"h{number}", "expose")  # so that only the rules keep this LAN out
     sh(f"h{number}", f"ip addr add fd00:{number}::1/64 dev lan{number} nodad")
     netns.ip(ns, f"addr add fd00:{number}::50/64 dev br0 nodad",
              f"route add default via 192.168.{number}.{number}",

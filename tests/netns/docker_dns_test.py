@@ -132,7 +132,7 @@ def refusals(host):
 
 def firewall_later(host):
     wait_for("weaver follows Docker again", 10, lambda: "docker0" in netns.sh(
-        *netns.command(H1, "nft", "list", "ruleset")).partition("weft-dns")[2])
+        *netns.command(H1, "nft", "list table ip weft-dns"), check=False))
     netns.sh(*netns.command(H1, "nft", DROP_DNS))
     resolves(host, "bridge", ["www.example.test"])
     wait_for("a firewall that comes later is reported", 15,

@@ -15,10 +15,12 @@ namespace {
 constexpr std::size_t kInnerRoutesMax = 256;
 
 // The kind is not enough: a host that is itself a container has a veth as its uplink, and a VPN may
-// use a TAP device. These are the names that container runtimes, libvirt and QEMU choose.
+// use a TAP device. These are the names that container runtimes, libvirt and QEMU choose, and that
+// of the DNS probe that `weave setup docker` plugs into docker0.
 bool is_guest_port(const linux_net::Link& port) {
   const std::string& name = port.name;
-  if (port.kind == "veth") return name.starts_with("veth") || name.starts_with("vb-");
+  if (port.kind == "veth")
+    return name.starts_with("veth") || name.starts_with("vb-") || name.starts_with("weftdns");
   if (port.kind != "tun") return port.kind == "dummy";
   return name.starts_with("vnet") || name.starts_with("virbr") || name.starts_with("tap");
 }

@@ -94,6 +94,7 @@ TEST_CASE("forward plan: a bridge is local only if all its ports lead to guests"
                               "weave") == std::vector<std::string>{"br0"};
   };
   CHECK(is_local({.name = "veth1", .kind = "veth", .peer = {3}, .peer_is_elsewhere = true}));
+  CHECK(is_local({.name = "weftdns7", .kind = "veth", .peer_is_elsewhere = true}));
   CHECK(is_local({.name = "vnet0", .kind = "tun"}));
   CHECK_FALSE(is_local({.name = "veth1", .kind = "veth", .peer = {3}}));
   CHECK_FALSE(is_local({.name = "eth0", .kind = "veth", .peer_is_elsewhere = true}));
