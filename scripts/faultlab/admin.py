@@ -160,7 +160,7 @@ class Admin:
         if docker := self._mesh.dockers.get(host.name):
             docker.boot()
             docker.set_up()
-        self._mesh.expose(host, machine.weave("expose").split()[0])
+        self._mesh.expose(host, machine.expose().split()[0])
         self._mesh.start_containers(world, host.name)
 
     def _join_policy(self, one: Line, _: World) -> None:

@@ -9,6 +9,7 @@ from . import deployment
 from .deployment import Line
 from .findings import Violation
 from .network import SERVER
+from .overload import DISCARD_PORT
 from .prober import FIRST_FIXED_PORT
 from .selection import BROADCAST_PORT, OTHER_PORT
 
@@ -34,6 +35,9 @@ DEPLOYMENTS = {
     "isolation": f"{_MESH}{_CONTAINERS}dead-uplink h2\nrestart h2",
     "lease": f"{_MESH}visitor h1 partitioned",
     "cancel": f"{_MESH}cancel h1",
+    "stranger": f"site public h3\nstranger h3\n{_MESH}join h3 h1\n{_CONTAINERS}wait 6",
+    "overload": f"site public h3\nlink h3 rate=10mbit\n{_MESH}join h3 h1\n"
+                "overload h3 h1 rate=2mbit",
 }
 
 
@@ -135,6 +139,12 @@ BREAKAGES = (
              _on("invite", 'set -- $(echo "$@" | sed s/20s/60s/)')),
     Breakage("token-is-not-cancelled", "invitation", "cancel", "weave",
              _on("invite --cancel", "exit")),
+    Breakage("every-host-forwards", "deny", "stranger", "weave",
+             _on("expose --no-forward", 'shift 2; set -- expose "$@"')),
+    Breakage("overload-stops-udp", "congestion", "overload", "weaver",
+             "nft 'table ip broken { set s { type inet_proto; flags dynamic; }; chain c { type "
+             f"filter hook input priority 0; udp dport {DISCARD_PORT} add @s {{ ip protocol }}; "
+             "ip protocol @s drop; }; }'"),
     Breakage("hosts-are-missing", "hosts", "plain", "weave", _on("hosts", "echo []; exit")),
     Breakage("status-is-never-healthy", "healthy", "routes", "weave",
              _on("status --check", "exit 3")),

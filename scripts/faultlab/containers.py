@@ -38,6 +38,7 @@ class Containers:
                 self._cni("ADD", container, identifier, ns, address, mac)
             else:
                 self._attach(container, ns, address)
+        netns.select_cubic(ns)
         self.running[slot] = Instance(container, identifier, ns, *_interface(ns))
 
     def remove(self, slot: str) -> Instance:
@@ -80,7 +81,7 @@ class Containers:
     def _attach(self, container: Container, ns: str, address: str) -> None:
         subnet = f"net:{OTHER_SUBNET}" if container.subnet else "net:default"
         self._machine.weave("attach", "-h", container.name, ns, address or subnet)
-        netns.ip(ns, f"route add default via {self._machine.weave('expose', subnet)}")
+        netns.ip(ns, f"route add default via {self._machine.expose(subnet)}")
 
 
 def _interface(ns: str) -> tuple[tuple[str, ...], int]:

@@ -8,6 +8,8 @@ import functools
 import re
 from collections.abc import Iterable
 
+from netlab import wire
+
 FILE_BYTES_MAX = 100_000
 PORT_MAX = 65535
 LIST_MAX = 64  # access-rules.md: of a rule's sources, targets and ports each
@@ -40,6 +42,8 @@ _PLACEHOLDERS = {
     "NAME": (_NAME, "2 to 21 lowercase letters or hyphens, starts with a letter, and is not the "
                     "name of a protocol"),
     "PREFIX": (_PREFIX, "192.168.1.0/24, 192.168.2.0/24, 192.168.3.0/24 or 192.168.0.0/16"),
+    "RATE": (r"[1-9]\d?mbit", "1mbit to 99mbit"),
+    "SETTING": (r"\w+=\S+", "one of `scripts/lab link`, such as rate=10mbit or delay=20ms"),
     "KIND": _one_of("public", "nat", "symmetric-nat", "no-udp", "proxy"),
     "SOFTWARE": _one_of(*SOFTWARE),
     "POLICY": _one_of("weave", "secret", "invited"),
@@ -60,6 +64,8 @@ LAYOUT = {
     "sleeve": "HOST",
     "trusted": "",
     "conn-limit": "LIMIT",
+    "link": "HOST SETTING...",
+    "stranger": "HOST [forward]",
 }
 ADMIN = {
     "init": "h1 [password-file] [ipv6]",
@@ -102,6 +108,7 @@ INSTANT = {
     "stalled-helper": "HOST",
     "docker-restart": "HOST",
     "docker-prune": "HOST",
+    "overload": "HOST [HOST] rate=RATE",
 }
 # These last until "repair" is followed by the same words.
 FAULTS = {
@@ -172,6 +179,11 @@ def line(text: str, number: int = 0) -> Line:
     if kind == "rules":
         for rule in one.rules:
             _check_limits(rule)
+    elif kind == "link":
+        try:
+            wire.parse(" ".join(words[1:]))
+        except ValueError as error:
+            raise Invalid(str(error)) from None
     return one
 
 
@@ -258,7 +270,8 @@ def options_of(one: Line) -> set[str]:
     details = {
         **{flag: flag in one.words for flag in (
             "drops-icmp", "password-file", "ipv6", "no-masquerade", "enforce", "audit",
-            "partitioned", "returns", "rmpeer", "keep-secret", "revoked", "saved")},
+            "partitioned", "returns", "rmpeer", "keep-secret", "revoked", "saved", "forward")},
+        "policer": bool(one.value("policer")),
         "route-back": bool(one.value("via")),
         "second-admin": bool(one.value("by")),
         "two-gateways": one.kind == "route" and len(one.hosts) > 1,
@@ -273,5 +286,5 @@ OPTIONS = frozenset({
     *SYNTAX, *SOFTWARE, "nat", "symmetric-nat", "no-udp-site", "proxy", "attach", "subnet",
     "second-hub", "drops-icmp", "password-file", "ipv6", "no-masquerade", "enforce", "audit",
     "route-back", "second-admin", "two-gateways", "nested", "token", "bound-name", "partitioned",
-    "returns", "rmpeer", "keep-secret", "revoked", "saved",
+    "returns", "rmpeer", "keep-secret", "revoked", "saved", "forward", "policer",
 } - {"site", "software", "container", "wait", "join", "init", *NEVER_GENERATED})

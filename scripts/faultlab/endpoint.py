@@ -20,9 +20,9 @@ from .selection import BROADCAST_PORT, OTHER_PORT, PORT
 
 # The probe's number, when this message was sent, and what the server is to do.
 HEADER = struct.Struct("!Idc")
-ECHO, BULK, LONG_BULK, STREAM = b"e", b"b", b"l", b"s"
-# Only the longer one opens TCP's window far enough for BIG TCP packets.
-BULK_BYTES = {BULK: 100_000, LONG_BULK: 500_000}
+ECHO, SHORT_BULK, BULK, LONG_BULK, STREAM = b"e", b"p", b"b", b"l", b"s"
+# Only the longest one opens TCP's window far enough for BIG TCP packets.
+BULK_BYTES = {SHORT_BULK: 10_000, BULK: 100_000, LONG_BULK: 500_000}
 COPIES_MAX = 2
 TICK_SECONDS = 0.5
 IP_MTU_DISCOVER, IP_PMTUDISC_DONT = 10, 0

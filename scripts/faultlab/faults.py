@@ -74,7 +74,7 @@ def _on_host(mesh: Mesh, one: Line, world: World, host: Host) -> None:
         time.sleep(1)
         mesh.boot(world, host)
     elif kind == "foreign-address":
-        machine.weave("expose" if begins else "hide", f"{SERVER}/30")
+        machine.expose(f"{SERVER}/30") if begins else machine.weave("hide", f"{SERVER}/30")
     elif kind in RESTARTS:
         machine.weave("stop")
         mesh.install(host)

@@ -7,6 +7,7 @@ from .deployment import SYNTAX
 from .timeline import CHANGE_SECONDS, HEAL_SECONDS
 
 HEALTHY_SECONDS = 30
+LOSSY_SECONDS = 60  # conditions.md: how long link-lossy may outlast the loss
 # The bounds are the product's, so a timeout while the machine stood still this long proves nothing.
 STALL_SECONDS = 1.5
 Interval = tuple[float, float]
@@ -17,6 +18,7 @@ INVARIANTS = {
     "flow": "a lasting flow that stays allowed survives restarts and changes of rules",
     "cut": f"a lasting flow that becomes forbidden stops within {CHANGE_SECONDS} s",
     "leak": "nothing that should use a route or an exit host leaves another way",
+    "congestion": "an overloaded link stays on swift, and keeps its MTU",
     "storm": "a broadcast arrives at most twice",
     "dns": "containers resolve live and outside names, and no dead ones",
     "policy-test": "weave policy test agrees with the model",
@@ -40,7 +42,7 @@ RELEASED = "version:released"  # a host that is involved runs the release
 # deployment.OPTIONS.
 TRAITS = {
     "probe": ("tcp", "udp", "tcp-flow", "udp-flow", "stream", "forged", "broadcast", "dns", "ipv6"),
-    "from": ("container", "host", "lan", "proxy-client"),
+    "from": ("container", "host", "lan", "proxy-client", "stranger"),
     "to": ("container", "host", "lan", "internet"),
     "rules": ("none", "audit", "enforce"),
     "after": ("reset",),

@@ -6,7 +6,7 @@ seeds, so that one bug does not hide the others."""
 import random
 from collections.abc import Collection, Iterator
 
-from . import deployment, transitions
+from . import deployment, surroundings, transitions
 from .deployment import Invalid, Line
 from .selection import OTHER_PORT, PORT
 from .world import World, nickname
@@ -38,7 +38,8 @@ STEPS = {
 def make(seed: int, seconds: int, wanted: Collection[str] = (),
          unwanted: Collection[str] = ()) -> list[Line]:
     """`wanted` may have "docker" and "rules"."""
-    return _Generator(random.Random(seed), wanted, unwanted).run(seconds)
+    lines = _Generator(random.Random(seed), wanted, unwanted).run(seconds)
+    return surroundings.add(lines, seed, seconds, unwanted)
 
 
 class _Generator:

@@ -36,13 +36,13 @@ class Guests:
                 first.weave("launch")
             else:
                 first.must("weave", "join", "-", stdin=token)
-            address = first.weave("expose").split()[0]
+            address = first.expose().split()[0]
             if "returns" in one.words:
                 self._check_return(world, first, lambda: None)
             if "partitioned" in one.words:
                 with self._machine(world, NAMES[1]) as second:
                     second.must("weave", "join", "-", stdin=token)
-                    second.weave("expose")
+                    second.expose()
                     self._check_lease(world, second, address)
         self._mesh.network.filter(world)
         if "rmpeer" in one.words:
@@ -54,13 +54,13 @@ class Guests:
             guest.configure(f'nickname = "removed{len(world.done)}"')
             guest.must("weave", "join", "-", stdin=self._token(world, hub))
             self._expect("a permanent guest takes a share", lambda: _is_owner(admin, guest))
-            guest.weave("expose")
+            guest.expose()
             self._check_return(world, guest, lambda: admin.run("weave", "rmpeer", guest.peer_name))
             guest.weave("reset")
 
     def _check_return(self, world: World, guest: Machine, remove: Callable[[], object]) -> None:
         """Separates the guest until it has lost its share. Nobody takes its address meanwhile."""
-        admin, address = self._mesh.machines["h1"], guest.weave("expose")
+        admin, address = self._mesh.machines["h1"], guest.expose()
 
         def is_removed() -> bool:
             remove()
@@ -72,7 +72,7 @@ class Guests:
         self._expect("a separated guest loses its share", is_removed, RETURN_SECONDS)
         self._mesh.network.filter(world)
         self._expect("it returns, and claims its address back", lambda: (
-            _is_owner(admin, guest) and guest.weave("expose") == address
+            _is_owner(admin, guest) and guest.expose() == address
             and not {"lease-lapsed", "address-not-owned"} & {*guest.condition_codes()}),
             RETURN_SECONDS)
 

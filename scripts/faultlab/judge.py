@@ -276,4 +276,6 @@ class Judge:
 def _kind_of(endpoint: str) -> str:
     if endpoint.endswith(":client"):
         return "proxy-client"
+    if endpoint.endswith(":stranger"):
+        return "stranger"
     return {"c": "container", "h": "host", "l": "lan", "i": "internet"}[endpoint[0]]

@@ -46,6 +46,7 @@ class Machine:
         self.name, self.ns = name, prefix + name
         self.host = Host(int(name[1:]), self.ns, f"{directory}/{name}", {"http": "127.0.0.1:6784"})
         self.peer_name = ""  # once it has joined
+        self.is_gateway = False
         self.bin = f"{self.host.folder}/bin"
         self.disk = f"{self.host.folder}/var-lib"
         self.environment = dict(os.environ, WEFT_CONFIG=CONFIG, WEFT_LOG_DIR=self.host.folder,
@@ -112,6 +113,11 @@ class Machine:
     def weave(self, *words: str) -> str:
         return self.must("weave", *words)
 
+    def expose(self, *words: str) -> str:
+        """As the guides do it: only a gateway forwards, if this version offers the choice."""
+        closed = not self.is_gateway and "--no-forward" in self.weave("expose", "--help")
+        return self.weave("expose", *["--no-forward"] * closed, *words)
+
     def sign(self, *words: str, stdin: str = "") -> str:
         """Status 3 means that the change is stored, but not in force everywhere."""
         return self.must("weave", *words, ADMIN_KEY, stdin=stdin, accepted=(0, 3))
@@ -121,9 +127,10 @@ class Machine:
         done = self.run("weave", "status", "--check", seconds=20)
         return (done.stderr or done.stdout or "failed").strip() if done.returncode else ""
 
-    def condition_codes(self) -> list[str]:
+    def condition_codes(self, only_problems: bool = False) -> list[str]:
         done = self.run("weave", "report", "-f", "/Conditions", seconds=20)
-        return [one["Code"] for one in json.loads(done.stdout or "[]")]
+        return [one["Code"] for one in json.loads(done.stdout or "[]")
+                if not only_problems or one["Severity"] == "problem"]
 
     def learn_peer_name(self) -> None:
         self.peer_name = self.weave("report", "-f", "/Router/Name")

@@ -4,8 +4,9 @@
 It shares no code with the product, and never asks a daemon. Pure.
 
 Endpoints are containers (c1), hosts by their bridge's address (h1), the machine on a LAN (lan1), a
-machine that uses a host's transparent proxy (h1:client), and "internet". A target sees one of these
-as the source, or a host's other address: h1:lan1, h1:wan or h1:vpn."""
+machine that uses a host's transparent proxy (h1:client), one that routes the containers' range to a
+host's uplink (h1:stranger), and "internet". A target sees one of these as the source, or a host's
+other address: h1:lan1, h1:wan or h1:vpn."""
 import dataclasses
 import ipaddress
 import itertools
@@ -26,6 +27,7 @@ TWO_CHANGES = "secrets.md: of changes on both sides of a partition, only one win
 REVOKED_HOST = "secrets.md says nothing of a revoked host's own traffic"
 KERNEL_PATH = "chaos.md: the kernel path outlasts weaver"
 OWN_ADDRESS = "chaos.md: a host that has taken the server's address cannot reach that server"
+OPEN_HOST = "chaos.md: a stranger must pass a host that forwards only in a plain mesh"
 OFFLINE_NAMES = "names.md: an offline host's names stop resolving some time after it has left"
 
 
@@ -117,6 +119,8 @@ class _Walk:
             return Verdict(False, "its host is off or unplugged")
         if probe.forged:
             return self._forged()
+        if probe.source.endswith(":stranger"):
+            return self._from_stranger(host_of(world, probe.target))
         if probe.kind == "broadcast" and self._rules.mode == "enforce":
             return Verdict(None, "access-rules.md says nothing of broadcasts",
                            frozenset({probe.source}))
@@ -130,6 +134,18 @@ class _Walk:
             return Verdict(False, "its source is forged", hosts=frozenset({self._entry}))
         return Verdict(None, "cni.md: without access rules, only CNI has anti-spoofing",
                        frozenset({self._probe.forged}))
+
+    def _from_stranger(self, far: str) -> Verdict:
+        """security.md. No route of a deployment covers the stranger's address."""
+        world, host = self._world, self._world.hosts[self._entry]
+        if not host.forwards:
+            return Verdict(False, f"{host.name} has forward-from = none",
+                           hosts=frozenset({host.name}))
+        found = self._across([far], {self._probe.source, host.name})
+        is_plain = not (world.faults or self._routes or self._rules.mode != "none")
+        if found.passes and not is_plain:
+            return dataclasses.replace(found, passes=None, why=OPEN_HOST)
+        return found
 
     def _to_mesh(self, far: str) -> Verdict:
         source, target = self._probe.source, self._probe.target

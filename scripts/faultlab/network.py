@@ -6,7 +6,7 @@ import json
 import subprocess
 from collections.abc import Collection
 
-from netlab import lan, netns, underlay
+from netlab import lan, netns, poor_link, underlay
 
 from .deployment import Line
 from .world import Host, World
@@ -19,6 +19,7 @@ PROXY_PORT = 3128
 CONTAINER_RANGE = "10.32.0.0/12"
 BLACK_HOLE_MTU = 1400
 LOSS_PERCENT = 2
+STRANGERS = 232  # plus its host's number is the last byte of a stranger's addresses
 FILLER = b"W"  # of every probe, so that the switch can recognize plaintext at any offset
 _BETWEEN_HOSTS = "ip saddr {0} ip daddr {0}".format("{ 10.99.0.0/24, 172.20.0.0/16 }")
 _WIRETAP = f"""table bridge wiretap {{
@@ -26,6 +27,7 @@ _WIRETAP = f"""table bridge wiretap {{
   counter plain {{ }}
   chain crossing {{
     type filter hook prerouting priority 0
+    ip daddr & 0.0.0.248 == 0.0.0.{STRANGERS} ip protocol icmp accept  # quotes a stranger's probe
     {_BETWEEN_HOSTS} counter name seen @nh,2400,128 0x{FILLER.hex() * 16} counter name plain
   }}
 }}
@@ -38,6 +40,15 @@ def nft(ns: str, text: str) -> None:
 
 def site_address(host: Host, last: int) -> str:
     return f"172.20.{host.site}.{last}"
+
+
+def gateway_of(host: Host) -> str:
+    return GATEWAY if host.kind == "public" else site_address(host, 1)
+
+
+def stranger_address(host: Host) -> str:
+    last = STRANGERS + host.number
+    return underlay.address(last) if host.kind == "public" else site_address(host, last)
 
 
 def uplink_address(world: World, host: Host) -> str:
@@ -94,6 +105,7 @@ class Network:
     def plug(self, world: World, host: Host, ns: str) -> None:
         """Connects a host that has just been switched on."""
         self._cable(self._bridge_of(host), host.name, ns, "eth0", host.number)
+        self.shape(host, host.link)
         self.configure_uplink(world, host, ns)
         for name, one in world.lans.items():
             if host.name in one.hosts:
@@ -106,13 +118,28 @@ class Network:
                 if host.name in one.hosts]
         for ns in (self._bridge_of(host), *lans):
             netns.ip(ns, f"link del {host.name}")
+        self.shape(host, "")
+
+    def shape(self, host: Host, text: str) -> None:
+        if host.link:
+            poor_link.shape(self._bridge_of(host), host.name, text)
+
+    def add_stranger(self, world: World, host: Host) -> str:
+        """Returns its namespace. It finds the host by its MAC address, which never changes."""
+        ns, router = f"{self.prefix}g3{host.number}", uplink_address(world, host)
+        netns.add(ns)
+        self._cable(self._bridge_of(host), f"s{host.number}", ns, "eth0", STRANGERS + host.number)
+        netns.ip(ns, f"addr add {stranger_address(host)}/24 dev eth0",
+                 f"neigh add {router} lladdr {_mac(host.number)} dev eth0",
+                 f"route add {CONTAINER_RANGE} via {router}")
+        return ns
 
     def configure_uplink(self, world: World, host: Host, ns: str) -> None:
-        gateway = GATEWAY if host.kind == "public" else site_address(host, 1)
         netns.ip(ns, "addr flush dev eth0 scope global",
                  f"addr add {uplink_address(world, host)}/24 dev eth0",
                  *(["link set eth0 down"] if world.has(host.name, "lost-uplink") else
-                   ["link set eth0 up", f"route replace default via {gateway}"]))
+                   ["link set eth0 up", f"route replace default via {gateway_of(host)}"]))
+        netns.select_cubic(ns)
 
     def change_source_address(self, host: Host, ns: str) -> None:
         """The route to the other public hosts gets a secondary address as its source."""
@@ -173,7 +200,7 @@ class Network:
     def _cable(self, bridge: str, port: str, ns: str, device: str, number: int) -> None:
         """The device has the same MAC address after each boot."""
         netns.ip(bridge, f"link add {port} type veth peer name {device} netns {ns} "
-                         f"address 02:00:00:00:00:{number:02x}", f"link set {port} master br0 up")
+                         f"address {_mac(number)}", f"link set {port} master br0 up")
         netns.ip(ns, f"link set {device} up")
         if self._single_packets:
             netns.sh(*netns.command(ns, "ethtool", "-K", device, *underlay.CUTTING_END))
@@ -223,6 +250,10 @@ class Network:
         if one.drops_icmp:
             nft(ns, "table ip firewall { chain input { type filter hook input priority 0; "
                     "icmp type destination-unreachable drop; }; }")
+
+
+def _mac(number: int) -> str:
+    return f"02:00:00:00:00:{number:02x}"
 
 
 def _crossing(world: World, fault: Line) -> list[str]:

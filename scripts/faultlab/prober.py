@@ -14,8 +14,8 @@ import time
 from collections.abc import Callable, Collection, Iterator, Mapping
 
 from . import dns, endpoint
-from .endpoint import (BULK, BULK_BYTES, ECHO, HEADER, LONG_BULK, STREAM, TICK_SECONDS, Endpoint,
-                       Place)
+from .endpoint import (BULK, BULK_BYTES, ECHO, HEADER, LONG_BULK, SHORT_BULK, STREAM, TICK_SECONDS,
+                       Endpoint, Place)
 from .findings import STALL_SECONDS, Interval
 from .model import OUTSIDE_NAME, Probe
 from .selection import PORT
@@ -51,12 +51,14 @@ class Arrival:
 
 
 class Prober:
-    def __init__(self, may_reopen: Callable[[Probe, float], bool]) -> None:
-        """`may_reopen`: whether a failing flow that has worked since a time may start again."""
+    def __init__(self, may_reopen: Callable[[Probe, float], bool],
+                 is_slow: Callable[[Probe], bool]) -> None:
+        """`may_reopen`: whether a failing flow that has worked since a time may start again.
+        `is_slow`: whether a probe may cross a link that only carries a short transfer in time."""
         self.results: queue.SimpleQueue[Attempt | Arrival] = queue.SimpleQueue()
         self.longest_stall = 0.0
         self.stalls: list[Interval] = []
-        self._may_reopen = may_reopen
+        self._may_reopen, self._is_slow = may_reopen, is_slow
         self._numbers: dict[Probe, int] = {}
         self._probes: list[Probe] = []
         self._endpoints: dict[str, Endpoint] = {}
@@ -123,7 +125,7 @@ class Prober:
             # Hosts disagree about the topology for only a second, so broadcasts are frequent.
             interval = TICK_SECONDS if probe.kind == "broadcast" else INTERVAL_SECONDS
             begin = time.monotonic()
-            if await sender.attempt() and probe.kind == "tcp":
+            if await sender.attempt(self._is_slow) and probe.kind == "tcp":
                 interval = self._bulk_interval
             await asyncio.sleep(begin + interval * random.uniform(0.8, 1.2) - time.monotonic())
 
@@ -165,13 +167,13 @@ class _Sender:
         return self._source.open(socket.SOCK_STREAM if is_tcp else socket.SOCK_DGRAM,
                                  self._probe.ipv6)
 
-    async def attempt(self) -> bool:
+    async def attempt(self, is_slow: Callable[[Probe], bool]) -> bool:
         begin, error, addresses = time.monotonic(), "", frozenset[str]()
         try:
             with self._open() as client:
                 async with asyncio.timeout(TIMEOUT_SECONDS):
                     if self._probe.kind == "tcp":
-                        await self._bulk(client)
+                        await self._bulk(client, is_slow(self._probe))
                     elif self._probe.kind == "dns":
                         addresses = await self._query(client)
                     elif self._probe.kind == "broadcast":
@@ -183,8 +185,8 @@ class _Sender:
         self._report(Attempt(self._probe, begin, time.monotonic(), error, addresses=addresses))
         return not error
 
-    async def _bulk(self, client: socket.socket) -> None:
-        action = LONG_BULK if random.random() < LONG_BULK_SHARE else BULK
+    async def _bulk(self, client: socket.socket, is_slow: bool) -> None:
+        action = SHORT_BULK if is_slow else LONG_BULK if random.random() < LONG_BULK_SHARE else BULK
         header = endpoint.message_of(self._number, action)
         rest = endpoint.filled(self._number, BLOCK_BYTES - 8)
         body = b"".join(b"%8d" % at + rest for at in range(0, BULK_BYTES[action], BLOCK_BYTES))

@@ -12,10 +12,10 @@ from collections.abc import Callable, Sequence
 
 from netlab.netns import LabError
 
-from . import deployment, faults, known, selection, transitions
+from . import deployment, faults, known, overload, selection, transitions
 from .admin import Admin
 from .deployment import Line
-from .findings import HEALTHY_SECONDS, Result, Violation
+from .findings import HEALTHY_SECONDS, LOSSY_SECONDS, Result, Violation
 from .inspection import Inspector
 from .judge import Judge
 from .known import Known
@@ -64,7 +64,8 @@ class _Run:
         self._job, self._directory = job, directory
         self._timeline = Timeline()
         self._prober = Prober(lambda probe, opened: bool(self._timeline.verdict(probe).passes)
-                              and self._timeline.may_break(probe, opened))
+                              and self._timeline.may_break(probe, opened),
+                              self._timeline.may_cross_a_poor_link)
         self._mesh = Mesh(prefix, directory, job.programs, self._prober)
         self._judge = Judge(self._timeline, self._mesh.owners, self._note)
         self._admin = Admin(self._mesh, self._judge)
@@ -126,6 +127,8 @@ class _Run:
         # The model knows who has which rules and routes only if no link is about to come or go.
         if one.kind in deployment.ADMIN:
             self._sleep_until(timeline.paths_settled_at())
+        elif one.kind == "overload":
+            self._sleep_until(timeline.settled_at())
         if one.kind in deployment.REMOVALS:
             self._mesh.save_rulesets(timeline.world)
         first = transitions.apply(timeline.world, one)
@@ -140,6 +143,8 @@ class _Run:
         self._note(str(one))
         if one.kind in deployment.ADMIN:
             self._admin.perform(one, world)
+        elif one.kind == "overload":
+            overload.perform(self._mesh, self._judge, one, world)
         else:
             with self._inspector.comparing_state(one, world):
                 faults.perform(self._mesh, one, world)
@@ -158,7 +163,8 @@ class _Run:
         while True:
             asked = time.monotonic()
             unhealthy = self._inspector.unhealthy()
-            if not unhealthy or asked > changed + HEALTHY_SECONDS:
+            if not unhealthy or asked > changed + HEALTHY_SECONDS and not all(
+                    self._may_still_be_lossy(host, asked) for host in unhealthy):
                 break
             self._sleep_until(time.monotonic() + 1)
         for host, text in unhealthy.items():
@@ -166,6 +172,12 @@ class _Run:
                                 ["status:refused"] * ("was refused" in text), (changed, asked))
         if not unhealthy:
             self._await_host_lists()
+
+    def _may_still_be_lossy(self, host: str, at: float) -> bool:
+        """Whether a recent overload explains all of its problems."""
+        return any(step.line.kind == "overload" and at <= step.end + LOSSY_SECONDS
+                   for step in self._timeline.steps) and (
+            {*self._mesh.machines[host].condition_codes(only_problems=True)} <= {"link-lossy"})
 
     def _await_host_lists(self) -> None:
         world = self._timeline.world

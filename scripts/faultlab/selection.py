@@ -31,7 +31,7 @@ def probes(world: World) -> list[Probe]:
     found += [Probe(kind, source, target, PORT) for source, target in lasting[:FLOW_PAIRS_MAX]
               for kind in ("tcp-flow", "udp-flow", "stream")]
     found += sorted(_forgeries(world), key=_rank)[:FORGERIES_MAX]
-    return [*found, *_broadcasts(world), *_queries(world)]
+    return [*found, *_of_strangers(world), *_broadcasts(world), *_queries(world)]
 
 
 def unambiguous(world: World, addresses: Mapping[str, Collection[str]]) -> list[Probe]:
@@ -89,6 +89,16 @@ def _forgeries(world: World) -> Iterator[Probe]:
                     for name in (host.name, ends[1])
                     for one in world.hosts[name].rules | world.hosts[name].possible_rules):
                 yield Probe("forged", source, target, PORT, forged=owner)
+
+
+def _of_strangers(world: World) -> Iterator[Probe]:
+    hosts = [name for name in world.members() if world.hosts[name].has_stranger]
+    for host, slot, kind in itertools.product(hosts, world.containers, ("tcp", "udp")):
+        probe = Probe(kind, f"{host}:stranger", slot, PORT)
+        passes = model.verdict(world, probe).passes
+        # A host may have no address in another subnet, and so no route to it.
+        if passes is False or passes and not world.containers[slot].subnet:
+            yield probe
 
 
 def _broadcasts(world: World) -> Iterator[Probe]:

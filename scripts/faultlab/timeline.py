@@ -81,6 +81,9 @@ class Timeline:
         """All that may hold at some time in between, the newest last."""
         return [step.verdicts(probe)[index] for step, index in self._possible(probe, begin, end)]
 
+    def may_cross_a_poor_link(self, probe: Probe) -> bool:
+        return any(self.world.hosts[host].link for host in self.verdict(probe).hosts)
+
     def answers(self, probe: Probe, begin: float, end: float) -> list[Answer]:
         return [model.answer(step.worlds[index], probe)
                 for step, index in self._possible(probe, begin, end)]

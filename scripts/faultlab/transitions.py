@@ -119,6 +119,30 @@ def _lan(world: World, one: Line) -> None:
     _need(one.value("via") in ("", *one.hosts), "via must be one of its hosts")
     world.lans[name] = Lan(int(one.words[0]), one.hosts, one.value("via"),
                            "drops-icmp" in one.words)
+    if one.value("via"):
+        world.hosts[one.value("via")].is_gateway = True
+
+
+def _link(world: World, one: Line) -> None:
+    host = world.hosts[one.words[0]]
+    _need(not host.link, "there is one already")
+    host.link = " ".join(one.words[1:])
+
+
+def _stranger(world: World, one: Line) -> None:
+    host = world.hosts[one.words[0]]
+    _need(not host.has_stranger, "there is one already")
+    host.has_stranger = True
+    host.is_gateway |= "forward" in one.words
+
+
+def _overload(world: World, one: Line) -> None:
+    _need_calm(world)
+    host = world.hosts[one.words[0]]
+    _need("rate=" in host.link and "only=down" not in host.link, "its uplink needs a rate")
+    _need(len({*one.hosts}) == len(one.hosts), "it names a host twice")
+    _need(len(one.hosts) == 1 or all(rules.content.mode != "enforce" for rules in host.rules),
+          "access rules might stop the traffic; leave out the second host")
 
 
 def _software(world: World, one: Line) -> None:
@@ -131,7 +155,8 @@ def _software(world: World, one: Line) -> None:
 
 
 def _release(world: World, one: Line) -> None:
-    world.hosts[one.words[0]].released = True
+    host = world.hosts[one.words[0]]
+    host.released = host.has_older_state = True
 
 
 def _sleeve(world: World, one: Line) -> None:
@@ -173,6 +198,8 @@ def _replace(world: World, one: Line) -> None:
           "revoke advises a replacement only if a rule or route names the host")
     _need("docker" not in world.hosts[one.words[0]].software, "it runs Docker")
     _need(not any(other.value("by") for other in world.done), "there is a second administrator")
+    host = world.hosts[one.words[0]]
+    host.has_older_state = host.released
 
 
 def _tag(world: World, one: Line) -> None:
@@ -227,6 +254,7 @@ def _reinstall(world: World, one: Line) -> None:
     _need(not any(other.kind == "visitor" for other in world.done),
           "an ephemeral host may need it in order to expire")
     host.installation += 1
+    host.has_older_state = host.released
     host.tagged = False
 
 
@@ -397,4 +425,5 @@ _HANDLERS: dict[str, Callable[[World, Line], None]] = {
     "visitor": _visitor, "replace": _replace, "tag": _tag, "untag": _tag,
     "container": _container, "remove": _remove, "reuse": _remove, "repair": _repair,
     "move": _move, "trusted": _trusted, "cancel": _visitor,
+    "link": _link, "stranger": _stranger, "overload": _overload,
 }

@@ -48,6 +48,10 @@ class Host:
     software: set[str] = dataclasses.field(default_factory=set)
     released: bool = False
     sleeve: bool = False
+    link: str = ""  # the settings of a poor link
+    has_stranger: bool = False
+    is_gateway: bool = False  # its administrator runs `weave expose` without --no-forward
+    has_older_state: bool = False  # the release has created it
     hub: str = ""  # through which it joined
     member: bool = False
     revoked: bool = False
@@ -64,6 +68,11 @@ class Host:
     @property
     def number(self) -> int:
         return int(self.name[1:])
+
+    @property
+    def forwards(self) -> bool:
+        """Whether anybody may route into the mesh through it."""
+        return self.is_gateway or self.released or self.has_older_state
 
     @property
     def identity(self) -> str:

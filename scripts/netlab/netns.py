@@ -63,8 +63,8 @@ def select_cubic(ns: str) -> None:
     Does nothing on a kernel without CUBIC."""
     if inside(ns, Path("/proc/sys/net/ipv4/tcp_congestion_control").read_text) == "cubic\n":
         return
-    routes = sh("ip", "-n", ns, "-4", "route").replace(" linkdown", "").splitlines()
-    sh("ip", "-n", ns, "-force", "-batch", "-", check=False, stdin="".join(
+    routes = sh(*command(ns, "ip", "-4", "route")).replace(" linkdown", "").splitlines()
+    sh(*command(ns, "ip", "-force", "-batch", "-"), check=False, stdin="".join(
         f"route change {route} congctl cubic\n" for route in routes if "congctl" not in route))
 
 

@@ -9,7 +9,7 @@ import unittest
 ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 sys.path.insert(0, f"{ROOT}/scripts")
 from faultlab import (breakages, deployment, eavesdropping, generate, model,  # noqa: E402
-                      reduce, report, selection, transitions)
+                      overload, reduce, report, selection, transitions)
 from faultlab.endpoint import Sighting  # noqa: E402
 from faultlab.findings import INVARIANTS, Violation  # noqa: E402
 from faultlab.judge import Judge  # noqa: E402
@@ -70,6 +70,13 @@ class Generator(unittest.TestCase):
                         r"join (h.) h. token.*replace \1 revoked"):
             self.assertTrue(any(re.search(pattern, text, re.DOTALL) for text in texts), pattern)
 
+    def test_poor_links_and_strangers_leave_the_other_lines_of_a_seed_alone(self):
+        added = ("link", "stranger", "overload")
+        for seed, lines in enumerate(self.deployments[:20]):
+            self.assertEqual(generate.make(seed, 120, unwanted=added), [
+                one for previous, one in zip([lines[0], *lines], lines)
+                if one.kind not in added and previous.kind != "overload"])
+
     def test_some_seeds_have_ten_hosts(self):
         worlds = map(transitions.check, self.deployments[:40])
         self.assertTrue(any(len(one.members()) + one.crowd_size >= 10 for one in worlds))
@@ -100,7 +107,31 @@ class Generator(unittest.TestCase):
                                  {name for one in lines for name in deployment.options_of(one)})
 
 
+class Overload(unittest.TestCase):
+    def test_a_link_must_keep_swift_and_its_mtu(self):
+        pair = ("h1", "h2")
+        for now, is_partial_mesh, is_harmed in (
+                (("swift", 1410), False, False), (("fastdp", 1376), False, False),
+                (("swift", 1409), True, True), (("sleeve", 1414), True, True),
+                (("tcp", 1410), False, True), (None, False, True), (None, True, False)):
+            found = overload.harm({pair: ("swift", 1410)}, {pair: now} if now else {},
+                                  is_partial_mesh)
+            self.assertEqual(bool([*found]), is_harmed, now)
+
+
 class Model(unittest.TestCase):
+    def test_a_stranger_passes_only_a_gateway_or_a_host_that_the_release_has_set_up(self):
+        for layout, steps, passes in (
+                ("", "", False), ("", "exit h3 for h1\nroute 192.168.1.0/24 h3", False),
+                ("", "kill h3", False), ("stranger h3 forward", "", True),
+                ("lan 2 h3 via=h3", "", True), ("release h3", "upgrade h3", True),
+                ("release h3", "upgrade h3\nreinstall h3", False), ("", "rollback h3", True),
+                ("", "rollback h3\nupgrade h3", False)):
+            text = MESH.replace("init", f"{layout}\ninit") + steps
+            found = model.verdict(transitions.check(deployment.parse(text)),
+                                  Probe("udp", "h3:stranger", "c1", 8000))
+            self.assertIs(found.passes, passes, (layout, steps))
+
     def test_a_gateway_does_not_reach_a_lan_of_its_prefix_that_it_is_not_on(self):
         for fault in ("", "kill h1\n"):
             self.assertIs(verdict("route 192.168.0.0/16 h1\n" + fault, "c1", "lan1").passes, False)
@@ -144,7 +175,7 @@ class Model(unittest.TestCase):
 
     def test_audit_mode_and_a_rule_for_everything_change_no_verdict(self):
         for seed in range(40):
-            lines = generate.make(seed, 1, unwanted=["rules", "trusted"])
+            lines = generate.make(seed, 1, unwanted=["rules", "trusted", "stranger"])
             world = transitions.check(lines)
             for rules in ("rules audit", "rules enforce * -> *"):
                 ruled = transitions.check([*lines, deployment.line(rules)])

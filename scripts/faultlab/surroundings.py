@@ -1,0 +1,60 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Adds poor links, an overload and strangers to a generated deployment. Pure.
+
+Each has a random stream of its own, so a seed's other lines are the same without it."""
+import random
+from collections.abc import Collection, Iterator
+
+from . import deployment, transitions
+from .deployment import Line
+from .world import World
+
+# The probes alone must not congest a link: they need up to 4 Mbit/s on a relay.
+RATES = ("rate=10mbit", "rate=20mbit", "rate=50mbit")
+LIMITERS = ("queue=30ms", "queue=300ms", "queue=64kb", "queue=50p", "policer=64kb", "policer=128kb")
+DELAYS = ("", "delay=2ms", "delay=10ms", "delay=25ms")
+LOSSES = ("", "", "loss=0.1%", "loss=0.5%")
+OVERLOADED_RATES = ("rate=1mbit", "rate=2mbit", "rate=5mbit")
+OVERLOAD_SEED_SECONDS_MIN = 60
+
+
+def add(lines: list[Line], seed: int, seconds: int, unwanted: Collection[str]) -> list[Line]:
+    hosts = [host for one in lines if one.kind == "site" for host in one.hosts]
+    proposed = map(deployment.line, (*_links(random.Random(f"links {seed}"), hosts),
+                                     *_strangers(random.Random(f"strangers {seed}"), hosts)))
+    layout = sum(one.kind in deployment.LAYOUT for one in lines)
+    lines = [*lines[:layout],
+             *(one for one in proposed if deployment.options_of(one).isdisjoint(unwanted)),
+             *lines[layout:]]
+    dice = random.Random(f"overload {seed}")
+    if "overload" not in unwanted and seconds >= OVERLOAD_SEED_SECONDS_MIN and dice.random() < 0.5:
+        if possible := [*_overloads(dice, lines)]:
+            index, one = dice.choice(possible)
+            lines[index:index] = [one, deployment.line("wait 18")]
+    return lines
+
+
+def _links(dice: random.Random, hosts: list[str]) -> Iterator[str]:
+    for host in dice.sample(hosts, dice.choice((0, 0, 0, 1, 1, 2))):
+        settings = (dice.choice(some) for some in (RATES, LIMITERS, DELAYS, LOSSES))
+        yield f"link {host} {' '.join(settings)}"
+
+
+def _strangers(dice: random.Random, hosts: list[str]) -> Iterator[str]:
+    for host in dice.sample(hosts, dice.choice((0, 0, 1, 2))):
+        yield f"stranger {host} {'forward' * (dice.random() < 0.2)}"
+
+
+def _overloads(dice: random.Random, lines: list[Line]) -> Iterator[tuple[int, Line]]:
+    """Each that is possible after a wait, with its place among the lines."""
+    world = World()
+    for index, previous in enumerate(lines, 1):
+        world = transitions.gossip(transitions.apply(world, previous))
+        for host in world.members() if previous.kind == "wait" else ():
+            for target in ("", *world.members()):
+                one = deployment.line(f"overload {host} {target} {dice.choice(OVERLOADED_RATES)}")
+                try:
+                    transitions.apply(world, one)
+                except deployment.Invalid:
+                    continue
+                yield index, one
