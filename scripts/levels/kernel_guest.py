@@ -37,6 +37,7 @@ PROGRAMS = (
     Program("routes", ("exit_host", "ipv6")),
     Program("routes_faults", ("no_leaks", "changes")),
     Program("real_fastdp"),
+    Program("full_node"),  # last, because it changes the guest's own network and limits
 )
 
 
@@ -47,10 +48,17 @@ def write_plan(directory: str, series: str, bin_dir: str, wanted: list[str]) -> 
                    "environment": environment, "cwd": os.getcwd()}, file)
 
 
+def save_settings(path: str) -> None:
+    """The kernel's defaults, for docs/internals/kernel-settings.md."""
+    subprocess.run(["modprobe", "nf_conntrack"], check=True)
+    with open(path, "w", encoding="utf-8") as file:
+        subprocess.run(["sysctl", "-a"], stdout=file, check=False)
+
+
 def main(directory: str) -> None:
     with open(f"{directory}/plan", encoding="utf-8") as file:
         plan = json.load(file)
-    os.environ.update(plan["environment"])
+    os.environ.update(plan["environment"], WEFT_KERNEL_GUEST="1")
     os.chdir(plan["cwd"])
     namespaces.LOGS = directory  # which people can read while a program runs
     for program in PROGRAMS:
@@ -58,6 +66,8 @@ def main(directory: str) -> None:
             continue
         if program != PROGRAMS[0]:  # as whoever sets up nodes does
             subprocess.run(["modprobe", "br_netfilter"], check=True)
+        if program == PROGRAMS[-1]:
+            save_settings(f"{directory}/sysctl")
         outcome = namespaces.run_one(f"{ROOT}/tests/netns/{program.name}_test.py", plan["series"],
                                      plan["bin"], program.tests)
         outcome.level = "kernel"

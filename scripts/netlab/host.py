@@ -19,7 +19,8 @@ mount --make-rslave /
 mount -t proc proc /proc
 mkdir -p "$LAB_HOST_DIR/run/netns" "$LAB_HOST_DIR/var-lib" "$LAB_HOST_DIR/cgroup"
 if mount --rbind /sys/fs/cgroup "$LAB_HOST_DIR/cgroup" 2>/dev/null; then
-  mount -t sysfs sysfs /sys
+  # A host in the machine's own network namespace has the right one already.
+  mount -t sysfs sysfs /sys || [ -e /proc/sys/net/ipv4/neigh/default ]
   mount --move "$LAB_HOST_DIR/cgroup" /sys/fs/cgroup
 fi
 mount --rbind /run/netns "$LAB_HOST_DIR/run/netns"
