@@ -27,7 +27,7 @@ _WIRETAP = f"""table bridge wiretap {{
   counter plain {{ }}
   chain crossing {{
     type filter hook prerouting priority 0
-    ip daddr & 0.0.0.248 == 0.0.0.{STRANGERS} ip protocol icmp accept  # quotes a stranger's probe
+    ip daddr & 0.0.0.248 == 0.0.0.{STRANGERS} accept  # answers to a stranger quote its probe
     {_BETWEEN_HOSTS} counter name seen @nh,2400,128 0x{FILLER.hex() * 16} counter name plain
   }}
 }}
