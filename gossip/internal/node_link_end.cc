@@ -36,6 +36,12 @@ void explain_password(const PeerLink& link, bool revoked, LinkEnding& ending) {
   if (revoked) ending.reason = kRevoked;
 }
 
+// Refusing it is no problem of this host, and nobody must be advised to give it the password.
+void explain_revocation(bool unproved, bool is_target, LinkEnding& ending) {
+  if (unproved) ending.reason = "that host was revoked";
+  if (is_target) ending.reason += "; run weave forget for it";
+}
+
 // A token that no longer works is no problem of this host. Nor is a neighbor that the roster drops
 // before its revocation arrives; if it dials again, that is a refusal.
 bool is_refused_guest(const trust::Members& members, const PeerLink& link) {
@@ -69,10 +75,8 @@ void Node::close_link(LinkId id, LinkEnding ending) {
   }
   explain_password(link, trust_.revoked(), ending);
   const bool unproved = link.stream && link.stream->unproved();
-  // Refusing it is no problem of this host, and nobody must be advised to give it the password.
   const bool revoked = is_revoked(members(), link);
-  if (revoked && unproved) ending.reason = "that host was revoked";
-  if (revoked && connector_.is_direct(link.remote)) ending.reason += "; run weave forget for it";
+  if (revoked) explain_revocation(unproved, connector_.is_direct(link.remote), ending);
   const RefusedSecret refused = unproved && !revoked
                                     ? trust_.on_unproved(now_, *link.stream->unproved())
                                     : RefusedSecret::none;

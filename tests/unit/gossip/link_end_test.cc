@@ -9,7 +9,7 @@ using namespace weft::gossip;
 
 TEST_CASE("link end: each end of a dialed link has its retry, its report and its log level") {
   struct Row {
-    LinkEnd end;
+    LinkEnd end = LinkEnd::failed;
     EndDecision expected;
   };
   constexpr Retry kLater = Retry::after_back_off;
