@@ -9,9 +9,9 @@ from . import deployment
 from .deployment import Line
 from .findings import Violation
 from .network import SERVER
-from .overload import DISCARD_PORT
 from .prober import FIRST_FIXED_PORT
 from .selection import BROADCAST_PORT, OTHER_PORT
+from .steady_sender import DISCARD_PORT
 
 _MESH = """site public h1 h2
 lan 1 h1

@@ -1,25 +1,21 @@
 # SPDX-License-Identifier: Apache-2.0
 """Congests a host's uplink, and checks that its links keep their overlay and their MTU."""
-import concurrent.futures
-import contextlib
 import json
-import socket
+import subprocess
+import sys
 import time
 from collections.abc import Iterator, Mapping
 
 from netlab import netns, wire
 
-from . import network
+from . import network, steady_sender
 from .deployment import Line
-from .endpoint import IP_MTU_DISCOVER, IP_PMTUDISC_DONT
 from .judge import Judge
 from .mesh import Mesh
 from .world import World
 
 SECONDS = 40
 FACTOR = 2.5  # of the link's rate
-DATAGRAM_BYTES = 1200
-DISCARD_PORT = 9
 LOOK_SECONDS = 0.5
 DIRECT_PATH = "direct path"
 # The overlay and the MTU, by the host that reports them and the host at the other end.
@@ -46,30 +42,18 @@ def perform(mesh: Mesh, judge: Judge, one: Line, world: World) -> None:
                       for word in host.link.split())
     before, begin = _links(mesh, world, host.name), time.monotonic()
     mesh.network.shape(host, narrow)
-    with concurrent.futures.ThreadPoolExecutor(1) as pool:
-        sending = pool.submit(_send, mesh.machines[host.name].ns, target,
-                              FACTOR * wire.parse(narrow).bytes_per_second)
-        while not sending.done():
+    rate = FACTOR * wire.parse(narrow).bytes_per_second
+    command = (sys.executable, "-I", steady_sender.__file__, target, str(rate), str(SECONDS))
+    with subprocess.Popen(netns.command(mesh.machines[host.name].ns, *command),
+                          start_new_session=True) as sender:
+        while sender.poll() is None:
             time.sleep(LOOK_SECONDS)
             for pair, text in harm(before, _links(mesh, world, host.name), world.is_partial_mesh()):
                 judge.violate("congestion", f"the link from {pair[0]} to {pair[1]}", text, pair,
                               waited=(begin, time.monotonic()))
-        sending.result()
+    if sender.returncode:
+        raise netns.LabError(f"the sender of `{one}` has failed")
     mesh.network.shape(host, host.link)
-
-
-def _send(ns: str, address: str, bytes_per_second: float) -> None:
-    with netns.inside(ns, lambda: socket.socket(type=socket.SOCK_DGRAM)) as sender:
-        sender.setsockopt(socket.SOL_IP, IP_MTU_DISCOVER, IP_PMTUDISC_DONT)
-        sender.setblocking(False)
-        begin, sent = time.monotonic(), 0
-        while (elapsed := time.monotonic() - begin) < SECONDS:
-            if sent > elapsed * bytes_per_second:
-                time.sleep(0.002)
-                continue
-            with contextlib.suppress(BlockingIOError):
-                sender.sendto(bytes(DATAGRAM_BYTES), (address, DISCARD_PORT))
-            sent += DATAGRAM_BYTES
 
 
 def _links(mesh: Mesh, world: World, host: str) -> Links:
