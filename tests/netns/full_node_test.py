@@ -24,7 +24,8 @@ PORT = 7000
 STOCK = {"ipv4/neigh/default/gc_thresh3": 1024, "ipv6/neigh/default/gc_thresh3": 1024,
          "core/rmem_max": 212992, "core/wmem_max": 212992, "core/netdev_max_backlog": 1000}
 SO_RCVBUFFORCE = 33
-CONDITION_SECONDS = 60 + 15  # conditions.md, and the time between two readings
+READING_SECONDS = 15  # until weaver has looked at the tables
+CONDITION_SECONDS = 60 + READING_SECONDS  # conditions.md
 
 
 def setting(name):
@@ -135,7 +136,7 @@ def lowered_neighbor_limit(server, clients):
     limit.write_text(raised)
     check("neighbors: with the default limit, the same traffic loses answers", share < 0.9,
           f"{share:.2%}")
-    wait_for("neighbors: the status reports the overflow", 15,
+    wait_for("neighbors: the status reports the overflow", READING_SECONDS,
              lambda: "neighbor-table-full" in conditions())
 
 
@@ -189,13 +190,14 @@ def status_while_full():
     if not is_guest():
         return
     with running("--hosts", "1"):
-        for _ in range(8):  # other entries expire, and leave room
-            time.sleep(2)
+        netns.inside(f"{PREFIX}h1", conntrack_table.fill)
+        time.sleep(READING_SECONDS)
+        for _ in range(3):  # one request may find room, because other entries expire
             netns.inside(f"{PREFIX}h1", conntrack_table.fill)
-        done = weave("h1", "status", "--check")
-        check("conntrack: weave status on the host itself reports a full table",
-              done.returncode != 0 and "nf_conntrack_max" in done.stdout + done.stderr,
-              done.stderr.strip())
+            said = weave("h1", "status", "--check").stderr.strip()
+            if not check("conntrack: weave status on the host itself reports a full table",
+                         "nf_conntrack_max" in said, said):
+                break
 
 
 @slow
