@@ -9,6 +9,7 @@
 #include "router/cli/state_directory.h"
 #include "router/cli/wait_notice.h"
 #include "router/client/daemon_client.h"
+#include "router/host/linux/sysctl.h"
 
 namespace weft::cli {
 
@@ -23,9 +24,24 @@ constexpr Duration kAllocationTimeout = std::chrono::minutes(5);
 constexpr Duration kPatience = std::chrono::seconds(2);
 constexpr Duration kReportTimeout = std::chrono::seconds(5);
 
+// The kernel then drops new connections, even over loopback, so the daemon cannot say it.
+bool is_conntrack_full() {
+  const auto read = [](std::string_view name) {
+    const auto text = linux_net::read_sysctl(name);
+    return text ? parse_u64(*text).value_or(0) : 0;
+  };
+  const std::uint64_t limit = read("net/netfilter/nf_conntrack_max");
+  return limit != 0 && read("net/netfilter/nf_conntrack_count") * 10 >= limit * 9;
+}
+
 std::string unreachable(const std::string& where, const Error& error) {
   if (error.sys_errno == EACCES) {
     return "cannot connect to the daemon at " + where + ": permission denied. Try as root.";
+  }
+  if (error.sys_errno == ETIMEDOUT && is_conntrack_full()) {
+    return "the daemon at " + where +
+           " did not answer in time, probably because the kernel's connection tracking table is "
+           "full. Raise the sysctl net.netfilter.nf_conntrack_max.";
   }
   if (error.sys_errno == ETIMEDOUT) {
     return "the daemon at " + where + " did not answer in time. See weave status and its log.";

@@ -6,6 +6,7 @@
 
 #include "base/os/file.h"
 #include "base/text.h"
+#include "router/host/linux/neighbor_table.h"
 
 namespace weft::daemon {
 namespace {
@@ -25,10 +26,6 @@ constexpr std::array<NeighborLimit, 4> kNeighborLimits{
 
 std::optional<std::uint64_t> sysctl_number(const Result<std::string>& text) {
   return text ? parse_u64(*text) : std::nullopt;
-}
-
-std::string net_statistics(const std::string& name) {
-  return os::text_or_empty("/proc/net/stat/" + name);
 }
 
 }  // namespace
@@ -61,9 +58,9 @@ std::vector<LogLine> raise_neighbor_limits(const Sysctls& sysctls) {
 
 KernelTables read_kernel_tables() {
   using linux_net::read_sysctl;
-  const std::string conntrack = net_statistics("nf_conntrack");
-  return {.arp_overflows = sum_stat_column(net_statistics("arp_cache"), "table_fulls"),
-          .ndp_overflows = sum_stat_column(net_statistics("ndisc_cache"), "table_fulls"),
+  const std::string conntrack = os::text_or_empty("/proc/net/stat/nf_conntrack");
+  return {.arp_overflows = linux_net::neighbor_table_overflows(Family::ipv4),
+          .ndp_overflows = linux_net::neighbor_table_overflows(Family::ipv6),
           .conntrack_entries = sysctl_number(read_sysctl("net/netfilter/nf_conntrack_count")),
           .conntrack_limit = sysctl_number(read_sysctl("net/netfilter/nf_conntrack_max")),
           .conntrack_drops = sum_stat_column(conntrack, "drop").value_or(0) +

@@ -36,7 +36,7 @@ Condition neighbor_table_full(const std::string& family) {
   return Condition::problem("neighbor-table-full"_code,
                             "containers lose packets, because the kernel's neighbor table is full; "
                             "raise the sysctls net." +
-                                family + ".neigh.default.gc_thresh2 and gc_thresh3 on this host",
+                                family + ".neigh.default.gc_thresh2 and gc_thresh3 on this machine",
                             family);
 }
 
