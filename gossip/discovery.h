@@ -62,8 +62,8 @@ class Discovery {
   // These are tried before the addresses that gossip reports.
   void set_lan_addresses(LanNeighbors::Reported addresses);
   const LanNeighbors& lan() const { return lan_; }
+  LanNeighbors& lan() { return lan_; }
   // See LanNeighbors.
-  void on_unusable(Endpoint at) { lan_.on_unusable(at); }
   std::optional<Endpoint> shortcut(PeerName peer, const IpAddr& remote,
                                    const AddressBook& book) const;
   // Brings found() up to date, if something has changed.

@@ -50,4 +50,15 @@ bool LanNeighbors::is_guess(Endpoint at) const {
   });
 }
 
+void LanNeighbors::on_public_link(PeerName peer, PeerUid run, Endpoint at) {
+  if (public_.size() == kAddressBookMax && !public_.contains(peer)) public_.erase(public_.begin());
+  public_[peer] = {run, at};
+}
+
+std::optional<Endpoint> LanNeighbors::public_address(PeerName peer, PeerUid run) const {
+  const auto found = public_.find(peer);
+  if (found == public_.end() || found->second.first != run) return std::nullopt;
+  return found->second.second;
+}
+
 }  // namespace weft::gossip

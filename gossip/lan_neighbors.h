@@ -6,6 +6,7 @@
 #include <map>
 #include <optional>
 #include <set>
+#include <utility>
 
 #include "gossip/address_book.h"
 
@@ -36,8 +37,13 @@ class LanNeighbors {
   // Whether only the subnet suggests that the address leads to a peer.
   bool is_guess(Endpoint at) const;
 
+  // A connection with that run of the peer has come about at a public address.
+  void on_public_link(PeerName peer, PeerUid run, Endpoint at);
+  std::optional<Endpoint> public_address(PeerName peer, PeerUid run) const;
+
  private:
   Reported reported_;
+  std::map<PeerName, std::pair<PeerUid, Endpoint>> public_;
   std::set<PeerName> unusable_;  // until the peer reports other addresses
 };
 

@@ -303,7 +303,10 @@ class Node {
 
   // node_introduction.cc
   Introduction introduction(const PeerLink& link) const;
-  static RemoteAddress reported_address(const PeerLink& link);
+  // Of a peer whose link uses a private address, if it was also connected at a public one.
+  std::optional<Endpoint> public_address(const PeerLink& link) const;
+  void note_public_address(const PeerLink& link);
+  RemoteAddress reported_address(const PeerLink& link) const;
   LinkReady link_ready(const PeerLink& link) const;
 
   // node_addresses.cc

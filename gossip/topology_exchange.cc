@@ -82,6 +82,15 @@ void TopologyExchange::on_established(TimePoint now, PeerName neighbour) {
   if (session.delta) tell_news(session, {{topology_.self().name, {.since = own_told_}}});
 }
 
+void TopologyExchange::on_address(TimePoint now, PeerName neighbor, const RemoteAddress& address) {
+  ConnectionRecord connection = *topology_.connection(topology_.self().name, neighbor);
+  if (std::exchange(connection.remote_address, address) == address) return;
+  topology_.remove_connection(neighbor);
+  topology_.add_connection(std::move(connection));
+  note_change(now);
+  note_own_change(now, neighbor);
+}
+
 void TopologyExchange::on_stalled(TimePoint now, PeerName neighbor) {
   topology_.establish_connection(neighbor, false);
   note_change(now);

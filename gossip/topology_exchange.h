@@ -76,6 +76,8 @@ class TopologyExchange {
   void on_established(TimePoint now, PeerName neighbour);
   // It no longer does, although the link stays open.
   void on_stalled(TimePoint now, PeerName neighbor);
+  // The connection is advertised with this address from now on.
+  void on_address(TimePoint now, PeerName neighbor, const RemoteAddress& address);
 
   void on_summary(TimePoint now, PeerName from, const Summary& theirs);
   void on_versions(PeerName from, const Versions& theirs);

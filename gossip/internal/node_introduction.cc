@@ -3,6 +3,7 @@
 // that peer.
 #include <algorithm>
 
+#include "base/private_address.h"
 #include "gossip/node.h"
 
 namespace weft::gossip {
@@ -50,7 +51,25 @@ Introduction Node::introduction(const PeerLink& link) const {
           .standing = trust_.standing()};
 }
 
-RemoteAddress Node::reported_address(const PeerLink& link) {
+std::optional<Endpoint> Node::public_address(const PeerLink& link) const {
+  if (!is_private_address(link.remote.ip)) return std::nullopt;
+  return discovery_.lan().public_address(link.theirs->name, link.theirs->uid);
+}
+
+// Even a link that is closed as a duplicate tells the address, which matters after a restart.
+void Node::note_public_address(const PeerLink& link) {
+  const IpAddr& remote = link.remote.ip;
+  if (!remote.is_ipv4() || is_private_address(remote) || !link.proxy_target.empty()) return;
+  const PeerName peer = link.theirs->name;
+  discovery_.lan().on_public_link(peer, link.theirs->uid,
+                                  link.outbound ? with_real_port(link) : address_of(link));
+  if (const PeerLink* other = links_.neighbour(peer))
+    exchange_.on_address(now_, peer, reported_address(*other));
+}
+
+RemoteAddress Node::reported_address(const PeerLink& link) const {
+  // Hosts outside the LAN must still learn where to dial the peer.
+  if (const auto outside = public_address(link)) return *outside;
   const Endpoint at = with_real_port(link);
   if (!is_unresolved(link)) return at;
   return link.proxy_target.substr(0, link.proxy_target.rfind(':') + 1) + std::to_string(at.port);
@@ -60,19 +79,21 @@ LinkReady Node::link_ready(const PeerLink& link) const {
   const Introduction& theirs = *link.theirs;
   const bool other_family =
       !link.proxy_target.empty() && link.local.ip.family() != link.remote.ip.family();
-  LinkReady ready{.link = link.id,
-                  .peer = theirs.name,
-                  .nickname = theirs.nickname,
-                  .conn_uid = link.conn_uid,
-                  .outbound = link.outbound,
-                  .local = link.local,
-                  .remote = with_real_port(link),
-                  .overlays = theirs.overlays,
-                  .is_weave = !theirs.delta,
-                  .stream_encrypted = link.stream->encrypted(),
-                  .has_udp_address = !is_unresolved(link) && !other_family,
-                  .proxied = !link.proxy_target.empty(),
-                  .marks_floods = theirs.flood_marks};
+  LinkReady ready{
+      .link = link.id,
+      .peer = theirs.name,
+      .nickname = theirs.nickname,
+      .conn_uid = link.conn_uid,
+      .outbound = link.outbound,
+      .local = link.local,
+      .remote = with_real_port(link),
+      .overlays = theirs.overlays,
+      .is_weave = !theirs.delta,
+      .stream_encrypted = link.stream->encrypted(),
+      .has_udp_address = !is_unresolved(link) && !other_family,
+      .proxied = !link.proxy_target.empty(),
+      .marks_floods = theirs.flood_marks,
+      .is_shortcut = public_address(link) && discovery_.lan().is_near(theirs.name, link.remote.ip)};
   // Overlay traffic goes in the clear only where both ends trust the network between them.
   if (!(link.we_trust && theirs.trusted)) ready.overlay_key = link.stream->key();
   if (theirs.renews_keys && link.stream->peer()) ready.key_renewal = config_.rekey_interval;

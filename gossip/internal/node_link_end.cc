@@ -91,7 +91,7 @@ void Node::close_link(LinkId id, LinkEnding ending) {
   if (link.ready) remove_from_table(link, ending.end);
   if (trust_.revoked()) book_.clear();
   if (decision.address_refused) book_.on_refused(link.remote);
-  if (decision.address_unusable) discovery_.on_unusable(address_of(link));
+  if (decision.address_unusable) discovery_.lan().on_unusable(address_of(link));
   if (link.outbound) {
     if (!link.established) discovery_.on_dial_failed();
     connector_.on_terminated(now_, link.remote,

@@ -220,6 +220,7 @@ void Node::on_admitted(LinkId id) {
   if (link.stream->encrypted() && joining && !link.theirs->options.empty()) {
     inviter_options_ = link.theirs->options;
   }
+  note_public_address(link);
   if (make_room(link)) add_to_table(link);
 }
 

@@ -86,7 +86,8 @@ void Dataplane::on_link_ready(TimePoint now, const gossip::LinkReady& ready, Out
                                           .local = ready.local,
                                           .remote = ready.remote,
                                           .overlays = overlay::OverlaySwitch(std::move(common)),
-                                          .marks_floods = ready.marks_floods});
+                                          .marks_floods = ready.marks_floods,
+                                          .is_shortcut = ready.is_shortcut});
   Link& link = *made;
   const auto at =
       std::ranges::lower_bound(links_, ready.link, {}, [](const auto& l) { return l->id; });
@@ -142,20 +143,21 @@ void Dataplane::start_swift(TimePoint now, Link& link, const gossip::LinkReady& 
                             Output& out) {
   const auto index = link.overlays.find(swift::Tunnel::kName);
   if (!index || !swift_) return;
-  const swift::TunnelConfig config{.link = link.id,
-                                   .us = config_.name,
-                                   .them = ready.peer,
-                                   .conn_uid = ready.conn_uid,
-                                   .outbound = ready.outbound,
-                                   .tcp_remote = ready.remote,
-                                   .local = ready.local.ip,
-                                   .port = config_.port,
-                                   .key = key_for(ready, "weft swift link 1"),
-                                   .aeads = swift_->aeads,
-                                   .stream_ports = swift_->stream_ports,
-                                   .route_mtu = swift_->route_mtu,
-                                   .second_port = swift_->direct_port,
-                                   .rekey_interval = swift_->rekey_interval};
+  const swift::TunnelConfig config{
+      .link = link.id,
+      .us = config_.name,
+      .them = ready.peer,
+      .conn_uid = ready.conn_uid,
+      .outbound = ready.outbound,
+      .tcp_remote = ready.remote,
+      .local = ready.local.ip,
+      .port = config_.port,
+      .key = key_for(ready, "weft swift link 1"),
+      .aeads = swift_->aeads,
+      .stream_ports = swift_->stream_ports,
+      .route_mtu = swift_->route_mtu,
+      .second_port = ready.is_shortcut ? std::uint16_t{0} : swift_->direct_port,
+      .rekey_interval = swift_->rekey_interval};
   // An index is random, so repeat if another tunnel has it.
   do {
     link.swift.emplace(config, *rng_);
@@ -252,6 +254,10 @@ void Dataplane::take_swift(Link& link, swift::TunnelEffects& effects, Output& ou
   }
   settle_loss(link, out);
   settle(link, *link.swift, out);
+  if (link.is_shortcut && !link.overlays.established() && link.failure.empty() &&
+      link.swift->status().retry) {
+    fail(link, link.swift->waiting_for() + " Returning to the public address", out);
+  }
 }
 
 void Dataplane::take_kernel(Link& link, const fastdp::Tunnel::Effects& effects, Output& out) {

@@ -15,6 +15,8 @@ constexpr std::size_t kTcpMessageFull = std::size_t{15} << 10;
 constexpr std::size_t kTcpMessageRoom = std::size_t{17} << 10;
 // For this long after a link has failed, new links expect UDP to be blocked.
 constexpr std::chrono::seconds kUdpLossRemembered{5};
+// Long enough for swift to give such a link up instead.
+constexpr std::chrono::seconds kShortcutWait{30};
 
 // An estimate, since the data plane knows no netmasks.
 bool is_same_site(const IpAddr& local, const IpAddr& remote) {
@@ -31,6 +33,7 @@ void Dataplane::start_tcp(TimePoint now, Link& link, const gossip::LinkReady& re
       !ready.has_udp_address || (udp_lost_at_ && now - *udp_lost_at_ < kUdpLossRemembered);
   Duration wait = doubtful ? tcp::kUdpWaitAfterLoss : tcp::kUdpWait;
   if (ready.proxied && link.peer == last_on_tcp_) wait = {};
+  if (ready.is_shortcut && link.swift) wait = kShortcutWait;
   link.tcp.emplace(tcp::TunnelConfig{.conn_uid = ready.conn_uid,
                                      .outbound = ready.outbound,
                                      .proxied = ready.proxied,

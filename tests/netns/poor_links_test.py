@@ -1,6 +1,7 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
 """Real daemons on links that work, but poorly, and on networks with a near and a distant way."""
+import itertools
 import json
 import socket
 import time
@@ -140,17 +141,46 @@ def mtu_of_the_route():
         check("the advice is gone", not has_condition("h1", "links-narrower-than-bridge"))
 
 
+def connect_publicly():
+    add_cable(1500, "192.0.2.1", "192.0.2.2")
+    weave("h1", "connect", "--replace")
+    weave("h2", "connect", "--replace", "192.0.2.1")
+    lab("cut", "h1", "h2")
+    wait_for("the hosts connect over their public addresses", 60, lambda: uses("192.0.2.1"))
+
+
+def uses(address):
+    link = connection("h2", "h1")
+    return link.get("address") == address and link["name"] == "swift" and pods_talk()
+
+
+def advertised():
+    return {link["Address"].rpartition(":")[0] for peer in report("h1")["Router"]["Peers"]
+            for link in peer["Connections"] or []}
+
+
 def private_second_interface():
     with running("--hosts", "2", "--password", "x"):
-        add_cable(1500, "192.0.2.1", "192.0.2.2")
-        weave("h1", "connect", "--replace")
-        weave("h2", "connect", "--replace", "192.0.2.1")
-        lab("cut", "h1", "h2")
-        wait_for("the hosts connect over their public addresses", 60,
-                 lambda: connection("h2", "h1").get("address") == "192.0.2.1")
+        connect_publicly()
         lab("heal")
-        wait_for("the connection moves to the private network", 60,
-                 lambda: connection("h2", "h1").get("address") == "10.99.0.1" and pods_talk())
+        for when in ("at first", "after a restart"):
+            wait_for(f"{when}, the connection moves to the private network", 60,
+                     lambda: uses("10.99.0.1"))
+            wait_for("other hosts would still learn the public addresses", 10,
+                     lambda: advertised() == {"192.0.2.1", "192.0.2.2"}, advertised)
+            for step in itertools.product(("stop", "start"), ("h1", "h2")):
+                lab(*step)
+
+
+def private_network_without_udp():
+    with running("--hosts", "2", "--password", "x"):
+        connect_publicly()
+        drop_at_switch("meta l4proto udp")
+        lab("heal")
+        wait_for("the private network is tried and given up", 60, lambda: (
+            "Returning to the public address" in lab("log", "h1") + lab("log", "h2")))
+        wait_for("the hosts are back on swift", 10, lambda: uses("192.0.2.1"))
+        check("they stay there", ping("p1", pod_address("p2"), 75) == 100)
 
 
 def one_subnet_behind_two_nats():
@@ -207,4 +237,4 @@ def nearest_relay_in_the_kernel():
 if __name__ == "__main__":
     main(overloaded_policer, overloaded_queue, heavy_loss, lost_batches, dead_flow,
          mtu_of_the_route, private_second_interface, one_subnet_behind_two_nats, nearest_relay,
-         nearest_relay_in_the_kernel)
+         nearest_relay_in_the_kernel, private_network_without_udp)
