@@ -139,7 +139,7 @@ class Network:
                  f"addr add {uplink_address(world, host)}/24 dev eth0",
                  *(["link set eth0 down"] if world.has(host.name, "lost-uplink") else
                    ["link set eth0 up", f"route replace default via {gateway_of(host)}"]))
-        netns.select_cubic(ns)
+        netns.select_cubic(ns, "eth0")
 
     def change_source_address(self, host: Host, ns: str) -> None:
         """The route to the other public hosts gets a secondary address as its source."""

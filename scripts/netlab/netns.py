@@ -58,14 +58,16 @@ def add(ns):
             break
 
 
-def select_cubic(ns: str) -> None:
+def select_cubic(ns: str, device: str = "") -> None:
     """Where add() could not make CUBIC the default, selects it on the IPv4 routes that exist now.
-    Does nothing on a kernel without CUBIC."""
+    Name the device on a running host, whose other routes may be weaver's. Does nothing on a kernel
+    without CUBIC."""
     if inside(ns, Path("/proc/sys/net/ipv4/tcp_congestion_control").read_text) == "cubic\n":
         return
     routes = sh(*command(ns, "ip", "-4", "route")).replace(" linkdown", "").splitlines()
     sh(*command(ns, "ip", "-force", "-batch", "-"), check=False, stdin="".join(
-        f"route change {route} congctl cubic\n" for route in routes if "congctl" not in route))
+        f"route change {route} congctl cubic\n" for route in routes
+        if "congctl" not in route and f" dev {device}" in route))
 
 
 def pids(ns):
