@@ -66,7 +66,9 @@ void Tunnel::on_beats(TimePoint now, const Beats& beats, Effects& out) {
   // A truncated heartbeat shows that frames would be truncated, too.
   if (beats.length != beats.stated || beats.length < kEthernetSize) return;
   their_mtu_ = beats.length - static_cast<int>(kEthernetSize);
-  heard_at_ = now - beats.age;
+  const TimePoint previous = std::exchange(heard_at_, now - beats.age);
+  // While the path is not in use, heartbeats come twice a second, so a longer gap is a loss.
+  if (wanted_ > kBeatsToReturn && heard_at_ - previous > Duration(kBeat) * 5 / 4) streak_ = 0;
   streak_ += static_cast<std::uint16_t>(beats.count - before);
   if (!hearing_ && streak_ >= wanted_) set_hearing(true, out);
 }
@@ -74,8 +76,10 @@ void Tunnel::on_beats(TimePoint now, const Beats& beats, Effects& out) {
 void Tunnel::set_hearing(bool hearing, Effects& out) {
   hearing_ = hearing;
   streak_ = 0;
+  if (hearing) hearing_since_ = heard_at_;
   if (!hearing) {
-    wanted_ = kBeatsToReturn;
+    const bool flaps = config_.weft && wanted_ > 1 && heard_at_ - hearing_since_ < kSettled;
+    wanted_ = flaps ? std::min(4 * wanted_, kBeatsToReturnMax) : kBeatsToReturn;
     if (config_.weft) out.controls.push_back(kSilent);
   } else if (!std::exchange(told_, true)) {
     out.controls.push_back(kHeard);

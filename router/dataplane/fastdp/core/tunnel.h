@@ -85,6 +85,10 @@ class Tunnel {
   static constexpr std::chrono::seconds kSilenceMaxWeave{25};
   // Heartbeats that must arrive after a silence before the path is used again.
   static constexpr std::uint32_t kBeatsToReturn = 3;
+  // Flap damping: congestion drops these full-size heartbeats before swift's small ones. So each
+  // silence that follows another within kSettled multiplies that number by four.
+  static constexpr std::uint32_t kBeatsToReturnMax = 192;
+  static constexpr std::chrono::minutes kSettled{5};
 
   Tunnel(TimePoint now, TunnelConfig config);
 
@@ -127,6 +131,7 @@ class Tunnel {
   std::uint32_t streak_ = 0;            // heartbeats since the latest silence
   std::uint32_t wanted_ = 1;            // heartbeats needed before it counts as heard
   TimePoint heard_at_;
+  TimePoint hearing_since_;
   bool hearing_ = false;   // we hear it
   bool told_ = false;      // we have told it so before
   bool hears_us_ = false;  // it told us so

@@ -114,6 +114,17 @@ TEST_CASE("poor links: random loss of up to five packets in six changes neither 
   }
 }
 
+TEST_CASE("poor links: a queue that grows to several seconds does not end the path") {
+  PoorLink link;
+  for (const Duration queue : {1500ms, 5000ms}) {
+    link.world.latency = [&link, queue](IpAddr from, IpAddr) {
+      return from == link.world.host(0).address.ip ? queue : 1ms;
+    };
+    CHECK(link.stays_whole(30s));
+  }
+  CHECK(link.paths_lost() == 0);
+}
+
 TEST_CASE("poor links: lasting heavy loss is reported, but not light loss or dropouts") {
   PoorLink link;
   const auto is_healthy = [&] {

@@ -20,8 +20,7 @@ constexpr int kControlsMax = 24;
 
 }  // namespace
 
-MtuSearch::MtuSearch(int ceiling, Duration check_interval)
-    : ceiling_(std::clamp(ceiling, kFloor, kCeilingMax)), check_interval_(check_interval) {}
+MtuSearch::MtuSearch(int ceiling) : ceiling_(std::clamp(ceiling, kFloor, kCeilingMax)) {}
 
 void MtuSearch::set_ceiling(int ceiling) {
   ceiling_ = std::clamp(ceiling, std::max(kFloor, mtu_), kCeilingMax);
@@ -61,7 +60,7 @@ void MtuSearch::on_echo(TimePoint now, int size) {
   if (auto* settled = std::get_if<Settled>(&phase_)) {
     if (size < mtu_ || !std::exchange(settled->checking, false)) return;
     trial_ = {};
-    deadline_ = now + check_interval_;
+    deadline_ = now + kCheckInterval;
     return;
   }
   auto& search = std::get<Searching>(phase_);
@@ -110,7 +109,7 @@ void MtuSearch::settle(TimePoint now, int found) {
   confirm();
   phase_ = Settled{.search_at = now + kSearchInterval};
   trial_ = {};
-  deadline_ = now + check_interval_;
+  deadline_ = now + kCheckInterval;
 }
 
 bool MtuSearch::between_checks() const {

@@ -39,7 +39,7 @@ class MtuSearch {
   static constexpr std::chrono::seconds kStarvedAfter{30};
 
   // `ceiling`: the route's MTU, in bytes of IP packet; clamped to kFloor … kCeilingMax.
-  explicit MtuSearch(int ceiling, Duration check_interval = kCheckInterval);
+  explicit MtuSearch(int ceiling);
 
   // Applies from the next search on, and never lowers the MTU.
   void set_ceiling(int ceiling);
@@ -94,7 +94,6 @@ class MtuSearch {
   ProbeRound check(TimePoint now, Duration round_trip);
 
   int ceiling_;
-  Duration check_interval_;
   int mtu_ = 0;
   std::optional<Duration> ceiling_awaited_for_;  // if it is still to be tried alone
   bool first_round_ = true;                      // of the first search

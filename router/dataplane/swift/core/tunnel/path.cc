@@ -18,8 +18,6 @@ constexpr int kMtuWithoutRoute = 1500;
 constexpr std::chrono::minutes kRouteReadEvery{1};
 // The second port is tried so rarely that a NAT's entry for it expires in between.
 constexpr unsigned kSecondPortEvery = 4;
-// A direct path may be one of a hundred, each used by few pods.
-constexpr std::chrono::seconds kCheckDirect{30};
 // No frame waits for a resting direct path, and replacing it would add to an overload.
 constexpr int kRestingDirectStretch = 8;
 
@@ -32,7 +30,7 @@ std::string seconds_text(Duration d) {
 Path::Path(PathConfig config)
     : config_(std::move(config)),
       remote_(config_.remote),
-      mtu_(kMtuWithoutRoute, config_.direct ? kCheckDirect : MtuSearch::kCheckInterval),
+      mtu_(kMtuWithoutRoute),
       ports_(config_.direct ? std::vector<std::uint16_t>() : config_.stream_ports),
       number_(config_.last_number) {}
 
@@ -51,7 +49,10 @@ std::optional<TimePoint> Path::lost_at() const {
   if (unanswered_ <= (silence_max() - 3 * heartbeat_interval() / 2) / kHeartbeatAgain) {
     return std::nullopt;
   }
-  return silent_from_ + (quality_.congested() ? kSilenceMaxCongested : silence_max());
+  if (quality_.congested()) return silent_from_ + kSilenceMaxCongested;
+  // A queue that already holds seconds of data can grow by as much again.
+  return silent_from_ + std::clamp<Duration>(4 * round_trip_.value_or(Duration()), silence_max(),
+                                             kSilenceMaxCongested);
 }
 
 // A host that runs late itself does not add to its load.

@@ -105,6 +105,19 @@ TEST_CASE("fastdp: tunnel: is established when each end has heard the other") {
   CHECK(end.take_controls().empty());
 }
 
+TEST_CASE("fastdp: tunnel: a path that keeps failing is not used again until it is steady") {
+  End end;
+  end.tunnel.on_ids(id(1), id(2));
+  end.tunnel.on_control(end.now, 0, {}, end.out);
+  for (int round = 0; round < 30; ++round) {
+    end.run_for(15s, 500ms);
+    CHECK(end.up() == (round < 3));
+    end.run_for(5s);
+  }
+  end.run_for(30s, 500ms);
+  CHECK(end.up());
+}
+
 TEST_CASE("fastdp: tunnel: silence is noticed in four seconds, told, and forgiven after a while") {
   End end;
   end.tunnel.on_ids(id(1), id(2));
