@@ -5,6 +5,7 @@
 #include <tuple>
 #include <utility>
 
+#include "base/private_address.h"
 #include "gossip/internal/node_limits.h"
 
 namespace weft::gossip {
@@ -66,19 +67,27 @@ void Discovery::avoid(Avoided avoided) {
 }
 
 void Discovery::set_lan_addresses(LanNeighbors::Reported addresses) {
-  std::erase_if(addresses, [this](const auto& entry) {
-    const IpAddr& address = entry.second.inside.ip;
+  const auto is_useless = [this](const LanNeighbor& one) {
+    const IpAddr& address = one.inside.ip;
     return !is_dialable(address) || address.loopback() || address.link_local() ||
            !config_.families.has(address.family());
-  });
+  };
+  for (auto& [peer, all] : addresses)
+    std::erase_if(all, is_useless);
   lan_.assign(std::move(addresses));
   revision_ = 0;
 }
 
-std::optional<Endpoint> Discovery::shortcut(PeerName peer, const IpAddr& remote,
-                                            const AddressBook& book) const {
-  const auto at = config_.enabled ? lan_.shortcut(peer, remote, book) : std::nullopt;
-  return at && avoided_ && avoided_(at->ip) ? std::nullopt : at;
+// A connection over a third address, such as a VPN's, is the operator's choice.
+std::vector<Endpoint> Discovery::shortcuts(PeerName peer, const IpAddr& remote,
+                                           const AddressBook& book) const {
+  std::vector<Endpoint> out;
+  if (!config_.enabled || lan_.is_near(peer, remote)) return out;
+  for (const LanNeighbor& one : lan_.candidates(peer, book)) {
+    if (avoided_ && avoided_(one.inside.ip)) continue;
+    if (one.outside == remote && lan_.is_near(peer, one.inside.ip)) out.push_back(one.inside);
+  }
+  return out;
 }
 
 void Discovery::refresh(TimePoint now, const Mesh& mesh) {
@@ -221,8 +230,11 @@ Discovery::Votes Discovery::reported_addresses(const Mesh& mesh, const PeerRecor
 // above IPv6, and more reports rank higher. If the best one failed, the next is tried.
 Discovery::Outlook Discovery::find(const Mesh& mesh, const PeerRecord& record) {
   Votes votes = reported_addresses(mesh, record, kReportsMax);
-  const auto near = lan_.address_of(record.name, mesh.book);
-  if (near && !(avoided_ && avoided_(near->ip))) votes[*near] = SIZE_MAX;
+  for (const LanNeighbor& near : lan_.candidates(record.name, mesh.book)) {
+    // A guess is dialed beside the other addresses, so that its timeout does not delay them.
+    found_.emplace(near.inside, record.name);
+    if (near.same_nat) votes[near.inside] = SIZE_MAX;
+  }
   const bool has_address = !votes.empty();
   while (!votes.empty() && found_.size() < kDiscoveredMax) {
     const auto best =
@@ -257,6 +269,9 @@ void Discovery::find_in_book(const Mesh& mesh) {
     // The whole mesh may have moved to our port since the address was stored.
     const Endpoint moved = at.with_port(config_.port);
     if (moved != at && mesh.connector.failed(at) && !mesh.book.has(moved)) add(peer, moved);
+    const auto outside = is_private_address(at.ip) ? lan_.last_public_address(peer) : std::nullopt;
+    if (outside && !mesh.book.has(*outside) && !mesh.connector.was_given_up(*outside))
+      add(peer, *outside);
   }
   for (const auto& [peer, at] : expected_) {
     if (!mesh.book.has(at)) add(peer, at);

@@ -59,13 +59,12 @@ class Discovery {
   // Addresses that are passed over from now on; null: none.
   using Avoided = std::function<bool(const IpAddr&)>;
   void avoid(Avoided avoided);
-  // These are tried before the addresses that gossip reports.
   void set_lan_addresses(LanNeighbors::Reported addresses);
   const LanNeighbors& lan() const { return lan_; }
   LanNeighbors& lan() { return lan_; }
-  // See LanNeighbors.
-  std::optional<Endpoint> shortcut(PeerName peer, const IpAddr& remote,
-                                   const AddressBook& book) const;
+  // What to dial in order to replace the peer's connection, which leads to `remote`.
+  std::vector<Endpoint> shortcuts(PeerName peer, const IpAddr& remote,
+                                  const AddressBook& book) const;
   // Brings found() up to date, if something has changed.
   void refresh(TimePoint now, const Mesh& mesh);
   // When refresh() is due although nothing has changed.

@@ -7,47 +7,50 @@
 namespace weft::gossip {
 
 void LanNeighbors::assign(Reported reported) {
-  std::erase_if(unusable_, [&](PeerName peer) {
+  std::erase_if(unusable_, [&](const auto& entry) {
+    const PeerName peer = entry.first;
     return !reported.contains(peer) || reported.at(peer) != reported_.at(peer);
   });
   reported_ = std::move(reported);
-}
-
-void LanNeighbors::on_unusable(Endpoint at) {
-  for (const auto& [peer, neighbor] : reported_) {
-    if (neighbor.inside == at) unusable_.insert(peer);
+  for (const auto& [peer, all] : reported_) {
+    if (all.empty() || all.front().same_nat || public_.contains(peer)) continue;
+    on_public_link(peer, PeerUid(), {all.front().outside, all.front().inside.port});
   }
 }
 
-std::optional<Endpoint> LanNeighbors::address_of(PeerName peer, const AddressBook& book) const {
+std::span<const LanNeighbor> LanNeighbors::reported_by(PeerName peer) const {
   const auto found = reported_.find(peer);
-  if (found == reported_.end()) return std::nullopt;
-  const LanNeighbor& neighbor = found->second;
-  if (neighbor.same_nat) return neighbor.inside;
-  // If another member has the address here, the peer is at another site with the same subnet.
-  const bool taken = book.has(neighbor.inside) && !book.has(peer, neighbor.inside);
-  if (taken || unusable_.contains(peer)) return std::nullopt;
-  return neighbor.inside;
+  return found == reported_.end() ? std::span<const LanNeighbor>() : found->second;
 }
 
-// A connection over a third address, such as a VPN's, is the operator's choice.
-std::optional<Endpoint> LanNeighbors::shortcut(PeerName peer, const IpAddr& remote,
-                                               const AddressBook& book) const {
-  const auto found = reported_.find(peer);
-  if (found == reported_.end() || found->second.outside != remote || unusable_.contains(peer))
-    return std::nullopt;
-  return address_of(peer, book);
+void LanNeighbors::on_unusable(Endpoint at) {
+  for (const auto& [peer, all] : reported_) {
+    if (std::ranges::count(all, at, &LanNeighbor::inside) != 0) unusable_.emplace(peer, at);
+  }
+}
+
+std::vector<LanNeighbor> LanNeighbors::candidates(PeerName peer, const AddressBook& book) const {
+  std::vector<LanNeighbor> out;
+  for (const LanNeighbor& one : reported_by(peer)) {
+    // If another member has the address here, the peer is at another site with the same subnet.
+    const bool taken = book.has(one.inside) && !book.has(peer, one.inside);
+    if (one.same_nat || (!taken && !unusable_.contains({peer, one.inside}))) out.push_back(one);
+  }
+  return out;
 }
 
 bool LanNeighbors::is_near(PeerName peer, const IpAddr& remote) const {
-  const auto found = reported_.find(peer);
-  return found != reported_.end() && found->second.inside.ip == remote && !unusable_.contains(peer);
+  return std::ranges::any_of(reported_by(peer), [&](const LanNeighbor& one) {
+    return one.inside.ip == remote && !unusable_.contains({peer, one.inside});
+  });
 }
 
 bool LanNeighbors::is_guess(Endpoint at) const {
-  return std::ranges::any_of(reported_, [&](const auto& entry) {
-    return entry.second.inside == at && !entry.second.same_nat;
-  });
+  const auto guesses_it = [&](const LanNeighbor& one) {
+    return one.inside == at && !one.same_nat;
+  };
+  return std::ranges::any_of(
+      reported_, [&](const auto& entry) { return std::ranges::any_of(entry.second, guesses_it); });
 }
 
 void LanNeighbors::on_public_link(PeerName peer, PeerUid run, Endpoint at) {
@@ -59,6 +62,17 @@ std::optional<Endpoint> LanNeighbors::public_address(PeerName peer, PeerUid run)
   const auto found = public_.find(peer);
   if (found == public_.end() || found->second.first != run) return std::nullopt;
   return found->second.second;
+}
+
+std::optional<Endpoint> LanNeighbors::last_public_address(PeerName peer) const {
+  const auto found = public_.find(peer);
+  return found == public_.end() ? std::nullopt : std::optional(found->second.second);
+}
+
+bool LanNeighbors::is_one_host(PeerName peer, const IpAddr& one, const IpAddr& other) const {
+  return std::ranges::any_of(reported_by(peer), [&](const LanNeighbor& neighbor) {
+    return std::minmax(one, other) == std::minmax(neighbor.outside, neighbor.inside.ip);
+  });
 }
 
 }  // namespace weft::gossip

@@ -6,7 +6,9 @@
 #include <map>
 #include <optional>
 #include <set>
+#include <span>
 #include <utility>
+#include <vector>
 
 #include "gossip/address_book.h"
 
@@ -21,30 +23,33 @@ struct LanNeighbor {
 
 class LanNeighbors {
  public:
-  using Reported = std::map<PeerName, LanNeighbor>;
+  using Reported = std::map<PeerName, std::vector<LanNeighbor>>;
 
   void assign(Reported reported);
   // A daemon answered at the address, but no working connection came of it.
   void on_unusable(Endpoint at);
 
-  // What to dial first, for a peer without a connection.
-  std::optional<Endpoint> address_of(PeerName peer, const AddressBook& book) const;
-  // What to dial in order to replace the peer's connection, which leads to `remote`.
-  std::optional<Endpoint> shortcut(PeerName peer, const IpAddr& remote,
-                                   const AddressBook& book) const;
+  // The addresses of the peer that are worth a dial.
+  std::vector<LanNeighbor> candidates(PeerName peer, const AddressBook& book) const;
   // Whether a connection to `remote` stays in the LAN.
   bool is_near(PeerName peer, const IpAddr& remote) const;
   // Whether only the subnet suggests that the address leads to a peer.
   bool is_guess(Endpoint at) const;
 
-  // A connection with that run of the peer has come about at a public address.
+  // That run of the peer was seen at a public address. The run is unknown if it only reports it.
   void on_public_link(PeerName peer, PeerUid run, Endpoint at);
   std::optional<Endpoint> public_address(PeerName peer, PeerUid run) const;
+  // Of any run, for when the private network fails.
+  std::optional<Endpoint> last_public_address(PeerName peer) const;
+  // Whether these are the private and the public address of the peer, in either order.
+  bool is_one_host(PeerName peer, const IpAddr& one, const IpAddr& other) const;
 
  private:
+  std::span<const LanNeighbor> reported_by(PeerName peer) const;
+
   Reported reported_;
   std::map<PeerName, std::pair<PeerUid, Endpoint>> public_;
-  std::set<PeerName> unusable_;  // until the peer reports other addresses
+  std::set<std::pair<PeerName, Endpoint>> unusable_;  // until the peer reports other addresses
 };
 
 }  // namespace weft::gossip

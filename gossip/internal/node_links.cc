@@ -254,7 +254,9 @@ bool Node::make_room(PeerLink& link) {
   auto peer = link.theirs->name;
   if (auto* other = links_.neighbour(peer)) {
     bool restarted = link.theirs->uid != other->theirs->uid;
-    if (restarted && link.remote.ip != other->remote.ip) {
+    const bool elsewhere = link.remote.ip != other->remote.ip &&
+                           !discovery_.lan().is_one_host(peer, link.remote.ip, other->remote.ip);
+    if (restarted && elsewhere && !other->silent) {
       refuse_double(link, *other);
       return false;
     }

@@ -238,8 +238,8 @@ Connector::Surroundings Node::surroundings() const {
     around.peers.insert(link->theirs->name);
     around.remotes.insert(link->remote);
     if (!link->outbound) around.inbound_ips.insert(link->remote.ip);
-    if (const auto at = discovery_.shortcut(link->theirs->name, link->remote.ip, book_))
-      around.shortcuts.push_back(*at);
+    for (const Endpoint at : discovery_.shortcuts(link->theirs->name, link->remote.ip, book_))
+      around.shortcuts.push_back(at);
   }
   return around;
 }

@@ -12,6 +12,23 @@ namespace {
 
 constexpr std::size_t kLanAddressesMax = 4;
 
+// Those of a peer's addresses that may be on our LAN.
+std::vector<gossip::LanNeighbor> match_lan(const LanAddresses& own, const LanSubnets& subnets,
+                                           const LanAddresses& theirs) {
+  std::vector<gossip::LanNeighbor> found;
+  for (const LanAddress& one : theirs) {
+    if (own.contains(one)) continue;
+    const IpAddr& address = one.inside.ip;
+    const bool same_nat = std::ranges::count(own, one.outside, &LanAddress::outside) != 0;
+    const bool attached =
+        std::ranges::any_of(subnets, [&](const IpNet& net) { return net.contains(address); });
+    if (same_nat || (attached && std::ranges::count(subnets, address, &IpNet::addr) == 0)) {
+      found.push_back({.outside = one.outside, .inside = one.inside, .same_nat = same_nat});
+    }
+  }
+  return found;
+}
+
 }  // namespace
 
 Bytes write(const LanAddresses& addresses) {
@@ -56,32 +73,14 @@ LanAddresses own_lan_addresses(const gossip::Node& node, const LanSubnets& subne
   return out;
 }
 
-std::optional<gossip::LanNeighbor> match_lan(const LanAddresses& own, const LanSubnets& subnets,
-                                             const LanAddresses& theirs) {
-  std::optional<gossip::LanNeighbor> found;
-  for (const LanAddress& one : theirs) {
-    if (own.contains(one)) continue;
-    if (std::ranges::count(own, one.outside, &LanAddress::outside) != 0) {
-      return gossip::LanNeighbor{.outside = one.outside, .inside = one.inside, .same_nat = true};
-    }
-    const IpAddr& address = one.inside.ip;
-    const bool attached =
-        std::ranges::any_of(subnets, [&](const IpNet& net) { return net.contains(address); });
-    if (!found && attached && std::ranges::count(subnets, address, &IpNet::addr) == 0) {
-      found = gossip::LanNeighbor{.outside = one.outside, .inside = one.inside};
-    }
-  }
-  return found;
-}
-
 gossip::LanNeighbors::Reported lan_neighbors(const LanAddresses& own, const LanSubnets& subnets,
                                              const ConfigNews& news) {
   gossip::LanNeighbors::Reported out;
   for (const auto& [name, held] : news.reports()) {
     const auto field = held.report.fields.find(trust::kLanTag);
     if (field == held.report.fields.end()) continue;
-    if (const auto near = match_lan(own, subnets, parse_lan_addresses(field->second)))
-      out.emplace(name, *near);
+    auto near = match_lan(own, subnets, parse_lan_addresses(field->second));
+    if (!near.empty()) out.emplace(name, std::move(near));
   }
   return out;
 }

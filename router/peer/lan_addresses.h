@@ -32,9 +32,6 @@ using LanSubnets = std::vector<IpNet>;
 
 // Empty if the neighbors already see this host's private address, or if it has none.
 LanAddresses own_lan_addresses(const gossip::Node& node, const LanSubnets& subnets);
-// The one of a peer's addresses that may be on our LAN.
-std::optional<gossip::LanNeighbor> match_lan(const LanAddresses& own, const LanSubnets& subnets,
-                                             const LanAddresses& theirs);
 gossip::LanNeighbors::Reported lan_neighbors(const LanAddresses& own, const LanSubnets& subnets,
                                              const ConfigNews& news);
 

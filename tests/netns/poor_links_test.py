@@ -143,6 +143,9 @@ def mtu_of_the_route():
 
 def connect_publicly():
     add_cable(1500, "192.0.2.1", "192.0.2.2")
+    for host in state().hosts():  # a provider's internal subnet, which leads to no other host
+        netns.ip(host.ns, "link add anchor up type veth",
+                 f"addr add 10.10.0.{host.name[1:]}/16 dev anchor")
     weave("h1", "connect", "--replace")
     weave("h2", "connect", "--replace", "192.0.2.1")
     lab("cut", "h1", "h2")

@@ -18,7 +18,7 @@ namespace {
 void report(Mesh& mesh, unsigned to, unsigned peer, unsigned holder) {
   const LanNeighbor neighbor{.outside = address_of(peer).ip, .inside = private_address_of(holder)};
   mesh.act(to, [&](Node& node, Effects& out) {
-    node.set_lan_addresses(mesh.now(), {{name_of(peer), neighbor}}, out);
+    node.set_lan_addresses(mesh.now(), {{name_of(peer), {neighbor}}}, out);
   });
 }
 
@@ -113,6 +113,41 @@ TEST_CASE("near: a private network that carries no frames is left for the public
   });
   mesh.run_for(10min);
   CHECK(is_linked_at(mesh, 2, address_of(1)));
+}
+
+TEST_CASE("near: hosts without a hub return to their public addresses when the subnet fails") {
+  Mesh mesh;
+  start_pair(mesh);
+  mesh.start(3, {}, {"10.99.0.1"});
+  report(mesh, 2, 3, 3);
+  report(mesh, 3, 2, 2);
+  mesh.run_for(5s);
+  REQUIRE(is_linked_at(mesh, 2, private_address_of(3)));
+  mesh.kill(1);
+  mesh.cut(2, 3);
+  mesh.run_for(2h);
+  mesh.dead = {private_address_of(2).ip, private_address_of(3).ip};
+  mesh.heal(2, 3);
+  CHECK(mesh.run_until([&] { return is_linked_at(mesh, 2, address_of(3)); }, 30s));
+}
+
+TEST_CASE(
+    "near: a host that reboots is no copy, if its old link is silent or at its other address") {
+  for (const bool silent : {false, true}) {
+    Mesh mesh;
+    mesh.start(1);
+    mesh.start(2, {}, {"172.31.0.1"});
+    if (!silent) report(mesh, 1, 2, 2);
+    mesh.run_for(5s);
+    mesh.lose_power(2);
+    mesh.act(1, [&](Node& node, Effects& out) {
+      node.on_overlay_answering(mesh.now(), mesh.host(1).ready.begin()->first, !silent, out);
+    });
+    mesh.start(2, {}, {"10.99.0.1"});
+    mesh.run_for(500ms);
+    CHECK_FALSE(mesh.node(1).status(mesh.now()).name_collision);
+    CHECK(mesh.linked(2, 1));
+  }
 }
 
 TEST_CASE("near: the nearer of two relays is chosen, and jitter does not change the choice") {
