@@ -66,9 +66,7 @@ void Tunnel::on_beats(TimePoint now, const Beats& beats, Effects& out) {
   // A truncated heartbeat shows that frames would be truncated, too.
   if (beats.length != beats.stated || beats.length < kEthernetSize) return;
   their_mtu_ = beats.length - static_cast<int>(kEthernetSize);
-  const TimePoint previous = std::exchange(heard_at_, now - beats.age);
-  // While the path is not in use, heartbeats come twice a second, so a longer gap is a loss.
-  if (wanted_ > kBeatsToReturn && heard_at_ - previous > Duration(kBeat) * 5 / 4) streak_ = 0;
+  heard_at_ = now - beats.age;
   streak_ += static_cast<std::uint16_t>(beats.count - before);
   if (!hearing_ && streak_ >= wanted_) set_hearing(true, out);
 }
@@ -79,7 +77,7 @@ void Tunnel::set_hearing(bool hearing, Effects& out) {
   if (hearing) hearing_since_ = heard_at_;
   if (!hearing) {
     const bool flaps = config_.weft && wanted_ > 1 && heard_at_ - hearing_since_ < kSettled;
-    wanted_ = flaps ? std::min(4 * wanted_, kBeatsToReturnMax) : kBeatsToReturn;
+    wanted_ = flaps ? kSettled / kBeatFirst : kBeatsToReturn;
     if (config_.weft) out.controls.push_back(kSilent);
   } else if (!std::exchange(told_, true)) {
     out.controls.push_back(kHeard);
@@ -145,6 +143,9 @@ std::string Tunnel::waiting_for() const {
   if (path_mtu_ != 0) {
     return "the path to " + them + " carries " + std::to_string(path_mtu_) +
            " bytes, the bridge's MTU needs " + std::to_string(config_.mtu + kOverhead);
+  }
+  if (!hearing_ && wanted_ > kBeatsToReturn && streak_ >= kBeatsToReturn) {
+    return "it has failed repeatedly, and is used again after five minutes of heartbeats";
   }
   if (!hearing_)
     return "UDP " + std::to_string(config_.port) + " from " + them + " does not arrive";

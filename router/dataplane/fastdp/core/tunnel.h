@@ -85,9 +85,8 @@ class Tunnel {
   static constexpr std::chrono::seconds kSilenceMaxWeave{25};
   // Heartbeats that must arrive after a silence before the path is used again.
   static constexpr std::uint32_t kBeatsToReturn = 3;
-  // Flap damping: congestion drops these full-size heartbeats before swift's small ones. So each
-  // silence that follows another within kSettled multiplies that number by four.
-  static constexpr std::uint32_t kBeatsToReturnMax = 192;
+  // Flap damping: congestion drops these full-size heartbeats before swift's small ones. A path
+  // that fails again this soon after its return stays unused for as long.
   static constexpr std::chrono::minutes kSettled{5};
 
   Tunnel(TimePoint now, TunnelConfig config);

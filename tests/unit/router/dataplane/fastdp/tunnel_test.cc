@@ -105,16 +105,17 @@ TEST_CASE("fastdp: tunnel: is established when each end has heard the other") {
   CHECK(end.take_controls().empty());
 }
 
-TEST_CASE("fastdp: tunnel: a path that keeps failing is not used again until it is steady") {
+TEST_CASE("fastdp: tunnel: a path that fails twice stays unused for five minutes") {
   End end;
   end.tunnel.on_ids(id(1), id(2));
   end.tunnel.on_control(end.now, 0, {}, end.out);
-  for (int round = 0; round < 30; ++round) {
+  for (int round = 0; round < 15; ++round) {
     end.run_for(15s, 500ms);
-    CHECK(end.up() == (round < 3));
+    CHECK(end.up() == (round < 2));
     end.run_for(5s);
   }
-  end.run_for(30s, 500ms);
+  CHECK(end.tunnel.waiting_for().starts_with("it has failed repeatedly"));
+  end.run_for(2min, 500ms);
   CHECK(end.up());
 }
 
