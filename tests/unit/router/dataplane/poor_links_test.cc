@@ -114,6 +114,23 @@ TEST_CASE("poor links: random loss of up to five packets in six changes neither 
   }
 }
 
+TEST_CASE("poor links: links that share a full queue do not take each other's only free place") {
+  SwiftWorld world;
+  world.add_host(true);
+  for (int leaf = 0; leaf < 6; ++leaf)
+    world.connect(0, world.add_host(true));
+  world.run_for(10s);
+  SeededRng rng(1);
+  TimePoint last;
+  world.carries = [&](Endpoint from, Endpoint, std::size_t) {
+    return from.ip != world.host(0).address.ip ||
+           (std::exchange(last, world.now) != world.now && rng.below(4) == 0);
+  };
+  world.run_for(2min);
+  for (std::size_t i = 0; i < world.size(); ++i)
+    CHECK(world.host(i).plane.counters().swift_lost_unanswered == 0);
+}
+
 TEST_CASE("poor links: a queue that grows to several seconds does not end the path") {
   PoorLink link;
   for (const Duration queue : {1500ms, 5000ms}) {

@@ -5,6 +5,7 @@
 #include <tuple>
 #include <utility>
 
+#include "base/mix.h"
 #include "router/dataplane/forwarding/heartbeat.h"
 
 namespace weft::swift {
@@ -59,7 +60,12 @@ std::optional<TimePoint> Path::lost_at() const {
 std::optional<TimePoint> Path::next_urgent() const {
   const bool unhurried = stretch_ > 1 || (config_.direct && pace_ == Pace::resting);
   if (!up() || unhurried || unanswered_ <= kOverdueAfter) return std::nullopt;
-  return std::max(silent_from_ + 2 * silence_max() / 3, heartbeat_sent_at_ + kHeartbeatUrgent);
+  // Paths that kept step would always lose a full queue's one free place to the first of them.
+  const std::uint64_t ends =
+      std::uint64_t{remote_.ip.last_32_bits().value} << 32U | config_.local.last_32_bits().value;
+  const auto percent = static_cast<int>(50 + mix(mix(ends + remote_.port) ^ number_) % 100);
+  return std::max(silent_from_ + 2 * silence_max() / 3,
+                  heartbeat_sent_at_ + kHeartbeatUrgent * percent / 100);
 }
 
 template <class Change>

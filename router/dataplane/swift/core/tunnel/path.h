@@ -73,9 +73,9 @@ class Path {
   static constexpr std::chrono::seconds kSilenceMax{3};
   static constexpr std::chrono::milliseconds kSilenceMaxDirect{1500};
   static constexpr std::chrono::seconds kSilenceMaxCongested{10};
-  // Interval in the last third of that silence. An overloaded queue drops most heartbeats, but not
-  // fifty in a row. It is no round number, so that it cannot keep step with a paced sender.
-  static constexpr std::chrono::microseconds kHeartbeatUrgent{18'700};
+  // Mean interval in the last third of that silence. An overloaded queue drops most heartbeats, but
+  // not sixty in a row.
+  static constexpr std::chrono::microseconds kHeartbeatUrgent{15'000};
   // For paths that carry only floods, which do not make a path busy.
   static constexpr std::chrono::minutes kCheckWatched{10};
   static constexpr std::chrono::seconds kProbingMax{3};
