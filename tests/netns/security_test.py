@@ -187,7 +187,7 @@ def key_renewal():
             lab[name].configure("rekey-interval = 2")
         lab["h2"].configure('overlays = "sleeve"')
         lab["h3"].must("nft", "add table ip t; add chain ip t c { type filter hook input "
-                       "priority 0; }; add rule ip t c udp dport 6783 drop")
+                       "priority 0; }; add rule ip t c iifname eth0 ip protocol udp drop")
         h1.weave("stop")
         h1.weave("launch")
         for name in ("h2", "h3"):
