@@ -61,11 +61,12 @@ def enter(directory: str) -> bool:
 
 def stop(directory: str) -> None:
     """Kills the lab's processes. The kernel then removes its namespaces."""
-    members = _members(directory)
-    for pid in members:
-        netns.signal_pid(pid, signal.SIGKILL)
-    for pid in members:
-        netns.wait_gone(pid, 10)
+    for _ in range(3):  # one may have forked after it was listed
+        members = _members(directory)
+        for pid in members:
+            netns.signal_pid(pid, signal.SIGKILL)
+        for pid in members:
+            netns.wait_gone(pid, 10)
 
 
 def _members(directory: str) -> list[int]:
