@@ -35,6 +35,7 @@ constexpr int kKeepAliveIdle = 10;  // s
 constexpr int kKeepAliveInterval = 3;
 constexpr int kUnansweredMax = 20'000;  // ms; also for what was sent and not acknowledged
 constexpr int kUnansweredMaxPatient = 180'000;
+constexpr std::chrono::seconds kBackOffMax{6};
 
 // Fits IPv6's minimum MTU of 1,280. The SYN announces it, so it also limits what the peer sends.
 constexpr int kLinkSegmentMax = 1200;
@@ -233,6 +234,13 @@ void TcpStream::set_patient(bool patient) {
   const int fd = state_->socket.native_handle();
   set_option(fd, IPPROTO_TCP, TCP_THIN_LINEAR_TIMEOUTS, patient ? 1 : 0);
   set_option(fd, IPPROTO_TCP, TCP_USER_TIMEOUT, patient ? kUnansweredMaxPatient : kUnansweredMax);
+  tcp_info info{};
+  socklen_t size = sizeof info;
+  if (patient || ::getsockopt(fd, IPPROTO_TCP, TCP_INFO, &info, &size) != 0) return;
+  // Nothing cuts the kernel's back-off short, so a new connection is faster.
+  if (info.tcpi_retransmits > 0 && std::chrono::microseconds(info.tcpi_rto) > kBackOffMax) {
+    state_->end_later({Errc::refused, 0, "TCP has stalled during heavy packet loss; reconnecting"});
+  }
 }
 
 void TcpStream::close() {

@@ -55,7 +55,7 @@ class TcpStream {
   // The shortest that the kernel has measured in the last five minutes.
   std::optional<Duration> min_round_trip() const;
   // For a peer that is known to be alive behind a lossy path: the kernel retransmits more often,
-  // and gives up much later.
+  // and gives up much later. Afterward, a stream that is in a long back-off is closed.
   void set_patient(bool patient);
   // Stops reading, sends what is queued (for at most kCloseGrace), then resets the connection, as
   // Weave does, so that no port lingers. No more callbacks.
