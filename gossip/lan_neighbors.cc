@@ -8,8 +8,10 @@ namespace weft::gossip {
 
 void LanNeighbors::assign(Reported reported) {
   std::erase_if(unusable_, [&](const auto& entry) {
-    const PeerName peer = entry.first;
-    return !reported.contains(peer) || reported.at(peer) != reported_.at(peer);
+    // The report is missing for a moment if the failed connection was the only one.
+    const auto report = reported.find(entry.first);
+    if (report == reported.end()) return !public_.contains(entry.first);
+    return std::ranges::count(report->second, entry.second, &LanNeighbor::inside) == 0;
   });
   reported_ = std::move(reported);
   for (const auto& [peer, all] : reported_) {

@@ -111,6 +111,8 @@ TEST_CASE("near: a private network that carries no frames is left for the public
   mesh.act(2, [&, id = pending.link](Node& node, Effects& out) {
     node.on_overlay_failed(mesh.now(), id, "no UDP", out);
   });
+  mesh.act(2, [&](Node& node, Effects& out) { node.set_lan_addresses(mesh.now(), {}, out); });
+  report(mesh, 2, 1, 1);
   mesh.run_for(10min);
   CHECK(is_linked_at(mesh, 2, address_of(1)));
 }
