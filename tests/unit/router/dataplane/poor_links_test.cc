@@ -197,7 +197,7 @@ TEST_CASE("poor links: a new link uses another source port if its usual flow is 
   }
 }
 
-TEST_CASE("poor links: an idle link sends less than 32 MB of UDP a day") {
+TEST_CASE("poor links: an idle link sends less than 40 MB of UDP a day") {
   PoorLink link;
   std::size_t bytes = 0;
   link.world.carries = [&](Endpoint, Endpoint, std::size_t size) {
@@ -205,7 +205,7 @@ TEST_CASE("poor links: an idle link sends less than 32 MB of UDP a day") {
     return true;
   };
   link.world.run_for(1h);
-  CHECK(24 * bytes < 32'000'000);
+  CHECK(24 * bytes < 40'000'000);
 }
 
 TEST_CASE("poor links: an overloaded policer does not lower the MTU of sleeve") {

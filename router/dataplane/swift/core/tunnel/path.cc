@@ -402,7 +402,7 @@ void Path::run_checks(TimePoint now, bool even_if_idle, TunnelEffects& out) {
       send_round(now, mtu_.on_deadline(now, round_trip_.value_or(Duration())), Purpose::size,
                  Purpose::size_control, out);
     }
-    if (even_if_idle || !batches_paused()) {
+    if (!batches_paused()) {
       // The size of most datagrams: the MTU leaves room for peer names, which only relays need.
       const int size = std::min(mtu(), kBatchProbeMax) - static_cast<int>(kNamesSize);
       send_round(now, batches_.on_deadline(now, size), Purpose::batch, Purpose::batch_control, out);

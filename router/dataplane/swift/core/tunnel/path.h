@@ -76,8 +76,8 @@ class Path {
   // Mean interval in the last third of that silence. An overloaded queue drops most heartbeats, but
   // not sixty in a row.
   static constexpr std::chrono::microseconds kHeartbeatUrgent{15'000};
-  // For paths that carry only floods, which do not make a path busy.
-  static constexpr std::chrono::minutes kCheckWatched{10};
+  // Of the MTU and the source ports, so that the status of an idle path stays true.
+  static constexpr std::chrono::seconds kCheckWatched{40};
   static constexpr std::chrono::seconds kProbingMax{3};
   // After this many unanswered heartbeats, TunnelEffects::overdue is set.
   static constexpr int kOverdueAfter = 2;
