@@ -8,6 +8,9 @@
 
 namespace weft::sleeve {
 
+// Rounds of the last test in a row without a result, after which the MTU stays.
+constexpr int kInconclusiveMax = 32;
+
 static_assert(PathMtu::kWitnessMin + PathMtu::kWitnessSizes <= PathMtu::kMin);
 
 PathMtu::PathMtu(std::size_t packet_overhead, Family family)
@@ -59,12 +62,13 @@ bool PathMtu::on_use(TimePoint now) {
 void PathMtu::on_deadline(TimePoint now) {
   if (!deadline_ || now < *deadline_) return;
   if (!searching()) return start(now, mtu_);
-  if (last_test_ && doublings_ == kDoublingsMax) return settle(now, mtu_);
+  if (last_test_ && doublings_ == kInconclusiveMax) return settle(now, mtu_);
   if (last_test_) witness_offset_ = (witness_offset_ + 1) % kWitnessSizes;
   test_due_ = true;
   witnesses_due_ = witness_count();
-  deadline_ = now + (kRetryInterval * witness_count() * (1 << doublings_));
-  doublings_ = std::min(doublings_ + 1, kDoublingsMax);
+  const int doublings = std::min(doublings_, last_test_ ? 2 : kDoublingsMax);
+  deadline_ = now + (kRetryInterval * witness_count() * (1 << doublings));
+  doublings_ = std::min(doublings_ + 1, kInconclusiveMax);
 }
 
 std::optional<int> PathMtu::take_test() {
