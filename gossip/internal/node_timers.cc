@@ -238,8 +238,9 @@ Connector::Surroundings Node::surroundings() const {
     around.peers.insert(link->theirs->name);
     around.remotes.insert(link->remote);
     if (!link->outbound) around.inbound_ips.insert(link->remote.ip);
-    for (const Endpoint at : discovery_.shortcuts(link->theirs->name, link->remote.ip, book_))
-      around.shortcuts.push_back(at);
+    for (const Endpoint at : discovery_.shortcuts(link->theirs->name, link->remote.ip, book_)) {
+      if (!connector_.was_given_up(at)) around.shortcuts.push_back(at);
+    }
   }
   return around;
 }

@@ -141,6 +141,11 @@ def mtu_of_the_route():
         check("the advice is gone", not has_condition("h1", "links-narrower-than-bridge"))
 
 
+def restart_both():
+    for step in itertools.product(("stop", "start"), ("h1", "h2")):
+        lab(*step)
+
+
 def connect_publicly():
     add_cable(1500, "192.0.2.1", "192.0.2.2")
     for host in state().hosts():  # a provider's internal subnet, which leads to no other host
@@ -149,6 +154,7 @@ def connect_publicly():
     weave("h1", "connect", "--replace")
     weave("h2", "connect", "--replace", "192.0.2.1")
     lab("cut", "h1", "h2")
+    restart_both()  # until then, they avoid the addresses that were replaced
     wait_for("the hosts connect over their public addresses", 60, lambda: uses("192.0.2.1"))
 
 
@@ -171,8 +177,7 @@ def private_second_interface():
                      lambda: uses("10.99.0.1"))
             wait_for("other hosts would still learn the public addresses", 10,
                      lambda: advertised() == {"192.0.2.1", "192.0.2.2"}, advertised)
-            for step in itertools.product(("stop", "start"), ("h1", "h2")):
-                lab(*step)
+            restart_both()
 
 
 def private_network_without_udp():
