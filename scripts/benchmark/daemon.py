@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """What is measured of the daemon alone: memory and CPU when idle, and the time to connect."""
+import contextlib
 import http.client
 import os
 import re
@@ -61,6 +62,8 @@ def resident_mb(pid, field="VmRSS"):
 def cpu_seconds(pid):
     total = 0
     for task in os.listdir(f"/proc/{pid}/task"):
-        with open(f"/proc/{pid}/task/{task}/schedstat") as file:
+        # Helper threads are short-lived.
+        with (contextlib.suppress(FileNotFoundError, ProcessLookupError),
+              open(f"/proc/{pid}/task/{task}/schedstat") as file):
             total += int(file.read().split()[0])
     return total / 1e9
