@@ -11,7 +11,7 @@ from .tally import ROOT
 LAST_RELEASE = "a1ee7f4e6e7ffa1e4c889e58a35d75f9772e242c"
 # At this commit, clang-tidy passed on every file, and the chaos test caught all its breakages.
 # CI repeats these checks for what differs from it. Move it to any commit on which CI has passed.
-CHECKED = "c8abf65a18108670f5d0268771ff1743551dd6b4"
+CHECKED = "fac713dfbc056c869257395a12a276569c059aad"
 CACHE = os.path.join(os.environ.get("XDG_CACHE_HOME") or os.path.expanduser("~/.cache"),
                      "weft-releases")
 
