@@ -62,7 +62,9 @@ def _cpu_ticks() -> tuple[int, int]:
 
 
 def _leave_signals_to_the_parent() -> None:
-    signal.signal(signal.SIGINT, lambda *_: None)
+    """Ctrl-C and timeout(1) signal a whole process group. An idle worker would then die with the
+    queue's lock, for which the parent waits before it ends the others."""
+    os.setpgrp()
 
 
 def exit_on_sigterm() -> None:

@@ -5,6 +5,7 @@ place of a lab."""
 import contextlib
 import dataclasses
 import io
+import multiprocessing
 import os
 import re
 import signal
@@ -92,6 +93,10 @@ class Interruptions(Command):
         with mock.patch.object(pool, "_run", lambda _: signal.getsignal(signal.SIGTERM)):
             self.assertTrue(callable(pool._work(None)))
         self.assertEqual(signal.getsignal(signal.SIGTERM), signal.SIG_DFL)
+
+    def test_a_signal_for_the_process_group_does_not_reach_the_workers(self):
+        with multiprocessing.Pool(1, pool._leave_signals_to_the_parent) as workers:
+            self.assertNotEqual(workers.apply(os.getpgrp), os.getpgrp())
 
     def test_a_closed_pipe_prints_nothing(self):
         reader, writer = os.pipe()
