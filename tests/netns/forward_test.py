@@ -7,6 +7,7 @@ import os
 import re
 import socket
 import struct
+import subprocess
 import time
 
 from harness import (check, lab, main, netns, pod_address, require, running, state, status,
@@ -203,6 +204,30 @@ def before_weaver_starts():
         is_closed("at boot it keeps the LAN out", office, "p1")
 
 
+def while_the_bridge_gets_its_address():
+    def reboot():
+        lab("stop", "h1")
+        sh("h1", "ip link del weave; nft flush ruleset")
+        lab("start", "h1")
+
+    with running("--hosts", "2", "--no-pods"):
+        lab("pod", "add", "p2", "h2")
+        office, target = office_of_h1(), pod_address("p2")
+        sh("p2", "nft 'table ip t { chain c { type filter hook input priority 0; "
+                 "icmp type echo-request counter; }; }'")
+        with subprocess.Popen(netns.command(office, "ping", "-qfi0.002", "-c30000", target),
+                              stdout=subprocess.DEVNULL) as stranger:
+            for what, step in (("weave expose", lambda: weave("h1", "expose", "--no-forward")),
+                               ("a reboot", reboot)):
+                step()
+                reaches(f"after {what}, the host reaches the mesh", "h1", ns("p2"), target)
+                check("and nothing has slipped in", "packets 0 " in sh("p2", "nft list ruleset"))
+            lab("weave", "h1", "expose")
+            wait_for("on a gateway, the same pings arrive", 5,
+                     lambda: "packets 0 " not in sh("p2", "nft list ruleset"))
+            stranger.kill()
+
+
 def upgrade_and_rollback():
     if not released.has("weaver") or released.has_option("--forward-from"):
         print("SKIP: WEFT_RELEASED names no release without forward-from")
@@ -225,4 +250,4 @@ def upgrade_and_rollback():
 
 
 main(closed_by_default, option_and_flag, bridges_and_routes, late_packets, before_weaver_starts,
-     upgrade_and_rollback)
+     while_the_bridge_gets_its_address, upgrade_and_rollback)

@@ -8,7 +8,9 @@
 #include "router/daemon/state/state_writer.h"
 #include "router/dataplane/packet/icmp.h"
 #include "router/host/linux/addr.h"
+#include "router/host/linux/forward_rules.h"
 #include "router/host/linux/mesh_routing.h"
+#include "router/host/linux/nft.h"
 #include "router/host/linux/route.h"
 #include "router/host/linux/sysctl.h"
 #include "router/host/linux/tap.h"
@@ -104,6 +106,21 @@ const char* bridge_advice(const Error& error) {
   return "'weave reset' removes conflicting devices";
 }
 
+// An address brings a route into the mesh, and a packet that takes it can wait in the neighbor
+// table until the links are up. So a filter comes first, and the full rules replace it. Those also
+// report it if nftables fails.
+void close_to_other_interfaces(const std::string& bridge, const AddressMapping& mapping,
+                               const std::vector<Exposed>& exposed) {
+  auto nft = net::Nft::open();
+  for (const Family family : kFamilies) {
+    if (!nft || !mapping.has(family)) continue;
+    net::ForwardRules rules{.family = family, .bridge = bridge};
+    for (const Exposed& one : exposed)
+      rules.addresses.push_back(mapping.in(family, one.address));
+    static_cast<void>(nft->apply(net::render_inbound_filter(rules)));
+  }
+}
+
 }  // namespace
 
 std::optional<net::FoundBridge> HostNetwork::existing_bridge(const std::string& bridge) {
@@ -155,6 +172,7 @@ void HostNetwork::settle_addresses(const net::BridgeState& bridge, const StoredS
   }
   const BridgeAddresses addresses =
       sort_addresses(numbers_in(ours), stored, bridge.bridge.alias == net::kOurAlias);
+  if (ours.empty()) close_to_other_interfaces(options_.bridge, mapping_, addresses.exposed);
   for (const Exposed& e : addresses.exposed)
     give_back(e, bridge.addresses);
   foreign_ = addresses.foreign;
@@ -291,6 +309,8 @@ Result<void, Failure> HostNetwork::expose(Cidr address, bool skip_nat) {
     return Failure{"the range " + address.text() + " covers this host's address: " +
                    covered->text() + " is on this host: choose another range"};
   }
+  if (exposed_.empty() && foreign_.empty())
+    close_to_other_interfaces(options_.bridge, mapping_, {{.address = address}});
   for (const IpNet& mapped : mapping_.of(address)) {
     const auto added = net::add_bridge_address(options_.bridge, mapped);
     if (added) continue;
