@@ -9,13 +9,16 @@ import os
 import re
 import select
 import socket
+import subprocess
+import tempfile
 import time
 from pathlib import Path
 from unittest import mock
 
 import conntrack_table
-from harness import (PREFIX, Transfer, check, empty_lab, lab, main, metric, netns, pod, pod_address,
-                     pods_talk, require, running, slow, state, status, wait_for, weave)
+from harness import (PREFIX, ROOT, Transfer, check, empty_lab, lab, lab_of, main, metric, netns,
+                     pod, pod_address, pods_talk, require, running, slow, state, status, wait_for,
+                     weave)
 from restricted import overlays
 
 PODS = 110
@@ -201,6 +204,36 @@ def status_while_full():
 
 
 @slow
+def limits_in_sandboxes():
+    """With the capabilities and the mounts of /proc/sys that the unit and the DaemonSet have."""
+    if not is_guest():
+        return
+    limits = [Path(f"/proc/sys/net/{name}") for name in STOCK if "gc_thresh3" in name]
+    for file, allowed, mounted in (
+            ("systemd/weaver.service", "CapabilityBoundingSet=(.*)",
+             "ReadWritePaths=(/proc/sys/net)"),
+            ("kubernetes/weave-daemonset-k8s.yaml", r"add: (.*SYS_ADMIN.*)",
+             "mountPath: (.*/proc/sys/net)")):
+        text = Path(f"{ROOT}/scripts/deploy/{file}").read_text()
+        names = re.findall(r"(?:cap_)?(\w+)", re.search(allowed, text)[1].lower())
+        target = re.search(mounted, text)[1]
+        with tempfile.TemporaryDirectory() as directory:
+            script = (f"mkdir -p {target}; mount --bind /proc/sys /proc/sys;"
+                      f"mount --bind /proc/sys/net {target}; mount -o remount,bind,ro /proc/sys;"
+                      f"exec setpriv --no-new-privs --bounding-set -all,+{',+'.join(names)} "
+                      f"{lab_of.Settings().bin}/weaver --db-prefix={directory}/weave")
+            with subprocess.Popen(["unshare", "--mount", "sh", "-ec", script]) as weaver:
+                wait_for(f"{file}: weaver raises both limits", 20,
+                         lambda: all(limit.read_text() == "65536\n" for limit in limits))
+                weaver.terminate()
+            netns.sh(f"{lab_of.Settings().bin}/weave", "reset", "--force",
+                     f"--db-prefix={directory}/weave")
+        for limit in limits:
+            limit.write_text("1024")
+            limit.with_name("gc_thresh2").write_text("512")
+
+
+@slow
 def stock_limits():
     if not is_guest():
         return
@@ -216,4 +249,4 @@ def stock_limits():
         lowered_neighbor_limit(server, clients)
 
 
-main(status_while_full, stock_limits)
+main(limits_in_sandboxes, status_while_full, stock_limits)
