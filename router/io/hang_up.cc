@@ -72,6 +72,11 @@ void hold_hang_up() {
   ::pthread_sigmask(SIG_BLOCK, &set, nullptr);
 }
 
+void follow_renamed_log() {
+  for (const OutputFile& file : standard_files())
+    static_cast<void>(file.reopen());
+}
+
 HangUp::HangUp(EventLoop& loop, std::function<void(const std::string&)> tell)
     : tell_(std::move(tell)) {
   const sigset_t set = hang_up_signal();

@@ -31,6 +31,9 @@ class OutputFile {
 // HangUp takes it. Notes where standard output and error lead.
 void hold_hang_up();
 
+// For a process that gets no SIGHUP, because it shares the log of another.
+void follow_renamed_log();
+
 // While this lives, each SIGHUP opens renamed logs again, and tells in a sentence what was done.
 class HangUp {
  public:

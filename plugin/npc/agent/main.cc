@@ -142,7 +142,14 @@ int serve(const npc::Options& options, const kube::Log& log) {
   const io::HangUp hang_up(
       loop, [&](const std::string& what) { log(kube::line(LogLevel::info, "main", what)); });
   if (options.policy.mesh) {
-    npc::MeshAgent agent(loop, options, log);
+    TimePoint checked_at;
+    npc::MeshAgent agent(loop, options, [&](const LogLine& line) {
+      if (loop.now() - checked_at > std::chrono::seconds(1)) {
+        checked_at = loop.now();
+        io::follow_renamed_log();
+      }
+      log(line);
+    });
     loop.run();
   } else {
     npc::Agent agent(loop, options, std::move(*parts), log);

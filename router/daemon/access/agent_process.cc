@@ -10,6 +10,7 @@
 #include "base/text.h"
 #include "router/host/privsep/drop_root.h"
 #include "router/host/process/child.h"
+#include "router/io/hang_up.h"
 #include "router/io/http_address.h"
 
 namespace weft::daemon {
@@ -50,6 +51,7 @@ Result<void, Failure> AgentProcess::start() {
     return Failure{reply.texts.empty() ? "the root helper does not answer" : reply.texts.front()};
   }
   end();
+  io::follow_renamed_log();
   std::vector<std::string> directories = process::path_folders();
   directories.insert(directories.begin(), process::own_folder());
   const auto program = process::find_program(directories, "weave-npc");
