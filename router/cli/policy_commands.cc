@@ -12,6 +12,7 @@
 #include "router/cli/access_rules.h"
 #include "router/cli/api.h"
 #include "router/cli/command.h"
+#include "router/cli/config_client.h"
 #include "router/host/linux/policy_tables.h"
 #include "router/io/http_client.h"
 
@@ -79,7 +80,26 @@ struct PolicyWords {
   RulesChange change;
 };
 
+bool has_no_policies(const Context& context) {
+  if (context.variable("KUBERNETES_SERVICE_HOST")) return false;
+  const auto npc =
+      io::fetch(policy_socket(context), {.target = "/status", .timeout = kPolicyTimeout});
+  if (npc || !nobody_answers(npc.error())) return false;
+  // On a node, the tables of a stopped weave-npc still enforce the cluster's policies.
+  auto nft = linux_net::Nft::open();
+  const auto enforced = nft ? linux_net::has_policy_tables(*nft) : nft.error();
+  if (!enforced || *enforced) return false;
+  const auto state = ConfigClient(context, trust::ConfigKind::rules).state();
+  return state && state->document.text.empty();
+}
+
 ExitCode test_policy(const Context& context, const PolicyWords& words) {
+  if (has_no_policies(context)) {
+    context.out << (context.json ? R"({"allowed":true,"enforced":false})"
+                                 : "allowed: the mesh has no access rules")
+                << "\n";
+    return ExitCode::done;
+  }
   const Parameters query{{"from", words.from}, {"to", words.to}, {"port", words.port}};
   const ExitCode printed = ask_npc(context, "/verdict", query);
   if (printed != ExitCode::done || !words.check) return printed;

@@ -64,6 +64,11 @@ Result<std::vector<End>, Failure> ends_meant(const RuleSet& rules, const Directo
     for (const IpAddr& address : named->second)
       out.push_back(directory.at(address));
   }
+  if (out.empty() && party->kind == Party::Kind::containers &&
+      directory.host_named(party->name).known()) {
+    return Failure{party->name + " is a host, and no container has that name; write @" +
+                   party->name + ", in rules too"};
+  }
   if (out.empty()) out.push_back(imagined(*party, host, number));
   return out;
 }

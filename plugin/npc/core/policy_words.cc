@@ -195,6 +195,13 @@ Answer judge(const Cluster& cluster, const EvaluatorOptions& options,
              .json = {{"allowed", verdict.allowed()}}};
   add_ruling(cluster, connection.from, "egress", verdict.egress, out);
   add_ruling(cluster, connection.to, "ingress", verdict.ingress, out);
+  // weave-npc does not watch Services, so any other address may be one.
+  if (cluster.owner(connection.to) != nullptr || connection.to.multicast()) return out;
+  const std::string caveat = "this holds only if " + connection.to.text() +
+                             " is not the address of a Service on that port. For a Service, test "
+                             "one of its pods with its targetPort, or run weave ping --from";
+  out.text += caveat + "\n";
+  out.json["caveat"] = caveat;
   return out;
 }
 
@@ -204,7 +211,9 @@ Result<std::vector<IpAddr>> addresses_meant(const Cluster& cluster, std::string_
   if (auto address = IpAddr::parse(text)) return std::vector{*address};
   const KnownPod* known = cluster.find(std::string(text));
   if (known == nullptr) {
-    return Error{Errc::not_found, 0, "no such pod; write NAMESPACE/POD, or an IP address"};
+    return Error{Errc::not_found, 0,
+                 "no such pod; write NAMESPACE/POD, or an IP address. For a Service, give one of "
+                 "its pods and its targetPort"};
   }
   if (known->pod.host_network) {
     return Error{
