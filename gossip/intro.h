@@ -21,7 +21,7 @@ inline constexpr std::size_t kOverlaysMax = 16;
 
 // What helps where two hosts have one name.
 inline constexpr const char* kCollisionCure =
-    "if one is a copy of the other, run weave reset --copy there and launch it again; else give "
+    "if one is a copy of the other, run weave reset --copy there, then weave join; else give "
     "one of them another --name";
 
 // Options of weaver by name, which a host that is invited adopts: "ipalloc-range". Names and values

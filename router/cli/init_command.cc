@@ -12,6 +12,7 @@
 #include "router/cli/command.h"
 #include "router/cli/launch.h"
 #include "router/cli/secret_client.h"
+#include "router/cli/setup/dns_probe.h"
 #include "router/cli/systemd_unit.h"
 #include "router/cli/weaver_options.h"
 #include "router/config/joined_marker.h"
@@ -130,6 +131,7 @@ ExitCode init_mesh(const Context& context, const InitOptions& options) {
     return context.fail("weaver is running, but cannot create the address ring: " +
                         created.error().text + ". Fix the problem, then run: weave prime");
   }
+  warn_if_ufw_lacks_port(context);
   context.err << "To add a host, run: weave invite\n";
   return ExitCode::done;
 }

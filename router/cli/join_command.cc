@@ -48,7 +48,9 @@ std::string why_not_joined(const std::string& peer, const SecretProgress& progre
   const std::string& trouble = progress.trouble;
   if (progress.cause == LinkCause::proxy_failed) {
     return "cannot join: " + trouble +
-           ". Run this command again while `weave invite` is still waiting";
+           ". Run this command again while `weave invite` is still waiting. If that host is behind "
+           "a home router, forward TCP and UDP 6783 to it, or run `weave init` and `weave invite` "
+           "on a host that the others can reach";
   }
   if (trouble.empty() || trust::is_dial_failure(progress.cause)) {
     const bool ipv6 = std::ranges::count(peer, ':') > 1 && progress.cause == LinkCause::port_closed;

@@ -13,6 +13,7 @@
 #include "router/cli/join_command.h"
 #include "router/cli/revoke_command.h"
 #include "router/cli/secret_client.h"
+#include "router/cli/setup/dns_probe.h"
 #include "router/cli/stored_invitations.h"
 
 namespace weft::cli {
@@ -76,6 +77,7 @@ ExitCode invite(const Context& context, const InviteOptions& options) {
         "If this host has IPv6 "
         "only, start weaver with --host=::");
   }
+  warn_if_ufw_lacks_port(context);
   if (options.reusable) return store_invitation(context, options, address);
   const bool by_invitation = progress->join_policy == "invited";
   if (progress->document == 0 || by_invitation) {

@@ -26,8 +26,11 @@ Result<void, Failure> load_route_guard(const Context& context) {
   const std::string path = guard_path(WeaverOptions::usual(context));
   const auto text = os::read_file(path, kGuardFileMax);
   if (!text && text.error().code == Errc::not_found) {
-    context.err
-        << "No guard is stored. weaver stores one if Docker's containers need it at boot.\n";
+    // The unit runs this at every start.
+    if (!context.variable("INVOCATION_ID")) {
+      context.err
+          << "No guard is stored. weaver stores one if Docker's containers need it at boot.\n";
+    }
     return {};
   }
   if (!text) return Failure{path + " " + to_string(text.error())};

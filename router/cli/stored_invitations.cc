@@ -257,7 +257,8 @@ std::string private_address_hint(const std::string& address) {
   if (!ip || !is_private_address(*ip)) return "";
   return ip->text() +
          " is a private address. For a host on another network, put a public one "
-         "after the @, or use weave invite --address.\n";
+         "after the @, or use weave invite --address. A home router must also forward the port to "
+         "that host.\n";
 }
 
 }  // namespace weft::cli

@@ -2,6 +2,7 @@
 #include "router/cli/usage_errors.h"
 
 #include <algorithm>
+#include <map>
 #include <string_view>
 
 #include <CLI/CLI.hpp>
@@ -68,6 +69,8 @@ std::string unknown_argument(const std::string& word, const std::vector<std::str
 
 std::string unknown_option(const CLI::App& root, const Position& at, const std::string& word) {
   const std::string name = word.substr(0, word.find('='));
+  if (name == "--json" || name == "--yaml")
+    return "unknown option " + name + "; did you mean -o " + name.substr(2) + "?";
   const std::string near = name.starts_with("--")
                                ? config::nearest_name(name.substr(2), option_names(root, *at.app))
                                : "";
@@ -145,7 +148,14 @@ std::vector<std::string> choices(const CLI::Option& option) {
 }
 
 std::string no_such_command(const CLI::App& root, const std::string& word) {
-  const std::string near = config::nearest_name(word, command_names(root));
+  // What other mesh networks call our commands.
+  const std::map<std::string, std::string> usual{{"up", "init or join (on a new host), or launch"},
+                                                 {"down", "stop"},
+                                                 {"leave", "reset"},
+                                                 {"ip", "hosts or ps"},
+                                                 {"remove", "revoke or rmpeer"}};
+  const std::string near =
+      usual.contains(word) ? usual.at(word) : config::nearest_name(word, command_names(root));
   return "unknown command " + shown(word) + "; " +
          (near.empty() ? "see weave help" : "did you mean " + near + "?");
 }
