@@ -9,6 +9,7 @@
 
 #include "router/host/linux/internal/request.h"
 #include "router/host/linux/internal/sys_error.h"
+#include "router/host/linux/link.h"
 
 namespace weft::linux_net {
 namespace {
@@ -54,6 +55,20 @@ Result<std::vector<IpNet>> link_addrs(Netlink& nl, IfIndex link) {
     if (a.link == link) mine.push_back(a.address);
   }
   return mine;
+}
+
+Result<std::vector<IfAddr>> peer_addrs(Netlink& nl, const Link& veth) {
+  std::vector<IfAddr> out;
+  for (const Family family : kFamilies) {
+    Request request(RTM_GETADDR, NLM_F_REQUEST | NLM_F_DUMP);
+    request.strict().fixed(ifaddrmsg{.ifa_family = address_family(family),
+                                     .ifa_index = static_cast<unsigned>(veth.peer.value)});
+    if (veth.peer_ns) request.i32(IFA_TARGET_NETNSID, *veth.peer_ns);
+    const auto found = collect<IfAddr>(nl, request, "cannot list addresses", &parse_addr);
+    if (!found) return found.error();
+    out.insert(out.end(), found->begin(), found->end());
+  }
+  return out;
 }
 
 Result<bool> add_addr(Netlink& nl, IfIndex link, const IpNet& address) {

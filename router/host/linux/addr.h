@@ -10,6 +10,8 @@
 
 namespace weft::linux_net {
 
+struct Link;
+
 struct IfAddr {
   IfIndex link;
   IpNet address;
@@ -17,6 +19,8 @@ struct IfAddr {
 
 Result<std::vector<IfAddr>> list_addrs(Netlink& nl);
 Result<std::vector<IpNet>> link_addrs(Netlink& nl, IfIndex link);
+// Of the other end of a veth, in whichever namespace it is.
+Result<std::vector<IfAddr>> peer_addrs(Netlink& nl, const Link& veth);
 // IPv4 comes with its subnet's broadcast address. IPv6 can be used at once, without duplicate
 // address detection. False: the address was there already.
 Result<bool> add_addr(Netlink& nl, IfIndex link, const IpNet& address);

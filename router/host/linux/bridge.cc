@@ -65,6 +65,25 @@ Result<> set_multicast_router_port(Netlink& nl, IfIndex port) {
                   "cannot enable multicast flooding to the port");
 }
 
+Result<> stop_flooding_to(Netlink& nl, IfIndex port) {
+  for (const int setting :
+       {IFLA_BRPORT_UNICAST_FLOOD, IFLA_BRPORT_MCAST_FLOOD, IFLA_BRPORT_BCAST_FLOOD}) {
+    if (auto done = set_port(nl, port, setting, 0, "cannot disable flooding to the port"); !done)
+      return done;
+  }
+  return {};
+}
+
+Result<> pin_bridge_mac(Netlink& nl, IfIndex port, MacAddr mac) {
+  Request request(RTM_NEWNEIGH, NLM_F_REQUEST | NLM_F_CREATE | NLM_F_REPLACE);
+  request.fixed(ndmsg{.ndm_family = AF_BRIDGE,
+                      .ndm_ifindex = port.value,
+                      .ndm_state = NUD_NOARP,
+                      .ndm_flags = NTF_MASTER | NTF_STICKY});
+  request.mac(NDA_LLADDR, mac);
+  return nl.call(request, "cannot add a MAC address to the bridge");
+}
+
 Result<> forget_bridge_mac(Netlink& nl, IfIndex port, MacAddr mac) {
   Request request(RTM_DELNEIGH, NLM_F_REQUEST);
   request.fixed(ndmsg{.ndm_family = AF_BRIDGE, .ndm_ifindex = port.value, .ndm_flags = NTF_MASTER})

@@ -20,6 +20,11 @@ Result<> set_port_hairpin(Netlink& nl, IfIndex port, bool on);
 // Makes the port a multicast router port, which gets all multicast. If somebody sends IGMP or MLD
 // queries, a bridge passes multicast to other ports only if a member has joined behind them.
 Result<> set_multicast_router_port(Netlink& nl, IfIndex port);
+// The port then gets only frames for the addresses that are known to be behind it.
+Result<> stop_flooding_to(Netlink& nl, IfIndex port);
+// Enters `mac` as behind the port, whichever port frames from it come by.
+Result<> pin_bridge_mac(Netlink& nl, IfIndex port, MacAddr mac);
+
 // Removes what the bridge has learned about `mac`. not_found unless it is behind this port.
 Result<> forget_bridge_mac(Netlink& nl, IfIndex port, MacAddr mac);
 // Waits at most `limit` until the port forwards; false: it does not yet. The kernel enables that in

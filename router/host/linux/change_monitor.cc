@@ -14,6 +14,7 @@
 #include "router/host/linux/internal/request.h"
 #include "router/host/linux/internal/sys_error.h"
 #include "router/host/linux/masquerade.h"
+#include "router/host/linux/nft_trace.h"
 
 namespace weft::linux_net {
 namespace {
@@ -41,6 +42,7 @@ void note_rules(nlmsghdr* message, Reading& out) {
   // The first attribute of tables, chains, rules, sets and elements alike is the table's name.
   const Attributes<NFTA_TABLE_MAX> attributes(message, sizeof(nfgenmsg));
   const std::string table = attributes.text(NFTA_TABLE_NAME);
+  if (table.starts_with(kTraceTablePrefix)) return;
   if (table == kNftTable) {
     out.changes.own_rules = true;
   } else if (message->nlmsg_type == rule_message(NFT_MSG_DELTABLE) ||

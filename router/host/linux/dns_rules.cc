@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "router/host/linux/dns_rules.h"
 
+#include "base/self_test_port.h"
 #include "base/text.h"
 #include "router/host/linux/link.h"
 
@@ -15,7 +16,8 @@ std::string dns_command(std::string_view verb, const std::string& rest) {
 std::string counting_chain(const DnsRules& rules, const std::string& name, int priority) {
   std::string out = dns_command("add chain", name + " { type filter hook input priority " +
                                                  std::to_string(priority) + "; policy accept; }");
-  const std::string match = name + " ip daddr " + rules.server.text() + " udp dport 53 iifname \"";
+  const std::string match = name + " ether saddr != " + kTestPortMac.text() + " ip daddr " +
+                            rules.server.text() + " udp dport 53 iifname \"";
   for (const std::string& bridge : rules.bridges)
     out += dns_command("add rule", match + bridge + "\" counter");
   return out;

@@ -66,7 +66,8 @@ bool is_picked_up(nlattr* protocol_info) {
   return !flags.empty() && (flags[0] & kRelevant) == Byte{IP_CT_TCP_FLAG_BE_LIBERAL};
 }
 
-void write_tcp_tuple(Request& request, int attribute, Endpoint from, Endpoint to) {
+void write_tuple(Request& request, int attribute, Endpoint from, Endpoint to,
+                 std::uint8_t protocol = IPPROTO_TCP) {
   const bool ipv4 = from.ip.is_ipv4();
   request.nest(attribute | NLA_F_NESTED, [&] {
     request.nest(CTA_TUPLE_IP | NLA_F_NESTED, [&] {
@@ -74,7 +75,7 @@ void write_tcp_tuple(Request& request, int attribute, Endpoint from, Endpoint to
           .ip(ipv4 ? CTA_IP_V4_DST : CTA_IP_V6_DST, to.ip);
     });
     request.nest(CTA_TUPLE_PROTO | NLA_F_NESTED, [&] {
-      request.u8(CTA_PROTO_NUM, IPPROTO_TCP);
+      request.u8(CTA_PROTO_NUM, protocol);
       request.u16(CTA_PROTO_SRC_PORT, htons(from.port)).u16(CTA_PROTO_DST_PORT, htons(to.port));
     });
   });
@@ -123,7 +124,7 @@ Result<> FlowTable::each(const std::function<void(Flow)>& visit) {
 Result<Endpoint> FlowTable::tcp_server(Endpoint from, Endpoint to) {
   Request request(kListMessage, NLM_F_REQUEST);
   request.fixed(flow_header(from.ip.family()));
-  write_tcp_tuple(request, CTA_TUPLE_ORIG, from, to);
+  write_tuple(request, CTA_TUPLE_ORIG, from, to);
   std::optional<Flow> found;
   const auto done = netlink_.query(request, "cannot look a connection up", [&](nlmsghdr* answer) {
     if (auto flow = parse_flow(view_of(answer))) found = std::move(flow);
@@ -149,8 +150,8 @@ Result<> FlowTable::add_tcp(Endpoint client, Endpoint server) {
   static constexpr nf_ct_tcp_flags kLiberal{IP_CT_TCP_FLAG_BE_LIBERAL, IP_CT_TCP_FLAG_BE_LIBERAL};
   Request request(kFlowMessage, NLM_F_REQUEST | NLM_F_CREATE | NLM_F_EXCL);
   request.fixed(flow_header(client.ip.family())).be32(CTA_TIMEOUT, kSeconds);
-  write_tcp_tuple(request, CTA_TUPLE_ORIG, client, server);
-  write_tcp_tuple(request, CTA_TUPLE_REPLY, server, client);
+  write_tuple(request, CTA_TUPLE_ORIG, client, server);
+  write_tuple(request, CTA_TUPLE_REPLY, server, client);
   request.nest(CTA_PROTOINFO | NLA_F_NESTED, [&] {
     request.nest(CTA_PROTOINFO_TCP | NLA_F_NESTED, [&] {
       request.u8(CTA_PROTOINFO_TCP_STATE, TCP_CONNTRACK_ESTABLISHED);
@@ -165,6 +166,14 @@ Result<> FlowTable::add_tcp(Endpoint client, Endpoint server) {
 Result<> FlowTable::remove(const Flow& flow) {
   Request request(netfilter_message(NFNL_SUBSYS_CTNETLINK, IPCTNL_MSG_CT_DELETE), NLM_F_REQUEST);
   identify_flow(request, flow);
+  const auto done = netlink_.call(request, "cannot delete a connection");
+  return !done && done.error().code == Errc::not_found ? Result<>() : done;
+}
+
+Result<> FlowTable::remove(std::uint8_t protocol, Endpoint from, Endpoint to) {
+  Request request(netfilter_message(NFNL_SUBSYS_CTNETLINK, IPCTNL_MSG_CT_DELETE), NLM_F_REQUEST);
+  request.fixed(flow_header(from.ip.family()));
+  write_tuple(request, CTA_TUPLE_ORIG, from, to, protocol);
   const auto done = netlink_.call(request, "cannot delete a connection");
   return !done && done.error().code == Errc::not_found ? Result<>() : done;
 }

@@ -48,6 +48,7 @@ class FlowTable {
   Result<> add_tcp(Endpoint client, Endpoint server);
   // Absent is a success.
   Result<> remove(const Flow& flow);
+  Result<> remove(std::uint8_t protocol, Endpoint from, Endpoint to);
 
  private:
   explicit FlowTable(Netlink netlink) : netlink_(std::move(netlink)) {}

@@ -3,6 +3,7 @@
 
 #include <algorithm>
 
+#include "router/host/linux/addr.h"
 #include "router/host/linux/internal/link_request.h"
 
 namespace weft::linux_net {
@@ -56,18 +57,9 @@ std::uint32_t batch_gso_limit(int mtu) {
 }
 
 Result<bool> peer_has_address(Netlink& nl, const Link& port) {
-  for (const Family family : {Family::ipv4, Family::ipv6}) {
-    Request request(RTM_GETADDR, NLM_F_REQUEST | NLM_F_DUMP);
-    request.strict().fixed(ifaddrmsg{.ifa_family = address_family(family),
-                                     .ifa_index = static_cast<unsigned>(port.peer.value)});
-    if (port.peer_ns) request.i32(IFA_TARGET_NETNSID, *port.peer_ns);
-    const auto scopes = collect<int>(nl, request, "cannot list addresses", [](nlmsghdr* answer) {
-      return std::optional<int>(static_cast<const ifaddrmsg*>(nlmsg_data(answer))->ifa_scope);
-    });
-    if (!scopes) return scopes.error();
-    if (std::ranges::count(*scopes, int{RT_SCOPE_UNIVERSE}) != 0) return true;
-  }
-  return false;
+  const auto addresses = peer_addrs(nl, port);
+  if (!addresses) return addresses.error();
+  return !addresses->empty();
 }
 
 }  // namespace weft::linux_net

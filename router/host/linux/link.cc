@@ -40,6 +40,8 @@ std::optional<Link> parse_link(nlmsghdr* answer) {
   if (info.text(IFLA_INFO_SLAVE_KIND) == "bridge") {
     const Attributes<IFLA_BRPORT_MAX> port(info.find(IFLA_INFO_SLAVE_DATA));
     link.hairpin = port.u8(IFLA_BRPORT_MODE) == 1;
+    link.port_state = port.u8(IFLA_BRPORT_STATE);
+    link.isolated = port.u8(IFLA_BRPORT_ISOLATED) == 1;
   }
   return link;
 }

@@ -27,6 +27,8 @@ struct Link {
   std::optional<int> peer_ns;      // that namespace's number here, see namespace_number()
   std::optional<bool> hairpin;     // of a bridge's port: may a frame leave by the port it came in
   std::string alias;
+  std::optional<std::uint8_t> port_state{};  // of a bridge's port: BR_STATE_…
+  bool isolated = false;                     // likewise: it cannot reach other such ports
 };
 
 // not_found if there is none of that name.

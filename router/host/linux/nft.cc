@@ -65,6 +65,10 @@ std::string_view to_string(NftFamily family) {
       return "inet";
     case NftFamily::bridge:
       return "bridge";
+    case NftFamily::netdev:
+      return "netdev";
+    case NftFamily::arp:
+      return "arp";
   }
   return "ip";
 }
@@ -105,6 +109,18 @@ NftElements& Nft::elements() {
 
 std::vector<std::uint32_t> Nft::ports() const {
   return {state_->transactions.port(), state_->elements.port()};
+}
+
+Result<std::vector<NftTable>> Nft::tables() {
+  Request request(nftables_message(NFT_MSG_GETTABLE), NLM_F_REQUEST | NLM_F_DUMP);
+  request.fixed(netfilter_header(NFPROTO_UNSPEC));
+  const auto parse = [](nlmsghdr* answer) -> std::optional<NftTable> {
+    const auto family = nft_family_in(answer);
+    if (!family) return std::nullopt;
+    return NftTable{*family,
+                    Attributes<NFTA_TABLE_MAX>(answer, sizeof(nfgenmsg)).text(NFTA_TABLE_NAME)};
+  };
+  return collect<NftTable>(state_->listing, request, "cannot list nftables tables", parse);
 }
 
 Result<std::vector<NftChain>> Nft::chains() {

@@ -15,8 +15,13 @@
 
 namespace weft::linux_net {
 
-enum class NftFamily { ip, ip6, inet, bridge };
+enum class NftFamily { ip, ip6, inet, bridge, netdev, arp };
 std::string_view to_string(NftFamily family);
+
+struct NftTable {
+  NftFamily family = NftFamily::ip;
+  std::string name;
+};
 
 struct NftChain {
   NftFamily family = NftFamily::ip;
@@ -40,6 +45,7 @@ struct NftRule {
   std::string target;                        // of the jump
   std::string in = {};                       // only packets from this interface; empty: from all
   std::string out = {};                      // only packets to this interface; empty: to all
+  std::string iptables_comment = {};         // of `-m comment`
 
   bool for_all() const { return in.empty() && out.empty(); }
   friend bool operator==(const NftRule&, const NftRule&) = default;
@@ -60,7 +66,8 @@ class Nft {
   // The netlink ports that changes are sent from: notifications of them name one.
   std::vector<std::uint32_t> ports() const;
 
-  // The chains of all tables. Those of families that we have no name for are left out.
+  Result<std::vector<NftTable>> tables();
+  // The chains of all tables, except those of netdev and arp, which have other hooks.
   Result<std::vector<NftChain>> chains();
   // The rules of one chain, in order. not_found: there is no such chain.
   Result<std::vector<NftRule>> rules(NftFamily family, std::string_view table,

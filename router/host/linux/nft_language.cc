@@ -18,6 +18,17 @@ namespace {
 
 using std::string_view;
 
+// `devices = { a, b }`
+std::vector<string_view> read_hook_devices(NftLine& line) {
+  std::vector<string_view> out;
+  line.expect("devices = {");
+  do {
+    out.push_back(line.word());
+  } while (line.accept(","));
+  line.expect("}");
+  return out;
+}
+
 // `{ type filter hook forward priority -10; policy drop; }`, or nothing.
 void write_chain(const NftCommand& command) {
   constexpr std::array<string_view, 5> kHooks{"prerouting", "input", "forward", "output",
@@ -29,7 +40,10 @@ void write_chain(const NftCommand& command) {
     const string_view type = line.word();
     line.expect("hook");
     const string_view name = line.word();
-    const auto* hook = std::find(kHooks.begin(), kHooks.end(), name);
+    const bool is_ingress = command.family == NFPROTO_NETDEV && name == "ingress";
+    const auto devices = is_ingress ? read_hook_devices(line) : std::vector<string_view>();
+    const auto* hook = is_ingress ? kHooks.begin() + NF_NETDEV_INGRESS
+                                  : std::find(kHooks.begin(), kHooks.end(), name);
     if (hook == kHooks.end()) return line.refuse("an unknown hook", name);
     line.expect("priority");
     const string_view text = line.word();
@@ -44,6 +58,11 @@ void write_chain(const NftCommand& command) {
     out.nest(NFTA_CHAIN_HOOK, [&] {
       out.u32(NFTA_HOOK_HOOKNUM, static_cast<std::uint32_t>(hook - kHooks.begin()))
           .u32(NFTA_HOOK_PRIORITY, static_cast<std::uint32_t>(priority));
+      if (!is_ingress) return;
+      out.nest(NFTA_HOOK_DEVS, [&] {
+        for (const string_view device : devices)
+          out.text(NFTA_DEVICE_NAME, device);
+      });
     });
     out.u32(NFTA_CHAIN_POLICY, drops ? NF_DROP : NF_ACCEPT).text(NFTA_CHAIN_TYPE, type);
   }
@@ -53,7 +72,8 @@ void write_chain(const NftCommand& command) {
 // As nft does, with flags: so a table that somebody has put to sleep (the flag dormant) wakes up.
 void write_table(const NftCommand& command) {
   NftAttributes out;
-  out.text(NFTA_TABLE_NAME, command.table).u32(NFTA_TABLE_FLAGS, 0);
+  const std::uint32_t flags = command.line.accept("{ flags owner ; }") ? NFT_TABLE_F_OWNER : 0;
+  out.text(NFTA_TABLE_NAME, command.table).u32(NFTA_TABLE_FLAGS, flags);
   command.out.add(command.type, command.flags, command.family, out);
 }
 
@@ -88,11 +108,12 @@ constexpr std::array<Form, 17> kForms{{
 }};
 
 std::optional<std::uint8_t> family_number(string_view name) {
-  constexpr std::array<std::pair<string_view, std::uint8_t>, 4> kFamilies{
+  constexpr std::array<std::pair<string_view, std::uint8_t>, 5> kFamilies{
       {{"ip", NFPROTO_IPV4},
        {"ip6", NFPROTO_IPV6},
        {"inet", NFPROTO_INET},
-       {"bridge", NFPROTO_BRIDGE}}};
+       {"bridge", NFPROTO_BRIDGE},
+       {"netdev", NFPROTO_NETDEV}}};
   for (const auto& [known, number] : kFamilies)
     if (known == name) return number;
   return std::nullopt;

@@ -3,7 +3,7 @@
 // one transaction. Nothing of the host's ruleset is read, so what others have in their tables, and
 // which version of nft made it, cannot matter. Pure.
 //
-//   add|delete|flush table FAMILY TABLE
+//   add|delete|flush table FAMILY TABLE [{ flags owner; }]
 //   add|delete|flush chain FAMILY TABLE CHAIN [{ type … hook … priority N; policy …; }]
 //   add|insert rule FAMILY TABLE CHAIN [handle N] …, delete rule FAMILY TABLE CHAIN handle N
 //   add|delete|flush set|map FAMILY TABLE SET [{ type …; … }]

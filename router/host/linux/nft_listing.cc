@@ -12,13 +12,6 @@
 namespace weft::linux_net {
 namespace {
 
-std::optional<NftFamily> known_family(const nlmsghdr* message) {
-  const int number = static_cast<const nfgenmsg*>(nlmsg_data(message))->nfgen_family;
-  for (const NftFamily f : {NftFamily::ip, NftFamily::ip6, NftFamily::inet, NftFamily::bridge})
-    if (netfilter_family(f) == number) return f;
-  return std::nullopt;
-}
-
 // The message, if it is whole and of this type.
 nlmsghdr* nftables_object(ByteView message, int type) {
   nlmsghdr* header = message_in(message);
@@ -37,6 +30,13 @@ bool rejects(const Attributes<NFTA_EXPR_MAX>& expression, std::string_view name)
   if (name != "target") return name == "reject";
   const Attributes<NFTA_TARGET_MAX> target(expression.find(NFTA_EXPR_DATA));
   return target.text(NFTA_TARGET_NAME) == "REJECT";
+}
+
+void read_iptables_comment(const Attributes<NFTA_EXPR_MAX>& expression, NftRule& into) {
+  const Attributes<NFTA_MATCH_MAX> match(expression.find(NFTA_EXPR_DATA));
+  if (match.text(NFTA_MATCH_NAME) != "comment") return;
+  const std::string_view text = as_text(attribute_bytes(match.find(NFTA_MATCH_INFO)));
+  into.iptables_comment = text.substr(0, text.find('\0'));
 }
 
 void read_verdict(const Attributes<NFTA_EXPR_MAX>& expression, NftRule& into) {
@@ -102,8 +102,8 @@ std::string comment_in(ByteView notes) {
 std::optional<NftChain> parse_nft_chain(ByteView message) {
   constexpr std::array kHooks{"prerouting", "input", "forward", "output", "postrouting"};
   nlmsghdr* header = nftables_object(message, NFT_MSG_NEWCHAIN);
-  const auto family = header == nullptr ? std::nullopt : known_family(header);
-  if (!family) return std::nullopt;
+  const auto family = header == nullptr ? std::nullopt : nft_family_in(header);
+  if (!family || family == NftFamily::netdev || family == NftFamily::arp) return std::nullopt;
   const Attributes<NFTA_CHAIN_MAX> chain(header, sizeof(nfgenmsg));
   NftChain out{.family = *family,
                .table = chain.text(NFTA_CHAIN_TABLE),
@@ -128,6 +128,7 @@ std::optional<NftRule> parse_nft_rule(ByteView message) {
   each_nested(rule.find(NFTA_RULE_EXPRESSIONS), [&](nlattr* nested) {
     const Attributes<NFTA_EXPR_MAX> expression(nested);
     const std::string name = expression.text(NFTA_EXPR_NAME);
+    if (name == "match") read_iptables_comment(expression, out);
     if (settled || is_passive(name)) return;
     if (std::string* interface = std::exchange(compared, nullptr)) {
       *interface = name_compared(expression);

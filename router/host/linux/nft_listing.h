@@ -11,7 +11,7 @@
 
 namespace weft::linux_net {
 
-// One message, aligned to 4. nullopt: it is no chain, or one of a family that we have no name for.
+// One message, aligned to 4. nullopt: it is no chain, or one that Nft::chains() leaves out.
 std::optional<NftChain> parse_nft_chain(ByteView message);
 // nullopt: it is no rule.
 std::optional<NftRule> parse_nft_rule(ByteView message);

@@ -42,7 +42,7 @@ ifreq request_for(std::string_view name) {
   return request;
 }
 
-Result<UniqueFd> open_queue(std::string_view name) {
+Result<UniqueFd> open_queue(std::string_view name, int flags) {
   UniqueFd fd = os::open_file("/dev/net/tun", O_RDWR | O_NONBLOCK);
   if (!fd.valid() && errno == EPERM) {
     return sys_error(errno,
@@ -51,7 +51,7 @@ Result<UniqueFd> open_queue(std::string_view name) {
   }
   if (!fd.valid()) return sys_error(errno, "cannot open /dev/net/tun");
   ifreq request = request_for(name);
-  request.ifr_flags = IFF_TAP | IFF_NO_PI | IFF_VNET_HDR | IFF_MULTI_QUEUE;
+  request.ifr_flags = static_cast<short>(IFF_TAP | IFF_NO_PI | flags);
   if (::ioctl(fd.value(), TUNSETIFF, &request) != 0) {
     const bool other_kind = errno == EINVAL || errno == EBUSY;
     if (!other_kind) return sys_error(errno, "cannot open a queue of the TAP device");
@@ -98,7 +98,7 @@ Result<Tap> Tap::open(const TapSpec& spec) {
   }
   std::vector<UniqueFd> fds;
   for (int i = 0; i < spec.queues; ++i) {
-    auto fd = open_queue(spec.name);
+    auto fd = open_queue(spec.name, IFF_VNET_HDR | IFF_MULTI_QUEUE);
     if (!fd) return fd.error();
     fds.push_back(std::move(*fd));
   }
@@ -109,6 +109,10 @@ Result<Tap> Tap::open(const TapSpec& spec) {
     return sys_error(errno, "cannot make the TAP device persistent");
   }
   return Tap(spec.name, std::move(fds), *offloads);
+}
+
+Result<UniqueFd> open_plain_tap(std::string_view name) {
+  return open_queue(name, 0);
 }
 
 }  // namespace weft::linux_net

@@ -60,4 +60,7 @@ class Tap {
   TapOffloads offloads_;
 };
 
+// Creates a TAP device with one queue and no offloads, which disappears when it is closed.
+Result<UniqueFd> open_plain_tap(std::string_view name);
+
 }  // namespace weft::linux_net

@@ -13,8 +13,21 @@ int netfilter_family(NftFamily family) {
       return NFPROTO_INET;
     case NftFamily::bridge:
       return NFPROTO_BRIDGE;
+    case NftFamily::netdev:
+      return NFPROTO_NETDEV;
+    case NftFamily::arp:
+      return NFPROTO_ARP;
   }
   return NFPROTO_INET;
+}
+
+std::optional<NftFamily> nft_family_in(const nlmsghdr* message) {
+  using enum NftFamily;
+  if (message->nlmsg_len < sizeof(nlmsghdr) + sizeof(nfgenmsg)) return std::nullopt;
+  const int number = static_cast<const nfgenmsg*>(nlmsg_data(message))->nfgen_family;
+  for (const NftFamily family : {ip, ip6, inet, bridge, netdev, arp})
+    if (netfilter_family(family) == number) return family;
+  return std::nullopt;
 }
 
 std::uint64_t counted_packets(nlattr* expression) {

@@ -27,6 +27,7 @@ inline nfgenmsg netfilter_header(int family, int resource = 0) {
 }
 
 int netfilter_family(NftFamily family);
+std::optional<NftFamily> nft_family_in(const nlmsghdr* message);
 
 template <class Visit>
 void each_nested(nlattr* nest, Visit visit) {

@@ -21,6 +21,7 @@ using Fields = std::vector<const NftField*>;
 
 constexpr std::size_t kCommentMax = 127;  // nft's
 constexpr std::size_t kFieldsMax = 5;     // as many as a set's key may have
+constexpr U32 kEthernetDevice = 1;        // ARPHRD_ETHER
 constexpr U32 kEtherTypeIp = 0x0800, kEtherTypeIp6 = 0x86dd;
 
 // Reads one rule. What a field says about a packet stays known for the rest of the rule: `tcp
@@ -56,6 +57,7 @@ class RuleReader {
   void limit();
   void log();
   void update();
+  void network_bits();
 
   Fields more_fields(const NftField& first);
   void load_all(const Fields& fields);
@@ -87,7 +89,7 @@ void RuleReader::statement() {
     string_view word;
     void (RuleReader::*read)();
   };
-  static constexpr std::array<Statement, 11> kStatements{
+  static constexpr std::array<Statement, 12> kStatements{
       {{"counter", &RuleReader::counter},
        {"masquerade", &RuleReader::masquerade},
        {"notrack", &RuleReader::notrack},
@@ -98,6 +100,7 @@ void RuleReader::statement() {
        {"comment", &RuleReader::comment_text},
        {"limit rate", &RuleReader::limit},
        {"log", &RuleReader::log},
+       {"@nh ,", &RuleReader::network_bits},
        {"update", &RuleReader::update}}};
   struct Verdict {
     string_view word;
@@ -117,6 +120,18 @@ void RuleReader::statement() {
   }
   if (const NftField* field = read_nft_field(line_)) return about(*field);
   line_.refuse("unknown in a rule", line_.word());
+}
+
+// `OFFSET,LENGTH VALUE`, in bits, of up to four whole bytes.
+void RuleReader::network_bits() {
+  const auto offset = static_cast<U32>(line_.number(8 * 255));
+  line_.expect(",");
+  const auto length = static_cast<U32>(line_.number(32));
+  if (offset % 8 != 0 || length % 8 != 0 || length == 0) return line_.refuse("not whole bytes");
+  Bytes wanted;
+  Writer(wanted).u32(static_cast<U32>(line_.number((std::uint64_t{1} << length) - 1)));
+  out_.load_start({.source = NftSource::network_header, .key = offset / 8}, length / 8);
+  out_.compare(NFT_CMP_EQ, ByteView(wanted).last(length / 8));
 }
 
 void RuleReader::dnat() {
@@ -358,6 +373,8 @@ void RuleReader::operation(const NftType& type) {
 
 void RuleReader::require(const NftField& field) {
   if (field.protocol != 0 && field.protocol == protocol_) return;
+  if (field.source == NftSource::link_header && command_.family != NFPROTO_BRIDGE)
+    must_be("meta iiftype", kEthernetDevice);
   if (field.ether != 0) require_ether(field);
   if (field.protocol == 0) return;
   if (protocol_ != 0) return line_.refuse("such packets have no", field.name);

@@ -63,7 +63,7 @@ std::optional<Bytes> mac(string_view text) {
   return out;
 }
 
-constexpr std::array<NftType, 20> kTypes{{
+constexpr std::array<NftType, 22> kTypes{{
     {"nf_proto", 2, 1},
     {"ipv4_addr", 7, 4, false, false, ipv4},
     {"ipv6_addr", 8, 16, false, false, ipv6},
@@ -82,6 +82,8 @@ constexpr std::array<NftType, 20> kTypes{{
     {"fib_addrtype", 38, 4, true},
     {"ifname", 41, kLinkNameSize, true, false, link_name},
     {"vlan_id", 4, 2},
+    {"iface_type", 21, 2, true},
+    {"switch", 4, 1},
     {"hop_limit", 4, 1},
     {"raw128", 4, 16, false, false, raw128},
 }};
@@ -147,11 +149,13 @@ constexpr U32 kIp = 0x0800, kArp = 0x0806, kIp6 = 0x86dd;
 constexpr U32 kTcp = 6, kUdp = 17, kIcmp6 = 58, kSctp = 132;
 using enum NftSource;
 
-constexpr std::array<NftField, 35> kFields{{
+constexpr std::array<NftField, 37> kFields{{
     {"iifname", "ifname", meta, NFT_META_IIFNAME},
     {"oifname", "ifname", meta, NFT_META_OIFNAME},
     {"meta oif", "iface_index", meta, NFT_META_OIF},
     {"meta mark", "mark", meta, NFT_META_MARK},
+    {"meta iiftype", "iface_type", meta, NFT_META_IIFTYPE},
+    {"meta nftrace", "switch", meta, NFT_META_NFTRACE},
     {"meta skuid", "uid", meta, NFT_META_SKUID},
     {"meta protocol", "ether_type", meta, NFT_META_PROTOCOL},
     {"meta l4proto", "inet_proto", meta, NFT_META_L4PROTO},

@@ -1,0 +1,35 @@
+// SPDX-License-Identifier: Apache-2.0
+// The bridge port from which the self-test sends its frames. It disappears with this object.
+#pragma once
+
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "base/os/unique_fd.h"
+#include "router/host/linux/link.h"
+#include "router/trace/core/self_test.h"
+
+namespace weft::trace {
+
+class TestPort {
+ public:
+  // Creates the port and plugs it in, as far as that is not done yet.
+  Result<> plug_in(const std::string& bridge);
+
+  // Blocks for up to a second. Returns the first failure, explained if `traces`. A round that
+  // cannot be set up has none, because other checks report a missing bridge or overlay port.
+  std::optional<SelfTestFailure> run_round(const SelfTestSetup& setup, std::uint64_t seed,
+                                           bool traces);
+
+ private:
+  Result<linux_net::Link> ensure_port(linux_net::Netlink& nl, const linux_net::Link& bridge);
+  bool prepare(linux_net::Netlink& nl, const linux_net::Link& bridge,
+               const std::vector<linux_net::Link>& ports);
+  bool passes(const SelfCheck& check);
+  std::optional<SelfTestFailure> explain(const SelfCheck& check, const std::string& bridge);
+
+  UniqueFd tap_;
+};
+
+}  // namespace weft::trace
