@@ -2,7 +2,10 @@
 #include "router/cli/api.h"
 
 #include <cerrno>
+#include <cstring>
 #include <filesystem>
+
+#include <unistd.h>
 
 #include "base/json/parse.h"
 #include "base/text.h"
@@ -47,9 +50,9 @@ std::string unreachable(const std::string& where, const Error& error) {
     return "the daemon at " + where + " did not answer in time. See weave status and its log.";
   }
   return "the daemon (weaver) does not answer at " + where + ": " + to_string(error) +
-         ".\nStart it with `weave launch`, or on a new host with `weave init` or `weave join`. If "
-         "it "
-         "listens elsewhere, set WEAVE_HTTP_ADDR or pass --http-addr.";
+         ".\nOn a new host, run `weave init` to create a mesh, or `weave join` to join one. If "
+         "this host is already set up, run `weave launch`. If weaver listens elsewhere, set "
+         "WEAVE_HTTP_ADDR or pass --http-addr.";
 }
 
 Result<HttpResponse, Failure> fetch(const std::string& where, const Api::Request& request) {
@@ -98,7 +101,11 @@ Failure unparsable(const std::string& body) {
 }  // namespace
 
 ExitCode Context::fail(const std::string& why) const {
-  err << "weave: " << why << "\n";
+  const bool needs_root = ::geteuid() != 0 && why.find("root") == std::string::npos &&
+                          (why.find(std::strerror(EACCES)) != std::string::npos ||
+                           why.find(std::strerror(EPERM)) != std::string::npos);
+  err << "weave: " << why
+      << (needs_root ? "\nRun this command as root, for example with sudo.\n" : "\n");
   return ExitCode::failed;
 }
 
@@ -226,6 +233,11 @@ Result<std::vector<Api::Owned>, Failure> Api::owned() const {
     out.push_back(std::move(owner));
   }
   return out;
+}
+
+io::HttpAddress local_socket(const Context& context) {
+  const auto given = context.variable("WEFT_LOCAL_SOCKET");
+  return {io::UnixPath{given ? *given : state_directory(context) + "weaver.sock"}};
 }
 
 io::HttpAddress policy_socket(const Context& context) {

@@ -27,6 +27,8 @@ Result<void, Failure> without_value(const Result<T, Failure>& result) {
   return {};
 }
 
+// weaver's socket for root.
+io::HttpAddress local_socket(const Context& context);
 // weave-npc's socket.
 io::HttpAddress policy_socket(const Context& context);
 // Where a weaver logs that systemd does not run.

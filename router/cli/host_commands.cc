@@ -26,6 +26,7 @@
 #include "router/host/linux/bridge_plumbing.h"
 #include "router/host/linux/masquerade.h"
 #include "router/host/linux/mesh_routing.h"
+#include "router/host/linux/nft_trace.h"
 #include "router/host/linux/overlay_fence.h"
 #include "router/host/linux/pod_guard.h"
 #include "router/host/linux/policy_tables.h"
@@ -117,6 +118,7 @@ Result<void, Failure> remove_plumbing(const std::string& bridge) {
   }
   auto nft = net::Nft::open();
   if (!nft) return Failure::of(nft.error(), "nftables");
+  net::remove_trace_tables(*nft, net::TraceTables::all);
   if (auto gone = net::remove_host_rules(*nft); !gone) return Failure::of(gone.error(), "nftables");
   if (auto gone = net::remove_mesh_routing(*nft, bridge); !gone) {
     return Failure::of(gone.error(), "subnet routes");
@@ -196,7 +198,10 @@ ExitCode reset(const Context& context, const ResetOptions& given) {
     if (!removed) return context.fail(removed.error());
   }
   forget_boot(context);
-  return context.report("Removed this host's state, bridge and rules");
+  return context.report(
+      std::string("Removed this host's state, bridge and rules") +
+      (options.copy ? ". To add it as a new host, run weave invite on a member, and weave join here"
+                    : ""));
 }
 
 Action declare_reset(CLI::App& app) {

@@ -48,6 +48,8 @@ ListedHost listed_host_in(const nlohmann::json& in) {
                  .omitted_problems = in.at("OmittedProblems"),
                  .omitted_advice = in.at("OmittedAdvice"),
                  .json = dump_json(in)};
+  for (const std::string& address : in.value("MeshAddresses", std::vector<std::string>()))
+    out.mesh_addresses.push_back(printable(address));
   for (const nlohmann::json& role : in.at("Roles"))
     out.roles.push_back(printable(role.get<std::string>()));
   return out;
@@ -168,13 +170,14 @@ std::string hosts_table(const std::vector<ListedHost>& hosts) {
   for (const ListedHost& host : hosts)
     ++namesakes[host.label()];
   std::vector<Row> rows{{"HOST", "STATE", "ADDRESS", "VERSION", "PATH", "LAST SEEN", "CONTAINERS",
-                         "ROLES", "CONDITIONS"}};
+                         "ROLES", "CONDITIONS", "MESH ADDRESS"}};
   for (const ListedHost& host : hosts) {
     const std::string name = namesakes[host.label()] > 1 ? "(" + host.name + ")" : "";
     rows.push_back({shortened(host.label(), kLabelBytesMax) + name, host.state,
                     or_dash(host.address), or_dash(host.version),
                     or_dash(shortened(host_path_text(host), kLabelBytesMax)), last_seen_text(host),
-                    containers_text(host), or_dash(join(host.roles, ",")), codes_text(host)});
+                    containers_text(host), or_dash(join(host.roles, ",")), codes_text(host),
+                    join(host.mesh_addresses, ",")});
   }
   return text_table(rows, "");
 }
@@ -194,6 +197,7 @@ std::string host_details(const ListedHost& host) {
   add("LastSeen", last_seen_text(host));
   add("Containers", containers_text(host));
   add("Roles", join(host.roles, ", "));
+  add("MeshAddress", join(host.mesh_addresses, ", "));
   if (host.report_age_seconds) add("ReportAge", age_text(*host.report_age_seconds));
   for (const Condition& one : host.conditions)
     add(one.severity == Severity::problem ? "Degraded" : "Advice", one.code + ": " + one.text);

@@ -21,6 +21,7 @@ struct ListedHost {
   std::vector<std::string> roles;
   Conditions conditions;
   std::uint64_t omitted_problems = 0, omitted_advice = 0;
+  std::vector<std::string> mesh_addresses{};
   std::string json;  // its object, as weaver has sent it
 
   const std::string& label() const { return nickname.empty() ? name : nickname; }

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // The command `hosts`: all hosts of the mesh, and what each reports of its own health.
+#include <algorithm>
 #include <memory>
 
 #include <CLI/CLI.hpp>
@@ -34,7 +35,9 @@ Result<std::vector<ListedHost>, Failure> read_host_list(const Context& context,
   }
   if (wanted.empty()) return std::move(*hosts);
   if (auto named = hosts_called(*hosts, wanted); !named.empty()) return named;
-  std::erase_if(*hosts, [&](const ListedHost& host) { return host.address != wanted; });
+  std::erase_if(*hosts, [&](const ListedHost& host) {
+    return host.address != wanted && std::ranges::count(host.mesh_addresses, wanted) == 0;
+  });
   if (!hosts->empty()) return std::move(*hosts);
   return Failure{"no host " + printable(wanted) + " belongs to this mesh; weave hosts lists them"};
 }

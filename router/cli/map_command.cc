@@ -8,7 +8,6 @@
 #include "router/cli/api.h"
 #include "router/cli/command.h"
 #include "router/cli/map_text.h"
-#include "router/cli/state_directory.h"
 #include "router/io/http_client.h"
 
 namespace weft::cli {
@@ -30,10 +29,8 @@ std::optional<std::uint16_t> local_port(const Context& context) {
 
 // Only root may ask for it; empty for others.
 std::string map_token(const Context& context) {
-  const auto given = context.variable("WEFT_LOCAL_SOCKET");
-  const io::HttpAddress socket{
-      io::UnixPath{given ? *given : state_directory(context) + "weaver.sock"}};
-  const auto reply = io::fetch(socket, {.target = "/map-token", .timeout = kTokenTimeout});
+  const auto reply =
+      io::fetch(local_socket(context), {.target = "/map-token", .timeout = kTokenTimeout});
   return reply && reply->status == kTokenOk ? std::string(trim(reply->body)) : "";
 }
 

@@ -16,7 +16,6 @@ namespace {
 namespace fs = std::filesystem;
 
 constexpr std::string_view kNetnsDirectory = "/run/netns";
-constexpr Duration kInspectTimeout = std::chrono::seconds(20);
 // Names are a courtesy, for which nobody waits long.
 constexpr Duration kNamesTimeout = std::chrono::seconds(5);
 
@@ -51,7 +50,8 @@ std::string name_of(std::string_view id, std::string_view name, std::string_view
 }
 
 // Asks one engine for "<id> <pid> <name> <host name>".
-std::optional<PodTarget> by_engine(const std::string& engine, const std::string& name) {
+std::optional<PodTarget> by_engine(const std::string& engine, const std::string& name,
+                                   Duration timeout) {
   auto program = process::find_program(process::path_folders(), engine);
   if (!program) return std::nullopt;
   const std::string format = "{{.Id}} {{.State.Pid}} {{.Name}} {{.Config.Hostname}}";
@@ -60,7 +60,7 @@ std::optional<PodTarget> by_engine(const std::string& engine, const std::string&
        .arguments = {"inspect", "--type", "container", "--format", format, "--", name},
        .environment = {},
        .input = {},
-       .timeout = kInspectTimeout});
+       .timeout = timeout});
   if (!end || end->exit_code != 0) return std::nullopt;
   const std::string line(trim(end->out));
   const auto words = split(line, ' ');
@@ -96,7 +96,7 @@ std::vector<std::string> owners_of(const PodTarget& target) {
   return {target.ident, target.ident + ":ethwe"};
 }
 
-Result<PodTarget, Failure> find_target(const std::string& text) {
+Result<PodTarget, Failure> find_target(const std::string& text, Duration engine_timeout) {
   if (text.empty()) return Failure{"specify a container, a process ID or a network namespace"};
   if (text.find('/') != std::string::npos) {
     if (auto target = by_path(text)) return *target;
@@ -107,7 +107,7 @@ Result<PodTarget, Failure> find_target(const std::string& text) {
     if (auto target = by_path(process_path(text))) return *target;
   }
   for (const char* engine : {"podman", "docker"}) {
-    if (auto target = by_engine(engine, text)) return *target;
+    if (auto target = by_engine(engine, text, engine_timeout)) return *target;
   }
   return Failure{"\"" + text + "\" is not a network namespace under " +
                  std::string(kNetnsDirectory) +

@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "base/result.h"
+#include "base/time_point.h"
 
 namespace weft::cli {
 
@@ -25,7 +26,8 @@ struct PodTarget {
 std::vector<std::string> owners_of(const PodTarget& target);
 
 // The error text lists what was tried.
-Result<PodTarget, Failure> find_target(const std::string& text);
+Result<PodTarget, Failure> find_target(const std::string& text,
+                                       Duration engine_timeout = std::chrono::seconds(20));
 
 // The running containers of podman and docker: names by IDs. Without an engine there are none.
 std::map<std::string, std::string> container_names();

@@ -9,6 +9,8 @@
 #include "router/daemon/access/access_rules.h"
 #include "router/daemon/api/ipam_inspector.h"
 #include "router/daemon/control/log.h"
+#include "router/daemon/diagnosis/self_tester.h"
+#include "router/daemon/diagnosis/trace_relay.h"
 #include "router/daemon/dns/name_service.h"
 #include "router/daemon/docker/docker_service.h"
 #include "router/daemon/edges/container_macs.h"
@@ -115,6 +117,8 @@ Result<void, Failure> Daemon::start() {
   if (auto done = open_mesh(); !done) return done;
   engine_->attach(*mesh_, *packets_);
   pinger_ = std::make_unique<Pinger>(loop_, *engine_, *dataplane_, rng_);
+  traces_ = std::make_unique<TraceRelay>(
+      TraceRelay::Parts{loop_, *engine_, *dataplane_, *this, options_.bridge});
   engine_->on_ring_change([this] { on_ring_change(); });
   engine_->on_pod_news([this] { local_api_.on_pod_news(); });
   engine_->with_peer([&](TimePoint now, auto& out) {
@@ -140,6 +144,7 @@ Result<void, Failure> Daemon::start() {
   if (auto done = open_api(); !done) return done;
   upkeep_ = std::make_unique<io::Timer>(loop_, [this] { on_upkeep(); });
   on_upkeep();
+  start_self_test();
   watch_host();
   return {};
 }

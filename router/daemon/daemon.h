@@ -54,6 +54,8 @@ class MeshRoutes;
 class NameService;
 class PacketDriver;
 class Pinger;
+class SelfTester;
+class TraceRelay;
 class TrustApi;
 
 class Daemon final : public Control {
@@ -72,7 +74,7 @@ class Daemon final : public Control {
   // Those to restart with: the cluster may have changed them since this process began.
   AcceptedPasswords passwords() const;
 
-  Snapshot snapshot(gossip::Detail detail) const override;
+  Snapshot snapshot(gossip::Detail detail) override;
   bool ready() const override { return ready_; }
   Result<void, Failure> connect(const std::vector<std::string>& targets, bool replace) override;
   void forget(const std::vector<std::string>& targets) override;
@@ -95,7 +97,8 @@ class Daemon final : public Control {
   DockerControl& docker() override;
 
  private:
-  Snapshot diagnosed(gossip::Detail detail) const;
+  Snapshot observed(gossip::Detail detail) const;
+  void add_conditions(Snapshot& snapshot) const;
   void add_own_conditions(Conditions& out) const;
   std::optional<std::uint32_t> count_containers() const;
   void start_reports();
@@ -137,6 +140,7 @@ class Daemon final : public Control {
   void on_ring_change();
   void watch_host();
   void watch_ports();
+  void start_self_test();
   host_watch::Finding check_capture();
   void serve();
   void on_upkeep();
@@ -170,6 +174,8 @@ class Daemon final : public Control {
   std::unique_ptr<MeshDriver> mesh_;
   std::unique_ptr<PacketDriver> packets_;
   std::unique_ptr<Pinger> pinger_;
+  std::unique_ptr<TraceRelay> traces_;
+  std::unique_ptr<SelfTester> self_test_;
   TrafficWatch traffic_{loop_, traffic_sources()};
   StatusRenderer renderer_{loop_, *this};
   std::string map_token_ = make_map_token();

@@ -5,6 +5,7 @@
 #include "router/config/file_access.h"
 #include "router/daemon/control/log.h"
 #include "router/daemon/daemon.h"
+#include "router/daemon/diagnosis/trace_relay.h"
 #include "router/daemon/edges/mesh_config.h"
 #include "router/daemon/health_monitor.h"
 #include "router/daemon/membership/config_api.h"
@@ -71,8 +72,8 @@ void Daemon::open_local_api() {
         trust + ": " + to_string(secrets.error()) + "; weave secret does not work on this host");
   }
   const std::string path = local_socket_path(options_.db_prefix);
-  auto server =
-      io::HttpServer::listen(loop_, io::HttpAddress{io::UnixPath{path}}, local_api_.handler());
+  auto server = io::HttpServer::listen(loop_, io::HttpAddress{io::UnixPath{path}},
+                                       traces_->handler(local_api_.handler()));
   if (server) return servers_.push_back(std::move(*server));
   log(LogLevel::warning, "main",
       path + ": " + to_string(server.error()) +

@@ -152,15 +152,18 @@ void Daemon::start_reports() {
               }},
       stored_.own_changes);
   health_ = std::make_unique<HealthMonitor>(
-      HealthMonitor::Parts{.loop = loop_,
-                           .state = state_,
-                           .node = peer_->node(),
-                           .config = *config_,
-                           .diagnose = [this] { return diagnosed(gossip::Detail::brief); },
-                           .count_containers =
-                               [this] {
-                                 return count_containers();
-                               }},
+      HealthMonitor::Parts{
+          .loop = loop_,
+          .state = state_,
+          .node = peer_->node(),
+          .config = *config_,
+          .observe = [this] { return observed(gossip::Detail::brief); },
+          .add_conditions = [this](Snapshot& snapshot) { add_conditions(snapshot); },
+          .addresses = [this] { return network_.exposed_addresses(); },
+          .count_containers =
+              [this] {
+                return count_containers();
+              }},
       stored_);
   lease_ = std::make_unique<LeaseGuard>(loop_, *peer_, *config_, [this] { return rejoin(); });
   config_->on_change([this] { keep_neighbors(); });

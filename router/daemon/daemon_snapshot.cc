@@ -1,11 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
 // The part of Daemon that gathers what status, report, metrics and map are made from.
+#include <algorithm>
+#include <cstdlib>
+
 #include <unistd.h>
 
 #include "base/os/root_helper.h"
 #include "base/version.h"
 #include "router/daemon/access/access_rules.h"
 #include "router/daemon/daemon.h"
+#include "router/daemon/diagnosis/self_tester.h"
 #include "router/daemon/dns/name_service.h"
 #include "router/daemon/docker/docker_service.h"
 #include "router/daemon/edges/mesh_config.h"
@@ -25,7 +29,7 @@
 namespace weft::daemon {
 
 // Has only what the conditions depend on, since it is also taken every few seconds.
-Snapshot Daemon::diagnosed(gossip::Detail detail) const {
+Snapshot Daemon::observed(gossip::Detail detail) const {
   Snapshot s;
   s.now = loop_.now();
   s.uptime = s.now - started_;
@@ -60,10 +64,36 @@ Snapshot Daemon::diagnosed(gossip::Detail detail) const {
   s.awaits_membership = join_state() == trust::JoinState::invited;
   if (routes_) s.routes = routes_->status();
   if (access_) s.access_rules = access_->status(detail);
-  health_->add_hosts(s);
-  s.conditions = diagnose(s);
-  add_own_conditions(s.conditions);
   return s;
+}
+
+void Daemon::add_conditions(Snapshot& snapshot) const {
+  health_->add_hosts(snapshot);
+  snapshot.conditions = diagnose(snapshot);
+  add_own_conditions(snapshot.conditions);
+}
+
+void Daemon::start_self_test() {
+  if (!options_.self_test || packets_->workers() == nullptr) return;
+  self_test_ = std::make_unique<SelfTester>(loop_, rng_.next(), [this] {
+    const AddressMapping mapping = mapping_of(options_);
+    // Other conditions explain these causes better.
+    const bool is_explained = network_.forwarding_off() || !range_overlaps_.empty() ||
+                              (watcher_ && std::ranges::count(watcher_->problems(), "range-overlap",
+                                                              &Condition::code) != 0);
+    trace::SelfTestSetup out{.bridge = options_.bridge,
+                             .subnets = options_.ipam ? mapping.of(options_.ipam->default_subnet)
+                                                      : network_.exposed_addresses(),
+                             .dns_server = names_->server(),
+                             .tests_routing = !is_explained};
+    if (!options_.ipam) return out;
+    if (docker_->block()) out.in_use = mapping.of(*docker_->block());
+    for (const auto& [owner, numbers] : owned()) {
+      for (const IpNet& address : mapping.of(numbers))
+        out.in_use.push_back(IpNet::single(address.addr()));
+    }
+    return out;
+  });
 }
 
 void Daemon::add_own_conditions(Conditions& out) const {
@@ -80,6 +110,7 @@ void Daemon::add_own_conditions(Conditions& out) const {
                                   "keeps trying, and notices a new token in join-file"));
   }
   network_.add_conditions(out);
+  if (self_test_) append(out, self_test_->conditions());
   append(out, overflows_.conditions(loop_.now()));
   for (const std::string& overlap : range_overlaps_)
     out.push_back(Condition::problem("range-overlap"_code, overlap));
@@ -89,6 +120,17 @@ void Daemon::add_own_conditions(Conditions& out) const {
   append(out, notices_.conditions(loop_.now()));
   for (std::string& text : open_secrets(options_))
     out.push_back(Condition::advice("password-readable"_code, std::move(text)));
+  // In a cluster, encryption is on unless the operator has switched it off.
+  if (!encrypts() && !options_.awaits_invitation &&
+      std::getenv("KUBERNETES_SERVICE_HOST") == nullptr) {
+    out.push_back(
+        Condition::advice("no-password"_code,
+                          "this host has no password, so traffic is not encrypted, and any machine "
+                          "that reaches port " +
+                              std::to_string(options_.port) +
+                              " can join; on a new host, run weave reset, then weave init or weave "
+                              "join; for a running mesh, see docs/secrets.md"));
+  }
   const std::string& marker = options_.joined_marker;
   const bool invited = join_state() == trust::JoinState::joined;
   if (os::root_helper_stalls()) {
@@ -118,8 +160,10 @@ void Daemon::add_own_conditions(Conditions& out) const {
   }
 }
 
-Snapshot Daemon::snapshot(gossip::Detail detail) const {
-  Snapshot s = diagnosed(detail);
+Snapshot Daemon::snapshot(gossip::Detail detail) {
+  Snapshot s = observed(detail);
+  health_->update(s);
+  add_conditions(s);
   health_->add_own_health(s);
   mark_older_hosts(s);
   mark_address_claimants(s);

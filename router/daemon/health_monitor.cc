@@ -73,8 +73,15 @@ HealthMonitor::HealthMonitor(Parts parts, const StoredState& stored)
   timer_.arm(parts_.loop.now() + health::check_interval(stored.hosts.size()));
 }
 
+Snapshot HealthMonitor::refresh() {
+  Snapshot snapshot = parts_.observe();
+  update(snapshot);
+  parts_.add_conditions(snapshot);
+  return snapshot;
+}
+
 void HealthMonitor::check() {
-  const Snapshot snapshot = parts_.diagnose();
+  const Snapshot snapshot = refresh();
   const std::size_t host_count = snapshot.mesh.peers.size();
   // Together with the heartbeats: on an idle host, a wakeup costs as much as the check.
   constexpr Duration kBeat = std::chrono::seconds(1);
@@ -132,23 +139,30 @@ health::HostHealth HealthMonitor::own_health(const Conditions& conditions) const
                          .containers = parts_.count_containers(),
                          .admin = is_admin_host(),
                          .leaving = leaving_};
+  for (const IpNet& address : parts_.addresses()) {
+    if (out.addresses.size() < health::kMeshAddressesMax) out.addresses.push_back(address.addr());
+  }
   health::set_conditions(out, conditions);
   return out;
 }
 
-void HealthMonitor::add_hosts(Snapshot& snapshot) {
+void HealthMonitor::update(const Snapshot& snapshot) {
   read_topology(snapshot.now);
   read_reports();
   read_direct_paths(snapshot);
   read_snapshot(snapshot);
   table_.update(snapshot.now, view_);
+  for (const auto& [name, expiry] : parts_.node.members().guests().expiries()) {
+    if (!table_.has_departed(name)) table_.remove(snapshot.now, name);
+  }
+}
+
+void HealthMonitor::add_hosts(Snapshot& snapshot) const {
   snapshot.hosts.reserve(table_.hosts().size());
   const trust::Guests& guests = parts_.node.members().guests();
   for (const auto& [name, host] : table_.hosts()) {
     add_guest_facts(guests, snapshot.hosts.emplace_back(host));
     snapshot.hosts.back().replaceable = host.listed && parts_.node.members().has_signed_document();
-    if (guests.expiries().contains(name) && !table_.has_departed(name))
-      table_.remove(snapshot.now, name);
   }
   for (const auto& [name, found] : cut_vertices_) {
     if (snapshot.now >= found.second + kCutVertexShownAfter) {
@@ -247,9 +261,9 @@ void HealthMonitor::read_direct_paths(const Snapshot& snapshot) {
 }
 
 void HealthMonitor::read_snapshot(const Snapshot& snapshot) {
-  const std::map<PeerName, HostPath> paths = host_paths(snapshot);
+  const health::PathFacts paths = path_facts(snapshot);
   for (auto& [name, present] : view_.present)
-    present.reachable = paths.contains(name);
+    present.reachable = paths.of(name).carries_traffic();
   view_.listed.clear();
   for (const auto& [name, key] : parts_.node.members().document().member_list) {
     if (!trust::is_placeholder(key)) view_.listed.insert(view_.listed.end(), name);
@@ -272,7 +286,7 @@ void HealthMonitor::on_signed(const crypto::HostKey& admin) {
 
 void HealthMonitor::on_removed(const std::string& host) {
   // The table may not know yet that the host is offline.
-  static_cast<void>(parts_.diagnose());
+  update(parts_.observe());
   table_.remove(parts_.loop.now(), PeerName::parse(host).value_or(PeerName()));
   check();
   store();
@@ -280,8 +294,8 @@ void HealthMonitor::on_removed(const std::string& host) {
 
 void HealthMonitor::on_leaving() {
   leaving_ = true;
-  static_cast<void>(parts_.config.set_field(
-      trust::kHealthTag, health::write(own_health(parts_.diagnose().conditions))));
+  static_cast<void>(
+      parts_.config.set_field(trust::kHealthTag, health::write(own_health(refresh().conditions))));
 }
 
 }  // namespace weft::daemon

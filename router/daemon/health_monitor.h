@@ -27,15 +27,19 @@ class HealthMonitor {
     StateWriter& state;
     const gossip::Node& node;
     MeshConfig& config;
-    std::function<Snapshot()> diagnose;  // a brief snapshot with conditions; it calls add_hosts()
+    std::function<Snapshot()> observe;  // a brief snapshot, without hosts and conditions
+    std::function<void(Snapshot&)> add_conditions;
+    std::function<std::vector<IpNet>()> addresses;  // of the bridge
     std::function<std::optional<std::uint32_t>()> count_containers;
   };
   HealthMonitor(Parts parts, const StoredState& stored);
   HealthMonitor(const HealthMonitor&) = delete;
   HealthMonitor& operator=(const HealthMonitor&) = delete;
 
-  // Updates the table from the snapshot's mesh and ring, and enters hosts and cut vertices there.
-  void add_hosts(Snapshot& snapshot);
+  // Updates the table from the snapshot's mesh and ring.
+  void update(const Snapshot& snapshot);
+  // Enters the table's hosts and the cut vertices.
+  void add_hosts(Snapshot& snapshot) const;
   // Makes this host's own entry show the snapshot's conditions, which may not have been sent yet.
   void add_own_health(Snapshot& snapshot) const;
   const health::HostTable& table() const { return table_; }
@@ -57,6 +61,7 @@ class HealthMonitor {
  private:
   using ReportStamp = std::tuple<PeerUid, std::uint64_t, bool>;  // run, version, and if current
 
+  Snapshot refresh();
   void check();
   void store();
   health::HostHealth own_health(const Conditions& conditions) const;

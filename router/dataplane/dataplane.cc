@@ -26,6 +26,7 @@ void Output::clear() {
   in_use.clear();
   tcp_frames.clear();
   ping_replies.clear();
+  trace_messages.clear();
   log.clear();
   stores.clear();
   spec.reset();

@@ -129,6 +129,9 @@ class Dataplane {
   // path's MTU. Returns nothing if there is no path.
   std::optional<PingPath> ping(TimePoint now, PeerName peer, std::uint64_t id, bool full_size,
                                Output& out);
+  std::optional<PingPath> path_to(PeerName peer) const;
+  // Takes the same path; those of other hosts appear in Output::trace_messages.
+  void send_trace_message(TimePoint now, const Output::TraceMessage& message, Output& out);
 
   // Reports of swift's workers. The hops of `frame` are those that swift does not carry.
   void on_swift_event(TimePoint now, const swift::Event& event, Output& out);
@@ -270,8 +273,8 @@ class Dataplane {
   static void send_by_tcp(const Link& link, const sleeve::Frame& frame, Output& out);
 
   // ping.cc
-  std::optional<PingPath> path_to(PeerName peer) const;
   void send_ping(TimePoint now, const overlay::PingFrame& ping, Output& out);
+  void send_to_daemon(TimePoint now, PeerName peer, ByteView frame, Output& out);
   bool send_as_kernel(const Link& link, ByteView frame, Output& out);
   void on_ping(TimePoint now, const overlay::PingFrame& ping, Output& out);
 

@@ -14,6 +14,7 @@
 #include "base/log.h"
 #include "gossip/link_id.h"
 #include "router/dataplane/fastdp/core/maps.h"
+#include "router/dataplane/forwarding/ping_frame.h"
 #include "router/dataplane/swift/core/nat/pairs.h"
 #include "router/dataplane/swift/core/output.h"
 #include "router/dataplane/swift/core/packets/forwarder.h"
@@ -71,6 +72,11 @@ struct Output {
     std::uint64_t id = 0;
     int mtu = 0;  // of the peer's first hop towards us
   };
+  struct TraceMessage {
+    overlay::PathMessage kind{};
+    PeerName peer;
+    Bytes bytes;
+  };
   std::vector<Control> control;                        // send_overlay_control
   std::vector<gossip::LinkId> established;             // on_overlay_established
   std::vector<Failed> failed;                          // on_overlay_failed
@@ -81,6 +87,7 @@ struct Output {
   std::vector<PeerName> in_use;                        // on_traffic
   std::vector<TcpFrames> tcp_frames;                   // send_overlay_frames, after `control`
   std::vector<PingReply> ping_replies;
+  std::vector<TraceMessage> trace_messages;
   std::vector<LogLine> log;
 
   // For the kernel's programs, in this order and before `spec`.

@@ -172,6 +172,10 @@ void Dataplane::hand_over(TimePoint now, PeerName source, ByteView frame, Output
   const auto message = [&](overlay::PathMessage kind) {
     return overlay::path_message_in(kind, frame, source, config_.name);
   };
+  for (const auto kind : {overlay::PathMessage::trace_request, overlay::PathMessage::trace_reply}) {
+    if (const ByteView bytes = message(kind); !bytes.empty())
+      return out.trace_messages.push_back({kind, source, to_bytes(bytes)});
+  }
   if (const ByteView keys = message(overlay::PathMessage::key_exchange); !keys.empty())
     return on_pair_message(now, source, keys, out);
   if (const ByteView state = message(overlay::PathMessage::state); !state.empty()) {

@@ -58,16 +58,26 @@ std::optional<PingPath> Dataplane::path_to(PeerName peer) const {
 }
 
 void Dataplane::send_ping(TimePoint now, const overlay::PingFrame& ping, Output& out) {
-  const Bytes frame = ping.write();
+  send_to_daemon(now, ping.destination, ping.write(), out);
+}
+
+void Dataplane::send_trace_message(TimePoint now, const Output::TraceMessage& message,
+                                   Output& out) {
+  send_to_daemon(now, message.peer,
+                 overlay::write_path_frame(message.kind, config_.name, message.peer, message.bytes),
+                 out);
+}
+
+void Dataplane::send_to_daemon(TimePoint now, PeerName peer, ByteView frame, Output& out) {
   // pass_on() would take the frame for one that is encrypted already.
-  if (must_seal(ping.destination)) return send_by_workers(ping.destination, frame, out);
-  const auto hop = forwarding_.routes().next_hop(ping.destination);
+  if (must_seal(peer)) return send_by_workers(peer, frame, out);
+  const auto hop = forwarding_.routes().next_hop(peer);
   const Link* link = hop ? find(*hop) : nullptr;
   if (link == nullptr || (link->on_kernel() && send_as_kernel(*link, frame, out))) return;
   const auto to_the_hop = [&](auto carry) {
-    carry(*hop, ping.destination);
+    carry(*hop, peer);
   };
-  pass_on(now, {.source = config_.name, .destination = ping.destination}, frame, to_the_hop, out);
+  pass_on(now, {.source = config_.name, .destination = peer}, frame, to_the_hop, out);
 }
 
 // In VXLAN, as the kernel path sends containers' frames. Returns false if that would leave the

@@ -65,7 +65,7 @@ bool HostHealth::has_problem() const {
 void set_conditions(HostHealth& health, const Conditions& conditions) {
   health.conditions.clear();
   health.omitted_problems = health.omitted_advice = 0;
-  std::size_t size = kHeaderBytesMax;
+  std::size_t size = kHeaderBytesMax + health.addresses.size() * (2 + IpAddr::kSize);
   for (Condition& one : by_importance(conditions)) {
     one.subject = shortened(printable(one.subject), kShortTextMax);
     one.text = shortened(printable(one.text), kConditionTextMax);
@@ -95,6 +95,9 @@ Bytes write(const HostHealth& health) {
     write_short_text(writer, one.subject);
     writer.u16(static_cast<std::uint16_t>(one.text.size())).bytes(as_bytes(one.text));
   }
+  if (!health.addresses.empty()) writer.u8(static_cast<std::uint8_t>(health.addresses.size()));
+  for (const IpAddr& address : health.addresses)
+    write_short_text(writer, as_text(address.wire()));
   return out;
 }
 
@@ -113,6 +116,11 @@ std::optional<HostHealth> parse_health(ByteView in) {
   for (std::size_t i = 0; i < count && !reader.failed(); ++i)
     out.conditions.push_back(read_condition(reader));
   if (reader.failed()) return std::nullopt;
+  for (std::size_t left = std::min<std::size_t>(reader.u8(), kMeshAddressesMax); left != 0;
+       --left) {
+    if (const auto address = IpAddr::from_wire(reader.take(reader.u8())))
+      out.addresses.push_back(*address);
+  }
   return out;
 }
 

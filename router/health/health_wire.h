@@ -11,6 +11,7 @@
 
 #include "base/bytes.h"
 #include "base/condition.h"
+#include "base/ip_addr.h"
 #include "base/peer_name.h"
 
 namespace weft::health {
@@ -19,6 +20,7 @@ namespace weft::health {
 inline constexpr std::size_t kHealthBytesMax = 2048;
 inline constexpr std::size_t kConditionTextMax = 400;
 inline constexpr std::size_t kShortTextMax = 64;  // a subject, or the version
+inline constexpr std::size_t kMeshAddressesMax = 4;
 inline constexpr std::size_t kDeparturesMax = 1024;
 
 struct HostHealth {
@@ -28,6 +30,7 @@ struct HostHealth {
   bool leaving = false;                       // `weave reset` is taking it out of the mesh
   Conditions conditions{};
   std::uint16_t omitted_problems = 0, omitted_advice = 0;  // that found no room
+  std::vector<IpAddr> addresses{};                         // of its bridge
 
   bool has_problem() const;
   friend bool operator==(const HostHealth&, const HostHealth&) = default;
@@ -39,6 +42,7 @@ void set_conditions(HostHealth& health, const Conditions& conditions);
 
 // | flags 1 | containers 4 | length 1 | version | omitted problems 2 | omitted advice 2 | n 1 |
 // | n × (severity 1, length 1, code, length 1, subject, length 2, text) |
+// | if there are any: m 1 | m × (length 1, address) |
 // `health` is within the limits if its conditions come from set_conditions().
 Bytes write(const HostHealth& health);
 // All texts of the result are printable.

@@ -12,7 +12,7 @@ from collections.abc import Callable, Sequence
 
 from netlab.netns import LabError
 
-from . import deployment, faults, known, overload, selection, transitions
+from . import deployment, diagnosis, faults, known, overload, selection, transitions
 from .admin import Admin
 from .deployment import Line
 from .findings import HEALTHY_SECONDS, LOSSY_SECONDS, Result, Violation
@@ -114,6 +114,8 @@ class _Run:
         self._await_health()
         self._inspector.check_changes()
         self._inspector.check_policy_test()
+        diagnosis.check_self_test(self._mesh, self._timeline, self._judge)
+        diagnosis.check_pings(self._mesh, self._timeline, self._judge)
         self._inspector.check_wire()
         self._stop_watching()
         self._judge_results()

@@ -36,6 +36,8 @@ PROGRAMS = (
     Program("policy_ipv6", ("test_both_families",)),
     Program("routes", ("exit_host", "ipv6")),
     Program("routes_faults", ("no_leaks", "changes")),
+    Program("ping_from", ("firewalls", "safety")),
+    Program("self_test", ("kernel_path",)),
     Program("real_fastdp"),
     Program("full_node"),  # last, because it changes the guest's own network and limits
 )

@@ -4,7 +4,9 @@
 the host's ports stay as open and as closed as they were."""
 import contextlib
 import re
+import time
 
+from diagnosis_lab import RED_SECONDS, alarm
 from docker_engine import IMAGE, Docker, require
 from firewalld import H1, PACKAGES, Firewalld, host_answers
 from harness import ROOT, check, lab, main, netns, pod_address, running, state, wait_for
@@ -36,6 +38,23 @@ def answers(port):
     return host_answers(lab("weave", "h1", "expose").split("/")[0].strip(), port, "p2")
 
 
+def diagnoses(what, host):
+    for name, network in (("web", "weave"), ("lonely", "bridge")):
+        host.run("docker", "run", "-d", "--name", name, "--network", network, IMAGE, "sleep", "99")
+    quiet_until = time.monotonic() + RED_SECONDS
+    host.weave("dns-add", pod_address("p2"), "-h", "db")
+    code, out, said = host.weave("ping", "--from", "web", "db")
+    check(f"{what}: weave ping passes, through Docker's resolver",
+          code == 0 and "127.0.0.11" in out, out + said)
+    out = host.weave("ping", "--from", "lonely", pod_address("p2"))[1]
+    check(f"{what}: it notices a missing --network", "not on Weft's network" in out, out)
+    out = host.weave("ping", "--from", "web", f"10.99.0.1:{CLOSED}")[1]
+    check(f"{what}: it names the firewall's chain", re.search("h1 drops .*INPUT", out), out)
+    time.sleep(max(0, quiet_until - time.monotonic()))
+    check(f"{what}: the self-test raises no alarm", not alarm("h1"), alarm("h1"))
+    host.run("docker", "rm", "-f", "web", "lonely")
+
+
 def works(what, host, reload_firewall):
     reload_firewall()
     host.restart(f"{what}: Docker restarts")
@@ -45,6 +64,7 @@ def works(what, host, reload_firewall):
             check=False)[0] == 0)
     check(f"{what}: the host stays closed", not answers(CLOSED))
     wait_for(f"{what}: the status is healthy", 15, lambda: host.weave("status", "--check")[0] == 0)
+    diagnoses(what, host)
     code, out, said = host.weave("setup", "docker")
     check(f"{what}: a second setup leaves the firewall alone",
           code == 0 and "firewalld" not in out + said, out + said)

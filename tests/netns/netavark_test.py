@@ -59,6 +59,8 @@ def containers(one, two):
           and all(address.startswith("10.") for address in addresses), str(addresses))
     for host, name, other in ((one, "a", "b"), (two, "b", "a"), (one, "a", "www")):
         check(f"{name} reaches {other} by its name", pings(host, name, other))
+    code, out, said = one.weave("ping", "--from", "a", "www")
+    check("weave ping --from takes Podman's names", code == 0, out + said)
     resolv = one.podman("exec", "a", "/bin/busybox", "cat", "/etc/resolv.conf")
     server = one.host.http("GET", "/dns-address")[1]
     check("resolv.conf has our domain, and our server alone", "search weave.local\n" in resolv

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "plugin/npc/core/mesh_base.h"
 
+#include "base/self_test_port.h"
+
 namespace weft::npc {
 
 namespace {
@@ -41,6 +43,7 @@ class MeshBaseWriter {
   std::vector<std::pair<std::string_view, std::string>> rules() {
     if (enforces_) cut_connections();
     reset_marks();
+    self_test();
     from_bridge();
     to_bridge();
     own_node();
@@ -88,6 +91,20 @@ class MeshBaseWriter {
     rule("entered", "meta mark 0 " + set_mark(kEnteredMark));
     for (const char* side : {"iifname ", "oifname "})
       rule("leaving", side + bridge_ + clear);
+  }
+
+  // The IP hooks cannot see a frame's ports, so `frames` drops what others send to these addresses,
+  // before it can leave a tracked connection behind. weaver takes no such frame from other hosts.
+  void self_test() {
+    const std::string port = "\"" + std::string(kTestPort) + "\" ";
+    rule("frames", "iifname " + port + "accept");
+    for (const std::string_view overlay : kOverlayPorts)
+      rule("frames", "oifname " + port + "iifname \"" + std::string(overlay) + "\" accept");
+    for (const MacAddr mac : {kTestPortMac, kTestOverlayMac}) {
+      rule("forwarded",
+           "ether daddr " + mac.text() + " iifname " + bridge_ + "oifname " + bridge_ + "accept");
+      rule("frames", "ether daddr " + mac.text() + " drop");
+    }
   }
 
   void from_bridge() {

@@ -13,6 +13,7 @@
 #include "gossip/trust/directory.h"
 #include "router/daemon/map/reach.h"
 #include "router/daemon/status/format.h"
+#include "router/daemon/status/host_lookup.h"
 #include "router/daemon/status/link_format.h"
 #include "router/daemon/status/snapshot.h"
 
@@ -109,8 +110,9 @@ PingJson ping_json(const Snapshot& snapshot, const HostReach& host, const PingRe
   return out;
 }
 
-// By name, or else by address.
-Result<std::vector<HostReach>, Failure> find_host(const std::vector<HostReach>& hosts,
+// By a host's name or address, or else by any name or address within the mesh.
+Result<std::vector<HostReach>, Failure> find_host(const Snapshot& snapshot,
+                                                  const std::vector<HostReach>& hosts,
                                                   const std::string& wanted) {
   const std::string text = lower_case(wanted);
   auto found = trust::hosts_called(hosts, text, [](const HostReach& host) {
@@ -122,8 +124,16 @@ Result<std::vector<HostReach>, Failure> find_host(const std::vector<HostReach>& 
                          [&](const HostReach& host) { return lower_case(host.address) == text; });
   }
   if (found.empty()) {
-    return Failure{
-        "no host in the mesh is called " + printable(wanted) + "; weave hosts lists them", 404};
+    const std::set<PeerName> behind = hosts_behind(snapshot, text);
+    if (behind.empty()) {
+      return Failure{"no host in the mesh is called " + printable(wanted) +
+                         ", and no container; weave hosts and weave status dns list them",
+                     404};
+    }
+    std::copy_if(hosts.begin() + 1, hosts.end(), std::back_inserter(found),
+                 [&behind](const HostReach& host) { return behind.contains(host.peer); });
+    if (!found.empty()) return found;
+    return Failure{printable(wanted) + " is on this host; to test it, use weave ping --from", 400};
   }
   if (found.size() == 1 && found.front().peer == hosts.front().peer)
     return Failure{printable(wanted) + " is this host", 400};
@@ -135,7 +145,7 @@ Result<std::vector<HostReach>, Failure> hosts_to_ping(const Snapshot& snapshot,
                                                       const std::string& wanted) {
   std::vector<HostReach> hosts = reach(snapshot);
   if (hosts.empty()) return hosts;
-  if (!wanted.empty()) return find_host(hosts, wanted);
+  if (!wanted.empty()) return find_host(snapshot, hosts, wanted);
   hosts.erase(hosts.begin());
   return hosts;
 }

@@ -31,7 +31,7 @@ class StatusRenderer {
   static constexpr std::size_t kSmallBytes = std::size_t{64} << 10;
 
   // Both outlive this.
-  StatusRenderer(io::EventLoop& loop, const Control& control) : control_(control), helper_(loop) {}
+  StatusRenderer(io::EventLoop& loop, Control& control) : control_(control), helper_(loop) {}
 
   // Requests with the same `kind` get the same response. Past a limit it is 503.
   void submit(std::shared_ptr<io::HttpExchange> exchange, const std::string& kind,
@@ -48,7 +48,7 @@ class StatusRenderer {
   void deliver(const std::string& kind, std::shared_ptr<const HttpResponse> response);
   std::size_t unsent_bytes();
 
-  const Control& control_;
+  Control& control_;
   Groups waiting_;
   gossip::Detail detail_ = gossip::Detail::brief;  // that those need
   Groups rendering_;

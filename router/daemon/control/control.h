@@ -31,8 +31,9 @@ class Control {
   Control& operator=(const Control&) = delete;
   virtual ~Control() = default;
 
-  // A brief one lacks other peers' connections, the broadcast routes and the DNS entries.
-  virtual Snapshot snapshot(gossip::Detail detail) const = 0;
+  // A brief one lacks other peers' connections, the broadcast routes and the DNS entries. It first
+  // updates the table of hosts.
+  virtual Snapshot snapshot(gossip::Detail detail) = 0;
   virtual bool ready() const = 0;  // Snapshot::ready, without the cost of a snapshot
 
   // Mesh. The error text names every target that was refused.

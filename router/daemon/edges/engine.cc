@@ -343,6 +343,7 @@ void Engine::pass_on_events() {
   for (const dataplane::Output::PingReply& reply : output_.ping_replies) {
     if (ping_reply_) ping_reply_(reply);
   }
+  if (trace_message_) std::ranges::for_each(output_.trace_messages, std::cref(trace_message_));
   // Without a route the message is lost; it is repeated.
   for (const swift::Pairs::Message& message : output_.pair_messages)
     (void)on_mesh(&gossip::Node::unicast, gossip::Channel::pairs, message.to, message.payload);

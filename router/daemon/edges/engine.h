@@ -82,6 +82,9 @@ class Engine {
   using PingReplyHandler = std::function<void(const dataplane::Output::PingReply&)>;
   // Called inside with_packets(), which the handler therefore must not call.
   void on_ping_reply(PingReplyHandler handler) { ping_reply_ = std::move(handler); }
+  using TraceHandler = std::function<void(const dataplane::Output::TraceMessage&)>;
+  // Likewise.
+  void on_trace_message(TraceHandler handler) { trace_message_ = std::move(handler); }
   // Called when a signed document or a host's report has changed.
   void on_config_news(std::function<void()> handler) { config_news_ = std::move(handler); }
   // Called when this host's leases or container names have changed.
@@ -139,6 +142,7 @@ class Engine {
   std::function<void()> ring_changed_, pod_news_, config_news_, containers_changed_;
   std::function<void(const gossip::Joined&)> joined_;
   PingReplyHandler ping_reply_;
+  TraceHandler trace_message_;
   bool scheduled_ = false;
   std::optional<TimePoint> armed_;
   io::Timer timer_;

@@ -6,6 +6,7 @@
 
 #include "base/namesakes.h"
 #include "router/daemon/status/format.h"
+#include "router/daemon/status/hosts_format.h"
 #include "router/daemon/status/ipam_format.h"
 #include "router/daemon/status/link_format.h"
 
@@ -121,18 +122,21 @@ class Hosts {
   }
 
   void add_relays() {
+    using Path = health::Reachability::Path;
+    const health::PathFacts paths = path_facts(snapshot_);
     for (HostReach& host : all_) {
       const auto known =
           std::ranges::find(snapshot_.relayed, host.peer, &dataplane::RelayedPeer::peer);
       const bool listed = known != snapshot_.relayed.end();
       if (listed) host.direct = known->direct;
-      const auto route = snapshot_.unicast_routes.find(host.peer);
-      const bool routed = host.peer.known() && route != snapshot_.unicast_routes.end();
-      if (!routed || !route->second.known() || route->second == host.peer) continue;
-      host.relay = route->second;
+      const health::Reachability reach = paths.of(host.peer);
+      if (!reach.relay.known()) continue;
+      host.relay = reach.relay;
       host.why = why_relayed(host);
       host.readable = !listed || known->readable;
-      if (listed && !known->trouble.empty()) {
+      if (reach.path == Path::silent)
+        host.why = "traffic is lost, because the relay does not answer";
+      if (reach.path == Path::keys_missing) {
         host.why = "traffic is dropped, because relays could read it: " + known->trouble;
       }
     }

@@ -300,9 +300,10 @@ void declare_host(CLI::App& app, Options& options) {
                "Leave the removal of Weave's NetworkPolicy rules to weave-npc");
 }
 
+constexpr std::array kAnswers{Choice<bool>{"yes", true}, Choice<bool>{"no", false},
+                              Choice<bool>{"true", true}, Choice<bool>{"false", false}};
+
 void declare_routes(CLI::App& app, Options& options) {
-  constexpr std::array kAnswers{Choice<bool>{"yes", true}, Choice<bool>{"no", false},
-                                Choice<bool>{"true", true}, Choice<bool>{"false", false}};
   add_choice(app, "--accept-routes", "Whether to use the mesh's subnet routes: yes or no",
              options.accept_routes, kAnswers);
   add_list(
@@ -398,6 +399,8 @@ void declare_packets(CLI::App& app, Options& options, GivenTexts& given) {
       [&options](const std::string& word) { return take_overlay(word, options.overlays); })
       ->default_str(join(options.overlays, ","));
   app.add_flag("--no-fastdp", options.no_fastdp, "Disable fastdp, the kernel data path");
+  add_choice(app, "--self-test", "Whether to test this host's bridge and firewall: yes or no",
+             options.self_test, kAnswers);
   app.add_flag("--no-big-tcp", options.no_big_tcp, "Pass no packets over 64 KiB to containers");
   add_list(
       app, "--ciphers", "Allowed swift ciphers: aes-256-gcm, chacha20-poly1305 (default: both)",

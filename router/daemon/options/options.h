@@ -81,6 +81,7 @@ struct Options {
   bool overlays_given = false;  // if not, hosts do without a kernel path that they cannot have
   bool no_fastdp = false;
   bool no_big_tcp = false;
+  bool self_test = true;
   bool awaits_invitation = false;  // started by `weave join`, which has not passed it on yet
   std::chrono::seconds rekey_interval{120};
   std::vector<crypto::Cipher> ciphers;  // of swift; empty: all that this machine has

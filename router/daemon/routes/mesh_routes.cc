@@ -15,6 +15,7 @@
 #include "router/daemon/options/mesh_options.h"
 #include "router/daemon/routes/route_check.h"
 #include "router/daemon/state/state_writer.h"
+#include "router/daemon/status/hosts_format.h"
 #include "router/daemon/status/routes_format.h"
 #include "router/dataplane/dataplane.h"
 #include "router/host/linux/mesh_routing.h"
@@ -34,27 +35,17 @@ constexpr std::chrono::seconds kBridgesInterval{60};  // in case a notification 
 constexpr std::chrono::seconds kOptionsAwaited{20};
 constexpr std::chrono::seconds kAddressRetry{10};
 
-// A host keeps its last links while they are silent, and with them its routes to all others.
-bool is_cut_off(const gossip::Node& node) {
-  std::set<PeerName> silent;
-  for (const gossip::Node::Neighbor& neighbor : node.neighbors()) {
-    if (neighbor.silent) silent.insert(neighbor.peer);
-  }
-  return std::ranges::all_of(node.routes().unicast(), [&](const auto& route) {
-    return route.first == node.name() || silent.contains(route.second);
-  });
+routes::Reach gateway_reach(const health::Reachability& host) {
+  if (host.doubtful || host.path == health::Reachability::Path::silent)
+    return routes::Reach::silent;
+  return host.carries_traffic() ? routes::Reach::reachable : routes::Reach::unreachable;
 }
 
 void add_mesh_hosts(const MeshRoutes::Parts& parts, routes::Inputs& out) {
-  using routes::Reach;
   using routes::Role;
-  const Reach by_route = is_cut_off(parts.node) ? Reach::silent : Reach::reachable;
-  for (const auto& [name, record] : parts.node.topology().peers()) {
-    const bool has_route = parts.node.routes().unicast().contains(name);
-    out.hosts[name] = {.nickname = record.nickname,
-                       .gossip_reaches = parts.node.reachable(name),
-                       .frames_reach = has_route ? by_route : Reach::unreachable};
-  }
+  health::PathFacts paths{.self = parts.node.name(), .next_hops = parts.node.routes().unicast()};
+  for (const auto& [name, record] : parts.node.topology().peers())
+    out.hosts[name] = {.nickname = record.nickname, .gossip_reaches = parts.node.reachable(name)};
   for (const auto& [name, held] : parts.config.news().reports())
     out.hosts[name].facts = trust::gateway_in(held.report.fields);
   for (const IpAddr& address : parts.node.target_addresses())
@@ -63,14 +54,17 @@ void add_mesh_hosts(const MeshRoutes::Parts& parts, routes::Inputs& out) {
     out.seen_peers.push_back({at.ip, Role::peer});
   for (const gossip::Node::Neighbor& neighbor : parts.node.neighbors()) {
     out.seen_peers.push_back({neighbor.address, Role::connected_peer});
-    if (neighbor.silent) out.hosts[neighbor.peer].frames_reach = Reach::silent;
+    if (neighbor.silent) paths.silent_neighbors.insert(neighbor.peer);
   }
-  for (const dataplane::RelayedPeer& relayed : parts.dataplane.relayed()) {
-    if (!relayed.trouble.empty()) out.hosts[relayed.peer].frames_reach = Reach::unreachable;
-    if (!relayed.direct) continue;
-    out.host.protect.push_back({relayed.direct->to.ip, Role::connected_peer});
-    out.hosts[relayed.peer].frames_reach = Reach::reachable;
+  const std::vector<dataplane::RelayedPeer> relayed = parts.dataplane.relayed();
+  for (const dataplane::RelayedPeer& host : relayed) {
+    if (!host.direct) continue;
+    out.host.protect.push_back({host.direct->to.ip, Role::connected_peer});
+    out.hosts.try_emplace(host.peer);
   }
+  add_relayed_paths(relayed, paths);
+  for (auto& [name, host] : out.hosts)
+    host.frames_reach = gateway_reach(paths.of(name));
 }
 
 // Of swift's links. Sleeve begins with an MTU that says nothing about the path.

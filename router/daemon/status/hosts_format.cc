@@ -12,16 +12,30 @@ namespace {
 
 using HostJson = nlohmann::ordered_json;
 
-HostJson host_report(const Snapshot& snapshot, const health::Host& host, const HostPath& path) {
+std::string path_word(const Snapshot& snapshot, PeerName host, health::Reachability::Path path) {
+  using enum health::Reachability::Path;
+  if (path != connection)
+    return path == self ? "self" : path == direct ? "direct" : path == relay ? "relay" : "";
+  for (const gossip::LinkStatus& link : snapshot.mesh.links) {
+    if (link.peer == host && link.link && snapshot.overlays.contains(*link.link))
+      return snapshot.overlays.at(*link.link).overlay;
+  }
+  return "";
+}
+
+HostJson host_report(const Snapshot& snapshot, const health::Host& host,
+                     const health::Reachability& reach) {
   const health::HostHealth none;
   const health::HostHealth& report = host.health ? *host.health : none;
+  std::vector<std::string> addresses(report.addresses.size());
+  std::ranges::transform(report.addresses, addresses.begin(), &IpAddr::text);
   return {{"Name", host.name.text()},
           {"NickName", printable(host.nickname)},
           {"Address", printable(host.address)},
           {"Version", printable(host.version)},
           {"State", std::string(host_state(host))},
-          {"Path", path.kind},
-          {"Via", path.via.known() ? path.via.text() : ""},
+          {"Path", path_word(snapshot, host.name, reach.path)},
+          {"Via", reach.path == health::Reachability::Path::relay ? reach.relay.text() : ""},
           {"LastSeen",
            host.last_seen ? HostJson(rfc3339(snapshot.wall.wall(*host.last_seen))) : HostJson()},
           {"LastSeenSeconds", seconds_since(snapshot, host.last_seen)},
@@ -34,28 +48,28 @@ HostJson host_report(const Snapshot& snapshot, const health::Host& host, const H
           {"ReportAgeSeconds", seconds_since(snapshot, host.stale_since)},
           {"Conditions", conditions_json(report.conditions)},
           {"OmittedProblems", report.omitted_problems},
-          {"OmittedAdvice", report.omitted_advice}};
+          {"OmittedAdvice", report.omitted_advice},
+          {"MeshAddresses", addresses}};
 }
 
 }  // namespace
 
-std::map<PeerName, HostPath> host_paths(const Snapshot& snapshot) {
-  // A host keeps the route over its only connection after that has stopped answering.
-  std::map<PeerName, std::string> overlays;
+void add_relayed_paths(const std::vector<dataplane::RelayedPeer>& relayed, health::PathFacts& out) {
+  for (const dataplane::RelayedPeer& host : relayed) {
+    // Frames take the nearest relay, which need not be the one of gossip's routes.
+    if (host.by.known() && out.next_hops.contains(host.peer)) out.next_hops[host.peer] = host.by;
+    if (host.direct) out.direct_paths.insert(host.peer);
+    if (!host.trouble.empty()) out.keys_missing.insert(host.peer);
+  }
+}
+
+health::PathFacts path_facts(const Snapshot& snapshot) {
+  health::PathFacts out{.self = snapshot.mesh.name, .next_hops = snapshot.unicast_routes};
   for (const gossip::LinkStatus& link : snapshot.mesh.links) {
-    if (link.state != gossip::LinkState::established || !link.link) continue;
-    const auto found = snapshot.overlays.find(*link.link);
-    overlays[link.peer] = found == snapshot.overlays.end() ? "" : found->second.overlay;
+    if (link.link && link.state != gossip::LinkState::established)
+      out.silent_neighbors.insert(link.peer);
   }
-  std::map<PeerName, HostPath> out{{snapshot.mesh.name, {.kind = "self"}}};
-  for (const auto& [host, via] : snapshot.unicast_routes) {
-    const auto overlay = overlays.find(via);
-    if (overlay == overlays.end()) continue;
-    out[host] = host == via ? HostPath{.kind = overlay->second} : HostPath{"relay", via};
-  }
-  for (const dataplane::RelayedPeer& relayed : snapshot.relayed) {
-    if (relayed.direct) out[relayed.peer] = {.kind = "direct"};
-  }
+  add_relayed_paths(snapshot.relayed, out);
   return out;
 }
 
@@ -90,10 +104,10 @@ HostJson seconds_since(const Snapshot& snapshot, std::optional<TimePoint> time) 
 }
 
 HostJson hosts_report(const Snapshot& snapshot) {
-  std::map<PeerName, HostPath> paths = host_paths(snapshot);
+  const health::PathFacts paths = path_facts(snapshot);
   HostJson out = HostJson::array();
   for (const health::Host& host : snapshot.hosts)
-    out.push_back(host_report(snapshot, host, paths[host.name]));
+    out.push_back(host_report(snapshot, host, paths.of(host.name)));
   return out;
 }
 

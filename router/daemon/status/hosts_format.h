@@ -12,15 +12,13 @@
 #include "base/json/json.h"
 #include "base/metrics_text.h"
 #include "router/daemon/status/snapshot.h"
+#include "router/health/reachability.h"
 
 namespace weft::daemon {
 
-struct HostPath {
-  std::string kind;  // "self", the overlay of a connection, "direct" or "relay"
-  PeerName via{};    // of a relay: the neighbor that gets the packets
-};
-// Of the hosts that container traffic reaches now.
-std::map<PeerName, HostPath> host_paths(const Snapshot& snapshot);
+// Adds the data plane's relays, direct paths and missing keys.
+void add_relayed_paths(const std::vector<dataplane::RelayedPeer>& relayed, health::PathFacts& out);
+health::PathFacts path_facts(const Snapshot& snapshot);
 
 // "ok", "degraded", "unknown", "unreachable" or "offline"
 std::string_view host_state(const health::Host& host);

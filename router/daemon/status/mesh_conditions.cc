@@ -5,6 +5,7 @@
 #include <set>
 
 #include "router/daemon/status/format.h"
+#include "router/daemon/status/hosts_format.h"
 #include "router/daemon/status/ipam_format.h"
 #include "router/daemon/status/link_format.h"
 #include "router/daemon/status/link_quality.h"
@@ -240,18 +241,14 @@ bool has_direct_path(const Snapshot& snapshot, PeerName peer) {
 
 // A neighbor's outdated record can bring a dead host back into the topology for some seconds. The
 // node then takes it for a host that is joining.
-std::set<PeerName> unrouted_peers(const Snapshot& snapshot) {
+std::set<PeerName> unrouted_peers(const Snapshot& snapshot, const health::PathFacts& paths) {
   constexpr std::chrono::seconds kMissedFor{6};
   std::set<PeerName> out(snapshot.mesh.unrouted.begin(), snapshot.mesh.unrouted.end());
   if (snapshot.uptime < kStartGrace) return out;
   for (const health::Host& host : snapshot.hosts) {
-    const auto is_connection = [&host](const gossip::LinkStatus& link) {
-      return link.link && link.peer == host.name;
-    };
     if (host.presence == health::Presence::unreachable && host.owner && host.last_seen &&
         snapshot.now >= *host.last_seen + kMissedFor &&
-        !snapshot.unicast_routes.contains(host.name) &&
-        std::ranges::none_of(snapshot.mesh.links, is_connection)) {
+        paths.of(host.name).path == health::Reachability::Path::no_route) {
       out.insert(host.name);
     }
   }
@@ -259,10 +256,10 @@ std::set<PeerName> unrouted_peers(const Snapshot& snapshot) {
 }
 
 // In a partial mesh, a host may have no connection of its own that would show the problem.
-void add_unrouted(const Snapshot& snapshot, Conditions& out) {
+void add_unrouted(const Snapshot& snapshot, const health::PathFacts& paths, Conditions& out) {
   Conditions found;
-  for (const PeerName peer : unrouted_peers(snapshot)) {
-    if (has_direct_path(snapshot, peer) || is_vanishing(snapshot, peer)) continue;
+  for (const PeerName peer : unrouted_peers(snapshot, paths)) {
+    if (paths.of(peer).carries_traffic() || is_vanishing(snapshot, peer)) continue;
     found.push_back(Condition::problem(
         "peer-unrouted"_code,
         "container traffic cannot reach " + peer_label(peer, nickname_of(snapshot, peer)) +
@@ -275,10 +272,10 @@ void add_unrouted(const Snapshot& snapshot, Conditions& out) {
 }
 
 // Hosts behind others with which no keys can be agreed on: nothing is sent to them readable.
-void add_relayed(const Snapshot& snapshot, Conditions& out) {
+void add_relayed(const Snapshot& snapshot, const health::PathFacts& paths, Conditions& out) {
   Conditions found;
   for (const dataplane::RelayedPeer& relayed : snapshot.relayed) {
-    if (relayed.trouble.empty()) continue;
+    if (paths.of(relayed.peer).path != health::Reachability::Path::keys_missing) continue;
     found.push_back(Condition::problem(
         "relay-keys-missing"_code,
         "pod traffic to " + peer_label(relayed.peer, nickname_of(snapshot, relayed.peer)) +
@@ -431,8 +428,9 @@ void add_mesh_conditions(const Snapshot& snapshot, Conditions& out) {
   add_membership(snapshot, out);
   add_join_policy(snapshot, out);
   const bool waits_for_links = add_links(snapshot, out);
-  add_unrouted(snapshot, out);
-  add_relayed(snapshot, out);
+  const health::PathFacts paths = path_facts(snapshot);
+  add_unrouted(snapshot, paths, out);
+  add_relayed(snapshot, paths, out);
   add_quality_conditions(snapshot, out);
   const bool waits_for_owners =
       snapshot.ipam && !snapshot.mesh.revoked && add_unreachable(snapshot, *snapshot.ipam, out);

@@ -3,6 +3,7 @@
 
 #include <algorithm>
 
+#include "base/self_test_port.h"
 #include "router/dataplane/forwarding/lookup_wire.h"
 #include "router/dataplane/packet/headers.h"
 
@@ -25,9 +26,10 @@ bool is_news(const MacTable::Learning& learning) {
 }
 
 // A multicast source address is invalid; if we learnt it, we would get everybody's multicasts.
+// Access rules exempt frames for the self-test's addresses, so no other host may send one.
 bool is_forwardable(ByteView frame) {
   return frame.size() >= packet::kEthernetHeaderSize && !is_special(frame) &&
-         !packet::source_mac(frame).multicast();
+         !packet::source_mac(frame).multicast() && !is_test_mac(packet::destination_mac(frame));
 }
 
 }  // namespace

@@ -36,6 +36,13 @@ std::optional<PingFrame> PingFrame::parse(ByteView frame, PeerName source, PeerN
                    .size = frame.size()};
 }
 
+bool is_ping_frame(ByteView frame, PeerName source, PeerName destination) {
+  return has_ping_type(frame) &&
+         (PingFrame::parse(frame, source, destination) ||
+          !path_message_in(PathMessage::trace_request, frame, source, destination).empty() ||
+          !path_message_in(PathMessage::trace_reply, frame, source, destination).empty());
+}
+
 Bytes write_path_frame(PathMessage kind, PeerName source, PeerName destination, ByteView message) {
   Bytes out;
   Writer writer(out);

@@ -39,12 +39,17 @@ inline bool has_ping_type(ByteView frame) {
          frame[13] == Byte{0xb6} && frame[14] == Byte{0};
 }
 
-inline bool is_ping_frame(ByteView frame, PeerName source, PeerName destination) {
-  return has_ping_type(frame) && PingFrame::parse(frame, source, destination).has_value();
-}
+// An echo or a message of a trace, which the control thread takes on any path.
+bool is_ping_frame(ByteView frame, PeerName source, PeerName destination);
 
-// Further kinds carry messages over a direct path that has no relay. Short ones are padded.
-enum class PathMessage : std::uint8_t { key_exchange = 3, state = 4 };
+// Further kinds carry messages: the first two over a direct path that has no relay, and the others
+// over any path. Short ones are padded.
+enum class PathMessage : std::uint8_t {
+  key_exchange = 3,
+  state = 4,
+  trace_request = 5,
+  trace_reply = 6
+};
 Bytes write_path_frame(PathMessage kind, PeerName source, PeerName destination, ByteView message);
 // The message; empty for another frame.
 ByteView path_message_in(PathMessage kind, ByteView frame, PeerName source, PeerName destination);

@@ -3,12 +3,34 @@
 
 #include <algorithm>
 #include <cerrno>
+#include <tuple>
 
 #include <unistd.h>
 
+#include "base/self_test_port.h"
+#include "router/dataplane/packet/headers.h"
 #include "router/dataplane/swift/iovec.h"
 
 namespace weft::swift {
+namespace {
+
+// A frame of the self-test has now crossed the bridge in one direction, and goes back to test the
+// other. It is no traffic, so nothing counts it.
+bool return_test_frame(int fd, ByteSpan frame) {
+  constexpr std::size_t kMacSize = 6;
+  if (frame.size() < packet::kEthernetHeaderSize ||
+      packet::destination_mac(frame) != kTestOverlayMac ||
+      packet::source_mac(frame) != kTestPortMac) {
+    return false;
+  }
+  std::ranges::swap_ranges(frame.first(kMacSize), frame.subspan(kMacSize, kMacSize));
+  const std::array<Byte, VnetHeader::kSize> header{};
+  const std::array parts{part_of(header), part_of(frame)};
+  std::ignore = ::writev(fd, parts.data(), static_cast<int>(parts.size()));
+  return true;
+}
+
+}  // namespace
 
 TapQueue::TapQueue(int fd)
     : fd_(fd), room_(new Byte[Forwarder::kHeadroom + Forwarder::kFrameMax]) {}
@@ -25,8 +47,10 @@ std::optional<TapQueue::Frame> TapQueue::read() {
       if (errno != EAGAIN) lost_ = errno;
       return std::nullopt;
     }
-    ++counters_.reads;
     const auto size = static_cast<std::size_t>(n);
+    if (size > header.size() && return_test_frame(fd_, {frame, size - header.size()}))
+      return std::nullopt;
+    ++counters_.reads;
     const auto parsed = size > header.size() ? VnetHeader::parse(ByteView(header)) : std::nullopt;
     if (!parsed) {
       ++counters_.malformed;

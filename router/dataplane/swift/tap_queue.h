@@ -24,7 +24,7 @@ class TapQueue {
     VnetHeader header;
     ByteSpan room;  // Forwarder::kHeadroom bytes, then the frame; valid until the next read()
   };
-  // nullopt: nothing waits, or the device is gone, see lost().
+  // nullopt: poll again, or the device is gone, see lost().
   std::optional<Frame> read();
   void write(const Injection& injection, const Output& output);
   // Writes a whole frame with complete checksums.

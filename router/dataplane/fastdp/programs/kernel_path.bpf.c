@@ -42,6 +42,8 @@ static long (*const vlan_pop)(struct __sk_buff*) = (void*)BPF_FUNC_skb_vlan_pop;
 #define TTL 64
 /* 01:80:c2:00:00:00, as it lies in a frame. */
 #define SPANNING_TREE 0xc28001
+/* kTestOverlayMac of base/self_test_port.h, likewise. */
+#define SELF_TEST 0x037466657702
 #define UDP 17
 /* EtherTypes in network order. */
 #define IPV4 0x0008
@@ -270,6 +272,7 @@ PROGRAM("to_mesh") int to_mesh(struct __sk_buff* skb) {
   struct addresses mac;
   if (!read_addresses(skb, &mac) || is_multicast(mac.from)) return drop(WEFT_MALFORMED);
   if (mac.to == SPANNING_TREE) return TC_ACT_SHOT;
+  if (mac.to == SELF_TEST) return redirect(c->user, 0);
   if (!learn_own(skb, c, mac.from, mac.to)) return drop(WEFT_CONFLICT);
 
   const struct weft_mac* there = is_multicast(mac.to) ? 0 : lookup(&macs, &mac.to);

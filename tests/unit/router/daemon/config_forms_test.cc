@@ -58,6 +58,7 @@ const std::vector<Row> kRows{
     {"no-masq-local", "true"},
     {"route-table", "132"},
     {"accept-routes", "no"},
+    {"self-test", "no"},
     {"forward-from", "192.168.2.0/24,fd00:2::/64"},
     {"no-masquerade", "192.168.2.0/24,fd00:2::/64"},
     {"routes", "192.168.2.0/24 via h1"},

@@ -24,7 +24,7 @@ class FakeControl final : public Control {
  public:
   FakeControl();
 
-  Snapshot snapshot(gossip::Detail) const override { return seen; }
+  Snapshot snapshot(gossip::Detail) override { return seen; }
   bool ready() const override { return seen.ready; }
   Result<void, Failure> connect(const std::vector<std::string>& wanted, bool replace) override;
   void forget(const std::vector<std::string>& unwanted) override;

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "router/cli/ping_summary.h"
+#include "router/cli/ping/ping_summary.h"
 
 #include <algorithm>
 #include <cmath>

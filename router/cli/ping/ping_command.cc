@@ -11,7 +11,8 @@
 #include "base/json/parse.h"
 #include "router/cli/api.h"
 #include "router/cli/command.h"
-#include "router/cli/ping_summary.h"
+#include "router/cli/ping/ping_from.h"
+#include "router/cli/ping/ping_summary.h"
 
 namespace weft::cli {
 namespace {
@@ -23,6 +24,7 @@ constexpr int kFullSizeTries = 4;
 
 struct PingOptions {
   std::string host;
+  std::string from;
   bool all = false;
   int count = 5;
 };
@@ -40,7 +42,7 @@ Result<nlohmann::json, Failure> ping_round(const Context& context, const std::st
 
 ExitCode ping_hosts(const Context& context, const PingOptions& options) {
   if (options.all == !options.host.empty()) {
-    context.err << "weave ping: give either HOST or --all\n";
+    context.err << "weave ping: give either TARGET or --all\n";
     return ExitCode::usage;
   }
   const std::string query = "host=" + percent_encode(options.host);
@@ -63,27 +65,35 @@ ExitCode ping_hosts(const Context& context, const PingOptions& options) {
 
 Action declare_ping(CLI::App& app) {
   auto options = std::make_shared<PingOptions>();
-  app.add_option("HOST", options->host, "Nickname, peer name or address of a host");
+  app.add_option("TARGET", options->host,
+                 "A host or container, by name or address; with --from, also with :PORT");
+  const CLI::Option* from =
+      app.add_option("--from", options->from,
+                     "Send from this local container: its name, PID, address or NAMESPACE/POD")
+          ->option_text("SOURCE");
   app.add_flag("--all", options->all, "Ping all other hosts");
-  app.add_option("-c,--count", options->count, "Number of pings to each host (default 5)")
+  app.add_option("-c,--count", options->count, "Number of pings or connections (default 5)")
       ->option_text("N")
       ->check(CLI::Range(1, kPingCountMax));
-  return [options](const Context& context) {
-    return ping_hosts(context, *options);
+  return [options, from](const Context& context) {
+    if (from->count() == 0) return ping_hosts(context, *options);
+    return ping_from(context, {options->from, options->all ? "" : options->host, options->count});
   };
 }
 
 }  // namespace
 
 std::vector<Command> ping_commands() {
-  return {{"ping",
-           kStatusGroup,
-           "Test the path to another host, and show how frames get there",
-           declare_ping,
-           {"[OPTIONS] HOST | --all",
-            "Sends frames through the overlay; no container is needed. Exits with status 1 if a "
-            "host does not reply.",
-            {"ping h2", "ping --all -o json"}}}};
+  return {
+      {"ping",
+       kStatusGroup,
+       "Test the path to a host or container, and show where packets are lost",
+       declare_ping,
+       {"[OPTIONS] TARGET | --all",
+        "With --from, it sends from inside that container, names the host and the rule that drop "
+        "its packets, and exits with status 3 if the path is broken. Without, it tests only the "
+        "overlay to the target's host, and exits with status 1 if that does not reply.",
+        {"ping --from web db:5432", "ping h2", "ping --all -o json"}}}};
 }
 
 }  // namespace weft::cli

@@ -1,0 +1,351 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "router/cli/ping/path_test.h"
+
+#include <algorithm>
+#include <thread>
+
+#include "base/private_address.h"
+#include "base/text.h"
+#include "router/dns/core/domain_name.h"
+#include "router/host/linux/addr.h"
+#include "router/host/linux/link.h"
+#include "router/host/linux/next_hop.h"
+#include "router/host/linux/pod_link.h"
+#include "router/trace/core/name_lookup.h"
+
+namespace weft::cli {
+namespace {
+
+using trace::Place;
+using trace::ProbeKind;
+using Flows = std::vector<trace::TestFlow>;
+
+constexpr int kSendsMax = 8;  // of each flow
+constexpr Duration kReplyWait = std::chrono::milliseconds(300);
+constexpr Duration kDuplicateWait = std::chrono::milliseconds(200);
+constexpr std::size_t kAddressesTested = 4;  // of one name
+constexpr std::uint16_t kDnsServerPort = 53;
+
+struct Way {
+  IpAddr target;
+  linux_net::NextHop hop;
+  linux_net::Link link;
+};
+
+// A step returns false or nothing after it has set `failed_` or `error_`.
+class Steps {
+ public:
+  Steps(const PathTest& test, linux_net::Netlink nl) : test_(test), nl_(std::move(nl)) {}
+
+  Result<std::optional<FailedStep>, Failure> run() {
+    if (const auto own = linux_net::list_addrs(nl_)) {
+      for (const linux_net::IfAddr& one : *own) {
+        if (!one.address.addr().loopback()) addresses_.push_back(one.address.addr());
+      }
+    }
+    for (const IpAddr& target : targets()) {
+      if (test_address(target)) continue;
+      if (is_in_mesh(target)) blame_missing_network();
+      break;
+    }
+    if (error_) return *error_;
+    return failed_;
+  }
+
+ private:
+  bool pass(const std::string& text) const {
+    test_.on_passed(step_, text);
+    return true;
+  }
+  bool fail(Place place, std::string problem, const std::string& host = "") {
+    failed_ = {step_, {{place, host.empty() ? test_.mesh.self().label : host, std::move(problem)}}};
+    return false;
+  }
+  bool is_in_mesh(const IpAddr& address) { return !test_.mesh.host_with(address).name.empty(); }
+
+  // Wherever its packets end then, that is only a consequence.
+  void blame_missing_network() {
+    const auto plugged = linux_net::pod_interfaces(test_.source.path, test_.mesh.bridge());
+    if (!failed_ || test_.source.is_host || !plugged || !plugged->empty()) return;
+    if (std::ranges::any_of(addresses_, [this](const IpAddr& own) { return is_in_mesh(own); }))
+      return;
+    fail(Place::source,
+         "the container is not on Weft's network; start it with --network weave, or run weave "
+         "attach (" +
+             failed_->loss.finding.problem + ")");
+  }
+
+  std::vector<IpAddr> targets() {
+    const std::string& name = test_.target.name;
+    if (const auto address = IpAddr::parse(name)) return {*address};
+    step_ = "name";
+    if (name.find('/') != std::string::npos) {
+      const auto pod = find_pod(test_.context, name);
+      if (pod) return found(pod->addresses, "the cluster");
+      error_ = pod.error();
+      return {};
+    }
+    const auto resolver = resolver_of(test_.context, test_.source);
+    if (!resolver) {
+      error_ = resolver.error();
+      return {};
+    }
+    if (auto listed = trace::addresses_in_hosts_file(resolver->hosts, name); !listed.empty())
+      return found(std::move(listed), "its /etc/hosts");
+    if (auto addresses = look_up(*resolver); !addresses.empty())
+      return found(std::move(addresses), dns_server_.text());
+    if (failed_) compare_with_mesh_dns(*resolver);
+    blame_missing_network();
+    return {};
+  }
+
+  // Applications fall back to IPv4, so a missing IPv6 path to the outside is no failure.
+  std::vector<IpAddr> found(std::vector<IpAddr> all, const std::string& origin) {
+    std::ranges::sort(all);
+    all.erase(std::unique(all.begin(), all.end()), all.end());
+    if (all.front().is_ipv4())
+      std::erase_if(all, [this](const IpAddr& one) { return !one.is_ipv4() && !is_in_mesh(one); });
+    const std::size_t untested = all.size() - std::min(all.size(), kAddressesTested);
+    all.resize(all.size() - untested);
+    std::vector<std::string> texts(all.size());
+    std::ranges::transform(all, texts.begin(), &IpAddr::text);
+    pass(join(texts, ", ") +
+         (untested == 0 ? "" : " and " + std::to_string(untested) + " more, untested") + ", from " +
+         origin);
+    return all;
+  }
+
+  // The container may ask the wrong server, or a stub such as Docker's, which hides where its own
+  // queries end.
+  void compare_with_mesh_dns(const Resolver& own) {
+    const auto mesh = mesh_resolver(test_.context);
+    const bool uses_stub = own.server->loopback();
+    if (!mesh || (own.server == mesh->server && own.search == mesh->search) ||
+        (!has_dns_answer_ && !uses_stub))
+      return;
+    const FailedStep first = *std::exchange(failed_, std::nullopt);
+    if (!look_up(*mesh).empty()) {
+      fail(Place::source, first.loss.finding.problem + ". Weft's DNS server " + dns_server_.text() +
+                              " knows it, so check the container's DNS servers and search domains");
+    } else if (!uses_stub || has_dns_answer_ || first.loss.finding.rule) {
+      failed_ = first;
+    }
+  }
+
+  std::vector<IpAddr> look_up(const Resolver& resolver) {
+    dns_server_ = *resolver.server;
+    has_dns_answer_ = false;
+    bool server_failed = false;
+    for (const std::string& name : trace::names_to_query(test_.target.name, resolver.search)) {
+      std::vector<IpAddr> out;
+      for (const Family family : kFamilies) {
+        if (family == Family::ipv6 ? !has(family) : !has(family) && has(Family::ipv6)) continue;
+        const auto answer = query(name, family);
+        if (!answer) return {};
+        server_failed = server_failed || answer->failed;
+        out.insert(out.end(), answer->addresses.begin(), answer->addresses.end());
+      }
+      if (!out.empty()) return out;
+    }
+    fail(Place::target,
+         "the DNS server " + dns_server_.text() + " has no address for " + test_.target.name +
+             "; check the name, and that its container runs on Weft's network" +
+             (server_failed ? ", or for an outside name, that the upstream DNS servers work" : ""),
+         test_.mesh.host_with(dns_server_).label);
+    return {};
+  }
+
+  bool has(Family family) const {
+    return std::ranges::count(addresses_, family, &IpAddr::family) != 0;
+  }
+
+  std::optional<trace::DnsAnswer> query(const std::string& name, Family family) {
+    const auto way = route_to(dns_server_);
+    if (!way || (!has_dns_answer_ && !resolve_next_hop(*way))) return std::nullopt;
+    trace::FlowSpec spec = spec_for(*way, ProbeKind::datagram);
+    spec.port = kDnsServerPort;
+    spec.query =
+        trace::write_dns_query(static_cast<std::uint16_t>(spec.probe.cookie), name, family);
+    Flows flows;
+    if (!open(std::move(spec), flows)) return std::nullopt;
+    if (has_dns_answer_) {
+      send(flows);  // silence now comes from an upstream server
+    } else if (!succeed(*way, flows)) {
+      return std::nullopt;
+    }
+    has_dns_answer_ = true;
+    return trace::parse_dns_answer(flows.front().answer());
+  }
+
+  bool test_address(const IpAddr& target) {
+    step_ = "route";
+    const auto way = route_to(target);
+    if (!way) return false;
+    pass("from " + way->hop.source->text() + " on " + way->link.name +
+         (way->hop.address == target ? "" : " via " + way->hop.address.text()));
+    step_ = "neighbor";
+    const auto neighbor = resolve_next_hop(*way);
+    return neighbor && pass(*neighbor) && reach(*way) && size(*way);
+  }
+
+  std::optional<Way> route_to(const IpAddr& target) {
+    const auto hop = linux_net::find_next_hop(nl_, {.to = target});
+    const auto link = hop ? linux_net::find_link(nl_, hop->link) : hop.error();
+    if (link && hop->source) return Way{target, *hop, *link};
+    fail(Place::source, std::string("the container has no ") + (link ? "address for its " : "") +
+                            "route to " + target.text() +
+                            "; see ip link, ip address and ip route there");
+    return std::nullopt;
+  }
+
+  // Returns the step's text.
+  std::optional<std::string> resolve_next_hop(const Way& way) {
+    if (way.hop.local || way.link.mac.value == 0) return "not needed on " + way.link.name;
+    const std::string hop = way.hop.address.text();
+    Flows flows;
+    if (!open(spec_for({way.hop.address, way.hop, way.link}, ProbeKind::neighbor), flows) ||
+        !work(flows)) {
+      if (failed_ && failed_->loss.finding.absent && way.hop.address != way.target) {
+        fail(Place::source, "the container's gateway " + hop +
+                                " does not exist; check its routes, or recreate it");
+      }
+      return std::nullopt;
+    }
+    std::this_thread::sleep_for(kDuplicateWait);
+    flows.front().read();
+    const std::set<MacAddr>& macs = flows.front().macs();
+    const std::string mac = macs.begin()->text();
+    const auto cached = linux_net::cached_neighbor(nl_, way.link.index, way.hop.address);
+    if (macs.size() > 1) {
+      fail(Place::target,
+           hop + " is in use twice: " + holder(*macs.begin()) + " and " + holder(*macs.rbegin()) +
+               " answer",
+           test_.mesh.host_with(way.hop.address).label);
+    } else if (cached && !macs.contains(*cached)) {
+      fail(Place::source, "the container has " + cached->text() + " for " + hop + ", but " + mac +
+                              " answers; delete that entry with ip neigh there");
+    } else {
+      return hop + " is at " + mac;
+    }
+    return std::nullopt;
+  }
+
+  std::string holder(MacAddr mac) {
+    const std::string host = test_.mesh.host_with(mac).label;
+    return mac.text() + (host.empty() ? "" : " on " + host);
+  }
+
+  bool reach(const Way& way) {
+    step_ = "reach";
+    const bool is_tcp = test_.target.port != 0;
+    Flows flows;
+    for (int i = 0; i < test_.count; ++i) {
+      if (!open(spec_for(way, is_tcp ? ProbeKind::syn : ProbeKind::echo), flows)) return false;
+    }
+    const std::string count = std::to_string(test_.count);
+    return succeed(way, flows) && pass(count + " of " + count +
+                                       (is_tcp ? " TCP connections" : " pings") + " are answered");
+  }
+
+  bool size(const Way& way) {
+    step_ = "size";
+    if (way.hop.local) return pass("not needed on " + way.link.name);
+    Flows small, flows;
+    if (!open(spec_for(way, ProbeKind::echo), small)) return false;
+    if (test_.target.port != 0) send(small, 2);
+    const auto add = [&](ProbeKind kind) {
+      trace::FlowSpec spec = spec_for(way, kind);
+      spec.full_size = true;
+      return open(std::move(spec), flows);
+    };
+    const bool pings = test_.target.port == 0 || small.front().works();
+    // A padded SYN passes policies, and follows a Service. Outside, some firewalls drop it.
+    const bool pads = test_.target.port != 0 &&
+                      (is_in_mesh(way.target) || (!pings && is_private_address(way.target)));
+    if ((pings && !add(ProbeKind::echo)) || (pads && !add(ProbeKind::syn))) return false;
+    if (!flows.empty() && succeed(way, flows))
+      return pass(std::to_string(flows.front().size()) + " bytes");
+    if (error_ || (failed_ && (pings || failed_->loss.finding.place != Place::outside)))
+      return false;
+    failed_.reset();
+    return pass("not tested, because the target answers no ping");
+  }
+
+  trace::FlowSpec spec_for(const Way& way, ProbeKind kind) {
+    return {.probe = {kind, static_cast<std::uint32_t>(rng_.next()), way.target},
+            .source = *way.hop.source,
+            .device = way.link.index.value,
+            .mac = way.link.mac,
+            .port = test_.target.port};
+  }
+
+  bool open(trace::FlowSpec spec, Flows& into) {
+    auto flow = linux_net::run_in(test_.source.ns,
+                                  [&spec] { return trace::TestFlow::open(std::move(spec)); });
+    if (flow) into.push_back(std::move(*flow));
+    if (!flow) error_ = Failure::of(flow.error(), "in the container");
+    return !error_;
+  }
+
+  void send(Flows& flows, int times = kSendsMax) const {
+    for (int i = 0; i < times && test_.mesh.time_left() > Duration::zero(); ++i) {
+      for (trace::TestFlow& flow : flows) {
+        if (!flow.answered()) flow.send();
+      }
+      trace::await_answers(flows, kReplyWait);
+    }
+  }
+
+  bool work(Flows& flows, int times = kSendsMax) {
+    send(flows, times);
+    const auto broken = std::ranges::find(flows, false, &trace::TestFlow::works);
+    if (broken == flows.end()) return true;
+    auto loss = locate_loss(test_.mesh, test_.source, *broken);
+    if (loss) failed_ = {step_, std::move(*loss)};
+    if (!loss) error_ = Failure::of(loss.error(), "the path is broken, but cannot be traced");
+    return false;
+  }
+
+  // If the host waits for a Service's backend or a gateway, asks why that one does not answer.
+  bool succeed(const Way& way, Flows& flows) {
+    if (work(flows)) return true;
+    const auto hop = failed_ ? failed_->loss.finding.unresolved : std::nullopt;
+    Flows neighbor;
+    if (hop && open(spec_for({*hop, way.hop, way.link}, ProbeKind::neighbor), neighbor))
+      work(neighbor, 3);
+    return false;
+  }
+
+  const PathTest& test_;
+  linux_net::Netlink nl_;          // of the container
+  std::vector<IpAddr> addresses_;  // likewise
+  crypto::SodiumRng rng_;
+  std::string step_;
+  IpAddr dns_server_;
+  bool has_dns_answer_ = false;
+  std::optional<FailedStep> failed_;
+  std::optional<Failure> error_;
+};
+
+}  // namespace
+
+std::optional<PingTarget> PingTarget::parse(const std::string& text) {
+  if (IpAddr::parse(text)) return PingTarget{text};
+  if (const auto at = Endpoint::parse(text); at && at->port != 0)
+    return PingTarget{at->ip.text(), at->port};
+  const auto parts = split(text, ':');
+  const std::uint64_t port = parts.size() == 2 ? parse_u64(parts[1]).value_or(0) : 0;
+  if ((parts.size() > 1 && (port == 0 || port > UINT16_MAX)) || parts[0].empty() ||
+      !dns::is_domain_name(dns::with_dot(parts[0]))) {
+    return std::nullopt;
+  }
+  return PingTarget{std::string(parts[0]), static_cast<std::uint16_t>(port)};
+}
+
+Result<std::optional<FailedStep>, Failure> test_path(const PathTest& test) {
+  auto nl = linux_net::Netlink::open(test.source.ns);
+  if (!nl) return Failure::of(nl.error(), test.source.path, "run this command as root");
+  return Steps(test, std::move(*nl)).run();
+}
+
+}  // namespace weft::cli

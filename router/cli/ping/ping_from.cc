@@ -1,0 +1,97 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "router/cli/ping/ping_from.h"
+
+#include <iomanip>
+
+#include "base/json/dump.h"
+#include "base/json/json.h"
+#include "base/printable.h"
+#include "router/cli/ping/path_test.h"
+#include "router/cli/ping/rule_notes.h"
+
+namespace weft::cli {
+namespace {
+
+using PathJson = nlohmann::ordered_json;
+
+// A server's backlog of half-open connections may be as short as 128.
+constexpr int kFlowsMax = 100;
+
+void print_step(const Context& context, const std::string& step, const char* state,
+                const std::string& text) {
+  if (context.json) return;
+  context.out << std::left << std::setw(10) << step << std::setw(8) << state << printable(text)
+              << std::endl;
+}
+
+std::string local_rule_text(const PathTest& test, const trace::Finding& finding) {
+  if (finding.host != test.mesh.self().label) return "";
+  if (finding.place != trace::Place::source) return rule_source_text(*finding.rule);
+  const auto inside = linux_net::NetNsScope::enter(test.source.ns);
+  return inside ? rule_source_text(*finding.rule) : "";
+}
+
+void add_failure(const PathTest& test, const FailedStep& failed, PathJson& out) {
+  const trace::Finding& finding = failed.loss.finding;
+  std::string note;
+  if (const auto& rule = finding.rule) {
+    note = own_rule_note(test.context, failed.loss);
+    const std::string text = note.empty() ? local_rule_text(test, finding) : "";
+    const std::string command = rule_listing_command(*rule);
+    if (!text.empty()) note = text;
+    if (note.empty() && !command.empty()) note = "to list it, run there: " + command;
+    const auto or_null = [](const auto& value) {
+      return value == std::remove_cvref_t<decltype(value)>() ? PathJson() : PathJson(value);
+    };
+    out["rule"] = {{"family", rule->family},
+                   {"table", rule->table},
+                   {"chain", rule->chain},
+                   {"number", or_null(rule->number)},
+                   {"handle", or_null(rule->handle)},
+                   {"comment", or_null(rule->comment)},
+                   {"text", or_null(text)}};
+  }
+  out["ok"] = false;
+  out["step"] = failed.step;
+  out["place"] = to_string(finding.place);
+  out["host"] = finding.host;
+  out["problem"] = printable(finding.problem + (note.empty() ? "" : ": " + note));
+  print_step(test.context, failed.step, "FAILED", finding.problem);
+  if (!note.empty()) print_step(test.context, "", "", note);
+}
+
+}  // namespace
+
+ExitCode ping_from(const Context& context, const PingFromOptions& options) {
+  const auto target = PingTarget::parse(options.target);
+  if (!target || options.source.empty() || options.count > kFlowsMax) {
+    context.err << "weave ping: "
+                << (options.count > kFlowsMax
+                        ? "with --from, --count is at most " + std::to_string(kFlowsMax)
+                        : "--from needs a container and a TARGET, as in: --from web db:5432")
+                << "\n";
+    return ExitCode::usage;
+  }
+  TraceClient mesh(context);
+  const auto source = find_ping_source(context, options.source);
+  if (!source) return context.fail(source.error());
+  PathJson out{
+      {"ok", true},         {"step", nullptr}, {"place", nullptr},          {"host", nullptr},
+      {"problem", nullptr}, {"rule", nullptr}, {"steps", PathJson::array()}};
+  const PathTest test{context,
+                      mesh,
+                      *source,
+                      *target,
+                      options.count,
+                      [&](const std::string& step, const std::string& text) {
+                        out["steps"].push_back({{"step", step}, {"text", printable(text)}});
+                        print_step(context, step, "ok", text);
+                      }};
+  const auto failed = test_path(test);
+  if (!failed) return context.fail(failed.error());
+  if (*failed) add_failure(test, **failed, out);
+  if (context.json) context.out << dump_json(out, 4) << "\n";
+  return *failed ? ExitCode::degraded : ExitCode::done;
+}
+
+}  // namespace weft::cli

@@ -1,0 +1,37 @@
+// SPDX-License-Identifier: Apache-2.0
+// Runs the rounds of the self-test on a helper thread, and holds the condition that they raise.
+#pragma once
+
+#include <functional>
+#include <memory>
+
+#include "router/io/event_loop.h"
+#include "router/io/helper_thread.h"
+#include "router/trace/core/self_test.h"
+
+namespace weft::trace {
+class TestPort;
+}
+
+namespace weft::daemon {
+
+class SelfTester {
+ public:
+  // `loop` outlives this.
+  SelfTester(io::EventLoop& loop, std::uint64_t seed, std::function<trace::SelfTestSetup()> setup);
+
+  const Conditions& conditions() const { return schedule_.conditions(); }
+
+ private:
+  void start_round();
+  void on_round(const std::optional<trace::SelfTestFailure>& failure);
+
+  io::EventLoop& loop_;
+  std::function<trace::SelfTestSetup()> setup_;
+  trace::SelfTestSchedule schedule_;
+  std::shared_ptr<trace::TestPort> port_;  // a running round may outlive this object
+  io::Timer timer_;
+  io::HelperThread helper_;
+};
+
+}  // namespace weft::daemon
