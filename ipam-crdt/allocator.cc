@@ -29,8 +29,7 @@ void Allocator::start(TimePoint now, const StoredAllocator& stored, Effects& out
   restore_owned(stored.owned);
   if (!ring_.empty()) {
     ring_outdated_ = stored.outdated;
-    ring_known();
-    follow_ring();
+    ring_changed();
   } else if (const auto* seed = std::get_if<InitSeed>(&config_.init)) {
     log(LogLevel::info, "starting the ring with the given seed");
     create_ring(normalised(seed->peers));
@@ -97,6 +96,7 @@ void Allocator::restore_owned(const OwnedMap& stored) {
 void Allocator::settle(Effects& out) {
   if (lacks_share()) ask_for_share();
   settle_free_counts();
+  settle_denied();
   store_promise(out);
   if (!std::exchange(ring_stored_, true)) {
     last_change_ = difference(ring_.data(), last_entries_);
@@ -217,6 +217,15 @@ void Allocator::settle_free_counts() {
   }
   ranges_changed_ = false;
   freed_.clear();
+}
+
+void Allocator::settle_denied() {
+  if (shut_down_) return;  // that cancels the claims, but not the conflicts
+  denied_.clear();
+  for (const PendingClaim& claim : claims_) {
+    const Ipv4Addr addr = claim.wanted.address.addr();
+    if (claim.denied && claim.wanted.owner != addr.text()) denied_.insert(addr);
+  }
 }
 
 void Allocator::log(LogLevel level, std::string text, PeerName peer) {

@@ -91,6 +91,8 @@ class Allocator {
   [[nodiscard]] Refusal on_neighbour(TimePoint now, PeerName neighbour, ByteView payload,
                                      Effects& out);
   void on_peer_gone(TimePoint now, PeerName peer);
+  // Sends the claims whose owner has become reachable.
+  void on_routes_change(TimePoint now, Effects& out);
   void forget_seeds_of(PeerName holder) { seed_conflicts_.erase(holder); }
 
   void on_deadline(TimePoint now, Effects& out);
@@ -112,8 +114,9 @@ class Allocator {
   std::optional<PeerName> range_owner(Ipv4Addr addr) const { return ring_.owner(addr); }
   // Whether we have given the address to somebody on this host.
   bool gave(Ipv4Addr addr) const { return space_.is_used(addr); }
-  // Whether the ring gives us every address that this host holds or has found in use.
-  bool owns_all_in_use() const;
+  // Addresses that this host has allocated, and that their present owner refuses to hand over.
+  // Those that were only found on an interface are left out: they may float between hosts.
+  const std::set<Ipv4Addr>& denied() const { return denied_; }
   // Who on this host holds it, whoever owns its range; empty: nobody.
   std::string holder(Ipv4Addr addr) const {
     const std::string* holder = owned_.holder(addr);
@@ -141,7 +144,8 @@ class Allocator {
     IpRange asked_for{};
     std::optional<TimePoint> tried;
     std::string waits_for;
-    bool denied = false;  // and held here, so it is repeated until the owner has it free
+    bool sent = false;    // `asked` was reachable
+    bool denied = false;  // by `asked`, and held here, so it is repeated until that has it free
   };
   struct PendingBlock {
     RequestId id;
@@ -187,6 +191,7 @@ class Allocator {
   void ring_known();
   void follow_ring();
   void settle_free_counts();
+  void settle_denied();
   void arm_tick();
   bool anything_pending() const;
   void log(LogLevel level, std::string text, PeerName peer = {});
@@ -321,6 +326,7 @@ class Allocator {
   std::vector<RequestId> primes_;
   std::vector<PendingBlock> blocks_;
   std::vector<PendingClaim> claims_;
+  std::set<Ipv4Addr> denied_;
   std::vector<PendingAllocate> allocates_;
   std::map<Cidr, Ask> asks_;
   std::map<Cidr, Verdict> verdicts_;  // of this round of retries, so that each ask is sent once

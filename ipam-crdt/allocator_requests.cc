@@ -245,10 +245,11 @@ Allocator::Progress Allocator::claim_from(PendingClaim& request, PeerName range_
   bool recently = request.asked == range_owner && request.asked_for == range && request.tried &&
                   now_ < *request.tried + kRetryInterval;
   if (recently) return Progress::waiting;
-  request.asked = range_owner;
+  if (std::exchange(request.asked, range_owner) != range_owner) request.denied = false;
   request.asked_for = range;
   request.tried = now_;
-  if (mesh_.reachable(range_owner)) {
+  request.sent = mesh_.reachable(range_owner);
+  if (request.sent) {
     if (!range.empty()) unicast(range_owner, write_space_request(range));
     request.waits_for = display(range_owner) + " to hand it over";
     return Progress::waiting;
@@ -259,6 +260,20 @@ Allocator::Progress Allocator::claim_from(PendingClaim& request, PeerName range_
   refuse(request, "address " + request.wanted.address.text() + " is owned by other peer " +
                       display(range_owner) + " - it is not reachable");
   return Progress::done;
+}
+
+// The tick still repeats them in time, because the owner may have no route back yet.
+void Allocator::on_routes_change(TimePoint now, Effects& out) {
+  const auto is_due = [this](const PendingClaim& claim) {
+    return !claim.sent && !claim.asked_for.empty() && mesh_.reachable(claim.asked);
+  };
+  if (std::ranges::none_of(claims_, is_due)) return;
+  const EventScope event(*this, now, out);
+  for (PendingClaim& claim : claims_) {
+    if (!is_due(claim)) continue;
+    claim.sent = true;
+    unicast(claim.asked, write_space_request(claim.asked_for));
+  }
 }
 
 void Allocator::succeed(PendingClaim& request) {

@@ -1,7 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 // Status and load of the allocator, for operators and tests.
-#include <algorithm>
-
 #include "ipam-crdt/allocator.h"
 
 namespace weft::ipam {
@@ -35,7 +33,10 @@ AllocatorStatus Allocator::status() const {
     if (space_.owns(addr)) continue;
     const std::string& owner = *owned_.holder(addr);
     Cidr address = *owned_.find(owner, {addr, addr + 1});
-    out.strays.push_back({.ident = owner, .address = address, .owner = ring_.owner(addr)});
+    out.strays.push_back({.ident = owner,
+                          .address = address,
+                          .owner = ring_.owner(addr),
+                          .denied = denied_.contains(addr)});
   }
   for (const PendingAllocate& p : allocates_) {
     out.pending_allocates.push_back(
@@ -59,12 +60,6 @@ AllocatorStatus Allocator::status() const {
   out.pending_prime = !primes_.empty();
   out.shut_down = shut_down_;
   return out;
-}
-
-bool Allocator::owns_all_in_use() const {
-  return !ring_.empty() &&
-         std::ranges::none_of(claims_, [](const PendingClaim& one) { return one.wanted.in_use; }) &&
-         owned_.addresses_in(ring_.universe()).size() == space_.used_count();
 }
 
 AllocatorLoad Allocator::load() const {

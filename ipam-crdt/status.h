@@ -45,6 +45,8 @@ struct StrayStatus {
   std::string ident;
   Cidr address;
   std::optional<PeerName> owner;  // of the range, if there is a ring
+  bool denied = false;            // see Allocator::denied()
+  std::string container{};        // its name, which only the daemon knows
 };
 
 // A ring that was divided among other peers than ours: two meshes that each formed alone have met.

@@ -23,6 +23,7 @@
 #include "router/daemon/edges/port_tuner.h"
 #include "router/daemon/edges/table_limits.h"
 #include "router/daemon/health_monitor.h"
+#include "router/daemon/membership/bridge_address.h"
 #include "router/daemon/membership/lease_guard.h"
 #include "router/daemon/membership/membership.h"
 #include "router/daemon/membership/token_join.h"
@@ -414,7 +415,8 @@ void Daemon::on_upkeep() {
     state_.set(StateWriter::Setting::revoked,
                [revoked](Store& store) { return store.set_revoked(revoked); });
   }
-  if (stored_.reclaiming || peer_->is_reclaiming()) follow_reclaiming();
+  replace_denied_bridge_address(loop_.now(), *this, *peer_, network_.exposed(),
+                                mapping_of(options_));
   const auto& token = peer_->node().members().token();
   if (token && ready_ && has_other_token(options_, *token, stored_.targets) && state_.writable())
     restart();

@@ -126,7 +126,6 @@ class Daemon final : public Control {
   SocketFamilies families() const { return SocketFamilies::bound_to(listening_.ip); }
   void restart();
   Result<void, Failure> rejoin();
-  void follow_reclaiming();
   void open_ipv6_if_asked();
   void settle_after_weave();
   void claim_bridge_addresses();
@@ -134,7 +133,6 @@ class Daemon final : public Control {
   Result<void, Failure> start_routes();
   void start_access_rules();
   void submit(ipam::RequestId id, ipam::Request request, IpamCallback done);
-  void submit_with_lease(ipam::RequestId id, ipam::Request request, IpamCallback done);
   bool is_nickname_reserved(PeerName guest, const std::string& wanted) const;
   void keep_neighbors();
   void on_ring_change();
@@ -197,7 +195,7 @@ class Daemon final : public Control {
   std::unique_ptr<DockerService> docker_;
   std::unique_ptr<MeshRoutes> routes_;
   std::unique_ptr<AccessRules> access_;
-  std::set<ipam::RequestId> held_;  // until the access rules are in force, and the lease is valid
+  std::set<ipam::RequestId> held_;  // until the access rules are in force
   OwedReleases owed_{*this, options_.cni_state_dir};
   Notices notices_;
   TableOverflows overflows_;

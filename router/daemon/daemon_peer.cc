@@ -1,14 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 // The part of Daemon that configures the peer, and tells it what only the daemon knows.
 #include <algorithm>
-#include <set>
 #include <utility>
 
-#include "base/ident.h"
 #include "base/printable.h"
 #include "router/daemon/control/log.h"
 #include "router/daemon/daemon.h"
-#include "router/daemon/dns/name_service.h"
 #include "router/daemon/edges/engine.h"
 #include "router/daemon/edges/mesh_config.h"
 #include "router/daemon/edges/mesh_driver.h"
@@ -20,31 +17,6 @@
 #include "router/peer/peer.h"
 
 namespace weft::daemon {
-namespace {
-
-// Those that `weave expose -h` has given to an address of this host.
-std::set<std::string> exposed_names(const peer::Peer& peer, Ipv4Addr address) {
-  if (peer.names() == nullptr) return {};
-  std::set<std::string> out;
-  for (const dns::Entry& entry : peer.names()->entries()) {
-    if (entry.alive() && entry.origin == peer.node().name() && entry.container == kExposeIdent &&
-        entry.address.last_32_bits() == address) {
-      out.insert(entry.name);
-    }
-  }
-  return out;
-}
-
-// The service logs a refusal.
-void add_exposed_names(NameControl& service, const std::set<std::string>& names,
-                       const std::vector<IpAddr>& addresses) {
-  for (const std::string& name : names) {
-    for (const IpAddr& address : addresses)
-      (void)service.add_name(std::string(kExposeIdent), address, name, [] {});
-  }
-}
-
-}  // namespace
 
 peer::PeerConfig Daemon::peer_config() {
   const PeerUid uid{rng_.next() | 1};  // 0 would mean "unknown"
@@ -76,7 +48,6 @@ peer::PeerConfig Daemon::peer_config() {
   config.node.guest_checks = {.wall = [this] { return loop_.wall_offset(); },
                               .is_reserved = std::bind_front(&Daemon::is_nickname_reserved, this)};
   config.suspended = time_suspended;
-  config.reclaiming = stored_.reclaiming;
   config.is_admin_host = [this] {
     return health_->is_admin_host();
   };
@@ -141,38 +112,6 @@ Result<void, Failure> Daemon::rejoin() {
   restart();
   end_ = End::rejoin;
   return {};
-}
-
-// The next host to join usually gets an expired one's range. Without containers, whose gateway it
-// would be, the bridge can simply take another address.
-void Daemon::follow_reclaiming() {
-  if (!peer_->is_reclaiming()) {
-    stored_.reclaiming = false;
-    state_.set(StateWriter::Setting::reclaimed, [](Store& store) { return store.set_reclaimed(); });
-    return;
-  }
-  if (!peer_->why_barred(loop_.now()).empty()) return;
-  const std::string owner(kExposeIdent);
-  const ipam::Allocator& allocator = *peer_->allocator();
-  if (owned().size() != 1 || !owned().contains(owner) || !allocator.status().pending_claims.empty())
-    return;
-  for (const Exposed& lost : std::vector<Exposed>(network_.exposed())) {
-    const Ipv4Addr addr = lost.address.addr();
-    if (!allocator.range_owner(addr) || allocator.gave(addr)) continue;
-    const std::set<std::string> names = exposed_names(*peer_, addr);
-    if (!hide(lost.address)) continue;
-    log(LogLevel::warning, "ipam", addr.text() + " is another host's now: exposing a new address");
-    (void)ask(ipam::Release{.owner = owner, .address = addr}, [](const ipam::Outcome&) {});
-    const Cidr subnet = *Cidr::make(lost.address.first(), lost.address.prefix_len());
-    (void)ask(ipam::Allocate{owner, subnet}, [this, lost, names](const ipam::Outcome& outcome) {
-      const auto* got = std::get_if<ipam::effect::Allocated>(&outcome);
-      if (got == nullptr || !expose(got->address, lost.skip_nat)) {
-        return log(LogLevel::warning, "ipam",
-                   "cannot expose a new address: run weave expose --no-forward");
-      }
-      add_exposed_names(*names_, names, mapping_of(options_).of(got->address.addr()));
-    });
-  }
 }
 
 void Daemon::keep_neighbors() {

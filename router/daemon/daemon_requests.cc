@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // The part of Daemon that carries out requests of the HTTP API, and makes those for the bridge.
+#include <algorithm>
 #include <array>
 #include <utility>
 
@@ -165,7 +166,8 @@ void Daemon::start_reports() {
                 return count_containers();
               }},
       stored_);
-  lease_ = std::make_unique<LeaseGuard>(loop_, *peer_, *config_, [this] { return rejoin(); });
+  lease_ = std::make_unique<LeaseGuard>(loop_, *peer_, *config_, mapping_of(options_),
+                                        [this] { return rejoin(); });
   config_->on_change([this] { keep_neighbors(); });
 }
 
@@ -199,24 +201,27 @@ void Daemon::start_names() {
 Result<void, Failure> Daemon::start_routes() {
   std::vector<std::uint16_t> udp_ports{options_.port};
   if (edges_.direct_port != 0) udp_ports.push_back(edges_.direct_port);
-  routes_ = std::make_unique<MeshRoutes>(
-      MeshRoutes::Parts{.options = options_,
-                        .loop = loop_,
-                        .engine = *engine_,
-                        .peer = *peer_,
-                        .node = peer_->node(),
-                        .docker = *docker_,
-                        .dataplane = *dataplane_,
-                        .config = *config_,
-                        .network = network_,
-                        .control = *this,
-                        .udp_ports = std::move(udp_ports),
-                        .state = state_,
-                        .closed =
-                            [this] {
-                              return lease_->fenced() || (access_ && access_->closed());
-                            }},
-      stored_.routes);
+  const auto is_closed = [this] {
+    const auto is_denied = [this](const Exposed& own) {
+      return peer_->denied().contains(own.address.addr());
+    };
+    return lease_->fenced() || (access_ && access_->closed()) ||
+           std::ranges::any_of(network_.exposed(), is_denied);
+  };
+  routes_ = std::make_unique<MeshRoutes>(MeshRoutes::Parts{.options = options_,
+                                                           .loop = loop_,
+                                                           .engine = *engine_,
+                                                           .peer = *peer_,
+                                                           .node = peer_->node(),
+                                                           .docker = *docker_,
+                                                           .dataplane = *dataplane_,
+                                                           .config = *config_,
+                                                           .network = network_,
+                                                           .control = *this,
+                                                           .udp_ports = std::move(udp_ports),
+                                                           .state = state_,
+                                                           .closed = is_closed},
+                                         stored_.routes);
   const auto done = routes_->start();
   if (done) return {};
   return Failure::of({.code = Errc::system, .what = "the nftables rules were refused"},
@@ -248,27 +253,17 @@ ipam::RequestId Daemon::ask(ipam::Request request, IpamCallback done) {
   const ipam::RequestId id{++last_request_};
   const auto* allocate = std::get_if<ipam::Allocate>(&request);
   if (allocate == nullptr || allocate->owner == kExposeIdent || !access_ || !access_->closed()) {
-    submit_with_lease(id, std::move(request), std::move(done));
+    submit(id, std::move(request), std::move(done));
     return id;
   }
   held_.insert(id);
   access_->when_open(
       [this, id, request, done = std::move(done)](const Result<void, Failure>& open) {
         if (held_.erase(id) == 0) return;
-        if (open) return submit_with_lease(id, request, done);
+        if (open) return submit(id, request, done);
         done(ipam::effect::Refused{.reason = open.error().text});
       });
   return id;
-}
-
-void Daemon::submit_with_lease(ipam::RequestId id, ipam::Request request, IpamCallback done) {
-  if (!peer::brings_address(request) || !lease_->fenced()) {
-    return submit(id, std::move(request), std::move(done));
-  }
-  held_.insert(id);
-  lease_->await_renewal([this, id, request = std::move(request), done = std::move(done)] {
-    if (held_.erase(id) != 0) submit(id, request, done);
-  });
 }
 
 void Daemon::submit(ipam::RequestId id, ipam::Request request, IpamCallback done) {

@@ -27,6 +27,28 @@
 #include "router/peer/peer.h"
 
 namespace weft::daemon {
+namespace {
+
+void name_strays(const peer::Peer& peer, const DockerService& docker,
+                 std::vector<ipam::StrayStatus>& strays) {
+  if (strays.empty()) return;
+  std::map<Ipv4Addr, std::string> names;
+  if (peer.names() != nullptr) {
+    for (const dns::Entry& entry : peer.names()->table().entries_of(peer.node().name()))
+      if (entry.registered())
+        names[entry.address.last_32_bits()] = entry.name.substr(0, entry.name.find('.'));
+  }
+  if (const auto* containers = docker.containers()) {
+    for (const auto& [id, container] : *containers) {
+      for (const Ipv4Addr address : container.addresses)
+        names[address] = container.name;
+    }
+  }
+  for (ipam::StrayStatus& stray : strays)
+    stray.container = names[stray.address.addr()];
+}
+
+}  // namespace
 
 // Has only what the conditions depend on, since it is also taken every few seconds.
 Snapshot Daemon::observed(gossip::Detail detail) const {
@@ -53,6 +75,7 @@ Snapshot Daemon::observed(gossip::Detail detail) const {
   if (peer_->allocator() != nullptr) {
     s.ipam = peer_->allocator()->status();
     add_nicknames(s.mesh.peers, *s.ipam);
+    name_strays(*peer_, *docker_, s.ipam->strays);
   }
   s.dns = names_->status(detail);
   s.docker = docker_->status();

@@ -207,12 +207,12 @@ int serve(Options options, const std::vector<std::string>& arguments, OpenState 
           const std::string& path) {
   const io::ServiceEnvironment service = io::ServiceEnvironment::take();
   io::SocketStore sockets(service.notify_socket);
-  for (bool first = true;; first = false) {
+  for (bool new_name = true;;) {
     auto in_force = with_adopted_options(options, arguments, state.stored);
     if (!in_force) return fail(in_force.error());
     in_force->user = options.user;
     in_force->root_obstacle = options.root_obstacle;
-    if (first || state.stored.reclaiming || !in_force->adopted.empty()) log_start(*in_force, state);
+    if (new_name || !in_force->adopted.empty()) log_start(*in_force, state);
     log_encryption(options, state.stored);
     Daemon::End end = Daemon::End::stop;
     {
@@ -228,7 +228,8 @@ int serve(Options options, const std::vector<std::string>& arguments, OpenState 
       options.passwords = std::move(held.passwords);
       options.newest_password_forms = held.newest_forms;
     }
-    if (end == Daemon::End::rejoin) {
+    new_name = end == Daemon::End::rejoin;
+    if (new_name) {
       if (const auto done = renew_identity(path); !done) return fail(done.error());
     }
     auto opened = open_state(options, path);

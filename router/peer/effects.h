@@ -18,7 +18,7 @@ struct PeerEffects {
   std::vector<ipam::effect::Reply> replies;
   PathSync::Messages path_messages;  // for Peer::on_path_message of those hosts
   bool pod_news = false;             // there is more to be had from Peer::pod_news()
-  bool config_news = false;          // a document, a report, a guest or our lease has changed
+  bool config_news = false;          // a document, report, guest, lease or fence has changed
   // The request by which this host gives all its addresses away. If `store` cannot be carried out
   // it has failed, and Peer::keep_space() takes it back.
   std::optional<ipam::RequestId> departure;
@@ -40,7 +40,5 @@ struct PeerEffects {
 
 // The answer to a request that changes who owns addresses, while the ring cannot be stored.
 ipam::effect::Refused untold();
-
-bool brings_address(const ipam::Request& request);
 
 }  // namespace weft::peer

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // The leases of ephemeral hosts, as their holder, keeper or witness sees them.
 //
-// A holder uses its addresses for half the lease from the moment at which it asked, if its keeper
+// A lease is current for half its length from the moment at which the holder asked, if its keeper
 // or all its witnesses grant that. It expires when the keeper and one witness have granted nothing
 // for the whole lease, and only the keeper reclaims its addresses. Only durations are compared, and
 // nothing is stored: after a start, a holder has no lease, and the others wait a whole one.
@@ -52,8 +52,9 @@ class Leases {
   void on_left(PeerName holder, PeerUid run);
   std::optional<TimePoint> next_deadline() const { return deadline_; }
 
-  // This host is ephemeral, and must not use its addresses now.
+  // This host is ephemeral, and its renewal is late, so it may expire.
   bool has_lapsed(TimePoint now) const;
+  bool has_left() const { return left_; }
   bool may_reclaim(TimePoint now, PeerName holder) const;
 
  private:

@@ -226,14 +226,12 @@ void NameNews::schedule_sweep(TimePoint now) {
 }
 
 Bytes NameNews::message(TimePoint now, Entries entries) const {
-  if (withholds_)
-    std::erase_if(entries, [this](const dns::Entry& entry) { return entry.origin == self_; });
   return dns::write_table({.sent = unix_time(now), .entries = std::move(entries)});
 }
 
 std::optional<Bytes> NameNews::state(TimePoint now) const {
   if (table_.size() == 0) return std::nullopt;
-  Entries entries = withholds_ ? Entries() : table_.entries_of(self_);
+  Entries entries = table_.entries_of(self_);
   std::size_t text = text_size(entries);
   for (const auto& [origin, hash] : table_.origin_hashes()) {
     if (origin == self_) continue;

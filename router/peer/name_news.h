@@ -53,9 +53,6 @@ class NameNews {
   // names: others may have ignored them, and learn from it that the clocks agree again.
   std::optional<Bytes> set_clock(TimePoint now, WallOffset wall);
 
-  // While set, no message has this host's names, because their addresses may be other hosts'.
-  void withhold_own(bool on) { withholds_ = on; }
-
   // These return the entries of this host that have changed: to be stored, and told to all.
   // Names of an earlier run. Versions that know no names may have run since: those whose address
   // has passed to another holder end.
@@ -63,6 +60,10 @@ class NameNews {
   Result<Entries> add(const std::string& container, const IpAddr& address, const std::string& name,
                       const Holder& holder);
   Entries remove(TimePoint now, const dns::Selection& which);
+  // Names for these addresses would lead to another host's container.
+  Entries withhold_own(TimePoint now, const std::set<Ipv4Addr>& addresses) {
+    return table_.withhold(unix_time(now), addresses);
+  }
   // The addresses of somebody on this host have changed, and are now `held`: removes names whose
   // address is not held any more by who held it.
   Entries on_leases(TimePoint now, const std::vector<Cidr>& held, const Holder& holder);
@@ -114,7 +115,6 @@ class NameNews {
   PeerName self_;
   WallOffset wall_;
   dns::Table table_;
-  bool withholds_ = false;
   std::map<Ipv4Addr, std::string> leased_;  // addresses of own names, and who holds them
   std::vector<std::pair<TimePoint, dns::Entry>> strangers_;  // until when they wait
   std::map<PeerName, TimePoint> lingering_until_;

@@ -20,14 +20,14 @@ gossip::NodeConfig with_signed_config(gossip::NodeConfig config,
   return config;
 }
 
-}  // namespace
-
 // A lenient claim only records an address that is in use already.
 bool brings_address(const ipam::Request& request) {
   const auto* claim = std::get_if<ipam::Claim>(&request);
   return std::holds_alternative<ipam::Allocate>(request) ||
          (claim != nullptr && !claim->no_error_on_unknown);
 }
+
+}  // namespace
 
 ipam::effect::Refused untold() {
   return {.reason =
@@ -40,7 +40,6 @@ Peer::Peer(PeerConfig config, Rng& rng)
     : pairs_(config.node.pairs),
       reconciliation_(config.reconciliation),
       invited_(config.node.secrets.empty() && trust::has_joined(config.node.trust)),
-      reclaiming_(config.reclaiming && config.allocator),
       is_admin_host_(std::move(config.is_admin_host)),
       node_(with_signed_config(std::move(config.node), config.documents), rng, *this),
       config_news_({.topology = node_.topology(),
@@ -73,7 +72,6 @@ void Peer::start(TimePoint now, const ipam::StoredAllocator& stored,
   }
   if (name_news_) {
     gossip::Effects raised;
-    name_news_->withhold_own(reclaiming_);
     tell_own_names(now, name_news_->restore(now, std::exchange(stored_names_, {}), holder()),
                    raised, out);
     settle(now, raised, out);
@@ -87,7 +85,7 @@ void Peer::start(TimePoint now, const ipam::StoredAllocator& stored,
 }
 
 std::string_view Peer::why_barred(TimePoint now) const {
-  if (leases_.has_lapsed(now)) return "this ephemeral host has no valid lease";
+  if (is_fenced(now)) return "this ephemeral host has no valid lease";
   if (node_.revoked())
     return "this host was revoked, and its addresses may now belong to another host";
   return node_.refused() ? "another host has this host's peer name, and so its addresses" : "";
@@ -308,13 +306,7 @@ void Peer::settle(TimePoint now, gossip::Effects& raised, PeerEffects& out) {
       if (name_news_) name_news_->on_peer_gone(now, gone->peer);
       path_sync_.end(gone->peer);  // it may have restarted since the last session
     }
-    if (name_news_ && std::holds_alternative<gossip::RoutesChanged>(effect)) {
-      // Without a route, we would miss the broadcast that follows a correction of its clock.
-      const auto& skew = name_news_->skew();
-      if (skew && !node_.routes().unicast().contains(skew->peer)) name_news_->forget_skew();
-      pass_on_names(now, node_.name(), name_news_->on_topology(now, known_peers()), raised, out);
-      review_postponed(now, gossip::Channel::nameserver, raised);
-    }
+    if (std::holds_alternative<gossip::RoutesChanged>(effect)) on_routes_change(now, raised, out);
     if (const auto* gone = std::get_if<gossip::LinkGone>(&effect)) {
       stop_reconciling_with(now, gone->peer, raised);
     }
@@ -327,6 +319,20 @@ void Peer::settle(TimePoint now, ipam::Effects& asked, PeerEffects& out) {
   gossip::Effects raised;
   carry(now, asked, raised, out);
   settle(now, raised, out);
+}
+
+void Peer::on_routes_change(TimePoint now, gossip::Effects& raised, PeerEffects& out) {
+  if (allocator_) {
+    ipam::Effects asked;
+    allocator_->on_routes_change(now, asked);
+    carry(now, asked, raised, out);
+  }
+  if (!name_news_) return;
+  // Without a route, we would miss the broadcast that follows a correction of its clock.
+  const auto& skew = name_news_->skew();
+  if (skew && !node_.routes().unicast().contains(skew->peer)) name_news_->forget_skew();
+  pass_on_names(now, node_.name(), name_news_->on_topology(now, known_peers()), raised, out);
+  review_postponed(now, gossip::Channel::nameserver, raised);
 }
 
 void Peer::deliver(TimePoint now, gossip::ChannelMessage& message, gossip::Effects& raised,
@@ -423,16 +429,10 @@ void Peer::carry(TimePoint now, ipam::Effects& asked, gossip::Effects& raised, P
                effect);
   }
   asked.clear();
-  // A keeper's replacement renews a lease without knowing that its addresses were taken.
-  if (leases_.has_lapsed(now) && allocator_->has_ring() && !allocator_->owns_all_in_use())
-    reclaiming_ = true;
-  if (reclaiming_ && allocator_->owns_all_in_use()) {
-    reclaiming_ = false;
-    out.config_news = true;
-    if (!name_news_) return;
-    name_news_->withhold_own(false);
-    tell_own_names(now, name_news_->table().entries_of(node_.name()), raised, out);
-  }
+  if (denied_ == allocator_->denied()) return;
+  denied_ = allocator_->denied();
+  out.config_news = true;
+  if (name_news_) tell_own_names(now, name_news_->withhold_own(now, denied_), raised, out);
 }
 
 }  // namespace weft::peer

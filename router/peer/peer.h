@@ -9,6 +9,7 @@
 #include <functional>
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <utility>
 #include <variant>
@@ -45,7 +46,6 @@ struct PeerConfig {
   Leases::Suspended suspended{};
   // Whether the admin key is used on this host. Empty: it is not.
   std::function<bool()> is_admin_host{};
-  bool reclaiming = false;  // see Peer::is_reclaiming()
 };
 
 // Whether two rings that had met (ipam::SeedConflictStatus) are apart by now, or of one seed: the
@@ -103,10 +103,13 @@ class Peer final : private gossip::ChannelStates, private ipam::MeshView {
   std::string_view why_barred(TimePoint now) const;
   // Whether this ephemeral host has expired, and can return only under a new name and key.
   bool should_rejoin(TimePoint now) const;
-  // It has done so, or lost ranges while it had no lease, and does not own all its addresses yet.
-  bool is_reclaiming() const { return reclaiming_; }
-  // Whether its containers must be disconnected, because others may have their addresses.
-  bool is_fenced(TimePoint now) const { return reclaiming_ || leases_.has_lapsed(now); }
+  // Whether all its containers must be disconnected: it is ephemeral, and has ended. The password
+  // may still keep it connected.
+  bool is_fenced(TimePoint now) const {
+    return leases_.has_lapsed(now) && (node_.revoked() || leases_.has_left());
+  }
+  // The addresses that must be kept off the overlay: see ipam::Allocator::denied().
+  const std::set<Ipv4Addr>& denied() const { return denied_; }
   void on_host_left(PeerName host, PeerUid run) { leases_.on_left(host, run); }
   // Call it every few seconds, and when reports have changed.
   void find_lan_neighbors(TimePoint now, const LanSubnets& subnets, PeerEffects& out);
@@ -185,6 +188,7 @@ class Peer final : private gossip::ChannelStates, private ipam::MeshView {
   // Passes effects between node and allocator until the rest concerns only the outside.
   void settle(TimePoint now, gossip::Effects& raised, PeerEffects& out);
   void settle(TimePoint now, ipam::Effects& asked, PeerEffects& out);
+  void on_routes_change(TimePoint now, gossip::Effects& raised, PeerEffects& out);
   void store_address_book(PeerEffects& out);
   void deliver(TimePoint now, gossip::ChannelMessage& message, gossip::Effects& raised,
                PeerEffects& out);
@@ -247,7 +251,6 @@ class Peer final : private gossip::ChannelStates, private ipam::MeshView {
   bool pairs_;           // see gossip::NodeConfig
   bool reconciliation_;  // see PeerConfig
   bool invited_;         // it has joined by an invitation, and has no password file
-  bool reclaiming_;
   std::function<bool()> is_admin_host_;
   gossip::Node node_;
   ConfigNews config_news_;
@@ -262,6 +265,7 @@ class Peer final : private gossip::ChannelStates, private ipam::MeshView {
   std::uint64_t config_revision_ = 0;                        // of the topology that it has seen
   std::uint64_t config_identity_revision_ = 0;
   std::optional<ipam::Allocator> allocator_;
+  std::set<Ipv4Addr> denied_;
   std::optional<PodNews> pod_news_;             // without a ring nobody could be believed
   ipam::Nicknames nicknames_;                   // as they are stored
   gossip::PeerAddresses address_book_;          // as it is stored

@@ -17,6 +17,8 @@ Result<> Peer::add_name(TimePoint now, const std::string& container, const IpAdd
   ensure(name_news_.has_value(), "a name while names are off");
   auto changed = name_news_->add(container, address, name, holder());
   if (!changed) return changed.error();
+  // Only the new entry can change.
+  if (denied_.contains(address.last_32_bits())) changed = name_news_->withhold_own(now, denied_);
   MeshTurn turn{*this, now, out};
   tell_own_names(now, *changed, turn.raised, out);
   return {};

@@ -180,17 +180,19 @@ def ephemeral():
             guest.weave(command)
         wait_for("it renews its lease after a restart", 15, lambda: is_clean(guest.ns, address))
         lab.uplink("h2", "nomaster")
-        wait_for("without renewal, it disconnects its containers", 25,
-                 lambda: "weft_fence" in guest.must("nft", "list", "tables"))
-        guest.must("nft", "flush table bridge weft_fence")
-        wait_for("and restores flushed rules", 3,
-                 lambda: "drop" in guest.must("nft", "list table bridge weft_fence"))
-        check("and says so", "no valid lease" in guest.problems())
-        check("and allocates nothing", guest.host.http("POST", "/ip/late", 30)[0] != 200)
+        wait_for("without renewal, it warns", 25, lambda: "may expire" in guest.problems())
+        check("but stops nothing", "weft_fence" not in guest.must("nft", "list", "tables")
+              and guest.host.http("POST", "/ip/late", 30)[0] == 200)
         wait_for("its keeper removes it, and has all addresses", 40, lambda: (
             "h2" not in roles(first) and "(h2)" not in first.weave("status", "ipam")))
         lab.uplink("h2", "master br0")
         wait_for("it learns that it has expired", 60, lambda: "has expired" in guest.problems())
+        wait_for("and disconnects its containers", 3,
+                 lambda: "weft_fence" in guest.must("nft", "list", "tables"))
+        guest.must("nft", "flush table bridge weft_fence")
+        wait_for("and restores flushed rules", 3,
+                 lambda: "drop" in guest.must("nft", "list table bridge weft_fence"))
+        check("and allocates nothing", guest.host.http("POST", "/ip/later", 30)[0] != 200)
         check("and gets no advice for other cases", "member list" not in guest.problems())
         check("its own network works",
               is_clean(guest.ns, network.SERVER) and is_blocked(guest.ns, address))

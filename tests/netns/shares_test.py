@@ -9,7 +9,7 @@ import time
 import released
 from harness import check, main, netns, require, slow, wait_for
 from faultlab.machine import ADMIN_KEY  # by the path that harness has set
-from probes import is_blocked, is_clean
+from probes import is_clean
 from sites import (BIN, SHORT_LEASE, launch_with_token, namespace, owners, peer_name,
                    remove_container, restart, ring, sites, start_container)
 
@@ -174,13 +174,13 @@ def _check_fence_holds(lab, guest, kept):
              lambda: peer_name(guest) in owners(lab["h1"]))
     restart(guest)
     wait_for("after a restart, it has a lease, and names the address", 20, lambda: (
-        "had expired" in guest.problems() and "address-not-owned" in guest.condition_codes()))
-    check("its containers stay disconnected", is_fenced(guest) and is_blocked(lab["h1"].ns, kept))
+        "recreate lost" in guest.problems() and "lease-lapsed" not in guest.condition_codes()))
+    wait_for("only that container is disconnected", 15, lambda: is_fenced(guest) and (
+        is_clean(lab["h1"].ns, kept) and lab["h1"].weave("dns-lookup", "kept") == kept))
     check("its name for the lost address is withheld", not lab["h1"].weave("dns-lookup", "lost"))
     lab.all_healthy("it does not contest that address", "h1")
     remove_container(guest, "lost")
-    wait_for("it is back once that container is gone", 15, lambda: (
-        is_clean(lab["h1"].ns, kept) and lab["h1"].weave("dns-lookup", "kept") == kept))
+    wait_for("the fence goes with that container", 15, lambda: not is_fenced(guest))
 
 
 def _check_revoked_stays_out(lab, guest):

@@ -52,18 +52,19 @@ class Fleet {
                       out);
     });
   }
-  bool may_use_addresses(std::size_t id) const {
+  bool has_current_lease(std::size_t id) const {
     return world.up(id) && !world.peer_of(id).leases().has_lapsed(world.now());
   }
   bool is_owner(std::size_t viewer, std::size_t id) const {
     const auto& entries = world.peer_of(viewer).allocator()->ring_data().entries;
     return std::ranges::count(entries, disks_.at(id).name, &ipam::RingEntry::peer) != 0;
   }
-  // This is stricter than distinct addresses: no two hosts may even think that they own one.
+  // This is stricter than distinct addresses: no two hosts with current leases may even think that
+  // they own one.
   bool has_overlap() const {
     std::vector<IpRange> owned;
     for (std::size_t id = 0; id < world.size(); ++id) {
-      if (!may_use_addresses(id)) continue;
+      if (!has_current_lease(id)) continue;
       const ipam::RingData& ring = world.peer_of(id).allocator()->ring_data();
       for (const auto& [range, entry] : ipam::ranges(ring)) {
         if (ring.entries[entry].peer == world.node(id).name()) owned.push_back(range);
@@ -188,7 +189,7 @@ TEST_CASE("ephemeral hosts: the share returns in seconds when the run that has t
       peer.on_request(world.now(), {999}, ipam::GiveAllAway{}, out);
     });
     fleet.run_checked(1);
-    CHECK_FALSE(fleet.may_use_addresses(guest));
+    CHECK_FALSE(fleet.has_current_lease(guest));
     const PeerUid run = world.node(guest).topology().self().uid;
     world.kill(guest);
     return run;
@@ -203,7 +204,7 @@ TEST_CASE("ephemeral hosts: the share returns in seconds when the run that has t
   fleet.run_checked(5);
   fleet.allocate(guest);
   report(first);
-  CHECK((fleet.may_use_addresses(guest) && fleet.is_owner(0, guest)));
+  CHECK((fleet.has_current_lease(guest) && fleet.is_owner(0, guest)));
   report(leave());
   CHECK_FALSE(fleet.is_owner(0, guest));
 }
@@ -221,20 +222,20 @@ TEST_CASE("ephemeral hosts: a lease needs the keeper or all witnesses") {
   for (const auto& apart : {std::set{keeper}, std::set{keeper, guest}, std::set<std::size_t>()}) {
     fleet.world.partition(apart);
     fleet.run_checked(2 * kLease);
-    CHECK(fleet.may_use_addresses(guest));
+    CHECK(fleet.has_current_lease(guest));
   }
   fleet.suspended = seconds(kLease / 2);
-  CHECK_FALSE(fleet.may_use_addresses(guest));
+  CHECK_FALSE(fleet.has_current_lease(guest));
   fleet.run_checked(3);
-  CHECK(fleet.may_use_addresses(guest));
+  CHECK(fleet.has_current_lease(guest));
 
   fleet.world.partition({guest});
   fleet.run_checked(kLease / 2);
-  CHECK((!fleet.may_use_addresses(guest) && fleet.is_owner(keeper, guest)));
+  CHECK((!fleet.has_current_lease(guest) && fleet.is_owner(keeper, guest)));
   fleet.run_checked(kLease);
   fleet.world.partition({});
   fleet.run_checked(kLease);
-  CHECK((!fleet.may_use_addresses(guest) && !fleet.is_owner(keeper, guest)));
+  CHECK((!fleet.has_current_lease(guest) && !fleet.is_owner(keeper, guest)));
 }
 
 }  // namespace

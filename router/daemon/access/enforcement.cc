@@ -42,14 +42,13 @@ bool has_rules(const peer::StoreConfig& change) {
   return change.document.kind == trust::ConfigKind::rules;
 }
 
-// A host that has expired must not contest the addresses that others have got since.
-void omit_unclaimed(const ipam::Allocator& allocator, OwnContainers& own) {
-  const auto is_unclaimed = [&allocator](const IpAddr& address) {
-    const Ipv4Addr number = address.last_32_bits();
-    return !allocator.holder(number).empty() && !allocator.gave(number);
+// A host must not contest the addresses that others have got since it was removed.
+void omit_denied(const std::set<Ipv4Addr>& denied, OwnContainers& own) {
+  const auto is_denied = [&denied](const IpAddr& address) {
+    return denied.contains(address.last_32_bits());
   };
-  std::erase_if(own.bridge, is_unclaimed);
-  std::erase_if(own.addresses, is_unclaimed);
+  std::erase_if(own.bridge, is_denied);
+  std::erase_if(own.addresses, is_denied);
 }
 
 // Hosts without an inventory are left out.
@@ -144,6 +143,7 @@ void Enforcement::on_containers_change() {
 }
 
 void Enforcement::on_reports_change() {
+  if (std::exchange(denied_, parts_.peer.denied()) != parts_.peer.denied()) on_containers_change();
   // Most changes of reports only say what a host has applied, which is not part of the view.
   const std::uint64_t revision = parts_.config.news().revision(trust::kInventoryTag) +
                                  parts_.config.news().revision(trust::kStationsTag) +
@@ -174,7 +174,7 @@ void Enforcement::update() {
   }
   if (nft && containers_stale_) {
     const Result<> done = report_containers(*nft);
-    containers_stale_ = !done || parts_.peer.is_reclaiming();
+    containers_stale_ = !done;
     report_problem_ = done ? "" : "cannot report all containers: " + to_string(done.error());
   }
   std::vector<rules::RoutedPrefix> routed = routed_prefixes();
@@ -259,7 +259,7 @@ Result<> Enforcement::report_containers(linux_net::Nft& nft) {
   }
   record_older_attachments(*nl, *ports);
   add_registered(own);
-  if (parts_.peer.is_reclaiming()) omit_unclaimed(*parts_.peer.allocator(), own);
+  omit_denied(parts_.peer.denied(), own);
   rules::Inventory inventory = own_inventory(own);
   const std::size_t left_out = rules::fit_inventory(inventory, kInventoryBytesMax);
   Bytes field;

@@ -88,6 +88,7 @@ class Enforcement {
   std::uint64_t number_ = 0;
   std::uint64_t inventory_revision_ = 0;  // of the reports, when the view was last marked stale
   bool enforces_ = false;
+  std::set<Ipv4Addr> denied_;  // when the containers were last marked stale
   rules::Gate gate_;
   linux_net::OwnedTable closed_table_{linux_net::NftFamily::bridge, linux_net::kClosedTable};
   std::string wrong_line_, kernel_problem_, report_problem_;

@@ -51,12 +51,12 @@ std::string DockerLeases::other_holder(Cidr block) const {
 }
 
 // Reserved like those of `weave ipam reserve`, which any version of weaver keeps.
-void DockerLeases::reserve(Cidr block, Done done) {
+void DockerLeases::reserve(Cidr block, Use use, Done done) {
   std::vector<Cidr> addresses;
   const IpRange all = block.range();
   for (Ipv4Addr address = all.start; address != all.end; address = address + 1)
     addresses.push_back(*Cidr::make(address, 32));
-  claim(ipam::kReservedOwner, addresses,
+  claim(ipam::kReservedOwner, addresses, use,
         [this, addresses, done = std::move(done)](const Result<void, Failure>& claimed) {
           // An earlier claim may still be waiting, or have been denied.
           const auto foreign = std::ranges::find_if_not(
@@ -74,10 +74,11 @@ void DockerLeases::hold_gateway(Cidr gateway, Done done) {
     (void)control_.ask(ipam::Release{.owner = ipam::kReservedOwner, .address = gateway.addr()},
                        ignore_outcome);
   }
-  claim(std::string(kExposeIdent), {gateway}, std::move(done));
+  claim(std::string(kExposeIdent), {gateway}, Use::assigned, std::move(done));
 }
 
-void DockerLeases::claim(const std::string& holder, const std::vector<Cidr>& addresses, Done done) {
+void DockerLeases::claim(const std::string& holder, const std::vector<Cidr>& addresses, Use use,
+                         Done done) {
   struct Claims {
     std::size_t open = 1;  // so that none is the last before all are asked for
     Result<void, Failure> result;
@@ -102,8 +103,11 @@ void DockerLeases::claim(const std::string& holder, const std::vector<Cidr>& add
                          ignore_outcome);
     }
     ++claims->open;
-    (void)control_.ask(
-        ipam::Claim{.owner = holder, .address = address, .no_error_on_unknown = true}, answered);
+    (void)control_.ask(ipam::Claim{.owner = holder,
+                                   .address = address,
+                                   .no_error_on_unknown = true,
+                                   .in_use = use == Use::assigned},
+                       answered);
   }
   answered(ipam::effect::Done{});
 }
@@ -134,7 +138,8 @@ void DockerLeases::set_fixed(const std::string& id, const std::set<Ipv4Addr>& ad
     if (peer_.allocator()->holder(address) == holder) continue;
     missing.push_back(*Cidr::make(address, control_.ipam_config().default_subnet.prefix_len()));
   }
-  if (!missing.empty()) claim(holder, missing, std::move(done));
+  // Such an address may have moved here from a stopped container, whose host still holds it.
+  if (!missing.empty()) claim(holder, missing, Use::wanted, std::move(done));
 }
 
 std::set<std::string> DockerLeases::containers() const {

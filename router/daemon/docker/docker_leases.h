@@ -22,6 +22,9 @@ class DockerLeases {
   // Fails if an address was refused. A claim that waits for another host goes on.
   using Done = std::function<void(const Result<void, Failure>&)>;
 
+  // Whether Docker assigns the addresses already, so that denied ones must be fenced.
+  enum class Use : bool { wanted, assigned };
+
   // Both outlive this.
   DockerLeases(Control& control, const peer::Peer& peer) : control_(control), peer_(peer) {}
 
@@ -31,7 +34,7 @@ class DockerLeases {
   // Who else has an address of the block; empty: nobody.
   std::string other_holder(Cidr block) const;
   // Claims what is missing of it. Also fails while a claim waits.
-  void reserve(Cidr block, Done done);
+  void reserve(Cidr block, Use use, Done done);
   void release(Cidr block, const std::function<void()>& done);
 
   void hold_gateway(Cidr gateway, Done done);
@@ -41,7 +44,7 @@ class DockerLeases {
   std::set<std::string> containers() const;  // that hold any
 
  private:
-  void claim(const std::string& holder, const std::vector<Cidr>& addresses, Done done);
+  void claim(const std::string& holder, const std::vector<Cidr>& addresses, Use use, Done done);
 
   Control& control_;
   const peer::Peer& peer_;

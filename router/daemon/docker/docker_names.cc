@@ -8,7 +8,7 @@ namespace weft::daemon {
 
 DockerNames::DockerNames(NameControl& names, PeerName self) : names_(names) {
   for (const dns::Entry& entry : names_.entries()) {
-    if (entry.origin != self || !entry.alive() || !entry.container.ends_with(dns::kOfDocker))
+    if (entry.origin != self || !entry.registered() || !entry.container.ends_with(dns::kOfDocker))
       continue;
     const std::string holder = dns::without_marks(entry.container);
     given_[holder.substr(0, holder.size() - dns::kOfDocker.size())].insert(

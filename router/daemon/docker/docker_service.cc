@@ -122,7 +122,7 @@ void DockerService::claim_all() {
     if (!watch_->is_behind()) on_container(id, container);
   if (!setup_.block) return;
   claim_gateway();
-  leases_.reserve(*setup_.block, [this](const auto&) {
+  leases_.reserve(*setup_.block, DockerLeases::Use::assigned, [this](const auto&) {
     if (!watch_) return;
     for (const auto& [id, container] : watch_->state().containers)
       give_names(id);
@@ -321,18 +321,20 @@ void DockerService::reserve(const DockerSetup& wanted, const Done& done) {
   changing_ = true;
   const DockerSetup before = setup_;
   if (wanted != before) change_setup(wanted);
-  leases_.reserve(*wanted.block, [this, before, done](const Result<void, Failure>& reserved) {
-    state_.when_settled([this, before, done, reserved](bool stored) {
-      changing_ = false;
-      const bool lost = !stored && setup_ != before;
-      const Result<void, Failure> result = lost ? state_.writable() : reserved;
-      if (!result && !before.block) return take_back([done, result] { done(result); });
-      if (lost) change_setup(before);
-      follow();
-      on_upkeep();
-      done(result);
-    });
-  });
+  leases_.reserve(*wanted.block, DockerLeases::Use::wanted,
+                  [this, before, done](const Result<void, Failure>& reserved) {
+                    state_.when_settled([this, before, done, reserved](bool stored) {
+                      changing_ = false;
+                      const bool lost = !stored && setup_ != before;
+                      const Result<void, Failure> result = lost ? state_.writable() : reserved;
+                      if (!result && !before.block)
+                        return take_back([done, result] { done(result); });
+                      if (lost) change_setup(before);
+                      follow();
+                      on_upkeep();
+                      done(result);
+                    });
+                  });
 }
 
 void DockerService::change_setup(const DockerSetup& setup) {

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "router/daemon/membership/lease_guard.h"
 
+#include <algorithm>
 #include <ctime>
 #include <utility>
 
@@ -12,7 +13,7 @@ namespace weft::daemon {
 namespace {
 
 constexpr std::chrono::seconds kFenceInterval{1};
-constexpr std::chrono::seconds kRenewalAwaited{10};
+constexpr std::chrono::seconds kOwnersAwaited{10};
 constexpr std::chrono::seconds kRevocationAwaited{15};
 // The token file may be renewed at any time.
 constexpr std::chrono::seconds kRejoinInterval{5};
@@ -31,30 +32,58 @@ Duration time_suspended() {
 }
 
 LeaseGuard::LeaseGuard(io::EventLoop& loop, const peer::Peer& peer, MeshConfig& config,
-                       Rejoin rejoin)
-    : loop_(loop), peer_(peer), config_(config), rejoin_(std::move(rejoin)), timer_(loop, [this] {
-        update();
-      }) {
+                       const AddressMapping& mapping, Rejoin rejoin)
+    : loop_(loop),
+      peer_(peer),
+      config_(config),
+      mapping_(mapping),
+      rejoin_(std::move(rejoin)),
+      started_(loop.now()),
+      timer_(loop, [this] { update(); }) {
   config.on_change([this] { update(); });
-  update();
+  // The peer has not restored its addresses yet.
+  if (peer_.is_fenced(started_)) keep_table();
+  timer_.arm(started_);
 }
 
 void LeaseGuard::update() {
-  const bool wanted = fenced();
-  const bool ephemeral = wanted || peer_.node().members().guests().is_ephemeral(config_.self());
-  if (!ephemeral && fenced_ == false) return;
-  if (ephemeral) timer_.arm(loop_.now() + kFenceInterval);
-  const auto done = fence_.keep(wanted ? linux_net::render_overlay_fence() : "");
-  problem_ = done || !ephemeral ? "" : done.error().text;
-  if (std::exchange(fenced_, wanted) != wanted && ephemeral) {
-    log(LogLevel::info, "mesh",
-        wanted ? "no valid lease: containers are disconnected from the mesh"
-               : "the lease is valid");
-  }
+  const bool ended = peer_.is_fenced(loop_.now());
+  const bool active =
+      ended || inherited_ || !peer_.denied().empty() || !table_.empty() || !problem_.empty();
+  if (active || peer_.node().members().guests().is_ephemeral(config_.self()) ||
+      peer_.leases().has_lapsed(loop_.now()))
+    timer_.arm(loop_.now() + kFenceInterval);
+  if (!active || (inherited_ && !ended && awaits_owners())) return;
+  keep_table();
   try_rejoin();
-  if (wanted && loop_.now() < give_up_at_) return;
-  for (const auto& then : std::exchange(waiting_, {}))
-    then();
+}
+
+bool LeaseGuard::awaits_owners() const {
+  if (peer_.allocator() == nullptr || loop_.now() >= started_ + kOwnersAwaited) return false;
+  return std::ranges::any_of(peer_.allocator()->status().strays,
+                             [](const ipam::StrayStatus& stray) { return !stray.denied; });
+}
+
+std::string LeaseGuard::wanted_table() const {
+  if (peer_.is_fenced(loop_.now())) return linux_net::render_overlay_fence();
+  std::vector<IpAddr> addresses;
+  for (const Ipv4Addr number : peer_.denied()) {
+    addresses.emplace_back(number);  // a container may be older than the setting of families
+    if (mapping_.has(Family::ipv6)) addresses.push_back(mapping_.in(Family::ipv6, number));
+  }
+  return linux_net::render_address_fence(addresses);
+}
+
+void LeaseGuard::keep_table() {
+  inherited_ = false;
+  const std::string wanted = wanted_table();
+  const auto done = fence_.keep(wanted);
+  problem_ = done ? "" : done.error().text;
+  if (std::exchange(table_, wanted) == wanted) return;
+  log(LogLevel::info, "mesh",
+      fenced() ? "no valid lease: containers are disconnected from the mesh"
+               : "addresses that are disconnected because other hosts own them: " +
+                     std::to_string(peer_.denied().size()));
 }
 
 void LeaseGuard::try_rejoin() {
@@ -73,63 +102,39 @@ void LeaseGuard::try_rejoin() {
   rejoin_obstacle_ = begun ? "" : begun.error().text;
 }
 
-void LeaseGuard::await_renewal(std::function<void()> then) {
-  if (waiting_.empty()) give_up_at_ = loop_.now() + kRenewalAwaited;
-  waiting_.push_back(std::move(then));
-}
-
 void LeaseGuard::add_conditions(Conditions& out) const {
   if (!problem_.empty()) {
     out.push_back(
         Condition::problem("lease-fence"_code, "cannot change the table weft_fence: " + problem_));
   }
-  if (const trust::Guest* own = peer_.node().members().guests().find(config_.self());
-      own != nullptr && own->ephemeral()) {
-    std::vector<PeerName> granters = own->lease.witnesses;
-    granters.push_back(own->lease.keeper);
-    for (const PeerName name : granters) {
-      if (!config_.has_departed(name)) continue;
-      out.push_back(Condition::advice("single-point-of-failure"_code,
-                                      "this host's lease depends on " +
-                                          display_name(name, config_.nickname(name)) +
-                                          ", which was removed, so one more outage can end it; run "
-                                          "with the admin key: weave revoke " +
-                                          name.text(),
-                                      name.text()));
-    }
-  }
   if (peer_.leases().has_lapsed(loop_.now())) {
-    out.push_back(Condition::problem(
-        "lease-lapsed"_code,
-        "this ephemeral host has no valid lease, so its containers are disconnected from the "
-        "mesh: " +
-            why_lapsed()));
-  } else if (peer_.is_reclaiming()) {
-    out.push_back(Condition::problem(
-        "lease-lapsed"_code,
-        "this host had expired or was removed, so its containers are disconnected from the mesh "
-        "until it has claimed their addresses back; if other hosts have some now, remove those "
-        "containers, and run weave ipam check --fix; with Docker, then run weave setup docker "
-        "--remove and weave reset --force, and join again"));
+    out.push_back(Condition::problem("lease-lapsed"_code,
+                                     "this ephemeral host has no valid lease, so " + why_lapsed()));
   }
 }
 
 std::string LeaseGuard::why_lapsed() const {
   const trust::Guest* own = peer_.node().members().guests().find(config_.self());
-  if (own != nullptr && !peer_.node().revoked()) {
-    return "it must reach " + display_name(own->lease.keeper, config_.nickname(own->lease.keeper)) +
-           " to renew it";
+  if (!peer_.is_fenced(loop_.now())) {
+    if (own == nullptr)
+      return "it may expire: its admission has ended; run weave reset --force, and join again";
+    const PeerName keeper = own->lease.keeper;
+    const std::string label = display_name(keeper, config_.nickname(keeper));
+    if (!config_.has_departed(keeper))
+      return "it may expire: it must reach " + label + " to renew it";
+    return "it may expire: " + label +
+           ", which renews it, was removed; run with the admin key: weave revoke " + keeper.text();
   }
   const std::string obstacle =
       rejoin_obstacle_.empty() ? "" : ", and cannot return by itself (" + rejoin_obstacle_ + ")";
-  return "it has expired or was revoked" + obstacle +
+  return "its containers are disconnected from the mesh: it has expired or was revoked" + obstacle +
          "; if that lasts, remove its containers, undo any weave setup with --remove, run weave "
          "reset --force, "
          "and join again";
 }
 
 bool LeaseGuard::fenced() const {
-  return peer_.is_fenced(loop_.now());
+  return inherited_ || peer_.is_fenced(loop_.now());
 }
 
 }  // namespace weft::daemon

@@ -1,13 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
-// Disconnects an ephemeral host's containers while others may have their addresses
-// (peer::Peer::is_fenced), and makes the host join again when it has expired.
+// Keeps the fence: disconnects an ephemeral host that has ended (peer::Peer::is_fenced), and on any
+// host the addresses that their owner has denied. Makes an expired host join again.
 #pragma once
 
 #include <functional>
-#include <optional>
 #include <string>
-#include <vector>
 
+#include "base/address_mapping.h"
 #include "base/condition.h"
 #include "router/host/linux/overlay_fence.h"
 #include "router/io/event_loop.h"
@@ -27,32 +26,35 @@ class LeaseGuard {
  public:
   // Restarts the daemon under a new name, or says why it cannot.
   using Rejoin = std::function<Result<void, Failure>()>;
-  // All of them outlive this.
-  LeaseGuard(io::EventLoop& loop, const peer::Peer& peer, MeshConfig& config, Rejoin rejoin);
+  // The first three outlive this.
+  LeaseGuard(io::EventLoop& loop, const peer::Peer& peer, MeshConfig& config,
+             const AddressMapping& mapping, Rejoin rejoin);
 
+  // Whether the whole host may be disconnected, also by the table of the previous run.
   bool fenced() const;
-  // Calls `then` once the fence is open, or after some seconds. Containers start together with
-  // weaver, which has to renew first.
-  void await_renewal(std::function<void()> then);
   void add_conditions(Conditions& out) const;
 
  private:
   void update();
+  bool awaits_owners() const;
+  std::string wanted_table() const;
+  void keep_table();
   void try_rejoin();
   std::string why_lapsed() const;
 
   io::EventLoop& loop_;
   const peer::Peer& peer_;
   const MeshConfig& config_;
+  AddressMapping mapping_;
   Rejoin rejoin_;
   TimePoint rejoin_at_{};
   bool awaited_revocation_ = false;
   std::string rejoin_obstacle_;
   linux_net::OwnedTable fence_{linux_net::NftFamily::bridge, linux_net::kFenceTable};
-  std::optional<bool> fenced_;
-  std::string problem_;
-  std::vector<std::function<void()>> waiting_;
-  TimePoint give_up_at_{};
+  std::string table_, problem_;
+  // Denials are not stored, so the previous run's table stays until the owners have answered.
+  bool inherited_ = linux_net::has_fence_table();
+  TimePoint started_;
   io::Timer timer_;
 };
 

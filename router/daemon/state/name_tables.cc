@@ -74,7 +74,7 @@ Result<> read_names(sqlite3* db, StoredState& state) {
 bool put_name(sqlite3* db, const peer::StoreName& stored) {
   const dns::Entry& entry = stored.entry;
   if (!run_all(db, {kMakeNames})) return false;
-  if (!entry.alive()) {
+  if (!entry.registered()) {
     Statement erase(db, "DELETE FROM names WHERE name = ?1 AND container = ?2 AND address = ?3");
     erase.bind(1, entry.name).bind(2, entry.container).bind(3, entry.address.text()).step();
     return !erase.failed();

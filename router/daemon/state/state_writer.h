@@ -46,7 +46,6 @@ class StateWriter {
     living_claims,
     name_server,
     own_changes,
-    reclaimed,
     revoked,
     routes,
     signed_with,

@@ -128,9 +128,6 @@ class Store::Core {
     auto revoked = meta("revoked");
     if (!revoked) return revoked.error();
     state.trust.revoked = *revoked && as_text(**revoked) == "yes";
-    auto reclaiming = meta("reclaiming");
-    if (!reclaiming) return reclaiming.error();
-    state.reclaiming = *reclaiming && as_text(**reclaiming) == "yes";
     auto gateway = meta("gateway");
     if (!gateway) return gateway.error();
     // Only earlier releases stored a name without this key.
@@ -360,14 +357,8 @@ Result<> Store::renew_identity(PeerName name) {
     return run_all(db, {"DELETE FROM meta WHERE key IN ('ring', 'revoked')",
                         "DROP TABLE IF EXISTS identity", "DROP TABLE IF EXISTS known_hosts"}) &&
            erase_membership(db) && erase_config_document(db, trust::ConfigKind::roster) &&
-           core_->apply(peer::StoreAddressBook{}) && core_->put_meta("peername", bytes) &&
-           core_->put_meta("reclaiming", as_bytes(std::string_view("yes")));
+           core_->apply(peer::StoreAddressBook{}) && core_->put_meta("peername", bytes);
   });
-}
-
-Result<> Store::set_reclaimed() {
-  return core_->transaction(
-      [&] { return run_all(core_->handle(), {"DELETE FROM meta WHERE key = 'reclaiming'"}); });
 }
 
 Result<> Store::commit(const std::vector<peer::StoreOp>& ops) {

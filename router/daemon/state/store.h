@@ -76,7 +76,6 @@ struct StoredState {
   RouteMemory routes;
   Bytes own_changes;  // see trust::OwnChanges
   AdoptedOptions adopted;
-  bool reclaiming = false;  // see peer::Peer::is_reclaiming()
 };
 
 class Store {
@@ -100,9 +99,8 @@ class Store {
   // Stores whose state this is. State of another name is put aside first.
   Result<> adopt_name(PeerName name);
   // Makes this a new host that has yet to join: without key, membership and ring, but with its
-  // containers' addresses and names, its settings, routes and access rules. Sets `reclaiming`.
+  // containers' addresses and names, its settings, routes and access rules.
   Result<> renew_identity(PeerName name);
-  Result<> set_reclaimed();
   // All or nothing, durable on return.
   Result<> commit(const std::vector<peer::StoreOp>& ops);
   Result<> set_given(std::string_view peers);

@@ -17,7 +17,9 @@ void add_strays(const ipam::AllocatorStatus& ipam, Conditions& out) {
   bool has_reservation = false;
   for (const ipam::StrayStatus& stray : ipam.strays) {
     // Docker's block would hide all others.
-    if (stray.ident == ipam::kReservedOwner && std::exchange(has_reservation, true)) continue;
+    if (stray.ident == ipam::kReservedOwner && stray.container.empty() &&
+        std::exchange(has_reservation, true))
+      continue;
     found.push_back(Condition::problem("address-not-owned"_code, stray_text(stray),
                                        stray.address.addr().text()));
   }

@@ -69,24 +69,30 @@ std::string seed_conflict_text(const ipam::SeedConflictStatus& conflict) {
 
 std::string stray_text(const ipam::StrayStatus& stray) {
   std::string holder = printable(stray.ident);
-  std::string fix = "restart " + holder + " to get a new address";
+  std::string fix = (stray.denied ? "recreate " : "restart ") +
+                    (stray.container.empty() ? holder : printable(stray.container)) +
+                    " to get a new address";
   if (stray.ident == kExposeIdent) {
     fix =
         "run weave hide and weave expose --no-forward to get a new address, then restart this "
         "host's containers, whose gateway it was; with Docker, first run weave setup docker "
         "--remove";
   } else if (stray.ident == ipam::kReservedOwner) {
-    holder = "a reservation";
+    holder =
+        "a reservation" + (stray.container.empty() ? "" : " for " + printable(stray.container));
     fix =
         "if that lasts, run weave ipam reserve --release; for Docker's block, instead remove its "
-        "containers, run weave setup docker --remove and weave reset --force, and join again";
+        "containers, run weave setup docker --remove, and set Docker up again";
   } else if (filed_under_itself(stray.ident, stray.address)) {
     holder = "a container";
     fix = "find it with weave ps, and restart it to get a new address";
   }
   return holder + " holds " + stray.address.text() + ", which " +
          (stray.owner ? stray.owner->text() : "nobody") +
-         " owns and may give to another container, or has given already; " + fix;
+         (stray.denied
+              ? " owns and does not hand over, so the address is disconnected from the mesh; "
+              : " owns and may give to another container, or has given already; ") +
+         fix;
 }
 
 std::string ipam_state(const ipam::AllocatorStatus& status) {

@@ -45,7 +45,8 @@ Entry Table::entry_of(const Key& key, const State& state) {
           .address = key.address,
           .name = state.as_written.empty() ? key.name : state.as_written,
           .version = state.version,
-          .tombstone = state.tombstone};
+          .tombstone = state.tombstone,
+          .withheld = state.withheld};
 }
 
 // For Weave "Web" and "web" are two entries; of both we keep one, and all of us the same.
@@ -67,7 +68,7 @@ Result<std::optional<Entry>> Table::add(const std::string& container, const IpAd
     insert(key, state);
     return std::optional(entry_of(key, state));
   }
-  if (found->second.tombstone == 0) return std::optional<Entry>();
+  if (found->second.registered()) return std::optional<Entry>();
   State state = found->second;
   state.tombstone = 0;
   ++state.version;
@@ -80,16 +81,32 @@ std::vector<Entry> Table::remove(UnixTime now, const Selection& which) {
   const std::string name = lower_case(which.name.value_or(""));
   for (const auto at : index_of(self_)) {
     const auto& [key, held] = *at;
-    const bool chosen = held.tombstone == 0 && (!which.name || key.name == name) &&
+    const bool chosen = held.registered() && (!which.name || key.name == name) &&
                         (!which.address || key.address.last_32_bits() == which.address) &&
                         (!which.container || key.container == which.container ||
                          without_marks(key.container) == which.container);
     if (!chosen) continue;
     State state = held;
     state.tombstone = now;
+    state.withheld = false;
     ++state.version;
     change(at, state);
     out.push_back(entry_of(key, state));
+  }
+  return out;
+}
+
+std::vector<Entry> Table::withhold(UnixTime now, const std::set<Ipv4Addr>& addresses) {
+  std::vector<Entry> out;
+  for (const auto at : index_of(self_)) {
+    const bool wanted = addresses.contains(at->first.address.last_32_bits());
+    if (!at->second.registered() || at->second.withheld == wanted) continue;
+    State state = at->second;
+    state.withheld = wanted;
+    state.tombstone = wanted ? now : 0;
+    ++state.version;
+    change(at, state);
+    out.push_back(entry_of(at->first, state));
   }
   return out;
 }
@@ -116,7 +133,7 @@ std::vector<Entry> Table::own_entries() const {
 std::set<std::string> Table::containers_here() const {
   std::set<std::string> out;
   for (const auto at : index_of(self_))
-    if (at->second.tombstone == 0) out.insert(without_marks(at->first.container));
+    if (at->second.registered()) out.insert(without_marks(at->first.container));
   return out;
 }
 
@@ -194,6 +211,7 @@ std::optional<Entry> Table::correct(UnixTime now, const Entry& told) {
     return std::nullopt;
   }
   theirs.tombstone = ours.tombstone;
+  theirs.withheld = ours.withheld;
   ++theirs.version;
   change(found, theirs);
   return entry_of(key, theirs);
@@ -241,7 +259,7 @@ void Table::sweep(UnixTime now) {
   if (living_count_ == entries_.size()) return;
   for (const auto& [origin, hash] : origin_hashes()) {
     erase_if(origin, [now](const State& state) {
-      return state.tombstone != 0 && state.tombstone + kTombstoneSeconds <= now;
+      return !state.registered() && state.tombstone + kTombstoneSeconds <= now;
     });
   }
 }
@@ -267,7 +285,7 @@ bool Table::has_room(const Key& key) const {
 bool Table::make_room(const Key& key) {
   if (living_count_ == entries_.size()) return false;
   const auto is_removed = [](const State& state) {
-    return state.tombstone != 0;
+    return !state.registered();
   };
   if (entries_.size() < kEntriesMax) {
     erase_if(key.origin, is_removed);
@@ -325,23 +343,24 @@ std::uint64_t Table::hash_of(const Key& key, const State& state) {
 }
 
 void Table::count_in(const Key& key, const State& state) {
+  if (key.origin == self_ && state.registered()) ++own_addresses_[key.address.last_32_bits()];
   if (state.tombstone != 0) return;
   const std::uint64_t hash = hash_of(key, state);
   hash_ += hash;
   by_origin_[key.origin].hash += hash;
   ++living_count_;
   living_.add(key.name, key.address, marks_of(key.container));
-  if (key.origin == self_) ++own_addresses_[key.address.last_32_bits()];
 }
 
 void Table::count_out(const Key& key, const State& state) {
+  if (key.origin == self_ && state.registered())
+    count_down(own_addresses_, key.address.last_32_bits());
   if (state.tombstone != 0) return;
   const std::uint64_t hash = hash_of(key, state);
   hash_ -= hash;
   by_origin_[key.origin].hash -= hash;
   --living_count_;
   living_.remove(key.name, key.address, marks_of(key.container));
-  if (key.origin == self_) count_down(own_addresses_, key.address.last_32_bits());
 }
 
 }  // namespace weft::dns

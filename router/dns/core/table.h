@@ -43,8 +43,10 @@ struct Entry {
   std::string name;       // "web.weave.local.", in the letters of its origin
   std::int64_t version = 0;
   UnixTime tombstone = 0;  // when it was removed; 0: it lives
+  bool withheld = false;   // see Table::withhold(); not on the wire
 
   bool alive() const { return tombstone == 0; }
+  bool registered() const { return alive() || withheld; }
   friend bool operator==(const Entry&, const Entry&) = default;
 };
 
@@ -69,8 +71,11 @@ class Table {
   // stored; nothing: it was there. too_large: a limit is reached.
   Result<std::optional<Entry>> add(const std::string& container, const IpAddr& address,
                                    const std::string& name);
-  // Removes living names of this host. Returns the entries to be told and stored.
+  // Removes names of this host. Returns the entries to be told and stored.
   std::vector<Entry> remove(UnixTime now, const Selection& which);
+  // This host's names for these addresses stay registered, but are tombstones for the mesh. Those
+  // for other addresses live again. Returns the entries to be told and stored.
+  std::vector<Entry> withhold(UnixTime now, const std::set<Ipv4Addr>& addresses);
   // Takes names of this host that an earlier run has stored. New ones begin at `first_version`,
   // beyond all that others may remember of that run.
   void restore(const std::vector<Entry>& own, std::int64_t first_version);
@@ -99,9 +104,9 @@ class Table {
   std::vector<Entry> entries_of(PeerName origin) const;
   // The living ones of this host.
   std::vector<Entry> own_entries() const;
-  // Those for which this host has registered a living name.
+  // Those for which this host has registered a name.
   std::set<std::string> containers_here() const;
-  // Whether this host has registered a living name for the number, in either family.
+  // Whether this host has registered a name for the number, in either family.
   bool names_here(Ipv4Addr address) const { return own_addresses_.contains(address); }
   // Whether there are names of any other host.
   bool knows_others() const { return by_origin_.size() > by_origin_.count(self_); }
@@ -132,6 +137,9 @@ class Table {
     std::string as_written;  // the name, if it has capitals
     std::int64_t version = 0;
     UnixTime tombstone = 0;
+    bool withheld = false;
+
+    bool registered() const { return tombstone == 0 || withheld; }
   };
   using Entries = std::map<Key, State>;
   struct Origin {
@@ -163,7 +171,7 @@ class Table {
   Directory living_;
   std::map<PeerName, std::set<Key>> lingering_;  // by origin
   std::map<PeerName, Origin> by_origin_;
-  std::map<Ipv4Addr, std::size_t> own_addresses_;  // how many living names of this host
+  std::map<Ipv4Addr, std::size_t> own_addresses_;  // how many registered names
   std::size_t text_ = 0;
   std::size_t living_count_ = 0;
   std::uint64_t hash_ = 0;

@@ -3,6 +3,15 @@
 
 namespace weft::sim::lifecycle {
 
+std::set<Ipv4Addr> Machine::addresses() const {
+  std::set<Ipv4Addr> out;
+  for (const auto& [container, held] : allocator.owned) {
+    for (const Cidr one : held)
+      out.insert(one.addr());
+  }
+  return out;
+}
+
 Fleet::Fleet(std::uint64_t seed, Observer on_event)
     : world({.seed = seed,
              .hosts = 0,
@@ -39,6 +48,21 @@ void Fleet::ask(std::size_t host, const ipam::Request& request) {
   world.call(host, [&](peer::Peer& peer, auto& out) {
     peer.on_request(world.now(), {++requests_}, request, out);
   });
+}
+
+void Fleet::reuse_addresses() {
+  std::set<Ipv4Addr> held;
+  for (const Machine& machine : machines)
+    held.merge(machine.addresses());
+  for (std::size_t host = 0; host < kHostCount; ++host) {
+    if (!world.up(host)) continue;
+    const ipam::Allocator& own = *world.peer_of(host).allocator();
+    for (const Ipv4Addr one : held) {
+      if (own.range_owner(one) != machines.at(host).name || own.gave(one)) continue;
+      const Cidr address = Cidr::make(one, range().prefix_len()).value_or(Cidr());
+      ask(host, ipam::Claim{"reuse-" + one.text(), address});
+    }
+  }
 }
 
 bool Fleet::connected(std::size_t one, std::size_t other) const {
@@ -92,7 +116,6 @@ void Fleet::configure(std::size_t host, peer::PeerConfig& config, ipam::StoredAl
   config.is_admin_host = [host] {
     return host == 0;
   };
-  config.reclaiming = machine.reclaiming;
   stored = machine.allocator;
   if (!config.allocator) return;
   config.allocator->name = machine.name;
@@ -119,7 +142,6 @@ void Fleet::observe(std::size_t host, const peer::PeerEffects& out) {
     }
   }
   disk.trust.revoked = world.node(host).revoked();
-  disk.reclaiming = world.peer_of(host).is_reclaiming();
   on_event_(host, out);
 }
 

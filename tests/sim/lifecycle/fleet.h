@@ -26,7 +26,8 @@ struct Machine {
   std::vector<peer::StoreConfig> documents;
   ipam::StoredAllocator allocator;
   std::vector<ipam::RingEntry> ring;  // the same, decoded
-  bool reclaiming = false;
+
+  std::set<Ipv4Addr> addresses() const;  // of its containers
 };
 
 class Fleet {
@@ -43,6 +44,8 @@ class Fleet {
   // Ends the back-off, as `weave connect` does.
   void redial(std::size_t host);
   void ask(std::size_t host, const ipam::Request& request);
+  // See Verb::reuse.
+  void reuse_addresses();
   std::uint64_t requests() const { return requests_; }
   // Whether both run, and each has a route to the other's present run.
   bool connected(std::size_t one, std::size_t other) const;

@@ -86,7 +86,6 @@ void Ledger::on_installed(std::size_t host) {
 
 void Ledger::on_taken_over(std::size_t host, std::size_t heir) {
   const Machine& machine = fleet_.machines.at(host);
-  hosts.at(host).removed = !machine.lost;
   const auto& known = fleet_.machines.at(heir).ring;
   for (std::size_t other = 0; other < kHostCount; ++other) {
     // While it has company, it can go on donating.
@@ -111,9 +110,9 @@ void Ledger::on_event(std::size_t host, const peer::PeerEffects& out) {
   }
   for (const ipam::effect::Reply& reply : out.replies) {
     require(!std::holds_alternative<ipam::effect::Allocated>(reply.outcome) || is_active(host),
-            "8, it allocates although it is lapsed or refused", host);
+            "8, it allocates although it has ended or is refused", host);
   }
-  if (!out.store.empty() || out.config_news) check_addresses(host);
+  if (!out.store.empty() || out.config_news) check_fence(host);
   // Every change of membership is stored.
   if (!out.store.empty()) check_view(host);
 }
@@ -156,22 +155,62 @@ void Ledger::check_view(std::size_t viewer) {
 
 bool Ledger::is_active(std::size_t host) const {
   const ScaleWorld& world = fleet_.world;
-  return world.up(host) && !world.peer_of(host).leases().has_lapsed(world.now()) &&
-         !world.node(host).refused();
+  return !hosts.at(host).left && !world.node(host).revoked() && !world.node(host).refused();
 }
 
-void Ledger::check_addresses(std::size_t host) {
-  if (fleet_.machines.at(host).allocator.owned.empty() || rings_may_conflict()) return;
-  std::set<Ipv4Addr> used;
-  for (std::size_t one = 0; one < kHostCount; ++one) {
-    if (!fleet_.world.up(one) || hosts.at(one).removed || hosts.at(one).hostile ||
-        fleet_.world.peer_of(one).is_fenced(fleet_.world.now()))
-      continue;
-    for (const auto& [container, addresses] : fleet_.machines.at(one).allocator.owned) {
-      for (const Cidr& address : addresses)
-        require(used.insert(address.addr()).second, "7, its address is in use twice", one);
+void Ledger::check_fence(std::size_t host) {
+  const peer::Peer& peer = fleet_.world.peer_of(host);
+  const TimePoint now = fleet_.world.now();
+  require(!is_active(host) || (!peer.is_fenced(now) && peer.why_barred(now).empty()),
+          "8, it is stopped although it has not ended", host);
+  const Machine& machine = fleet_.machines.at(host);
+  for (const Ipv4Addr address : peer.denied()) {
+    require(peer.allocator()->range_owner(address) != machine.name &&
+                machine.addresses().contains(address),
+            "8, it fences an address that is its own, or that it has released", host);
+  }
+}
+
+std::set<Ipv4Addr> Ledger::unfenced(std::size_t host) const {
+  if (!fleet_.world.up(host)) return {};
+  const peer::Peer& peer = fleet_.world.peer_of(host);
+  if (peer.is_fenced(fleet_.world.now())) return {};
+  std::set<Ipv4Addr> out = fleet_.machines.at(host).addresses();
+  for (const Ipv4Addr address : peer.denied())
+    out.erase(address);
+  return out;
+}
+
+std::optional<std::size_t> Ledger::find_duplicate() const {
+  std::map<Ipv4Addr, std::vector<std::size_t>> users;
+  for (std::size_t host = 0; host < kHostCount; ++host) {
+    const auto meets = std::bind_front(&Fleet::connected, &fleet_, host);
+    for (const Ipv4Addr address : unfenced(host)) {
+      if (std::ranges::any_of(users[address], meets)) return host;
+      users[address].push_back(host);
     }
   }
+  return std::nullopt;
+}
+
+std::set<std::string> Ledger::excuses() const {
+  std::set<std::string> out;
+  for (std::size_t host = 0; host < kHostCount; ++host) {
+    const HostRecord& one = hosts.at(host);
+    const std::map<std::string, bool> all{{"displaced", one.displaced},
+                                          {"forged", one.forged},
+                                          {"name_expired", one.name_expired},
+                                          {"key_spared", one.key_spared},
+                                          {"late", one.late},
+                                          {"missed_password", one.missed_password},
+                                          {"unheard", one.unheard},
+                                          {"has_unknown_sponsor", has_unknown_sponsor(host)},
+                                          {"outdated_ring", outdated_ring_}};
+    for (const auto& [name, applies] : all) {
+      if (applies) out.insert(name);
+    }
+  }
+  return out;
 }
 
 void Ledger::check_directory() {

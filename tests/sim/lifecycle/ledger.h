@@ -22,6 +22,7 @@ struct HostRecord {
   bool named = false;        // by `revoke` or `--replace`
   bool revoked = false;
   bool hostile = false;
+  bool left = false;  // it is ephemeral, and has run `reset`
   // The documented limits:
   bool displaced = false;        // before it was listed, another host has claimed its name
   bool forged = false;           // the thief has signed an admission with its name
@@ -30,7 +31,6 @@ struct HostRecord {
   bool late = false;             // its token expired before a roster could list it
   bool missed_password = false;  // so only it can bring its unknown guests up to date
   bool unheard = false;          // its guests may never reach the admin's host
-  bool removed = false;          // its share was taken while it had containers
 
   bool ephemeral() const { return token != nullptr && token->ephemeral; }
 };
@@ -55,6 +55,10 @@ class Ledger {
   // What has not settled yet; empty: nothing. While a stolen token is open, members may disagree
   // about the hosts that the thief has forged or displaced.
   std::string unsettled() const;
+  // A host that shares an address with a connected one, although neither has fenced it.
+  std::optional<std::size_t> find_duplicate() const;
+  // The documented limits that apply to this history.
+  std::set<std::string> excuses() const;
   // A listed permanent host that no command has named.
   bool is_protected(std::size_t host) const;
   bool may_be_evicted(std::size_t host) const;
@@ -74,7 +78,8 @@ class Ledger {
   void check_view(std::size_t viewer);
   bool has_unknown_sponsor(std::size_t host) const;
   bool is_active(std::size_t host) const;
-  void check_addresses(std::size_t host);
+  void check_fence(std::size_t host);
+  std::set<Ipv4Addr> unfenced(std::size_t host) const;
   bool agrees_on_guests(std::size_t viewer) const;
 
   const Fleet& fleet_;

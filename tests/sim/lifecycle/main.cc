@@ -29,14 +29,7 @@ class Player {
     for (const Step& step : script) {
       if (verbose_) std::cout << to_text(step) << '\n';
       shares_.before(step);
-      if (step.verb <= Verb::rmpeer) {
-        admin_.run(step);
-      } else if (step.verb < Verb::steal) {
-        run_on_host(step);
-        change_surroundings(step);
-      } else {
-        run_as_thief(step);
-      }
+      run(step);
       std::erase_if(fleet_.departed,
                     [this](PeerName name) { return fleet_.find(0, name).has_value(); });
       ledger_.check_directory();
@@ -46,16 +39,37 @@ class Player {
     }
     heal();
     if (std::string open = settle(); !open.empty()) return open;
+    check_addresses();
     if (std::string open = end_theft() ? settle() : ""; !open.empty()) return open;
     shares_.after_healing();
     while (shares_.check())
       world_.run_for(seconds(1));
     check_gateways(fleet_, ledger_);
     follow_advice(script.front().a % 4 == 0);
+    fleet_.reuse_addresses();
+    check_addresses();
     return ledger_.breach();
   }
+  const Ledger& ledger() const { return ledger_; }
 
  private:
+  void run(const Step& step) {
+    if (step.verb == Verb::reuse) return fleet_.reuse_addresses();
+    if (step.verb <= Verb::rmpeer) return admin_.run(step);
+    if (step.verb >= Verb::steal) return run_as_thief(step);
+    run_on_host(step);
+    change_surroundings(step);
+  }
+
+  // A claim that was lost is repeated within two of the allocator's ticks.
+  void check_addresses() {
+    constexpr int kDenialSeconds = 11;
+    for (int second = 0; second < kDenialSeconds && ledger_.find_duplicate(); ++second)
+      world_.run_for(seconds(1));
+    const auto host = ledger_.find_duplicate();
+    ledger_.require(!host, "7, its address is in use twice", host.value_or(0));
+  }
+
   void on_event(std::size_t host, const peer::PeerEffects& out) {
     ledger_.on_event(host, out);
     for (const gossip::Effect& effect : out.mesh) {
@@ -84,7 +98,7 @@ class Player {
     if (step.verb == Verb::rejoin) {
       Machine& expired = fleet_.machines.at(step.c);
       machine.allocator.owned = expired.allocator.owned;
-      machine.reclaiming = expired.lost = true;
+      expired.lost = true;
       world_.kill(step.c);
     }
     for (std::size_t old = 0; old < kHostCount; ++old) {
@@ -99,6 +113,7 @@ class Player {
   void leave(std::size_t host) {
     const PeerName name = fleet_.machines.at(host).name;
     const PeerUid run = world_.node(host).topology().self().uid;
+    ledger_.hosts.at(host).left = ledger_.hosts.at(host).ephemeral();
     fleet_.ask(host, ipam::GiveAllAway{});
     world_.run_for(std::chrono::milliseconds(200));
     for (std::size_t other = 0; other < kHostCount; ++other) {
@@ -303,12 +318,19 @@ int run(const std::vector<std::string>& words) {
   }
   if (words[0] == "--reduce") return reduce(generate(*first));
   std::size_t broken = 0;
+  std::map<std::string, std::size_t> excused;
   for (std::uint64_t seed = *first; seed <= *last; ++seed) {
-    const std::string breach = breach_in(generate(seed));
+    const Script script = generate(seed);
+    Player player(script.front(), false);
+    const std::string breach = player.play(script);
+    for (const std::string& excuse : player.ledger().excuses())
+      ++excused[excuse];
     if (breach.empty()) continue;
     ++broken;
     std::cout << "broken " << seed << ": " << breach << std::endl;
   }
+  for (const auto& [excuse, count] : excused)
+    std::cout << "the excuse " << excuse << " applies to " << count << '\n';
   std::cout << *last - *first + 1 << " histories, " << broken << " broken\n";
   return broken == 0 ? 0 : 1;
 }

@@ -14,8 +14,8 @@ constexpr std::chrono::seconds kCalmTime{3};
 constexpr std::chrono::seconds kRequestTime{30};
 
 bool disturbs(Verb verb) {
-  constexpr std::array kHarmless{Verb::wait, Verb::allocate, Verb::age,
-                                 Verb::slow, Verb::apply,    Verb::rmpeer};
+  constexpr std::array kHarmless{Verb::wait,  Verb::allocate, Verb::age,  Verb::slow,
+                                 Verb::apply, Verb::rmpeer,   Verb::reuse};
   return std::ranges::count(kHarmless, verb) == 0;
 }
 
@@ -102,25 +102,19 @@ void ShareWatch::expect_first_share(std::size_t host) {
 
 // A permanent owner gives back an address that it does not use.
 void ShareWatch::expect_reclaimed(std::size_t host) {
-  const auto is_obtainable = [this, host](const auto& container) {
+  const auto is_obtainable = [this, host](Ipv4Addr address) {
     const auto& ring = fleet_.machines[0].ring;
-    const auto next = std::ranges::upper_bound(ring, container.second.front().addr(), {},
-                                               &ipam::RingEntry::token);
+    const auto next = std::ranges::upper_bound(ring, address, {}, &ipam::RingEntry::token);
     const auto owner =
         fleet_.find(host, (next == ring.begin() ? ring.back() : *std::prev(next)).peer);
-    if (!owner || *owner == host) return owner.has_value();
-    return !ledger_.hosts.at(*owner).ephemeral() &&
-           std::ranges::none_of(fleet_.machines.at(*owner).allocator.owned, [&](const auto& other) {
-             return other.second == container.second;
-           });
+    return owner && *owner != host && !ledger_.hosts.at(*owner).ephemeral() &&
+           !fleet_.machines.at(*owner).addresses().contains(address);
   };
-  deadlines_.push_back({fleet_.world.now() + kRequestTime, host, "9, it stays fenced", [=, this] {
-                          const Machine& machine = fleet_.machines.at(host);
-                          return !machine.reclaiming ||
-                                 fleet_.world.peer_of(host).leases().has_lapsed(
-                                     fleet_.world.now()) ||
-                                 !std::ranges::all_of(machine.allocator.owned, is_obtainable);
-                        }});
+  const auto is_met = [=, this] {
+    return std::ranges::none_of(fleet_.machines.at(host).addresses(), is_obtainable);
+  };
+  deadlines_.push_back(
+      {fleet_.world.now() + kRequestTime, host, "9, it lacks an unused address", is_met});
 }
 
 void ShareWatch::check_reserve() {

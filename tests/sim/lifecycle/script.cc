@@ -16,18 +16,19 @@ struct VerbInfo {
   std::size_t weight = 0;
 };
 // In the order of Verb.
-constexpr std::array<VerbInfo, 27> kVerbs{
+constexpr std::array<VerbInfo, 28> kVerbs{
     {{"mesh", 2, 0},        {"invite", 3, 4}, {"replace", 2, 3},  {"cancel", 1, 1},
      {"tag", 1, 4},         {"apply", 1, 3},  {"revoke", 2, 4},   {"interrupt", 1, 1},
      {"takeover", 1, 0},    {"rotate", 0, 1}, {"rmpeer", 1, 3},   {"join", 3, 9},
      {"enter", 2, 1},       {"rejoin", 3, 0}, {"allocate", 1, 5}, {"stop", 1, 2},
      {"start", 1, 3},       {"lose", 1, 1},   {"reset", 1, 2},    {"split", 1, 9},
      {"wait", 1, 2},        {"age", 1, 3},    {"slow", 2, 1},     {"steal", 1, 0},
-     {"impersonate", 3, 4}, {"forge", 2, 7},  {"expire", 0, 4}}};
+     {"impersonate", 3, 4}, {"forge", 2, 7},  {"expire", 0, 4},   {"reuse", 0, 0}}};
 
 class Generator {
  public:
-  explicit Generator(std::uint64_t seed) : rng_(seed), hostile_(seed % 2 == 1) {
+  explicit Generator(std::uint64_t seed)
+      : rng_(seed), hostile_(seed % 2 == 1), reuses_(seed % 7 > 1) {
     script_.push_back({Verb::mesh, seed, rng_.below(2)});
     add({Verb::invite, tokens_++, days(), 0});
     add({Verb::join, hosts_++, 0, 0}, kJoinTime);
@@ -52,6 +53,7 @@ class Generator {
   void add(const Step& step, std::size_t pause = 300) {
     script_.push_back(step);
     if (pause != 0) script_.push_back({Verb::wait, pause});
+    if (reuses_) script_.push_back({Verb::reuse});
   }
   std::size_t days() { return rng_.below(2) == 0 ? 1 : 60; }
   std::size_t host() { return rng_.below(hosts_); }
@@ -104,7 +106,7 @@ class Generator {
   }
 
   Verb draw_verb() {
-    const std::size_t count = hostile_ ? kVerbs.size() : static_cast<std::size_t>(Verb::steal);
+    const auto count = static_cast<std::size_t>(hostile_ ? Verb::reuse : Verb::steal);
     while (true) {
       const std::size_t index = rng_.below(count);
       if (rng_.below(9) < kVerbs.at(index).weight) return static_cast<Verb>(index);
@@ -135,7 +137,7 @@ class Generator {
   }
 
   SeededRng rng_;
-  bool hostile_;
+  bool hostile_, reuses_;
   std::size_t hosts_ = 1, tokens_ = 0;
   Script script_;
 };

@@ -41,6 +41,7 @@ enum class Verb : std::uint8_t {
   impersonate,  // HOST THROUGH NAME_OF
   forge,        // NAME_OF KEY_OF: an admission
   expire,       // all hosts whose leases it grants
+  reuse,        // owners at once use every address of theirs that another machine holds
 };
 inline constexpr std::size_t kHostCount = 12;
 

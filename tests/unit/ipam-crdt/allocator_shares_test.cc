@@ -124,24 +124,54 @@ TEST_CASE("allocator: shares: the smallest one for Docker's block has no broadca
   CHECK(ranges_of(hub.ring(), kOther).at(0).text() == "172.30.2.0-172.30.3.255");
 }
 
-TEST_CASE("allocator: shares: a host under a new name owns its addresses only once it has all") {
+TEST_CASE("allocator: shares: an address is denied only by its present owner") {
   Solo hub({.name = kSelf});
   const Cidr kept = *Cidr::parse("10.32.0.9/24"), lost = *Cidr::parse("10.32.0.20/24");
   Solo guest({.init = "observer",
               .name = kOther,
               .disk = {.ring = {}, .owned = {{"kept", {kept}}, {"lost", {lost}}}}});
   guest.reachable = {kSelf};
-  CHECK_FALSE(guest->owns_all_in_use());
   hub.ask(IpRange{kept.addr(), kept.addr() + 1});
   CHECK(guest.hear(hub.ring(), kSelf).empty());
-  guest.deny({lost.addr(), lost.addr() + 1}, kSelf);
-  CHECK_FALSE(guest->owns_all_in_use());
+  const IpRange range{lost.addr(), lost.addr() + 1};
+  const PeerName third = PeerName::from_u48(kOther.value() + 1);
+  guest.deny(range, third);
+  CHECK(guest->denied().empty());
+  guest.deny(range, kSelf);
+  CHECK(guest->denied() == std::set{lost.addr()});
+  SUBCASE("until it is granted") {
+    hub.ask(range);
+    CHECK(guest.hear(hub.ring(), kSelf).empty());
+  }
+  SUBCASE("until its owner changes") {
+    hub.ask(range, third);
+    CHECK(guest.hear(hub.ring(), kSelf).empty());
+  }
+  SUBCASE("until it is released, and not if it is then found on an interface") {
+    CHECK(guest.release("lost").empty());
+    guest.ask(Claim{.owner = "_", .address = lost, .in_use = true});
+    guest.deny(range, kSelf);
+    CHECK(guest->status().strays.size() == 1);
+  }
+  CHECK(guest->denied().empty());
+}
+
+TEST_CASE("allocator: shares: a claim is sent once when its owner becomes reachable") {
+  Solo hub({.name = kSelf});
+  Solo guest({.init = "observer",
+              .name = kOther,
+              .disk = {.ring = {}, .owned = {{"web", {*Cidr::parse("10.32.0.9/24")}}}}});
+  guest.reachable.clear();
+  CHECK(guest.hear(hub.ring(), kSelf).empty());
   guest.restart();
-  CHECK_FALSE(guest->owns_all_in_use());
-  CHECK(guest.release("lost").empty());
-  CHECK(guest->owns_all_in_use());
-  guest.ask(Claim{.owner = "_", .address = lost, .in_use = true});
-  CHECK_FALSE(guest->owns_all_in_use());
+  Effects out;
+  guest->on_routes_change({}, out);
+  CHECK(out.empty());
+  guest.reachable = {kSelf};
+  for (int change = 0; change < 2; ++change)
+    guest->on_routes_change({}, out);
+  REQUIRE(out.size() == 1);
+  CHECK(std::holds_alternative<effect::Unicast>(out.front()));
 }
 
 }  // namespace weft::ipam::test

@@ -85,11 +85,9 @@ TEST_CASE("store: a new identity keeps the containers' addresses, and nothing th
   }
   auto store = opened(path);
   const auto state = store->load().value();
-  CHECK((state.name == next && state.reclaiming && state.allocator.owned.contains("c1")));
+  CHECK((state.name == next && state.allocator.owned.contains("c1")));
   CHECK((!state.allocator.ring && !state.trust.document && !state.trust.revoked));
   CHECK_FALSE(store->host_key().value().has_value());
-  REQUIRE(store->set_reclaimed().has_value());
-  CHECK_FALSE(store->load()->reclaiming);
 }
 
 TEST_CASE("store: nicknames: the last ones are there again, and a file without them is no fault") {

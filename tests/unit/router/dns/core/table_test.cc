@@ -47,6 +47,28 @@ Entry foreign(std::string name, std::int64_t version = 0, UnixTime tombstone = 0
 
 }  // namespace
 
+TEST_CASE("names table: own: a withheld name is dead for all, but stays registered") {
+  Table table(kHere), other(kThere);
+  Entry first = added(table, kWeb, "web.weave.local.");
+  other.merge(kNow, {first, added(table, kDb, "db.weave.local.")}, kAll);
+  other.merge(kNow, table.withhold(kNow, {kWeb}), kAll);
+  CHECK(asked(other, first.name).empty());
+  CHECK((other.living_count() == 1 && other.hash() == table.hash()));
+  first.version += 5;
+  table.merge(kNow, {first}, kAll);
+  table.sweep(kNow + 2 * kTombstoneSeconds);
+  CHECK_FALSE(table.add("c1", kWeb, first.name)->has_value());
+  CHECK((table.names_here(kWeb) && asked(table, first.name).empty()));
+  SUBCASE("it returns") {
+    other.merge(kNow, table.withhold(kNow, {}), kAll);
+    CHECK(asked(other, first.name).size() == 1);
+  }
+  SUBCASE("unless it was removed") {
+    CHECK_FALSE(table.remove(kNow, {.address = kWeb}).at(0).registered());
+    CHECK((table.withhold(kNow, {}).empty() && !table.names_here(kWeb)));
+  }
+}
+
 TEST_CASE("names table: own: a name lives until it is removed, and again when it is added again") {
   Table table(kHere);
   CHECK(added(table, kWeb, "Web.x.").name == "web.x.");
