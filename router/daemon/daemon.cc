@@ -164,6 +164,8 @@ void Daemon::watch_ports() {
                             return host_watch::Finding{};
                           };
                         });
+  engine_->on_mac_contest(
+      [this] { loop_.post([this] { watcher_->on_changes({.links = true}); }); });
   watch_container_macs(loop_, *watcher_, options_.bridge, [this](const auto& macs) {
     std::map<MacAddr, PeerName> moved;
     engine_->with_packets(
@@ -173,6 +175,7 @@ void Daemon::watch_ports() {
       named.moved[mac] = display_name(host, nickname(host));
     for (const auto& [mac, host] : dataplane_->mac_contests().duplicates(loop_.now()))
       named.duplicates[mac] = display_name(host, nickname(host));
+    named.contested = dataplane_->mac_contests().contested(loop_.now());
     return named;
   });
 }

@@ -24,7 +24,7 @@ def silent_container(host, mac=MAC):
 
 
 @contextlib.contextmanager
-def virtual_router(host):
+def virtual_router(host, mac=VIRTUAL_MAC):
     """As keepalived's use_vmac makes it. Yields a function that makes it active or not."""
     host_ns, ns = state().host(host).ns, f"{PREFIX}router-{host}"
 
@@ -40,7 +40,7 @@ def virtual_router(host):
         netns.ip(host_ns, f"link add vethrouter type veth peer name eth0 netns {ns}",
                  "link set vethrouter master weave up")
         netns.ip(ns, "link set eth0 up",
-                 f"link add link eth0 name vrrp address {VIRTUAL_MAC} up type macvlan")
+                 f"link add link eth0 name vrrp address {mac} up type macvlan")
         yield set_active
         netns.ip(host_ns, "link del vethrouter")
     finally:

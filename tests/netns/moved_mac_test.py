@@ -13,6 +13,7 @@ from mac_lab import ADDRESS, MAC, VIRTUAL_ADDRESS, silent_container, virtual_rou
 from netlab import duplicate
 
 PODS = ("p1", "p2", "p3")
+NESTED_MAC = "02:00:00:00:00:96"
 
 
 def reached(pod, address=ADDRESS):
@@ -46,6 +47,7 @@ def moves(overlay, *options):
             wait_for(f"{overlay}: all hosts are healthy again", 30,
                      lambda: is_healthy("h1") and is_healthy("h2"))
         fail_over(overlay)
+        move_nested(overlay)
 
 
 def fail_over(overlay):
@@ -54,6 +56,17 @@ def fail_over(overlay):
             set_active(True)
             wait_for(f"{overlay}: all pods reach the virtual router on {host}", 3,
                      lambda: all(reached(pod, VIRTUAL_ADDRESS) for pod in PODS))
+            set_active(False)
+
+
+def move_nested(overlay):
+    """Unlike a VRRP address, this one looks like a loop on the new host."""
+    with virtual_router("h1", NESTED_MAC) as first, virtual_router("h2", NESTED_MAC) as second:
+        for host, set_active in (("h1", first), ("h2", second), ("h1", first)):
+            set_active(True)
+            wait_for(f"{overlay}: all pods reach a nested container on {host}", 5,
+                     lambda: all(reached(pod, VIRTUAL_ADDRESS) for pod in PODS))
+            check(f"{overlay}: that move is no problem", is_healthy(host))
             set_active(False)
 
 

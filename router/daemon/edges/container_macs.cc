@@ -10,6 +10,7 @@
 
 #include "router/daemon/control/log.h"
 #include "router/host/linux/bridge.h"
+#include "router/host/linux/bridge_hosts.h"
 #include "router/host/linux/bridge_plumbing.h"
 #include "router/host/linux/neighbour.h"
 #include "router/host/linux/pod_guard.h"
@@ -24,6 +25,8 @@ using MacsByPort = std::map<net::IfIndex, MacAddr>;
 constexpr Duration kClaimInterval = std::chrono::seconds(10);
 // Two hosts with the same address take it from each other in turn, each within an interval.
 constexpr Duration kContestedWithin = 2 * kClaimInterval + std::chrono::seconds(2);
+// A nested address is claimed no more often, so that a duplicate or a loop does not flap.
+constexpr Duration kNestedClaimPause = std::chrono::minutes(1);
 
 // Anti-spoofing rules have the last word, or a container could take another's address by changing
 // its own. They are read last, because they exist before the container's programs start.
@@ -45,6 +48,23 @@ Result<MacsByPort> macs_behind(net::Netlink& nl, const std::vector<net::Link>& p
   return macs;
 }
 
+// Those of `macs` that are behind the port of a container or a virtual machine. Behind a physical
+// port, another host's address more likely means a loop.
+std::set<MacAddr> nested_macs(net::Netlink& nl, const std::vector<net::Link>& ports,
+                              const std::set<MacAddr>& macs) {
+  if (macs.empty()) return {};
+  const auto learned = net::bridge_macs(nl);
+  if (!learned) return {};
+  std::set<MacAddr> out;
+  for (const auto& [mac, index] : *learned) {
+    if (!macs.contains(mac)) continue;
+    const auto port = std::ranges::find(ports, index, &net::Link::index);
+    if (port == ports.end() || port->name == net::kTapEnd) continue;
+    if (port->peer_is_elsewhere || port->kind == "tun") out.insert(mac);
+  }
+  return out;
+}
+
 // The watcher calls look() and claim() in turn, never at once.
 class ContainerMacs {
  public:
@@ -61,6 +81,7 @@ class ContainerMacs {
     bool again = false;
   };
   Result<void> read_ports();
+  bool follow_nested(TimePoint now, const std::vector<MacAddr>& contested);
   Conditions report(const std::map<MacAddr, std::string>& duplicates);
   void announce(net::Netlink& nl, const net::Link& bridge, const std::vector<net::Link>& ports);
 
@@ -73,6 +94,10 @@ class ContainerMacs {
   std::set<MacAddr> unannounced_;
   std::map<MacAddr, Taken> taken_;  // lately, from another host
   std::map<MacAddr, std::string> logged_;
+  // A contested address is looked for, claimed if it is nested, and then announced.
+  std::set<MacAddr> suspected_, nested_;
+  std::map<MacAddr, TimePoint> nested_claimed_at_;
+  std::set<MacAddr> nested_unannounced_;
 };
 
 Result<void> ContainerMacs::read_ports() {
@@ -91,7 +116,9 @@ Result<void> ContainerMacs::read_ports() {
   // A container that has left since the last look may already run on another host.
   std::erase_if(unannounced_,
                 [this](MacAddr mac) { return std::ranges::count(present_, mac) == 0; });
+  unannounced_.merge(std::exchange(nested_unannounced_, {}));
   announce(*nl, *bridge, *ports);
+  nested_ = nested_macs(*nl, *ports, suspected_);
   for (const auto& [port, mac] : *macs) {
     // A restart of weaver moves no container.
     if (known_ && !known_->contains(port)) unannounced_.insert(mac);
@@ -112,7 +139,8 @@ host_watch::Finding ContainerMacs::claim(TimePoint now) {
     taken_[mac] = {.at = now, .from = from, .again = again};
   }
   host_watch::Finding finding;
-  finding.unsure = !present_.empty() && !unannounced_.empty();
+  finding.unsure =
+      follow_nested(now, claimed.contested) || (!present_.empty() && !unannounced_.empty());
   for (const auto& [mac, taken] : taken_) {
     if (!taken.again) continue;
     claimed.duplicates[mac] = taken.from;
@@ -129,6 +157,21 @@ host_watch::Finding ContainerMacs::claim(TimePoint now) {
   return finding;
 }
 
+// Returns whether the next look is needed soon.
+bool ContainerMacs::follow_nested(TimePoint now, const std::vector<MacAddr>& contested) {
+  std::erase_if(nested_claimed_at_,
+                [now](const auto& entry) { return now - entry.second >= kNestedClaimPause; });
+  for (const MacAddr mac : std::exchange(nested_, {})) {
+    nested_claimed_at_[mac] = now;
+    if (!claim_({mac}).moved.empty()) nested_unannounced_.insert(mac);
+  }
+  const std::set<MacAddr> before = std::exchange(suspected_, {});
+  for (const MacAddr mac : contested) {
+    if (!nested_claimed_at_.contains(mac)) suspected_.insert(mac);
+  }
+  return !nested_unannounced_.empty() || !std::ranges::includes(before, suspected_);
+}
+
 Conditions ContainerMacs::report(const std::map<MacAddr, std::string>& duplicates) {
   Conditions all;
   for (const auto& [mac, host] : duplicates) {
@@ -136,7 +179,7 @@ Conditions ContainerMacs::report(const std::map<MacAddr, std::string>& duplicate
         "mac-duplicate"_code,
         "MAC address " + mac.text() + " is also in use on another host, " + host +
             ", so traffic is lost; remove one of the containers ('weave ps'), or give it another "
-            "address or VRRP router ID. If it has only moved here, this ends within ten minutes",
+            "address or VRRP router ID",
         mac.text()));
     if (!logged_.contains(mac)) log(LogLevel::warning, "overlay", all.back().text);
   }

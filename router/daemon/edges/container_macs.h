@@ -19,6 +19,7 @@ namespace weft::daemon {
 struct ClaimedMacs {
   std::map<MacAddr, std::string> moved;       // of those given, the ones learned from another host
   std::map<MacAddr, std::string> duplicates;  // further ones that both hosts keep sending from
+  std::vector<MacAddr> contested;             // further ones of another host that were used here
 };
 using ClaimMacs = std::function<ClaimedMacs(const std::vector<MacAddr>&)>;
 

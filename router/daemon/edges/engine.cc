@@ -368,6 +368,8 @@ void Engine::pass_on_events() {
     on_mesh(&gossip::Node::on_traffic, peer);
   for (const dataplane::Output::Failed& failed : output_.failed)
     on_mesh(&gossip::Node::on_overlay_failed, failed.link, failed.reason);
+  const std::size_t contests = parts_.dataplane.mac_contests().series_begun();
+  if (std::exchange(mac_contests_seen_, contests) != contests && mac_contested_) mac_contested_();
 }
 
 bool Engine::measure_relays() {

@@ -73,6 +73,8 @@ class Engine {
   void drop_reply(ipam::RequestId id);
   // Called when the ring has changed.
   void on_ring_change(std::function<void()> handler) { ring_changed_ = std::move(handler); }
+  // Called when a local frame first contests a MAC address of another host.
+  void on_mac_contest(std::function<void()> handler) { mac_contested_ = std::move(handler); }
   // Called when a host has come by our invitation.
   void on_joined(std::function<void(const gossip::Joined&)> handler) {
     joined_ = std::move(handler);
@@ -140,6 +142,8 @@ class Engine {
   bool disk_refuses_ = false;
   bool disk_stalls_ = false;
   std::function<void()> ring_changed_, pod_news_, config_news_, containers_changed_;
+  std::function<void()> mac_contested_;
+  std::size_t mac_contests_seen_ = 0;
   std::function<void(const gossip::Joined&)> joined_;
   PingReplyHandler ping_reply_;
   TraceHandler trace_message_;

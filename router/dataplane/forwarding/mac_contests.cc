@@ -9,7 +9,9 @@ void MacContests::note(TimePoint now, MacAddr mac, PeerName other) {
   std::erase_if(series_, [now](const Series& one) { return now - one.last > kPauseMax; });
   const auto at = std::ranges::find(series_, mac, &Series::mac);
   if (at == series_.end()) {
-    if (series_.size() < kAddressesMax) series_.push_back({mac, other, now});
+    if (series_.size() == kAddressesMax) return;
+    series_.push_back({mac, other, now});
+    ++series_begun_;
   } else if (now - at->last >= kBurst) {
     *at = {mac, other, now, std::min(at->length + 1, kSeriesMin)};
   }
@@ -23,6 +25,14 @@ std::map<MacAddr, PeerName> MacContests::duplicates(TimePoint now) const {
   std::map<MacAddr, PeerName> found;
   for (const Series& one : series_) {
     if (one.length == kSeriesMin && now - one.last <= kPauseMax) found[one.mac] = one.other;
+  }
+  return found;
+}
+
+std::vector<MacAddr> MacContests::contested(TimePoint now) const {
+  std::vector<MacAddr> found;
+  for (const Series& one : series_) {
+    if (now - one.last <= kPauseMax) found.push_back(one.mac);
   }
   return found;
 }

@@ -29,6 +29,9 @@ class MacContests {
   void forget(MacAddr mac);
   // The addresses that two hosts use now, each with the other host.
   std::map<MacAddr, PeerName> duplicates(TimePoint now) const;
+  // All that are contested now, even once.
+  std::vector<MacAddr> contested(TimePoint now) const;
+  std::size_t series_begun() const { return series_begun_; }
 
  private:
   struct Series {
@@ -38,6 +41,7 @@ class MacContests {
     int length = 1;
   };
   std::vector<Series> series_;
+  std::size_t series_begun_ = 0;
 };
 
 }  // namespace weft::overlay

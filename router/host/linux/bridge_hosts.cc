@@ -73,4 +73,13 @@ Result<std::vector<BridgeHost>> bridge_hosts(Netlink& nl, std::string_view bridg
   return out;
 }
 
+Result<std::multimap<MacAddr, IfIndex>> bridge_macs(Netlink& nl) {
+  const auto stations = entries(nl, AF_BRIDGE);
+  if (!stations) return stations.error();
+  std::multimap<MacAddr, IfIndex> out;
+  for (const Entry& station : *stations)
+    out.emplace(station.mac, IfIndex{station.link});
+  return out;
+}
+
 }  // namespace weft::linux_net
