@@ -3,6 +3,7 @@
 """Routes and exit hosts fail closed, and the status names what is in their way."""
 import os
 import shutil
+import socket
 import time
 from concurrent.futures import ThreadPoolExecutor
 
@@ -132,4 +133,34 @@ def client_without_carrier():
         reaches("and its own cable if that returns without weaver", "h1", office)
 
 
-main(no_leaks, many_kernel_routes, gateways, changes, client_without_carrier)
+def stream_to_another_subnet():
+    """Only the LAN sends, and no gateway has an address in the container's subnet."""
+    def open_socket(where):
+        made = netns.inside(where, lambda: socket.socket(type=socket.SOCK_DGRAM))
+        made.settimeout(0.3)
+        made.bind(("", 9000))
+        return made
+
+    with running("--hosts", "3", "--", "--ipalloc-default-subnet=10.32.0.0/16"):
+        office, tenant, subnet = make_lan(2, 2, 3), ns("p9"), "net:10.33.1.0/24"
+        netns.add(tenant)
+        address = lab("weave", "h1", "attach", tenant, subnet).strip().partition("/")[0]
+        netns.ip(tenant, "route add default via "
+                 + lab("weave", "h1", "expose", "--no-forward", subnet).strip())
+        add(LAN, "via", "h2,h3", "--no-masquerade")
+        netns.ip(office, "route replace 10.32.0.0/12 via 192.168.2.2")
+        with open_socket(tenant) as client, open_socket(office) as server:
+            def arrives():
+                return server.sendto(b"frame", (address, 9000)) and client.recv(9)
+
+            wait_for("the container subscribes", 15,
+                     lambda: client.sendto(b"play", (MACHINE, 9000)) and server.recv(9))
+            wait_for("the stream arrives", 5, arrives)
+            lab("stop", "h2")
+            netns.ip(office, "route replace 10.32.0.0/12 via 192.168.2.3")
+            wait_for("and goes on through the other gateway", 15,
+                     lambda: all(arrives() for _ in range(20)))
+
+
+main(no_leaks, many_kernel_routes, gateways, changes, client_without_carrier,
+     stream_to_another_subnet)

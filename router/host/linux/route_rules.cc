@@ -193,6 +193,11 @@ class RouteRulesText {
     chain("replies_prerouting", "filter hook prerouting priority 900");
     rule("iifname " + bridge_ + clear_path("meta mark"));
     rule("ct direction reply jump replies");
+    // After a change of gateway, the network's side of a running flow can arrive here first.
+    if (!rules_.other_subnets.empty()) {
+      rules_for("saddr", rules_.served_unmasqueraded,
+                "iifname != " + bridge_ + to(rules_.range) + "jump replies");
+    }
     chain("replies_output", "route hook output priority -90");
     rule("ct direction reply jump replies");
     // The kernel path would route its own packets by the mark.

@@ -55,6 +55,7 @@ struct RouteRules {  // all of one family
   std::map<std::pair<std::uint32_t, MacAddr>, std::vector<IpNet>> entries;
   // The parts of the range that the bridge has no address in. Replies reach them on the link.
   std::vector<IpNet> other_subnets;
+  std::vector<IpNet> served_unmasqueraded{};  // all their packets are routed to those
 
   bool has_reply_paths() const { return !entries.empty() || !other_subnets.empty(); }
 };

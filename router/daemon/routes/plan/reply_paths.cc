@@ -42,6 +42,17 @@ void add_gateway_paths(const routes::Decision& decision, const std::vector<IpNet
   }
 }
 
+std::vector<IpNet> served_unmasqueraded(const std::vector<routes::Decision>& decisions,
+                                        Family family) {
+  std::vector<IpNet> out;
+  for (const routes::Decision& decision : decisions) {
+    if (decision.state == routes::State::gateway && !decision.wanted.masquerade &&
+        !decision.is_default() && decision.wanted.prefix.family() == family)
+      std::ranges::copy(routes::without_nested(decision, decisions), std::back_inserter(out));
+  }
+  return routes::outermost(std::move(out));
+}
+
 }  // namespace
 
 void plan_reply_paths(const std::vector<routes::Decision>& decisions, bool keeps_sources,
@@ -56,6 +67,7 @@ void plan_reply_paths(const std::vector<routes::Decision>& decisions, bool keeps
   if (keeps_sources || (!rules.served.empty() && !rules.unmasqueraded.empty())) {
     rules.other_subnets = routes::subtract(rules.range, subnets);
   }
+  rules.served_unmasqueraded = served_unmasqueraded(decisions, family);
   if (keeps_sources) {
     for (const routes::Decision& decision : decisions) {
       const bool one_way =
