@@ -6,6 +6,7 @@
 
 #include "base/printable.h"
 #include "base/tag_name.h"
+#include "base/text.h"
 #include "gossip/trust/directory.h"
 #include "router/routes/prefixes.h"
 #include "router/routes/service.h"
@@ -281,13 +282,13 @@ Bytes Planner::applied_detail() const {
   return out;
 }
 
-std::map<PeerName, std::string> Planner::replaced_clients() const {
-  std::map<PeerName, std::string> out;
+std::map<PeerName, Planner::ReplacedClient> Planner::replaced_clients() const {
+  std::map<PeerName, ReplacedClient> out;
   for (const RouteLine& line : expanded_) {
-    if (std::ranges::count(line.via, self_.text()) == 0) continue;
+    const bool ours = std::ranges::count(line.via, self_.text()) != 0;
     for (const std::string& text : line.clients) {
       for (const PeerName other : namesakes_of_absent(find_host(text)))
-        out[other] = inputs_.hosts.at(other).nickname;
+        out[other] = {inputs_.hosts.at(other).nickname, ours ? "" : join(line.via, ",")};
     }
   }
   out.erase(self_);

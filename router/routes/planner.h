@@ -59,8 +59,12 @@ class Planner {
   Bytes applied_detail() const;
   // By prefix: why this gateway does not serve it.
   const std::map<IpNet, std::string>& hints() const { return hints_; }
-  // The hosts that have the nickname of an absent client of this exit host.
-  std::map<PeerName, std::string> replaced_clients() const;
+  // The hosts that have the nickname of an absent client of an exit host.
+  struct ReplacedClient {
+    std::string nickname;
+    std::string other_exit;  // the route's gateways; empty: this host is one of them
+  };
+  std::map<PeerName, ReplacedClient> replaced_clients() const;
   const RouteMemory& memory() const { return memory_; }
 
  private:

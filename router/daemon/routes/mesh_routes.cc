@@ -325,8 +325,8 @@ RoutesStatus MeshRoutes::status() const {
                    .hints = planner_.hints(),
                    .unguarded = unguarded_,
                    .bypassing = bypassing_};
-  for (const auto& [name, nickname] : planner_.replaced_clients())
-    out.replaced_clients.push_back({name, nickname});
+  for (const auto& [name, client] : planner_.replaced_clients())
+    out.replaced_clients.push_back({name, client.nickname, client.other_exit});
   return out;
 }
 

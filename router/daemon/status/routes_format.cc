@@ -58,35 +58,58 @@ std::string local_cause(const RoutesStatus& status, const routes::Decision& deci
   return "";
 }
 
-// Only the exit host remembers the old host's nickname, so the new one follows its report.
+struct ReportedCondition {
+  const health::Host& host;
+  const Condition& condition;
+};
+
+std::optional<ReportedCondition> find_report(const Snapshot& snapshot, ConditionCode code,
+                                             PeerName subject) {
+  for (const health::Host& host : snapshot.hosts) {
+    if (!host.health) continue;
+    for (const Condition& one : host.health->conditions) {
+      if (one.code == code.text && one.subject == subject.text()) return {{host, one}};
+    }
+  }
+  return std::nullopt;
+}
+
+// The new host does not know the old one's nickname, so it follows the report of the exit host. If
+// that has lost its state too, the other hosts that remember the nickname stand in.
 void add_replaced_clients(const Snapshot& snapshot, Conditions& out) {
   constexpr ConditionCode kReplaced = "exit-client-replaced"_code;
+  constexpr ConditionCode kOutdated = "exit-route-outdated"_code;
   const auto text = [](const std::string& client, const std::string& exit) {
     return "the containers of " + client +
            " may bypass the exit host, because the route names an earlier host of that name; run: "
            "weave route add default via " +
            printable(exit) + " --for ";
   };
-  Conditions found;
-  for (const auto& [name, nickname] : snapshot.routes.replaced_clients) {
-    found.push_back(Condition::problem(
-        kReplaced, text(nickname, snapshot.mesh.nickname) + name.text(), name.text()));
+  Conditions found, unreported;
+  for (const auto& [name, nickname, other_exit] : snapshot.routes.replaced_clients) {
+    if (other_exit.empty()) {
+      found.push_back(Condition::problem(
+          kReplaced, text(nickname, snapshot.mesh.nickname) + name.text(), name.text()));
+    } else if (!find_report(snapshot, kReplaced, name)) {
+      unreported.push_back(
+          Condition::advice(kOutdated, text(nickname, other_exit) + name.text(), name.text()));
+    }
   }
   append_some(out, std::move(found), "reinstalled hosts do not use this exit host");
+  append_some(out, std::move(unreported), "reinstalled hosts do not use their exit host");
   const auto uses_exit = [](const routes::Decision& route) {
     return route.is_default() && route.wanted.for_us;
   };
   if (snapshot.routes.decisions.empty() ||
       std::ranges::any_of(snapshot.routes.decisions, uses_exit))
     return;
-  const std::string self = snapshot.mesh.name.text();
-  const auto is_about_us = [&](const Condition& one) {
-    return one.code == kReplaced.text && one.subject == self;
-  };
-  for (const health::Host& host : snapshot.hosts) {
-    if (!host.health || std::ranges::none_of(host.health->conditions, is_about_us)) continue;
-    return out.push_back(
-        Condition::problem("exit-route-lost"_code, text("this host", host.nickname) + self));
+  constexpr ConditionCode kLost = "exit-route-lost"_code;
+  const PeerName self = snapshot.mesh.name;
+  if (const auto exit = find_report(snapshot, kReplaced, self)) {
+    out.push_back(Condition::problem(kLost, text("this host", exit->host.nickname) + self.text()));
+  } else if (const auto other = find_report(snapshot, kOutdated, self)) {
+    out.push_back(
+        Condition::problem(kLost, other->host.nickname + " reports that " + other->condition.text));
   }
 }
 

@@ -62,9 +62,10 @@ struct RoutesStatus {  // of subnet routes and exit hosts
   // By prefix: what keeps the kernel from following the route, and why this gateway does not serve
   // it.
   std::map<IpNet, std::string> obstacles{}, hints{};
-  struct ReplacedClient {  // it has the nickname of an absent host that uses this exit host
+  struct ReplacedClient {  // it has the nickname of an absent host that uses an exit host
     PeerName name;
     std::string nickname;
+    std::string other_exit{};  // empty: this host is that exit host
   };
   std::vector<ReplacedClient> replaced_clients{};
   bool unguarded = false;                // see RoutePlan
