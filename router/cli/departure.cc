@@ -1,8 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "router/cli/departure.h"
 
+#include <set>
 #include <thread>
 
+#include "base/json/parse.h"
 #include "router/cli/api.h"
 #include "router/cli/roster_client.h"
 
@@ -13,7 +15,43 @@ constexpr unsigned kNameIsShared = 409;
 // weaver delays a report by up to 50 ms, and its last one says that it leaves.
 constexpr std::chrono::milliseconds kLastReportTime{200};
 
+Failure not_handed_over(const std::string& why, const Departure& host) {
+  return Failure{
+      why +
+      "\nThis host's IP ranges were not handed over to other hosts. To reset anyway, run "
+      "weave reset --force; then, on another host: weave rmpeer " +
+      host.name};
+}
+
+std::set<std::string> reported_values(const nlohmann::json& report, const char* list,
+                                      const char* key) {
+  const nlohmann::json::json_pointer at(list);
+  if (!report.contains(at)) return {};
+  std::set<std::string> out;
+  for (const nlohmann::json& row : report[at]) {
+    if (row.contains(key) && row[key].is_string()) out.insert(row[key].get<std::string>());
+  }
+  return out;
+}
+
 }  // namespace
+
+Result<void, Failure> check_departure(const Context& context, const Departure& host) {
+  if (host.copy || host.force) return {};
+  const auto answer = Api(context).read({.target = "/report", .wants_json = true});
+  if (!answer) return not_handed_over(answer.error().text, host);
+  const auto report = parse_json(*answer);
+  if (reported_values(report, "/Conditions", "Code").contains("name-collision"))
+    return Failure{"two hosts have one peer name: if this host is a clone, run weave reset --copy"};
+  std::set<std::string> heirs = reported_values(report, "/Router/Peers", "Name");
+  if (const auto state = roster_state(context)) {
+    for (const auto& [name, entry] : state->directory.hosts())
+      if (entry.ephemeral) heirs.erase(name.text());
+  }
+  const std::set<std::string> owners = reported_values(report, "/IPAM/Entries", "Peer");
+  if (heirs != std::set{host.name} || !owners.contains(host.name) || owners.size() == 1) return {};
+  return not_handed_over("no other host that can take over its addresses is reachable", host);
+}
 
 Result<void, Failure> give_addresses_away(const Context& context, const Departure& host) {
   if (host.copy) return {};
@@ -37,11 +75,7 @@ Result<void, Failure> give_addresses_away(const Context& context, const Departur
     return {};
   }
   if (is_shared) return failure;
-  return Failure{
-      failure.text +
-      "\nThis host's IP ranges were not handed over to other hosts. To reset anyway, run "
-      "weave reset --force; then, on another host: weave rmpeer " +
-      host.name};
+  return not_handed_over(failure.text, host);
 }
 
 void print_dependents(const Context& context, const std::string& host) {

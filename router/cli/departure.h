@@ -15,6 +15,8 @@ struct Departure {
   bool force = false;  // leave even if nobody takes the addresses
 };
 
+// Changes nothing, and fails if the daemon's report shows that give_addresses_away() would.
+Result<void, Failure> check_departure(const Context& context, const Departure& host);
 // Has weaver hand the addresses over to its peers. On failure the host must stay in the mesh.
 Result<void, Failure> give_addresses_away(const Context& context, const Departure& host);
 // Names the ephemeral hosts whose leases need that host.

@@ -63,6 +63,7 @@ struct ResetOptions {
   std::string db_prefix;
   std::string bridge;
   std::string joined_marker;
+  std::string docker_api;
 };
 
 // Chooses the state's location: the given one, else the running weaver's, else that of the next
@@ -80,6 +81,7 @@ ResetOptions settle(const Context& context, const std::optional<RunningWeaver>& 
   };
   pick(options.db_prefix, "--db-prefix", kDefaultDbPrefix);
   pick(options.bridge, "--weave-bridge", "weave");
+  pick(options.docker_api, "--docker-api", "/var/run/docker.sock");
   options.joined_marker = config::joined_marker(file.path());
   return options;
 }
@@ -167,26 +169,44 @@ std::string name_from(const std::string& bridge) {
   return link ? link->mac.text() : "";
 }
 
+// Before the addresses are given away, which cannot be undone.
+Result<void, Failure> check_reset(const Context& context,
+                                  const std::optional<RunningWeaver>& weaver, const Departure& host,
+                                  const std::string& dockers) {
+  std::vector<std::string> reasons;
+  if (const auto can = check_stoppable(context, weaver); !can) {
+    reasons.push_back(can.error().text);
+  } else if (weaver && !may_signal(weaver->pid)) {
+    reasons.push_back(may_not_stop(weaver->pid));
+  }
+  if (!dockers.empty() && !host.force) {
+    reasons.push_back("Docker allocates " + dockers +
+                      ", which other hosts would then allocate too: run weave setup docker "
+                      "--remove first, or add --force");
+  }
+  if (reasons.empty()) return {};
+  if (const auto can = check_departure(context, host); !can) reasons.push_back(can.error().text);
+  return Failure{join(reasons, "\n")};
+}
+
 ExitCode reset(const Context& context, const ResetOptions& given) {
   const auto weaver = find_weaver(context);
-  if (auto can = check_stoppable(context, weaver); !can) return context.fail(can.error());
-  // Before the addresses are given away, which cannot be undone.
-  if (weaver && !may_signal(weaver->pid)) return context.fail(may_not_stop(weaver->pid));
-  if (const std::string what = dockers_addresses(Api(context)); !what.empty()) {
-    if (!given.force) {
-      return context.fail("Docker allocates " + what +
-                          ", which other hosts would then allocate too: run weave setup docker "
-                          "--remove first");
-    }
-    context.err << "weave: Docker was set up to allocate " << what
-                << ", which other hosts will now allocate; if its network still exists, run: "
-                   "docker network rm weave\n";
-  }
   const ResetOptions options = settle(context, weaver, given);
-  const std::set<std::string> cut_off = containers_on(context, options.bridge);
   std::string name = name_from(options.bridge);
   if (name.empty()) name = "with this host's name";
   const Departure host{.name = name, .copy = options.copy, .force = options.force};
+  const std::string dockers = dockers_addresses(Api(context));
+  if (auto can = check_reset(context, weaver, host, dockers); !can)
+    return context.fail(can.error());
+  const std::set<std::string> cut_off = containers_on(context, options.bridge);
+  if (!dockers.empty()) {
+    if (auto gone = evict_docker(context, {options.docker_api, options.bridge}); !gone) {
+      context.err << "weave: " << gone.error().text << "\nweave: Docker was set up to allocate "
+                  << dockers
+                  << ", which other hosts will now allocate; if its network still exists, run: "
+                     "docker network rm weave\n";
+    }
+  }
   if (auto left = give_addresses_away(context, host); !left) return context.fail(left.error());
   if (weaver && !host.copy) print_dependents(context, host.name);
   if (!cut_off.empty()) {
@@ -206,7 +226,8 @@ ExitCode reset(const Context& context, const ResetOptions& given) {
 
 Action declare_reset(CLI::App& app) {
   auto options = std::make_shared<ResetOptions>();
-  app.add_flag("--force", options->force, "Continue even if the IP ranges cannot be handed over");
+  app.add_flag("--force", options->force,
+               "Continue even if the IP ranges cannot be handed over, and remove Docker's network");
   app.add_flag("--copy", options->copy,
                "This host is a clone; leave the IP ranges with the original");
   app.add_option("--db-prefix", options->db_prefix, "weaver's --db-prefix (default: detected)")

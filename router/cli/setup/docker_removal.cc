@@ -22,13 +22,13 @@ using nlohmann::json;
 constexpr unsigned kGone = 404;
 
 // Who is on a network, as `docker network disconnect` wants it.
-std::string containers_of(const json& network) {
+std::vector<std::string> containers_of(const json& network) {
   std::vector<std::string> out;
   const auto containers = network.find("Containers");
-  if (containers == network.end()) return "";
+  if (containers == network.end()) return out;
   for (const json& container : *containers)
     if (container.is_object()) out.push_back(container.value("Name", "?"));
-  return join(out, ", ");
+  return out;
 }
 
 // Without a Docker that could answer, nobody has the addresses.
@@ -60,11 +60,21 @@ class DockerRemoval {
     return ExitCode::done;
   }
 
+  // While the plugin's files exist, a later weaver looks for Docker's block, and claims it.
+  Result<void, Failure> evict() {
+    evicts_ = true;
+    keeps_plugin_ = has_bridge(file_.text.values(), info_.bridge);  // until Docker restarts
+    auto done = remove_network();
+    if (done) done = clean_file();
+    return done ? remove_files() : done;
+  }
+
  private:
+  std::ostream& out() const { return evicts_ ? context_.err : context_.out; }
   // Says what is done, or would be. False: it is not to be done.
   bool begins(const std::string& plan, const std::string& deed, const std::string& what) {
     changes_.push_back((print_ ? "would " + plan : deed) + " " + what);
-    if (!context_.json) context_.out << changes_.back() << "\n";
+    if (!context_.json) out() << changes_.back() << "\n";
     return !print_;
   }
   Result<void, Failure> remove_network();
@@ -74,6 +84,7 @@ class DockerRemoval {
 
   const Context& context_;
   bool print_;
+  bool evicts_ = false, keeps_plugin_ = false;
   Api api_;
   DockerInfo info_;
   DockerClient docker_;
@@ -92,10 +103,18 @@ Result<void, Failure> DockerRemoval::remove_network() {
     return Failure{network.error().text + "; start Docker, so that its network can be removed"};
   }
   if (bridge_of(*network) != info_.bridge) return {};  // another's
-  if (const std::string who = containers_of(*network); !who.empty()) {
-    return Failure{"containers are on Docker's network weave: " + who +
+  const std::vector<std::string> containers = containers_of(*network);
+  if (!containers.empty() && !evicts_) {
+    return Failure{"containers are on Docker's network weave: " + join(containers, ", ") +
                    "; stop them, or disconnect each one: docker network disconnect -f weave NAME"};
   }
+  for (const std::string& name : containers) {
+    const auto done = docker_.ask("POST", target + "/disconnect",
+                                  dump_json(json{{"Container", name}, {"Force", true}}));
+    if (!done && done.error().status != kGone) return done.error();
+  }
+  if (info_.gateway.empty())
+    info_.gateway = network->value(json::json_pointer("/IPAM/Config/0/Gateway"), "");
   if (!begins("remove", "removed", "Docker's network weave")) return {};
   return without_value(docker_.ask("DELETE", target));
 }
@@ -110,7 +129,7 @@ Result<void, Failure> DockerRemoval::clean_file() {
   if (!begins("remove Weft's settings from", "removed Weft's settings from", file_.path)) return {};
   if (auto done = write_file(file_.path, file_.text.bytes()); !done) return done;
   if (!context_.json) {
-    context_.out << "Restart Docker to apply the settings: systemctl restart docker\n";
+    out() << "Restart Docker to apply the settings: systemctl restart docker\n";
   }
   return {};
 }
@@ -118,6 +137,7 @@ Result<void, Failure> DockerRemoval::clean_file() {
 Result<void, Failure> DockerRemoval::remove_files() {
   std::vector<std::string> ours{std::string(kDockerUnitFile)};
   for (const char* path : docker_files::kPluginSpecs) {
+    if (keeps_plugin_) break;
     // Weaver's state may have moved since.
     const std::string text = text_of_file(path);
     if (text.starts_with("unix://") && text.ends_with("/weaver.sock\n")) ours.emplace_back(path);
@@ -163,6 +183,19 @@ ExitCode remove_docker(const Context& context, const DockerOptions& options) {
   auto file = read_docker_file();
   if (!file) return context.fail(file.error());
   return DockerRemoval(context, options.print, std::move(*info), std::move(*file)).run();
+}
+
+Result<void, Failure> evict_docker(const Context& context, const DockerPlace& known) {
+  auto info = docker_info(Api(context));
+  if (!info) {
+    info = DockerInfo();
+    constexpr std::string_view kScheme = "unix://";
+    info->api = known.api.substr(known.api.starts_with(kScheme) ? kScheme.size() : 0);
+    info->bridge = known.bridge;
+  }
+  auto file = read_docker_file();
+  if (!file) return file.error();
+  return DockerRemoval(context, false, std::move(*info), std::move(*file)).evict();
 }
 
 std::string docker_block(const Api& api) {

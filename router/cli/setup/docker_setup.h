@@ -19,6 +19,11 @@ struct DockerOptions {
 
 ExitCode set_up_docker(const Context& context, const DockerOptions& options);
 ExitCode remove_docker(const Context& context, const DockerOptions& options);
+// For `weave reset --force`: also disconnects the containers. `known` counts if weaver is down.
+struct DockerPlace {
+  std::string api, bridge;
+};
+Result<void, Failure> evict_docker(const Context& context, const DockerPlace& known);
 
 // The block that Docker gives out; empty: none, or nobody can be asked.
 std::string docker_block(const Api& api);
