@@ -97,6 +97,21 @@ def zone_of_the_manual():
         works("the manual's zone", host, lambda: firewall.run("firewall-cmd --reload"))
 
 
+def interrupted():
+    with docker_beside_firewalld() as (firewall, host):
+        firewall.run("firewall-cmd --permanent --zone=work --add-interface=weave "
+                     "&& firewall-cmd --permanent --zone=work --add-service=dns "
+                     "&& firewall-cmd --reload")
+        host.write("/run/failing/busctl", '#!/bin/sh\ncase "$*" in *"addSource ss"*) exit 1; esac\n'
+                                          'exec /usr/bin/busctl "$@"\n')
+        code, _, said = host.run("sh", "-c", "chmod +x /run/failing/busctl; "
+                                 "PATH=/run/failing:$PATH weave setup docker", check=False)
+        check("setup fails after the bridge has left its zone", code == 1, said)
+        code, out, said = host.weave("setup", "docker")
+        check("a second run gives the containers that zone", code == 0 and firewall.run(
+            "firewall-cmd --zone=work --query-source=10.32.0.0/12") == 0, out + said)
+
+
 def ufw():
     with roots.layer(roots.debian("trixie", ("ufw",))) as top, running("--hosts", "2"):
         def run(command):
@@ -123,4 +138,4 @@ def ufw():
 
 
 require("docker_firewalls", "busctl")
-main(no_zone, zone_of_the_manual, ufw)
+main(no_zone, zone_of_the_manual, interrupted, ufw)

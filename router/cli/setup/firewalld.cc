@@ -75,16 +75,31 @@ void match_by_source(FirewalldCalls& bus, const std::string& zone, const std::st
   const auto has = [&](const std::string& query, const std::string& name) {
     return bus.call(stored, ".config.zone", {query, "s", name}) == true;
   };
-  // First, because firewalld 2 can lose track of its rules if the zone also has a source.
+  // From this, a second run finds the zone after the interface has left it.
+  for (const std::string& subnet : subnets) {
+    if (!has("querySource", subnet)) bus.call(stored, ".config.zone", {"addSource", "s", subnet});
+  }
+  // Before the running zone gets a source, or firewalld 2 can lose track of its rules.
   if (has("queryInterface", bridge))
     bus.call(stored, ".config.zone", {"removeInterface", "s", bridge});
   if (bus.zone_of("Interface", bridge) == zone)
     bus.call(kFirewalldPath, ".zone", {"removeInterface", "ss", zone, bridge});
   for (const std::string& subnet : subnets) {
-    if (!has("querySource", subnet)) bus.call(stored, ".config.zone", {"addSource", "s", subnet});
     if (bus.zone_of("Source", subnet).empty())
       bus.call(kFirewalldPath, ".zone", {"addSource", "ss", zone, subnet});
   }
+}
+
+// The running zone that an interrupted match_by_source() has left without one of its sources.
+std::string unfinished_zone(FirewalldCalls& bus, const BusWords& subnets) {
+  for (const std::string& subnet : subnets) {
+    if (!bus.zone_of("Source", subnet).empty()) continue;
+    std::string zone = bus.text(kFirewalldConfig, ".config", {"getZoneOfSource", "s", subnet});
+    if (zone.empty()) continue;
+    const json running = bus.call(kFirewalldPath, ".zone", {"getZones"});
+    if (std::find(running.begin(), running.end(), zone) != running.end()) return zone;
+  }
+  return "";
 }
 
 bool has_firewalld_rules() {
@@ -124,7 +139,8 @@ Result<std::string, Failure> put_firewalld_zone(const std::string& bridge, const
                                                 bool print) {
   if (!firewalld_runs()) return {};
   FirewalldCalls bus;
-  const std::string zone = bus.zone_of("Interface", bridge);
+  std::string zone = bus.zone_of("Interface", bridge);
+  if (zone.empty()) zone = unfinished_zone(bus, subnets);
   std::string change;
   if (!zone.empty() && zone != "docker") {
     change = std::string(print ? "change" : "changed") + " the firewalld zone " + zone +

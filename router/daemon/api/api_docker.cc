@@ -2,6 +2,7 @@
 #include "router/daemon/api/api_docker.h"
 
 #include <array>
+#include <memory>
 
 #include "base/json/json.h"
 #include "base/text.h"
@@ -70,8 +71,13 @@ std::optional<DockerRequest> parse_request(const ApiCall& call) {
 }
 
 void set_up_docker(const ApiCall& call) {
-  const auto request = parse_request(call);
+  auto request = parse_request(call);
   if (!request) return;
+  const auto abandoned = std::make_shared<bool>(false);
+  call.exchange->on_abort([abandoned] { *abandoned = true; });
+  request->is_abandoned = [abandoned] {
+    return *abandoned;
+  };
   DockerControl& docker = call.control.docker();
   docker.set_up(*request, [&docker, exchange = call.exchange](const Result<void, Failure>& done) {
     exchange->reply(done ? docker_reply(docker.info()) : error_reply(409, done.error().text));

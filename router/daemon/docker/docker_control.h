@@ -32,6 +32,8 @@ struct DockerRequest {
   unsigned prefix_len = 24;   // of a free one
   // As in DockerInfo; none: those that are known already.
   std::optional<std::string> servers, search, options;
+  // Whether the client has gone away. A block is then no longer reserved for it.
+  std::function<bool()> is_abandoned{};
 };
 
 class DockerControl {

@@ -296,6 +296,7 @@ void DockerService::set_up(const DockerRequest& request, Done done) {
         Failure{"Docker's containers already use the address block " + setup_.block->text()});
   }
   const std::function<void()> choose = [this, request, wanted, done = std::move(done)]() mutable {
+    if (request.is_abandoned && request.is_abandoned()) return done(Failure{"it was canceled"});
     if (setup_.block || changing_) return set_up(request, done);  // by another request, meanwhile
     wanted.block = request.block ? request.block : leases_.free_one(request.prefix_len);
     if (!wanted.block) {
