@@ -110,10 +110,12 @@ Removal draft_removal(Roster roster, MemberList members, const Directory& direct
   for (const auto& [name, key] : remaining) {
     if (out.keys.erase(key) != 0) out.sharing.insert(name);
   }
-  for (const Invitation& one : out.handover.invitations) {
+  for (Invitation& one : out.handover.invitations) {
     const auto successor = remaining.find(one.replaces);
     const bool used = successor != remaining.end() && successor->second != one.replaced_key;
-    if (!one.cancelled && !used) out.still_open.insert(invitation_id(one.ticket));
+    if (one.cancelled || used) continue;
+    one.cancelled = request.cancels_all_tokens;
+    (one.cancelled ? out.cancelled : out.still_open).insert(invitation_id(one.ticket));
   }
   out.roster = out.handover;
   for (const PeerName host : request.hosts)

@@ -28,6 +28,7 @@ struct RemovalRequest {
   std::set<PeerName> hosts;
   PeerName signer;                 // it becomes the keeper of their guests
   std::set<PeerName> mentioned{};  // by the access rules or the routes
+  bool cancels_all_tokens = false;
 };
 
 // The steps of `weave revoke`, in their order.

@@ -48,12 +48,12 @@ void bind_hosts(const ConfigState& state, rules::RuleSet& set) {
 }
 
 Result<void, Failure> confirm_bindings(const Context& context, const ConfigState& state,
-                                       const rules::RuleSet& set) {
+                                       const rules::RuleSet& set, bool force) {
   const rules::RuleSet before = rules::parse_rule_set(state.document.text);
   for (const auto& [word, name] : set.hosts) {
-    if (auto done = confirm_permanent(context, state, name); !done) return done;
+    warn_if_ephemeral(context, state, name);
     if (!before.host(word).known() || before.host(word) == name) continue;
-    if (auto done = confirm(context, {printable(word), before.host(word), name}); !done)
+    if (auto done = confirm(context, {printable(word), before.host(word), name}, force); !done)
       return done;
   }
   return {};
@@ -265,7 +265,7 @@ ExitCode apply_access_rules(const Context& context, const RulesChange& change) {
   if (const auto bound = bind_names(context, change, *before, set); !bound) {
     return context.fail(bound.error());
   }
-  if (const auto meant = confirm_bindings(context, *before, set); !meant)
+  if (const auto meant = confirm_bindings(context, *before, set, change.force); !meant)
     return context.fail(meant.error());
   auto after = publish_rules(client, *before, set, change);
   if (!after) return context.fail(after.error());

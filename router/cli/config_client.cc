@@ -90,23 +90,20 @@ std::string ConfigState::labels(const std::function<bool(const HostProgress&)>& 
   return listed(std::move(out));
 }
 
-Result<void, Failure> confirm(const Context& context, const Rebinding& change) {
+Result<void, Failure> confirm(const Context& context, const Rebinding& change, bool force) {
   context.err << "Warning: " << change.nickname << " was the host " << change.before.text()
               << ", and is now " << change.now.text() << ", which gets its rights.\n";
-  if (may_continue(context)) return {};
+  if (force || may_continue(context)) return {};
   return Failure{"nothing was changed"};
 }
 
-Result<void, Failure> confirm_permanent(const Context& context, const ConfigState& state,
-                                        PeerName name) {
+void warn_if_ephemeral(const Context& context, const ConfigState& state, PeerName name) {
   const trust::HostEntry* host = state.directory.find(name);
-  if (host == nullptr || !host->ephemeral) return {};
+  if (host == nullptr || !host->ephemeral) return;
   context.err << "Warning: " << host->label()
               << " is ephemeral. If it expires, it returns under a new peer name with its token's "
                  "tags, and another host can take the old name with its rights. Use a tag of its "
                  "token instead.\n";
-  if (may_continue(context)) return {};
-  return Failure{"nothing was changed"};
 }
 
 void print_stragglers(const Context& context, const ConfigState& state,

@@ -44,15 +44,14 @@ struct ConfigState {
   std::string labels(const std::function<bool(const HostProgress&)>& which) const;
 };
 
-// Any member can take a departed host's nickname. Asks on a terminal, and warns in a script.
+// Any member can take a departed host's nickname. Warns, and asks on a terminal unless forced.
 struct Rebinding {
   std::string nickname;
   PeerName before, now;
 };
-Result<void, Failure> confirm(const Context& context, const Rebinding& change);
-// Likewise if the host is ephemeral, because what names it does not follow it through an expiry.
-Result<void, Failure> confirm_permanent(const Context& context, const ConfigState& state,
-                                        PeerName name);
+Result<void, Failure> confirm(const Context& context, const Rebinding& change, bool force = false);
+// What names an ephemeral host does not follow it through an expiry.
+void warn_if_ephemeral(const Context& context, const ConfigState& state, PeerName name);
 
 // Names the hosts that lack the document, or have a problem with it. `feature`: "routes".
 void print_stragglers(const Context& context, const ConfigState& state, const std::string& feature);

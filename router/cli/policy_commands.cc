@@ -134,7 +134,8 @@ CLI::App* declare_apply(CLI::App& app, RulesChange& change) {
   apply->add_option("FILE", change.file, "The rules, or - for standard input")->required();
   apply->add_flag("--audit", change.audit, "Log what the rules would deny, and let it pass");
   apply->add_flag("--force", change.force,
-                  "Continue even if there are no rules, or some hosts cannot enforce them");
+                  "Continue even if there are no rules, some hosts cannot enforce them, or a "
+                  "nickname means a new host");
   return apply;
 }
 

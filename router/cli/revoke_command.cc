@@ -19,6 +19,7 @@
 #include "router/cli/completion.h"
 #include "router/cli/config_client.h"
 #include "router/cli/draft_review.h"
+#include "router/cli/revoke_journal.h"
 #include "router/cli/secret_client.h"
 #include "router/cli/stored_invitations.h"
 #include "router/client/daemon_client.h"
@@ -42,6 +43,7 @@ struct RevokeOptions {
   bool keep_secret = false;
   bool force = false;
   std::string newcomers;  // empty: ask, or keep them if nobody can answer
+  std::string tokens = "keep";
 };
 
 // What the operator decides on. All documents are drafted from this one view.
@@ -156,7 +158,8 @@ Result<trust::HostEntry, Failure> choose(const MeshRecords& mesh, const std::str
 
 // A lost host keeps its key after `weave rmpeer`, and may be meant instead of its successor.
 Result<void, Failure> confirm_namesake(const Context& context, const MeshRecords& mesh,
-                                       const std::string& wanted, PeerName chosen) {
+                                       const RevokeOptions& options, PeerName chosen) {
+  const std::string& wanted = options.host;
   std::vector<std::string> others;
   for (const auto& [name, host] : mesh.state.directory.hosts()) {
     if (name != chosen && host.belongs() && host.label() == wanted) others.push_back(name.text());
@@ -165,7 +168,7 @@ Result<void, Failure> confirm_namesake(const Context& context, const MeshRecords
   context.err << "Warning: this revokes the present " << wanted << ", " << chosen.text()
               << ". Earlier hosts of that name can return until you revoke them by peer name: "
               << listed(std::move(others)) << ".\n";
-  if (may_continue(context)) return {};
+  if (options.force || may_continue(context)) return {};
   return Failure{"nothing was changed"};
 }
 
@@ -295,7 +298,10 @@ void print_leftovers(const Context& context, const MeshRecords& mesh, const trus
 Result<void, Failure> remove_hosts(const Context& context, const RevokeOptions& options,
                                    MeshRecords& mesh, const std::vector<NamedHost>& hosts,
                                    Signer& signer) {
-  trust::RemovalRequest request{.hosts = {}, .signer = mesh.self(), .mentioned = mesh.mentioned};
+  trust::RemovalRequest request{.hosts = {},
+                                .signer = mesh.self(),
+                                .mentioned = mesh.mentioned,
+                                .cancels_all_tokens = options.tokens == "cancel"};
   // Drafts omit a revoked host, but a conflicting roster may have reopened its invitation.
   trust::Roster in_force = roster_in(mesh.state);
   for (const NamedHost& host : hosts) {
@@ -353,6 +359,23 @@ ExitCode free_name(const Context& context, const MeshRecords& mesh, const trust:
   return ExitCode::done;
 }
 
+// Enters the hosts that an interrupted command has revoked, and returns them.
+std::vector<NamedHost> recall_unfinished(const RevokeJournal& journal, MeshRecords& mesh) {
+  trust::Directory& directory = mesh.state.directory;
+  std::vector<NamedHost> out;
+  for (const NamedHost& host : journal.hosts()) {
+    const trust::HostEntry* known = directory.find(peer_name_of(host));
+    if (known != nullptr && known->belongs()) continue;
+    directory.put(
+        {.name = peer_name_of(host), .state = trust::HostState::revoked, .seen = {host.label}});
+    out.push_back(host);
+  }
+  // The topology may still have them, without their keys.
+  std::erase_if(mesh.progress.keyless,
+                [&out](const NamedHost& host) { return contains_host(out, peer_name_of(host)); });
+  return out;
+}
+
 ExitCode revoke(const Context& context, const RevokeOptions& options) {
   const auto before = SecretClient(context).progress();
   if (!before) return context.fail(before.error());
@@ -363,6 +386,8 @@ ExitCode revoke(const Context& context, const RevokeOptions& options) {
   }
   MeshRecords mesh{*before};
   if (auto done = read_records(context, mesh); !done) return context.fail(done.error());
+  RevokeJournal journal(options.key_file);
+  const std::vector<NamedHost> unfinished = recall_unfinished(journal, mesh);
   const auto host = choose(mesh, options.host);
   if (!host) return context.fail(host.error());
   if (host->name == mesh.self()) {
@@ -374,24 +399,27 @@ ExitCode revoke(const Context& context, const RevokeOptions& options) {
   if (auto done = signer.prepare(); !done) return context.fail(done.error());
   // For any other revoked host, an interrupted command is being repeated.
   if (host->has_ended() && signer.has_reserved(host->name) &&
+      !contains_host(unfinished, host->name) &&
       !contains_host(before->revoked_members, host->name)) {
     return free_name(context, mesh, *host, signer);
   }
-  const bool cuts_off = !before->keyless.empty() && !options.keep_secret;
+  const bool cuts_off = !mesh.progress.keyless.empty() && !options.keep_secret;
   if (cuts_off && !options.force) {
     return context.fail(
-        "revoking changes the password, which disconnects " + labels_of(before->keyless) +
+        "revoking changes the password, which disconnects " + labels_of(mesh.progress.keyless) +
         " (Weave or an older Weft). Use --force to accept that, or --keep-secret, in which case " +
         host->label() + " stays connected through them, and can come back under another name");
   }
-  if (auto done = confirm_namesake(context, mesh, options.host, host->name); !done)
+  if (auto done = confirm_namesake(context, mesh, options, host->name); !done)
     return context.fail(done.error());
   std::vector<NamedHost> newcomers;
   std::ranges::transform(trust::newcomers_beside(mesh.state.directory, host->name, mesh.self()),
                          std::back_inserter(newcomers), as_named);
   auto revoked = unwanted_newcomers(context, options, newcomers);
   if (!revoked) return context.fail(revoked.error());
+  std::ranges::remove_copy(unfinished, std::back_inserter(*revoked), host->name, peer_name_of);
   revoked->push_back(as_named(*host));
+  journal.add(*revoked);
   if (auto done = remove_hosts(context, options, mesh, *revoked, signer); !done)
     return context.fail(done.error());
   if (!newcomers.empty() && options.newcomers.empty() && context.terminal == nullptr) {
@@ -399,12 +427,13 @@ ExitCode revoke(const Context& context, const RevokeOptions& options) {
                 << host->label() << " brought one of them in, revoke that one, too.\n";
   }
   if (cuts_off) {
-    context.err << "Disconnected until they have the new password: " << labels_of(before->keyless)
-                << ".\n";
+    context.err << "Disconnected until they have the new password: "
+                << labels_of(mesh.progress.keyless) << ".\n";
   }
   for (const NamedHost& one : *revoked) {
     context.err << (revoked->size() > 1 ? one.label + " is revoked. " : "")
                 << take_addresses(context, one) << "\n";
+    journal.remove(one);
   }
   return ExitCode::done;
 }
@@ -423,6 +452,11 @@ Action declare_revoke(CLI::App& app) {
                  "terminal, else keep)")
       ->option_text("keep|revoke")
       ->check(CLI::IsMember({"keep", "revoke"}));
+  app.add_option(
+         "--tokens", options->tokens,
+         "What to do with the other join tokens, which the host may have too (default: keep)")
+      ->option_text("keep|cancel")
+      ->check(CLI::IsMember({"keep", "cancel"}));
   add_admin_key_option(app, options->key_file);
   return [options](const Context& context) {
     return revoke(context, *options);
@@ -439,7 +473,7 @@ Command revoke_command() {
           {"[OPTIONS] HOST",
            "Rejects the host's key, prints the new password, and reclaims the host's IP addresses. "
            "Needs the admin key.",
-           {"revoke h3"}}};
+           {"revoke h3", "revoke h3 --tokens cancel"}}};
 }
 
 }  // namespace weft::cli

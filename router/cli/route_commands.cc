@@ -164,7 +164,7 @@ Result<void, Failure> confirm_hosts(const Context& context, const RouteOptions& 
   for (const std::string_view word : split(words, ',')) {
     const auto host = state.find_host(std::string(trim(word)));
     if (!host) continue;
-    if (auto done = confirm_permanent(context, state, host->name); !done) return done;
+    warn_if_ephemeral(context, state, host->name);
     for (const auto& [name, other] : state.directory.hosts()) {
       if (name == host->name || other.label() != trim(word) ||
           state.document.text.find(name.text()) == std::string::npos) {

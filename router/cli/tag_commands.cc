@@ -68,7 +68,7 @@ ExitCode change_tags(const Context& context, const TagOptions& options, bool add
                           Signer& signer) -> Result<void, Failure> {
     const auto host = state.find_host(options.host);
     if (!host) return host.error();
-    if (auto done = confirm_permanent(context, state, host->name); !done) return done;
+    warn_if_ephemeral(context, state, host->name);
     Tags* held = trust::editable_tags(roster, signer.document().member_list, host->name);
     if (held == nullptr) {
       return Failure{host->label +

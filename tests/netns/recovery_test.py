@@ -234,17 +234,22 @@ def new_hub_with_password():
     expiry_behind_new_hub("secret")
 
 
-def removed_witness():
-    with sites("site public h1 h2 h3") as lab:
+def removed_keeper():
+    with sites("site public h1 h2 h3 h4") as lab:
         admin, worker = lab["h1"], lab["h3"]
-        lab["h2"].weave("join", lab.token())
-        worker.weave("join", lab.token("--ephemeral"))
+        for name in ("h2", "h4"):
+            lab[name].weave("join", lab.token())
+        wait_for("the keeper knows both witnesses", 20,
+                 lambda: lab["h2"].weave("status", "connections").count("established") == 2)
+        worker.weave("join", lab.token("--ephemeral", "--lease", "30s", "--address", "10.99.0.2"))
+        lab["h4"].weave("stop")
         lose(lab, "h2")
         said = admin.run("weave", "rmpeer", "--force", "h2").stderr
         require("rmpeer names the leases that need the host", "their leases: h3" in said)
-        wait_for("so does the worker", 20, lambda: "lease depends on" in worker.weave("status"))
+        wait_for("the worker, whose lease is late, has the same advice", 30,
+                 lambda: " ".join(said.split()[-3:]) in worker.problems())
         admin.sign(*said.split()[-2:])
-        wait_for("the advice helps", 20, lambda: "lease depends on" not in worker.weave("status"))
+        wait_for("the advice helps", 20, lambda: "lease-lapsed" not in worker.condition_codes())
 
 
 def renewed_token():
@@ -263,6 +268,19 @@ def renewed_token():
                  lambda: "10.99.0.19" in worker.run("weave", "status", "targets").stdout)
         path.write_text(token, encoding="utf-8")
         wait_for("nor does a corrected address", 30, lambda: "h2" in admin.weave("hosts"))
+
+
+def revoke_cancels_tokens():
+    with sites("site public h1 h2 h3 h4") as lab:
+        admin, other = lab["h1"], lab.token("--tag", "web")
+        lab["h2"].weave("join", lab.token())
+        lab["h3"].weave("join", other)
+        said = admin.checked("weave", "revoke", ADMIN_KEY, "h2", "--tokens", "cancel").stderr
+        check("no token stays open", "stay open" not in said, said)
+        said = lab["h4"].run("weave", "join", other).stderr
+        check("another token is refused", "was cancelled" in said, said)
+        check("its host stays", "web" in admin.weave("tag"))
+        lab.all_healthy("and is healthy", "h1", "h3")
 
 
 def late_revocation():
@@ -327,5 +345,6 @@ def names_stay_private():
 
 
 main(new_admin_key, password_files, successor, replaced_host_returns, exit_route_after_expiry,
-     changes_meet, revoked_hub, new_hub_invite_only, new_hub_with_password, removed_witness,
-     new_hub_without_tokens, renewed_token, late_revocation, second_admin, names_stay_private)
+     changes_meet, revoked_hub, new_hub_invite_only, new_hub_with_password, removed_keeper,
+     new_hub_without_tokens, renewed_token, late_revocation, second_admin, names_stay_private,
+     revoke_cancels_tokens)
