@@ -68,7 +68,8 @@ class Admin:
 
     def _join(self, one: Line, world: World) -> None:
         host = world.hosts[one.words[0]]
-        self._enroll(world, host, *["--reusable", "--tag", TAG] * host.tagged)
+        self._enroll(world, host, *["--reusable"] * (host.tagged or host.ephemeral),
+                     *["--tag", TAG] * host.tagged, *["--ephemeral"] * host.ephemeral)
         self._finish_installation(world, host)
 
     def _visitor(self, one: Line, world: World) -> None:

@@ -69,8 +69,8 @@ LAYOUT = {
 }
 ADMIN = {
     "init": "h1 [password-file] [ipv6]",
-    "join": "HOST HOST [token]",
-    "visitor": "HOST [partitioned] [returns] [rmpeer]",
+    "join": "HOST HOST [token] [ephemeral]",
+    "visitor": "HOST [partitioned] [returns] [rmpeer] [reused]",
     "cancel": "HOST",
     "replace": "HOST [revoked]",
     "tag": "HOST",
@@ -270,7 +270,8 @@ def options_of(one: Line) -> set[str]:
     details = {
         **{flag: flag in one.words for flag in (
             "drops-icmp", "password-file", "ipv6", "no-masquerade", "enforce", "audit",
-            "partitioned", "returns", "rmpeer", "keep-secret", "revoked", "saved", "forward")},
+            "partitioned", "returns", "rmpeer", "keep-secret", "revoked", "saved", "forward",
+            "reused")},
         "policer": bool(one.value("policer")),
         "route-back": bool(one.value("via")),
         "second-admin": bool(one.value("by")),
@@ -286,5 +287,6 @@ OPTIONS = frozenset({
     *SYNTAX, *SOFTWARE, "nat", "symmetric-nat", "no-udp-site", "proxy", "attach", "subnet",
     "second-hub", "drops-icmp", "password-file", "ipv6", "no-masquerade", "enforce", "audit",
     "route-back", "second-admin", "two-gateways", "nested", "token", "bound-name", "partitioned",
-    "returns", "rmpeer", "keep-secret", "revoked", "saved", "forward", "policer",
+    "returns", "rmpeer", "keep-secret", "revoked", "saved", "forward", "policer", "ephemeral",
+    "reused",
 } - {"site", "software", "container", "wait", "join", "init", *NEVER_GENERATED})

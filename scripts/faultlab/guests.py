@@ -7,7 +7,10 @@ import shutil
 import time
 from collections.abc import Callable, Iterator
 
+from netlab import netns
+
 from . import network
+from .containers import DEFAULT_SUBNET
 from .deployment import Line
 from .judge import Judge
 from .machine import Machine
@@ -36,30 +39,34 @@ class Guests:
                 first.weave("launch")
             else:
                 first.must("weave", "join", "-", stdin=token)
-            address = first.expose().split()[0]
+            first.expose()
             if "returns" in one.words:
-                self._check_return(world, first, lambda: None)
+                self._check_return(one, world, first, lambda: None)
             if "partitioned" in one.words:
                 with self._machine(world, NAMES[1]) as second:
                     second.must("weave", "join", "-", stdin=token)
                     second.expose()
-                    self._check_lease(world, second, address)
+                    with (self._container(first, 1) as (_, address),
+                          self._container(second, 2) as (ns, _)):
+                        self._check_lease(world, second, ns, address)
         self._mesh.network.filter(world)
         if "rmpeer" in one.words:
-            self._remove_while_running(world, one.words[0])
+            self._remove_while_running(one, world)
 
-    def _remove_while_running(self, world: World, hub: str) -> None:
-        admin = self._mesh.machines["h1"]
+    def _remove_while_running(self, one: Line, world: World) -> None:
+        admin, hub = self._mesh.machines["h1"], one.words[0]
         with self._machine(world, NAMES[1]) as guest:
             guest.configure(f'nickname = "removed{len(world.done)}"')
             guest.must("weave", "join", "-", stdin=self._token(world, hub))
             self._expect("a permanent guest takes a share", lambda: _is_owner(admin, guest))
             guest.expose()
-            self._check_return(world, guest, lambda: admin.run("weave", "rmpeer", guest.peer_name))
+            self._check_return(one, world, guest,
+                               lambda: admin.run("weave", "rmpeer", guest.peer_name))
             guest.weave("reset")
 
-    def _check_return(self, world: World, guest: Machine, remove: Callable[[], object]) -> None:
-        """Separates the guest until it has lost its share. Nobody takes its address meanwhile."""
+    def _check_return(self, one: Line, world: World, guest: Machine,
+                      remove: Callable[[], object]) -> None:
+        """Separates the guest until it has lost its share."""
         admin, address = self._mesh.machines["h1"], guest.expose()
 
         def is_removed() -> bool:
@@ -68,32 +75,48 @@ class Guests:
 
         guest.learn_peer_name()
         self._expect("h1 knows the guest's share", lambda: _is_owner(admin, guest))
-        self._mesh.network.filter(world, apart=(guest.name,))
-        self._expect("a separated guest loses its share", is_removed, RETURN_SECONDS)
-        self._mesh.network.filter(world)
-        self._expect("it returns, and claims its address back", lambda: (
-            _is_owner(admin, guest) and guest.expose() == address
-            and not {"lease-lapsed", "address-not-owned"} & {*guest.condition_codes()}),
-            RETURN_SECONDS)
+        with self._container(guest, 1) as (ns, held):
+            self._mesh.network.filter(world, apart=(guest.name,))
+            self._expect("a separated guest loses its share", is_removed, RETURN_SECONDS)
+            if "reused" in one.words:
+                self._check_fence(world, guest, ns, held)
+            self._mesh.network.filter(world)
+            self._expect("it returns, and claims its addresses back", lambda: (
+                _is_owner(admin, guest) and guest.expose() == address
+                and not {"lease-lapsed", "address-not-owned"} & {*guest.condition_codes()}),
+                RETURN_SECONDS)
+            if _allows_all(world):
+                self._expect("its container is connected", lambda: _pings(ns, admin.expose()))
 
-    def _check_lease(self, world: World, guest: Machine, neighbor: str) -> None:
-        """The two guests stay connected to each other, so only the lease stops their traffic."""
+    def _check_fence(self, world: World, guest: Machine, ns: str, address: str) -> None:
+        """The guest returns while h1 has given its container's address to another."""
+        admin = self._mesh.machines["h1"]
+        with self._container(admin, 2, f"{address}/{DEFAULT_SUBNET.partition('/')[2]}"):
+            self._mesh.network.filter(world)
+            self._expect("it returns, and reports the reused address", lambda: (
+                _is_owner(admin, guest) and address in guest.problems()), RETURN_SECONDS)
+            if not _allows_all(world):
+                return
+            target = admin.expose()
+            self._expect("its other address works", lambda: _pings(guest.ns, target))
+            netns.ip(ns, "neigh flush all")
+            if _pings(ns, target):
+                self._judge.violate("addresses", address, "a returning host uses it too")
+
+    def _check_lease(self, world: World, guest: Machine, ns: str, neighbor: str) -> None:
+        """The two guests stay connected to each other, and a late lease stops nothing."""
         abilities = {"allocate an address": lambda: _allocates(guest)}
-        if all(one.content.mode != "enforce" for one in world.hosts["h1"].rules):
-            abilities["reach another host"] = lambda: not guest.run(
-                "ping", "-c1", "-i0.2", "-w2", neighbor).returncode
-        begin = time.monotonic()
-        time.sleep(LAPSE_SECONDS)
-        for what, is_able in abilities.items():
-            if not is_able():
-                self._judge.violate("lease", what, "an ephemeral host that is connected cannot",
+        if _allows_all(world):
+            abilities["reach another host"] = lambda: _pings(ns, neighbor)
+        for state, apart in (("is connected", ()), ("cannot renew its lease", NAMES)):
+            self._mesh.network.filter(world, apart=apart)
+            begin = time.monotonic()
+            time.sleep(LAPSE_SECONDS)
+            results = {what: is_able() for what, is_able in abilities.items()}
+            results["report its lease"] = ("lease-lapsed" in guest.condition_codes()) == bool(apart)
+            for what in (what for what, works in results.items() if not works):
+                self._judge.violate("lease", what, f"it fails on an ephemeral host that {state}",
                                     waited=(begin, time.monotonic()))
-        self._mesh.network.filter(world, apart=NAMES)
-        time.sleep(LAPSE_SECONDS)
-        for what, is_able in abilities.items():
-            if is_able():
-                self._judge.violate("lease", what, "an ephemeral host still can, after half its "
-                                                   "lease without a renewal")
 
     def cancel(self, one: Line, world: World) -> None:
         admin, hub = (self._mesh.machines[name] for name in ("h1", one.words[0]))
@@ -153,6 +176,15 @@ class Guests:
                                               network.uplink_address(world, world.hosts[hub]))
 
     @contextlib.contextmanager
+    def _container(self, machine: Machine, number: int, *address: str) -> Iterator[tuple[str, str]]:
+        """Yields its namespace and its address."""
+        ns = f"{self._mesh.prefix}p9{number}"
+        netns.add(ns)
+        yield ns, machine.weave("attach", ns, *address).split()[0].partition("/")[0]
+        machine.weave("detach", ns, *address)
+        netns.delete(ns)
+
+    @contextlib.contextmanager
     def _machine(self, world: World, name: str) -> Iterator[Machine]:
         """A new public host, which is switched off afterward."""
         host = Host(name, 0, "public")
@@ -169,6 +201,15 @@ def _is_owner(viewer: Machine, guest: Machine) -> bool:
     """By its present name, which it cannot tell while it restarts."""
     name = guest.run("weave", "report", "-f", "/Router/Name").stdout.strip()
     return bool(name) and name in viewer.weave("status", "ipam")
+
+
+def _allows_all(world: World) -> bool:
+    return all(one.content.mode != "enforce" for one in world.hosts["h1"].rules)
+
+
+def _pings(ns: str, addresses: str) -> bool:
+    return " bytes from " in netns.sh(
+        *netns.command(ns, "ping", "-nc1", "-i0.2", "-w2", addresses.split()[0]), check=False)
 
 
 def _allocates(machine: Machine) -> bool:

@@ -14,7 +14,7 @@ from .findings import Interval
 from .judge import Judge
 from .machine import Machine, Process
 from .mesh import Mesh
-from .timeline import HEAL_SECONDS, ROUTE_SECONDS, Timeline
+from .timeline import HEAL_SECONDS, RESUME_SECONDS, ROUTE_SECONDS, Timeline
 from .world import Host, World, nickname
 
 # Above what a daemon had soon after its start. Links, routes and rules need less than this.
@@ -130,14 +130,18 @@ class Inspector:
 
     def _look_at_statuses(self) -> None:
         world = self._timeline.world
-        problems = _Problems(self._mesh.machines)
-        for pair in {tuple(sorted(pair)) for pair in self._judge.cut_off_pairs(time.monotonic())}:
+        problems, begin = _Problems(self._mesh.machines), time.monotonic()
+        if self._timeline.resumes_a_paused_host(begin, RESUME_SECONDS):
+            return
+        for pair in {tuple(sorted(pair)) for pair in self._judge.cut_off_pairs(begin)}:
             ends = [(host, other) for host, other in (pair, pair[::-1]) if world.runs(host)]
             if not ends or self._truthful.get(pair) == len(world.done):
                 continue
             self._look_at_host_lists(world, ends)
-            if any(self._names(problems[host], cause) for host, other in ends
-                   for cause in _causes(world, host, other)):
+            # invitations.md: ephemeral hosts are expected to vanish.
+            if all(world.hosts[other].ephemeral for _, other in ends) or any(
+                    self._names(problems[host], cause) for host, other in ends
+                    for cause in _causes(world, host, other)):
                 self._truthful[pair] = len(world.done)
             elif self._timeline.world is world:
                 said = "; ".join(f"{host} says {problems[host] or 'nothing'!r}" for host, _ in ends)

@@ -1,7 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Adds poor links, an overload and strangers to a generated deployment. Pure.
+"""Adds poor links, an overload, strangers and ephemeral hosts to a generated deployment. Pure.
 
 Each has a random stream of its own, so a seed's other lines are the same without it."""
+import contextlib
 import random
 from collections.abc import Collection, Iterator
 
@@ -31,6 +32,21 @@ def add(lines: list[Line], seed: int, seconds: int, unwanted: Collection[str]) -
         if possible := [*_overloads(dice, lines)]:
             index, one = dice.choice(possible)
             lines[index:index] = [one, deployment.line("wait 18")]
+    for kind, flag, share in (("join", "ephemeral", 0.3), ("visitor", "reused", 0.7)):
+        if flag not in unwanted:
+            lines = _with_flag(random.Random(f"{flag} {seed}"), lines, kind, flag, share)
+    return lines
+
+
+def _with_flag(dice: random.Random, lines: list[Line], kind: str, flag: str,
+               share: float) -> list[Line]:
+    """Adds it to that share of such lines, if the later lines stay possible."""
+    for index, one in enumerate(lines):
+        if one.kind == kind and dice.random() < share:
+            changed = [*lines[:index], deployment.line(f"{one} {flag}"), *lines[index + 1:]]
+            with contextlib.suppress(deployment.Invalid):
+                transitions.check(changed)
+                lines = changed
     return lines
 
 

@@ -13,6 +13,8 @@ from .world import NO_DAEMON, NO_UPLINK, World
 HEAL_SECONDS = 12  # restricted-networks.md: the longest change of a path
 ROUTE_SECONDS = 8  # routes.md: after that, a gateway is chosen
 CHANGE_SECONDS = 5  # access-rules.md: removing a line cuts its connections
+# limits.md: a resumed host notices failed neighbors after about 7 s, and others a second later.
+RESUME_SECONDS = 9
 FLUSH_SECONDS = 1  # access-rules.md: flushed tables return
 # These change what is allowed or where it goes, but no path.
 CHANGES = ("rules", "unrules", "route", "unroute", "exit", "unexit", "container", "remove", "reuse",
@@ -133,10 +135,10 @@ class Timeline:
                    and step.worlds[0].hosts[host].rules != step.worlds[-1].hosts[host].rules
                    for step in self.steps for host in hosts)
 
-    def resumes_a_paused_host(self, at: float) -> bool:
-        """It then delivers what has waited in its sockets."""
+    def resumes_a_paused_host(self, at: float, seconds: int = FLUSH_SECONDS) -> bool:
+        """It then delivers what has waited in its sockets, and still advertises its old links."""
         return any(step.line.kind == "repair" and step.line.subject.kind == "pause"
-                   and step.begin <= at <= step.end + FLUSH_SECONDS for step in self.steps)
+                   and step.begin <= at <= step.end + seconds for step in self.steps)
 
     def may_break(self, probe: Probe, opened: float) -> bool:
         """Whether anything since then has excused the loss of a connection."""

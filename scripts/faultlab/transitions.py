@@ -10,6 +10,7 @@ from .world import (BAD_DISK, CROWD, NO_DAEMON, NO_UPLINK, Container, Document, 
                     Routes, Rules, World, newest, nickname, unknown_to)
 
 FAULTS_MAX = 3
+NEEDS_PERMANENT_HUB = "invitations.md: hosts join through a member that is always on"
 # A host has one of each group at a time: weaver cannot start on a disk that stalls.
 OF_THE_MACHINE = (*NO_DAEMON, *BAD_DISK, "clock-jump", "foreign-address")
 OF_AN_UPLINK = (*NO_UPLINK, "new-address", "black-hole", "no-udp", "packet-loss")
@@ -183,17 +184,23 @@ def _join(world: World, one: Line) -> None:
     _need_calm(world)
     _need(not host.member and not host.revoked, f"{host.name} has joined already")
     _need(hub.member and hub.kind == "public", f"{hub.name} must be a public member")
+    _need(not hub.ephemeral, NEEDS_PERMANENT_HUB)
     host.member, host.hub, host.tagged = True, hub.name, "token" in one.words
+    host.ephemeral = "ephemeral" in one.words
 
 
 def _visitor(world: World, one: Line) -> None:
     _need_calm(world)
     _need(world.is_public(one.words[0]), "it must join through a public host")
+    _need(not world.hosts[one.words[0]].ephemeral, NEEDS_PERMANENT_HUB)
+    _need("reused" not in one.words or {"returns", "rmpeer"} & {*one.words},
+          "only a host that returns can find its address reused")
 
 
 def _replace(world: World, one: Line) -> None:
     _need_calm(world)
     _need(one.words[0] != "h1", "h1 has the admin key")
+    _need(not world.hosts[one.words[0]].ephemeral, "only a permanent host can be replaced")
     _need("revoked" not in one.words or world.is_named(one.words[0]),
           "revoke advises a replacement only if a rule or route names the host")
     _need("docker" not in world.hosts[one.words[0]].software, "it runs Docker")
@@ -255,7 +262,7 @@ def _reinstall(world: World, one: Line) -> None:
           "an ephemeral host may need it in order to expire")
     host.installation += 1
     host.has_older_state = host.released
-    host.tagged = False
+    host.tagged = host.ephemeral = False
 
 
 def _sign_routes(world: World, one: Line, prefix: str, added: Route | None) -> None:
@@ -346,6 +353,7 @@ def _move(world: World, one: Line) -> None:
     old = world.containers[slot]
     _need(old.runtime == "cni", "only a CNI container can be given its addresses")
     _need(old.host != host, "it is on that host already")
+    _need(not world.hosts[old.host].ephemeral, "an ephemeral host hands over no addresses")
     world.containers[slot] = Container(old.name, host, old.runtime, old.subnet)
     world.names[old.name].add(host)
 

@@ -56,6 +56,7 @@ class Host:
     member: bool = False
     revoked: bool = False
     tagged: bool = False
+    ephemeral: bool = False  # with a lease that outlasts the run
     installation: int = 0
     passwords: int = 0  # changes that it has received
     # More than one after changes on both sides of a partition: any of them may win.
