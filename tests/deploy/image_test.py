@@ -54,6 +54,11 @@ class Image(unittest.TestCase):
         for name in ("weaver", "weave", "weave-kube", "weave-net", "weave-ipam", "launch.sh"):
             self.assertTrue(os.access(f"{ROOTFS}/home/weave/{name}", os.X_OK), name)
 
+    def test_the_standard_plugins_run_without_any_library(self):
+        for name in ("loopback", "portmap"):
+            self.assertIn(f"CNI {name} plugin v1.",
+                          run("chroot", f"{ROOTFS}/usr/lib/cni", f"/{name}"))
+
     def test_there_is_no_shell_no_package_manager_and_nothing_that_changes_who_runs_it(self):
         for name in ("sh", "bash", "dash", "apt-get", "dpkg", "perl", "python3", "busybox"):
             for folder in ("bin", "sbin"):
@@ -82,7 +87,8 @@ class Image(unittest.TestCase):
         self.assertLessEqual({"libc6", "libsodium23", "iptables", "ipset"}, contained)
         inside = {ids[link["relatedSpdxElement"]] for link in links
                   if link["relationshipType"] == "STATIC_LINK"}
-        self.assertLessEqual({"libc6-dev", "libnl-3-dev"}, inside)
+        self.assertLessEqual({"libc6-dev", "libnl-3-dev",
+                              "golang-github-containernetworking-plugins-dev"}, inside)
         for name in inside:
             self.assertTrue(os.path.exists(f"{ROOTFS}/usr/share/doc/{name}/copyright"), name)
 

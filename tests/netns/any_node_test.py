@@ -12,6 +12,7 @@ import subprocess
 
 from harness import PREFIX, check, main, netns, pod, running, state
 import roots  # found by the path that harness has set
+from deploy import cni_plugins
 
 DEBIAN = functools.partial(roots.debian, "bookworm")
 # What the node is like, its root, and how it is hardened.
@@ -25,7 +26,6 @@ NODES = (*QUICK,
          ("noexec /tmp and /var", DEBIAN, "noexec"),
          ("hidden processes", DEBIAN, "hidepid"))
 POD = f"{PREFIX}any"
-CONFIG = json.dumps({"cniVersion": "1.0.0", "name": "weave", "type": "weave-net"})
 
 
 def mount(*arguments):
@@ -40,6 +40,8 @@ def node(root, hardened):
         for directory in ("opt/cni/bin", "var/lib/weave"):
             os.makedirs(f"{top}/{directory}", exist_ok=True)
         shutil.copy(f"{state().settings.bin}/weave-net", f"{top}/opt/cni/bin/weave-net")
+        shutil.copytree(f"{cni_plugins.build()}/files/usr/lib/cni", f"{top}/opt/cni/bin",
+                        dirs_exist_ok=True)
         mount("-t", "proc", "-o", "hidepid=2" if hardened == "hidepid" else "rw", "proc",
               f"{top}/proc")
         mount("-t", "tmpfs", "tmpfs", f"{top}/run")
@@ -55,11 +57,12 @@ def node(root, hardened):
         yield top
 
 
-def call(host, top, verb, container):
+def call(host, top, verb, container, plugin="weave-net", **more):
     """One call of the plugin as the node's runtime makes it: its answer, or why there is none."""
+    config = json.dumps({"cniVersion": "1.0.0", "name": "weave", "type": plugin, **more})
     done = subprocess.run(
         ["nsenter", f"--net={netns.path(host.ns)}", shutil.which("chroot"), top,
-         "/opt/cni/bin/weave-net"], input=CONFIG, capture_output=True, text=True, timeout=60,
+         f"/opt/cni/bin/{plugin}"], input=config, capture_output=True, text=True, timeout=60,
         env={"CNI_COMMAND": verb, "CNI_CONTAINERID": container, "CNI_IFNAME": "eth0",
              "CNI_NETNS": f"/run/netns/{POD}", "CNI_PATH": "/opt/cni/bin",
              "WEAVE_HTTP_ADDR": host.record["http"]})
@@ -78,6 +81,16 @@ def guarded(host):
                    "guarded").count("vethwepl")
 
 
+def standard_plugins(host, top, what, result):
+    container = pod.container_id(what)
+    netns.ip(POD, "link set lo down")
+    fault = call(host, top, "ADD", container, "loopback")[1]
+    check(f"{what}: loopback works", ",UP" in printed("ip", "-n", POD, "link", "show", "lo"), fault)
+    for verb in ("ADD", "DEL"):
+        fault = call(host, top, verb, container, "portmap", prevResult=result)[1]
+        check(f"{what}: portmap's {verb} needs no iptables without a hostPort", not fault, fault)
+
+
 def serves(host, what, root, hardened):
     netns.add(POD)
     container = pod.container_id(what)
@@ -90,6 +103,7 @@ def serves(host, what, root, hardened):
             check(f"{what}: ADD gives the pod its address, and guards it",
                   address in printed("ip", "-n", POD, "-4", "addr", "show", "eth0")
                   and guarded(host) == 1, fault)
+            standard_plugins(host, top, what, answer)
             fault = call(host, top, "DEL", container)[1]
             check(f"{what}: DEL leaves nothing", not fault and guarded(host) == 0
                   and "eth0" not in printed("ip", "-n", POD, "link"), fault)

@@ -19,7 +19,7 @@ using Source = Problem::Source;
 // Period of all checks, and of the one for missing programs and after a failure.
 constexpr Duration kSetupPeriod = std::chrono::minutes(5);
 constexpr Duration kSetupRetry = std::chrono::seconds(10);
-constexpr const char* kPortmapDirectory = "/usr/lib/cni";
+constexpr const char* kStandardPlugins = "/usr/lib/cni";
 constexpr const char* kIpv6Services =
     "their primary family is IPv6, but pods are IPv4-only, so pods cannot reach cluster DNS or the "
     "API server. List an IPv4 range first in --service-cluster-ip-range, or set IPALLOC_RANGE6";
@@ -85,7 +85,7 @@ void HostSetup::install() {
                                                : install_plugin({.source = options_.plugin,
                                                                  .folder = options_.cni_bin_dir,
                                                                  .version = version(),
-                                                                 .portmap_dir = kPortmapDirectory});
+                                                                 .standard_dir = kStandardPlugins});
   if (!report) {
     const bool news = findings_.update(Source::plugin, "the plugin cannot be installed in " +
                                                            options_.cni_bin_dir + ": " +

@@ -35,13 +35,19 @@ bool mounted_noexec(const std::string& folder) {
   return ::statvfs(folder.c_str(), &found) == 0 && (found.f_flag & ST_NOEXEC) != 0;
 }
 
-Result<> lend_portmap(const PluginBinaries& binaries, InstallReport& report) {
-  const std::string there = binaries.folder + "/portmap";
-  if (executable(there)) return {};
-  const std::string ours = binaries.portmap_dir + "/portmap";
-  if (!executable(ours)) return {};
-  if (auto installed = install_file(ours, there, kProgramMode); !installed) return installed;
-  report.changed.emplace_back("portmap");
+// A link may lead to a part of the host that the pod does not see.
+bool provided(const std::string& path) {
+  return executable(path) || !link_target(path).empty();
+}
+
+Result<> lend_standard_plugins(const PluginBinaries& binaries, InstallReport& report) {
+  for (const char* name : {"loopback", "portmap"}) {
+    const std::string there = binaries.folder + "/" + name;
+    const std::string ours = binaries.standard_dir + "/" + name;
+    if (provided(there) || !executable(ours)) continue;
+    if (auto installed = install_file(ours, there, kProgramMode); !installed) return installed;
+    report.changed.emplace_back(name);
+  }
   return {};
 }
 
@@ -69,9 +75,8 @@ std::vector<std::string> chained_plugins(const std::string& chain) {
 
 std::vector<std::string> missing_plugins(const std::string& folder, const std::string& chain) {
   std::vector<std::string> out = chained_plugins(chain);
-  // A link may lead to a part of the host that the pod does not see.
-  std::erase_if(out,
-                [&](const std::string& name) { return !link_target(folder + "/" + name).empty(); });
+  out.emplace_back("loopback");  // containerd runs it for every pod
+  std::erase_if(out, [&](const std::string& name) { return provided(folder + "/" + name); });
   out.insert(out.end(), kNames.begin(), kNames.end());
   std::erase_if(out, [&](const std::string& name) { return executable(folder + "/" + name); });
   return out;
@@ -107,7 +112,7 @@ Result<InstallReport> install_plugin(const PluginBinaries& binaries) {
     if (auto done = replace_link(path, name); !done) return done.error();
     report.changed.emplace_back(link);
   }
-  if (auto lent = lend_portmap(binaries, report); !lent) return lent.error();
+  if (auto lent = lend_standard_plugins(binaries, report); !lent) return lent.error();
   return report;
 }
 

@@ -10,10 +10,10 @@
 namespace weft::kube {
 
 struct PluginBinaries {
-  std::string source;       // our weave-net
-  std::string folder;       // of the host: /opt/cni/bin
-  std::string version;      // weave-plugin-VERSION
-  std::string portmap_dir;  // has a portmap plugin for hosts without one
+  std::string source;        // our weave-net
+  std::string folder;        // of the host: /opt/cni/bin
+  std::string version;       // weave-plugin-VERSION
+  std::string standard_dir;  // has loopback and portmap, for hosts without them
 };
 
 struct InstallReport {

@@ -198,7 +198,7 @@ TEST_CASE("plugin: installed by rename, again only if it differs") {
   const PluginBinaries binaries{.source = source,
                                 .folder = folder.path + "/bin",
                                 .version = "1.2",
-                                .portmap_dir = folder.path};
+                                .standard_dir = folder.path};
   CHECK(install_plugin(binaries)->changed ==
         std::vector<std::string>{"weave-plugin-1.2", "weave-net", "weave-ipam", "portmap"});
   CHECK(install_plugin(binaries)->changed.empty());
@@ -210,20 +210,37 @@ TEST_CASE("plugin: installed by rename, again only if it differs") {
         std::vector<std::string>{"weave-plugin-1.2", "weave-ipam"});
 }
 
+TEST_CASE("plugin: a standard plugin is installed only where the node has no file or link") {
+  const Folder folder;
+  folder.write("loopback", "ours", 0755);
+  folder.write("portmap", "ours", 0755);
+  const PluginBinaries binaries{.source = folder.write("weave-net", "program", 0755),
+                                .folder = folder.path + "/bin",
+                                .version = "1",
+                                .standard_dir = folder.path};
+  REQUIRE(install_plugin(binaries).has_value());
+  CHECK(folder.read("bin/loopback") == "ours");
+  CHECK(missing_plugins(binaries.folder, "").empty());
+  folder.write("bin/loopback", "the node's", 0755);
+  fs::remove(binaries.folder + "/portmap");
+  fs::create_symlink("/not/mounted", binaries.folder + "/portmap");
+  CHECK(install_plugin(binaries)->changed.empty());
+}
+
 TEST_CASE("plugin: a running program keeps its file; a missing source or portmap is told") {
   const Folder folder;
   const std::string source = folder.write("weave-net", "new", 0755);
   const PluginBinaries binaries{
-      .source = source, .folder = folder.path + "/bin", .version = "1", .portmap_dir = ""};
+      .source = source, .folder = folder.path + "/bin", .version = "1", .standard_dir = ""};
   fs::create_directory(folder.path + "/bin");
   folder.write("bin/weave-plugin-1", "old", 0755);
   std::ifstream running(folder.path + "/bin/weave-plugin-1");
   CHECK(missing_plugins(binaries.folder, "") ==
-        std::vector<std::string>{"portmap", "weave-net", "weave-ipam"});
+        std::vector<std::string>{"portmap", "loopback", "weave-net", "weave-ipam"});
   REQUIRE(install_plugin(binaries).has_value());
   fs::create_symlink("/not/mounted", binaries.folder + "/tuning");
   CHECK(missing_plugins(binaries.folder, R"([{"type": "bandwith"}, {"type": "tuning"}])") ==
-        std::vector<std::string>{"portmap", "bandwith"});
+        std::vector<std::string>{"portmap", "bandwith", "loopback"});
   std::string text;
   running >> text;
   CHECK(text == "old");
