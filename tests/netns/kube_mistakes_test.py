@@ -115,6 +115,24 @@ def ineffective_settings():
                  lambda: "paths.cniConfig" in host.operator("status")[1])
 
 
+def service_range():
+    with Cluster(2, tls=False) as cluster:
+        host, added = cluster.hosts
+        cluster.api_up()
+        host.start(KUBERNETES_PORT="tcp://10.43.0.1:443")
+        wait_for("a new cluster refuses a range that contains its Services", 20,
+                 lambda: "ipam.range" in host.get("/readyz")[1])
+        stop(host)
+        host.start(KUBERNETES_PORT="tcp://10.43.0.1:443", IPALLOC_RANGE="10.42.0.0/16")
+        wait_for("correcting it is enough", 30, host.ready)
+        stop(host)
+        for one in (host, added):
+            one.start(KUBERNETES_PORT="tcp://10.42.200.1:443", IPALLOC_RANGE="10.42.0.0/16")
+        wait_for("an existing cluster runs, accepts a node, and reports the overlap", 45,
+                 lambda: all(one.ready() and "remove Weft first" in one.operator("status")[1]
+                             for one in cluster.hosts))
+
+
 @slow
 def no_network():
     with Cluster(2, tls=False) as cluster:
@@ -137,4 +155,4 @@ def no_network():
         wait_for("the wait for a peer is bounded", 60, host.ready)
 
 
-main(successors, gateway, ineffective_settings, no_network)
+main(successors, gateway, ineffective_settings, service_range, no_network)

@@ -230,6 +230,7 @@ void Agent::start_machines(PeerName own) {
   seed_.emplace(Seed::Config{.own = own,
                              .range = launch.range,
                              .forced_init = launch.forced_init,
+                             .range_fault = options_.service_overlap,
                              .patience = elector_.fresh() ? kSeedPatienceFresh : kSeedPatience,
                              .name_space = options_.name_space},
                 Seed::Stored{.ring = state_.ring,

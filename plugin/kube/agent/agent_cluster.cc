@@ -105,6 +105,7 @@ std::string Agent::waiting_for() const {
     return policies_.reason() + (in_trouble ? ": " + policies.last_error : "");
   }
   if (!seeding_) {
+    if (std::string refusal = (*seed_)->refusal(); !refusal.empty()) return refusal;
     const std::string why = (*seed_)->last_error();
     return "waiting for the API server to determine which peers seed the address ring" +
            (why.empty() ? "" : ": " + why);
@@ -140,7 +141,12 @@ std::vector<Problem> Agent::problems() const {
   add(Source::kernel_options, host_.findings().of(Source::kernel_options));
   add(Source::bridge_filter, host_.findings().of(Source::bridge_filter));
   add(Source::ip_forward, host_.findings().of(Source::ip_forward));
-  add(Source::services, host_.findings().of(Source::services));
+  if (options_.service_overlap.empty()) {
+    add(Source::services, host_.findings().of(Source::services));
+  } else if (launched_) {
+    add(Source::services,
+        options_.service_overlap + ". This cluster already uses the range, so remove Weft first");
+  }
   add(Source::standby, elector_.bridging(loop_.now()));
   if (!network_.before_ours().empty()) {
     add(Source::shadowed_config,

@@ -138,7 +138,8 @@ void HostSetup::check_kernel() {
        "IpForwardOff");
   const bool ipv6 = options_.ipv6_services;
   const char* unreachable = ipv6 ? kIpv6Services : kIpv4Services;
-  look(Source::services, pods.has(ipv6 ? Family::ipv6 : Family::ipv4) ? "" : unreachable,
+  look(Source::services,
+       pods.has(ipv6 ? Family::ipv6 : Family::ipv4) ? options_.service_overlap : unreachable,
        "ServicesUnreachable");
 }
 

@@ -6,6 +6,7 @@
 
 #include "base/os/file.h"
 #include "base/version.h"
+#include "plugin/kube/core/service_range.h"
 
 namespace weft::kube {
 namespace {
@@ -182,8 +183,8 @@ Result<Command, EarlyExit> parse_options(const std::vector<std::string>& argumen
   if (raw.version) return EarlyExit{.code = 0, .text = "weave-kube " + version() + "\n"};
   LaunchVariables left = variables;
   AgentOptions out;
-  // "tcp://[fd96::1]:443": the kubelet's, while the chart may set KUBERNETES_SERVICE_HOST.
-  out.ipv6_services = take(left, "KUBERNETES_PORT").find("://[") != std::string::npos;
+  const auto service = api_service_address(take(left, "KUBERNETES_PORT"));
+  out.ipv6_services = service && !service->is_ipv4();
   out.check_config = raw.check_config;
   if (raw.standby) out.role = Role::standby;
   const std::string status = take(left, "WEFT_KUBE_STATUS_ADDR");
@@ -200,6 +201,7 @@ Result<Command, EarlyExit> parse_options(const std::vector<std::string>& argumen
   auto launch = read_launch_environment(left, raw.rest);
   if (!launch) return fault(launch.error().text);
   out.launch = std::move(*launch);
+  out.service_overlap = service_overlap(service, out.launch.mapping, out.launch.range);
   set_places(out, raw, own_folder);
   if (raw.uninstall) return uninstall_options(out, raw, own_folder);
   auto cluster =

@@ -33,7 +33,8 @@ struct AgentOptions {
   std::string join_policy = "weave";       // who may enter the mesh beside the nodes
   std::string weaver, plugin;              // programs
   std::string cni_conf_dir, cni_bin_dir;
-  bool ipv6_services = false;  // Services have IPv6 addresses first
+  bool ipv6_services = false;   // Services have IPv6 addresses first
+  std::string service_overlap;  // see service_overlap()
   LogLevel log_level = LogLevel::info;
 };
 

@@ -13,6 +13,7 @@ namespace weft::kube {
 namespace {
 
 constexpr std::string_view kObserver = "observer";
+constexpr const char* kSeedKeyPrefix = "ipam-seed.";
 
 ObjectAddress config_map_address(const Seed::Config& config) {
   return {.api_version = "v1",
@@ -30,12 +31,24 @@ bool others_listed(const Json& config_map, PeerName own) {
                      [&](const ListedPeer& peer) { return peer.peer_name != own.text(); });
 }
 
+// Whether the cluster has a mesh with this range. Weave lists its peers, but records no range.
+bool has_mesh(const Json& config_map, Cidr range) {
+  if (const Json* data = member(config_map, "data")) {
+    if (data->contains(seed_key(range))) return true;
+    for (const auto& entry : data->items()) {
+      if (entry.key().starts_with(kSeedKeyPrefix)) return false;
+    }
+  }
+  const auto list = read_peer_list(config_map);
+  return !list || !list->peers.empty();
+}
+
 }  // namespace
 
 std::string seed_key(Cidr range) {
   std::string text = range.text();
   std::replace(text.begin(), text.end(), '/', '-');  // keys hold no slash
-  return "ipam-seed." + text;
+  return kSeedKeyPrefix + text;
 }
 
 Result<std::optional<SeedRecord>> read_seed(const Json& config_map, Cidr range) {
@@ -71,7 +84,8 @@ Seed::Seed(Config config, Stored stored, Rng& rng, RequestIds& ids)
       object_(config_map_address(config_), rng, ids) {}
 
 void Seed::start(TimePoint now, Effects& out) {
-  if (stored_.ring || !config_.forced_init.empty()) give_up_at_ = now + config_.patience;
+  if (stored_.ring || (!config_.forced_init.empty() && !may_refuse()))
+    give_up_at_ = now + config_.patience;
   check(now, out);
 }
 
@@ -93,7 +107,16 @@ bool Seed::was_removed(const Json& object) const {
   return list && !list->peers.empty() && !list->contains(config_.own.text());
 }
 
+bool Seed::may_refuse() const {
+  return !config_.range_fault.empty() && !decided_ && !stored_.ring && !stored_.listed_by_weave;
+}
+
+bool Seed::refuses(const Json& object) const {
+  return may_refuse() && !has_mesh(object, config_.range);
+}
+
 bool Seed::edit(Json& object) {
+  if (refuses(object)) return false;
   auto record = read_seed(object, config_.range);
   if (!record) return false;
   if (*record) {
@@ -113,6 +136,8 @@ bool Seed::edit(Json& object) {
 }
 
 void Seed::on_record(const Json& object, Effects& out) {
+  refused_ = refuses(object);
+  if (refused_) return;
   auto record = read_seed(object, config_.range);
   recorded_formed_ = record && *record && (*record)->formed;
   heed_damage(!record || !*record, record.has_value(), out);

@@ -49,8 +49,9 @@ class Seed {
  public:
   struct Config {
     PeerName own;
-    Cidr range;               // of --ipalloc-range
-    std::string forced_init;  // IPALLOC_INIT, if the operator gave it
+    Cidr range;                 // of --ipalloc-range
+    std::string forced_init;    // IPALLOC_INIT, if the operator gave it
+    std::string range_fault{};  // why no new mesh may have this range; empty: it may
     Duration patience = kSeedPatience;
     std::string name_space = "kube-system";
     std::string config_map = "weave-net";
@@ -64,7 +65,7 @@ class Seed {
   };
   Seed(Config config, Stored stored, Rng& rng, RequestIds& ids);
 
-  // SeedDecided follows, once.
+  // SeedDecided follows, once, unless the range is refused.
   void start(TimePoint now, Effects& out);
   // The daemon was started, so a ring is expected from now on.
   void on_launched(TimePoint now);
@@ -77,6 +78,8 @@ class Seed {
   std::optional<TimePoint> next_deadline() const;
 
   bool decided() const { return decided_; }
+  // Why the daemon will not be started with this range; empty: it is not refused.
+  std::string refusal() const { return refused_ ? config_.range_fault : ""; }
   // Why there is no decision yet; for status.
   const std::string& last_error() const { return object_.last_error(); }
   // A problem that an operator must fix; empty: none.
@@ -85,6 +88,8 @@ class Seed {
  private:
   void check(TimePoint now, Effects& out);
   bool edit(Json& object);
+  bool may_refuse() const;
+  bool refuses(const Json& object) const;
   bool was_removed(const Json& object) const;
   void on_record(const Json& object, Effects& out);
   void heed_damage(bool damaged, bool readable, Effects& out);
@@ -96,6 +101,7 @@ class Seed {
   Rng& rng_;
   CompareAndSwap object_;
   bool decided_ = false;
+  bool refused_ = false;
   bool ring_known_ = false;
   bool recorded_formed_ = false;
   std::optional<TimePoint> give_up_at_;  // with a ring on disk, or an order

@@ -5,6 +5,7 @@
 #include <doctest/doctest.h>
 
 #include "plugin/kube/core/peer_list.h"
+#include "plugin/kube/core/service_range.h"
 #include "tests/unit/plugin/kube/core/api_model.h"
 
 namespace seed_test {
@@ -26,9 +27,13 @@ PeerName peer(int number) {
 
 class Agent final : public Actor {
  public:
-  Agent(World& world, int number, Seed::Stored stored = {}, std::string forced = "")
+  Agent(World& world, int number, Seed::Stored stored = {}, std::string forced = "",
+        std::string range_fault = "")
       : world_(world),
-        seed({.own = peer(number), .range = kRange, .forced_init = std::move(forced)},
+        seed({.own = peer(number),
+              .range = kRange,
+              .forced_init = std::move(forced),
+              .range_fault = std::move(range_fault)},
              std::move(stored), world.rng, ids_) {
     world.add(*this);
     Effects out;
@@ -280,6 +285,63 @@ TEST_CASE("seed: loss: a ConfigMap that is deleted gets its record back while th
   world.run_until(world.now + minutes(3));
   REQUIRE(world.api.find(kPath) != nullptr);
   CHECK((*read_seed(*world.api.find(kPath), kRange))->formed);
+}
+
+TEST_CASE("seed: range: a Service address among the pods' addresses names the value to set") {
+  const auto overlap = [](const char* url, const char* families) {
+    return service_overlap(api_service_address(url),
+                           *AddressMapping::of_options("fd10::/64", families), kRange);
+  };
+  CHECK(overlap("tcp://10.43.0.1:443", "both").find("ipam.range ") != std::string::npos);
+  CHECK(overlap("tcp://[fd10::a20:1]:443", "both").find("ipam.range6 ") != std::string::npos);
+  CHECK(overlap("tcp://10.43.0.1:443", "ipv6").empty());
+  for (const char* url : {"tcp://10.48.0.1:443", "tcp://[fd96::1]:443", "tcp://", ""})
+    CHECK(overlap(url, "both").empty());
+}
+
+TEST_CASE("seed: range: a new cluster refuses a faulty one, and records nothing") {
+  World world(1, 0);
+  Agent first(world, 1, {}, "", "overlap");
+  Agent forced(world, 2, {}, "consensus", "overlap");
+  world.run_until(world.now + minutes(5));
+  CHECK(first.seed.refusal() == "overlap");
+  CHECK(first.decisions.empty());
+  CHECK(forced.decisions.empty());
+  Agent corrected(world, 3);
+  world.run_until(world.now + seconds(5));
+  CHECK(corrected.init() == "seed=7a:00:00:00:00:03");
+}
+
+TEST_CASE("seed: range: peers with the corrected range are not taken for a mesh of Weave's") {
+  World world(1, 0);
+  Json map = {{"metadata", {{"name", "weave-net"}}}};
+  PeerList list;
+  list_peer(map, list, {peer(9).text(), "node9"});
+  write_seed(map, *Cidr::parse("10.42.0.0/16"), {.formed = true});
+  world.api.put(kPath, map);
+  Agent outdated(world, 1, {}, "", "overlap");
+  world.run_until(world.now + minutes(5));
+  CHECK(outdated.decisions.empty());
+}
+
+TEST_CASE("seed: range: an existing cluster keeps a faulty one, and accepts new nodes") {
+  World world(1, 0);
+  Seed::Stored stored;
+  SUBCASE("its ConfigMap was deleted") {
+    stored.ring = true;
+  }
+  SUBCASE("Weave's ConfigMap was deleted") {
+    stored.listed_by_weave = true;
+  }
+  SUBCASE("it is Weave's only node") {
+    put_list_of_weaves(world);
+  }
+  Agent existing(world, 9, stored, "", "overlap");
+  world.run_until(world.now + seconds(5));
+  Agent added(world, 2, {}, "", "overlap");
+  world.run_until(world.now + seconds(5));
+  CHECK(existing.decisions.size() == 1);
+  CHECK(added.decisions.size() == 1);
 }
 
 }  // namespace seed_test
