@@ -3,6 +3,7 @@
 
   cluster up [--nodes N]            builds what it needs (once), boots, waits for the nodes
              [--families both|ipv6] dual stack, or IPv6 alone; node kN is at fd99::N
+             [--profile k3s]        k3s's address ranges, and no CNI plugins on the nodes
   cluster install                   builds Weft's image, loads it into the nodes, applies its file
   cluster image ARCHIVE             loads a container image into every node
   cluster kubectl ARGS…             as the cluster's administrator
@@ -40,6 +41,7 @@ def parse(argv):
     up = commands.add_parser("up")
     up.add_argument("--nodes", type=int, default=3, choices=range(1, 21), metavar="N")
     up.add_argument("--families", default="ipv4", choices=underlay.KINDS)
+    up.add_argument("--profile", default="default", choices=cluster_of.PROFILES)
     commands.add_parser("image").add_argument("archive")
     node = commands.add_parser("node")
     node.add_argument("name")
@@ -72,7 +74,7 @@ def show_status(cluster):
 def act(cluster, options):
     name = getattr(options, "name", None)
     if options.command == "up":
-        cluster.up(options.nodes, options.families)
+        cluster.up(options.nodes, options.families, options.profile)
         show_status(cluster)
     elif options.command == "kubectl":
         become(cluster.control_plane().kubectl(*options.argv))

@@ -19,6 +19,12 @@ ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__)
 CONTROL_PLANE_NUMBER = 250  # its address on the underlay ends so; nodes count from 1
 REGISTERED_SECONDS = 60
 MASKED = ("/run/", "/var/run/", "/var/lib/", "/var/log/", "/etc/", "/opt/")
+# What a machine's record overrides, for each kind of cluster that the lab imitates.
+PROFILES = {
+    "default": {},
+    "k3s": {"pod_range": "10.42.0.0/16", "service_range": "10.43.0.0/16",
+            "service_address": "10.43.0.1", "dns_address": "10.43.0.10", "plugins": []},
+}
 
 
 class Settings:
@@ -78,13 +84,14 @@ class Cluster:
 
     # Up and down.
 
-    def up(self, count, families="ipv4"):
+    def up(self, count, families="ipv4", profile="default"):
         if self.state is not None or self._leftovers():
             raise netns.LabError(f"a cluster is up (or left over) under {self.settings.folder}; "
                                  "`cluster down` first")
         cache, version = self.settings.cache, self.settings.kubernetes
         alpha = families == "both" and (version or "1.20").startswith("1.20")
-        common = {"families": families, "gates": ["IPv6DualStack"] if alpha else []}
+        common = {"families": families, "gates": ["IPv6DualStack"] if alpha else [],
+                  **PROFILES[profile]}
         programs = conda.make(cache, version) if version else binaries.make(cache)
         archives = images.make(self.settings.cache)
         os.makedirs(self.settings.folder, mode=0o700, exist_ok=True)

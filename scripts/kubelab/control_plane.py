@@ -20,6 +20,10 @@ PORT = 6443
 READY_SECONDS = 120
 
 
+def dns_address(member):
+    return member.primary(member.record.get("dns_address", DNS_ADDRESS), DNS_ADDRESS6)
+
+
 class ControlPlane(machine.Machine):
     def __init__(self, *arguments, binaries, authority):
         super().__init__(*arguments)
@@ -37,9 +41,10 @@ class ControlPlane(machine.Machine):
 
     def _issue(self):
         pki = self.authority
+        service = self.record.get("service_address", SERVICE_ADDRESS)
         names = ["DNS:kubernetes", "DNS:kubernetes.default", "DNS:kubernetes.default.svc",
                  "DNS:kubernetes.default.svc.cluster.local", "DNS:localhost", "IP:127.0.0.1",
-                 f"IP:{SERVICE_ADDRESS}", f"IP:{SERVICE_ADDRESS6}", f"IP:{self.address}"]
+                 f"IP:{service}", f"IP:{SERVICE_ADDRESS6}", f"IP:{self.address}"]
         pki.issue("apiserver", "kube-apiserver", "system:masters", names)
         pki.issue("admin", "admin", "system:masters")
         pki.kubeconfig("admin", self.server)
@@ -57,10 +62,11 @@ class ControlPlane(machine.Machine):
 
     def start_api(self):
         pki = self.authority
+        services = self.record.get("service_range", SERVICE_RANGE)
         self.start("kube-apiserver", [
             f"{self.binaries}/kube-apiserver", "--v=1", "--etcd-servers=http://127.0.0.1:2379",
             f"--advertise-address={self.address}", f"--secure-port={PORT}",
-            f"--service-cluster-ip-range={self.by_family(SERVICE_RANGE, SERVICE_RANGE6)}",
+            f"--service-cluster-ip-range={self.by_family(services, SERVICE_RANGE6)}",
             "--authorization-mode=Node,RBAC", *self.gates(),
             "--enable-admission-plugins=NodeRestriction", "--allow-privileged=true",
             f"--client-ca-file={pki.ca}", f"--tls-cert-file={pki.certificate('apiserver')}",
@@ -100,7 +106,8 @@ class ControlPlane(machine.Machine):
                      f"--cluster-signing-cert-file={pki.ca}",
                      f"--cluster-signing-key-file={pki.folder}/ca.key"]
             if self.families == "both":  # Weft ignores them; a test of dual stack looks for them
-                argv += ["--allocate-node-cidrs", f"--cluster-cidr={POD_RANGE},{POD_RANGE6}"]
+                pods = self.record.get("pod_range", POD_RANGE)
+                argv += ["--allocate-node-cidrs", f"--cluster-cidr={pods},{POD_RANGE6}"]
         # It ends itself when the API server is away for long, as it would be restarted elsewhere.
         loop = 'while :; do "$@"; sleep 2; done'
         self.start(name, ["/bin/sh", "-c", loop, name, *argv])

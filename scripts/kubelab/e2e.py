@@ -80,7 +80,7 @@ def dns_service(plane):
     meta = {"name": "kube-dns", "namespace": "kube-system"}
     ports = [{"name": protocol.lower(), "port": 53, "protocol": protocol}
              for protocol in ("UDP", "TCP")]
-    address = plane.primary(control_plane.DNS_ADDRESS, control_plane.DNS_ADDRESS6)
+    address = control_plane.dns_address(plane)
     service = {"apiVersion": "v1", "kind": "Service", "metadata": meta,
                "spec": {"clusterIP": address, "ports": ports}}
     endpoints = {"apiVersion": "v1", "kind": "Endpoints", "metadata": meta,

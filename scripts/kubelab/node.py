@@ -76,7 +76,7 @@ class Node(machine.Machine):
             shutil.rmtree(self.path(folder), ignore_errors=True)
         os.makedirs(self.path("/etc/cni/net.d"))
         os.makedirs(self.path("/opt/cni/bin"))
-        for plugin in CNI_PLUGINS:
+        for plugin in self.record.get("plugins", CNI_PLUGINS):
             shutil.copy(f"/usr/lib/cni/{plugin}", self.path("/opt/cni/bin"))
         open(f"{self.folder}/resolv.conf", "w").close()
 
@@ -109,7 +109,7 @@ class Node(machine.Machine):
                              "nodefs.inodesFree": "0%", "imagefs.available": "0%"},
             "imageGCHighThresholdPercent": 100, "imageGCLowThresholdPercent": 99,
             "resolvConf": f"{self.folder}/resolv.conf", "clusterDomain": "cluster.local",
-            "clusterDNS": [self.primary(control_plane.DNS_ADDRESS, control_plane.DNS_ADDRESS6)],
+            "clusterDNS": [control_plane.dns_address(self)],
             "staticPodPath": f"{self.folder}/static-pods", "maxPods": 60,
             "nodeStatusUpdateFrequency": "5s", "serializeImagePulls": False,
             "kubeAPIQPS": 50, "kubeAPIBurst": 100, "registryPullQPS": 0,
@@ -144,11 +144,12 @@ class Node(machine.Machine):
                 target.write(value)
 
     def start_proxy(self):
+        pods = self.record.get("pod_range", control_plane.POD_RANGE)
         self.start("kube-proxy", [
             f"{self.binaries}/kube-proxy", "--v=1", "--proxy-mode=iptables",
             f"--kubeconfig={self.authority.folder}/kube-proxy.kubeconfig",
             f"--hostname-override={self.name}", *self.gates(),
-            f"--cluster-cidr={self.by_family(control_plane.POD_RANGE, control_plane.POD_RANGE6)}",
+            f"--cluster-cidr={self.by_family(pods, control_plane.POD_RANGE6)}",
             "--conntrack-max-per-core=0", "--conntrack-min=0", "--oom-score-adj=0",
             "--conntrack-tcp-timeout-established=0s", "--conntrack-tcp-timeout-close-wait=0s",
             "--iptables-min-sync-period=100ms"])

@@ -9,6 +9,7 @@ import os
 import subprocess
 import sys
 import time
+import unittest.mock
 import urllib.request
 
 ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
@@ -62,6 +63,19 @@ def cluster():
     found = cluster_of.Cluster(cluster_of.Settings())
     found.need_up()
     return found
+
+
+@contextlib.contextmanager
+def own_cluster(nodes, profile):
+    """For the time of the block, cluster() is a new one of that profile."""
+    usual = cluster_of.Settings()
+    with unittest.mock.patch.dict(os.environ, WEFT_CLUSTER_DIR=f"{usual.folder}-{profile}",
+                                  WEFT_CLUSTER_PREFIX=f"{usual.prefix}p"):
+        try:
+            cluster_of.Cluster(cluster_of.Settings()).up(nodes, profile=profile)
+            yield
+        finally:
+            cluster_of.Cluster(cluster_of.Settings()).down()
 
 
 def api():
