@@ -10,6 +10,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"strconv"
 	"strings"
 	"text/template"
 )
@@ -57,6 +58,24 @@ func main() {
 		"indent": func(width int, text string) string {
 			pad := strings.Repeat(" ", width)
 			return pad + strings.ReplaceAll(text, "\n", "\n"+pad)
+		},
+		"set": func(table map[string]interface{}, key string, value interface{}) interface{} {
+			table[key] = value
+			return table
+		},
+		"hasKey": func(table map[string]interface{}, key string) bool {
+			_, found := table[key]
+			return found
+		},
+		"ternary": func(yes, no string, condition bool) string {
+			return map[bool]string{true: yes, false: no}[condition]
+		},
+		"replace": func(from, to, text string) string {
+			return strings.ReplaceAll(text, from, to)
+		},
+		"float64": func(text string) float64 {
+			number, _ := strconv.ParseFloat(text, 64)
+			return number
 		},
 		"semverCompare": func(constraint, version string) bool {
 			return version[len("v"):] >= constraint[len(">="):len(">=1.22")]

@@ -103,6 +103,44 @@ class ConnectionLimit(unittest.TestCase):
             self.assertEqual(passed, expected)
 
 
+def containers(path, value):
+    return [container for part in chart(with_value(path, value)) if part["kind"] == "DaemonSet"
+            for container in part["spec"]["template"]["spec"]["containers"]]
+
+
+class Tools(unittest.TestCase):
+    def test_env_replaces_any_variable_instead_of_repeating_it(self):
+        names = sorted(one["name"] for one in pod()["containers"][0]["env"])
+        for weave in containers("env", dict.fromkeys(names, "x"))[::2]:
+            self.assertEqual(weave["env"], [{"name": name, "value": "x"} for name in names])
+
+    def test_a_field_reference_is_written_as_the_server_stores_it(self):
+        text = json.dumps(manifest())
+        self.assertEqual(text.count("fieldRef"), text.count('"fieldRef": {"apiVersion": "v1"'))
+
+    def test_a_cpu_limit_caps_the_request(self):
+        for at, path in enumerate(("resources", "policy.resources", "standby.resources")):
+            for limits, expected in (({"cpu": "250m"}, "250m"), ({"cpu": 0.25}, 0.25),
+                                     ({"cpu": "1"}, "475m"), ({"cpu": "1500m"}, "475m"),
+                                     ({"memory": "1Gi"}, "475m")):
+                made = containers(path, {"requests": {"cpu": "475m"}, "limits": limits})[at]
+                self.assertEqual(made["resources"]["requests"], {"cpu": expected})
+
+    def test_every_container_is_restarted_if_it_hangs(self):
+        for container in containers("env", {}):
+            self.assertLessEqual(container["livenessProbe"]["terminationGracePeriodSeconds"], 60)
+
+    def test_the_pod_names_every_port_of_the_metrics_service(self):
+        self.assertLessEqual({port["port"] for port in one("Service")["spec"]["ports"]},
+                             {port["containerPort"] for container in pod()["containers"]
+                              for port in container["ports"]})
+
+    def test_both_pods_get_the_forward_filter(self):
+        for weave in containers("forwardFrom", ["192.0.2.0/24", "fd00::/8"])[::2]:
+            self.assertIn({"name": "WEFT_FORWARD_FROM", "value": "192.0.2.0/24,fd00::/8"},
+                          weave["env"])
+
+
 class Rollout(unittest.TestCase):
     def standby(self, kubernetes):
         text = render(read(f"{HERE}/chart/templates/daemonset.yaml"), dot(tree(), kubernetes))
@@ -166,7 +204,8 @@ class OneSource(unittest.TestCase):
 
     @unittest.skipUnless(GO, "needs Go, whose template engine Helm uses")
     def test_gos_own_template_engine_makes_the_same(self):
-        for values in (tree(), with_value("env", {"B": "1", "A": "x y"}),
+        for values in (tree(), with_value("env", {"B": "1", "A": "x y", "HOSTNAME": "h"}),
+                       with_value("resources", {"requests": {"cpu": 1}, "limits": {"cpu": "5m"}}),
                        with_value("encryption.enabled", False), with_value("mtu", 1400),
                        with_value("cni.antiSpoofing", "annotation"),
                        with_value("cni.chain", [{"type": "tuning", "mtu": 1}]),

@@ -45,6 +45,16 @@ std::string holder_of(int lock) {
   return size <= 0 ? std::string() : std::string(name.data(), static_cast<std::size_t>(size));
 }
 
+// The chart's liveness probe. An instance that waits for the lock, or is off, answers nothing.
+int probe_liveness(const npc::Options& options, const kube::Log& log) {
+  const UniqueFd lock = os::open_file(options.directory + "/npc.lock", O_RDONLY, 0);
+  if (!options.expected || holder_of(lock.value()) != options.pod_name) return 0;
+  const auto answer =
+      io::fetch({io::UnixPath{options.directory + "/npc.sock"}},
+                {.method = "GET", .target = "/status", .timeout = std::chrono::seconds(10)});
+  return answer ? 0 : fail(log, "weave-npc does not answer: " + to_string(answer.error()));
+}
+
 // A restart undoes `weave policy off`, whichever of a node's two instances is the active one.
 void resume_active(const npc::Options& options) {
   if (!options.expected || options.policy.mesh) return;
@@ -168,7 +178,10 @@ int main(int argc, char** argv) {
   std::signal(SIGPIPE, SIG_IGN);
   io::hold_hang_up();
   end_when_asked();
-  const auto parsed = npc::parse_options({argv + 1, argv + argc}, [](const std::string& name) {
+  std::vector<std::string> arguments(argv + 1, argv + argc);
+  const bool probes = !arguments.empty() && arguments.front() == "--liveness-probe";
+  if (probes) arguments.clear();
+  const auto parsed = npc::parse_options(arguments, [](const std::string& name) {
     const char* value = std::getenv(name.c_str());
     return std::string(value == nullptr ? "" : value);
   });
@@ -179,6 +192,7 @@ int main(int argc, char** argv) {
   }
   const auto& options = *parsed;
   const kube::Log log = kube::log_to_stderr(options.log_level);
+  if (probes) return probe_liveness(options, log);
   // The first log line starts a thread, which must not be root.
   if (const auto dropped = drop_root(options, log); !dropped)
     return fail(log, dropped.error().text);

@@ -107,7 +107,8 @@ OPTIONS = [
            "Subnets that may reach pods' addresses through a node, or `[none]` "
            "(WEFT_FORWARD_FROM). An empty list admits any."),
     Option("env", {}, {"type": "object", "additionalProperties": TEXT},
-           "Extra environment variables for weave-kube, such as `EXTRA_ARGS: --log-level=debug`."),
+           "Extra environment variables for weave-kube, such as `EXTRA_ARGS: --log-level=debug`. "
+           "They override those that the chart sets."),
     Option("apiServer.host", "", TEXT,
            "API server address that works without kube-proxy (KUBERNETES_SERVICE_HOST)."),
     Option("apiServer.port", 6443, PORT, "Port for apiServer.host (KUBERNETES_SERVICE_PORT)."),
@@ -151,7 +152,7 @@ OPTIONS = [
            "Pod tolerations. Nodes are tainted until they have a network."),
     Option("resources", {"requests": {"cpu": "475m", "memory": "64Mi"}}, TABLE,
            "Resources of the weave container. Avoid memory limits: an OOM kill interrupts the "
-           "node's network."),
+           "node's network. In all containers, a CPU limit also caps the CPU request."),
     Option("user", "", TEXT,
            "User of weaver and weave-npc after startup, by default `weft`. `root` turns privilege "
            "separation off."),

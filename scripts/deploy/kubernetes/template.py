@@ -56,6 +56,13 @@ def _at_least(constraint, version):
     return given >= least
 
 
+def _float(text):
+    try:
+        return float(text)
+    except ValueError:
+        return 0.0
+
+
 # The last argument is what a pipeline hands over, as in Go.
 FUNCTIONS = {
     "quote": lambda value: json.dumps(_text(value), ensure_ascii=False),
@@ -72,6 +79,14 @@ FUNCTIONS = {
     "eq": lambda one, other: one == other,
     "ne": lambda one, other: one != other,
     "dict": lambda *pairs: dict(zip(pairs[::2], pairs[1::2])),
+    "set": lambda table, key, value: table.update({key: value}) or table,
+    "hasKey": lambda table, key: key in table,
+    "index": lambda table, key: table.get(key),
+    "ternary": lambda yes, no, condition: yes if condition else no,
+    "printf": lambda form, *values: form.replace("%v", "%s") % tuple(map(_text, values)),
+    "replace": lambda old, new, text: text.replace(old, new),
+    "float64": _float,
+    "lt": lambda one, other: one < other,
 }
 
 

@@ -200,61 +200,62 @@ spec:
           command: [/home/weave/weave-kube]
           terminationMessagePolicy: FallbackToLogsOnError
           env:
+            - name: DB_PREFIX
+              value: "/weavedb/weave-net"
+            - name: EXPECT_NPC
+              value: "1"
+            - name: HAIRPIN_MODE
+              value: "true"
+            - name: HOST_ROOT
+              value: "/host"
             - name: IPALLOC_RANGE
               value: "10.32.0.0/12"
-            - name: HOSTNAME
-              valueFrom:
-                fieldRef:
-                  fieldPath: spec.nodeName
-            - name: POD_NAMESPACE
-              valueFrom:
-                fieldRef:
-                  fieldPath: metadata.namespace
-            - name: POD_NAME
-              valueFrom:
-                fieldRef:
-                  fieldPath: metadata.name
-            - name: POD_UID
-              valueFrom:
-                fieldRef:
-                  fieldPath: metadata.uid
-            - name: HOST_ROOT
-              value: /host
-            - name: DB_PREFIX
-              value: /weavedb/weave-net
+            - name: NO_MASQ_LOCAL
+              value: "1"
             - name: WEAVE_HTTP_ADDR
               value: "127.0.0.1:6784"
             - name: WEAVE_METRICS_ADDR
               value: "0.0.0.0:6782"
             - name: WEFT_KUBE_STATUS_ADDR
               value: "0.0.0.0:6785"
-            - name: HAIRPIN_MODE
-              value: "true"
-            - name: NO_MASQ_LOCAL
-              value: "1"
+            - name: WEFT_NPC_DIR
+              value: "/weavedb"
+            - name: WEFT_PASSWORD_FILE
+              value: "/secret/weave-passwd"
             - name: WEFT_PASSWORD_SECRET
               value: "weave-passwd"
+            - name: HOSTNAME
+              valueFrom:
+                fieldRef:
+                  apiVersion: v1
+                  fieldPath: spec.nodeName
+            - name: POD_NAME
+              valueFrom:
+                fieldRef:
+                  apiVersion: v1
+                  fieldPath: metadata.name
+            - name: POD_NAMESPACE
+              valueFrom:
+                fieldRef:
+                  apiVersion: v1
+                  fieldPath: metadata.namespace
+            - name: POD_UID
+              valueFrom:
+                fieldRef:
+                  apiVersion: v1
+                  fieldPath: metadata.uid
             - name: WEAVE_PASSWORD
               valueFrom:
                 secretKeyRef:
                   name: "weave-passwd"
                   key: "weave-passwd"
                   optional: true
-            # Also accepted, for password rotation.
             - name: WEAVE_PASSWORD_OLD
               valueFrom:
                 secretKeyRef:
                   name: "weave-passwd"
                   key: "weave-passwd-old"
                   optional: true
-            # Unlike environment variables, this file follows changes to the Secret.
-            - name: WEFT_PASSWORD_FILE
-              value: "/secret/weave-passwd"
-            - name: EXPECT_NPC
-              value: "1"
-            # For `weave policy`.
-            - name: WEFT_NPC_DIR
-              value: /weavedb
           # UDP 6783 is used too, but cannot be listed: kubectl apply merges ports by number.
           ports:
             - name: weave
@@ -264,6 +265,10 @@ spec:
             - name: metrics
               containerPort: 6782
               hostPort: 6782
+              protocol: TCP
+            - name: kube-metrics
+              containerPort: 6785
+              hostPort: 6785
               protocol: TCP
           # Fails only if weave-kube hangs. weave-kube supervises weaver itself, and unreachable
           # peers or an API server outage must not cause a restart.
@@ -336,10 +341,12 @@ spec:
             - name: HOSTNAME
               valueFrom:
                 fieldRef:
+                  apiVersion: v1
                   fieldPath: spec.nodeName
             - name: POD_NAME
               valueFrom:
                 fieldRef:
+                  apiVersion: v1
                   fieldPath: metadata.name
             - name: WEFT_NPC_DIR
               value: /weavedb
@@ -350,6 +357,15 @@ spec:
               containerPort: 6781
               hostPort: 6781
               protocol: TCP
+          # Fails only if this is the active one and it hangs; an HTTP probe could not tell them
+          # apart. With --help, an older image that lacks the check passes too.
+          livenessProbe:
+            exec:
+              command: [/home/weave/weave-npc, --liveness-probe, --help]
+            periodSeconds: 20
+            timeoutSeconds: 15
+            failureThreshold: 3
+            terminationGracePeriodSeconds: 5
           resources:
             requests:
               cpu: "25m"
@@ -461,61 +477,62 @@ spec:
           command: [/home/weave/weave-kube, --standby]
           terminationMessagePolicy: FallbackToLogsOnError
           env:
+            - name: DB_PREFIX
+              value: "/weavedb/weave-net"
+            - name: EXPECT_NPC
+              value: "1"
+            - name: HAIRPIN_MODE
+              value: "true"
+            - name: HOST_ROOT
+              value: "/host"
             - name: IPALLOC_RANGE
               value: "10.32.0.0/12"
-            - name: HOSTNAME
-              valueFrom:
-                fieldRef:
-                  fieldPath: spec.nodeName
-            - name: POD_NAMESPACE
-              valueFrom:
-                fieldRef:
-                  fieldPath: metadata.namespace
-            - name: POD_NAME
-              valueFrom:
-                fieldRef:
-                  fieldPath: metadata.name
-            - name: POD_UID
-              valueFrom:
-                fieldRef:
-                  fieldPath: metadata.uid
-            - name: HOST_ROOT
-              value: /host
-            - name: DB_PREFIX
-              value: /weavedb/weave-net
+            - name: NO_MASQ_LOCAL
+              value: "1"
             - name: WEAVE_HTTP_ADDR
               value: "127.0.0.1:6784"
             - name: WEAVE_METRICS_ADDR
               value: "0.0.0.0:6782"
             - name: WEFT_KUBE_STATUS_ADDR
               value: "127.0.0.1:6786"
-            - name: HAIRPIN_MODE
-              value: "true"
-            - name: NO_MASQ_LOCAL
-              value: "1"
+            - name: WEFT_NPC_DIR
+              value: "/weavedb"
+            - name: WEFT_PASSWORD_FILE
+              value: "/secret/weave-passwd"
             - name: WEFT_PASSWORD_SECRET
               value: "weave-passwd"
+            - name: HOSTNAME
+              valueFrom:
+                fieldRef:
+                  apiVersion: v1
+                  fieldPath: spec.nodeName
+            - name: POD_NAME
+              valueFrom:
+                fieldRef:
+                  apiVersion: v1
+                  fieldPath: metadata.name
+            - name: POD_NAMESPACE
+              valueFrom:
+                fieldRef:
+                  apiVersion: v1
+                  fieldPath: metadata.namespace
+            - name: POD_UID
+              valueFrom:
+                fieldRef:
+                  apiVersion: v1
+                  fieldPath: metadata.uid
             - name: WEAVE_PASSWORD
               valueFrom:
                 secretKeyRef:
                   name: "weave-passwd"
                   key: "weave-passwd"
                   optional: true
-            # Also accepted, for password rotation.
             - name: WEAVE_PASSWORD_OLD
               valueFrom:
                 secretKeyRef:
                   name: "weave-passwd"
                   key: "weave-passwd-old"
                   optional: true
-            # Unlike environment variables, this file follows changes to the Secret.
-            - name: WEFT_PASSWORD_FILE
-              value: "/secret/weave-passwd"
-            - name: EXPECT_NPC
-              value: "1"
-            # For `weave policy`.
-            - name: WEFT_NPC_DIR
-              value: /weavedb
           # Fails only if weave-kube hangs. weave-kube supervises weaver itself, and unreachable
           # peers or an API server outage must not cause a restart.
           livenessProbe:
@@ -585,15 +602,26 @@ spec:
             - name: HOSTNAME
               valueFrom:
                 fieldRef:
+                  apiVersion: v1
                   fieldPath: spec.nodeName
             - name: POD_NAME
               valueFrom:
                 fieldRef:
+                  apiVersion: v1
                   fieldPath: metadata.name
             - name: WEFT_NPC_DIR
               value: /weavedb
             - name: WEFT_NPC_MODE
               value: enforce
+          # Fails only if this is the active one and it hangs; an HTTP probe could not tell them
+          # apart. With --help, an older image that lacks the check passes too.
+          livenessProbe:
+            exec:
+              command: [/home/weave/weave-npc, --liveness-probe, --help]
+            periodSeconds: 20
+            timeoutSeconds: 15
+            failureThreshold: 3
+            terminationGracePeriodSeconds: 5
           resources:
             requests:
               cpu: "25m"

@@ -78,7 +78,8 @@ routes: []
 # Subnets that may reach pods' addresses through a node, or `[none]` (WEFT_FORWARD_FROM). An empty
 # list admits any.
 forwardFrom: []
-# Extra environment variables for weave-kube, such as `EXTRA_ARGS: --log-level=debug`.
+# Extra environment variables for weave-kube, such as `EXTRA_ARGS: --log-level=debug`. They override
+# those that the chart sets.
 env: {}
 apiServer:
   # API server address that works without kube-proxy (KUBERNETES_SERVICE_HOST).
@@ -142,6 +143,7 @@ podAnnotations: {}
 tolerations:
   - operator: Exists
 # Resources of the weave container. Avoid memory limits: an OOM kill interrupts the node's network.
+# In all containers, a CPU limit also caps the CPU request.
 resources:
   requests:
     cpu: "475m"

@@ -1,8 +1,68 @@
+{{- /* The weave container's variables. Defaults are omitted so that a value set with kubectl survives kubectl apply. */}}
+{{- $overrides := dict | or .Values.env }}
+{{- $listen := not .Values.metrics.enabled | ternary "127.0.0.1" "0.0.0.0" }}
+{{- $env := dict "IPALLOC_RANGE" .Values.ipam.range "HAIRPIN_MODE" .Values.hairpin "HOST_ROOT" "/host" "DB_PREFIX" "/weavedb/weave-net" }}
+{{- $_ := printf "%v:%v" .Values.http.host .Values.http.port | set $env "WEAVE_HTTP_ADDR" }}
+{{- $_ := printf "%v:%v" $listen .Values.metrics.port | set $env "WEAVE_METRICS_ADDR" }}
+{{- $_ := printf "%v:%v" $listen .Values.metrics.kubePort | set $env "WEFT_KUBE_STATUS_ADDR" }}
+{{- $_ := not .Values.keepSourceAddresses | ternary "0" "1" | set $env "NO_MASQ_LOCAL" }}
+{{- with .Values.ipam.range6 }}{{ $_ := set $env "IPALLOC_RANGE6" . }}{{ end }}
+{{- with .Values.ipam.families }}{{ $_ := set $env "IPALLOC_FAMILIES" . }}{{ end }}
+{{- with .Values.user }}{{ $_ := set $env "WEFT_USER" . }}{{ end }}
+{{- with .Values.mtu }}{{ $_ := set $env "WEAVE_MTU" . }}{{ end }}
+{{- with .Values.routes }}{{ $_ := join ";" . | set $env "WEFT_ROUTES" }}{{ end }}
+{{- with .Values.forwardFrom }}{{ $_ := join "," . | set $env "WEFT_FORWARD_FROM" }}{{ end }}
+{{- with .Values.peers }}{{ $_ := join " " . | set $env "KUBE_PEERS" }}{{ end }}
+{{- with .Values.cni.chain }}{{ $_ := toJson . | set $env "WEFT_CNI_CHAIN" }}{{ end }}
+{{- if .Values.http.access | default "root" | ne "root" }}
+  {{- $_ := set $env "WEFT_API_ACCESS" .Values.http.access }}
+{{- end }}
+{{- if .Values.connectionLimit | quote | ne "\"\"" }}
+  {{- $_ := set $env "CONN_LIMIT" .Values.connectionLimit }}
+{{- end }}
+{{- if ne .Values.cni.antiSpoofing "true" }}
+  {{- $_ := set $env "WEFT_CNI_ANTI_SPOOFING" .Values.cni.antiSpoofing }}
+{{- end }}
+{{- if ne .Values.trust.door "weave" }}
+  {{- $_ := set $env "WEFT_DOOR" .Values.trust.door }}
+{{- end }}
+{{- if not .Values.kernelPath.enabled }}
+  {{- $_ := set $env "WEFT_KERNEL_PATH" "0" }}
+{{- end }}
+{{- if .Values.allowUnenforcedPolicies }}
+  {{- $_ := set $env "WEFT_ALLOW_UNENFORCED_POLICIES" "1" }}
+{{- end }}
+{{- if .Values.encryption.enabled }}
+  {{- $_ := set $env "WEFT_PASSWORD_SECRET" .Values.encryption.secretName }}
+  {{- $_ := printf "/secret/%v" .Values.encryption.secretName | set $env "WEFT_PASSWORD_FILE" }}
+{{- end }}
+{{- if .Values.policy.enabled }}
+  {{- $_ := set $env "EXPECT_NPC" "1" }}
+  {{- $_ := set $env "WEFT_NPC_DIR" "/weavedb" }}
+{{- end }}
+{{- if .Values.apiServer.host }}
+  {{- $_ := set $env "KUBERNETES_SERVICE_HOST" .Values.apiServer.host }}
+  {{- $_ := set $env "KUBERNETES_SERVICE_PORT" .Values.apiServer.port }}
+{{- end }}
+
+{{- /* Kubernetes rejects a request above its limit, and Helm merges a lone limit with our request. */}}
+{{- range $container, $resources := dict "weave" .Values.resources "standby" .Values.standby.resources "npc" .Values.policy.resources }}
+  {{- $given := dict | or $resources }}
+  {{- $requests := index $given "requests" }}
+  {{- with index $given "limits" | and $requests }}
+    {{- $limit := index . "cpu" | printf "%v" | replace "m" "e-3" | float64 }}
+    {{- if index $requests "cpu" | printf "%v" | replace "m" "e-3" | float64 | lt $limit | and $limit }}
+      {{- $_ := set $requests "cpu" .cpu }}
+    {{- end }}
+  {{- end }}
+{{- end }}
+
 {{- range $name, $standby := dict "weave-net" false "weave-net-standby" true }}
 {{- if not $standby | or $.Values.standby.enabled }}
 {{- $covered := semverCompare ">=1.22.0-0" $.Capabilities.KubeVersion.Version | and $.Values.standby.enabled }}
 {{- $surge := and $covered $standby }}
 {{- if $standby }}
+{{- $_ := printf "127.0.0.1:%v" $.Values.standby.port | set $env "WEFT_KUBE_STATUS_ADDR" }}
 ---
 # The standby serves a node while its weave-net pod is unavailable, for example during a rollout.
 {{- end }}
@@ -88,142 +148,33 @@ spec:
 {{- end }}
           terminationMessagePolicy: FallbackToLogsOnError
           env:
-            - name: IPALLOC_RANGE
-              value: {{ $.Values.ipam.range | quote }}
-{{- if $.Values.ipam.range6 }}
-            - name: IPALLOC_RANGE6
-              value: {{ $.Values.ipam.range6 | quote }}
+{{- /* Server-side apply rejects a duplicate name, so whatever `env` overrides is left out. */}}
+{{- range $variable, $value := $env }}
+{{- if hasKey $overrides $variable | not }}
+            - name: {{ $variable }}
+              value: {{ $value | quote }}
 {{- end }}
-{{- if $.Values.ipam.families }}
-            - name: IPALLOC_FAMILIES
-              value: {{ $.Values.ipam.families | quote }}
 {{- end }}
-            - name: HOSTNAME
+{{- range $variable, $path := dict "HOSTNAME" "spec.nodeName" "POD_NAMESPACE" "metadata.namespace" "POD_NAME" "metadata.name" "POD_UID" "metadata.uid" }}
+{{- if hasKey $overrides $variable | not }}
+            - name: {{ $variable }}
               valueFrom:
                 fieldRef:
-                  fieldPath: spec.nodeName
-            - name: POD_NAMESPACE
-              valueFrom:
-                fieldRef:
-                  fieldPath: metadata.namespace
-            - name: POD_NAME
-              valueFrom:
-                fieldRef:
-                  fieldPath: metadata.name
-            - name: POD_UID
-              valueFrom:
-                fieldRef:
-                  fieldPath: metadata.uid
-            - name: HOST_ROOT
-              value: /host
-            - name: DB_PREFIX
-              value: /weavedb/weave-net
-            - name: WEAVE_HTTP_ADDR
-              value: "{{ $.Values.http.host }}:{{ $.Values.http.port }}"
-{{- if $.Values.http.access | default "root" | ne "root" }}
-            - name: WEFT_API_ACCESS
-              value: {{ $.Values.http.access }}
+                  apiVersion: v1
+                  fieldPath: {{ $path }}
 {{- end }}
-            - name: WEAVE_METRICS_ADDR
-{{- if $.Values.metrics.enabled }}
-              value: "0.0.0.0:{{ $.Values.metrics.port }}"
-{{- else }}
-              value: "127.0.0.1:{{ $.Values.metrics.port }}"
 {{- end }}
-            - name: WEFT_KUBE_STATUS_ADDR
-{{- if $standby }}
-              value: "127.0.0.1:{{ $.Values.standby.port }}"
-{{- else if $.Values.metrics.enabled }}
-              value: "0.0.0.0:{{ $.Values.metrics.kubePort }}"
-{{- else }}
-              value: "127.0.0.1:{{ $.Values.metrics.kubePort }}"
-{{- end }}
-{{- if $.Values.connectionLimit | quote | ne "\"\"" }}
-            - name: CONN_LIMIT
-              value: {{ $.Values.connectionLimit | quote }}
-{{- end }}
-            - name: HAIRPIN_MODE
-              value: {{ $.Values.hairpin | quote }}
-            - name: NO_MASQ_LOCAL
-{{- if $.Values.keepSourceAddresses }}
-              value: "1"
-{{- else }}
-              value: "0"
-{{- end }}
-{{- if ne $.Values.cni.antiSpoofing "true" }}
-            - name: WEFT_CNI_ANTI_SPOOFING
-              value: {{ $.Values.cni.antiSpoofing | quote }}
-{{- end }}
-{{- with $.Values.routes }}
-            - name: WEFT_ROUTES
-              value: {{ join ";" . | quote }}
-{{- end }}
-{{- with $.Values.forwardFrom }}
-            - name: WEFT_FORWARD_FROM
-              value: {{ join "," . | quote }}
-{{- end }}
-{{- with $.Values.cni.chain }}
-            - name: WEFT_CNI_CHAIN
-              value: {{ toJson . | quote }}
-{{- end }}
-{{- if $.Values.encryption.enabled }}
-            - name: WEFT_PASSWORD_SECRET
-              value: {{ $.Values.encryption.secretName | quote }}
-            - name: WEAVE_PASSWORD
+{{- range $variable, $suffix := dict "WEAVE_PASSWORD" "" "WEAVE_PASSWORD_OLD" "-old" }}
+{{- if hasKey $overrides $variable | not | and $.Values.encryption.enabled }}
+            - name: {{ $variable }}
               valueFrom:
                 secretKeyRef:
                   name: {{ $.Values.encryption.secretName | quote }}
-                  key: {{ $.Values.encryption.secretName | quote }}
+                  key: "{{ $.Values.encryption.secretName }}{{ $suffix }}"
                   optional: true
-            # Also accepted, for password rotation.
-            - name: WEAVE_PASSWORD_OLD
-              valueFrom:
-                secretKeyRef:
-                  name: {{ $.Values.encryption.secretName | quote }}
-                  key: "{{ $.Values.encryption.secretName }}-old"
-                  optional: true
-            # Unlike environment variables, this file follows changes to the Secret.
-            - name: WEFT_PASSWORD_FILE
-              value: "/secret/{{ $.Values.encryption.secretName }}"
 {{- end }}
-{{- if ne $.Values.trust.door "weave" }}
-            - name: WEFT_DOOR
-              value: {{ $.Values.trust.door }}
 {{- end }}
-{{- with $.Values.user }}
-            - name: WEFT_USER
-              value: {{ . | quote }}
-{{- end }}
-{{- with $.Values.mtu }}
-            - name: WEAVE_MTU
-              value: {{ . | quote }}
-{{- end }}
-{{- if not $.Values.kernelPath.enabled }}
-            - name: WEFT_KERNEL_PATH
-              value: "0"
-{{- end }}
-{{- if $.Values.policy.enabled }}
-            - name: EXPECT_NPC
-              value: "1"
-            # For `weave policy`.
-            - name: WEFT_NPC_DIR
-              value: /weavedb
-{{- end }}
-{{- if $.Values.allowUnenforcedPolicies }}
-            - name: WEFT_ALLOW_UNENFORCED_POLICIES
-              value: "1"
-{{- end }}
-{{- with $.Values.peers }}
-            - name: KUBE_PEERS
-              value: {{ join " " . | quote }}
-{{- end }}
-{{- if $.Values.apiServer.host }}
-            - name: KUBERNETES_SERVICE_HOST
-              value: {{ $.Values.apiServer.host | quote }}
-            - name: KUBERNETES_SERVICE_PORT
-              value: {{ $.Values.apiServer.port | quote }}
-{{- end }}
-{{- range $name, $value := $.Values.env }}
+{{- range $name, $value := $overrides }}
             - name: {{ $name }}
               value: {{ $value | quote }}
 {{- end }}
@@ -238,6 +189,10 @@ spec:
             - name: metrics
               containerPort: {{ $.Values.metrics.port }}
               hostPort: {{ $.Values.metrics.port }}
+              protocol: TCP
+            - name: kube-metrics
+              containerPort: {{ $.Values.metrics.kubePort }}
+              hostPort: {{ $.Values.metrics.kubePort }}
               protocol: TCP
 {{- end }}
 {{- end }}
@@ -342,10 +297,12 @@ spec:
             - name: HOSTNAME
               valueFrom:
                 fieldRef:
+                  apiVersion: v1
                   fieldPath: spec.nodeName
             - name: POD_NAME
               valueFrom:
                 fieldRef:
+                  apiVersion: v1
                   fieldPath: metadata.name
             - name: WEFT_NPC_DIR
               value: /weavedb
@@ -376,6 +333,17 @@ spec:
               containerPort: {{ $.Values.policy.metricsPort }}
               hostPort: {{ $.Values.policy.metricsPort }}
               protocol: TCP
+{{- end }}
+          # Fails only if this is the active one and it hangs; an HTTP probe could not tell them
+          # apart. With --help, an older image that lacks the check passes too.
+          livenessProbe:
+            exec:
+              command: [/home/weave/weave-npc, --liveness-probe, --help]
+            periodSeconds: 20
+            timeoutSeconds: 15
+            failureThreshold: 3
+{{- if $covered }}
+            terminationGracePeriodSeconds: 5
 {{- end }}
           resources:
 {{ toYaml $.Values.policy.resources | indent 12 }}

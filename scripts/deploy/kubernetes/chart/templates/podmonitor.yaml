@@ -15,6 +15,7 @@ spec:
       name: weave-net
   podMetricsEndpoints:
     - port: metrics
+    - port: kube-metrics
 {{- if .Values.policy.enabled }}
     - port: npc-metrics
 {{- end }}
