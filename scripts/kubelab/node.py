@@ -94,7 +94,7 @@ class Node(machine.Machine):
         except netns.LabError:
             return False
 
-    def start_kubelet(self):
+    def start_kubelet(self, **settings):
         pki = self.authority
         config = {
             "apiVersion": "kubelet.config.k8s.io/v1beta1", "kind": "KubeletConfiguration",
@@ -112,7 +112,7 @@ class Node(machine.Machine):
             "clusterDNS": [control_plane.dns_address(self)],
             "staticPodPath": f"{self.folder}/static-pods", "maxPods": 60,
             "nodeStatusUpdateFrequency": "5s", "serializeImagePulls": False,
-            "kubeAPIQPS": 50, "kubeAPIBurst": 100, "registryPullQPS": 0,
+            "kubeAPIQPS": 50, "kubeAPIBurst": 100, "registryPullQPS": 0, **settings,
         }
         os.makedirs(f"{self.folder}/static-pods", exist_ok=True)
         with open(f"{self.folder}/kubelet.json", "w") as file:

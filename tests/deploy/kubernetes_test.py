@@ -153,6 +153,18 @@ class Rollout(unittest.TestCase):
         self.assertEqual(self.standby("v1.22.0-gke.1"),
                          ({"maxSurge": 1, "maxUnavailable": 0}, {"livenessProbe", "lifecycle"}))
 
+    def test_the_standby_follows_a_weave_net_pod_and_keeps_the_users_affinity(self):
+        required, preferred = (f"{kind}DuringSchedulingIgnoredDuringExecution"
+                               for kind in ("required", "preferred"))
+        given = {"nodeAffinity": {required: {}},
+                 "podAffinity": {required: [{"topologyKey": "a"}], preferred: [{"weight": 1}]}}
+        primary, standby = (part["spec"]["template"]["spec"]["affinity"]
+                            for part in chart(with_value("affinity", given))
+                            if part["kind"] == "DaemonSet")
+        self.assertEqual(standby["podAffinity"][required].pop(0)["labelSelector"],
+                         one("DaemonSet")["spec"]["selector"])
+        self.assertEqual((primary, standby), (given, given))
+
     def test_older_clusters_get_no_field_that_they_would_reject(self):
         self.assertEqual(self.standby("v1.21.14"),
                          ({"maxUnavailable": 1}, {"livenessProbe", "readinessProbe"}))
@@ -336,7 +348,8 @@ class WeavesNames(unittest.TestCase):
         secret = next(v["secret"] for v in pod()["volumes"] if "secret" in v)
         self.assertEqual((secret["secretName"], secret["optional"]), ("weave-passwd", True))
         self.assertEqual(other["WEFT_PASSWORD_FILE"], "/secret/weave-passwd")
-        self.assertEqual(pod(STANDBY) | {"containers": []}, pod() | {"containers": []})
+        apart = {"containers": [], "affinity": {}}
+        self.assertEqual(pod(STANDBY) | apart, pod() | apart)
 
     def test_prometheus_finds_the_metrics_where_weaves_were(self):
         service = one("Service")["spec"]

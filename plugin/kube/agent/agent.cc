@@ -7,6 +7,7 @@
 #include "base/text.h"
 #include "plugin/kube/agent/preflight.h"
 #include "plugin/kube/agent/status_server.h"
+#include "plugin/kube/core/replacement.h"
 #include "plugin/kube/host/gateway_address.h"
 #include "router/host/process/child.h"
 #include "router/io/hang_up.h"
@@ -112,7 +113,12 @@ Supervisor::Handlers Agent::supervisor_handlers() {
 }
 
 MeshUpkeep::Handlers Agent::mesh_handlers() {
-  return {.on_node = [this](const Node& node) { status_.on_node(node); },
+  return {.on_node =
+              [this](const Node& node) {
+                status_.on_node(node);
+                if (node.meta.name == options_.launch.node_name)
+                  elector_.on_node_shutdown(is_shutting_down(node));
+              },
           .note = [this](LogLevel level, const EventText& text) { note(level, text); },
           .log = log_};
 }

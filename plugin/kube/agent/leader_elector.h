@@ -59,6 +59,7 @@ class LeaderElector {
   void on_end_asked(TimePoint now) { leadership_.on_end_asked(now); }
   bool end_asked() const { return leadership_.end_asked(); }
   void on_being_replaced(bool replaced) { leadership_.on_being_replaced(replaced); }
+  void on_node_shutdown(bool shutting_down) { leadership_.on_node_shutdown(shutting_down); }
   // Another process served until a moment ago, so its stored state cannot be out of date.
   bool fresh() const { return fresh_; }
   // Whether a standby would serve if we ended.

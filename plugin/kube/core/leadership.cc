@@ -59,6 +59,7 @@ bool Leadership::hopes(TimePoint now) const {
 
 bool Leadership::may_end(TimePoint now) const {
   if (!end_asked_) return false;
+  if (shutting_down_) return true;
   const Duration waited = now - *end_asked_;
   if (successor()) return waited >= kSettle;
   if (replacement_seen_) return now - *replacement_seen_ >= kPatience;

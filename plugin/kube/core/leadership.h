@@ -64,6 +64,8 @@ class Leadership {
   // stuck rollout deletes the last working pod as soon as it is unready, for example together with
   // its node. kPatience does not run out meanwhile.
   void on_being_replaced(bool replaced) { being_replaced_ = replaced; }
+  // The kubelet is shutting the node down, so no successor can come.
+  void on_node_shutdown(bool shutting_down) { shutting_down_ = shutting_down; }
   bool end_asked() const { return end_asked_.has_value(); }
 
   // For a process that starts: whether it must show that it could serve, or else exit. Others give
@@ -97,6 +99,7 @@ class Leadership {
   Others others_;
   bool ours_before_ = false;
   bool being_replaced_ = false;
+  bool shutting_down_ = false;
   std::optional<TimePoint> replacement_seen_;
   std::optional<TimePoint> serving_seen_;
   std::optional<TimePoint> standby_seen_;

@@ -2,7 +2,6 @@
 #include "plugin/kube/core/replacement.h"
 
 #include "base/http/http_text.h"
-#include "plugin/kube/core/objects.h"
 
 namespace weft::kube {
 
@@ -35,6 +34,11 @@ std::optional<bool> is_being_replaced(const PodPlace& own, const HttpResponse& s
     }
   }
   return deleted && standby_wanted;
+}
+
+bool is_shutting_down(const Node& node) {
+  const NodeCondition* ready = node.condition("Ready");
+  return ready != nullptr && ready->message.find("node is shutting down") != std::string::npos;
 }
 
 }  // namespace weft::kube

@@ -6,6 +6,7 @@
 #include <string>
 
 #include "plugin/kube/core/http.h"
+#include "plugin/kube/core/objects.h"
 
 namespace weft::kube {
 
@@ -21,5 +22,8 @@ HttpCall list_sibling_pods(const PodPlace& own);
 // Whether Kubernetes has deleted our pod, and still wants a standby on its node. nullopt: the
 // response does not say.
 std::optional<bool> is_being_replaced(const PodPlace& own, const HttpResponse& siblings);
+
+// Whether the node's kubelet has begun a graceful node shutdown.
+bool is_shutting_down(const Node& node);
 
 }  // namespace weft::kube

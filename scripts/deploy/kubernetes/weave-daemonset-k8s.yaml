@@ -465,6 +465,15 @@ spec:
       terminationGracePeriodSeconds: 604800
       nodeSelector:
         kubernetes.io/os: linux
+      affinity:
+        podAffinity:
+          requiredDuringSchedulingIgnoredDuringExecution:
+            # A node that shuts down rejects new pods, and with maxSurge Kubernetes recreates them
+            # without any back-off. This keeps the standby Pending instead.
+            - topologyKey: kubernetes.io/hostname
+              labelSelector:
+                matchLabels:
+                  name: weave-net
       tolerations:
         - operator: Exists
       securityContext:

@@ -124,9 +124,33 @@ spec:
 {{- range $label, $value := $.Values.nodeSelector }}
         {{ $label | toYaml }}: {{ $value | quote }}
 {{- end }}
-{{- with $.Values.affinity }}
+{{- if $surge }}
+{{- $none := dict }}
+{{- $affinity := $.Values.affinity | default $none }}
+{{- $pods := index $affinity "podAffinity" | default $none }}
       affinity:
-{{ toYaml . | indent 8 }}
+{{- range $kind, $rules := $affinity }}
+{{- if ne $kind "podAffinity" }}
+        {{ $kind }}: {{ toJson $rules }}
+{{- end }}
+{{- end }}
+        podAffinity:
+{{- with index $pods "preferredDuringSchedulingIgnoredDuringExecution" }}
+          preferredDuringSchedulingIgnoredDuringExecution: {{ toJson . }}
+{{- end }}
+          requiredDuringSchedulingIgnoredDuringExecution:
+            # A node that shuts down rejects new pods, and with maxSurge Kubernetes recreates them
+            # without any back-off. This keeps the standby Pending instead.
+            - topologyKey: kubernetes.io/hostname
+              labelSelector:
+                matchLabels:
+                  name: weave-net
+{{- with index $pods "requiredDuringSchedulingIgnoredDuringExecution" }}
+{{ toYaml . | indent 12 }}
+{{- end }}
+{{- else if $.Values.affinity }}
+      affinity:
+{{ toYaml $.Values.affinity | indent 8 }}
 {{- end }}
       tolerations:
 {{ toYaml $.Values.tolerations | indent 8 }}

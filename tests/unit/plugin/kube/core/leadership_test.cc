@@ -403,4 +403,18 @@ TEST_CASE("leadership: of two standbys, the one that holds the place takes over"
   CHECK(first.may_end(kStart + Leadership::kSettle));
 }
 
+TEST_CASE("leadership: a node that shuts down is served until SIGTERM, and no longer") {
+  kube::Node node{.conditions = {{.type = "Ready", .message = "PLEG is not healthy"}}};
+  CHECK_FALSE(is_shutting_down(node));
+  node.conditions[0].message = "[PLEG is not healthy, node is shutting down]";
+  for (const Role role : {Role::primary, Role::standby}) {
+    Leadership serving = seen(role, {.standby = true});
+    serving.on_node_shutdown(is_shutting_down(node));
+    serving.on_look(kStart, {});
+    CHECK_FALSE(serving.may_end(kStart));
+    serving.on_end_asked(kStart);
+    CHECK(serving.may_end(kStart));
+  }
+}
+
 }  // namespace leadership_test
