@@ -4,6 +4,7 @@
   cluster up [--nodes N]            builds what it needs (once), boots, waits for the nodes
              [--families both|ipv6] dual stack, or IPv6 alone; node kN is at fd99::N
              [--profile k3s]        k3s's address ranges, and no CNI plugins on the nodes
+             [--profile sites]      each node behind its own NAT; k1 and k2 have an ExternalIP
   cluster install                   builds Weft's image, loads it into the nodes, applies its file
   cluster image ARCHIVE             loads a container image into every node
   cluster kubectl ARGS…             as the cluster's administrator

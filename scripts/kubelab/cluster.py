@@ -11,7 +11,7 @@ import time
 
 from netlab import netns, underlay
 
-from . import binaries, conda, images, pki
+from . import binaries, conda, images, pki, sites
 from .control_plane import ControlPlane
 from .node import Node
 
@@ -24,6 +24,7 @@ PROFILES = {
     "default": {},
     "k3s": {"pod_range": "10.42.0.0/16", "service_range": "10.43.0.0/16",
             "service_address": "10.43.0.1", "dns_address": "10.43.0.10", "plugins": []},
+    "sites": {"sites": True},
 }
 
 
@@ -117,6 +118,9 @@ class Cluster:
                     "gateway6": underlay.address6(CONTROL_PLANE_NUMBER), **self.state["common"]}
             each([lambda name=name: self._boot_new(name) for name in names])
         self._wait_registered(names)
+        if self.state["common"].get("sites"):
+            for name in names:
+                sites.initialize(self.kubectl, name, self.node(name).number)
         return names
 
     def _boot_new(self, name):
@@ -189,7 +193,7 @@ class Cluster:
         return self.settings.prefix + name
 
     def _leftovers(self):
-        return netns.names(re.escape(self.settings.prefix) + r"(sw|cp|\d+)")
+        return netns.names(re.escape(self.settings.prefix) + r"(sw|cp|\d+r?)")
 
 
 def each(works):

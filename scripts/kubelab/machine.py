@@ -84,11 +84,14 @@ class Machine:
         """Flags for each of Kubernetes' daemons. Up to 1.20 dual stack is off by default."""
         return [f"--feature-gates={gate}=true" for gate in self.record.get("gates", ())]
 
+    def connect(self):
+        underlay.connect(self.switch, self.number, self.ns)
+        underlay.set_kind(self.number, self.ns, self.families)
+
     def power_on(self):
         """Network, namespaces and mounts; no daemon yet."""
         os.makedirs(self.folder, exist_ok=True)
-        underlay.connect(self.switch, self.number, self.ns)
-        underlay.set_kind(self.number, self.ns, self.families)
+        self.connect()
         with open(f"{self.folder}/init", "w") as file:
             file.write(INIT)
         env = dict(os.environ, LAB_HOST_DIR=self.folder,

@@ -8,7 +8,7 @@ import signal
 
 from netlab import netns, underlay
 
-from . import control_plane, images, machine
+from . import control_plane, images, machine, sites
 
 CNI_PLUGINS = ("loopback", "portmap", "bandwidth", "tuning", "bridge", "host-local", "ptp")
 CONTAINERD_SOCKET = "/run/containerd/containerd.sock"
@@ -41,6 +41,15 @@ class Node(machine.Machine):
         self.binaries = binaries
         self.authority = authority
         self.server = server
+        if self.record.get("sites"):
+            self.address = sites.address(self.number)
+            self.record["gateway"] = sites.gateway(self.number)
+
+    def connect(self):
+        if self.record.get("sites"):
+            sites.connect(self.switch, self.number, self.ns)
+        else:
+            super().connect()
 
     def boot(self, before_kubelet=None):
         """Machine, container runtime, kubelet and kube-proxy; what an earlier boot left in /etc,
@@ -128,6 +137,7 @@ class Node(machine.Machine):
             f"--kubeconfig={pki.folder}/kubelet-{self.name}.kubeconfig",
             f"--hostname-override={self.name}", *self.gates(),
             f"--node-ip={self.by_family(self.address, underlay.address6(self.number))}",
+            *(["--cloud-provider=external"] if self.record.get("sites") else []),
             *([remote] if "--container-runtime string" in known else []),
             f"--container-runtime-endpoint=unix://{CONTAINERD_SOCKET}",
             "--root-dir=/var/lib/kubelet", "--cert-dir=/var/lib/kubelet/pki",

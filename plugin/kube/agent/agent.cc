@@ -66,7 +66,8 @@ Agent::Agent(io::EventLoop& loop, AgentOptions options, std::vector<std::string>
             {.node = options_.launch.node_name,
              .named_peers = options_.launch.named_peers,
              .join_policy = options_.join_policy,
-             .name_space = options_.name_space},
+             .name_space = options_.name_space,
+             .remote_nodes = state_.remote_nodes},
             mesh_handlers()),
       policies_(
           machines_, rng_,
@@ -120,6 +121,12 @@ MeshUpkeep::Handlers Agent::mesh_handlers() {
                   elector_.on_node_shutdown(is_shutting_down(node));
               },
           .note = [this](LogLevel level, const EventText& text) { note(level, text); },
+          .store_remote_nodes =
+              [this](std::set<std::string> nodes) {
+                AgentState state = state_;
+                state.remote_nodes = std::move(nodes);
+                store(state);
+              },
           .log = log_};
 }
 
@@ -306,6 +313,7 @@ bool Agent::discard_state() {
 void Agent::launch() {
   if (stopping_) return;
   password_.put_into(environment_);
+  if (password_.encrypts()) mesh_.on_encrypted();
   const auto own = !seeding_->discard_state || discard_state() ? own_name() : std::nullopt;
   if (!own) {
     exit_code_ = 1;

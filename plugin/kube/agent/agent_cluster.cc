@@ -37,6 +37,7 @@ void Agent::on_effect(const Effect& effect) {
 }
 
 void Agent::on_conditions(const Conditions& conditions) {
+  mesh_.on_conditions(conditions);
   for (const std::string& sentence : troubles_.on_report(loop_.now(), conditions, mesh_.starting()))
     status_.event({true, "WeaverDegraded", sentence});
 }

@@ -20,7 +20,8 @@ MeshUpkeep::MeshUpkeep(Machines& machines, Rng& rng, Weaver weaver, Config confi
              machines.ids()),
       peers_(Peers::Config{.own_node = config_.node,
                            .own_addresses = host_addresses(),
-                           .named = config_.named_peers},
+                           .named = config_.named_peers,
+                           .remote_nodes = config_.remote_nodes},
              rng),
       members_(MeshMembers::Config{.join_policy = config_.join_policy}, rng) {
   machines_.add(nodes_);
@@ -99,7 +100,21 @@ void MeshUpkeep::on_daemon_up() {
   });
 }
 
+void MeshUpkeep::on_conditions(const Conditions& conditions) {
+  if (!peers_->report_is_due(machines_.now(), conditions)) return;
+  weaver_.api.report([this](const std::optional<std::string>& text) {
+    if (!text) return;
+    if (const auto report = parse_report(*text)) choose_addresses(*report);
+  });
+}
+
+void MeshUpkeep::choose_addresses(const MeshReport& report) {
+  machines_.run([&](TimePoint now, Effects& out) { peers_->on_report(now, report, out); });
+  handlers_.store_remote_nodes(peers_->remote_nodes());
+}
+
 void MeshUpkeep::on_report(MeshReport report) {
+  choose_addresses(report);
   machines_.run([&](TimePoint now, Effects& out) {
     if (reclaim_) (*reclaim_)->on_report(now, std::move(report), out);
   });

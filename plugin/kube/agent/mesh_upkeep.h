@@ -29,10 +29,12 @@ class MeshUpkeep {
     std::vector<std::string> named_peers;  // by the operator
     std::string join_policy;               // see MeshMembers
     std::string name_space;                // of ConfigMap and Lease
+    std::set<std::string> remote_nodes;    // see Peers
   };
   struct Handlers {
     std::function<void(const Node&)> on_node;
     std::function<void(LogLevel, const EventText&)> note;  // log and Event
+    std::function<void(std::set<std::string>)> store_remote_nodes;
     Log log;
   };
   // The two ways to weaver: its API, and trust.sock.
@@ -52,7 +54,9 @@ class MeshUpkeep {
   void on_passwords(std::vector<std::string> passwords);
   // Takes addresses over from here on; weaver is being started.
   void start_reclaim(PeerName own, WallOffset wall);
+  void on_encrypted() { peers_->on_encrypted(); }
   void on_daemon_up();
+  void on_conditions(const Conditions& conditions);
   void on_report(MeshReport report);
   // Connect, Forget, RemovePeer and Admit.
   void carry_out(const Effect& effect);
@@ -65,6 +69,7 @@ class MeshUpkeep {
   std::set<IpAddr> starting() const;
 
  private:
+  void choose_addresses(const MeshReport& report);
   void remove_peer(PeerName peer);
 
   Machines& machines_;

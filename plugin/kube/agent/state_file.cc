@@ -54,6 +54,9 @@ AgentState StateFile::load() const {
                    .listed_in = text_of(*json, "listedIn"),
                    .from_weave = flag_of(*json, "fromWeave"),
                    .listed_by_weave = listed};
+  for (const Json& node : array_of(*json, "remoteNodes")) {
+    if (node.is_string()) state.remote_nodes.insert(node.get<std::string>());
+  }
   // Somebody may have deleted weaver's state, but not ours.
   std::error_code failed;
   if (!fs::exists(db_prefix_ + kOurs, failed)) state.ring = false;
@@ -61,10 +64,18 @@ AgentState StateFile::load() const {
 }
 
 Result<> StateFile::store(const AgentState& state) const {
+  // Released versions ignore a file above kSizeMax. Nodes that do not fit are found again.
+  Json remote = Json::array();
+  std::size_t size = 0;
+  for (const std::string& node : state.remote_nodes) {
+    size += print(node).size() + 1;
+    if (size < kSizeMax / 2) remote.push_back(node);
+  }
   const Json json = {{"served", state.served},
                      {"ring", state.ring},
                      {"listedIn", state.listed_in},
-                     {"fromWeave", state.from_weave}};
+                     {"fromWeave", state.from_weave},
+                     {"remoteNodes", remote}};
   return os::replace_file(path_, print(json) + "\n", {.mode = kMode});
 }
 

@@ -3,6 +3,7 @@
 // weaver's.
 #pragma once
 
+#include <set>
 #include <string>
 
 #include "base/result.h"
@@ -16,6 +17,7 @@ struct AgentState {
   bool from_weave = false;  // the mesh was Weave's before
   // At the first start, from Weave's own database: the list of peers included this node.
   bool listed_by_weave = false;
+  std::set<std::string> remote_nodes{};  // whose InternalIP cannot be reached from here
   friend bool operator==(const AgentState&, const AgentState&) = default;
 };
 

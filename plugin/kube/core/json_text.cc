@@ -39,6 +39,12 @@ const Json* member(const Json& object, const char* name) {
   return at == object.end() || at->is_null() ? nullptr : &*at;
 }
 
+const Json& array_of(const Json& object, const char* name) {
+  static const Json kEmpty = Json::array();
+  const Json* found = member(object, name);
+  return found != nullptr && found->is_array() ? *found : kEmpty;
+}
+
 std::string text_of(const Json& object, const char* name) {
   const Json* value = member(object, name);
   return value != nullptr && value->is_string() ? value->get<std::string>() : std::string();

@@ -3,6 +3,7 @@
 
 #include <algorithm>
 
+#include "base/endpoint.h"
 #include "base/json/conditions.h"
 
 namespace weft::kube {
@@ -23,6 +24,23 @@ Result<> read_peers(const Json& object, const char* list, const char* name_field
     if (nickname.empty()) nickname = text_of(entry, nickname_field);
   }
   return {};
+}
+
+void read_connections(const Json& router, MeshReport& report) {
+  for (const Json& link : array_of(router, "Connections")) {
+    const auto remote = Endpoint::parse(text_of(link, "Address"));
+    if (!remote) continue;
+    const std::string state = text_of(link, "State");
+    if (state == "established") report.connected.insert(remote->ip);
+    if (flag_of(link, "Outbound") && (state == "failed" || state == "retrying"))
+      report.failing.insert(remote->ip);
+  }
+  for (const Json& peer : array_of(router, "Peers")) {
+    for (const Json& link : array_of(peer, "Connections")) {
+      if (const auto remote = Endpoint::parse(text_of(link, "Address")))
+        report.seen_at[text_of(link, "NickName")].insert(remote->ip);
+    }
+  }
 }
 
 std::string host_of(PeerName peer, const std::string& nickname, const PeerList& list) {
@@ -49,6 +67,7 @@ Result<MeshReport> parse_report(std::string_view text) {
       return ok.error();
     }
   }
+  read_connections(*router, report);
   report.conditions = conditions_in(*json);
   return report;
 }

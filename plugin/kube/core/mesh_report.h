@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "base/condition.h"
+#include "base/ip_addr.h"
 #include "base/peer_name.h"
 #include "plugin/kube/core/peer_list.h"
 
@@ -24,6 +25,10 @@ struct MeshReport {
   std::map<PeerName, std::string> alive;   // peers of the mesh, with us, and their nicknames
   std::map<PeerName, std::string> owners;  // owners of parts of the ring, and their nicknames
   Conditions conditions;
+  std::set<IpAddr> failing{};    // the last dial of these addresses failed
+  std::set<IpAddr> connected{};  // the remote addresses of our connections
+  // By nickname: the addresses at which any peer is connected to that one.
+  std::map<std::string, std::set<IpAddr>> seen_at{};
 
   bool ring_known() const { return !owners.empty(); }
 };

@@ -4,6 +4,8 @@
 #include <algorithm>
 #include <iterator>
 
+#include "plugin/kube/core/node_condition.h"
+
 namespace weft::kube {
 
 namespace {
@@ -30,8 +32,44 @@ std::optional<IpAddr> peer_address(const Node& node, Family family) {
 Peers::Peers(Config config, Rng& rng) : config_(std::move(config)), rng_(rng) {}
 
 void Peers::on_node(const Node& node) {
-  nodes_[node.meta.name] = {.ipv4 = peer_address(node, Family::ipv4),
-                            .ipv6 = peer_address(node, Family::ipv6)};
+  const std::string& name = node.meta.name;
+  Addresses now{.ipv4 = peer_address(node, Family::ipv4),
+                .ipv6 = peer_address(node, Family::ipv6),
+                .started = was_ever_up(node),
+                .reachability = Reachability(config_.remote_nodes.erase(name) != 0)};
+  if (!node.external_ips.empty()) now.external4 = node.external_ips.back();
+  if (!node.external_ips6.empty()) now.external6 = node.external_ips6.back();
+  const auto known = nodes_.find(name);
+  if (known != nodes_.end() && known->second.ipv4 == now.ipv4 && known->second.ipv6 == now.ipv6)
+    now.reachability = known->second.reachability;
+  nodes_.insert_or_assign(name, now);
+}
+
+// A report grows with the cluster, and one dead node keeps these conditions up on all others.
+bool Peers::report_is_due(TimePoint now, const Conditions& conditions) {
+  constexpr Duration kPausePerNode = std::chrono::milliseconds(200);
+  const bool troubled = std::ranges::any_of(conditions, [](const Condition& condition) {
+    return condition.code == "target-unreachable" || condition.code == "peer-unreachable";
+  });
+  if (!troubled || now < next_report_) return false;
+  next_report_ = now + kPausePerNode * static_cast<Duration::rep>(nodes_.size());
+  return true;
+}
+
+void Peers::on_report(TimePoint now, const MeshReport& report, Effects& out) {
+  for (const Choice& choice : choices()) {
+    Addresses& node = nodes_.at(choice.node);
+    if (node.started) node.reachability.on_report(now, report, choice.node, choice.preferred);
+  }
+  tell(out);
+}
+
+std::set<std::string> Peers::remote_nodes() const {
+  std::set<std::string> out = config_.remote_nodes;
+  for (const auto& [name, node] : nodes_) {
+    if (node.reachability.remote()) out.insert(name);
+  }
+  return out;
 }
 
 void Peers::on_node_gone(const std::string& name) {
@@ -40,6 +78,7 @@ void Peers::on_node_gone(const std::string& name) {
 
 void Peers::on_synced(Effects& out) {
   synced_ = true;
+  config_.remote_nodes.clear();
   tell(out);
 }
 
@@ -81,19 +120,29 @@ bool Peers::is_own(const std::string& name, const Addresses& node) const {
 }
 
 // A node with which this one shares no family is reached through those that have both.
-std::set<std::string> Peers::wanted() const {
+std::vector<Peers::Choice> Peers::choices() const {
   const auto own = std::ranges::find_if(
       nodes_, [this](const auto& node) { return is_own(node.first, node.second); });
   const bool has_ipv6 = own != nodes_.end() && own->second.ipv6;
   const bool has_ipv4 = !has_ipv6 || own->second.ipv4;
-  std::set<std::string> out(config_.named.begin(), config_.named.end());
+  std::vector<Choice> out;
   for (const auto& [name, node] : nodes_) {
     if (is_own(name, node)) continue;
     if (has_ipv4 && node.ipv4) {
-      out.insert(node.ipv4->text());
+      out.push_back({name, *node.ipv4, node.external4});
     } else if (has_ipv6 && node.ipv6) {
-      out.insert(node.ipv6->text());
+      out.push_back({name, *node.ipv6, node.external6});
     }
+  }
+  return out;
+}
+
+std::set<std::string> Peers::wanted() const {
+  std::set<std::string> out(config_.named.begin(), config_.named.end());
+  for (const Choice& choice : choices()) {
+    const Reachability& node = nodes_.at(choice.node).reachability;
+    if (node.dials_internal()) out.insert(choice.preferred.text());
+    if (node.dials_external() && encrypted_ && choice.fallback) out.insert(choice.fallback->text());
   }
   return out;
 }

@@ -130,4 +130,82 @@ TEST_CASE("peers: choice: IPv6 only where two nodes do not both have IPv4") {
   CHECK(peers_of("six") == Texts{"fd99::2"});
 }
 
+namespace {
+
+// This node, and a node "a" whose InternalIP is 10.0.0.9.
+struct Sites {
+  SeededRng rng{1};
+  Peers peers;
+  TimePoint now = at_seconds(10);
+  explicit Sites(const std::string& external, std::set<std::string> remote = {})
+      : peers({.own_node = "me", .remote_nodes = std::move(remote)}, rng) {
+    Node other = node("a", "10.0.0.9", external);
+    other.conditions = {{.type = "NetworkUnavailable", .reason = "WeaveIsUp"}};
+    peers.on_node(other);
+  }
+  // The targets after weaver has reported this state of the InternalIP for so many seconds.
+  Texts after(int seconds, const std::string& state, const std::string& seen_at = "") {
+    const auto report = parse_report(
+        R"({"Router":{"Name":"7a:00:00:00:00:01","Connections":[{"Address":"10.0.0.9:6783",)"
+        R"("Outbound":true,"State":")" +
+        state +
+        R"("}],"Peers":[{"Name":"7a:00:00:00:00:02","Connections":[{"NickName":"a","Address":")" +
+        seen_at + R"(:6783"}]}]}})");
+    Effects out;
+    for (int i = 0; i < seconds; ++i, now += std::chrono::seconds(1))
+      peers.on_report(now, *report, out);
+    return peers.addresses();
+  }
+};
+
+}  // namespace
+
+TEST_CASE("peers: fallback: the ExternalIP replaces an InternalIP only for as long as it must") {
+  Sites sites("203.0.113.1");
+  sites.peers.on_encrypted();
+  const Texts both{"10.0.0.9", "203.0.113.1"};
+  CHECK(sites.after(3, "failed") == Texts{"10.0.0.9"});
+  CHECK(sites.after(100, "retrying") == both);
+  CHECK(sites.after(25, "failed", "203.0.113.1") == both);
+  CHECK(sites.after(10, "failed", "203.0.113.1") == Texts{"203.0.113.1"});
+  CHECK(sites.after(100, "", "203.0.113.1") == Texts{"203.0.113.1"});
+
+  Sites restarted("203.0.113.1", sites.peers.remote_nodes());
+  restarted.peers.on_encrypted();
+  CHECK(restarted.peers.addresses() == both);
+  CHECK(restarted.after(1, "failed", "203.0.113.1") == Texts{"203.0.113.1"});
+
+  CHECK(sites.after(1, "") == both);
+  CHECK(sites.after(1, "established", "10.0.0.9") == Texts{"10.0.0.9"});
+  CHECK(sites.peers.remote_nodes().empty());
+}
+
+TEST_CASE("peers: fallback: it ends when a node returns through other peers") {
+  Sites sites("203.0.113.1");
+  sites.peers.on_encrypted();
+  CHECK(sites.after(100, "failed").size() == 2);
+  CHECK(sites.after(1, "", "10.0.0.9") == Texts{"10.0.0.9"});
+}
+
+TEST_CASE("peers: fallback: there is none without encryption, or before Weft has run there") {
+  CHECK(Sites("203.0.113.1", {"a"}).after(100, "failed") == Texts{"10.0.0.9"});
+  Sites joining("203.0.113.1");
+  joining.peers.on_encrypted();
+  joining.peers.on_node(node("a", "10.0.0.9", "203.0.113.1"));
+  CHECK(joining.after(100, "failed") == Texts{"10.0.0.9"});
+}
+
+TEST_CASE("peers: fallback: a node behind NAT is not dialed, but one behind a firewall is") {
+  CHECK(Sites("").after(100, "failed", "198.51.100.1").empty());
+  CHECK(Sites("").after(100, "failed", "10.0.0.9") == Texts{"10.0.0.9"});
+}
+
+TEST_CASE("peers: fallback: only trouble costs reports, and they are paced") {
+  Bench b;
+  const Conditions trouble{{.code = "target-unreachable"}};
+  CHECK_FALSE(b.peers.report_is_due(b.now, {}));
+  CHECK(b.peers.report_is_due(b.now, trouble));
+  CHECK_FALSE(b.peers.report_is_due(b.now, trouble));
+}
+
 }  // namespace peers_test
