@@ -13,7 +13,7 @@ from . import cluster as cluster_of
 
 FOLDER = f"{cluster_of.ROOT}/tests/cluster"
 NODES = 3
-# Seconds; the longest holds eleven mistakes for two minutes each.
+# Seconds; the longest holds twelve mistakes for two minutes each.
 TIMEOUT_SECONDS = 3600
 MARK = re.compile(r"^(PASS|FAIL|SKIP): ", re.MULTILINE)
 

@@ -5,14 +5,15 @@ Arguments select rows by name."""
 import contextlib
 import json
 import secrets
+import socket
 import sys
 import time
 
 from closed import start_closed
 from flows import Datagrams
 from harness import (ROOT, SPACE, SYSTEM, api, apply, check, cluster, ensure_installed, helm,
-                     kubectl, main, rolled_out, start_web, status, until, wait_for, weave_pods,
-                     weft)
+                     kubectl, main, netns, rolled_out, start_web, status, until, wait_for,
+                     weave_pods, weft)
 
 HOLD_SECONDS = 120
 GAP_SECONDS_MAX = 3
@@ -38,12 +39,14 @@ def weave(*arguments, **more):
                   **more)
 
 
-def stuck_with(cause):
+def stuck_with(cause, shown_by=NAMES):
     """Each rollout has stopped at one node, and the description of its pod has the cause."""
     for name in NAMES:
         failing = ({pod["metadata"]["name"] for pod in api().pods(SYSTEM, f"name={name}")}
                    - set(weave_pods(name).values()))
-        if len(failing) != 1 or cause not in system("describe", "pod", *failing):
+        if len(failing) != 1:
+            return False
+        if name in shown_by and cause not in system("describe", "pod", *failing):
             return False
     return True
 
@@ -56,7 +59,8 @@ def image_missing_on_one_node():
         node.ctr("images", "tag", old, new)
     with open(weft.manifest(cluster()), encoding="utf-8") as file:
         kubectl("apply", "-f", "-", stdin=file.read().replace(old, new))
-    yield lambda: stuck_with("ErrImagePull")
+    # The new standby may be on another node, where it waits for weave-net's rollout.
+    yield lambda: stuck_with("ErrImagePull", shown_by=["weave-net"])
     weft.apply(cluster())
 
 
@@ -111,6 +115,16 @@ def wrong_range():
     system("set", "env", *weft.DAEMON_SETS, "-c", "weave", "IPALLOC_RANGE=10.48.0.0/12")
     yield lambda: stuck_with("differs from this host's stored range")
     weft.apply(cluster())
+
+
+def weaver_cannot_start():
+    with contextlib.ExitStack() as stack:
+        for node in cluster().nodes():
+            stack.enter_context(netns.inside(node.ns, socket.socket)).bind(("127.0.0.1", 7784))
+        system("set", "env", *weft.DAEMON_SETS, "-c", "weave", "WEAVE_HTTP_ADDR=127.0.0.1:7784")
+        yield lambda: stuck_with("weaver exited with status", shown_by=["weave-net"])
+        system("rollout", "undo", *weft.DAEMON_SETS)
+        rolled_out()
 
 
 def password():
@@ -182,7 +196,8 @@ def helm_mistyped_flag():
 
 MISTAKES = (image_missing_on_one_node, image_missing_everywhere, mistyped_flag, wrong_range,
             secret_deleted, secret_changed, rbac_missing, api_outage_during_rollout,
-            nodes_not_ready_during_stuck_rollout, helm_image_missing, helm_mistyped_flag)
+            nodes_not_ready_during_stuck_rollout, helm_image_missing, helm_mistyped_flag,
+            weaver_cannot_start)
 
 
 @contextlib.contextmanager

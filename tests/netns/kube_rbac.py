@@ -10,6 +10,8 @@ ACCOUNT = {"kind": "ServiceAccount", "name": "weave-net", "namespace": "kube-sys
 # What weave-npc uses, under the same account.
 OF_NPC = {f"{verb} {resource}" for verb in ("get", "list", "watch")
           for resource in ("pods", "namespaces", "clusternetworkpolicies")}
+# What the standby's postStart hook uses, which only a real kubelet runs.
+OF_HOOK = {"get daemonsets weave-net"}
 VERBS = {"GET": "get", "POST": "create", "PUT": "update", "PATCH": "patch", "DELETE": "delete"}
 
 
@@ -70,7 +72,7 @@ class Rights:
         return bool(fitting)
 
     def unused(self):
-        return {str(right) for right in self.granted - self.used} - OF_NPC
+        return {str(right) for right in self.granted - self.used} - OF_NPC - OF_HOOK
 
 
 def _covers(right, wanted):

@@ -47,7 +47,11 @@ int main(int argc, char** argv) {
   }
   auto& options = std::get<kube::AgentOptions>(*parsed);
   const kube::Log log = kube::log_to_stderr(options.log_level);
-  if (options.check_config) return kube::preflight(options, environment, log);
+  if (options.check_config) {
+    const int status = kube::preflight(options, environment, log);
+    if (status == 0 && options.role == kube::Role::standby) kube::await_primary(options, log);
+    return status;
+  }
   kube::SignalsHeard::hold();
   // The variable is then a copy of the Secret, and may be outdated by the time the files vanish.
   if (!kube::mounted_passwords(options.password_file, log).empty())

@@ -33,7 +33,8 @@ Options:
   --weaver FILE       Path of the daemon (default: in this program's directory)
   --plugin FILE       Path of the CNI plugin weave-net (default: in this program's directory)
   --standby           Serve this node only while its weave-net pod is being replaced
-  --check-config      Exit with status 0 if this pod could serve the node; change nothing
+  --check-config      Exit with status 0 if this pod could serve the node; change nothing. A new
+                      standby also waits until the node's weave-net pod is up to date and runs
   --uninstall         Wait for weaver to exit, then remove Weft from the node
   --stay              With --uninstall: keep running afterward until stopped
   --help, --version

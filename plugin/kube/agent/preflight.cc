@@ -2,8 +2,10 @@
 #include "plugin/kube/agent/preflight.h"
 
 #include "base/text.h"
+#include "plugin/kube/agent/machines.h"
 #include "plugin/kube/agent/password_source.h"
 #include "plugin/kube/agent/state_file.h"
+#include "plugin/kube/core/standby_gate.h"
 #include "router/host/process/child.h"
 #include "router/io/http_server.h"
 
@@ -32,6 +34,35 @@ int preflight(const AgentOptions& options, std::vector<std::string> environment,
       {.program = options.weaver, .arguments = arguments, .environment = environment, .input = {}});
   if (!end) return refuse(1, options.weaver + ": " + to_string(end.error()));
   return end->exit_code == 0 ? 0 : refuse(end->exit_code, std::string(trim(end->err)));
+}
+
+void await_primary(const AgentOptions& options, const Log& log) {
+  constexpr Duration kAskEvery = std::chrono::seconds(2);
+  constexpr Duration kAnswerTime = std::chrono::seconds(5);
+  const PodPlace own{
+      .name_space = options.name_space, .pod = options.pod_name, .node = options.launch.node_name};
+  if (own.pod.empty()) return;
+  io::EventLoop loop;
+  Machines machines(loop, options.cluster, log, [](const Effect&) {});
+  StandbyGate gate(own.pod);
+  StandbyGate::Answers answers;
+  const auto ask = [&](HttpCall call, HttpResponse& into, const std::function<void()>& then) {
+    call.timeout = kAnswerTime;
+    machines.request(std::move(call), [&into, then](const HttpResponse* response) {
+      into = response != nullptr ? *response : HttpResponse{.status = 0};
+      then();
+    });
+  };
+  io::Timer timer(loop, [&] {
+    ask(read_primary_daemon_set(own), answers.daemon_set, [&] {
+      ask(list_sibling_pods(own), answers.siblings, [&] {
+        if (!gate.on_answers(loop.now(), answers)) return loop.stop();
+        timer.arm(loop.now() + kAskEvery);
+      });
+    });
+  });
+  timer.arm(loop.now());
+  loop.run();
 }
 
 void drop_unusable_listeners(io::EventLoop& loop, std::vector<std::string>& arguments,

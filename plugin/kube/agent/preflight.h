@@ -15,6 +15,9 @@ namespace weft::kube {
 // Returns 0, or logs the obstacle and returns an exit status. `environment` is weaver's.
 int preflight(const AgentOptions& options, std::vector<std::string> environment, const Log& log);
 
+// For the standby's postStart hook: returns once StandbyGate lets this pod become Ready.
+void await_primary(const AgentOptions& options, const Log& log);
+
 // Removes weaver's metrics or status address if it cannot be bound, because a standby must keep the
 // traffic flowing. The preflight check cannot tell: another weaver holds the ports at that time.
 void drop_unusable_listeners(io::EventLoop& loop, std::vector<std::string>& arguments,

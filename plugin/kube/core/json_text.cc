@@ -39,6 +39,12 @@ const Json* member(const Json& object, const char* name) {
   return at == object.end() || at->is_null() ? nullptr : &*at;
 }
 
+const Json& object_of(const Json& object, const char* name) {
+  static const Json kNothing = Json::object();
+  const Json* found = member(object, name);
+  return found == nullptr ? kNothing : *found;
+}
+
 const Json& array_of(const Json& object, const char* name) {
   static const Json kEmpty = Json::array();
   const Json* found = member(object, name);

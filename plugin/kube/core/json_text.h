@@ -30,6 +30,7 @@ std::string print(const Json& json);
 
 // Returns the member `name`; nullptr if it is absent or null, or `object` is not an object.
 const Json* member(const Json& object, const char* name);
+const Json& object_of(const Json& object, const char* name);
 const Json& array_of(const Json& object, const char* name);
 std::string text_of(const Json& object, const char* name);
 std::optional<std::int64_t> number_of(const Json& object, const char* name);

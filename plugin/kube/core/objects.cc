@@ -11,12 +11,6 @@ namespace {
 constexpr std::size_t kMessageMax = 300;
 constexpr std::size_t kConditionsMax = 64;
 
-const Json& part(const Json& object, const char* name) {
-  static const Json kNothing = Json::object();
-  const Json* found = member(object, name);
-  return found == nullptr ? kNothing : *found;
-}
-
 void read_addresses(const Json& status, Node& node) {
   const Json* list = member(status, "addresses");
   if (list == nullptr || !list->is_array()) return;
@@ -57,7 +51,7 @@ std::optional<std::chrono::seconds> seconds_of(const Json& object, const char* n
 }  // namespace
 
 Result<ObjectMeta> parse_meta(const Json& object) {
-  const Json& meta = part(object, "metadata");
+  const Json& meta = object_of(object, "metadata");
   ObjectMeta out{.name = text_of(meta, "name"),
                  .name_space = text_of(meta, "namespace"),
                  .uid = text_of(meta, "uid"),
@@ -80,10 +74,10 @@ Result<Node> parse_node(const Json& object) {
   auto meta = parse_meta(object);
   if (!meta) return meta.error();
   Node node{.meta = *meta};
-  const Json& annotations = part(part(object, "metadata"), "annotations");
+  const Json& annotations = object_of(object_of(object, "metadata"), "annotations");
   node.bridge = text_of(annotations, kBridgeAnnotation);
   node.identity = text_of(annotations, kIdentityAnnotation);
-  const Json& status = part(object, "status");
+  const Json& status = object_of(object, "status");
   read_addresses(status, node);
   read_conditions(status, node);
   return node;
@@ -92,7 +86,7 @@ Result<Node> parse_node(const Json& object) {
 Result<Lease> parse_lease(const Json& object) {
   auto meta = parse_meta(object);
   if (!meta) return meta.error();
-  const Json& spec = part(object, "spec");
+  const Json& spec = object_of(object, "spec");
   return Lease{.meta = *meta,
                .holder = text_of(spec, "holderIdentity"),
                .duration = seconds_of(spec, "leaseDurationSeconds"),
@@ -106,7 +100,7 @@ std::optional<ApiStatus> parse_status(const Json& object) {
   return ApiStatus{.code = code >= 0 && code <= 999 ? static_cast<int>(code) : 0,
                    .reason = text_of(object, "reason").substr(0, kMessageMax),
                    .message = text_of(object, "message").substr(0, kMessageMax),
-                   .retry_after = seconds_of(part(object, "details"), "retryAfterSeconds")};
+                   .retry_after = seconds_of(object_of(object, "details"), "retryAfterSeconds")};
 }
 
 std::string refusal_text(unsigned http_status, std::string_view body) {

@@ -80,6 +80,11 @@ rules:
   - apiGroups: [coordination.k8s.io]
     resources: [leases]
     verbs: [create]
+  # A new standby waits until its node's weave-net pod is up to date.
+  - apiGroups: [apps]
+    resources: [daemonsets]
+    resourceNames: [weave-net]
+    verbs: [get]
   - apiGroups: [""]
     resources: [secrets]
     resourceNames: ["weave-passwd"]
@@ -554,8 +559,9 @@ spec:
             timeoutSeconds: 5
             failureThreshold: 6
             terminationGracePeriodSeconds: 60
-          # Ready from the moment that it could serve. A readiness or startup probe would make it
-          # unready after a kubelet restart, and a rollout deletes an old standby that is unready.
+          # Ready once it could serve, and the node's weave-net pod is up to date and runs. A
+          # readiness or startup probe would make it unready after a kubelet restart, and a rollout
+          # deletes an old standby that is unready.
           lifecycle:
             postStart:
               exec:

@@ -239,8 +239,9 @@ spec:
             terminationGracePeriodSeconds: 60
 {{- end }}
 {{- if $surge }}
-          # Ready from the moment that it could serve. A readiness or startup probe would make it
-          # unready after a kubelet restart, and a rollout deletes an old standby that is unready.
+          # Ready once it could serve, and the node's weave-net pod is up to date and runs. A
+          # readiness or startup probe would make it unready after a kubelet restart, and a rollout
+          # deletes an old standby that is unready.
           lifecycle:
             postStart:
               exec:

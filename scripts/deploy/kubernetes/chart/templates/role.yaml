@@ -30,6 +30,13 @@ rules:
     resources: [pods]
     verbs: [list]
 {{- end }}
+{{- if .Values.standby.enabled }}
+  # A new standby waits until its node's weave-net pod is up to date.
+  - apiGroups: [apps]
+    resources: [daemonsets]
+    resourceNames: [weave-net]
+    verbs: [get]
+{{- end }}
 {{- if .Values.encryption.enabled }}
   - apiGroups: [""]
     resources: [secrets]
