@@ -5,13 +5,15 @@ Weft's pods are replaced. Skipped unless WEFT_OLD_IMAGE and WEFT_OLD_MANIFEST na
 the released version's image and its manifest."""
 import os
 import re
+import tempfile
 import time
 
 from closed import Attempts, close_them, nobody_let_in, open_them, start_closed
-from flows import Flows
-from harness import (SPACE, SYSTEM, WEB_PORT, Pod, all_ready, all_web_pods, api, apply, check,
-                     cluster, fetch, fresh_nodes, kubectl, main, pod_spec, rolled_out, start_web,
-                     wait_for, weave_pods, web_container, weft)
+from flows import Datagrams, Flows
+from harness import (ROOT, SPACE, SYSTEM, WEB_PORT, Pod, all_ready, all_web_pods, api, apply,
+                     check, cluster, fetch, fresh_nodes, helm, kubectl, main, netns, pod_spec,
+                     rolled_out, start_web, wait_for, weave_pods, web_container, weft)
+from levels.history import LAST_RELEASE
 
 OLD_IMAGE = os.environ.get("WEFT_OLD_IMAGE")
 OLD_MANIFEST = os.environ.get("WEFT_OLD_MANIFEST")
@@ -118,8 +120,36 @@ def test_rollout_undo():
         flows.check("rollout undo, and upgrade again", SILENCE_SECONDS_MAX)
 
 
+def tag_option(manifest):
+    with open(manifest, encoding="utf-8") as file:
+        return "--set=image.tag=" + re.search(r'image: "[^"]+:([^"]+)', file.read())[1]
+
+
+def test_helm():
+    chart = "scripts/deploy/kubernetes/chart"
+    kubectl("apply", "-f", os.path.abspath(OLD_MANIFEST))
+    with tempfile.TemporaryDirectory() as old:
+        netns.sh("git", "-C", ROOT, "archive", "--prefix=weft/", "-o", f"{old}/weft.tgz",
+                 f"{LAST_RELEASE}:{chart}")
+        helm(3, "install", "weft", f"{old}/weft.tgz", "--take-ownership", tag_option(OLD_MANIFEST))
+    rolled_out()
+    for command in (("upgrade", "weft", f"{ROOT}/{chart}", "--reset-then-reuse-values",
+                     tag_option(weft.manifest(cluster()))), ("rollback", "weft")):
+        before = weave_pods()
+        with Datagrams(*list(all_web_pods().values())[:2]) as stream:
+            helm(3, *command)
+            rolled_out()
+        gap = stream.longest_gap()
+        check(f"helm {command[0]} replaces all pods, with no gap over {SILENCE_SECONDS_MAX} s",
+              replaced(before) and gap <= SILENCE_SECONDS_MAX, f"{gap:.1f} s")
+    kubectl("-n", SYSTEM, "delete", "secrets", "-l", "owner=helm")
+    weft.apply(cluster())
+    rolled_out()
+
+
 if __name__ == "__main__":
     if not (OLD_IMAGE and OLD_MANIFEST):
         print("SKIP: upgrade: WEFT_OLD_IMAGE and WEFT_OLD_MANIFEST name no released version")
     else:
-        main(test_image_alone, test_manifest, test_rollback_and_upgrade, test_rollout_undo)
+        main(test_image_alone, test_manifest, test_rollback_and_upgrade, test_rollout_undo,
+             test_helm)
