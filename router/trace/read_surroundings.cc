@@ -3,6 +3,7 @@
 
 #include <algorithm>
 #include <array>
+#include <cerrno>
 #include <cstring>
 
 #include "router/host/linux/addr.h"
@@ -78,7 +79,10 @@ Routing route_packet(net::Netlink& nl, int from, const TestPacket& packet, std::
       return {.refusal = std::move(why)};
   }
   if (!hop) {
-    return {.refusal = "routing rejects it (" + std::string(std::strerror(hop.error().sys_errno)) +
+    const bool is_blackhole = !own && own.error().sys_errno == EINVAL;
+    return {.refusal = "routing rejects it (" +
+                       std::string(is_blackhole ? "a blackhole route"
+                                                : std::strerror(hop.error().sys_errno)) +
                        "); check ip rule, ip route and rp_filter, with: ip route get " + to.text() +
                        (in ? " from " + source.text() + " iif " + in->name : "") +
                        (mark == 0 ? "" : " mark " + std::to_string(mark))};

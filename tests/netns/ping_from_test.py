@@ -98,11 +98,13 @@ def services_and_outside():
         locates("a dead backend", front, "target@h2", at["gone"], service(at["gone"]))
         locates("an untranslated reply", front, "host@h1", "bridge-nf-call", service(at["near"]),
                 setting("h1", "net.bridge.bridge-nf-call-iptables", 0))
+        locates("a hijacked port", f"{at['far']}:{PORT}", "host@h2", "NAT rule on h2",
+                rule("h2", f"PREROUTING -t nat -p tcp --dport {PORT} -j DNAT --to {at['far']}:1"))
         works("the outside", out)
         locates("a silent server", "203.0.113.10", "outside@h1", at["uplink"])
         locates("an uplink that does not forward", out, "host@h1", "forwarding=1",
                 setting("h1", f"net.ipv4.conf.{at['uplink']}.forwarding", 0))
-        locates("a rejecting route", out, "host@h1", "routing rejects", changed(
+        locates("a rejecting route", out, "host@h1", "blackhole", changed(
             "h1", f"ip route add blackhole {at['out']}", f"ip route del {at['out']}"))
         locates("the host's neighbor entry", out, "host@h1", WRONG_MAC,
                 wrong_neighbor("h1", at["own"], "weave"))

@@ -143,6 +143,7 @@ class Locator {
     const trace::Passage& request = out->near.request;
     const TracedHost owner = mesh_.host_with(request.packet.destination.ip);
     out->owner = owner.label;
+    out->target_in_mesh = !mesh_.host_with(probe_.target).name.empty();
     if (!needs_far_host(*out)) return std::optional(*out);
     TracedHost far = mesh_.host_with(request.next_mac);
     if (far.name.empty() || far.name == mesh_.self().name) far = owner;

@@ -93,10 +93,24 @@ class Steps {
     if (auto listed = trace::addresses_in_hosts_file(resolver->hosts, name); !listed.empty())
       return found(std::move(listed), "its /etc/hosts");
     if (auto addresses = look_up(*resolver); !addresses.empty())
-      return found(std::move(addresses), dns_server_.text());
+      return found(std::move(addresses), dns_origin());
+    if (failed_ && !has_dns_answer_ && resolver->second_server) {
+      const FailedStep first = *std::exchange(failed_, std::nullopt);
+      auto addresses = look_up({.server = resolver->second_server, .search = resolver->search});
+      if (!addresses.empty())
+        return found(std::move(addresses),
+                     dns_origin() + "; lookups are slow, because " + first.loss.finding.problem);
+      failed_ = first;
+      has_dns_answer_ = false;
+    }
     if (failed_) compare_with_mesh_dns(*resolver);
     blame_missing_network();
     return {};
+  }
+
+  std::string dns_origin() const {
+    return dns_server_.text() +
+           (dns_name_ == dns::with_dot(test_.target.name) ? "" : " for " + dns_name_);
   }
 
   // Applications fall back to IPv4, so a missing IPv6 path to the outside is no failure.
@@ -137,6 +151,7 @@ class Steps {
     has_dns_answer_ = false;
     bool server_failed = false;
     for (const std::string& name : trace::names_to_query(test_.target.name, resolver.search)) {
+      dns_name_ = name;
       std::vector<IpAddr> out;
       for (const Family family : kFamilies) {
         if (family == Family::ipv6 ? !has(family) : !has(family) && has(Family::ipv6)) continue;
@@ -231,8 +246,9 @@ class Steps {
   }
 
   std::string holder(MacAddr mac) {
-    const std::string host = test_.mesh.host_with(mac).label;
-    return mac.text() + (host.empty() ? "" : " on " + host);
+    const TracedHost host = test_.mesh.host_with(mac);
+    if (host.name == mac.text()) return "the bridge of " + host.label;
+    return mac.text() + (host.label.empty() ? "" : " on " + host.label);
   }
 
   bool reach(const Way& way) {
@@ -243,8 +259,10 @@ class Steps {
       if (!open(spec_for(way, is_tcp ? ProbeKind::syn : ProbeKind::echo), flows)) return false;
     }
     const std::string count = std::to_string(test_.count);
-    return succeed(way, flows) && pass(count + " of " + count +
-                                       (is_tcp ? " TCP connections" : " pings") + " are answered");
+    return succeed(way, flows) &&
+           pass(count + " of " + count + (is_tcp ? " TCP connections" : " pings") +
+                " are answered" +
+                (retries_ == 0 ? "" : "; late or lost requests: " + std::to_string(retries_)));
   }
 
   bool size(const Way& way) {
@@ -287,10 +305,13 @@ class Steps {
     return !error_;
   }
 
-  void send(Flows& flows, int times = kSendsMax) const {
+  void send(Flows& flows, int times = kSendsMax) {
+    retries_ = 0;
     for (int i = 0; i < times && test_.mesh.time_left() > Duration::zero(); ++i) {
       for (trace::TestFlow& flow : flows) {
-        if (!flow.answered()) flow.send();
+        if (flow.answered()) continue;
+        flow.send();
+        if (i != 0) ++retries_;
       }
       trace::await_answers(flows, kReplyWait);
     }
@@ -322,6 +343,8 @@ class Steps {
   crypto::SodiumRng rng_;
   std::string step_;
   IpAddr dns_server_;
+  std::string dns_name_;
+  int retries_ = 0;  // of the last call of send()
   bool has_dns_answer_ = false;
   std::optional<FailedStep> failed_;
   std::optional<Failure> error_;

@@ -104,7 +104,7 @@ std::string etc_file_of(const PingSource& source, const std::string& name) {
 Resolver parse_resolver(const std::string& text) {
   Resolver out{.search = search_rules_in(text)};
   for (const std::string_view word : name_servers_in(text)) {
-    if (!out.server) out.server = IpAddr::parse(word);
+    if (!out.second_server) (out.server ? out.second_server : out.server) = IpAddr::parse(word);
   }
   return out;
 }

@@ -22,7 +22,7 @@ struct PingSource {
 Result<PingSource, Failure> find_ping_source(const Context& context, const std::string& text);
 
 struct Resolver {
-  std::optional<IpAddr> server{};  // the first one, for which every lookup waits
+  std::optional<IpAddr> server{}, second_server{};
   SearchRules search{};
   std::string hosts{};  // the text of /etc/hosts
 };

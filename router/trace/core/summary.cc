@@ -231,6 +231,12 @@ class Walk {
     for (const Device* device : {out, to_bridge ? wanted_port() : nullptr}) {
       if (std::string why = obstacle_at(device); !why.empty()) return dropped(std::move(why));
     }
+    if (seen_.has_all_hooks &&
+        (stage() == "bridge input-last" || stage() == "ip prerouting-last")) {
+      return dropped(
+          "it has a route by " + out->name +
+          ", but is not forwarded; see ip xfrm policy, rules that change its TTL, and nstat");
+    }
     if (route.resolved || !exits_.empty()) return device_failure(to_bridge ? wanted_port() : out);
     Passage waiting = ending(out->index == around_.bridge ? Fate::unresolved : Fate::to_outside,
                              "its next hop " + route.next_hop.text() + " does not answer " +

@@ -26,11 +26,35 @@ Finding tentative(Finding finding) {
   return finding;
 }
 
+// A Service leads from a virtual address to its backend. A host that takes a packet for itself, or
+// away from a container, has caused whatever follows.
+void note_translation(const std::string& host, const Passage& before, const Passage& after,
+                      bool was_in_mesh, Finding& finding) {
+  const Endpoint &asked = before.packet.destination, &reached = after.packet.destination;
+  if (asked == reached || asked.ip.any() || reached.ip.any()) return;
+  finding.problem +=
+      ". A NAT rule on " + host + " has changed its destination from " + endpoint_text(asked);
+  if (finding.place != Place::target || (!was_in_mesh && after.fate != Fate::to_self)) return;
+  finding.place = Place::host;
+  finding.host = host;
+}
+
 class Judge {
  public:
   explicit Judge(const Evidence& evidence) : e_(evidence) {}
 
+  // An address that the user did not give needs an explanation.
   Finding finding() const {
+    Finding out = loss();
+    const Passage& sent = e_.near.request;
+    if (e_.source) note_translation(e_.host, e_.source->request, sent, e_.target_in_mesh, out);
+    if (e_.far && e_.far->summary)
+      note_translation(e_.far->host, sent, e_.far->summary->request, !e_.owner.empty(), out);
+    return out;
+  }
+
+ private:
+  Finding loss() const {
     if (auto found = e_.source ? at_source(*e_.source) : std::nullopt) return *found;
     if (e_.near.request.fate == Fate::unseen)
       return tentative({Place::unknown, e_.host, "the trace did not see the request"});
@@ -40,7 +64,6 @@ class Judge {
     return back_at_source();
   }
 
- private:
   std::string name_of(const TestPacket& packet) const {
     const std::string kind = e_.probe.kind != ProbeKind::neighbor ? ""
                              : e_.probe.target.is_ipv4()          ? "ARP "
@@ -96,7 +119,8 @@ class Judge {
               .absent = true};
     }
     const FarEvidence& far = *e_.far;
-    const std::string left = request + " leaves " + e_.host + " for " + far.host;
+    const std::string left =
+        request + " leaves " + e_.host + (far.host == e_.host ? "" : " for " + far.host);
     if (!far.link_problem.empty())
       return {Place::overlay, far.host, left + ": " + far.link_problem};
     if (!far.summary) {

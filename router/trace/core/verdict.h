@@ -30,6 +30,7 @@ struct Evidence {
   Summary near{};
   std::string owner{};  // of the request's destination as this host has left it; empty: no host
   std::optional<FarEvidence> far{};
+  bool target_in_mesh = false;  // before any NAT
 };
 
 struct Finding {
