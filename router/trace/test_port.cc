@@ -55,6 +55,17 @@ bool arrives(int fd, const SelfCheck& check) {
   }
 }
 
+// The SYN tests a new connection. After this frame, the datagram tests an established one.
+std::optional<SelfCheck> opening_for(SelfCheck check) {
+  if (check.goal != SelfCheck::Goal::mesh || check.probe.kind != ProbeKind::datagram)
+    return std::nullopt;
+  std::swap(check.probe.target, check.request.source.ip);
+  std::swap(check.request.port, check.request.source.port);
+  ++check.probe.cookie;
+  check.request.size = 0;
+  return check;
+}
+
 // Or the map and the policies would take it for a connection.
 void forget_connection(const SelfCheck& check) {
   if (check.probe.kind == ProbeKind::neighbor) return;
@@ -146,9 +157,13 @@ bool TestPort::passes(const SelfCheck& check) {
   Byte unused{};
   for (int i = 0; i<kQueueLength&& ::read(tap_.value(), &unused, 1)> 0;)
     ++i;
-  const Bytes frame = write_request_frame(check.probe, check.request);
-  const bool arrived = ::write(tap_.value(), frame.data(), frame.size()) > 0 &&
-                       arrives((is_dns ? server : tap_).value(), check);
+  const auto send = [&](const SelfCheck& one) {
+    const Bytes frame = write_request_frame(one.probe, one.request);
+    return ::write(tap_.value(), frame.data(), frame.size()) > 0 &&
+           arrives((is_dns ? server : tap_).value(), one);
+  };
+  if (const auto opening = opening_for(check)) send(*opening);
+  const bool arrived = send(check);
   forget_connection(check);
   return arrived;
 }

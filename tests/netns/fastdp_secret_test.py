@@ -28,7 +28,7 @@ def vxlan_from(file, host):
 
 def ports(host):
     listed = in_host(host, "ip", "-o", "link", "show", "master", "weave")
-    return re.findall(r"^\d+: (vethwe-\w+):", listed, re.MULTILINE)
+    return re.findall(r"^\d+: (vethwe-(?!test)\w+):", listed, re.MULTILINE)
 
 
 def check_traffic(what):

@@ -37,7 +37,8 @@ def bridge():
         return None
     return (link["address"], link["mtu"], "UP" in link["flags"], link.get("ifalias"),
             sorted(a["local"] for a in link["addr_info"] if a["family"] == "inet"),
-            sorted((port["ifname"], "UP" in port["flags"]) for port in ports))
+            sorted((port["ifname"], "UP" in port["flags"]) for port in ports
+                   if port["ifname"] != "vethwe-test"))
 
 
 def taken(what, take):

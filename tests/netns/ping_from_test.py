@@ -52,6 +52,9 @@ def firewalls():
                 chain("h1", "netdev", f"ingress device {at['own_port']}", "meta l4proto tcp drop"))
         locates("a closed DNS port", "db", "host@h1", ":53.*INPUT",
                 rule("h1", "INPUT -p udp --dport 53 -j DROP"))
+        with chain("h2", "ip", "forward", "tcp flags == syn limit rate over 1/hour burst 5 packets "
+                                          "drop"):
+            works("a rate limit that the ping itself reaches", far)
         wait_for("no table is left", 3, lambda: not trace_tables("h1", "h2", "p1"))
 
 

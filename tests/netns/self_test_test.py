@@ -45,8 +45,11 @@ def both_directions(overlay):
 
 def bridge():
     with mesh():
+        sh("h1", "ip link del vethwe-test")
+        sh("h2", "ip link set vethwe-test nomaster")
         both_directions("vethwe-tap")
-        turn_red(("h2", "neighbor discovery.*ip6tables-legacy",
+        turn_red(("h1", "drops UDP", chain("h1", "ip", "forward", "ct state established drop")),
+                 ("h2", "neighbor discovery.*ip6tables-legacy",
                   rule("h2", "FORWARD -p icmpv6 -j DROP", "ip6tables-legacy")))
 
 
@@ -58,6 +61,8 @@ def gateway_dns_and_routing():
         turn_red(("h1", "gateway.*arp site", chain("h1", "arp", "input", "iifname weave drop")),
                  ("h2", "gateway.*ip6 filter OUTPUT",
                   rule("h2", "OUTPUT -p icmpv6 -j DROP", "ip6tables-nft")))
+        turn_red(("h2", "routing.*rejects replies", changed(
+            "h2", f"ip rule add to {at['far']} blackhole", f"ip rule del to {at['far']}")))
 
 
 @contextlib.contextmanager
@@ -121,7 +126,7 @@ def access_rules():
                     with changed(source, f"ip neigh replace {target} lladdr {mac} dev eth0",
                                  f"ip neigh del {target} dev eth0"):
                         sh(source, f"bash -c 'echo >/dev/udp/{target}/4444'")
-        check("a container that uses the exempt addresses reaches nobody", seen == {"p1"}, str(seen))
+        check("a container that uses the test addresses reaches nobody", seen == {"p1"}, str(seen))
         check("and opens no connection", "port=4444 " not in tracked("h1") + tracked("h2"))
 
 

@@ -283,10 +283,27 @@ class Steps {
     if ((pings && !add(ProbeKind::echo)) || (pads && !add(ProbeKind::syn))) return false;
     if (!flows.empty() && succeed(way, flows))
       return pass(std::to_string(flows.front().size()) + " bytes");
-    if (error_ || (failed_ && (pings || failed_->loss.finding.place != Place::outside)))
-      return false;
+    if (error_) return false;
+    const bool is_syn = failed_ && failed_->loss.probe.kind == ProbeKind::syn;
+    if (!failed_ || (is_syn && failed_->loss.finding.place == Place::outside))
+      return skip("the target answers no ping");
+    if (is_syn && !still_connects(way))
+      return !error_ && skip("new connections now fail, probably at a rate limit; use -c 1");
+    failed_->loss.finding.problem.insert(
+        0, "small packets pass, but with an MTU of " + std::to_string(flows.front().size()) + ", ");
+    return false;
+  }
+
+  bool skip(const std::string& why) {
     failed_.reset();
-    return pass("not tested, because the target answers no ping");
+    return pass("not tested, because " + why);
+  }
+
+  bool still_connects(const Way& way) {
+    Flows flows;
+    if (!open(spec_for(way, ProbeKind::syn), flows)) return false;
+    send(flows);
+    return flows.front().works() || test_.mesh.time_left() <= Duration::zero();
   }
 
   trace::FlowSpec spec_for(const Way& way, ProbeKind kind) {

@@ -6,6 +6,8 @@
 #include "base/json/dump.h"
 #include "base/json/json.h"
 #include "base/printable.h"
+#include "router/cli/api.h"
+#include "router/cli/host_list.h"
 #include "router/cli/ping/path_test.h"
 #include "router/cli/ping/rule_notes.h"
 
@@ -31,9 +33,24 @@ std::string local_rule_text(const PathTest& test, const trace::Finding& finding)
   return inside ? rule_source_text(*finding.rule) : "";
 }
 
+std::string member_note(const Context& context, const IpAddr& address) {
+  const auto body = Api(context).ask(
+      {.target = "/hosts", .wants_json = true, .timeout = std::chrono::seconds(1)});
+  for (const ListedHost& host :
+       parse_host_list(body ? *body : "").value_or(std::vector<ListedHost>())) {
+    if (host.address != address.text()) continue;
+    return "that is the address of " + host.label() +
+           " outside the mesh, where it cannot be traced; check that host's firewall and published "
+           "ports";
+  }
+  return "";
+}
+
 void add_failure(const PathTest& test, const FailedStep& failed, PathJson& out) {
   const trace::Finding& finding = failed.loss.finding;
   std::string note;
+  if (finding.place == trace::Place::outside)
+    note = member_note(test.context, failed.loss.server.ip);
   if (const auto& rule = finding.rule) {
     note = own_rule_note(test.context, failed.loss);
     const std::string text = note.empty() ? local_rule_text(test, finding) : "";

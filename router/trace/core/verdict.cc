@@ -104,8 +104,10 @@ class Judge {
       return lost(Place::source, e_.host, request);
     if (e_.near.request.fate != Fate::unseen) return std::nullopt;
     const std::string left = name_of(request.packet) + " leaves the container by " + request.device;
-    if (!e_.source_leads_to_host)
-      return Finding{Place::outside, e_.host, left + ", which does not lead to this host"};
+    if (!e_.source_leads_to_host) {
+      return Finding{e_.target_in_mesh ? Place::source : Place::outside, e_.host,
+                     left + ", which does not lead to this host"};
+    }
     return tentative(blame(left + " with " + std::to_string(request.packet.size) +
                            " bytes, but does not reach the host's end of that interface; compare "
                            "their MTU and state"));

@@ -36,13 +36,14 @@ TEST_CASE("cli hosts: one line for each host, and the details of one") {
       {{"Path", ""}, {"LastSeenSeconds", 400}, {"ReportAgeSeconds", 400}, {"Removable", true}});
   nlohmann::json relayed = host_entry(2, "degraded", "ip-forward-off");
   relayed.update({{"Path", "relay"}, {"Via", "7a:00:00:00:00:11"}, {"Roles", {"gateway", "exit"}}});
+  relayed["MeshAddresses"] = {"10.32.0.1"};
   serve_hosts(api, {offline, relayed, host_entry(1, "ok")});
   CHECK(api.run({"hosts"}).out ==
         "HOST   STATE      ADDRESS     VERSION   PATH     LAST SEEN   CONTAINERS   ROLES          "
-        "CONDITIONS\n"
+        "CONDITIONS                  MESH ADDRESS\n"
         "h1     ok         192.0.2.1   1.0       swift    now         2            -\n"
         "h2     degraded   192.0.2.1   1.0       via h1   now         2            gateway,exit   "
-        "ip-forward-off\n"
+        "ip-forward-off              10.32.0.1\n"
         "h10    offline    192.0.2.1   1.0       -        6m ago      2            -              "
         "report 6m old: range-full\n");
   CHECK(has(api.run({"hosts", "h2"}).out, "Degraded: ip-forward-off: it?[2J\n"));
