@@ -224,7 +224,8 @@ void Allocator::settle_denied() {
   denied_.clear();
   for (const PendingClaim& claim : claims_) {
     const Ipv4Addr addr = claim.wanted.address.addr();
-    if (claim.denied && claim.wanted.owner != addr.text()) denied_.insert(addr);
+    if (!claim.denied || claim.wanted.owner == addr.text()) continue;
+    if (claim.wanted.owner != kReservedOwner || runtime_block_.contains(addr)) denied_.insert(addr);
   }
 }
 

@@ -115,8 +115,10 @@ class Allocator {
   // Whether we have given the address to somebody on this host.
   bool gave(Ipv4Addr addr) const { return space_.is_used(addr); }
   // Addresses that this host has allocated, and that their present owner refuses to hand over.
-  // Those that were only found on an interface are left out: they may float between hosts.
+  // Those that are only reserved or found on an interface may float between hosts and are omitted.
   const std::set<Ipv4Addr>& denied() const { return denied_; }
+  // Reserved addresses that a container runtime assigns, and that therefore count as allocated.
+  void set_runtime_block(IpRange block) { runtime_block_ = block; }
   // Who on this host holds it, whoever owns its range; empty: nobody.
   std::string holder(Ipv4Addr addr) const {
     const std::string* holder = owned_.holder(addr);
@@ -327,6 +329,7 @@ class Allocator {
   std::vector<PendingBlock> blocks_;
   std::vector<PendingClaim> claims_;
   std::set<Ipv4Addr> denied_;
+  IpRange runtime_block_;
   std::vector<PendingAllocate> allocates_;
   std::map<Cidr, Ask> asks_;
   std::map<Cidr, Verdict> verdicts_;  // of this round of retries, so that each ask is sent once

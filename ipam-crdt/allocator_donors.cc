@@ -51,6 +51,19 @@ std::optional<IpRange> least_reclaimed_block(const Ring& ring, std::vector<IpRan
                           [&ring](IpRange block) { return ring.transfer_count(block.start); });
 }
 
+// A removed permanent host may return as well, and an ephemeral owner would give nothing back.
+std::optional<IpRange> ephemeral_block(const Ring& ring, const std::vector<IpRange>& free,
+                                       std::uint32_t size) {
+  std::vector<IpRange> reclaimed;
+  for (const RangeOwner& part : ranges(ring.data())) {
+    if (part.range.size() > kEphemeralGrantMax && ring.transfer_count(part.range.start) != 0)
+      reclaimed.push_back(part.range);
+  }
+  const auto block =
+      least_reclaimed_block(ring, difference(IntervalSet(free), IntervalSet(reclaimed)), size);
+  return block ? block : least_reclaimed_block(ring, free, size);
+}
+
 }  // namespace
 
 Allocator::Verdict Allocator::ask_for_space(Cidr subnet) {
@@ -295,8 +308,8 @@ void Allocator::donate(PeerName to, IpRange range) {
   if (mesh_.is_ephemeral(to) && size_max == kDockerGrant) --offered.end.value;
   std::optional<IpRange> chunk;
   if (room && mesh_.is_ephemeral(to)) {
-    chunk = least_reclaimed_block(ring_, space_.free().ranges_in(offered),
-                                  static_cast<std::uint32_t>(size_max));
+    chunk = ephemeral_block(ring_, space_.free().ranges_in(offered),
+                            static_cast<std::uint32_t>(size_max));
   }
   if (room && !chunk) chunk = space_.donate(offered, size_max);
   if (chunk) {
@@ -408,6 +421,10 @@ void Allocator::serve(RequestId id, const TakeOver& wanted) {
   if (meant.empty() || ring_.empty() || shut_down_) {
     log(LogLevel::warning, "no space can be taken over from '" + wanted.peer + "'");
     return reply(id, effect::TakenOver{});
+  }
+  if (!wanted.force && mesh_.is_ephemeral(config_.name) && ring_.has_entries_of(meant.front())) {
+    return reply(id, effect::Refused{"this host is ephemeral, and could not pass the addresses on: "
+                                     "run weave rmpeer on a permanent host"});
   }
   std::uint64_t before = space_.free_count();
   if (ring_.transfer(meant.front(), config_.name).empty()) return reply(id, effect::TakenOver{});

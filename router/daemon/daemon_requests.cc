@@ -194,6 +194,11 @@ void Daemon::start_names() {
                                                                  .network = network_,
                                                                  .names = *names_,
                                                                  .state = state_});
+  const auto follow_block = [this] {
+    peer_->set_runtime_block(docker_->block() ? docker_->block()->range() : IpRange());
+  };
+  docker_->on_block_change(follow_block);
+  follow_block();
   if (options_.dns.names || peer_->names() == nullptr) return;
   engine_->with_peer([this](TimePoint now, auto& out) { peer_->remove_names(now, {}, out); });
 }

@@ -110,6 +110,9 @@ class Peer final : private gossip::ChannelStates, private ipam::MeshView {
   }
   // The addresses that must be kept off the overlay: see ipam::Allocator::denied().
   const std::set<Ipv4Addr>& denied() const { return denied_; }
+  void set_runtime_block(IpRange block) {
+    if (allocator_) allocator_->set_runtime_block(block);
+  }
   void on_host_left(PeerName host, PeerUid run) { leases_.on_left(host, run); }
   // Call it every few seconds, and when reports have changed.
   void find_lan_neighbors(TimePoint now, const LanSubnets& subnets, PeerEffects& out);

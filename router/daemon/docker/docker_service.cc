@@ -341,7 +341,8 @@ void DockerService::reserve(const DockerSetup& wanted, const Done& done) {
 void DockerService::change_setup(const DockerSetup& setup) {
   setup_ = setup;
   if (setup_.block) setup_.mtu = network_.mtu();
-  if (block_changed_) block_changed_();
+  for (const auto& handler : block_handlers_)
+    handler();
   state_.set(StateWriter::Setting::docker,
              [stored = setup_](Store& store) { return store.set_docker(stored); });
 }

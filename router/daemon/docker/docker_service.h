@@ -59,7 +59,9 @@ class DockerService final : public DockerControl {
   void on_containers_change(std::function<void()> handler) { changed_ = std::move(handler); }
   // The addresses that Docker assigns.
   const std::optional<Cidr>& block() const { return setup_.block; }
-  void on_block_change(std::function<void()> handler) { block_changed_ = std::move(handler); }
+  void on_block_change(std::function<void()> handler) {
+    block_handlers_.push_back(std::move(handler));
+  }
 
   DockerInfo info() const override;
   void set_up(const DockerRequest& request, Done done) override;
@@ -86,7 +88,7 @@ class DockerService final : public DockerControl {
   NameService& names_;
   StateWriter& state_;
   DockerSetup setup_;
-  std::function<void()> block_changed_;
+  std::vector<std::function<void()>> block_handlers_;
   DockerSettings settings_;  // of daemon.json
   std::vector<std::string> host_servers_;
   DockerLeases leases_;

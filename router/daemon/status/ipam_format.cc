@@ -80,9 +80,10 @@ std::string stray_text(const ipam::StrayStatus& stray) {
   } else if (stray.ident == ipam::kReservedOwner) {
     holder =
         "a reservation" + (stray.container.empty() ? "" : " for " + printable(stray.container));
-    fix =
-        "if that lasts, run weave ipam reserve --release; for Docker's block, instead remove its "
-        "containers, run weave setup docker --remove, and set Docker up again";
+    fix = stray.denied ? "" : "if that lasts, run weave ipam reserve --release; ";
+    fix +=
+        "for Docker's block, remove its containers, run weave setup docker --remove, and set "
+        "Docker up again";
   } else if (filed_under_itself(stray.ident, stray.address)) {
     holder = "a container";
     fix = "find it with weave ps, and restart it to get a new address";

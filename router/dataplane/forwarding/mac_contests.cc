@@ -32,7 +32,8 @@ std::map<MacAddr, PeerName> MacContests::duplicates(TimePoint now) const {
 std::vector<MacAddr> MacContests::contested(TimePoint now) const {
   std::vector<MacAddr> found;
   for (const Series& one : series_) {
-    if (now - one.last <= kPauseMax) found.push_back(one.mac);
+    // A host's bridge never moves.
+    if (now - one.last <= kPauseMax && one.mac != MacAddr::of(one.other)) found.push_back(one.mac);
   }
   return found;
 }

@@ -174,4 +174,38 @@ TEST_CASE("allocator: shares: a claim is sent once when its owner becomes reacha
   CHECK(std::holds_alternative<effect::Unicast>(out.front()));
 }
 
+TEST_CASE("allocator: shares: a reserved address is denied only within a runtime's block") {
+  Solo hub({.name = kSelf});
+  const Cidr floating = *Cidr::parse("10.32.0.9/32"), assigned = *Cidr::parse("10.32.0.20/32");
+  Solo guest({.init = "observer",
+              .name = kOther,
+              .disk = {.ring = {}, .owned = {{kReservedOwner, {floating, assigned}}}}});
+  guest->set_runtime_block(Cidr::parse("10.32.0.16/28")->range());
+  guest.reachable = {kSelf};
+  CHECK(guest.hear(hub.ring(), kSelf).empty());
+  guest.deny(hub.ring().universe, kSelf);
+  CHECK(guest->denied() == std::set{assigned.addr()});
+}
+
+TEST_CASE("allocator: shares: an ephemeral host does not get a removed host's addresses") {
+  Solo hub({.universe = "10.32.0.0/12"});
+  hub.reachable = {kOther};
+  hub.ask(hub.ring().universe);
+  const IntervalSet removed(ranges_of(hub.ring(), kOther));
+  const PeerName third = PeerName::from_u48(kOther.value() + 1);
+  hub.reachable = {third};
+  SUBCASE("from a donor") {
+    hub.ephemeral = {third};
+    hub.ask(TakeOver{.peer = kOther.text()});
+    REQUIRE(ranges_of(hub.ring(), kOther).empty());
+    hub.ask(hub.ring().universe, third);
+    CHECK_FALSE(removed.intersects(ranges_of(hub.ring(), third).at(0)));
+  }
+  SUBCASE("or by removing it") {
+    hub.ephemeral = {kSelf};
+    hub.ask(TakeOver{.peer = kOther.text()});
+    CHECK(IntervalSet(ranges_of(hub.ring(), kOther)) == removed);
+  }
+}
+
 }  // namespace weft::ipam::test

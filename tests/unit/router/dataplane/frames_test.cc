@@ -256,6 +256,13 @@ TEST_CASE("dataplane: learning: a VRRP address is a duplicate only while it keep
   CHECK(duplicates_after(1, 10s).empty());
 }
 
+TEST_CASE("dataplane: learning: the address of another host's bridge cannot be contested") {
+  overlay::MacContests contests;
+  contests.note({}, MacAddr::of(peer_name(2)), peer_name(2));
+  contests.note({}, mac(11), peer_name(2));
+  CHECK(contests.contested({}) == std::vector{mac(11)});
+}
+
 TEST_CASE("dataplane: learning: frames within one bridge and to bridges stay where they are") {
   Pair pair(std::nullopt);
   pair.settle();
