@@ -376,6 +376,21 @@ std::vector<NamedHost> recall_unfinished(const RevokeJournal& journal, MeshRecor
   return out;
 }
 
+// Includes those that an interrupted command has listed as members, but not yet revoked.
+std::vector<NamedHost> newcomers_beside(const MeshRecords& mesh, const RevokeJournal& journal,
+                                        PeerName chosen) {
+  std::vector<NamedHost> out;
+  std::ranges::transform(trust::newcomers_beside(mesh.state.directory, chosen, mesh.self()),
+                         std::back_inserter(out), as_named);
+  for (const NamedHost& host : journal.hosts()) {
+    const PeerName name = peer_name_of(host);
+    const trust::HostEntry* known = mesh.state.directory.find(name);
+    if (name == chosen || name == mesh.self() || contains_host(out, name)) continue;
+    if (known != nullptr && known->belongs()) out.push_back(host);
+  }
+  return out;
+}
+
 ExitCode revoke(const Context& context, const RevokeOptions& options) {
   const auto before = SecretClient(context).progress();
   if (!before) return context.fail(before.error());
@@ -412,9 +427,7 @@ ExitCode revoke(const Context& context, const RevokeOptions& options) {
   }
   if (auto done = confirm_namesake(context, mesh, options, host->name); !done)
     return context.fail(done.error());
-  std::vector<NamedHost> newcomers;
-  std::ranges::transform(trust::newcomers_beside(mesh.state.directory, host->name, mesh.self()),
-                         std::back_inserter(newcomers), as_named);
+  const std::vector<NamedHost> newcomers = newcomers_beside(mesh, journal, host->name);
   auto revoked = unwanted_newcomers(context, options, newcomers);
   if (!revoked) return context.fail(revoked.error());
   std::ranges::remove_copy(unfinished, std::back_inserter(*revoked), host->name, peer_name_of);
@@ -435,6 +448,8 @@ ExitCode revoke(const Context& context, const RevokeOptions& options) {
                 << take_addresses(context, one) << "\n";
     journal.remove(one);
   }
+  for (const NamedHost& kept : newcomers)
+    journal.remove(kept);
   return ExitCode::done;
 }
 

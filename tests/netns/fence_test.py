@@ -300,9 +300,9 @@ def forced_reset():
                 docker.run("weave", "setup", "docker")
                 host.weave("stop")
             said = host.checked("weave", "reset", "--force").stderr
-            check(f"weaver {daemon}: --force removes Docker's network and DNS server",
+            check(f"weaver {daemon}: --force removes Docker's network and DNS settings",
                   "weave" not in docker.docker("network", "ls")
-                  and "172.30." not in docker.read("/etc/docker/daemon.json"), said)
+                  and "dns" not in docker.read("/etc/docker/daemon.json"), said)
         check("the containers still run", len(docker.docker("ps", "-q").split()) == 2)
 
 

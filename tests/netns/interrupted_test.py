@@ -36,6 +36,24 @@ def revoke():
               admin.run("weave", "revoke", ADMIN_KEY, "h2").returncode == 1)
 
 
+def revoke_with_newcomer():
+    with sites("site public h1 h2 h3 h4") as lab:
+        admin, token = lab["h1"], lab.token()
+        for name in ("h2", "h3"):
+            lab[name].weave("join", token)
+        lab["h4"].weave("join", lab.token("--ephemeral"))
+        words = f"revoke {ADMIN_KEY} h2 --newcomers revoke --tokens cancel"
+        lab["h3"].signal_weaver("STOP")
+        with admin.start("sh", "-c", f"echo $$; exec weave {words}") as command:
+            pid = command.stdout.readline().strip()
+            wait_for("the first roster is signed", 20,
+                     lambda: "cancelled" in admin.weave("invite", "--list"))
+            admin.must("kill", "-KILL", pid)
+        lab["h3"].signal_weaver("CONT")
+        admin.weave(*words.split())
+        wait_for("a second run revokes the newcomer", 10, lambda: "revoked" in lab["h4"].problems())
+
+
 def docker_setup():
     with sites("site public h1 h2") as lab:
         host = lab["h2"]
@@ -83,4 +101,4 @@ def prompts():
 
 
 if __name__ == "__main__":
-    main(revoke, docker_setup, prompts)
+    main(revoke, revoke_with_newcomer, docker_setup, prompts)

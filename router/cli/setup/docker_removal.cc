@@ -10,6 +10,7 @@
 #include "router/cli/setup/docker_setup.h"
 #include "router/cli/setup/runtime_setup.h"
 #include "router/cli/weaver_options.h"
+#include "router/client/host_servers.h"
 #include "router/host/process/child.h"
 
 namespace weft::cli {
@@ -64,9 +65,12 @@ class DockerRemoval {
   Result<void, Failure> evict() {
     evicts_ = true;
     keeps_plugin_ = has_bridge(file_.text.values(), info_.bridge);  // until Docker restarts
-    auto done = remove_network();
-    if (done) done = clean_file();
-    return done ? remove_files() : done;
+    const auto removed = remove_network();
+    if (info_.servers.empty()) infer_dns();
+    if (auto cleaned = clean_file(); !cleaned) return cleaned;
+    if (keeps_plugin_)
+      out() << "If this host joins again, run weave setup docker with --default or --remove\n";
+    return removed ? remove_files() : removed;
   }
 
  private:
@@ -78,6 +82,7 @@ class DockerRemoval {
     return !print_;
   }
   Result<void, Failure> remove_network();
+  void infer_dns();
   Result<void, Failure> clean_file();
   Result<void, Failure> remove_files();
   Result<void, Failure> release();
@@ -117,6 +122,15 @@ Result<void, Failure> DockerRemoval::remove_network() {
     info_.gateway = network->value(json::json_pointer("/IPAM/Config/0/Gateway"), "");
   if (!begins("remove", "removed", "Docker's network weave")) return {};
   return without_value(docker_.ask("DELETE", target));
+}
+
+// A stopped weaver cannot tell what setup has added, so this assumes what setup would add now.
+void DockerRemoval::infer_dns() {
+  const json servers = file_.text.values().value("dns", json::array());
+  if (!servers.is_array() || servers.empty() || servers.front() != info_.gateway) return;
+  if (auto copied = servers_behind(info_.gateway); servers == json(copied))
+    info_.servers = std::move(copied);
+  info_.options = docker_files::pinned_options(host_servers::search_rules().options);
 }
 
 Result<void, Failure> DockerRemoval::clean_file() {
