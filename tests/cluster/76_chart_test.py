@@ -20,7 +20,7 @@ def server_side_apply():
     ensure_installed()
     rolled_out()
     for setting in ("mtu=0", "env.WEAVE_METRICS_ADDR=[::]:6782", "resources.limits.cpu=250m"):
-        manifest = rendered(setting)
+        manifest = rendered(setting, "serverSideApply=true")
         wait_for(f"server-side apply accepts {setting}", 0, lambda: kubectl(
             "apply", "--server-side", "--dry-run=server", "-f", "-", stdin=manifest))
 

@@ -67,8 +67,8 @@ func main() {
 			_, found := table[key]
 			return found
 		},
-		"ternary": func(yes, no string, condition bool) string {
-			return map[bool]string{true: yes, false: no}[condition]
+		"ternary": func(yes, no any, condition bool) any {
+			return map[bool]any{true: yes, false: no}[condition]
 		},
 		"replace": func(from, to, text string) string {
 			return strings.ReplaceAll(text, from, to)

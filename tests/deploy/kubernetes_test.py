@@ -38,7 +38,8 @@ OTHER = {"image.pullPolicy": "Always", "image.pullSecrets": [{"name": "x"}],
 # Debian's has a folder of its own.
 STANDBY = "weave-net-standby"
 GO = shutil.which("go") or shutil.which("go", path="/usr/lib/go-1.19/bin")
-BESIDES = {"apiServer.port": {"apiServer.host": "10.0.0.1"},
+BESIDES = {"serverSideApply": {"env": {"HOSTNAME": "h"}}, "env": {"serverSideApply": True},
+           "apiServer.port": {"apiServer.host": "10.0.0.1"},
            "metrics.labels": {"metrics.podMonitor": True, "metrics.alerts": True},
            "moveFromWeave": {"policy.enabled": False},
            **{f"policy.{name}": {"policy.enabled": True}
@@ -109,7 +110,12 @@ def containers(path, value):
 
 
 class Tools(unittest.TestCase):
-    def test_env_replaces_any_variable_instead_of_repeating_it(self):
+    def test_an_override_follows_the_charts_variable_as_in_earlier_releases(self):
+        env = containers("serverSideApply", False)[0]["env"]
+        self.assertEqual([one.get("value") for one in env if one["name"] == "HOSTNAME"],
+                         [None, "h"])
+
+    def test_for_server_side_apply_env_replaces_any_variable(self):
         names = sorted(one["name"] for one in pod()["containers"][0]["env"])
         for weave in containers("env", dict.fromkeys(names, "x"))[::2]:
             self.assertEqual(weave["env"], [{"name": name, "value": "x"} for name in names])

@@ -109,6 +109,9 @@ OPTIONS = [
     Option("env", {}, {"type": "object", "additionalProperties": TEXT},
            "Extra environment variables for weave-kube, such as `EXTRA_ARGS: --log-level=debug`. "
            "They override those that the chart sets."),
+    Option("serverSideApply", False, SWITCH,
+           "List a variable that `env` overrides only once, as server-side apply and Helm 4 "
+           "require. With client-side apply, changing this value resets those variables."),
     Option("apiServer.host", "", TEXT,
            "API server address that works without kube-proxy (KUBERNETES_SERVICE_HOST)."),
     Option("apiServer.port", 6443, PORT, "Port for apiServer.host (KUBERNETES_SERVICE_PORT)."),

@@ -81,6 +81,9 @@ forwardFrom: []
 # Extra environment variables for weave-kube, such as `EXTRA_ARGS: --log-level=debug`. They override
 # those that the chart sets.
 env: {}
+# List a variable that `env` overrides only once, as server-side apply and Helm 4 require. With
+# client-side apply, changing this value resets those variables.
+serverSideApply: false
 apiServer:
   # API server address that works without kube-proxy (KUBERNETES_SERVICE_HOST).
   host: ""

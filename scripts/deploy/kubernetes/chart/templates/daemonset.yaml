@@ -1,5 +1,8 @@
 {{- /* The weave container's variables. Defaults are omitted so that a value set with kubectl survives kubectl apply. */}}
 {{- $overrides := dict | or .Values.env }}
+{{- /* Server-side apply rejects a duplicate name. Client-side apply, when it removes a duplicate, removes both entries. */}}
+{{- $none := dict }}
+{{- $omitted := not .Values.serverSideApply | ternary $none $overrides }}
 {{- $listen := not .Values.metrics.enabled | ternary "127.0.0.1" "0.0.0.0" }}
 {{- $env := dict "IPALLOC_RANGE" .Values.ipam.range "HAIRPIN_MODE" .Values.hairpin "HOST_ROOT" "/host" "DB_PREFIX" "/weavedb/weave-net" }}
 {{- $_ := printf "%v:%v" .Values.http.host .Values.http.port | set $env "WEAVE_HTTP_ADDR" }}
@@ -125,7 +128,6 @@ spec:
         {{ $label | toYaml }}: {{ $value | quote }}
 {{- end }}
 {{- if $surge }}
-{{- $none := dict }}
 {{- $affinity := $.Values.affinity | default $none }}
 {{- $pods := index $affinity "podAffinity" | default $none }}
       affinity:
@@ -172,15 +174,14 @@ spec:
 {{- end }}
           terminationMessagePolicy: FallbackToLogsOnError
           env:
-{{- /* Server-side apply rejects a duplicate name, so whatever `env` overrides is left out. */}}
 {{- range $variable, $value := $env }}
-{{- if hasKey $overrides $variable | not }}
+{{- if hasKey $omitted $variable | not }}
             - name: {{ $variable }}
               value: {{ $value | quote }}
 {{- end }}
 {{- end }}
 {{- range $variable, $path := dict "HOSTNAME" "spec.nodeName" "POD_NAMESPACE" "metadata.namespace" "POD_NAME" "metadata.name" "POD_UID" "metadata.uid" }}
-{{- if hasKey $overrides $variable | not }}
+{{- if hasKey $omitted $variable | not }}
             - name: {{ $variable }}
               valueFrom:
                 fieldRef:
@@ -189,7 +190,7 @@ spec:
 {{- end }}
 {{- end }}
 {{- range $variable, $suffix := dict "WEAVE_PASSWORD" "" "WEAVE_PASSWORD_OLD" "-old" }}
-{{- if hasKey $overrides $variable | not | and $.Values.encryption.enabled }}
+{{- if hasKey $omitted $variable | not | and $.Values.encryption.enabled }}
             - name: {{ $variable }}
               valueFrom:
                 secretKeyRef:
