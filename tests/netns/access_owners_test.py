@@ -19,6 +19,7 @@ from route_lab import sh
 from stream import Stream
 
 OTHER_MAC = "02:00:00:00:00:99"
+SELF_TEST_MACS = ("02:77:65:66:74:02", "02:77:65:66:74:03")
 FLOATING = both("10.47.255.100")
 FAILOVER_SECONDS = 3
 ALL_PROTOCOLS = 3  # ETH_P_ALL
@@ -75,6 +76,8 @@ def count_udp(capture):
     capture.setblocking(False)
     with contextlib.suppress(BlockingIOError):
         while frame := capture.recv(64):
+            if frame[6:12].hex(":") in SELF_TEST_MACS:
+                continue
             count += frame[12:14] + frame[23:24] == b"\x08\x00\x11"
             count += frame[12:14] + frame[20:21] == b"\x86\xdd\x11"
     return count
