@@ -34,14 +34,21 @@ def perform(mesh: Mesh, one: Line, world: World) -> None:
 
 def _change_container(mesh: Mesh, one: Line, world: World) -> None:
     slot, address, mac = one.words[0], "", ""
-    for containers in mesh.containers.values():
+    for host, containers in mesh.containers.items():
         if slot in containers.running:
             mesh.disappear(world, slot)
             if one.kind == "move":
                 mac = duplicate.mac_in(containers.running[slot].ns)
             address = containers.remove(slot).addresses[0]
+            if one.kind == "move" and world.hosts[host].revoked and _is_used(mesh, world, address):
+                address = ""
     if slot in world.containers:
         mesh.start_containers(world, world.containers[slot].host, address=address, mac=mac)
+
+
+def _is_used(mesh: Mesh, world: World, address: str) -> bool:
+    """A revoked host's addresses are reclaimed, and may have been allocated again."""
+    return any(address in mesh.machines[name].weave("ps").split() for name in world.members())
 
 
 def _duplicate(mesh: Mesh, one: Line, world: World) -> None:
