@@ -93,8 +93,10 @@ class Guests:
         admin = self._mesh.machines["h1"]
         with self._container(admin, 2, f"{address}/{DEFAULT_SUBNET.partition('/')[2]}"):
             self._mesh.network.filter(world)
-            self._expect("it returns, and reports the reused address", lambda: (
-                _is_owner(admin, guest) and address in guest.problems()), RETURN_SECONDS)
+            self._expect("it returns, and reports that the reused address is denied", lambda: (
+                _is_owner(admin, guest) and any(
+                    address in line and "does not hand over" in line
+                    for line in guest.problems().splitlines())), RETURN_SECONDS)
             if not _allows_all(world):
                 return
             target = admin.expose()
