@@ -48,16 +48,16 @@ std::string why_not_joined(const std::string& peer, const SecretProgress& progre
   const std::string& trouble = progress.trouble;
   if (progress.cause == LinkCause::proxy_failed) {
     return "cannot join: " + trouble +
-           ". Run this command again while `weave invite` is still waiting. If that host is behind "
-           "a home router, forward TCP and UDP 6783 to it, or run `weave init` and `weave invite` "
-           "on a host that the others can reach";
+           ". Run this command again while `weave invite` is still waiting";
   }
   if (trouble.empty() || trust::is_dial_failure(progress.cause)) {
     const bool ipv6 = std::ranges::count(peer, ':') > 1 && progress.cause == LinkCause::port_closed;
     return "cannot join through " + peer + ": " + (trouble.empty() ? "no answer" : trouble) +
            (ipv6 ? " (its weaver needs --host=:: to listen on IPv6)" : "") +
            ". Check that weaver runs there and that its TCP port (6783 by default) is open, then "
-           "run this command again while `weave invite` is still waiting";
+           "run this command again while `weave invite` is still waiting. If that host is behind "
+           "a home router, forward TCP and UDP 6783 to it, or run `weave init` and `weave invite` "
+           "on a host that the others can reach";
   }
   if (progress.cause == LinkCause::unresolved || progress.cause == LinkCause::own_address)
     return "cannot join through " + peer + ": " + trouble;
