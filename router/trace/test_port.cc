@@ -193,7 +193,12 @@ std::optional<SelfTestFailure> TestPort::run_round(const SelfTestSetup& setup, s
     device.addresses.push_back(gateway.addr());
   SeededRng rng(seed);
   for (const SelfCheck& check : plan_self_checks(setup, device, rng)) {
-    if (!passes(check)) return traces ? explain(check, setup.bridge) : SelfTestFailure{};
+    const bool passed = passes(check);
+    auto failure = !passed && traces ? explain(check, setup.bridge) : SelfTestFailure{};
+    // The kernel would probe its new neighbor later, and flood that frame if weaver has stopped.
+    if (check.goal == SelfCheck::Goal::gateway)
+      static_cast<void>(net::forget_neighbor(*nl, bridge->index, check.request.source.ip));
+    if (!passed) return failure;
   }
   return setup.tests_routing ? test_routing(*nl, *bridge, *gateways, *container) : std::nullopt;
 }

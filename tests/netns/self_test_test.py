@@ -93,7 +93,8 @@ def check_frames_stay():
     check("with self-test = false there is no port", "vethwe-test" not in sh("h2", "ip link"))
     check("the port does not change the bridge", bridge_of_h2() == before)
     with watching("h1", "h2", "p1", "p2") as seen:
-        time.sleep(ROUND_SECONDS + 2)
+        neighbors = sh("h1", f"timeout {ROUND_SECONDS + 2} ip monitor neigh || true")
+    check("the kernel does not probe the port", f"{TEST_MACS[0]} PROBE" not in neighbors)
     check("the frames reach no container or other host", seen == {"h1"}, str(seen))
     check("weaver does not learn their addresses",
           TEST_MACS[0][:-2] not in lab("weave", "h1", "report"))

@@ -44,4 +44,11 @@ std::optional<MacAddr> cached_neighbor(Netlink& nl, IfIndex link, const IpAddr& 
   return found;
 }
 
+Result<> forget_neighbor(Netlink& nl, IfIndex link, const IpAddr& address) {
+  Request request(RTM_DELNEIGH, NLM_F_REQUEST);
+  request.fixed(ndmsg{.ndm_family = address_family(address.family()), .ndm_ifindex = link.value});
+  request.ip(NDA_DST, address);
+  return nl.call(request, "cannot remove a neighbor");
+}
+
 }  // namespace weft::linux_net

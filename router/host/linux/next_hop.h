@@ -31,5 +31,6 @@ Result<NextHop> find_next_hop(Netlink& nl, const PacketToRoute& packet);
 
 // From the neighbor table.
 std::optional<MacAddr> cached_neighbor(Netlink& nl, IfIndex link, const IpAddr& address);
+Result<> forget_neighbor(Netlink& nl, IfIndex link, const IpAddr& address);
 
 }  // namespace weft::linux_net
