@@ -34,9 +34,10 @@ void name_strays(const peer::Peer& peer, const DockerService& docker,
   if (strays.empty()) return;
   std::map<Ipv4Addr, std::string> names;
   if (peer.names() != nullptr) {
-    for (const dns::Entry& entry : peer.names()->table().entries_of(peer.node().name()))
+    for (const dns::Entry& entry : peer.names()->table().entries_of(peer.node().name())) {
       if (entry.registered())
         names[entry.address.last_32_bits()] = entry.name.substr(0, entry.name.find('.'));
+    }
   }
   if (const auto* containers = docker.containers()) {
     for (const auto& [id, container] : *containers) {

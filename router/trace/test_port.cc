@@ -79,9 +79,10 @@ void forget_connection(const SelfCheck& check) {
 std::string routing_obstacle(net::Netlink& nl, const net::Link& bridge, const IpAddr& container) {
   constexpr Ipv4Addr kOutside{0xcb007101};  // 203.0.113.1, of RFC 5737
   if (std::string why = why_not_forwarding(bridge.name, Family::ipv4); !why.empty()) return why;
-  if (!net::find_next_hop(nl, {container}))
+  if (!net::find_next_hop(nl, {container})) {
     return "a route or routing rule rejects replies for " + container.text() +
            "; see ip route and ip rule";
+  }
   const auto there = net::find_next_hop(nl, {kOutside, container, bridge.index});
   if (!there || there->local || there->link == bridge.index) return "";
   const auto uplink = net::find_link(nl, there->link);

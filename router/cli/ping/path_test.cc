@@ -97,9 +97,10 @@ class Steps {
     if (failed_ && !has_dns_answer_ && resolver->second_server) {
       const FailedStep first = *std::exchange(failed_, std::nullopt);
       auto addresses = look_up({.server = resolver->second_server, .search = resolver->search});
-      if (!addresses.empty())
+      if (!addresses.empty()) {
         return found(std::move(addresses),
                      dns_origin() + "; lookups are slow, because " + first.loss.finding.problem);
+      }
       failed_ = first;
       has_dns_answer_ = false;
     }

@@ -7,6 +7,7 @@
 #include <charconv>
 #include <optional>
 
+#include <arpa/inet.h>  // must precede the kernel's headers
 #include <linux/netfilter.h>
 
 #include "router/host/linux/internal/nft_command.h"

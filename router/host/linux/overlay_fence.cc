@@ -41,9 +41,10 @@ std::string render_address_fence(const std::vector<IpAddr>& addresses) {
   std::string out = empty_fence() + add_to_fence("set", "denied { type ipv4_addr; }") +
                     add_to_fence("set", "denied6 { type ipv6_addr; }") +
                     add_to_fence("chain", "sources") + add_to_fence("chain", "inbound");
-  for (const IpAddr& one : addresses)
+  for (const IpAddr& one : addresses) {
     out +=
         add_to_fence("element", (one.is_ipv4() ? "denied { " : "denied6 { ") + one.text() + " }");
+  }
   for (const char* rule : {"sources ip saddr @denied drop", "sources arp saddr ip @denied drop",
                            "sources ip6 saddr @denied6 drop", "inbound ip daddr @denied drop",
                            "inbound ip6 daddr @denied6 drop", "inbound jump sources"})

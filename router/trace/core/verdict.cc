@@ -74,9 +74,10 @@ class Judge {
 
   Finding lost(Place place, const std::string& host, const Passage& passage) const {
     const std::string who = place == Place::source ? "the container" : "host " + host;
-    if (passage.fate == Fate::unknown)
+    if (passage.fate == Fate::unknown) {
       return tentative(
           {Place::unknown, host, "the trace of " + who + " is incomplete" + passage.cause()});
+    }
     Finding out{.place = place,
                 .host = host,
                 .problem = who + " drops " + name_of(passage.packet) + passage.cause(),
