@@ -146,7 +146,7 @@ def with_a_relay():
         check("hosts with a relay do not use TCP",
               "tcp" not in overlays("h1") and ping("h1", "h2")[0] == 0, str(lines("h1")))
         for words, code, text in ((["h9"], 1, "no host"), (["h1"], 1, "this host"),
-                                  ([], 2, "HOST or --all")):
+                                  ([], 2, "TARGET or --all")):
             done = weave("h1", "ping", *words)
             check(f"ping {words}: a clear error", done.returncode == code and text in done.stderr,
                   done.stderr)
