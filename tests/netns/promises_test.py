@@ -82,19 +82,22 @@ def duplicate_macs():
     with virtual_router("h1"), virtual_router("h3"):
         routers = [Station("router-h1"), Station("router-h3")]
 
-        def problems(*options):
+        def problems(hosts, *options):
             for router in routers:
                 for mac in (VIRTUAL_MAC, NESTED_MAC):
                     router.send(BROADCAST, b"active %f" % time.monotonic(), mac)
                 time.sleep(0.3)
-            return weave("h3", "status", "--check", *options).stderr
+            return "".join(weave(host, "status", "--check", *options).stderr for host in hosts)
 
-        for what, mac in (("a VRRP address", VIRTUAL_MAC), ("a nested container's", NESTED_MAC)):
-            wait_for(f"duplicate MAC: {what} is reported", 25,
-                     lambda mac=mac: f"{mac} is also in use on another host" in problems())
+        wait_for("duplicate MAC: a VRRP address is reported", 25,
+                 lambda: f"{VIRTUAL_MAC} is also in use on another host" in problems(["h3"]))
+        # Both hosts claim a nested address once. The one that loses this race reports it.
+        both = ["h1", "h3"]
+        wait_for("duplicate MAC: a nested container's is reported", 25,
+                 lambda: f"{NESTED_MAC} is also in use on another host" in problems(both))
         for code in ("mac-duplicate", "host-setup-wrong"):
             check(f"duplicate MAC: --ignore {code} skips it",
-                  "also in use" not in problems("--ignore", code))
+                  "also in use" not in problems(both, "--ignore", code))
 
 
 def await_path(overlay):
