@@ -86,6 +86,8 @@ def run(tally: Tally, bin_dir: str, wanted: list[str]) -> None:
     subprocess.run([f"{ROOT}/scripts/install-deps", "kernels"], check=True)
     series = {kernel.series for kernel in KERNELS}
     names = [name for name in wanted if name not in series]
+    if unknown := {*names} - {program.name for program in kernel_guest.PROGRAMS}:
+        raise SystemExit(f"no kernel or kernel test is named {', '.join(sorted(unknown))}")
     chosen = [kernel for kernel in KERNELS
               if kernel.series in wanted or series.isdisjoint(wanted)]
 
