@@ -11,8 +11,9 @@ void MacContests::note(TimePoint now, MacAddr mac, PeerName other) {
   if (at == series_.end()) {
     if (series_.size() == kAddressesMax) return;
     series_.push_back({mac, other, now});
-    ++series_begun_;
+    ++changes_;
   } else if (now - at->last >= kBurst) {
+    if (at->length < kSeriesMin) ++changes_;
     *at = {mac, other, now, std::min(at->length + 1, kSeriesMin)};
   }
 }

@@ -31,7 +31,8 @@ class MacContests {
   std::map<MacAddr, PeerName> duplicates(TimePoint now) const;
   // All that are contested now, even once.
   std::vector<MacAddr> contested(TimePoint now) const;
-  std::size_t series_begun() const { return series_begun_; }
+  // Grows with each contest of a series, until that has become a duplicate.
+  std::size_t changes() const { return changes_; }
 
  private:
   struct Series {
@@ -41,7 +42,7 @@ class MacContests {
     int length = 1;
   };
   std::vector<Series> series_;
-  std::size_t series_begun_ = 0;
+  std::size_t changes_ = 0;
 };
 
 }  // namespace weft::overlay

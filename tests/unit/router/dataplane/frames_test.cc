@@ -263,6 +263,14 @@ TEST_CASE("dataplane: learning: the address of another host's bridge cannot be c
   CHECK(contests.contested({}) == std::vector{mac(11)});
 }
 
+TEST_CASE("dataplane: learning: each contest prompts a check, until the address is a duplicate") {
+  overlay::MacContests contests;
+  for (int count = 1; count < 10; ++count) {
+    contests.note(TimePoint(count * 1s), mac(11), peer_name(2));
+    CHECK(static_cast<int>(contests.changes()) == std::min(count, overlay::MacContests::kSeriesMin));
+  }
+}
+
 TEST_CASE("dataplane: learning: frames within one bridge and to bridges stay where they are") {
   Pair pair(std::nullopt);
   pair.settle();
