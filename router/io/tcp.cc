@@ -3,6 +3,7 @@
 
 #include <array>
 #include <set>
+#include <utility>
 
 #include <boost/asio/ip/tcp.hpp>
 #include <boost/asio/post.hpp>
@@ -190,6 +191,7 @@ struct TcpStream::State : std::enable_shared_from_this<State> {
   bool started = false;
   bool silent = false;  // no more callbacks
   bool drain_told = false;
+  bool asked_for_bbr = false;
 };
 
 TcpStream::TcpStream(std::shared_ptr<State> state) : state_(std::move(state)) {}
@@ -241,6 +243,13 @@ void TcpStream::set_patient(bool patient) {
   if (info.tcpi_retransmits > 0 && std::chrono::microseconds(info.tcpi_rto) > kBackOffMax) {
     state_->end_later({Errc::refused, 0, "TCP has stalled during heavy packet loss; reconnecting"});
   }
+}
+
+void TcpStream::prefer_bbr() {
+  if (std::exchange(state_->asked_for_bbr, true)) return;
+  constexpr std::string_view kName = "bbr";
+  ::setsockopt(state_->socket.native_handle(), IPPROTO_TCP, TCP_CONGESTION, kName.data(),
+               kName.size());
 }
 
 void TcpStream::close() {

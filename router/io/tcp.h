@@ -57,6 +57,9 @@ class TcpStream {
   // For a peer that is known to be alive behind a lossy path: the kernel retransmits more often,
   // and gives up much later. Afterward, a stream that is in a long back-off is closed.
   void set_patient(bool patient);
+  // For a stream that carries many flows, which would share one window that each loss shrinks.
+  // BBR ignores light loss. Where the kernel lacks it, nothing changes. Further calls cost nothing.
+  void prefer_bbr();
   // Stops reading, sends what is queued (for at most kCloseGrace), then resets the connection, as
   // Weave does, so that no port lingers. No more callbacks.
   void close();

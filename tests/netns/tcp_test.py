@@ -179,6 +179,30 @@ def outage():
               ended == harness.metric("h1", "weave_connection_terminations_total"))
 
 
+def congestion_control():
+    def uses_bbr(host):
+        return " bbr " in netns.sh(*netns.command(
+            state().host(host).ns, "ss", "-Hti", "sport = 6783 or dport = 6783"))
+
+    with running("--hosts", "2", "--password", "x"):
+        check("a link that carries only gossip keeps the host's default", not uses_bbr("h1"))
+        lab("link", "h1", "rate=20mbit", "delay=20ms", "loss=1%")
+        block("meta l4proto udp")
+        wait_for("the link falls back to TCP", 30,
+                 lambda: overlays("h1") == ["tcp"] and talk("p1", "p2"))
+        with open("/proc/sys/net/ipv4/tcp_available_congestion_control") as file:
+            available = "bbr" in file.read().split()
+        check("both ends use BBR if the kernel has it",
+              uses_bbr("h1") == uses_bbr("h2") == available)
+        transfer = harness.Transfer("p1", "p2", 10_000_000)
+        time.sleep(2)
+        block("meta l4proto { tcp, udp }")
+        time.sleep(8)
+        block("meta l4proto udp")
+        wait_for("traffic returns after an outage", 15 + SLACK, lambda: talk("p1", "p2"))
+        check("the interrupted transfer finishes", transfer.finish(60), transfer.text)
+
+
 def old_version():
     with tempfile.TemporaryDirectory() as directory:
         old = released.program("weaver", directory)
@@ -203,4 +227,5 @@ def old_version():
                       done.returncode == 1 and "too old" in done.stdout, done.stdout)
 
 
-harness.main(without_udp, udp_stops, with_a_relay, a_relay_appears, outage, old_version)
+harness.main(without_udp, udp_stops, with_a_relay, a_relay_appears, outage, congestion_control,
+             old_version)

@@ -337,6 +337,7 @@ void Engine::pass_on_events() {
   for (const dataplane::Output::Control& control : output_.control)
     on_mesh(&gossip::Node::send_overlay_control, control.link, control.payload);
   for (dataplane::Output::TcpFrames& frames : output_.tcp_frames) {
+    mesh_->prefer_bbr(frames.link);
     if (!on_mesh(&gossip::Node::send_overlay_frames, frames.link, std::move(frames.payload)))
       parts_.dataplane.on_tcp_frames_dropped(frames.count);
   }
@@ -368,7 +369,7 @@ void Engine::pass_on_events() {
     on_mesh(&gossip::Node::on_traffic, peer);
   for (const dataplane::Output::Failed& failed : output_.failed)
     on_mesh(&gossip::Node::on_overlay_failed, failed.link, failed.reason);
-  const std::size_t contests = parts_.dataplane.mac_contests().series_begun();
+  const std::size_t contests = parts_.dataplane.mac_contests().changes();
   if (std::exchange(mac_contests_seen_, contests) != contests && mac_contested_) mac_contested_();
 }
 

@@ -105,6 +105,11 @@ void MeshDriver::set_patient(gossip::LinkId link, bool patient) {
     stream->second->set_patient(patient);
 }
 
+void MeshDriver::prefer_bbr(gossip::LinkId link) {
+  if (const auto stream = streams_.find(link); stream != streams_.end())
+    stream->second->prefer_bbr();
+}
+
 void MeshDriver::dial(const gossip::Dial& dial) {
   gossip::LinkId link = dial.link;
   if (proxy_ && !dial.proxy_target.empty()) return proxy_->dial(link, dial.proxy_target);
