@@ -34,6 +34,7 @@ enum class RootRequest : std::uint8_t {
   release_resolver,
   load_kernel_path,
   access_map,
+  load_steering,
   start_agent,
   poll_agent,
   end_agent,

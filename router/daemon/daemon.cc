@@ -59,6 +59,11 @@ void tell_lacks(const PacketEdges& edges) {
     log(LogLevel::info, "swift",
         "datagrams are received one by one, which reduces throughput: the kernel lacks UDP_GRO");
   }
+  if (!edges.layout.has_light_threads) {
+    log(LogLevel::info, "swift",
+        "light flows share their queues with heavy ones, which adds latency under load: " +
+            edges.why_no_light_threads);
+  }
   if (!edges.why_no_direct_port.empty()) {
     log(LogLevel::warning, "swift", "NAT traversal is disabled: " + edges.why_no_direct_port);
   }
@@ -336,12 +341,13 @@ Result<void, Failure> Daemon::start_packets() {
   tell_lacks(edges_);
   big_tcp_ = choose_big_tcp(options_);
   log(LogLevel::info, "swift", "BIG TCP: " + big_tcp_.text);
-  const auto workers = edges_.sockets.size();
+  const auto threads = edges_.sockets.size();
   packets_->start_workers(
       {.us = identity_.name,
+       .layout = edges_.layout,
        .bridge_mtu = static_cast<std::size_t>(network_.mtu()),
        .big_tcp = big_tcp_.families,
-       .ring_bytes = static_cast<std::size_t>(options_.capture_buffer_mb) * 1'000'000 / workers,
+       .ring_bytes = static_cast<std::size_t>(options_.capture_buffer_mb) * 1'000'000 / threads,
        .traces = options_.packet_debug},
       std::move(*edges_.tap), std::move(edges_.sockets));
   // The workers take all frames, whether or not swift is among the overlays.

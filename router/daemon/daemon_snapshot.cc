@@ -202,8 +202,9 @@ Snapshot Daemon::snapshot(gossip::Detail detail) {
   s.counters = dataplane_->counters();
   s.lost = packets_->lost_datagrams();
   if (const swift::WorkerPool* pool = packets_->workers()) {
-    s.workers = pool->counters();
-    add_workers(s.workers, s.counters);
+    s.threads = pool->counters();
+    s.workers = static_cast<std::size_t>(pool->workers());
+    add_workers(s.threads, s.counters);
     s.orders_dropped = pool->orders_dropped();
     s.control_tap = pool->control_counters();
   }

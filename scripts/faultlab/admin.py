@@ -58,6 +58,7 @@ class Admin:
             machine.configure(f"extra-port = {EXTRA_PORT}")
         if host.name == "h2":  # so that key renewals coincide with faults
             machine.configure("rekey-interval = 30")
+        machine.configure(f"workers = {1 + host.number % 3}")  # real hosts differ in their cores
         if host.sleeve:
             machine.configure('overlays = "sleeve,tcp"')
         if world.trusted:

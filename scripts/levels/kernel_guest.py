@@ -29,6 +29,7 @@ PROGRAMS = (
     Program("spoof"),
     Program("marks"),
     Program("swift_kernel", ("checksums", "other_frames")),
+    Program("queues", ("unequal_hosts",)),
     Program("big_tcp", ("containers",)),
     Program("ipvs_sctp"),
     Program("policy", ("test_constructs",)),

@@ -289,7 +289,8 @@ def cpu_seconds(host):
 
 def wakeups_per_thread(host):
     counts = list(_schedstat(host, 2))
-    return sum(counts) / len(counts)
+    # A worker's two threads count as one, since they share its work.
+    return sum(counts) / (len(counts) - metric(host, "weft_workers"))
 
 
 def ring_total(text):

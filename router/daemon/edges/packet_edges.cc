@@ -5,6 +5,7 @@
 #include <cerrno>
 #include <thread>
 
+#include "router/dataplane/steering/steering.h"
 #include "router/dataplane/swift/big_tcp_probe.h"
 
 namespace weft::daemon {
@@ -16,17 +17,30 @@ constexpr int kWorkersByDefaultMax = 8;
 // a longer queue only adds delay, since TCP fills any queue.
 constexpr int kTapQueueLength = 500;
 
-Result<> open_tap(const Options& options, Endpoint at, std::string_view name, PacketEdges& edges) {
-  const int workers =
-      worker_count(options.workers, static_cast<int>(std::thread::hardware_concurrency()));
-  auto sockets = swift::open_udp_group(edges.udp->fd(), at, workers);
+Result<> open_queues(int workers, const UniqueFd& steering, Endpoint at, std::string_view name,
+                     PacketEdges& edges) {
+  edges.layout = {.workers = workers, .has_light_threads = steering.valid()};
+  auto sockets = swift::open_udp_group(edges.udp->fd(), at, edges.layout);
   if (!sockets) return sockets.error();
-  auto tap = linux_net::Tap::open(
-      {.name = std::string(name), .queues = workers, .queue_length = kTapQueueLength});
+  auto tap = linux_net::Tap::open({.name = std::string(name),
+                                   .queues = edges.layout.threads(),
+                                   .queue_length = kTapQueueLength,
+                                   .steering = steering.value()});
   if (!tap) return tap.error();
   edges.tap.emplace(std::move(*tap));
   edges.sockets = std::move(*sockets);
   return {};
+}
+
+Result<> open_tap(const Options& options, Endpoint at, std::string_view name, PacketEdges& edges) {
+  const int workers =
+      worker_count(options.workers, static_cast<int>(std::thread::hardware_concurrency()));
+  const auto program = steering::load_program(static_cast<std::uint32_t>(workers));
+  const Result<> steered =
+      program ? open_queues(workers, *program, at, name, edges) : program.error();
+  if (steered) return {};
+  edges.why_no_light_threads = to_string(steered.error());
+  return open_queues(workers, UniqueFd(), at, name, edges);
 }
 
 }  // namespace
@@ -54,7 +68,7 @@ Result<PacketEdges, Failure> open_packet_edges(io::EventLoop& loop, const Option
   if (const auto opened = open_tap(options, at, tap, edges); !opened)
     edges.why_no_tap = to_string(opened.error());
   if (edges.tap && direct_paths) {
-    auto port = swift::open_direct_port(edges.sockets, at);
+    auto port = swift::open_direct_port(edges.sockets, at, edges.layout);
     edges.direct_port = port ? *port : std::uint16_t{0};
     if (!port) edges.why_no_direct_port = to_string(port.error());
   }

@@ -21,9 +21,11 @@ namespace weft::daemon {
 
 struct PacketEdges {
   std::unique_ptr<io::UdpSocket> udp;
-  // Both or neither: a TAP device, and sockets for as many workers as it has queues.
+  // Both or neither: a TAP device, and sockets for as many threads as it has queues.
   std::optional<linux_net::Tap> tap;
   std::vector<swift::WorkerSockets> sockets;
+  swift::ThreadLayout layout;
+  std::string why_no_light_threads;
   std::string why_no_tap;  // empty: there is one, or none is wanted
   // The workers' port for direct paths; 0: there is none.
   std::uint16_t direct_port = 0;

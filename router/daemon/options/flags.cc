@@ -386,9 +386,8 @@ void declare_packets(CLI::App& app, Options& options, GivenTexts& given) {
   add_choice(app, "--capture",
              "How to capture frames: auto, tap, or pcap (libpcap, which disables swift)",
              options.capture, kKinds);
-  add_number(app, "--workers", "COUNT",
-             "Number of packet worker threads; 0 means one per core, up to 8", options.workers,
-             {0, swift::kWorkersMax});
+  add_number(app, "--workers", "COUNT", "Number of packet workers; 0 means one per core, up to 8",
+             options.workers, {0, swift::kWorkersMax});
   add_list(
       app, "--overlays",
       "Allowed overlays: fastdp (if unencrypted), swift, sleeve, and tcp as a last resort",

@@ -13,6 +13,7 @@
 #include "router/daemon/membership/trust_api.h"
 #include "router/daemon/state/weave_migration.h"
 #include "router/dataplane/fastdp/kernel_objects.h"
+#include "router/dataplane/steering/steering.h"
 #include "router/dns/core/domain_name.h"
 #include "router/host/linux/port_holder.h"
 #include "router/host/linux/root_namespaces.h"
@@ -142,6 +143,7 @@ privsep::RootService weaver_service(const Options& options, const std::string& d
   service.add_proxy(options.docker_api,
                     [proxy = DockerProxy(options.docker_api)] { return proxy.connect(); });
   service.add(RootRequest::load_kernel_path, {.numbers = 1}, fastdp::serve_load_objects);
+  service.add(RootRequest::load_steering, {.numbers = 1}, steering::serve_load_program);
   service.add(RootRequest::access_map, {.numbers = 1, .texts = 2, .fds = 1},
               fastdp::serve_access_map);
   add_inspection(service);

@@ -175,17 +175,22 @@ void add_data_plane(const Snapshot& snapshot, MetricsText& out) {
 
 void add_worker_counts(const Snapshot& snapshot, MetricsText& out, const char* label,
                        NamedCounts (*counts)(const swift::WorkerCounters&)) {
-  for (std::size_t i = 0; i < snapshot.workers.size(); ++i) {
-    for (const auto& [name, value] : counts(snapshot.workers[i])) {
+  for (std::size_t i = 0; i < snapshot.workers; ++i) {
+    NamedCounts sums = counts({});
+    for (std::size_t thread = i; thread < snapshot.threads.size(); thread += snapshot.workers) {
+      const NamedCounts more = counts(snapshot.threads[thread]);
+      for (std::size_t at = 0; at < sums.size(); ++at)
+        sums[at].second += more[at].second;
+    }
+    for (const auto& [name, value] : sums) {
       out.value(value, {{"worker", std::to_string(i)}, {label, name}});
     }
   }
 }
 
 void add_packet_workers(const Snapshot& snapshot, MetricsText& out) {
-  out.gauge("weft_workers", "Packet workers; 0: frames are captured by libpcap.",
-            snapshot.workers.size());
-  if (snapshot.workers.empty()) return;
+  out.gauge("weft_workers", "Packet workers; 0: frames are captured by libpcap.", snapshot.workers);
+  if (snapshot.workers == 0) return;
   out.family("weft_worker_actions_total", "counter", "Operations of each packet worker.");
   add_worker_counts(snapshot, out, "action", worker_actions);
   out.family("weft_worker_dropped_total", "counter",

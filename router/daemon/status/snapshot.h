@@ -140,7 +140,8 @@ struct Snapshot {
   dataplane::Counters counters;
   CaptureStatus capture;
   LostDatagrams lost;
-  std::vector<swift::WorkerCounters> workers;   // of each packet worker; none with libpcap
+  std::vector<swift::WorkerCounters> threads;   // of the packet workers; none with libpcap
+  std::size_t workers = 0;                      // thread i belongs to worker i % workers
   std::uint64_t orders_dropped = 0;             // to the workers, whose queue was full
   swift::TapCounters control_tap;               // the control thread's own writes
   std::optional<KernelStatus> kernel;           // none: there is no kernel path

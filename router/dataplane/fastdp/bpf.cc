@@ -126,11 +126,18 @@ Result<FoundMap> describe_map(int map) {
                            .flags = info.map_flags}};
 }
 
-Result<UniqueFd> load_program(std::string_view name, std::span<const std::uint64_t> instructions,
-                              std::string& log) {
+void refer_to_map(std::uint64_t& instruction, int map) {
+  // The source register marks the immediate number, the upper half, as a map's descriptor.
+  constexpr std::uint64_t kMapDescriptor = 1 << 12;
+  instruction =
+      (instruction & 0xffff0fffU) | kMapDescriptor | static_cast<std::uint64_t>(map) << 32;
+}
+
+Result<UniqueFd> load_program(std::string_view name, std::uint32_t type,
+                              std::span<const std::uint64_t> instructions, std::string& log) {
   lift_memory_limit();
   bpf_attr attributes{};
-  attributes.prog_type = BPF_PROG_TYPE_SCHED_CLS;
+  attributes.prog_type = type;
   attributes.insns = pointer(instructions.data());
   attributes.insn_cnt = static_cast<std::uint32_t>(instructions.size());
   attributes.license = pointer(kLicence);

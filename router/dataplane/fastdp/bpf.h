@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// The calls of bpf(2) that the kernel path needs: maps, and programs that are compiled in.
+// The calls of bpf(2) that Weft needs: maps, and programs that are compiled in.
 #pragma once
 
 #include <cstddef>
@@ -36,9 +36,11 @@ Result<std::vector<FoundMap>> maps_of_program(std::uint32_t program);
 // The result has no descriptor.
 Result<FoundMap> describe_map(int map);
 
+// Completes an instruction that loads the address of a map.
+void refer_to_map(std::uint64_t& instruction, int map);
 // `log` gets the verifier's message if it refuses. `bpftool prog` shows the name.
-Result<UniqueFd> load_program(std::string_view name, std::span<const std::uint64_t> instructions,
-                              std::string& log);
+Result<UniqueFd> load_program(std::string_view name, std::uint32_t type,
+                              std::span<const std::uint64_t> instructions, std::string& log);
 
 // The program's number in the kernel.
 Result<std::uint32_t> number_of(int program);

@@ -67,14 +67,10 @@ Result<KernelObjects::Loaded> load(const Program& program, const std::vector<Uni
                                    std::string& log) {
   std::vector<std::uint64_t> code(program.instructions.begin(), program.instructions.end());
   for (const MapReference& reference : program.maps) {
-    // The source register marks the immediate number, the upper half, as a map's descriptor.
-    constexpr std::uint64_t kMapDescriptor = 1 << 12;
-    const auto map =
-        static_cast<std::uint64_t>(maps[static_cast<std::size_t>(reference.map)].value());
-    code[reference.instruction] =
-        (code[reference.instruction] & 0xffff0fffU) | kMapDescriptor | map << 32;
+    bpf::refer_to_map(code[reference.instruction],
+                      maps[static_cast<std::size_t>(reference.map)].value());
   }
-  auto loaded = bpf::load_program(program.name, code, log);
+  auto loaded = bpf::load_program(program.name, BPF_PROG_TYPE_SCHED_CLS, code, log);
   if (!loaded) return loaded.error();
   const auto number = bpf::number_of(loaded->value());
   if (!number) return number.error();

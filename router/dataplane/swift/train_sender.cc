@@ -10,6 +10,7 @@
 #include <netinet/in.h>
 #include <netinet/udp.h>
 #include <poll.h>
+#include <sys/ioctl.h>
 #include <sys/socket.h>
 
 #include "base/socket/ip_socket_address.h"
@@ -20,6 +21,13 @@ namespace {
 
 // Time to wait for a full socket buffer, in ms, before a train is dropped.
 constexpr int kBufferWait = 1;
+// Heartbeats, acknowledgments and small requests add little to a queue, and always pass.
+constexpr std::size_t kSmallTrainMax = 512;
+// Roughly what the kernel charges a socket for a packet, beyond its bytes.
+constexpr std::size_t kPacketOverhead = 1024;
+// Each stream has its own TTL, above sleeve's. That keeps the receiver's kernel from joining
+// datagrams that come from one port, but belong to different threads.
+constexpr int kFirstTimeToLive = 255 - kStreamMax;
 
 // An IPv4 timestamp option without room, whose overflow count is 14. Each node increments that
 // count, and the one at which it would exceed 15 discards the datagram (RFC 791).
@@ -60,8 +68,8 @@ struct Envelope {
     if (!train.local.any() && train.local.is_ipv4() == ipv4) add_source(train.local);
     if (segment_size != 0) control.add(SOL_UDP, UDP_SEGMENT, segment_size);
     if (train.first_hop_only && ipv4) control.add(SOL_IP, IP_RETOPTS, kOneHopLeft);
-    if (train.time_to_live == 0) return;
-    control.add(ipv4 ? SOL_IP : SOL_IPV6, ipv4 ? IP_TTL : IPV6_HOPLIMIT, int{train.time_to_live});
+    const int hops = train.time_to_live != 0 ? train.time_to_live : kFirstTimeToLive + train.stream;
+    control.add(ipv4 ? SOL_IP : SOL_IPV6, ipv4 ? IP_TTL : IPV6_HOPLIMIT, hops);
   }
 
   void add_source(const IpAddr& local) {
@@ -104,8 +112,18 @@ int TrainSender::socket_of(const Train& train) const {
   return -1;
 }
 
+bool TrainSender::has_room(TimePoint now, int fd, const Train& train) {
+  if (train.bytes.size() <= kSmallTrainMax || train.mtu_probe) return true;
+  int queued = 0;
+  if (::ioctl(fd, TIOCOUTQ, &queued) != 0) return true;
+  const std::size_t packets = train.singly || refuses(now, train.to.ip) ? train.segments : 1;
+  const auto size = static_cast<std::int64_t>(train.bytes.size() + packets * kPacketOverhead);
+  return limits_[static_cast<std::size_t>(train.from)].admit(now, queued, size);
+}
+
 Sent TrainSender::send(TimePoint now, const Train& train) {
   const int fd = socket_of(train);
+  if (!has_room(now, fd, train)) return count_failure(ENOBUFS, train.segments);
   if (train.segments > 1 && (train.singly || refuses(now, train.to.ip)))
     return send_singly(fd, train);
   const int failed = send_whole(fd, train);

@@ -10,6 +10,7 @@
 
 #include "base/time_point.h"
 #include "router/dataplane/swift/core/output.h"
+#include "router/dataplane/swift/core/send_queue_limit.h"
 #include "router/dataplane/swift/udp_group.h"
 #include "router/dataplane/swift/worker_counters.h"
 
@@ -46,6 +47,7 @@ class TrainSender {
   };
 
   int socket_of(const Train& train) const;
+  bool has_room(TimePoint now, int fd, const Train& train);
   bool refuses(TimePoint now, const IpAddr& to) const;
   void note_refusal(TimePoint now, const IpAddr& to, int sys_errno);
   // Returns 0 or the errno.
@@ -55,6 +57,7 @@ class TrainSender {
 
   const WorkerSockets& sockets_;  // the caller's, and outlives this
   SendCounters counters_;
+  std::array<SendQueueLimit, 3> limits_;  // by SourcePort
   std::optional<TrainRefusal> first_refusal_;
   std::array<Refusing, kRefusingMax> refusing_{};
   std::size_t next_refusing_ = 0;  // the slot to reuse next

@@ -20,8 +20,6 @@ namespace {
 // The requested size; the kernel may give less without CAP_NET_ADMIN. With the usual 208 KiB bursts
 // are lost and streams are a third slower; a larger buffer gains nothing.
 constexpr int kSocketBuffer = 8 * 1024 * 1024;
-// At least Linux's default, and another for each worker: see WorkerSockets::common.
-constexpr int kTimeToLive = 64 + kWorkersMax - 1;
 // Sets DF and ignores ICMP from routers: the tunnels find the path's MTU with probes of their own.
 // IP_PMTUDISC_PROBE and IPV6_PMTUDISC_PROBE, which libc's headers may lack.
 constexpr int kProbeMtu = 3;
@@ -91,15 +89,19 @@ Result<UniqueFd> open_socket(Endpoint at, Use use) {
 
 // Attaches the filter that chooses a datagram's socket by the order of binding: the workers' begin
 // with number `first`. Offsets count from the UDP payload. A datagram that is too short ends the
-// program with 0.
-Result<> steer(int socket, unsigned first, std::size_t workers) {
+// program with 0. This computes ThreadLayout::thread_of().
+Result<> steer(int socket, unsigned first, ThreadLayout layout) {
   std::array code{
       sock_filter BPF_STMT(BPF_LD | BPF_B | BPF_ABS, 0),
       sock_filter BPF_JUMP(BPF_JMP | BPF_JSET | BPF_K, 1, 1, 0),
       sock_filter BPF_STMT(BPF_RET | BPF_K, 0),
       sock_filter BPF_STMT(BPF_LD | BPF_B | BPF_ABS, 1),
-      sock_filter BPF_STMT(BPF_ALU | BPF_MOD | BPF_K, static_cast<unsigned>(workers)),
-      sock_filter BPF_STMT(BPF_ALU | BPF_ADD | BPF_K, first),
+      sock_filter BPF_STMT(BPF_LDX | BPF_IMM, first),
+      sock_filter BPF_JUMP(BPF_JMP | BPF_JGE | BPF_K, kFirstLightStream, 0, 1),
+      sock_filter BPF_STMT(BPF_LDX | BPF_IMM,
+                           first + static_cast<unsigned>(layout.first_light_thread())),
+      sock_filter BPF_STMT(BPF_ALU | BPF_MOD | BPF_K, static_cast<unsigned>(layout.workers)),
+      sock_filter BPF_STMT(BPF_ALU | BPF_ADD | BPF_X, 0),
       sock_filter BPF_STMT(BPF_RET | BPF_A, 0),
   };
   const sock_fprog program{.len = static_cast<unsigned short>(code.size()), .filter = code.data()};
@@ -109,20 +111,8 @@ Result<> steer(int socket, unsigned first, std::size_t workers) {
   return {};
 }
 
-// One of those by which a worker receives.
-Result<UniqueFd> open_receiving(Endpoint at, Use use, int worker) {
-  auto opened = open_socket(at, use);
-  if (!opened) return opened;
-  const int hops = kTimeToLive - worker;
-  if (!set(opened->value(), IPPROTO_IP, IP_TTL, hops) ||
-      (!at.ip.is_ipv4() && !set(opened->value(), IPPROTO_IPV6, IPV6_UNICAST_HOPS, hops))) {
-    return failure("cannot set a socket's time to live");
-  }
-  return opened;
-}
-
-Result<WorkerSockets> open_worker(Endpoint at, int worker) {
-  auto common = open_receiving(at, Use::common, worker);
+Result<WorkerSockets> open_worker(Endpoint at) {
+  auto common = open_socket(at, Use::common);
   if (!common) return common.error();
   auto own = open_socket(at.with_port(0), Use::sending);
   if (!own) return own.error();
@@ -144,34 +134,34 @@ std::uint16_t port_of(const UniqueFd& socket) {
   return address.endpoint().port;
 }
 
-Result<std::vector<WorkerSockets>> open_udp_group(int control, Endpoint at, int workers) {
-  if (workers < 1 || workers > kWorkersMax) {
+Result<std::vector<WorkerSockets>> open_udp_group(int control, Endpoint at, ThreadLayout layout) {
+  if (layout.workers < 1 || layout.workers > kWorkersMax) {
     return Error{Errc::bad_value, 0, "the number of workers is not between 1 and 64"};
   }
   // Not earlier: until now nobody else could share the port with it.
   if (!set(control, SOL_SOCKET, SO_REUSEPORT, 1)) return failure("cannot share the port");
   std::vector<WorkerSockets> sockets;
-  for (int worker = 0; worker < workers; ++worker) {
-    auto opened = open_worker(at, worker);
+  for (int thread = 0; thread < layout.threads(); ++thread) {
+    auto opened = open_worker(at);
     if (!opened) return opened.error();
     sockets.push_back(std::move(*opened));
   }
-  if (auto steered = steer(control, 1, sockets.size()); !steered) return steered.error();
+  if (auto steered = steer(control, 1, layout); !steered) return steered.error();
   return sockets;
 }
 
-Result<std::uint16_t> open_direct_port(std::vector<WorkerSockets>& sockets, Endpoint at) {
+Result<std::uint16_t> open_direct_port(std::vector<WorkerSockets>& sockets, Endpoint at,
+                                       ThreadLayout layout) {
   Endpoint where = at.with_port(0);
   for (std::size_t worker = 0; worker < sockets.size(); ++worker) {
-    auto opened =
-        open_receiving(where, worker == 0 ? Use::first : Use::common, static_cast<int>(worker));
+    auto opened = open_socket(where, worker == 0 ? Use::first : Use::common);
     if (!opened) return opened.error();
     if (worker == 0) where.port = port_of(*opened);
     static_cast<void>(set(opened->value(), SOL_UDP, UDP_GRO, 1));  // as for the common port
     sockets[worker].direct = std::move(*opened);
   }
   if (sockets.size() == 1) return where.port;  // nothing to choose, and no group to choose from
-  if (auto steered = steer(sockets.front().direct.value(), 0, sockets.size()); !steered) {
+  if (auto steered = steer(sockets.front().direct.value(), 0, layout); !steered) {
     return steered.error();
   }
   return where.port;

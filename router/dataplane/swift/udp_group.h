@@ -9,14 +9,12 @@
 #include "base/endpoint.h"
 #include "base/os/unique_fd.h"
 #include "base/result.h"
+#include "router/dataplane/swift/core/thread_layout.h"
 
 namespace weft::swift {
 
-inline constexpr int kWorkersMax = 64;
-
 struct WorkerSockets {
-  // Receives on the common port, and can send from it. Its time to live differs between workers, so
-  // that the receiver's kernel joins no datagrams of different streams.
+  // Receives on the common port, and can send from it.
   UniqueFd common;
   // Sends from a port of its own, which makes a flow that RSS and GRO can tell from others. Never
   // read: the kernel drops what comes to that port.
@@ -27,16 +25,17 @@ struct WorkerSockets {
   bool receives_trains = false;
 };
 
-// Opens the sockets of `workers` workers beside `control`, which is bound to `at` and the only one
+// Opens the sockets of each thread beside `control`, which is bound to `at` and the only one
 // there. All are non-blocking, set DF, and receive trains in one piece if the kernel can do that.
 // Works on the calling thread's namespace. After a failure `control` gets all datagrams, as before.
-Result<std::vector<WorkerSockets>> open_udp_group(int control, Endpoint at, int workers);
+Result<std::vector<WorkerSockets>> open_udp_group(int control, Endpoint at, ThreadLayout layout);
 
 // The port that a socket is bound to.
 std::uint16_t port_of(const UniqueFd& socket);
 
 // Opens the workers' sockets for direct paths, steered alike, on one port of the address of `at`
 // that the kernel chooses: behind one NAT each host needs a port of its own. Returns it.
-Result<std::uint16_t> open_direct_port(std::vector<WorkerSockets>& sockets, Endpoint at);
+Result<std::uint16_t> open_direct_port(std::vector<WorkerSockets>& sockets, Endpoint at,
+                                       ThreadLayout layout);
 
 }  // namespace weft::swift

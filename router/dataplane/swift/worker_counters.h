@@ -18,7 +18,7 @@ struct TapCounters {
 struct SendCounters {
   std::uint64_t calls = 0;
   std::uint64_t too_big = 0;      // datagrams larger than the link's MTU, probes included
-  std::uint64_t buffer_full = 0;  // datagrams dropped: the socket's buffer stayed full
+  std::uint64_t buffer_full = 0;  // datagrams dropped: too much waits in the host's queue
   std::uint64_t failed = 0;       // datagrams dropped: no route, refused by a firewall, …
 };
 

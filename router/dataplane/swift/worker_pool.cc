@@ -26,16 +26,16 @@ std::size_t spread(ByteView frame, std::size_t over) {
 }  // namespace
 
 WorkerPool::WorkerPool(const Config& config, linux_net::Tap tap, std::vector<WorkerSockets> sockets)
-    : tap_(std::move(tap)), tap_queue_(tap_.fd(0)) {
-  ensure(static_cast<int>(sockets.size()) == tap_.queues() && !sockets.empty(),
+    : layout_(config.layout), tap_(std::move(tap)), tap_queue_(tap_.fd(0)) {
+  ensure(static_cast<int>(sockets.size()) == tap_.queues() && tap_.queues() == layout_.threads(),
          "swift: as many sockets as queues");
   for (std::size_t i = 0; i < sockets.size(); ++i) {
     ports_.push_back(port_of(sockets[i].own));
     auto link = std::make_unique<WorkerLink>(config.ring_bytes, bell_);
     auto worker = std::make_unique<Worker>(
         Worker::Parts{.forwarder = {.us = config.us,
-                                    .stream = static_cast<std::uint8_t>(i),
-                                    .workers = static_cast<std::uint8_t>(sockets.size()),
+                                    .thread = static_cast<int>(i),
+                                    .layout = layout_,
                                     .bridge_mtu = config.bridge_mtu,
                                     .joins_udp = tap_.offloads().udp_segments,
                                     .big_tcp = config.big_tcp,
@@ -50,7 +50,9 @@ WorkerPool::WorkerPool(const Config& config, linux_net::Tap tap, std::vector<Wor
     member.worker->start();
 }
 
-WorkerPool::~WorkerPool() = default;
+WorkerPool::~WorkerPool() {
+  tap_.stop_steering();
+}
 
 void WorkerPool::note(Member& member, bool queued) {
   if (!queued) ++orders_dropped_;
@@ -75,12 +77,14 @@ void WorkerPool::forget(PeerName peer) {
 }
 
 void WorkerPool::transmit(const Forwarder::Transmit& where, ByteView frame) {
-  Member& chosen = members_[spread(frame, members_.size())];
+  // The last threads are those for light flows, if there are any.
+  const auto light = std::span(members_).last(static_cast<std::size_t>(layout_.workers));
+  Member& chosen = light[spread(frame, light.size())];
   note(chosen, chosen.link->transmit(where, frame));
 }
 
 void WorkerPool::hand_over(PeerName source, ByteView frame) {
-  Member& owner = members_[stream_of_sealed(frame) % members_.size()];
+  Member& owner = members_[static_cast<std::size_t>(layout_.thread_of(stream_of_sealed(frame)))];
   note(owner, owner.link->hand_over(source, frame));
 }
 

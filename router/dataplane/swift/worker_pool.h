@@ -15,7 +15,7 @@ class WorkerPool {
  public:
   struct Config {
     PeerName us;
-    int workers = 1;
+    ThreadLayout layout{};
     std::size_t bridge_mtu = 65535;
     BigTcp big_tcp{};
     // The size of each worker's two queues, in bytes.
@@ -23,13 +23,13 @@ class WorkerPool {
     std::uint64_t counter_high = std::uint64_t{1} << 30;
     bool traces = false;  // every decision is an event
   };
-  // Starts one worker for each queue of `tap` and each element of `sockets`.
+  // Starts one thread for each queue of `tap` and each element of `sockets`.
   WorkerPool(const Config& config, linux_net::Tap tap, std::vector<WorkerSockets> sockets);
   WorkerPool(const WorkerPool&) = delete;
   WorkerPool& operator=(const WorkerPool&) = delete;
   ~WorkerPool();
 
-  int workers() const { return static_cast<int>(members_.size()); }
+  int workers() const { return layout_.workers; }
   const linux_net::Tap& tap() const { return tap_; }
   // The ports that the workers send from, in order.
   const std::vector<std::uint16_t>& ports() const { return ports_; }
@@ -58,7 +58,7 @@ class WorkerPool {
   bool spec_in_use() const;
 
   std::uint64_t orders_dropped() const { return orders_dropped_; }
-  std::vector<WorkerCounters> counters() const;
+  std::vector<WorkerCounters> counters() const;  // of each thread
   const TapCounters& control_counters() const { return tap_queue_.counters(); }
 
  private:
@@ -69,6 +69,7 @@ class WorkerPool {
   };
   void note(Member& member, bool queued);
 
+  ThreadLayout layout_;
   linux_net::Tap tap_;
   TapQueue tap_queue_;
   Doorbell bell_;

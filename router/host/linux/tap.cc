@@ -75,6 +75,10 @@ Result<TapOffloads> ask_offloads(int fd) {
   return sys_error(errno, "cannot set the TAP device's offloads");
 }
 
+bool set_steering(int fd, int program) {
+  return ::ioctl(fd, TUNSETSTEERINGEBPF, &program) == 0;
+}
+
 // By netlink, because a user namespace may not use the ioctl.
 Result<> set_queue_length(const TapSpec& spec) {
   auto nl = Netlink::open();
@@ -105,10 +109,17 @@ Result<Tap> Tap::open(const TapSpec& spec) {
   auto offloads = ask_offloads(fds.front().value());
   if (!offloads) return offloads.error();
   if (auto done = set_queue_length(spec); !done) return done.error();
+  if (!set_steering(fds.front().value(), spec.steering) && spec.steering >= 0) {
+    return sys_error(errno, "cannot attach a BPF program to the TAP device");
+  }
   if (::ioctl(fds.front().value(), TUNSETPERSIST, 1UL) != 0) {
     return sys_error(errno, "cannot make the TAP device persistent");
   }
   return Tap(spec.name, std::move(fds), *offloads);
+}
+
+void Tap::stop_steering() const {
+  static_cast<void>(set_steering(fd(0), -1));
 }
 
 Result<UniqueFd> open_plain_tap(std::string_view name) {

@@ -36,6 +36,8 @@ struct TapSpec {
   int queues = 1;
   // Frames that may wait in each queue; the kernel drops further ones.
   int queue_length = 500;
+  // A BPF program that chooses each frame's queue; -1: the kernel chooses.
+  int steering = -1;
 };
 
 // The queues of one TAP device, opened non-blocking. The device outlives them: the kernel drops
@@ -51,6 +53,8 @@ class Tap {
   int fd(int queue) const { return fds_[static_cast<std::size_t>(queue)].value(); }
   const TapOffloads& offloads() const { return offloads_; }
   const std::string& name() const { return name_; }
+  // The program would stay with the device, and an earlier release does not know it.
+  void stop_steering() const;
 
  private:
   Tap(std::string name, std::vector<UniqueFd> fds, TapOffloads offloads)

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-// What clang-14 makes of kernel_path.bpf.c: written by ./compile, not by hand. Instructions of
-// eight bytes as numbers, and which of them load the address of which map.
+// What clang-14 makes of kernel_path.bpf.c: written by fastdp/programs/compile, not by hand.
+// Instructions of eight bytes as numbers, and which of them load the address of which map.
 
 inline constexpr std::array<std::uint64_t, 698> k_to_mesh{
     0x00000000ff801a7b, 0x00000000000001b4, 0x00000000ffd01a63, 0x000000000000a2bf,

@@ -60,7 +60,8 @@ struct Train {
   Endpoint to;
   IpAddr local;
   SourcePort from = SourcePort::own;
-  std::uint8_t time_to_live = 0;  // 0: as usual
+  std::uint8_t stream = 0;
+  std::uint8_t time_to_live = 0;  // 0: that of the stream
   // IPv4: the second node discards it even if that is its destination, which no TTL achieves.
   bool first_hop_only = false;
   // Larger than the path is known to carry: EMSGSIZE is then a result, not an error.

@@ -38,7 +38,7 @@ enum class Kind : std::uint8_t { sealed = 0x01, plain = 0x03 };
 
 struct Outer {
   Kind kind = Kind::sealed;
-  std::uint8_t stream = 0;  // of the sender: its worker
+  std::uint8_t stream = 0;  // see thread_layout.h
   std::uint16_t epoch = 0;  // the low half
   std::uint32_t index = 0;  // of the receiver
   std::uint64_t counter = 0;

@@ -32,7 +32,8 @@ TEST_CASE("worker words: metrics: every worker's counts are told, by worker and 
   Snapshot snapshot;
   CHECK(contains(metrics_text(snapshot, {}), "weft_workers 0"));
   CHECK_FALSE(contains(metrics_text(snapshot, {}), "weft_worker_dropped_total"));
-  snapshot.workers = {swift::WorkerCounters{}, counted()};
+  snapshot.workers = 2;
+  snapshot.threads = {{}, {}, {}, counted()};
   const std::string text = metrics_text(snapshot, {});
   CHECK(contains(text, "weft_workers 2"));
   CHECK(contains(text, R"(weft_worker_dropped_total{worker="0",reason="tampered"} 0)"));

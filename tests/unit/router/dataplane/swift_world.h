@@ -103,7 +103,7 @@ class SwiftWorld {
     if (direct_paths) h.direct_port = static_cast<std::uint16_t>(kDirectPort + i);
     for (std::uint8_t w = 0; w < kWorkers; ++w) {
       h.workers.push_back(std::make_unique<Host::Worker>(swift::Forwarder::Config{
-          .us = name, .stream = w, .workers = kWorkers, .traces = traces}));
+          .us = name, .thread = w, .layout = {.workers = kWorkers}, .traces = traces}));
     }
     h.plane.enable_swift({.aeads = crypto::usable_aeads(),
                           .stream_ports = {40000, 40001},

@@ -3,6 +3,7 @@
 
 #include <algorithm>
 #include <cstring>
+#include <utility>
 
 #include "router/dataplane/packet/headers.h"
 #include "router/dataplane/swift/core/packets/internal/fields.h"
@@ -30,11 +31,11 @@ std::size_t Channel::reconcile(const TunnelSpec& spec) {
             .to = spec.remote,
             .local = spec.local,
             .from = config_.behind_relays ? SourcePort::direct : port,
+            .stream = config_.stream,
             .singly = spec.no_batches};
   const std::size_t refused = reconcile_epochs(spec);
   std::array<Byte, kOuterSize> header{};
   Outer{.kind = encrypted_ ? Kind::sealed : Kind::plain,
-        .stream = config_.stream,
         .epoch = static_cast<std::uint16_t>(sending_ != nullptr ? sending_->number() : 0),
         .index = spec.peer_index}
       .write(header);
@@ -78,17 +79,26 @@ Sealed Channel::ready() const {
   return sending_->exhausted() ? Sealed::exhausted : Sealed::ok;
 }
 
-Sealed Channel::seal(ByteView text, Output& out) {
+Sealed Channel::seal(ByteView text, std::uint8_t stream, Output& out) {
   const Sealed can = ready();
   if (can != Sealed::ok) return can;
-  write_datagram(text, trains_.slot(kOuterSize + text.size() + tag_size(), model_, out), out);
+  if (stream != model_.stream) {
+    // Another thread has another counter, so a nonce would repeat in its stream.
+    if (stream > kStreamMax ||
+        config_.layout.thread_of(stream) != config_.layout.thread_of(config_.stream)) {
+      stream = config_.stream;
+    }
+    if (std::exchange(model_.stream, stream) != stream) trains_.close(out);
+  }
+  write_datagram(text, stream, trains_.slot(kOuterSize + text.size() + tag_size(), model_, out),
+                 out);
   return Sealed::ok;
 }
 
 Sealed Channel::seal_into(ByteView text, ByteSpan box, Output& out) {
   const Sealed can = ready();
   if (can != Sealed::ok) return can;
-  write_datagram(text, box, out);
+  write_datagram(text, config_.stream, box, out);
   return Sealed::ok;
 }
 
@@ -103,14 +113,15 @@ void Channel::note_frame(std::uint16_t epoch, Output& out) {
   out.events.emplace_back(FirstFrame{.tunnel = index_, .epoch = in->number()});
 }
 
-void Channel::write_datagram(ByteView text, ByteSpan box, Output& out) {
+void Channel::write_datagram(ByteView text, std::uint8_t stream, ByteSpan box, Output& out) {
   std::memcpy(box.data(), header_.data(), header_.size());
+  box[1] = Byte{stream};
   if (!encrypted_) {
     fields::put_u64(box.data() + header_.size(), plain_counter_++);
     std::memcpy(box.data() + kOuterSize, text.data(), text.size());
     return;
   }
-  sending_->seal(config_.stream, text, box);
+  sending_->seal(stream, text, box);
   if (sending_->counter() == config_.counter_high) {
     out.events.emplace_back(CounterHigh{.tunnel = index_, .epoch = sending_->number()});
   }
@@ -133,6 +144,7 @@ Sealed Channel::seal_probe(const Probe& probe, const ProbeWay& way, Output& out)
   model.from = probe.main_port ? main_port_ : SourcePort::own;
   if (config_.behind_relays || way.direct) model.from = SourcePort::direct;
   if (way.to.port != 0) model.to = way.to;
+  model.stream = config_.stream;
   model.time_to_live = way.time_to_live;
   model.first_hop_only = way.first_hop_only;
   model.mtu_probe = padded;
@@ -142,10 +154,16 @@ Sealed Channel::seal_probe(const Probe& probe, const ProbeWay& way, Output& out)
     Probe one = probe;
     if (left > 1) one.number = 0;
     one.write(probe_);
-    write_datagram(probe_, trains_.slot(kOuterSize + size + tag_size(), model, out), out);
+    write_datagram(probe_, config_.stream, trains_.slot(kOuterSize + size + tag_size(), model, out),
+                   out);
   }
   trains_.close(out);
   return Sealed::ok;
+}
+
+// Numbers the streams of this thread.
+std::size_t Channel::slot_of(const Outer& outer) const {
+  return static_cast<std::size_t>(outer.stream / config_.layout.workers);
 }
 
 Epoch* Channel::find_epoch(std::uint16_t low) {
@@ -161,7 +179,7 @@ Opened Channel::open(const Endpoint& from, const Outer& outer, ByteSpan datagram
   if (!encrypted_) return Opened::ok;
   Epoch* epoch = find_epoch(outer.epoch);
   if (epoch == nullptr) return Opened::stale_epoch;
-  const std::size_t slot = outer.stream / config_.workers;
+  const std::size_t slot = slot_of(outer);
   // Checked before decryption, which a flood of replays would otherwise keep busy.
   const ReplayWindow* seen = epoch->window(slot);
   if (seen != nullptr && !seen->fresh(outer.counter)) return Opened::replayed;
@@ -186,7 +204,7 @@ static bool same(const Endpoint& a, const Endpoint& b) {
 // Reports a changed source address. With a source port per stream, ports differ and are learnt; the
 // address must be the one we send to. The control thread decides whether to follow.
 void Channel::note_source(const Endpoint& from, const Outer& outer, Output& out) {
-  const std::size_t slot = outer.stream / config_.workers;
+  const std::size_t slot = slot_of(outer);
   if (slot >= sources_.size()) sources_.resize(slot + 1);
   Endpoint& last = sources_[slot];
   if (same(last, from)) return;

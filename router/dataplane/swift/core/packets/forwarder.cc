@@ -11,18 +11,17 @@ namespace weft::swift {
 
 Forwarder::Forwarder(const Config& config)
     : config_(config),
+      stream_(config.layout.stream_of(config.thread, config.us)),
       forwarding_({.us = config.us, .bridge_mtu = config.bridge_mtu}, counters_.dropped),
-      channels_({.stream = config.stream,
-                 .workers = config.workers,
-                 .counter_high = config.counter_high}),
+      channels_({.stream = stream_, .layout = config.layout, .counter_high = config.counter_high}),
       pairs_({.behind_relays = true,
-              .stream = config.stream,
-              .workers = config.workers,
+              .stream = stream_,
+              .layout = config.layout,
               .counter_high = config.counter_high}),
       coalescer_({.joins_udp = config.joins_udp,
                   .big_tcp = config.big_tcp,
                   .host = MacAddr::of(config.us)}) {
-  ensure(config.workers > 0 && config.stream < config.workers, "swift: a worker without a number");
+  ensure(config.layout.thread_of(stream_) == config.thread, "swift: a thread must own its stream");
 }
 
 void Forwarder::apply(const Spec& spec) {

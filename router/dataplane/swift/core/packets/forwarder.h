@@ -41,9 +41,8 @@ class Forwarder {
 
   struct Config {
     PeerName us;
-    // This worker's stream; also its number: datagrams of stream s go to worker s % workers.
-    std::uint8_t stream = 0;
-    std::uint8_t workers = 1;
+    int thread = 0;  // its number in `layout`
+    ThreadLayout layout{};
     std::size_t bridge_mtu = 65535;  // see overlay::Forwarding
     // The TAP device takes UDP super-frames.
     bool joins_udp = true;
@@ -139,7 +138,8 @@ class Forwarder {
   bool send(const Leg& leg, const Segment& segment, const Passage& passage, Output& out);
   bool send_too_big(const Leg& leg, const Segment& segment, const Passage& passage, Output& out);
   void send_fragments(const Leg& leg, const Segment& segment, const Passage& passage, Output& out);
-  bool seal(Channel& channel, ByteView text, Output& out);
+  bool seal(Channel& channel, ByteView text, std::uint8_t stream, Output& out);
+  std::uint8_t stream_for(ByteView frame, const Passage& passage) const;
   std::size_t write_prefix(const Leg& leg, Inner inner, const Passage& passage, Byte* end) const;
   void pass_up(const Segment& segment, const Passage& passage, Hand hand, Output& out);
   void return_answer(TimePoint now, Output& out);
@@ -174,6 +174,7 @@ class Forwarder {
   static Segment whole(ByteView frame, Output& out);
 
   Config config_;
+  std::uint8_t stream_;
   Counters counters_;
   overlay::Forwarding forwarding_;
   ChannelTable channels_;

@@ -27,7 +27,7 @@ void Forwarder::on_datagram(TimePoint now, const Endpoint& from, ByteSpan datagr
     return;
   }
   // Another worker has this stream's replay window; here a replay would pass.
-  if (outer->stream % config_.workers != config_.stream) {
+  if (config_.layout.thread_of(outer->stream) != config_.thread) {
     ++counters_.dropped_foreign_stream;
     return;
   }
@@ -208,7 +208,7 @@ void Forwarder::on_sealed(TimePoint now, PeerName source, const Segment& sealed,
     ++counters_.dropped_malformed;
     return;
   }
-  if (outer->stream % config_.workers != config_.stream) {
+  if (config_.layout.thread_of(outer->stream) != config_.thread) {
     return hand_over(sealed, source, Hand::over, out);
   }
   Channel* pair = pairs_.find(outer->index);

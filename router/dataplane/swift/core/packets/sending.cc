@@ -126,18 +126,25 @@ std::size_t Forwarder::write_prefix(const Leg& leg, Inner inner, const Passage& 
   return size;
 }
 
+// A relay keeps the stream of a frame that is encrypted end to end. The receiver's thread that
+// removes our encryption can then also remove the sender's.
+std::uint8_t Forwarder::stream_for(ByteView frame, const Passage& passage) const {
+  return is_sealed_frame(frame, passage.source, passage.destination) ? stream_of_sealed(frame)
+                                                                     : stream_;
+}
+
 bool Forwarder::send(const Leg& leg, const Segment& segment, const Passage& passage, Output& out) {
   const ByteSpan frame = segment.frame();
   const std::size_t prefix = write_prefix(leg, inner_of(segment), passage, frame.data());
   const ByteView text(frame.data() - prefix, prefix + frame.size());
   if (text.size() > leg.channel->text_max()) return send_too_big(leg, segment, passage, out);
-  seal(*leg.channel, text, out);
+  seal(*leg.channel, text, stream_for(frame, passage), out);
   return true;
 }
 
-bool Forwarder::seal(Channel& channel, ByteView text, Output& out) {
+bool Forwarder::seal(Channel& channel, ByteView text, std::uint8_t stream, Output& out) {
   const bool was_open = channel.train_open();
-  switch (channel.seal(text, out)) {
+  switch (channel.seal(text, stream, out)) {
     case Sealed::ok:
       break;
     case Sealed::no_key:
@@ -178,6 +185,7 @@ void Forwarder::send_fragments(const Leg& leg, const Segment& segment, const Pas
     ++counters_.dropped[overlay::Drop::too_big];
     return;
   }
+  const std::uint8_t stream = stream_for(room, passage);
   scratch_.resize(kPrefixMax + piece_max);
   for (std::size_t i = 0; i < count; ++i) {
     const std::size_t at = i * piece_max;
@@ -189,7 +197,7 @@ void Forwarder::send_fragments(const Leg& leg, const Segment& segment, const Pas
                       .b = static_cast<std::uint8_t>(count)};
     const std::size_t prefix = write_prefix(leg, inner, passage, piece);
     // The counters of a frame's fragments must be consecutive, so one failure ends the frame.
-    if (!seal(*leg.channel, ByteView(piece - prefix, prefix + size), out)) return;
+    if (!seal(*leg.channel, ByteView(piece - prefix, prefix + size), stream, out)) return;
   }
 }
 

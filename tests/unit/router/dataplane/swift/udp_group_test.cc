@@ -40,7 +40,7 @@ std::vector<std::pair<int, int>> drain(DatagramSource& source) {
 TEST_CASE("udp group: steering: even first bytes go to control, others by stream, from any port") {
   ControlSocket control;
   constexpr int kWorkers = 3;
-  auto group = open_udp_group(control.fd(), control.at(), kWorkers);
+  auto group = open_udp_group(control.fd(), control.at(), {kWorkers});
   REQUIRE(group.has_value());
   DatagramSource at_control(control.fd());
   std::vector<std::unique_ptr<DatagramSource>> at_worker;
@@ -72,11 +72,28 @@ TEST_CASE("udp group: steering: even first bytes go to control, others by stream
   CHECK(at_control.fetch().size() == 1);
 }
 
+TEST_CASE("udp group: the kernel's filter agrees with the thread layout on every stream") {
+  for (const ThreadLayout layout : {ThreadLayout{1, true}, {3, true}, {3, false}, {8, true}}) {
+    ControlSocket control;
+    ControlSocket from;
+    const auto group = open_udp_group(control.fd(), control.at(), layout).value();
+    for (int stream = 0; stream < 256; ++stream) {
+      from.send(control.at(), bytes_starting(1, stream, 100));
+      const int thread = layout.thread_of(static_cast<std::uint8_t>(stream));
+      const int fd = group.at(static_cast<std::size_t>(thread)).common.value();
+      REQUIRE(wait_readable(fd));
+      std::array<std::uint8_t, 2> start{};
+      REQUIRE(::recv(fd, start.data(), start.size(), 0) == 2);
+      CHECK(start[1] == stream);
+    }
+  }
+}
+
 TEST_CASE("udp group: direct port: one for all workers, steered by stream, answers from it") {
   for (const int workers : {1, 3}) {
     ControlSocket control;
-    auto group = open_udp_group(control.fd(), control.at(), workers).value();
-    const auto port = open_direct_port(group, control.at());
+    auto group = open_udp_group(control.fd(), control.at(), {workers}).value();
+    const auto port = open_direct_port(group, control.at(), {workers});
     REQUIRE(port.has_value());
     CHECK(*port != control.at().port);
     ControlSocket from;
@@ -107,8 +124,8 @@ TEST_CASE(
     "udp group: trains: arrive in one piece at the stream's worker, from the port asked for") {
   ControlSocket control;
   ControlSocket sender_control;
-  auto group = open_udp_group(control.fd(), control.at(), 2).value();
-  auto from = open_udp_group(sender_control.fd(), sender_control.at(), 2).value();
+  auto group = open_udp_group(control.fd(), control.at(), {2}).value();
+  auto from = open_udp_group(sender_control.fd(), sender_control.at(), {2}).value();
   TrainSender sender(from[1]);
   Bytes bytes;
   for (int i = 0; i < 40; ++i)
@@ -132,8 +149,8 @@ TEST_CASE(
 TEST_CASE("udp group: trains: what the kernel refuses as a train goes singly, whole and in order") {
   ControlSocket control;
   ControlSocket sender_control;
-  auto group = open_udp_group(control.fd(), control.at(), 1).value();
-  auto from = open_udp_group(sender_control.fd(), sender_control.at(), 1).value();
+  auto group = open_udp_group(control.fd(), control.at(), {1}).value();
+  auto from = open_udp_group(sender_control.fd(), sender_control.at(), {1}).value();
   // The kernel cuts no train without checksums: EINVAL.
   const int on = 1;
   REQUIRE(::setsockopt(from[0].own.value(), SOL_SOCKET, SO_NO_CHECK, &on, sizeof on) == 0);
@@ -160,7 +177,7 @@ TEST_CASE("udp group: trains: refused to one host, they go to others, and are tr
   ControlSocket refusing;
   ControlSocket other(INADDR_LOOPBACK + 1);
   ControlSocket sender_control;
-  auto from = open_udp_group(sender_control.fd(), sender_control.at(), 1).value();
+  auto from = open_udp_group(sender_control.fd(), sender_control.at(), {1}).value();
   const auto set_refused = [&](int on) {
     REQUIRE(::setsockopt(from[0].own.value(), SOL_SOCKET, SO_NO_CHECK, &on, sizeof on) == 0);
   };
@@ -195,7 +212,7 @@ TEST_CASE("udp group: trains: refused to one host, they go to others, and are tr
 
 TEST_CASE("udp group: too big: a datagram that the link cannot carry is told as that") {
   ControlSocket control;
-  auto group = open_udp_group(control.fd(), control.at(), 1).value();
+  auto group = open_udp_group(control.fd(), control.at(), {1}).value();
   TrainSender sender(group[0]);
   // Loopback carries 65,536 bytes; no IPv4 packet is larger.
   const Bytes huge = bytes_starting(1, 0, 65'508);
@@ -206,7 +223,7 @@ TEST_CASE("udp group: too big: a datagram that the link cannot carry is told as 
 
 TEST_CASE("udp group: own port: what strangers send there does not wait in the kernel") {
   ControlSocket control;
-  const auto group = open_udp_group(control.fd(), control.at(), 1).value();
+  const auto group = open_udp_group(control.fd(), control.at(), {1}).value();
   const int own = group[0].own.value();
   sockaddr_in address{};
   socklen_t size = sizeof address;
@@ -221,10 +238,10 @@ TEST_CASE("udp group: own port: what strangers send there does not wait in the k
 
 TEST_CASE("udp group: errors: a port that others hold is refused, as is a senseless number") {
   ControlSocket control;
-  CHECK(open_udp_group(control.fd(), control.at(), 0).error().code == Errc::bad_value);
-  CHECK(open_udp_group(control.fd(), control.at(), 65).error().code == Errc::bad_value);
+  CHECK(open_udp_group(control.fd(), control.at(), {0}).error().code == Errc::bad_value);
+  CHECK(open_udp_group(control.fd(), control.at(), {65}).error().code == Errc::bad_value);
   ControlSocket other;
-  CHECK(open_udp_group(control.fd(), other.at(), 1).error().code == Errc::conflict);
+  CHECK(open_udp_group(control.fd(), other.at(), {1}).error().code == Errc::conflict);
 }
 
 }  // namespace

@@ -44,18 +44,20 @@ struct Reports final : ReportHandler {
 class EdgeHost {
  public:
   explicit EdgeHost(std::uint64_t number) : name(test::peer_name(number)) {
-    auto sockets = open_udp_group(control.fd(), control.at(), kWorkers).value();
+    auto sockets = open_udp_group(control.fd(), control.at(), {kWorkers}).value();
     for (std::size_t i = 0; i < kWorkers; ++i) {
       int pair[2];
       REQUIRE(::socketpair(AF_UNIX, SOCK_DGRAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0, pair) == 0);
       taps.emplace_back(pair[0]);
       pods.emplace_back(pair[1]);
       links.emplace_back(std::size_t{1} << 16, bell);
-      workers.push_back(std::make_unique<Worker>(Worker::Parts{
-          .forwarder = {.us = name, .stream = static_cast<std::uint8_t>(i), .workers = kWorkers},
-          .tap_fd = pair[0],
-          .sockets = std::move(sockets[i]),
-          .link = links.back()}));
+      workers.push_back(std::make_unique<Worker>(
+          Worker::Parts{.forwarder = {.us = name,
+                                      .thread = static_cast<std::uint8_t>(i),
+                                      .layout = {.workers = kWorkers}},
+                        .tap_fd = pair[0],
+                        .sockets = std::move(sockets[i]),
+                        .link = links.back()}));
     }
     for (const auto& worker : workers)
       worker->start();

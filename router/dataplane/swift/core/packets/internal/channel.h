@@ -16,6 +16,7 @@
 #include "router/dataplane/swift/core/packets/internal/epoch.h"
 #include "router/dataplane/swift/core/packets/internal/train_builder.h"
 #include "router/dataplane/swift/core/spec.h"
+#include "router/dataplane/swift/core/thread_layout.h"
 #include "router/dataplane/swift/core/tunnel_effects.h"
 #include "router/dataplane/swift/core/wire.h"
 
@@ -24,7 +25,7 @@ namespace weft::swift {
 struct ChannelConfig {
   bool behind_relays = false;  // its datagrams have no UDP path, or a direct one
   std::uint8_t stream = 0;     // ours
-  std::uint8_t workers = 1;
+  ThreadLayout layout{};
   std::uint64_t counter_high = 0;
 };
 
@@ -52,7 +53,8 @@ class Channel {
   std::size_t text_max() const { return text_max_; }
   std::size_t packet_mtu() const;
 
-  Sealed seal(ByteView text, Output& out);
+  // Sends in `stream` if this thread owns it, and otherwise in its usual one.
+  Sealed seal(ByteView text, std::uint8_t stream, Output& out);
   // Writes the datagram to `box`, which has room for it, instead of sending it.
   Sealed seal_into(ByteView text, ByteSpan box, Output& out);
   // Seals a probe as a train of its own, padded to fill `packet_size` bytes of IP packet if that is
@@ -72,7 +74,8 @@ class Channel {
   std::size_t reconcile_epochs(const TunnelSpec& spec);
   Epoch* find_epoch(std::uint16_t low);
   Sealed ready() const;
-  void write_datagram(ByteView text, ByteSpan box, Output& out);
+  std::size_t slot_of(const Outer& outer) const;
+  void write_datagram(ByteView text, std::uint8_t stream, ByteSpan box, Output& out);
   void note_source(const Endpoint& from, const Outer& outer, Output& out);
 
   ChannelConfig config_;

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-// One key epoch of one tunnel in one worker: both ciphers, the counter of our stream and the replay
-// windows of the peer's streams. Made once per epoch and never again, so that no counter can
+// One key epoch of one tunnel in one worker: both ciphers, the counter of our streams and the
+// replay windows of the peer's streams. Made once per epoch and never again, so that no counter can
 // restart under a key.
 #pragma once
 

@@ -26,7 +26,7 @@ TEST_CASE("swift: epochs: no stream, counter and epoch is ever used twice, whate
   std::deque<Host> hosts;
   Host peer(9);
   for (std::uint8_t i = 0; i < workers; ++i) {
-    hosts.emplace_back(1, swift::Forwarder::Config{.stream = i, .workers = workers});
+    hosts.emplace_back(1, swift::Forwarder::Config{.thread = i, .layout = {.workers = workers}});
     join(hosts.back(), peer, rng);
     hosts.back().tunnel_to(peer).index = 77;
     hosts.back().tunnel_to(peer).peer_index = 88;
@@ -74,7 +74,7 @@ TEST_CASE("swift: epochs: streams under one key differ in what they seal") {
   const auto keys = make_keys(1, rng);
   std::set<Bytes> texts;
   for (std::uint8_t stream = 0; stream < 4; ++stream) {
-    Host host(1, {.stream = stream, .workers = 4});
+    Host host(1, {.thread = stream, .layout = {.workers = 4}});
     Host peer(2);
     join(host, peer, rng);
     swift::TunnelSpec tunnel = host.tunnel_to(peer);

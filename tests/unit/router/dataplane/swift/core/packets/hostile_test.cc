@@ -123,9 +123,9 @@ TEST_CASE("swift: hostile: a replay is dropped from whatever address and port it
 }
 
 TEST_CASE("swift: hostile: a worker takes the streams that are steered to it, and no others") {
-  Scene scene(true, {.stream = 1, .workers = 2});
+  Scene scene(true, {.thread = 1, .layout = {.workers = 2}});
   scene.expect_dropped(scene.good, &Counters::dropped_foreign_stream);
-  Scene own(true, {.stream = 0, .workers = 2});
+  Scene own(true, {.thread = 0, .layout = {.workers = 2}});
   CHECK(own.taken(own.good));
 }
 

@@ -1,0 +1,191 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: Apache-2.0
+"""Light flows have their own queues, hosts may differ in their workers, and the queue in front of
+a slow uplink stays short."""
+import concurrent.futures
+import ctypes
+import errno
+import json
+import platform
+import re
+import socket
+import struct
+import time
+
+import released
+from harness import (PREFIX, Transfer, check, empty_lab, lab, main, metric, netns, ping,
+                     pod_address, require, running, state, status, wait_for)
+from restricted import overlays, talk
+
+HOSTS = ("h1", "h2", "h3")
+BULK_SIZE, QUIET_SIZE = 1200, 600
+
+
+def on_host(host, *command, **options):
+    return netns.sh(*netns.command(f"{PREFIX}{host}", *command), **options)
+
+
+def await_swift():
+    require("the link uses swift", wait_for(
+        "swift comes up", 20, lambda: overlays("h1") == ["swift"] and talk("p1", "p2")))
+
+
+def sent_bytes(work):
+    """What h1 sends meanwhile in heavy streams, and in light ones. Probes leave from port 6783, or
+    are small."""
+    frames = "udp dport 6783 udp sport != 6783 udp length > 500 @th,72,8"
+    on_host("h1", "nft", "-f", "-", stdin=(
+        "table ip streams {\nchain out {\ntype filter hook output priority 0\n"
+        f"{frames} < 64 counter\n{frames} >= 64 counter\n}}\n}}\n"))
+    work()
+    listed = on_host("h1", "nft", "list table ip streams")
+    on_host("h1", "nft", "delete table ip streams")
+    return [int(count) for count in re.findall(r"bytes (\d+)", listed)]
+
+
+def flow(address, port):
+    """Its ports are fixed, so that chance never puts two flows into one bucket."""
+    family = socket.AF_INET6 if ":" in address else socket.AF_INET
+    sender = netns.inside(state().pod("p1")["netns"],
+                          lambda: socket.socket(family, socket.SOCK_DGRAM))
+    sender.bind(("", port))
+    return sender
+
+
+def _classes(address):
+    def send(*flows):
+        for sender, size, count in flows:
+            for _ in range(count):
+                sender.sendto(bytes(size), (address, 9))
+        time.sleep(1.5)
+
+    with flow(address, 9001) as bulk, flow(address, 9002) as quiet:
+        heavy, light = sent_bytes(lambda: send((bulk, BULK_SIZE, 2000), (quiet, QUIET_SIZE, 150)))
+        check(f"{address}: a fast flow becomes heavy", heavy > 400 * BULK_SIZE, heavy)
+        check(f"{address}: its start, and another flow of the same pod, are light",
+              light > 90 * BULK_SIZE + 150 * QUIET_SIZE, light)
+        heavy, light = sent_bytes(lambda: send((bulk, BULK_SIZE, 50)))
+        check(f"{address}: after a pause, it is light again",
+              heavy == 0 and light > 50 * BULK_SIZE, (heavy, light))
+
+
+def light_and_heavy():
+    with running("--hosts", "2", "--password", "x", "--", "--workers=3"):
+        await_swift()
+        check("the status and the metrics count workers, not threads",
+              "3 workers" in status("h1") and metric("h1", "weft_workers") == 3)
+        wait_for("the threads use their own ports", 20,
+                 lambda: "one-source-port" not in status("h1", "connections"))
+        for number in (1, 2):
+            pod = state().pod(f"p{number}")["netns"]
+            netns.sh(*netns.command(pod, "sysctl", "-qw", "net.ipv6.conf.eth0.disable_ipv6=0"))
+            netns.ip(pod, f"addr add fd00:77::{number}/64 dev eth0 nodad")
+        for address in (pod_address("p2"), "fd00:77::2"):
+            wait_for(f"{address} answers", 10, lambda to=address: ping("p1", to, 1) == 100)
+            _classes(address)
+
+
+def start_without_bpf(host):
+    """A seccomp filter makes bpf(2) fail, as in a restricted container. It binds only one thread of
+    this process, and the children of that thread."""
+    def start():
+        call = {"x86_64": 321, "aarch64": 280}[platform.machine()]
+        load_number, jump_if_equal, finish, fail, allow = 0x20, 0x15, 0x06, 0x50000, 0x7fff0000
+        code = ctypes.create_string_buffer(struct.pack(
+            "HBBI" * 4, load_number, 0, 0, 0, jump_if_equal, 0, 1, call,
+            finish, 0, 0, fail | errno.EPERM, finish, 0, 0, allow))
+        set_seccomp, filter_mode = 22, 2
+        require("the filter is installed", ctypes.CDLL(None).prctl(
+            set_seccomp, filter_mode, struct.pack("HP", 4, ctypes.addressof(code))) == 0)
+        lab("start", host)
+
+    with concurrent.futures.ThreadPoolExecutor(1) as thread:
+        thread.submit(start).result()
+
+
+def tap_queues(host):
+    link, = json.loads(on_host(host, "ip", "-d", "-j", "link", "show", "vethwe-tap"))
+    return link["linkinfo"]["info_data"]["numqueues"]
+
+
+def transfer_both_ways(label):
+    """Returns the share of the frames that passed through a control thread."""
+    def count(action):
+        return sum(metric(host, f'weft_worker_actions_total.*"{action}"') for host in ("h1", "h3"))
+
+    wait_for(f"{label}: the pods talk", 30, lambda: talk("p1", "p3") and sum(
+        map(overlays, HOSTS), []) == ["swift"] * 4)
+    passed, opened = count("to_control_frames"), count("end_to_end_opened")
+    flows = [Transfer(*pods, 2_000_000, port, port)
+             for port, pods in enumerate([("p1", "p3"), ("p3", "p1")] * 4, 9300)]
+    check(f"{label}: all transfers arrive", all([one.finish(60) for one in flows]))
+    check(f"{label}: every datagram reaches the right thread", not any(
+        metric(host, 'weft_worker_dropped_total.*"(foreign_stream|replayed|tampered)"')
+        for host in HOSTS))
+    return (count("to_control_frames") - passed) / (count("end_to_end_opened") - opened)
+
+
+def start_line(*workers):
+    state().prepare(3, "x", "line", [])
+    for host, count in zip(HOSTS, workers):
+        state().start_host(host, ["--no-discovery", f"--workers={count}"], ready="/status")
+    for host in HOSTS:
+        lab("pod", "add", host.replace("h", "p"), host)
+
+
+def _bypasses_control_threads(label):
+    share = transfer_both_ways(label)
+    check(f"{label}: relayed frames bypass the control threads", share < 0.01, share)
+
+
+def unequal_hosts():
+    with empty_lab():
+        start_line(3, 1, 8)
+        _bypasses_control_threads("3, 1 and 8 workers")
+        for host, workers in (("h2", 1), ("h1", 3)):
+            check(f"{host} has two queues per worker", tap_queues(host) == 2 * workers)
+            lab("stop", host)
+            start_without_bpf(host)
+            check(f"without BPF, {host} has one", tap_queues(host) == workers)
+            _bypasses_control_threads(f"{host} without BPF")
+
+
+def most_workers():
+    with empty_lab():
+        start_line(64, 2, 63)
+        _bypasses_control_threads("64, 2 and 63 workers")
+
+
+def older_hosts():
+    if not released.DIRECTORY or released.is_before(0, 3, 0):
+        return print("SKIP: older hosts: WEFT_RELEASED does not name 0.3.0 or later")
+    with empty_lab():
+        start_line(3, 2, 4)
+        for host in ("h2", "h1"):
+            lab("stop", host)
+            released.start(host)
+            transfer_both_ways(f"{host} is rolled back")
+            lab("stop", host)
+            lab("start", host)
+
+
+def slow_uplink():
+    with running("--hosts", "2", "--password", "x", "--", "--workers=1"):
+        await_swift()
+        on_host("h1", *"tc qdisc add dev eth0 root handle 1: htb default 1".split())
+        on_host("h1", *"tc class add dev eth0 parent 1: classid 1:1 htb rate 10mbit".split())
+        flows = [Transfer("p1", "p2", 1_500_000, port, port) for port in range(9300, 9316)]
+        backlog = 0
+        for _ in range(30):
+            time.sleep(0.5)
+            queue, = json.loads(on_host("h1", *"tc -s -j qdisc show dev eth0".split()))
+            backlog = max(backlog, queue["backlog"])
+        check("the queue fills, but holds less than a second", 200_000 < backlog < 1_250_000,
+              backlog)
+        check("the drops are counted", metric("h1", 'weft_worker_dropped_total.*"send_buffer"') > 0)
+        check("all transfers arrive", all([one.finish(60) for one in flows]))
+        check("neither end has left swift",
+              not any(metric(host, "weft_swift_paths_lost_total") for host in ("h1", "h2")))
+
+
+main(light_and_heavy, unequal_hosts, most_workers, older_hosts, slow_uplink)
