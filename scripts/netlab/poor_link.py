@@ -18,9 +18,12 @@ DROP = "bpf da bytecode '1,6 0 0 2'"
 LOAD_MARK, MATCH, NO_MATCH = "32 0 0 4294963220", "6 0 0 4294967295", "6 0 0 0"
 
 
-def shape(ns: str, port: str, text: str) -> None:
+def shape(ns: str, port: str, text: str, whole: bool = False) -> None:
     """Sets or replaces the shape, which wire.parse() reads. An empty text removes it, and must do
-    so before a port of the same name is shaped again."""
+    so before a port of the same name is shaped again.
+
+    If a link is created with `whole`, a GSO batch crosses as one packet. That suits a fast link
+    with only a delay, and needs Linux 6.2."""
     try:
         wire.parse(text)
     except ValueError as error:
@@ -29,26 +32,28 @@ def shape(ns: str, port: str, text: str) -> None:
         _remove(ns, port)
     elif not _tell(ns, port, text):
         try:
-            _install(ns, port, text)
+            _install(ns, port, text, whole)
         except netns.LabError:
             _remove(ns, port)
             raise
 
 
-def _install(ns: str, port: str, text: str) -> None:
+def _install(ns: str, port: str, text: str, whole: bool) -> None:
     up, down = f"{port}-up", f"{port}-down"
     mark = netns.inside(ns, lambda: socket.if_nametoindex(port))
     netns.ip(ns, f"link add {up} mtu 65535 type veth peer name {down} mtu 65535")
     for device in (up, down):
-        netns.sh(*netns.command(ns, "ethtool", "-K", device, "tx", "off", "tso", "off",
-                                "tx-udp-segmentation", "off"))
+        if not whole:
+            netns.sh(*netns.command(ns, "ethtool", "-K", device, "tx", "off", "tso", "off",
+                                    "tx-udp-segmentation", "off"))
         netns.sh("ip", "-n", ns, "link", "set", device, "addrgenmode", "none", check=False)
     netns.ip(ns, f"link set {up} up", f"link set {down} up")
     with _socket(ns) as listener:
         listener.bind(_address(port))
         listener.listen()
         subprocess.run(netns.command(ns, "setsid", "--fork", sys.executable, "-m",
-                                     "netlab.wire_process", port, up, down, str(mark)),
+                                     "netlab.wire_process", port, up, down, str(mark),
+                                     "whole" if whole else "split"),
                        cwd=SCRIPTS, stdin=listener.fileno(), stdout=subprocess.DEVNULL,
                        stderr=subprocess.DEVNULL, check=True)
     if not _tell(ns, port, text):
