@@ -4,7 +4,8 @@ network policies of a large cluster.
 
 Prints medians over the rounds and their ratios to kernel VXLAN, or without it to swift-filtered:
 what policies cost. Everything runs in network namespaces of this machine; compare figures of one
-run only. For meshes of many hosts, see `bench scale --help`."""
+run only. For applications, queues and poor links, see `bench workloads --help`. For meshes of many
+hosts, see `bench scale --help`."""
 import argparse
 import dataclasses
 import json
@@ -221,19 +222,22 @@ def become_micro(name):
     os.execv(program, [program])
 
 
+def prepare(names):
+    if os.geteuid() != 0:
+        sys.exit("bench: needs root (it makes network namespaces)")
+    if "WEFT_BIN" not in os.environ:
+        subprocess.run([f"{ROOT}/scripts/progress", "building", f"{ROOT}/scripts/build"],
+                       check=True, stdout=sys.stderr)
+    if set(peers.NEWER) & set(names):
+        print("taking wireguard-go and Nebula from Debian 13 (a minute, the first time)",
+              file=sys.stderr)
+
+
 def main():
     options = arguments()
     if options.micro:
         become_micro(options.micro)
-    if os.geteuid() != 0:
-        print("bench: needs root (it makes network namespaces)", file=sys.stderr)
-        return 1
-    if "WEFT_BIN" not in os.environ:
-        subprocess.run([f"{ROOT}/scripts/progress", "building", f"{ROOT}/scripts/build"],
-                       check=True, stdout=sys.stderr)
-    if set(peers.NEWER) & set(options.what):
-        print("taking wireguard-go and Nebula from Debian 13 (a minute, the first time)",
-              file=sys.stderr)
+    prepare(options.what)
     try:
         if options.compare:
             compare_builds(options)

@@ -33,7 +33,9 @@ class _Daemons:
                        f"mkdir -p /var/run/wireguard && mount --bind {private} "
                        "/var/run/wireguard && exec \"$@\"", "sh", *command]
         with open(f"{self.folder}/log{number}", "ab") as log:
-            self._running.append(subprocess.Popen(command, stdout=log, stderr=log))
+            # The scheduler shares the cores among sessions, and each weaver has its own too.
+            self._running.append(subprocess.Popen(command, stdout=log, stderr=log,
+                                                  start_new_session=True))
 
     def end(self):
         for process in self._running:

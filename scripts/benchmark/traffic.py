@@ -232,7 +232,10 @@ def _wait_listening(ns, port):
     def listens():
         with open("/proc/thread-self/net/tcp6") as six, open("/proc/thread-self/net/tcp") as four:
             return f":{port:04X} 0" in six.read() + four.read()
+    end = time.monotonic() + CONNECT_SECONDS_MAX
     while not netns.inside(ns, listens):
+        if time.monotonic() > end:
+            raise netns.LabError(f"no server listens on port {port} in {ns}")
         time.sleep(0.02)
 
 

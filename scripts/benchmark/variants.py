@@ -26,10 +26,16 @@ SLOW_LINK = f"rate={SLOW_MBITS}mbit queue={SLOW_ROUND_TRIP_MS}ms delay={SLOW_ROU
 @dataclasses.dataclass(frozen=True)
 class Wire:
     """How the two hosts are joined. `cut`: packets cross singly, as over a wire, instead of whole
-    super-frames; loss in percent, each packet by itself, which needs single packets."""
+    super-frames; loss in percent, each packet by itself, which needs single packets. `link`: a
+    shape for poor_link, which the second host has from the start."""
     cut: bool = False
     loss: float = 0.0
     slow: bool = False
+    link: str = ""
+
+    @property
+    def switched(self):
+        return bool(self.loss or self.slow or self.link)
 
     @property
     def text(self):
@@ -40,7 +46,7 @@ class Wire:
         return "single packets on the wire" if self.cut else "super-frames cross whole"
 
     def build(self, switch, hosts):
-        if self.loss or self.slow:
+        if self.switched:
             underlay.build(switch, hosts)
         else:
             underlay.pair(hosts)
@@ -51,6 +57,8 @@ class Wire:
             underlay.lose(switch, hosts, self.loss)
         elif self.cut:
             underlay.cut_trains(hosts)
+        if self.link:
+            poor_link.shape(switch, "h2", self.link, whole=not self.cut)
 
 
 _WIRE = [Wire()]  # the last one holds
@@ -78,13 +86,14 @@ class Pods:
     address: str  # of the second
 
 
-_BUILD = [("", {})]  # the last one holds
+_BUILD = [("", {}, ())]  # the last one holds
 
 
 @contextlib.contextmanager
-def of_build(name, bin_dir):
-    """Weft's variants that start within the block have these programs, in a lab of this name."""
-    _BUILD.append((name, {"WEFT_BIN": bin_dir}))
+def of_build(name, bin_dir, flags=()):
+    """Variants that start within the block are in a lab of this name. Those of Weft have these
+    programs, and these flags in addition."""
+    _BUILD.append((name, {"WEFT_BIN": bin_dir}, flags))
     try:
         yield
     finally:
@@ -93,7 +102,7 @@ def of_build(name, bin_dir):
 
 def settings(name=""):
     """`name` tells a lab from others that are up at the same time."""
-    build, variables = _BUILD[-1]
+    build, variables, _ = _BUILD[-1]
     return lab_of.Settings(dict(os.environ, WEFT_LAB_DIR=FOLDER + build + name,
                                 WEFT_LAB_PREFIX=PREFIX + build + name, **variables))
 
@@ -103,38 +112,47 @@ def running_lab(hosts, password, pods=True, flags=(), family="ipv4", name=""):
     """A lab of weavers; gives it before anything waits for readiness if `pods` is False."""
     lab_of.Lab(settings(name)).down()
     lab = lab_of.Lab(settings(name))
-    wire = "switch" if hosts != 2 or _WIRE[-1].loss or _WIRE[-1].slow else "pair"
+    wire = "switch" if hosts != 2 or _WIRE[-1].switched else "pair"
     try:
-        lab.prepare(hosts, password, "full", list(flags), wire)
+        lab.prepare(hosts, password, "full", [*flags, *_BUILD[-1][2]], wire)
         lab.set_underlay([family] * hosts)
         _WIRE[-1].shape(f"{lab.settings.prefix}sw", {host.number: host.ns for host in lab.hosts()})
         if pods:
-            lab.launch_all()
-            lab.wait_ready()
-            for number in (1, 2):
-                lab.add_pod(f"p{number}", f"h{number}")
+            _launch_with_pods(lab)
         yield lab
     finally:
         lab.down()
+
+
+def _launch_with_pods(lab):
+    lab.launch_all()
+    lab.wait_ready()
+    for number in (1, 2):
+        lab.add_pod(f"p{number}", f"h{number}")
+
+
+def plug(host, pod, port, mtu):
+    """Makes a pod without an address on the bridge of a host without weaver."""
+    netns.add(pod)
+    netns.ip(host, f"link add {port} mtu {mtu} type veth peer name eth0 mtu {mtu} netns {pod}",
+             f"link set {port} master br0 up")
+    netns.ip(pod, "link set eth0 up")
 
 
 @contextlib.contextmanager
 def _bare(mtu):
     """Two hosts without weaver, and two pods, each on a bridge of its host, without addresses."""
     lab_of.Lab(settings()).down()
-    hosts = {n: f"{PREFIX}h{n}" for n in (1, 2)}
-    pods = {n: f"{PREFIX}p{n}" for n in (1, 2)}
+    hosts = {n: f"{settings().prefix}h{n}" for n in (1, 2)}
+    pods = {n: f"{settings().prefix}p{n}" for n in (1, 2)}
     try:
-        _WIRE[-1].build(f"{PREFIX}sw", hosts)
+        _WIRE[-1].build(f"{settings().prefix}sw", hosts)
         for n, ns in hosts.items():
-            netns.add(pods[n])
-            netns.ip(ns, "link add br0 type bridge", f"link set br0 mtu {mtu} up",
-                     f"link add vp{n} mtu {mtu} type veth peer name eth0 mtu {mtu} "
-                     f"netns {pods[n]}", f"link set vp{n} master br0 up")
-            netns.ip(pods[n], "link set eth0 up")
+            netns.ip(ns, "link add br0 type bridge", f"link set br0 mtu {mtu} up")
+            plug(ns, pods[n], f"vp{n}", mtu)
         yield hosts, pods
     finally:
-        for ns in [*pods.values(), *hosts.values(), f"{PREFIX}sw"]:
+        for ns in [*pods.values(), *hosts.values(), f"{settings().prefix}sw"]:
             if netns.exists(ns):
                 netns.delete(ns)
 
@@ -184,12 +202,16 @@ table ip nat {
 """
 
 
+def masquerade(host):
+    netns.sh(*netns.command(host, "nft", "-f", "-"), stdin=MASQUERADE)
+
+
 @contextlib.contextmanager
 def vxlan_nat():
     """The same on hosts that masquerade what their pods send to the outside."""
     with vxlan() as pods:
         for n in (1, 2):
-            netns.sh(*netns.command(f"{PREFIX}h{n}", "nft", "-f", "-"), stdin=MASQUERADE)
+            masquerade(f"{settings().prefix}h{n}")
         yield pods
 
 
@@ -219,6 +241,19 @@ def _wait_overlay(lab, name):
 def swift():
     """Weft's swift overlay, encrypted by the machine's fastest cipher."""
     return _weft("bench")
+
+
+@contextlib.contextmanager
+def relayed(workers, relay_workers):
+    """The same between hosts that reach each other only through a third."""
+    with running_lab(3, "bench", pods=False) as lab:
+        lab.cut("h1", "h2")
+        for host, count in zip(lab.hosts(), (workers, workers, relay_workers)):
+            kept = [flag for flag in host.record["flags"] if not flag.startswith("--workers=")]
+            host.record["flags"] = [*kept, f"--workers={count}"]
+        _launch_with_pods(lab)
+        _wait_overlay(lab, "swift")
+        yield _pods_of(lab)
 
 
 def swift_chacha():
@@ -400,7 +435,7 @@ ALL = {"direct": direct, "vxlan": vxlan, "vxlan-nat": vxlan_nat,
        "swift-filtered": swift_filtered, "swift-policies": swift_policies,
        "sleeve": sleeve, "sleeve-plain": sleeve_plain, "sleeve-pcap": sleeve_pcap, "tcp": tcp,
        **{name: _other(build) for name, build in others.ALL.items()}}
-# Those of which several can be up at once.
+# Those that --compare accepts.
 OF_WEFT = {*ALL} - {"direct", "vxlan", "vxlan-nat", "swift-policies", *others.ALL}
 # The first of these that is measured is that of all ratios.
 MEASURES = ("vxlan", "vxlan-nat", "swift-filtered")
