@@ -9,6 +9,9 @@
 namespace weft::netfilter {
 namespace {
 
+// The operator's rules for containers. Even if they end in a drop, ours must not bypass them.
+constexpr std::string_view kDockerUserChain = "DOCKER-USER";
+
 bool is_ours(const GateRule& rule) {
   return std::string_view(rule.comment).starts_with(kOurComment);
 }
@@ -25,7 +28,7 @@ std::set<std::string> dropping_chains(const Gate& gate) {
   for (bool grown = true; grown;) {
     grown = false;
     for (const auto& [name, rules] : gate.rules) {
-      if (name == gate.chain || out.contains(name)) continue;
+      if (name == gate.chain || name == kDockerUserChain || out.contains(name)) continue;
       grown |= std::any_of(rules.begin(), rules.end(),
                            [&](const GateRule& rule) { return drops_all(rule, out); }) &&
                out.insert(name).second;
@@ -125,6 +128,8 @@ GateVerdict judge(const Gate& gate, std::string_view bridge) {
   const auto in_front = static_cast<std::size_t>(
       std::count_if(out.ours.begin(), out.ours.end(), [&](std::size_t i) { return i < *at; }));
   out.accepted = out.ours.size() == 2 && in_front == 2 && only_this_bridge;
+  for (std::size_t i = 0; out.accepted && i < *at; ++i)
+    out.accepted = i < out.ours.front() || rules[i].jumps_to != kDockerUserChain;
   if (out.accepted) return out;
   out.need = GateNeed::insert;
   out.before = *at - in_front;

@@ -54,6 +54,17 @@ TEST_CASE("forward gate: a jump, over two chains, to one that drops all is one t
   CHECK(plan(table) == "*filter\n" + inserted(1) + "COMMIT\n");
 }
 
+TEST_CASE("forward gate: an allow list in DOCKER-USER is never bypassed") {
+  const std::string chain = ":DOCKER-USER - [0:0]\n";
+  const std::string list =
+      "-A FORWARD -j DOCKER-USER\n-A DOCKER-USER -i weave -j RETURN\n-A DOCKER-USER -j DROP\n";
+  const std::string ours = std::string("-A FORWARD ") + kIn + "-A FORWARD " + kOut;
+  CHECK(plan(filter("ACCEPT", list, chain)).empty());
+  CHECK(plan(filter("DROP", list, chain)) == "*filter\n" + inserted(2) + "COMMIT\n");
+  CHECK(plan(filter("DROP", list + ours, chain)).empty());
+  CHECK(plan(filter("DROP", ours + list, chain)).ends_with(inserted(2) + "COMMIT\n"));
+}
+
 TEST_CASE("forward gate: chains that jump to one another in a ring end the search") {
   const auto table =
       filter("ACCEPT", "-A FORWARD -j a\n-A a -j b\n-A b -j a\n", ":a - [0:0]\n:b - [0:0]\n");
