@@ -32,9 +32,10 @@ inline constexpr Duration kQuickRetries[] = {
     std::chrono::milliseconds(100), std::chrono::milliseconds(200), std::chrono::milliseconds(400),
     std::chrono::seconds(1)};
 // A member that stops answering is retried this often, so that traffic resumes within seconds of an
-// outage that no interface shows. After so many failures the usual back-off takes over. Weft only.
+// outage that no interface shows. After so many failures the usual back-off takes over, because
+// such frequent dials keep a firewall's rate limit closed. Weft only.
 inline constexpr Duration kMemberRetryMax = std::chrono::seconds(4);
-inline constexpr std::uint64_t kMemberRetries = 256;
+inline constexpr std::uint64_t kMemberRetries = 30;
 // While the mesh does not lead to an address, its dials are 20 to 25 s apart at most, however long
 // that lasts. A host behind NAT cannot be dialed, so nothing else would end its outage.
 inline constexpr Duration kCutOffRetry = std::chrono::seconds(20);
