@@ -135,7 +135,8 @@ Result<bool> delete_route(Netlink& nl, const Route& route) {
 
 Result<std::vector<Route>> overlapping_routes(Netlink& nl, const IpNet& range, IfIndex except) {
   return routes_where(nl, range.family(), [&](const Route& r) {
-    return r.table == kMainTable && !r.is_default() && !(except && r.link == except) &&
+    // VPNs override the default route with its two halves.
+    return r.table == kMainTable && r.to.prefix_len() > 1 && !(except && r.link == except) &&
            r.to.overlaps(range);
   });
 }

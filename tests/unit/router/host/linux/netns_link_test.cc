@@ -170,7 +170,8 @@ TEST_CASE("route: overlap: routes inside, around and equal to a range are found,
   const IfIndex link = make_link(nl, "wfd0").value();
   REQUIRE(set_link_up(nl, link));
   REQUIRE(add_addr(nl, link, cidr("10.0.0.1/24")));
-  for (const char* to : {"10.32.0.0/16", "10.32.0.0/12", "10.0.0.0/8", "10.48.0.0/16"}) {
+  for (const char* to :
+       {"10.32.0.0/16", "10.32.0.0/12", "10.0.0.0/8", "10.48.0.0/16", "0.0.0.0/1"}) {
     CHECK(add_route(nl, {.to = cidr(to), .link = link}).value());
   }
   const Route by_default{.to = cidr("0.0.0.0/0"), .gateway = ip("10.0.0.254"), .link = link};
