@@ -5,6 +5,7 @@ import contextlib
 import glob
 import os
 import re
+import select
 import socket
 import struct
 import subprocess
@@ -125,6 +126,19 @@ def option_and_flag():
             restart("h1", "--", IPV6, f"--forward-from={value}")
             is_closed(f"forward-from={value} overrides that", office, "p1")
             check("and ends the advice", ADVICE not in status("h1"))
+
+
+def closing_ends_connections():
+    with running("--hosts", "1", "--", f"--forward-from={LAN}"):
+        office, target = office_of_h1(), (pod_address("p1"), 9000)
+        with netns.inside(ns("p1"), lambda: socket.create_server(target)) as server, \
+                netns.inside(office, lambda: socket.create_connection(target, 10)) as client, \
+                server.accept()[0] as accepted:
+            client.send(b"1")
+            check("an admitted network's data arrives", accepted.recv(1) == b"1")
+            restart("h1", "--", "--forward-from=none")
+            client.send(b"2")
+            check("it stops when the host is closed", not select.select([accepted], [], [], 2)[0])
 
 
 def bridges_and_routes():
@@ -250,4 +264,4 @@ def upgrade_and_rollback():
 
 
 main(closed_by_default, option_and_flag, bridges_and_routes, late_packets, before_weaver_starts,
-     while_the_bridge_gets_its_address, upgrade_and_rollback)
+     while_the_bridge_gets_its_address, upgrade_and_rollback, closing_ends_connections)

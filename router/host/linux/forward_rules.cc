@@ -52,10 +52,14 @@ std::string render_inbound_filter(const ForwardRules& rules) {
   out.rule(accept_from("lo"));
   for (const std::string& bridge : rules.local_bridges)
     if (is_plain_name(bridge)) out.rule(accept_from(bridge));
+  // A provider may number its routers from the same range, and their ICMP errors must arrive.
+  if (rules.family == Family::ipv4) out.rule("meta l4proto icmp ct state related accept");
   // A forged source could otherwise match a tracked connection, or use a published port.
   for (const IpNet& address : rules.addresses)
     out.rules_for("saddr", {address.subnet()}, "drop");
-  out.rule("ct state established,related accept");
+  // Not all established connections, or those of a network that is no longer admitted would last.
+  out.rule("ct direction reply accept");
+  out.rule("ct state related accept");
   out.rule("ct status dnat accept");
   for (const auto& [device, sources] : rules.admitted) {
     if (device.empty() || is_plain_name(device))
