@@ -219,7 +219,9 @@ void Dataplane::take_sleeve(Link& link, Output& out) {
   effects_.log.clear();
   if (link.sleeve->established()) unanswered_.erase(link.peer);
   if (!link.sleeve->alive()) unanswered_.insert(link.peer);
-  settle(link, *link.sleeve, out);
+  // A private address replaces the public one only if UDP passes in both directions.
+  const bool one_way = link.sleeve->alive() && !link.sleeve->two_way();
+  if (!link.is_shortcut || !one_way) settle(link, *link.sleeve, out);
   if (!link.sleeve->alive()) std::erase(open_, &link);
 }
 

@@ -180,15 +180,34 @@ def private_second_interface():
             restart_both()
 
 
-def private_network_without_udp():
+def _private_network_drops(match):
     with running("--hosts", "2", "--password", "x"):
         connect_publicly()
-        drop_at_switch("meta l4proto udp")
+        drop_at_switch(match)
         lab("heal")
         wait_for("the private network is tried and given up", 60, lambda: (
             "Returning to the public address" in lab("log", "h1") + lab("log", "h2")))
         wait_for("the hosts are back on swift", 10, lambda: uses("192.0.2.1"))
         check("they stay there", ping("p1", pod_address("p2"), 75) == 100)
+
+
+def private_network_without_udp():
+    _private_network_drops("meta l4proto udp")
+
+
+def private_network_with_one_way_udp():
+    for host in ("h1", "h2"):
+        _private_network_drops(f'oifname "{host}" meta l4proto udp')
+
+
+def narrow_private_network():
+    with running("--hosts", "3", "--password", "x"):
+        add_cable(1450)
+        weave("h2", "connect", "172.20.0.1")
+        lab("cut", "h1", "h2")
+        wait_for("one narrow private link gets advice, although another is wide", 70,
+                 lambda: has_condition("h1", "links-narrower-than-bridge"))
+        check("the other link has its MTU", connection("h1", "h3").get("mtu") == FULL_MTU)
 
 
 def one_subnet_behind_two_nats():
@@ -245,4 +264,5 @@ def nearest_relay_in_the_kernel():
 if __name__ == "__main__":
     main(overloaded_policer, overloaded_queue, heavy_loss, lost_batches, dead_flow,
          mtu_of_the_route, private_second_interface, one_subnet_behind_two_nats, nearest_relay,
-         nearest_relay_in_the_kernel, private_network_without_udp)
+         nearest_relay_in_the_kernel, private_network_without_udp, private_network_with_one_way_udp,
+         narrow_private_network)

@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/private_address.h"
 #include "router/daemon/status/format.h"
 #include "router/daemon/status/link_format.h"
 #include "router/dataplane/packet/icmp.h"
@@ -22,6 +23,7 @@ struct MeasuredPath {
   std::optional<Duration> round_trip{};
   std::optional<unsigned> lost_percent{};
   swift::HeavyLoss heavy_loss = swift::HeavyLoss::none;
+  bool is_private = false;
 };
 using MeasuredPaths = std::map<PeerName, MeasuredPath>;
 
@@ -34,6 +36,7 @@ MeasuredPaths measured_paths(const Snapshot& snapshot) {
     MeasuredPath& path = out[link.peer] = {.mtu = overlay->second.mtu};
     const auto& swift = overlay->second.swift;
     if (!swift || swift->fault != swift::TunnelFault::none) continue;
+    path.is_private = is_private_address(link.address.ip);
     path.round_trip = swift->round_trip;
     path.lost_percent = swift->lost_percent;
     path.heavy_loss = swift->heavy_loss;
@@ -85,16 +88,23 @@ void add_heavy_loss(const Snapshot& snapshot, const MeasuredPaths& paths, Condit
 }
 
 void add_narrow_links(const Snapshot& snapshot, const MeasuredPaths& paths, Conditions& out) {
-  int widest = 0;
+  int mtu = 0;
   for (const auto& [peer, path] : paths)
-    widest = std::max(widest, path.mtu.value_or(snapshot.bridge_mtu));
+    mtu = std::max(mtu, path.mtu.value_or(snapshot.bridge_mtu));
+  std::string limit = "no connection carries more than ";
+  // Hosts move to a private network by themselves, and those of clouds are often narrower.
+  for (const auto& [peer, path] : paths) {
+    if (!path.is_private || path.mtu.value_or(mtu) >= mtu) continue;
+    mtu = path.mtu.value_or(mtu);
+    limit = path_label(snapshot, peer) + " carries only ";
+  }
   const int advised =
-      snapshot.mapping.has(Family::ipv6) ? std::max<int>(widest, packet::kIpv6MtuMin) : widest;
-  if (widest < kPathMtuMin || advised >= snapshot.bridge_mtu) return;
+      snapshot.mapping.has(Family::ipv6) ? std::max<int>(mtu, packet::kIpv6MtuMin) : mtu;
+  if (mtu < kPathMtuMin || advised >= snapshot.bridge_mtu) return;
   out.push_back(Condition::advice(
       "links-narrower-than-bridge"_code,
-      "containers have an MTU of " + std::to_string(snapshot.bridge_mtu) +
-          ", but no connection carries more than " + std::to_string(widest) +
+      "containers have an MTU of " + std::to_string(snapshot.bridge_mtu) + ", but " + limit +
+          std::to_string(mtu) +
           " bytes, so transfers hang for outside clients that drop ICMP; to avoid that, set mtu "
           "= " +
           std::to_string(advised) + " on all hosts, restart weaver, and recreate the containers"));
