@@ -2,20 +2,16 @@
 # SPDX-License-Identifier: Apache-2.0
 """Light flows have their own queues, hosts may differ in their workers, and the queue in front of
 a slow uplink stays short."""
-import concurrent.futures
-import ctypes
-import errno
 import json
-import platform
 import re
 import socket
-import struct
 import time
 
 import released
 from harness import (PREFIX, Transfer, check, empty_lab, lab, main, metric, netns, ping,
                      pod_address, require, running, state, status, wait_for)
 from restricted import overlays, talk
+from without_bpf import start_without_bpf
 
 HOSTS = ("h1", "h2", "h3")
 BULK_SIZE, QUIET_SIZE = 1200, 600
@@ -83,24 +79,6 @@ def light_and_heavy():
         for address in (pod_address("p2"), "fd00:77::2"):
             wait_for(f"{address} answers", 10, lambda to=address: ping("p1", to, 1) == 100)
             _classes(address)
-
-
-def start_without_bpf(host):
-    """A seccomp filter makes bpf(2) fail, as in a restricted container. It binds only one thread of
-    this process, and the children of that thread."""
-    def start():
-        call = {"x86_64": 321, "aarch64": 280}[platform.machine()]
-        load_number, jump_if_equal, finish, fail, allow = 0x20, 0x15, 0x06, 0x50000, 0x7fff0000
-        code = ctypes.create_string_buffer(struct.pack(
-            "HBBI" * 4, load_number, 0, 0, 0, jump_if_equal, 0, 1, call,
-            finish, 0, 0, fail | errno.EPERM, finish, 0, 0, allow))
-        set_seccomp, filter_mode = 22, 2
-        require("the filter is installed", ctypes.CDLL(None).prctl(
-            set_seccomp, filter_mode, struct.pack("HP", 4, ctypes.addressof(code))) == 0)
-        lab("start", host)
-
-    with concurrent.futures.ThreadPoolExecutor(1) as thread:
-        thread.submit(start).result()
 
 
 def tap_queues(host):

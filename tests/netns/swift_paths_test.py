@@ -33,8 +33,8 @@ def narrow_paths():
             time.sleep(1)
             ports = set()
             for _ in range(4):  # on a busy machine tcpdump may take a look's whole time to start
-                ports |= sources("h2") - {"6783"} if len(ports) < 2 else set()
-        check("the flows of a pair of hosts come from several ports", len(ports) == 2,
+                ports |= sources("h2") - {"6783"} if len(ports) < 4 else set()
+        check("each of the four threads has its own source port", len(ports) == 4,
               " ".join(sorted(ports)))
         # A firewall between the hosts that knows port 6783 only.
         nft(f"{PREFIX}sw", """table bridge lab_ports {
