@@ -117,7 +117,8 @@ def _go_env(cache):
 def make_e2e(cache):
     """Builds what is missing of the end-to-end tests, the server that they talk to, and the program
     that runs several at once; gives their folder."""
-    folder = make(cache)
+    folder = f"{cache}/bin"
+    os.makedirs(folder, exist_ok=True)
     with open(f"{cache}/lock", "w") as lock:
         fcntl.flock(lock, fcntl.LOCK_EX)
         if not all(os.path.exists(f"{folder}/{name}") for name in E2E_PROGRAMS):
@@ -138,6 +139,7 @@ def _bracket_addresses(source):
 def _build_e2e(cache, source, folder):
     """The tests have their manifests compiled in, by a generator that is among the sources."""
     new = f"{cache}/new"
+    _generate(cache, source)
     _bracket_addresses(source)
     _go(cache, source, "build", "-o", f"{new}/go-bindata",
         f"{PACKAGE}/vendor/github.com/go-bindata/go-bindata/go-bindata")

@@ -105,4 +105,5 @@ def run(cluster, focus):
             "--provider=skeleton", f"--kubectl-path={cluster.state['binaries']}/kubectl",
             f"--kubeconfig={cluster.authority.folder}/admin.kubeconfig", "--disable-log-dump",
             f"--num-nodes={len(cluster.nodes())}",  # else tests that need two skip themselves
+            "--e2e-verify-service-account=false",  # It awaits a Secret, which 1.24 no longer makes.
             f"--report-dir={cluster.settings.folder}/e2e"), check=False).returncode
