@@ -61,6 +61,9 @@ def test_self_test():
     check("and stays ready", all_ready())
     netns.sh(*nft, "delete table ip site")
     wait_for("the repair ends that", 10, lambda: "path-broken" not in status(node))
+    # The next run would take the alarm in this pod's log for a false one.
+    kubectl("-n", SYSTEM, "delete", "pod", weave_pods()[node.name])
+    ensure_installed()
 
 
 ensure_installed()
