@@ -108,7 +108,7 @@ std::string why_not_forwarding(const std::string& device, Family family) {
   if (family == Family::ipv4 && is_off("net/ipv4/ip_forward")) path = "net/ipv4/ip_forward";
   // sysctl also takes slashes, which a name such as eth0.7 needs.
   if (path.find('.') == std::string::npos) std::ranges::replace(path, '/', '.');
-  return device + " does not forward; run: sysctl -w " + path + "=1";
+  return "the interface " + device + " does not forward; run: sysctl -w " + path + "=1";
 }
 
 Result<Surroundings> read_surroundings(net::Netlink& nl, const std::string& bridge) {

@@ -38,7 +38,7 @@ def mesh(*arguments):
         with listen("p2"), listen("near"), listen(outside):
             yield {"own": pod_address("p1"), "far": far, "far6": both(far)[1],
                    "near": pod_address("near"), "gone": far.rpartition(".")[0] + ".77",
-                   "out": SERVER, "far_port": host_end("h2", "p2"),
+                   "out": SERVER, "outside": outside, "far_port": host_end("h2", "p2"),
                    "own_port": host_end("h1", "p1"),
                    "uplink": sh("h1", "ip route show default").split()[4]}
 

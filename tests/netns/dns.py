@@ -130,8 +130,8 @@ def serving(ns, address, value):
 
 
 @contextlib.contextmanager
-def site(ns, address, names, delay=0.0):
-    """A server that knows `names`, name → IPv4 address, and says NXDOMAIN to others after `delay`
+def site(ns, address, names, delay=0.0, rcode=3):
+    """A server that knows `names`, name → IPv4 address, and says `rcode` to others after `delay`
     seconds. "*" stands for any first label. Yields the names that it is asked for."""
     made = netns.inside(ns, lambda: socket.socket(socket.AF_INET, socket.SOCK_DGRAM))
     made.setsockopt(socket.SOL_SOCKET, SO_RCVBUFFORCE, 8 << 20)
@@ -145,7 +145,8 @@ def site(ns, address, names, delay=0.0):
         record = b""
         if value and message[end + 1] == TYPES["A"]:
             record = b"\xc0\x0c" + struct.pack(">HHIH", 1, 1, 60, 4) + socket.inet_aton(value)
-        return (message[:2] + struct.pack(">5H", 0x8180 if value else 0x8183, 1, bool(record), 0, 0)
+        flags = 0x8180 | (0 if value else rcode)
+        return (message[:2] + struct.pack(">5H", flags, 1, bool(record), 0, 0)
                 + message[12:end + 4] + record)
 
     def work():

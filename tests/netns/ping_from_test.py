@@ -4,12 +4,15 @@
 import contextlib
 import json
 import os
+import pathlib
 import signal
 import socket
 import struct
 import subprocess
+import tempfile
 import time
 
+import dns
 from access_lab import apply
 from diagnosis_lab import (PORT, chain, changed, listen, locates, mesh, rule, setting, trace_tables,
                            works)
@@ -80,6 +83,8 @@ def containers():
         netns.add(ns("p9"))
         locates("a container without the network", "db", "source@h1", "not on Weft's network",
                 source=ns("p9"))
+        locates("an outside name from there", "typo.example", "source@h1", "^the container has no",
+                source=ns("p9"))
         for words, status in ((("nobody", "db"), 1), ((at["far"], "db"), 1), ((ns("p1"),), 2),
                               ((ns("p1"), "db:0"), 2), ((ns("p1"), "db", "-c", "101"), 2)):
             check(f"--from {' '.join(words)} exits with {status}",
@@ -89,6 +94,41 @@ def containers():
         lab("stop", "h1")
         check("a stopped local daemon is named",
               "check that weaver runs" in weave("h1", "ping", "--from", ns("p1"), far).stdout)
+
+
+@contextlib.contextmanager
+def process_with_own_etc():
+    """Yields the ID of a process in p1, and the directory that it sees as /etc."""
+    with tempfile.TemporaryDirectory() as etc, subprocess.Popen(state().host("h1").command(
+            *netns.command(ns("p1"), "unshare", "-m", "sh", "-c"),
+            f"mount --bind {etc} /etc && echo $$ && cat"),
+            stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True) as process:
+        yield process.stdout.readline().strip(), pathlib.Path(etc)
+
+
+def resolver_files():
+    with mesh() as at, process_with_own_etc() as (pid, etc), \
+            dns.site(ns("near"), at["near"], {"db.test": at["far"]}), \
+            dns.site(ns("p2"), at["far"], {}, rcode=5), dns.site(at["outside"], at["out"], {}):
+        def servers(*addresses, end="\n"):
+            (etc / "resolv.conf").write_text("".join(f"nameserver {a}{end}" for a in addresses))
+
+        servers()
+        locates("a file without servers", "db", "source@h1", "names no server", source=pid)
+        servers(at["far"], at["near"])
+        works("a first server that refuses", "db.test", pid)
+        servers(at["gone"], at["own"], at["near"])
+        works("the third server", "db.test", pid)
+        servers(at["out"], at["near"])
+        locates("a first server's NXDOMAIN", "db.test", "target@h1", "no address", source=pid)
+        servers(at["near"], end="\r\n")
+        check("carriage returns are mentioned",
+              "carriage" in works("CR LF", "db.test", pid)["steps"][0]["text"])
+        (etc / "hosts").write_text("127.0.0.1 localhost\n::1 localhost\n")
+        with setting("p1", "net.ipv6.conf.lo.disable_ipv6", 1):
+            works("localhost without IPv6", "localhost", pid)
+        lab("stop", "h1")
+        locates("a name without the daemon", "db", "host@h1", "^weaver does not", source=pid)
 
 
 def services_and_outside():
@@ -104,6 +144,10 @@ def services_and_outside():
         locates("a hijacked port", f"{at['far']}:{PORT}", "host@h2", "NAT rule on h2",
                 rule("h2", f"PREROUTING -t nat -p tcp --dport {PORT} -j DNAT --to {at['far']}:1"))
         works("the outside", out)
+        with chain(at["outside"], "ip", "input", "ip protocol icmp meta length gt 1000 drop"):
+            works("a server that ignores large pings", out)
+        locates("an MTU fault outside", out, "outside@h1", "small packets pass",
+                chain(at["outside"], "ip", "input", "meta length gt 1000 drop"))
         locates("a silent server", "203.0.113.10", "outside@h1", at["uplink"])
         locates("an uplink that does not forward", out, "host@h1", "forwarding=1",
                 setting("h1", f"net.ipv4.conf.{at['uplink']}.forwarding", 0))
@@ -217,4 +261,4 @@ def names_of_hosts():
 
 
 main(firewalls, containers, services_and_outside, ipv6_and_access_rules, relay_and_gateway,
-     kernel_path, sleeve, safety, names_of_hosts)
+     kernel_path, sleeve, safety, names_of_hosts, resolver_files)

@@ -92,21 +92,48 @@ class Steps {
     }
     if (auto listed = trace::addresses_in_hosts_file(resolver->hosts, name); !listed.empty())
       return found(std::move(listed), "its /etc/hosts");
-    if (auto addresses = look_up(*resolver); !addresses.empty())
-      return found(std::move(addresses), dns_origin());
-    if (failed_ && !has_dns_answer_ && resolver->second_server) {
-      const FailedStep first = *std::exchange(failed_, std::nullopt);
-      auto addresses = look_up({.server = resolver->second_server, .search = resolver->search});
-      if (!addresses.empty()) {
-        return found(std::move(addresses),
-                     dns_origin() + "; lookups are slow, because " + first.loss.finding.problem);
-      }
-      failed_ = first;
-      has_dns_answer_ = false;
+    auto addresses = ask_servers(*resolver);
+    if (failed_) explain_failed_name(*resolver);
+    if (failed_) failed_->loss.finding.problem += resolver->notes;
+    return addresses;
+  }
+
+  // The next server is asked if one is silent, refuses or fails. Only the first one's failure is
+  // reported.
+  std::vector<IpAddr> ask_servers(const Resolver& resolver) {
+    auto addresses = look_up(resolver);
+    if (!addresses.empty()) return found(std::move(addresses), dns_origin() + resolver.notes);
+    if (!failed_) return {};
+    const FailedStep first = *failed_;
+    const bool first_answers = has_dns_answer_;
+    traces_ = false;
+    for (const IpAddr& server : resolver.fallbacks) {
+      if (!addresses.empty() || (has_dns_answer_ && !server_failed_)) break;
+      addresses = look_up({.server = server, .search = resolver.search});
     }
-    if (failed_) compare_with_mesh_dns(*resolver);
-    blame_missing_network();
-    return {};
+    traces_ = true;
+    if (addresses.empty()) {
+      failed_ = first;
+      has_dns_answer_ = first_answers;
+      return {};
+    }
+    failed_.reset();
+    const std::string why = first_answers
+                                ? "; the first server refuses or fails the query"
+                                : "; lookups are slow, because " + first.loss.finding.problem;
+    return found(std::move(addresses), dns_origin() + why + resolver.notes);
+  }
+
+  void explain_failed_name(const Resolver& resolver) {
+    const auto known = mesh_knows(test_.context, test_.target.name);
+    if (!known && !test_.mesh.has_weaver() && !failed_->loss.finding.rule) {
+      fail(Place::host,
+           "weaver does not answer on this host, so Weft's DNS is down; check that weaver runs (" +
+               failed_->loss.finding.problem + ")");
+      return;
+    }
+    compare_with_mesh_dns(resolver);
+    if (known.value_or(false)) blame_missing_network();
   }
 
   std::string dns_origin() const {
@@ -118,7 +145,7 @@ class Steps {
   std::vector<IpAddr> found(std::vector<IpAddr> all, const std::string& origin) {
     std::ranges::sort(all);
     all.erase(std::unique(all.begin(), all.end()), all.end());
-    if (all.front().is_ipv4())
+    if (std::ranges::any_of(all, &IpAddr::is_ipv4))
       std::erase_if(all, [this](const IpAddr& one) { return !one.is_ipv4() && !is_in_mesh(one); });
     const std::size_t untested = all.size() - std::min(all.size(), kAddressesTested);
     all.resize(all.size() - untested);
@@ -150,7 +177,7 @@ class Steps {
   std::vector<IpAddr> look_up(const Resolver& resolver) {
     dns_server_ = *resolver.server;
     has_dns_answer_ = false;
-    bool server_failed = false;
+    server_failed_ = false;
     for (const std::string& name : trace::names_to_query(test_.target.name, resolver.search)) {
       dns_name_ = name;
       std::vector<IpAddr> out;
@@ -158,7 +185,7 @@ class Steps {
         if (family == Family::ipv6 ? !has(family) : !has(family) && has(Family::ipv6)) continue;
         const auto answer = query(name, family);
         if (!answer) return {};
-        server_failed = server_failed || answer->failed;
+        server_failed_ = server_failed_ || answer->failed;
         out.insert(out.end(), answer->addresses.begin(), answer->addresses.end());
       }
       if (!out.empty()) return out;
@@ -166,7 +193,7 @@ class Steps {
     fail(Place::target,
          "the DNS server " + dns_server_.text() + " has no address for " + test_.target.name +
              "; check the name, and that its container runs on Weft's network" +
-             (server_failed ? ", or for an outside name, that the upstream DNS servers work" : ""),
+             (server_failed_ ? ", or for an outside name, that the upstream DNS servers work" : ""),
          test_.mesh.host_with(dns_server_).label);
     return {};
   }
@@ -282,16 +309,25 @@ class Steps {
     const bool pads = test_.target.port != 0 &&
                       (is_in_mesh(way.target) || (!pings && is_private_address(way.target)));
     if ((pings && !add(ProbeKind::echo)) || (pads && !add(ProbeKind::syn))) return false;
-    if (!flows.empty() && succeed(way, flows))
-      return pass(std::to_string(flows.front().size()) + " bytes");
+    const bool passes = !flows.empty() && succeed(way, flows);
+    const std::string mtu = flows.empty() ? "" : std::to_string(flows.front().size());
+    if (passes) return pass(mtu + " bytes");
     if (error_) return false;
     const bool is_syn = failed_ && failed_->loss.probe.kind == ProbeKind::syn;
     if (!failed_ || (is_syn && failed_->loss.finding.place == Place::outside))
       return skip("the target answers no ping");
+    if (test_.target.port != 0 && failed_->loss.finding.place == Place::outside) {
+      flows.clear();
+      if (!add(ProbeKind::syn)) return false;
+      send(flows);
+      if (flows.front().works()) {
+        failed_.reset();
+        return pass(std::to_string(flows.front().size()) + " bytes over TCP; large pings are lost");
+      }
+    }
     if (is_syn && !still_connects(way))
       return !error_ && skip("new connections now fail, probably at a rate limit; use -c 1");
-    failed_->loss.finding.problem.insert(
-        0, "small packets pass, but with an MTU of " + std::to_string(flows.front().size()) + ", ");
+    failed_->loss.finding.problem.insert(0, "small packets pass, but with an MTU of " + mtu + ", ");
     return false;
   }
 
@@ -339,6 +375,7 @@ class Steps {
     send(flows, times);
     const auto broken = std::ranges::find(flows, false, &trace::TestFlow::works);
     if (broken == flows.end()) return true;
+    if (!traces_) return false;
     auto loss = locate_loss(test_.mesh, test_.source, *broken);
     if (loss) failed_ = {step_, std::move(*loss)};
     if (!loss) error_ = Failure::of(loss.error(), "the path is broken, but cannot be traced");
@@ -362,8 +399,9 @@ class Steps {
   std::string step_;
   IpAddr dns_server_;
   std::string dns_name_;
-  int retries_ = 0;  // of the last call of send()
-  bool has_dns_answer_ = false;
+  int retries_ = 0;                                      // of the last call of send()
+  bool has_dns_answer_ = false, server_failed_ = false;  // of the last call of look_up()
+  bool traces_ = true;
   std::optional<FailedStep> failed_;
   std::optional<Failure> error_;
 };

@@ -17,6 +17,7 @@
 #include "base/text.h"
 #include "router/cli/api.h"
 #include "router/cli/target.h"
+#include "router/dns/core/domain_name.h"
 #include "router/host/linux/addr.h"
 #include "router/host/linux/addresses_in_use.h"
 #include "router/host/linux/link.h"
@@ -27,6 +28,7 @@ namespace {
 
 constexpr std::chrono::seconds kLookupTimeout{2};
 constexpr std::chrono::seconds kEngineTimeout{4};
+constexpr std::size_t kFallbackServers = 2;  // the C libraries ignore any others
 constexpr const char* kOwnNamespace = "/proc/self/ns/net";
 
 std::optional<std::string> namespace_with(const IpAddr& address) {
@@ -84,28 +86,40 @@ Result<std::string, Failure> source_namespace(const Context& context, const std:
 }
 
 // A container's symbolic links must not lead out of it, and its devices must not be opened.
-std::string file_in_root(const std::string& root, const std::string& path) {
+std::optional<std::string> file_in_root(const std::string& root, const std::string& path) {
   const UniqueFd directory(::open(root.c_str(), O_PATH | O_CLOEXEC));
   open_how how{.flags = O_PATH | O_CLOEXEC, .resolve = RESOLVE_IN_ROOT};
   const UniqueFd file(
       static_cast<int>(::syscall(SYS_openat2, directory.value(), path.c_str(), &how, sizeof how)));
   struct stat info {};
-  if (::fstat(file.value(), &info) != 0 || !S_ISREG(info.st_mode)) return "";
+  if (::fstat(file.value(), &info) != 0 || !S_ISREG(info.st_mode)) return std::nullopt;
   return os::text_or_empty("/proc/self/fd/" + std::to_string(file.value()));
 }
 
-std::string etc_file_of(const PingSource& source, const std::string& name) {
+std::optional<std::string> etc_file_of(const PingSource& source, const std::string& name) {
   const std::filesystem::path path(source.path);
   if (source.path.starts_with("/proc/"))
     return file_in_root(path.parent_path().parent_path() / "root", "/etc/" + name);
-  return os::text_or_empty("/etc/netns" / path.filename() / name);
+  const std::filesystem::path file = "/etc/netns" / path.filename() / name;
+  if (::access(file.c_str(), R_OK) != 0) return std::nullopt;
+  return os::text_or_empty(file);
 }
 
 Resolver parse_resolver(const std::string& text) {
   Resolver out{.search = search_rules_in(text)};
   for (const std::string_view word : name_servers_in(text)) {
-    if (!out.second_server) (out.server ? out.second_server : out.server) = IpAddr::parse(word);
+    const auto address = IpAddr::parse(word);
+    if (!out.server) {
+      out.server = address;
+    } else if (address && out.fallbacks.size() < kFallbackServers) {
+      out.fallbacks.push_back(*address);
+    }
   }
+  // The effect of these depends on the container's C library, which is not known.
+  if (text.find('\r') != std::string::npos)
+    out.notes += "; warning: its resolv.conf has carriage returns, and glibc misreads such lines";
+  if (std::ranges::count(out.search.options, "use-vc") != 0)
+    out.notes += "; warning: this test used UDP, but use-vc in its resolv.conf makes glibc use TCP";
   return out;
 }
 
@@ -145,9 +159,29 @@ std::optional<Resolver> mesh_resolver(const Context& context) {
   return Resolver{.server = server, .search = search_rules_in("search " + *domain)};
 }
 
+std::optional<bool> mesh_knows(const Context& context, const std::string& name) {
+  const Api api(context);
+  const auto domain = api.ask({.target = "/domain", .timeout = kLookupTimeout});
+  if (!domain) return domain.error().status == 0 ? std::nullopt : std::optional(false);
+  std::string whole = dns::lower_case(dns::with_dot(name));
+  if (!dns::is_below(whole, trim(*domain))) whole += trim(*domain);
+  const auto answer = api.ask({.target = "/name?fqdn=" + percent_encode(whole),
+                               .wants_json = true,
+                               .timeout = kLookupTimeout});
+  const nlohmann::json entries = parse_json(answer ? *answer : "");
+  return entries.is_array() && std::any_of(entries.begin(), entries.end(), [](const auto& entry) {
+           return entry.is_object() && entry.value("Tombstone", 0LL) == 0;
+         });
+}
+
 Result<Resolver, Failure> resolver_of(const Context& context, const PingSource& source) {
-  Resolver own = parse_resolver(etc_file_of(source, "resolv.conf"));
-  own.hosts = etc_file_of(source, "hosts");
+  const auto text = etc_file_of(source, "resolv.conf");
+  Resolver own = parse_resolver(text.value_or(""));
+  own.hosts = etc_file_of(source, "hosts").value_or("");
+  if (text && !own.server) {
+    own.server = IpAddr::parse("127.0.0.1");  // as in the C libraries
+    own.notes += "; its resolv.conf names no server";
+  }
   if (own.server) return own;
   if (!source.pod.empty() || context.variable("KUBERNETES_SERVICE_HOST"))
     return cluster_resolver(source.pod);

@@ -22,13 +22,17 @@ struct PingSource {
 Result<PingSource, Failure> find_ping_source(const Context& context, const std::string& text);
 
 struct Resolver {
-  std::optional<IpAddr> server{}, second_server{};
+  std::optional<IpAddr> server{};
+  std::vector<IpAddr> fallbacks{};
   SearchRules search{};
   std::string hosts{};  // the text of /etc/hosts
+  std::string notes{};  // about its resolv.conf, each after a semicolon
 };
 // From the container's own files; without them, the cluster's DNS or Weft's.
 Result<Resolver, Failure> resolver_of(const Context& context, const PingSource& source);
 std::optional<Resolver> mesh_resolver(const Context& context);
+// Whether Weft's DNS has that name. Nothing: weaver does not answer.
+std::optional<bool> mesh_knows(const Context& context, const std::string& name);
 
 struct FoundPod {
   std::string node;
