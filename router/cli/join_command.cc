@@ -280,17 +280,23 @@ bool has_state_file(const Context& context) {
 }
 
 SecretProgress await_connections(const SecretClient& client) {
-  (void)client.watch(kFramesTime, [](const SecretProgress& now) { return now.established != 0; });
+  const auto carries_frames = [](const SecretProgress& now) {
+    return now.established != 0;
+  };
+  (void)client.watch(kFramesTime, carries_frames);
   // It hears of the other hosts one after the other.
   std::pair<std::size_t, std::size_t> before;
   int stable_polls = 0;
-  return client.watch(kConnectTime, [&](const SecretProgress& now) {
+  SecretProgress last = client.watch(kConnectTime, [&](const SecretProgress& now) {
     const auto found = std::pair(now.hosts, now.connections);
     stable_polls = found == std::exchange(before, found) ? stable_polls + 1 : 0;
     const bool connected =
         now.connections + 1 >= now.hosts || now.connections >= kEnoughConnections;
     return stable_polls >= kStablePolls && now.hosts > 1 && connected;
   });
+  // The link may be trying a private address, and returns if that fails.
+  if (!carries_frames(last)) last = client.watch(kFramesTime, carries_frames);
+  return last;
 }
 
 ExitCode join_mesh(const Context& context, const JoinOptions& options) {

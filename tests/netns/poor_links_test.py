@@ -10,6 +10,7 @@ import released
 from harness import (FULL_SIZE, PREFIX, Transfer, check, lab, main, metric, netns, ping,
                      pod_address, require, running, state, status, wait_for, weave)
 from probes import is_clean
+from sites import sites
 
 FULL_MTU = 1410
 
@@ -122,7 +123,7 @@ def dead_flow():
 
 
 def add_cable(mtu, first="172.20.0.1", second="172.20.0.2"):
-    one, two = state().host("h1").ns, state().host("h2").ns
+    one, two = f"{PREFIX}h1", f"{PREFIX}h2"
     netns.ip(one, f"link add eth1 mtu {mtu} up type veth peer name eth1 mtu {mtu} netns {two}",
              f"addr add {first}/24 dev eth1")
     netns.ip(two, f"addr add {second}/24 dev eth1", "link set eth1 up")
@@ -210,6 +211,16 @@ def narrow_private_network():
         check("the other link has its MTU", connection("h1", "h3").get("mtu") == FULL_MTU)
 
 
+def join_without_private_udp():
+    with sites("site public h1 h2", init=None) as mesh:
+        add_cable(1500, "192.0.2.1", "192.0.2.2")
+        drop_at_switch("ip daddr 10.99.0.1 meta l4proto udp")
+        mesh["h1"].sign("init")
+        token = mesh.token("--address", "192.0.2.1")
+        done = mesh["h2"].checked("weave", "join", token, accepted=(0, 1))
+        check("join waits until the link is public again", done.returncode == 0, done.stderr)
+
+
 def one_subnet_behind_two_nats():
     with running("--hosts", "3", "--nat", "drop,drop"):
         # h2 moves into h1's subnet, and keeps its own router and public address.
@@ -265,4 +276,4 @@ if __name__ == "__main__":
     main(overloaded_policer, overloaded_queue, heavy_loss, lost_batches, dead_flow,
          mtu_of_the_route, private_second_interface, one_subnet_behind_two_nats, nearest_relay,
          nearest_relay_in_the_kernel, private_network_without_udp, private_network_with_one_way_udp,
-         narrow_private_network)
+         narrow_private_network, join_without_private_udp)
