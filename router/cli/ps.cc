@@ -98,6 +98,16 @@ DockersOwn dockers_own(const Api& api) {
   return out;
 }
 
+void identify_containers(const DockersOwn& docker, std::vector<PodRow>& rows) {
+  for (PodRow& row : rows) {
+    for (const IpNet& address : row.addresses) {
+      if (address.family() != Family::ipv4) continue;
+      const auto container = docker.containers.find(address.addr().last_32_bits());
+      if (container != docker.containers.end()) row.ident = container->second;
+    }
+  }
+}
+
 // Adds the rows of a namespace, and removes their addresses from `unclaimed`.
 void add_interfaces(const std::string& netns, const std::string& bridge, const Holders& owners,
                     Holders& unclaimed, std::vector<PodRow>& rows) {
@@ -136,6 +146,7 @@ std::vector<PodRow> living_pods(const Context& context, const std::string& bridg
   std::vector<PodRow> rows;
   net::visit_namespaces(
       [&](const std::string& path) { add_interfaces(path, bridge, owners, unclaimed, rows); });
+  if (owned && !rows.empty()) identify_containers(dockers_own(Api(context)), rows);
   return rows;
 }
 
@@ -157,13 +168,7 @@ Result<std::vector<PodRow>, Failure> list_pods(const Context& context, const std
     return held.second == kReservedIdent;
   });
   const DockersOwn docker = may_be_dockers ? dockers_own(Api(context)) : DockersOwn();
-  for (PodRow& row : rows) {
-    for (const IpNet& address : row.addresses) {
-      if (address.family() != Family::ipv4) continue;
-      const auto container = docker.containers.find(address.addr().last_32_bits());
-      if (container != docker.containers.end()) row.ident = container->second;
-    }
-  }
+  identify_containers(docker, rows);
   std::map<std::string, std::vector<IpNet>> without_interface;
   for (const auto& [address, ident] : unclaimed) {
     if (!docker.block || !docker.block->contains(address.addr())) {

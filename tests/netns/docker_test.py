@@ -225,6 +225,9 @@ def way_back(one):
     one.serve("late", "--network", "weave")
     code, _, said = one.weave("setup", "docker", "--remove")
     check("--remove names the containers that are in its way", code == 1 and "late" in said, said)
+    one.docker("stop", "-t0", "late")
+    code, _, said = one.weave("setup", "docker", "--remove")
+    check("also stopped ones, which could not start again", code == 1 and "late" in said, said)
     one.docker("rm", "-f", "late")
     code, out, said = one.weave("setup", "docker", "--remove")
     check("--remove: daemon.json is as it was, and nothing else is left", code == 0

@@ -300,6 +300,9 @@ def forced_reset():
                 docker.run("weave", "setup", "docker")
                 host.weave("stop")
             said = host.checked("weave", "reset", "--force").stderr
+            if daemon == "runs":
+                check("--force names the containers", " old " in said and "/proc/" not in said,
+                      said)
             check(f"weaver {daemon}: --force removes Docker's network and DNS settings",
                   "weave" not in docker.docker("network", "ls")
                   and "dns" not in docker.read("/etc/docker/daemon.json"), said)

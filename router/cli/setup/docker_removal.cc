@@ -2,7 +2,9 @@
 // `weave setup docker --remove`: takes back what docker_setup.cc does, in the opposite order. The
 // addresses come last, for containers may have them until then.
 #include <filesystem>
+#include <set>
 
+#include "base/http/http_text.h"
 #include "base/json/dump.h"
 #include "base/text.h"
 #include "router/cli/setup/docker_config.h"
@@ -30,6 +32,27 @@ std::vector<std::string> containers_of(const json& network) {
   for (const json& container : *containers)
     if (container.is_object()) out.push_back(container.value("Name", "?"));
   return out;
+}
+
+// The network lists only running containers, but stopped ones cannot start once it is gone.
+Result<void, Failure> check_unused(const DockerClient& docker,
+                                   const std::vector<std::string>& running) {
+  const auto all = docker.ask(
+      "GET", "/containers/json?all=1&filters=" +
+                 percent_encode(R"({"network":[")" + std::string(kDockerNetwork) + R"("]})"));
+  if (!all) return all.error();
+  std::set<std::string> names(running.begin(), running.end());
+  for (const json& container : *all) {
+    if (!container.is_object()) continue;
+    for (const json& name : container.value("Names", json::array())) {
+      const std::string path = name.is_string() ? name.get<std::string>() : "";
+      if (path.rfind('/') == 0) names.insert(path.substr(1));  // the others come from --link
+    }
+  }
+  if (names.empty()) return {};
+  return Failure{"running or stopped containers are on Docker's network weave: " +
+                 join({names.begin(), names.end()}, ", ") +
+                 "; remove them, or disconnect each one: docker network disconnect -f weave NAME"};
 }
 
 // Without a Docker that could answer, nobody has the addresses.
@@ -109,14 +132,14 @@ Result<void, Failure> DockerRemoval::remove_network() {
   }
   if (bridge_of(*network) != info_.bridge) return {};  // another's
   const std::vector<std::string> containers = containers_of(*network);
-  if (!containers.empty() && !evicts_) {
-    return Failure{"containers are on Docker's network weave: " + join(containers, ", ") +
-                   "; stop them, or disconnect each one: docker network disconnect -f weave NAME"};
+  if (!evicts_) {
+    if (auto unused = check_unused(docker_, containers); !unused) return unused;
   }
   for (const std::string& name : containers) {
     const auto done = docker_.ask("POST", target + "/disconnect",
                                   dump_json(json{{"Container", name}, {"Force", true}}));
     if (!done && done.error().status != kGone) return done.error();
+    out() << "disconnected " << name << " from Docker's network weave\n";
   }
   if (info_.gateway.empty())
     info_.gateway = network->value(json::json_pointer("/IPAM/Config/0/Gateway"), "");
