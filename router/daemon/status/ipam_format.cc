@@ -74,12 +74,12 @@ std::string stray_text(const ipam::StrayStatus& stray) {
                     " to get a new address";
   if (stray.ident == kExposeIdent) {
     fix =
-        "run weave hide and weave expose --no-forward to get a new address, then restart this "
-        "host's containers, whose gateway it was; with Docker, first run weave setup docker "
-        "--remove";
+        "run weave hide and weave expose --no-forward (with -h NAME if it had a name), then "
+        "recreate this host's containers, whose gateway it was; with Docker, first remove them and "
+        "run weave setup docker --remove, and set Docker up again before you recreate them";
   } else if (stray.ident == ipam::kReservedOwner) {
-    holder =
-        "a reservation" + (stray.container.empty() ? "" : " for " + printable(stray.container));
+    holder = "Docker's block or another reservation" +
+             (stray.container.empty() ? "" : " for " + printable(stray.container));
     fix = stray.denied ? "" : "if that lasts, run weave ipam reserve --release; ";
     fix +=
         "for Docker's block, remove its containers, run weave setup docker --remove, and set "
