@@ -226,10 +226,9 @@ def way_back(one):
     code, _, said = one.weave("setup", "docker", "--remove")
     check("--remove names the containers that are in its way", code == 1 and "late" in said, said)
     one.docker("stop", "-t0", "late")
-    code, _, said = one.weave("setup", "docker", "--remove")
-    check("also stopped ones, which could not start again", code == 1 and "late" in said, said)
-    one.docker("rm", "-f", "late")
     code, out, said = one.weave("setup", "docker", "--remove")
+    check("it warns of stopped ones, which cannot start again", "late" in said, said)
+    one.docker("rm", "-f", "late")
     check("--remove: daemon.json is as it was, and nothing else is left", code == 0
           and one.read(CONFIG) == BEFORE and one.read(SPEC) == ""
           and one.docker("network", "ls", "-q", "--filter", "name=weave") == ""

@@ -2,7 +2,6 @@
 // `weave setup docker --remove`: takes back what docker_setup.cc does, in the opposite order. The
 // addresses come last, for containers may have them until then.
 #include <filesystem>
-#include <set>
 
 #include "base/http/http_text.h"
 #include "base/json/dump.h"
@@ -34,25 +33,21 @@ std::vector<std::string> containers_of(const json& network) {
   return out;
 }
 
-// The network lists only running containers, but stopped ones cannot start once it is gone.
-Result<void, Failure> check_unused(const DockerClient& docker,
-                                   const std::vector<std::string>& running) {
+// The network itself lists only running containers.
+std::vector<std::string> all_containers_on_network(const DockerClient& docker) {
   const auto all = docker.ask(
       "GET", "/containers/json?all=1&filters=" +
                  percent_encode(R"({"network":[")" + std::string(kDockerNetwork) + R"("]})"));
-  if (!all) return all.error();
-  std::set<std::string> names(running.begin(), running.end());
+  if (!all) return {};
+  std::vector<std::string> names;
   for (const json& container : *all) {
     if (!container.is_object()) continue;
     for (const json& name : container.value("Names", json::array())) {
       const std::string path = name.is_string() ? name.get<std::string>() : "";
-      if (path.rfind('/') == 0) names.insert(path.substr(1));  // the others come from --link
+      if (path.rfind('/') == 0) names.push_back(path.substr(1));  // the others come from --link
     }
   }
-  if (names.empty()) return {};
-  return Failure{"running or stopped containers are on Docker's network weave: " +
-                 join({names.begin(), names.end()}, ", ") +
-                 "; remove them, or disconnect each one: docker network disconnect -f weave NAME"};
+  return names;
 }
 
 // Without a Docker that could answer, nobody has the addresses.
@@ -132,14 +127,23 @@ Result<void, Failure> DockerRemoval::remove_network() {
   }
   if (bridge_of(*network) != info_.bridge) return {};  // another's
   const std::vector<std::string> containers = containers_of(*network);
-  if (!evicts_) {
-    if (auto unused = check_unused(docker_, containers); !unused) return unused;
+  if (!containers.empty() && !evicts_) {
+    return Failure{
+        "containers are on Docker's network weave: " + join(containers, ", ") +
+        "; remove them, or disconnect each one: docker network disconnect -f weave NAME"};
   }
   for (const std::string& name : containers) {
     const auto done = docker_.ask("POST", target + "/disconnect",
                                   dump_json(json{{"Container", name}, {"Force", true}}));
     if (!done && done.error().status != kGone) return done.error();
     out() << "disconnected " << name << " from Docker's network weave\n";
+  }
+  if (const auto stopped = all_containers_on_network(docker_); !stopped.empty()) {
+    context_.err
+        << "weave: these stopped containers cannot start once Docker's network weave is gone: "
+        << join(stopped, ", ")
+        << "; recreate them, or run docker network disconnect -f weave NAME, and connect them "
+           "again\n";
   }
   if (info_.gateway.empty())
     info_.gateway = network->value(json::json_pointer("/IPAM/Config/0/Gateway"), "");
