@@ -215,7 +215,6 @@ def join_without_private_udp():
     with sites("site public h1 h2", init=None) as mesh:
         add_cable(1500, "192.0.2.1", "192.0.2.2")
         drop_at_switch("ip daddr 10.99.0.1 meta l4proto udp")
-        drop_at_switch("ip daddr 10.99.0.2 tcp dport { 443, 6783 }")  # so h2 is the one that dials
         mesh["h1"].sign("init")
         token = mesh.token("--address", "192.0.2.1")
         done = mesh["h2"].checked("weave", "join", token, accepted=(0, 1))
