@@ -32,6 +32,14 @@ static long (*const load_bytes)(const struct __sk_buff*, __u32 at, void* to,
 #define LIGHT_DEBT 100000000  /* a burst of 125 kB */
 #define HEAVY_DEBT 1000000000 /* a heavy flow must pause this long to start afresh */
 
+/* A larger step of the acknowledgment number means another connection. */
+#define ACKNOWLEDGED_MAX (1 << 20)
+
+struct flow {
+  __u32 hash;
+  __u32 acknowledgment; /* 0 unless it is TCP */
+};
+
 INLINE __u32 mix(__u32 address, __u32 port) {
   __u64 value = ((__u64)address << 16 | port) * 0x9e3779b97f4a7c15;
   return (value ^ value >> 32) * 0x9e3779b97f4a7c15 >> 32;
@@ -39,7 +47,7 @@ INLINE __u32 mix(__u32 address, __u32 port) {
 
 /* Both directions of a flow have the same hash, so the thread that delivers a request also reads
  * the response. The kernel's own hash is not symmetric, and forwarded packets may lack it. */
-INLINE __u32 flow_hash(const struct __sk_buff* frame) {
+INLINE struct flow flow_of(const struct __sk_buff* frame) {
   __u32 header[IPV6_HEADER / 4];
   __u32 source, destination, protocol = 0, transport = 0;
   if (frame->protocol == IPV4) {
@@ -59,11 +67,24 @@ INLINE __u32 flow_hash(const struct __sk_buff* frame) {
     load_bytes(frame, 2, &destination, 4);
     load_bytes(frame, 8, &source, 4);
   }
-  __u16 ports[2] = {};
-  if (protocol == TCP || protocol == UDP || protocol == SCTP) {
-    load_bytes(frame, ETHERNET_HEADER + transport, ports, sizeof ports);
+  struct {
+    __u16 source, destination;
+    __u32 sequence, acknowledgment;
+  } start = {};
+  if (protocol == TCP) {
+    load_bytes(frame, ETHERNET_HEADER + transport, &start, sizeof start);
+  } else if (protocol == UDP || protocol == SCTP) {
+    load_bytes(frame, ETHERNET_HEADER + transport, &start, 4);
   }
-  return mix(source, ports[0]) + mix(destination, ports[1]);
+  return (struct flow){mix(source, start.source) + mix(destination, start.destination),
+                       __builtin_bswap32(start.acknowledgment)};
+}
+
+/* These count too, so that a download's acknowledgments stay on the thread that has its data. */
+INLINE __u32 bytes_received(struct weft_bucket* bucket, __u32 acknowledgment) {
+  const __u32 step = acknowledgment - bucket->acknowledgment;
+  bucket->acknowledgment = acknowledgment;
+  return step <= ACKNOWLEDGED_MAX ? step : 0;
 }
 
 /* Processors may race for a bucket, which only leaves a frame uncounted. */
@@ -79,13 +100,14 @@ INLINE int is_heavy(__u64* paid_off_at, __u32 size) {
 }
 
 __attribute__((section("socket/steer"), used)) int steer(const struct __sk_buff* frame) {
-  const __u32 hash = flow_hash(frame);
+  const struct flow flow = flow_of(frame);
   const __u32 first = 0;
-  const __u32 bucket = hash % WEFT_FLOW_BUCKETS;
+  const __u32 number = flow.hash % WEFT_FLOW_BUCKETS;
   const __u32* count = lookup(&workers, &first);
   if (!count) return 0;
-  __u64* paid_off_at = lookup(&buckets, &bucket);
-  if (!paid_off_at) return 0;
-  const __u32 worker = hash / WEFT_FLOW_BUCKETS % *count;
-  return is_heavy(paid_off_at, frame->len) ? worker : *count + worker;
+  struct weft_bucket* bucket = lookup(&buckets, &number);
+  if (!bucket) return 0;
+  const __u32 worker = flow.hash / WEFT_FLOW_BUCKETS % *count;
+  const __u32 size = frame->len + bytes_received(bucket, flow.acknowledgment);
+  return is_heavy(&bucket->paid_off_at, size) ? worker : *count + worker;
 }

@@ -42,8 +42,10 @@ Result<UniqueFd> load_program(std::uint32_t workers) {
   if (!count) return count.error();
   const std::uint32_t first = 0;
   if (const auto set = bpf::update(count->value(), &first, &workers); !set) return set.error();
-  const auto buckets = bpf::create_map(
-      {.name = "weft_buckets", .type = BPF_MAP_TYPE_ARRAY, .entries = WEFT_FLOW_BUCKETS});
+  const auto buckets = bpf::create_map({.name = "weft_buckets",
+                                        .type = BPF_MAP_TYPE_ARRAY,
+                                        .value_size = sizeof(weft_bucket),
+                                        .entries = WEFT_FLOW_BUCKETS});
   if (!buckets) return buckets.error();
   auto code = k_steer;
   for (const auto& [instruction, map] : k_steer_maps)
