@@ -29,7 +29,7 @@ def await_swift():
 def sent_bytes(work):
     """What h1 sends meanwhile in heavy streams, and in light ones. Probes leave from port 6783, or
     are small."""
-    frames = "udp dport 6783 udp sport != 6783 udp length > 500 @th,72,8"
+    frames = "udp dport 6783 udp sport != 6783 udp length > 100 @th,72,8"
     on_host("h1", "nft", "-f", "-", stdin=(
         "table ip streams {\nchain out {\ntype filter hook output priority 0\n"
         f"{frames} < 64 counter\n{frames} >= 64 counter\n}}\n}}\n"))
@@ -79,6 +79,8 @@ def light_and_heavy():
         for address in (pod_address("p2"), "fd00:77::2"):
             wait_for(f"{address} answers", 10, lambda to=address: ping("p1", to, 1) == 100)
             _classes(address)
+        heavy, light = sent_bytes(lambda: Transfer("p2", "p1", 10_000_000).finish(60))
+        check("a download's acknowledgments become heavy too", heavy > 0, (heavy, light))
 
 
 def tap_queues(host):
