@@ -267,7 +267,8 @@ TEST_CASE("dataplane: learning: each contest prompts a check, until the address 
   overlay::MacContests contests;
   for (int count = 1; count < 10; ++count) {
     contests.note(TimePoint(count * 1s), mac(11), peer_name(2));
-    CHECK(static_cast<int>(contests.changes()) == std::min(count, overlay::MacContests::kSeriesMin));
+    CHECK(static_cast<int>(contests.changes()) ==
+          std::min(count, overlay::MacContests::kSeriesMin));
   }
 }
 
