@@ -66,8 +66,6 @@ TEST_CASE("connector: direct: is dialled at once, then quickly, then with growin
     CHECK(pauses[i] == kQuickRetries[i]);
   CHECK(pauses[4] >= 1s);
   CHECK(pauses[4] <= 3s);
-  // `ufw limit` stays closed until dials are more than 10 s apart.
-  CHECK(*std::min_element(pauses.begin() + 35, pauses.end()) > 10s);
   CHECK(pauses.back() >= 3min);
   CHECK(pauses.back() <= 9min);
 }
@@ -91,6 +89,8 @@ TEST_CASE("connector: proxy: a target that has answered is retried like a stored
     now += pauses.back();
   }
   CHECK(*std::max_element(pauses.begin(), pauses.begin() + kMemberRetries) <= 6s);
+  // `ufw limit` stays closed until dials are more than 10 s apart.
+  CHECK(*std::min_element(pauses.begin() + 35, pauses.end()) > 10s);
   CHECK(pauses.back() >= 3min);
 }
 
