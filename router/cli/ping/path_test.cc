@@ -316,19 +316,24 @@ class Steps {
     const bool is_syn = failed_ && failed_->loss.probe.kind == ProbeKind::syn;
     if (!failed_ || (is_syn && failed_->loss.finding.place == Place::outside))
       return skip("the target answers no ping");
-    if (test_.target.port != 0 && failed_->loss.finding.place == Place::outside) {
-      flows.clear();
-      if (!add(ProbeKind::syn)) return false;
-      send(flows);
-      if (flows.front().works()) {
-        failed_.reset();
-        return pass(std::to_string(flows.front().size()) + " bytes over TCP; large pings are lost");
-      }
-    }
+    if (passes_over_tcp(way)) return true;
     if (is_syn && !still_connects(way))
       return !error_ && skip("new connections now fail, probably at a rate limit; use -c 1");
     failed_->loss.finding.problem.insert(0, "small packets pass, but with an MTU of " + mtu + ", ");
     return false;
+  }
+
+  // Some servers outside the mesh ignore large pings.
+  bool passes_over_tcp(const Way& way) {
+    if (test_.target.port == 0 || failed_->loss.finding.place != Place::outside) return false;
+    trace::FlowSpec spec = spec_for(way, ProbeKind::syn);
+    spec.full_size = true;
+    Flows flows;
+    if (!open(std::move(spec), flows)) return false;
+    send(flows);
+    if (!flows.front().works()) return false;
+    failed_.reset();
+    return pass(std::to_string(flows.front().size()) + " bytes over TCP; large pings are lost");
   }
 
   bool skip(const std::string& why) {
