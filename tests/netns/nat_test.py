@@ -247,7 +247,8 @@ def switched_off():
         check("--no-discovery: frames are relayed", " relayed  by h3" in way_to("h1", "h2"),
               way_to("h1", "h2"))
         sockets = netns.sh(*state().host("h1").command("ss", "-Huln")).splitlines()
-        check("and no port is open for more", len(sockets) == 1 + 2 * workers(), str(len(sockets)))
+        # A worker has two threads, each with a socket on 6783 and one on its own port.
+        check("and no port is open for more", len(sockets) == 1 + 4 * workers(), str(len(sockets)))
 
 
 def workers():

@@ -23,6 +23,8 @@ V6 = {"p1": "fd00:77::1", "p2": "fd00:77::2"}
 DATAGRAM = 1200
 TRAIN = 40
 TRAINS = 500
+# These make the flow heavy. It changes its queue then, so they may arrive in another order.
+FIRST_TRAINS = 5
 ROUGH_MB = 1000 if FULL_SIZE else 200
 
 
@@ -153,7 +155,7 @@ def trains(version, port, count=TRAINS):
                     part = data[at:at + each]
                     number = struct.unpack("!I", part[:4])[0]
                     damaged += part != pattern(number)
-                    disordered += number <= newest
+                    disordered += FIRST_TRAINS * TRAIN <= number <= newest
                     newest = max(newest, number)
                     arrived += 1
 
@@ -165,7 +167,8 @@ def trains(version, port, count=TRAINS):
         sender.connect((addresses(version), port))
         for train in range(count):
             send_train(sender, [pattern(train * TRAIN + i) for i in range(TRAIN)])
-            time.sleep(0.001)
+            if train >= FIRST_TRAINS:
+                time.sleep(0.001)
             take()
         time.sleep(0.5)
         take()
