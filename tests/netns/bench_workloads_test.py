@@ -16,9 +16,9 @@ from benchmark.workloads import plan, report  # found by the path that harness h
 
 
 def bench(arguments):
-    with tempfile.TemporaryDirectory() as folder:
+    with tempfile.TemporaryDirectory() as directory:
         env = dict(os.environ, PYTHONPATH=f"{ROOT}/scripts", WEFT_BENCH_PREFIX=f"{PREFIX}b",
-                   WEFT_BENCH_DIR=f"{folder}/lab")
+                   WEFT_BENCH_DIR=f"{directory}/lab")
         env.setdefault("WEFT_BIN", f"{ROOT}/build/bin")
         return subprocess.run([sys.executable, "-m", "benchmark.workloads", *arguments.split()],
                               env=env, capture_output=True, text=True, timeout=300)

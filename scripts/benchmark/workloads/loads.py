@@ -91,8 +91,8 @@ def stream(mesh: Mesh, seconds: int, streams: int = 1, omit: int = 0) -> Figures
 
 def redis(mesh: Mesh, seconds: int, clients: int, requests: int) -> Figures:
     """redis-benchmark has no time limit, so `requests` stand for a second."""
-    with (tempfile.TemporaryDirectory(prefix="weft-bench-") as folder,
-          _server(mesh.pods.second, 6379, "redis-server", "--save", "", "--dir", folder,
+    with (tempfile.TemporaryDirectory(prefix="weft-bench-") as directory,
+          _server(mesh.pods.second, 6379, "redis-server", "--save", "", "--dir", directory,
                   "--protected-mode", "no")):
         text = _run(mesh.pods.first, seconds, "redis-benchmark", "-h", mesh.pods.address, "--csv",
                     "-t", "set", "-d", 100, "-c", clients, "-n", requests * seconds)
@@ -100,10 +100,11 @@ def redis(mesh: Mesh, seconds: int, clients: int, requests: int) -> Figures:
 
 
 def nginx(mesh: Mesh, seconds: int, size: int, connection: str = "keep-alive") -> Figures:
-    with tempfile.TemporaryDirectory(prefix="weft-bench-") as folder:
-        Path(folder, "file").write_bytes(bytes(size))
-        Path(folder, "conf").write_text(NGINX)
-        with _server(mesh.pods.second, 80, "nginx", "-e", "stderr", "-p", folder, "-c", "conf"):
+    with tempfile.TemporaryDirectory(prefix="weft-bench-") as directory:
+        Path(directory, "file").write_bytes(bytes(size))
+        Path(directory, "conf").write_text(NGINX)
+        with _server(mesh.pods.second, 80, "nginx", "-e", "stderr", "-p", directory,
+                     "-c", "conf"):
             text = _run(mesh.pods.first, seconds, "wrk", "-t1", "-c64", "-d", seconds,
                         "-H", f"Connection: {connection}", f"http://{mesh.pods.address}/file")
     if "Non-2xx" in text:

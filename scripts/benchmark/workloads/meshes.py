@@ -23,8 +23,8 @@ class Variant:
     def __init__(self, text: str) -> None:
         self.name = text
         head, *self.flags = text.split("+")
-        self.kind, _, folder = head.partition("=")
-        self.bin = folder or variants.settings().bin
+        self.kind, _, directory = head.partition("=")
+        self.bin = directory or variants.settings().bin
 
 
 @dataclasses.dataclass(frozen=True)
