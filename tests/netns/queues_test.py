@@ -2,18 +2,22 @@
 # SPDX-License-Identifier: Apache-2.0
 """Light flows have their own queues, hosts may differ in their workers, and the queue in front of
 a slow uplink stays short."""
+import contextlib
 import json
 import re
 import socket
+import threading
 import time
 
 import released
 from harness import (PREFIX, Transfer, check, empty_lab, lab, main, metric, netns, ping,
                      pod_address, require, running, state, status, wait_for)
+from netlab import underlay
 from restricted import overlays, talk
 from without_bpf import start_without_bpf
 
 HOSTS = ("h1", "h2", "h3")
+WAITS = 'weft_worker_actions_total.*"waits"'
 BULK_SIZE, QUIET_SIZE = 1200, 600
 
 
@@ -149,6 +153,11 @@ def older_hosts():
             lab("start", host)
 
 
+def queued_bytes():
+    queue, = json.loads(on_host("h1", *"tc -s -j qdisc show dev eth0".split()))
+    return queue["backlog"]
+
+
 def slow_uplink():
     with running("--hosts", "2", "--password", "x", "--", "--workers=1"):
         await_swift()
@@ -158,8 +167,7 @@ def slow_uplink():
         backlog = 0
         for _ in range(30):
             time.sleep(0.5)
-            queue, = json.loads(on_host("h1", *"tc -s -j qdisc show dev eth0".split()))
-            backlog = max(backlog, queue["backlog"])
+            backlog = max(backlog, queued_bytes())
         check("the queue fills, but holds less than a second", 200_000 < backlog < 1_250_000,
               backlog)
         check("the drops are counted", metric("h1", 'weft_worker_dropped_total.*"send_buffer"') > 0)
@@ -168,4 +176,61 @@ def slow_uplink():
               not any(metric(host, "weft_swift_paths_lost_total") for host in ("h1", "h2")))
 
 
-main(light_and_heavy, unequal_hosts, most_workers, older_hosts, slow_uplink)
+@contextlib.contextmanager
+def overloading(pod):
+    """Sends about 5 Mbit/s of UDP, which is a light flow."""
+    def send(address):
+        with flow(address, 9001) as sender:
+            while not done.wait(0.02):
+                for _ in range(10):
+                    sender.sendto(bytes(BULK_SIZE), (address, 9))
+
+    done = threading.Event()
+    thread = threading.Thread(target=send, args=[pod_address(pod)])
+    thread.start()
+    try:
+        yield
+    finally:
+        done.set()
+        thread.join()
+
+
+def _slow_destination(firewall_rule=""):
+    with running("--hosts", "3", "--password", "x", "--", "--workers=1"):
+        if firewall_rule:
+            for host in ("h2", "h3"):
+                on_host(host, "iptables", "-I", "INPUT", *firewall_rule.split())
+        require("the links use the expected ports", wait_for("swift comes up", 60, lambda: (
+            overlays("h1") == ["swift"] * 2 and talk("p1", "p2") and talk("p1", "p3")
+            and status("h1", "connections").count("one-source-port") == 2 * bool(firewall_rule))))
+        on_host("h1", "tc", "-batch", "-", stdin=(
+            "qdisc add dev eth0 root handle 1: htb\n"
+            "class add dev eth0 parent 1: classid 1:1 htb rate 2mbit\n"
+            "filter add dev eth0 parent 1: protocol ip u32 "
+            f"match ip dst {underlay.address(3)} flowid 1:1\n"))
+        with overloading("p3"):
+            require("packets to the slow host are dropped", wait_for(
+                "the queue fills", 30,
+                lambda: metric("h1", 'weft_worker_dropped_total.*"send_buffer"') > 0))
+            said = netns.sh(*netns.command(state().pod("p1")["netns"], *(
+                f"ping -q -c 400 -i 0.01 -s {BULK_SIZE} {pod_address('p2')}".split())))
+            received = int(re.search(r"(\d+) received", said)[1])
+            check("large pings reach the other host", received >= 396, said)
+            check("so does a transfer", Transfer("p1", "p2", 10_000_000).finish(30))
+            check("the slow host's queue stays short", queued_bytes() < 400_000, queued_bytes())
+        wait_for("the queue drains", 10, lambda: queued_bytes() == 0)
+        before = metric("h1", WAITS)
+        time.sleep(2)
+        check("no timestamp keeps a thread awake", metric("h1", WAITS) - before < 1000)
+
+
+def slow_destination():
+    _slow_destination()
+
+
+def slow_destination_on_shared_port():
+    _slow_destination("-p udp --dport 6783 ! --sport 6783 -j DROP")
+
+
+main(light_and_heavy, unequal_hosts, most_workers, older_hosts, slow_uplink, slow_destination,
+     slow_destination_on_shared_port)

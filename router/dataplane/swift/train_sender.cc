@@ -7,10 +7,10 @@
 #include <cstring>
 #include <utility>
 
+#include <linux/net_tstamp.h>
 #include <netinet/in.h>
 #include <netinet/udp.h>
 #include <poll.h>
-#include <sys/ioctl.h>
 #include <sys/socket.h>
 
 #include "base/socket/ip_socket_address.h"
@@ -33,9 +33,9 @@ constexpr int kFirstTimeToLive = 255 - kStreamMax;
 // count, and the one at which it would exceed 15 discards the datagram (RFC 791).
 constexpr std::array<std::uint8_t, 4> kOneHopLeft{68, 4, 5, 14 << 4};
 
-constexpr std::size_t kControlSize = CMSG_SPACE(sizeof(in6_pktinfo)) +
-                                     CMSG_SPACE(sizeof(std::uint16_t)) + CMSG_SPACE(sizeof(int)) +
-                                     CMSG_SPACE(sizeof kOneHopLeft);
+constexpr std::size_t kControlSize =
+    CMSG_SPACE(sizeof(in6_pktinfo)) + CMSG_SPACE(sizeof(std::uint16_t)) + CMSG_SPACE(sizeof(int)) +
+    CMSG_SPACE(sizeof kOneHopLeft) + CMSG_SPACE(sizeof(std::uint32_t));
 
 // The control messages of one call: the source address, the size of each datagram, and its time to
 // live.
@@ -83,6 +83,11 @@ struct Envelope {
     control.add(SOL_IPV6, IPV6_PKTINFO, source);
   }
 
+  // This does not change the messages that around() has already returned.
+  void request_timestamp() {
+    control.add(SOL_SOCKET, SO_TIMESTAMPING, std::uint32_t{SOF_TIMESTAMPING_TX_SOFTWARE});
+  }
+
   msghdr around(iovec& part) {
     msghdr message{};
     message.msg_name = &to;
@@ -100,39 +105,40 @@ struct Envelope {
 
 }  // namespace
 
-int TrainSender::socket_of(const Train& train) const {
-  switch (train.from) {
-    case SourcePort::own:
-      return sockets_.own.value();
-    case SourcePort::common:
-      return sockets_.common.value();
-    case SourcePort::direct:
-      return sockets_.direct.value();
-  }
-  return -1;
-}
+TrainSender::TrainSender(const WorkerSockets& sockets)
+    : queues_{SendQueue(sockets.own.value()), SendQueue(sockets.common.value()),
+              SendQueue(sockets.direct.value())} {}
 
-bool TrainSender::has_room(TimePoint now, int fd, const Train& train) {
-  if (train.bytes.size() <= kSmallTrainMax || train.mtu_probe) return true;
-  int queued = 0;
-  if (::ioctl(fd, TIOCOUTQ, &queued) != 0) return true;
-  const std::size_t packets = train.singly || refuses(now, train.to.ip) ? train.segments : 1;
-  const auto size = static_cast<std::int64_t>(train.bytes.size() + packets * kPacketOverhead);
-  return limits_[static_cast<std::size_t>(train.from)].admit(now, queued, size);
+void TrainSender::read_timestamps(int fd) {
+  for (SendQueue& queue : queues_)
+    if (queue.fd() == fd) queue.read_timestamps();
 }
 
 Sent TrainSender::send(TimePoint now, const Train& train) {
-  const int fd = socket_of(train);
-  if (!has_room(now, fd, train)) return count_failure(ENOBUFS, train.segments);
+  using Verdict = SendQueueLimit::Verdict;
+  SendQueue& queue = queues_[static_cast<std::size_t>(train.from)];
+  const std::size_t packets = train.singly || refuses(now, train.to.ip) ? train.segments : 1;
+  const auto size = static_cast<std::int64_t>(train.bytes.size() + packets * kPacketOverhead);
+  const bool exempt = train.bytes.size() <= kSmallTrainMax || train.mtu_probe;
+  const Verdict verdict = exempt ? Verdict::send : queue.admit(now, train.to.ip, size);
+  if (verdict == Verdict::drop) return count_failure(ENOBUFS, train.segments);
+  const bool timestamp = verdict == Verdict::send_with_timestamp;
+  call_failed_ = false;
+  const Sent sent = send_admitted(now, queue.fd(), train, timestamp);
+  if (timestamp && call_failed_) queue.restart_numbering();
+  return sent;
+}
+
+Sent TrainSender::send_admitted(TimePoint now, int fd, const Train& train, bool timestamp) {
   if (train.segments > 1 && (train.singly || refuses(now, train.to.ip)))
-    return send_singly(fd, train);
-  const int failed = send_whole(fd, train);
+    return send_singly(fd, train, timestamp);
+  const int failed = send_whole(fd, train, timestamp);
   if (failed == 0) return Sent::done;
   const bool refused = failed == EIO || failed == EINVAL || failed == EOPNOTSUPP;
   if (train.segments <= 1 || !refused) return count_failure(failed, train.segments);
   // EINVAL also means that datagrams are too long for the link: then they fail singly, too, and
   // trains were not at fault.
-  const Sent singly = send_singly(fd, train);
+  const Sent singly = send_singly(fd, train, timestamp);
   if (singly == Sent::done) note_refusal(now, train.to.ip, failed);
   return singly;
 }
@@ -153,21 +159,23 @@ void TrainSender::note_refusal(TimePoint now, const IpAddr& to, int sys_errno) {
   *place = {.to = to, .until = now + kTryAgain};
 }
 
-int TrainSender::send_whole(int fd, const Train& train) {
+int TrainSender::send_whole(int fd, const Train& train, bool timestamp) {
   Envelope envelope(train, train.segments > 1 ? train.segment_size : 0);
+  if (timestamp) envelope.request_timestamp();
   iovec part = part_of(train.bytes);
   const msghdr message = envelope.around(part);
   ++counters_.calls;
   for (int attempt = 0;; ++attempt) {
     if (::sendmsg(fd, &message, MSG_DONTWAIT) >= 0) return 0;
     const int failed = errno;
+    call_failed_ = true;
     if (failed == EINTR) continue;
     const bool full = failed == EAGAIN || failed == ENOBUFS;
     if (!full || attempt > 0 || !wait_for_room(fd)) return failed;
   }
 }
 
-Sent TrainSender::send_singly(int fd, const Train& train) {
+Sent TrainSender::send_singly(int fd, const Train& train, bool timestamp) {
   Envelope envelope(train, 0);
   std::array<iovec, Train::kSegmentsMax> parts{};
   std::array<mmsghdr, Train::kSegmentsMax> messages{};
@@ -175,6 +183,7 @@ Sent TrainSender::send_singly(int fd, const Train& train) {
   for (std::size_t at = 0; at < train.bytes.size() && count < parts.size(); ++count) {
     const std::size_t size = std::min<std::size_t>(train.segment_size, train.bytes.size() - at);
     parts[count] = part_of(train.bytes.subspan(at, size));
+    if (timestamp && at + size == train.bytes.size()) envelope.request_timestamp();
     messages[count] = {.msg_hdr = envelope.around(parts[count]), .msg_len = 0};
     at += size;
   }
@@ -184,6 +193,7 @@ Sent TrainSender::send_singly(int fd, const Train& train) {
     ++counters_.calls;
     const int n = ::sendmmsg(fd, &messages[sent], count - sent, MSG_DONTWAIT);
     if (n > 0) sent += static_cast<unsigned>(n);
+    call_failed_ |= sent < count;
     if (n > 0 || errno == EINTR) continue;
     const int failed = errno;  // of the first datagram that is left
     const bool full = failed == EAGAIN || failed == ENOBUFS;

@@ -10,7 +10,7 @@
 
 #include "base/time_point.h"
 #include "router/dataplane/swift/core/output.h"
-#include "router/dataplane/swift/core/send_queue_limit.h"
+#include "router/dataplane/swift/send_queue.h"
 #include "router/dataplane/swift/udp_group.h"
 #include "router/dataplane/swift/worker_counters.h"
 
@@ -29,10 +29,13 @@ class TrainSender {
  public:
   static constexpr std::chrono::seconds kTryAgain{60};
 
-  explicit TrainSender(const WorkerSockets& sockets) : sockets_(sockets) {}
+  // The sockets outlive this.
+  explicit TrainSender(const WorkerSockets& sockets);
 
   // too_big and dropped mean: at least one datagram of the train was.
   Sent send(TimePoint now, const Train& train);
+  // Call it when epoll reports EPOLLERR for `fd`.
+  void read_timestamps(int fd);
   const SendCounters& counters() const { return counters_; }
   // The first refusal of trains; none: there was none.
   const std::optional<TrainRefusal>& refusal() const { return first_refusal_; }
@@ -46,18 +49,17 @@ class TrainSender {
     TimePoint until;
   };
 
-  int socket_of(const Train& train) const;
-  bool has_room(TimePoint now, int fd, const Train& train);
+  Sent send_admitted(TimePoint now, int fd, const Train& train, bool timestamp);
   bool refuses(TimePoint now, const IpAddr& to) const;
   void note_refusal(TimePoint now, const IpAddr& to, int sys_errno);
   // Returns 0 or the errno.
-  int send_whole(int fd, const Train& train);
-  Sent send_singly(int fd, const Train& train);
+  int send_whole(int fd, const Train& train, bool timestamp);
+  Sent send_singly(int fd, const Train& train, bool timestamp);
   Sent count_failure(int sys_errno, std::uint64_t datagrams);
 
-  const WorkerSockets& sockets_;  // the caller's, and outlives this
   SendCounters counters_;
-  std::array<SendQueueLimit, 3> limits_;  // by SourcePort
+  std::array<SendQueue, 3> queues_;  // by SourcePort
+  bool call_failed_ = false;         // for the current train, even if another attempt succeeded
   std::optional<TrainRefusal> first_refusal_;
   std::array<Refusing, kRefusingMax> refusing_{};
   std::size_t next_refusing_ = 0;  // the slot to reuse next

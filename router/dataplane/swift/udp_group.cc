@@ -43,7 +43,8 @@ void enlarge(int fd, int forced, int unforced) {
 void drop_all(int fd) {
   sock_filter drop BPF_STMT(BPF_RET | BPF_K, 0);
   const sock_fprog program{.len = 1, .filter = &drop};
-  static_cast<void>(::setsockopt(fd, SOL_SOCKET, SO_ATTACH_FILTER, &program, sizeof program));
+  // Transmit timestamps need room in that buffer too.
+  if (::setsockopt(fd, SOL_SOCKET, SO_ATTACH_FILTER, &program, sizeof program) == 0) return;
   static_cast<void>(set(fd, SOL_SOCKET, SO_RCVBUF, 0));
 }
 

@@ -114,7 +114,9 @@ Worker::Readable Worker::wait(int timeout_ms) {
   const int count = ::epoll_wait(epoll_.value(), events.data(), events.size(), timeout_ms);
   Readable readable;
   for (int i = 0; i < count; ++i) {
-    const int fd = events[static_cast<std::size_t>(i)].data.fd;
+    const epoll_event& event = events[static_cast<std::size_t>(i)];
+    const int fd = event.data.fd;
+    if ((event.events & EPOLLERR) != 0) sender_.read_timestamps(fd);
     if (fd == link_.bell().fd()) link_.bell().silence();
     readable.datagrams |= fd == sockets_.common.value();
     readable.frames |= fd == tap_fd_;

@@ -1,29 +1,71 @@
 // SPDX-License-Identifier: Apache-2.0
-// Limits how long a socket's datagrams wait in the host's own queue. TCP does that for its sockets,
-// but a container's limit ends at the TAP device. No fixed buffer size suits both a slow uplink and
-// bursts on a fast one, so the limit follows the rate at which the queue drains.
+// Limits how long a socket's datagrams wait in the host's own queues. TCP does that for its
+// sockets, but a container's limit ends at the TAP device. No fixed buffer size suits both a slow
+// uplink and bursts on a fast one, so the limit follows the rate at which the queue drains.
+//
+// Each destination has its own limit, because it may have its own queue. The kernel counts only the
+// socket's total. While that is high, transmit timestamps show whose datagrams have left.
 #pragma once
 
 #include <chrono>
 #include <cstdint>
+#include <vector>
 
+#include "base/endpoint.h"
 #include "base/time_point.h"
 
 namespace weft::swift {
 
 class SendQueueLimit {
  public:
-  // This much may always wait. It exceeds what the kernel holds for an unreachable neighbor.
-  static constexpr std::int64_t kBytesMin = std::int64_t{256} << 10;
-  // So may what drains in this time.
+  // This much may always wait for all destinations together.
+  static constexpr std::int64_t kSocketBytes = std::int64_t{256} << 10;
+  // So may this much for each destination, plus what drains toward it in kDelay.
+  static constexpr std::int64_t kDestinationBytes = std::int64_t{64} << 10;
   static constexpr std::chrono::milliseconds kDelay{50};
+  // Beyond so many destinations, the one with the smallest backlog is forgotten.
+  static constexpr std::size_t kDestinationsMax = 64;
 
-  // Whether `size` more bytes may be sent while `queued` bytes wait.
-  bool admit(TimePoint now, std::int64_t queued, std::int64_t size);
+  enum class Verdict : std::uint8_t { send, send_with_timestamp, drop };
+
+  SendQueueLimit();
+
+  // Decides on `size` more bytes, while the socket has `queued` bytes waiting.
+  Verdict admit(TimePoint now, std::int64_t queued, const IpAddr& to, std::int64_t size);
+
+  bool awaits_timestamps() const { return !awaited_.empty(); }
+  // Timestamps are numbered from 0, in the order in which they were requested.
+  void on_timestamp(std::uint32_t number);
+  void restart_numbering();
 
  private:
-  TimePoint since_;
-  std::int64_t entered_ = 0;  // bytes that were in the queue then, or came later
+  // The numbers are positions in the bytes that were sent to this destination.
+  struct Destination {
+    IpAddr address;
+    std::int64_t sent = 0;
+    std::int64_t departed = 0;
+    std::int64_t stamped = 0;
+    TimePoint stamped_at;
+    std::int64_t measured_from = 0;
+    TimePoint measured_since;
+
+    std::int64_t backlog() const { return sent - departed; }
+    void advance_measurement(TimePoint now);
+    bool is_full(TimePoint now) const;
+  };
+  struct AwaitedTimestamp {
+    std::uint32_t number = 0;
+    IpAddr to;
+    std::int64_t position = 0;
+  };
+
+  Destination& find_or_add(const IpAddr& address);
+  void note_departure(Destination& destination, std::int64_t position);
+
+  // Neither grows beyond what the constructor reserves.
+  std::vector<Destination> destinations_;
+  std::vector<AwaitedTimestamp> awaited_;
+  std::uint32_t next_number_ = 0;
 };
 
 }  // namespace weft::swift

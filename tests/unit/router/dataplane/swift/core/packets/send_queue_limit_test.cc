@@ -2,62 +2,154 @@
 #include "router/dataplane/swift/core/send_queue_limit.h"
 
 #include <algorithm>
+#include <array>
+#include <deque>
+#include <optional>
 
 #include <doctest/doctest.h>
 
-namespace weft::swift {
+namespace weft::swift::send_queue_test {
 namespace {
 
-// A queue in front of an uplink, in steps of 100 microseconds.
-struct LimitedUplink {
-  struct Mbits {
-    std::int64_t offered = 0;
-    std::int64_t drained = 0;
+// A socket that sends through two queues, in steps of 200 microseconds. Rates are in Mbit/s.
+struct Host {
+  static constexpr std::int64_t kBytesPerMbit = 25;  // in one step
+  struct Packet {
+    std::int64_t size = 0;
+    std::optional<std::uint32_t> timestamp;
   };
-  void run(int milliseconds, Mbits rates) {
-    dropped = idle = 0;
-    for (int step = 0; step < milliseconds * 10; ++step) {
-      now += std::chrono::microseconds(100);
-      const std::int64_t size = rates.offered * 100 / 8;
-      (limit.admit(now, queued, size) ? queued : dropped) += size;
-      queued = std::max<std::int64_t>(0, queued - rates.drained * 100 / 8);
-      if (queued == 0) ++idle;
+  struct Queue {
+    std::int64_t rate = 0;
+    std::deque<Packet> packets;
+    std::int64_t bytes = 0;
+    int idle = 0;
+  };
+  struct Flow {  // each has its own destination
+    std::int64_t rate = 0;
+    std::size_t queue = 0;
+    std::int64_t sent = 0;
+    std::int64_t dropped = 0;
+  };
+
+  std::vector<Flow> run(int milliseconds, std::vector<Flow> flows) {
+    for (int step = 0; step < milliseconds * 5; ++step) {
+      now += std::chrono::microseconds(200);
+      std::uint32_t address = 0;
+      for (Flow& flow : flows)
+        offer(flow, Ipv4Addr{++address});
+      for (Queue& queue : queues)
+        drain(queue);
     }
+    return flows;
+  }
+
+  void offer(Flow& flow, const IpAddr& to) {
+    Packet packet{.size = flow.rate * kBytesPerMbit, .timestamp = {}};
+    const auto verdict = limit.admit(now, queues[0].bytes + queues[1].bytes, to, packet.size);
+    if (verdict == SendQueueLimit::Verdict::drop) {
+      flow.dropped += packet.size;
+      return;
+    }
+    if (verdict == SendQueueLimit::Verdict::send_with_timestamp) packet.timestamp = next_number++;
+    flow.sent += packet.size;
+    queues.at(flow.queue).bytes += packet.size;
+    queues.at(flow.queue).packets.push_back(packet);
+  }
+
+  void drain(Queue& queue) {
+    for (std::int64_t left = queue.rate * kBytesPerMbit; left > 0 && queue.bytes > 0;) {
+      Packet& first = queue.packets.front();
+      const std::int64_t taken = std::min(left, first.size);
+      left -= taken;
+      first.size -= taken;
+      queue.bytes -= taken;
+      if (first.size > 0) break;
+      if (first.timestamp && has_timestamps) limit.on_timestamp(*first.timestamp);
+      queue.packets.pop_front();
+    }
+    if (queue.bytes == 0) ++queue.idle;
   }
 
   SendQueueLimit limit;
   TimePoint now{std::chrono::hours(1)};
-  std::int64_t queued = 0;
-  std::int64_t dropped = 0;
-  int idle = 0;
+  std::array<Queue, 2> queues;
+  std::uint32_t next_number = 0;
+  bool has_timestamps = true;
 };
 
 TEST_CASE("send queue limit: an overloaded uplink stays busy, with a short queue") {
-  for (const std::int64_t rate : {1, 10, 100, 1000}) {
-    LimitedUplink uplink;
-    uplink.run(10'000, {.offered = 3 * rate, .drained = rate});
-    CHECK(uplink.idle == 0);
-    CHECK(uplink.queued <= SendQueueLimit::kBytesMin + rate * 125 * 60);
+  for (const bool has_timestamps : {true, false}) {
+    for (const std::int64_t rate : {1, 10, 100, 1000}) {
+      Host host;
+      host.has_timestamps = has_timestamps;
+      host.queues[0].rate = rate;
+      host.run(5000, {{.rate = 3 * rate}});
+      CHECK(host.queues[0].idle == 0);
+      CHECK(host.queues[0].bytes <= SendQueueLimit::kSocketBytes + rate * 125 * 60);
+    }
   }
 }
 
 TEST_CASE("send queue limit: a burst of 5 MB passes a gigabit uplink") {
-  LimitedUplink uplink;
-  uplink.run(10, {.offered = 4000, .drained = 1000});
-  CHECK(uplink.dropped == 0);
+  Host host;
+  host.queues[0].rate = 1000;
+  CHECK(host.run(10, {{.rate = 4000}})[0].dropped == 0);
 }
 
 TEST_CASE("send queue limit: it follows an uplink that slows down, stops and recovers") {
-  LimitedUplink uplink;
-  uplink.run(60'000, {.offered = 200, .drained = 100});
-  uplink.run(5000, {.offered = 200, .drained = 10});
-  CHECK(uplink.queued < 350'000);
-  uplink.run(5000, {.offered = 200, .drained = 0});
-  CHECK(uplink.queued < 350'000);
-  uplink.run(100, {.offered = 50, .drained = 100});
-  uplink.run(1000, {.offered = 50, .drained = 100});
-  CHECK(uplink.dropped == 0);
+  Host host;
+  host.queues[0].rate = 100;
+  host.run(60'000, {{.rate = 200}});
+  for (const std::int64_t rate : {10, 0}) {
+    host.queues[0].rate = rate;
+    host.run(5000, {{.rate = 200}});
+    CHECK(host.queues[0].bytes < 350'000);
+  }
+  host.queues[0].rate = 100;
+  host.run(100, {{.rate = 50}});
+  CHECK(host.run(1000, {{.rate = 50}})[0].dropped == 0);
+}
+
+TEST_CASE("send queue limit: a slow or stalled destination and a fast one are independent") {
+  for (const std::int64_t rate : {0, 2}) {
+    Host host;
+    host.queues[0].rate = rate;
+    host.queues[1].rate = 1000;
+    CHECK(host.run(3000, {{.rate = 10}, {.rate = 900, .queue = 1}})[1].dropped == 0);
+    CHECK(host.queues[0].bytes < 300'000);
+    host.run(2000, {{.rate = 10}, {.rate = 2000, .queue = 1}});
+    CHECK(host.queues[0].idle == 0);
+  }
+}
+
+TEST_CASE("send queue limit: destinations behind one uplink share it") {
+  Host host;
+  host.queues[0].rate = 10;
+  const auto flows = host.run(10'000, {{.rate = 100}, {.rate = 10}, {.rate = 10}, {.rate = 1}});
+  CHECK(host.queues[0].bytes < 350'000);
+  CHECK(flows[1].sent > flows[0].sent / 2);
+  CHECK(flows[3].dropped == 0);
+}
+
+TEST_CASE("send queue limit: a destination recovers after the kernel has dropped its queue") {
+  Host host;
+  const std::vector<Host::Flow> flows{{.rate = 100}, {.rate = 10, .queue = 1}};
+  host.run(100, {flows[0]});
+  CHECK(host.run(1000, flows)[1].dropped > 0);
+  host.queues[1] = {.rate = 100, .packets = {}};
+  host.run(1000, flows);
+  CHECK(host.run(1000, flows)[1].dropped == 0);
+}
+
+TEST_CASE("send queue limit: a stalled destination stays limited among very many others") {
+  Host host;
+  host.queues[1].rate = 1000;
+  std::vector<Host::Flow> flows(2 * SendQueueLimit::kDestinationsMax, {.rate = 1, .queue = 1});
+  flows[0] = {.rate = 100};
+  flows = host.run(100, flows);
+  CHECK(host.queues[0].bytes < 300'000);
+  CHECK(std::ranges::count(flows, 0, &Host::Flow::dropped) == std::ssize(flows) - 1);
 }
 
 }  // namespace
-}  // namespace weft::swift
+}  // namespace weft::swift::send_queue_test

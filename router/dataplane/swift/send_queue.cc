@@ -1,0 +1,47 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "router/dataplane/swift/send_queue.h"
+
+#include <array>
+#include <cstring>
+
+#include <linux/errqueue.h>
+#include <linux/net_tstamp.h>
+#include <netinet/in.h>
+#include <sys/ioctl.h>
+#include <sys/socket.h>
+
+namespace weft::swift {
+
+SendQueueLimit::Verdict SendQueue::admit(TimePoint now, const IpAddr& to, std::int64_t size) {
+  if (limit_.awaits_timestamps()) read_timestamps();
+  int queued = 0;
+  if (::ioctl(fd_, TIOCOUTQ, &queued) != 0) return SendQueueLimit::Verdict::send;
+  return limit_.admit(now, queued, to, size);
+}
+
+void SendQueue::read_timestamps() {
+  constexpr std::size_t kSize = CMSG_SPACE(sizeof(sock_extended_err) + sizeof(sockaddr_in6));
+  while (true) {
+    alignas(cmsghdr) std::array<char, kSize> bytes{};
+    msghdr message{};
+    message.msg_control = bytes.data();
+    message.msg_controllen = bytes.size();
+    if (::recvmsg(fd_, &message, MSG_ERRQUEUE | MSG_DONTWAIT) < 0) return;
+    // The times themselves are not enabled, so this is the only control message.
+    sock_extended_err report{};
+    std::memcpy(&report, bytes.data() + CMSG_LEN(0), sizeof report);
+    if (report.ee_origin == SO_EE_ORIGIN_TIMESTAMPING) limit_.on_timestamp(report.ee_data);
+  }
+}
+
+void SendQueue::restart_numbering() {
+  if (fd_ < 0) return;
+  // The kernel counts from 0 whenever OPT_ID is turned on. The limit also works if it refuses.
+  for (const int numbering : {0, int{SOF_TIMESTAMPING_OPT_ID}}) {
+    const int flags = numbering | SOF_TIMESTAMPING_OPT_TSONLY;
+    static_cast<void>(::setsockopt(fd_, SOL_SOCKET, SO_TIMESTAMPING, &flags, sizeof flags));
+  }
+  limit_.restart_numbering();
+}
+
+}  // namespace weft::swift

@@ -1,0 +1,29 @@
+// SPDX-License-Identifier: Apache-2.0
+// Applies a SendQueueLimit to a UDP socket, with the kernel's count of queued bytes (TIOCOUTQ) and
+// its transmit timestamps (SO_TIMESTAMPING).
+#pragma once
+
+#include <cstdint>
+
+#include "router/dataplane/swift/core/send_queue_limit.h"
+
+namespace weft::swift {
+
+class SendQueue {
+ public:
+  // `fd` is the caller's, and outlives this. It is -1 if the worker has no such socket.
+  explicit SendQueue(int fd) : fd_(fd) { restart_numbering(); }
+
+  int fd() const { return fd_; }
+  SendQueueLimit::Verdict admit(TimePoint now, const IpAddr& to, std::int64_t size);
+  // Empties the socket's error queue. Until then, epoll reports EPOLLERR.
+  void read_timestamps();
+  // Needed when a call that requested a timestamp has failed, since it may have used up a number.
+  void restart_numbering();
+
+ private:
+  int fd_;
+  SendQueueLimit limit_;
+};
+
+}  // namespace weft::swift
