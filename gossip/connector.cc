@@ -301,6 +301,9 @@ bool Connector::on_dial_failed(TimePoint now, Endpoint to, std::string_view erro
   const bool eager = is_member && candidate.failures < kMemberRetries;
   if (eager) candidate.retry.interval = std::min(candidate.retry.interval, kMemberRetryMax);
   back_off(now, candidate.retry, candidate.direct && !candidate.reached);
+  // Each further dial would keep a rate limit, such as that of `ufw limit`, closed for longer.
+  if (candidate.cause == LinkCause::firewall)
+    candidate.retry.due = std::max(candidate.retry.due, now + kCutOffRetry);
   const std::uint64_t failures = ++candidate.failures;
   const bool sampled = failures < kTriesPerLogLine || failures % kTriesPerLogLine == 0;
   return failures <= kTriesTold || (candidate.direct && !eager && sampled);

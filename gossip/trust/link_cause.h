@@ -25,10 +25,13 @@ enum class LinkCause : std::uint8_t {
   token_expired = 12,  // by the peer's clock
   // The peer is this host:
   own_address = 13,
+  // The dial has failed, because a firewall has answered it with an ICMP error:
+  firewall = 14,
 };
 
 constexpr bool is_dial_failure(LinkCause cause) {
-  return cause >= LinkCause::dial_failed && cause <= LinkCause::no_route;
+  return (cause >= LinkCause::dial_failed && cause <= LinkCause::no_route) ||
+         cause == LinkCause::firewall;
 }
 constexpr bool is_rejection(LinkCause cause) {
   return cause >= LinkCause::wrong_password && cause <= LinkCause::token_expired;

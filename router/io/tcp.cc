@@ -68,6 +68,26 @@ void prepare(int fd) {
   ::setsockopt(fd, SOL_SOCKET, SO_LINGER, &reset_on_close, sizeof reset_on_close);
 }
 
+// Fields of the kernel's tcp_info that libc's declaration lacks, by their 32-bit word.
+enum class InfoField : std::uint8_t { segs_in = 35, min_rtt = 37 };
+
+std::optional<std::uint32_t> read_info(int fd, InfoField field) {
+  std::array<std::uint32_t, 38> info{};
+  socklen_t size = sizeof info;
+  if (::getsockopt(fd, IPPROTO_TCP, TCP_INFO, info.data(), &size) != 0 || size != sizeof info)
+    return std::nullopt;
+  return info.at(static_cast<std::size_t>(field));
+}
+
+// A closed port answers with a reset, and a firewall's REJECT with ICMP. Both give ECONNREFUSED.
+int connect_errno(int fd, TcpProfile profile) {
+  int failed = 0;
+  socklen_t size = sizeof failed;
+  ::getsockopt(fd, SOL_SOCKET, SO_ERROR, &failed, &size);
+  const bool refused_link = failed == ECONNREFUSED && profile == TcpProfile::mesh_link;
+  return refused_link && read_info(fd, InfoField::segs_in) == 0U ? EACCES : failed;
+}
+
 }  // namespace
 
 // open → (close) flushing → (all written) waiting for the peer's end → gone
@@ -221,15 +241,9 @@ bool TcpStream::is_acknowledged() const {
 }
 
 std::optional<Duration> TcpStream::min_round_trip() const {
-  // The kernel's tcp_info up to tcpi_min_rtt, which libc's declaration lacks.
-  std::array<std::uint32_t, 38> info{};
-  socklen_t size = sizeof info;
-  if (::getsockopt(state_->socket.native_handle(), IPPROTO_TCP, TCP_INFO, info.data(), &size) !=
-          0 ||
-      size != sizeof info || info.back() == UINT32_MAX) {
-    return std::nullopt;
-  }
-  return std::chrono::microseconds(info.back());
+  const auto time = read_info(state_->socket.native_handle(), InfoField::min_rtt);
+  if (!time || *time == UINT32_MAX) return std::nullopt;
+  return std::chrono::microseconds(*time);
 }
 
 void TcpStream::set_patient(bool patient) {
@@ -351,12 +365,10 @@ Result<> TcpConnector::State::begin(const Attempt& attempt,
         if (!cancelled) self->finish(dialling, *shared_done, ETIMEDOUT);
       });
   dialling->socket.async_wait(tcp::socket::wait_write, [self = shared_from_this(), dialling,
-                                                        shared_done](ErrorCode cancelled) {
+                                                        shared_done, profile = attempt.profile](
+                                                           ErrorCode cancelled) {
     if (cancelled || !dialling->socket.is_open()) return;
-    int failed = 0;
-    socklen_t size = sizeof failed;
-    ::getsockopt(dialling->socket.native_handle(), SOL_SOCKET, SO_ERROR, &failed, &size);
-    self->finish(dialling, *shared_done, failed);
+    self->finish(dialling, *shared_done, connect_errno(dialling->socket.native_handle(), profile));
   });
   return {};
 }

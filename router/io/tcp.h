@@ -110,6 +110,7 @@ class TcpConnector {
     TcpProfile profile = TcpProfile::ordinary;
   };
   // The error contains the errno: ECONNREFUSED, ETIMEDOUT, ENETUNREACH, …
+  // It is EACCES if a firewall has rejected a mesh link.
   void connect(const Attempt& attempt, const OnDone& done);
 
  private:

@@ -21,11 +21,13 @@ constexpr std::size_t kUnroutableMax = 16;
 constexpr Duration kUnroutableFor = 2 * gossip::kRetryMax;
 
 std::string reason_of(const Error& error) {
+  if (error.sys_errno == EACCES) return "Connection refused by a firewall";
   return error.sys_errno != 0 ? std::strerror(error.sys_errno) : to_string(error);
 }
 
 gossip::LinkCause dial_cause(const Error& error) {
   if (error.sys_errno == ECONNREFUSED) return gossip::LinkCause::port_closed;
+  if (error.sys_errno == EACCES) return gossip::LinkCause::firewall;
   if (error.sys_errno == ETIMEDOUT) return gossip::LinkCause::timed_out;
   const bool no_route = error.sys_errno == ENETUNREACH || error.sys_errno == EHOSTUNREACH;
   return no_route ? gossip::LinkCause::no_route : gossip::LinkCause::dial_failed;

@@ -24,6 +24,9 @@ std::string cure(const gossip::LinkStatus& link) {
     return "nothing listens there: is weaver running on " + to.ip.text() + ", and is TCP " + port +
            " its port?";
   }
+  if (link.cause == LinkCause::firewall) {
+    return "allow TCP " + port + " from this host to " + to.ip.text() + ", without a rate limit";
+  }
   if (link.cause == LinkCause::timed_out) {
     return "no answer: is the host up, and does its firewall admit TCP " + port + " from here?";
   }
