@@ -2,6 +2,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """The TCP fallback on networks that block UDP, and `weave ping` on each kind of path."""
 import json
+import os
 import socket
 import tempfile
 import time
@@ -191,7 +192,8 @@ def congestion_control():
         wait_for("the link falls back to TCP", 30,
                  lambda: overlays("h1") == ["tcp"] and talk("p1", "p2"))
         with open("/proc/sys/net/ipv4/tcp_available_congestion_control") as file:
-            available = "bbr" in file.read().split()
+            # In Debian's kernels it is a module, which weaver's request must load.
+            available = "bbr" in file.read().split() or "WEFT_KERNEL_GUEST" in os.environ
         check("both ends use BBR if the kernel has it",
               uses_bbr("h1") == uses_bbr("h2") == available)
         transfer = harness.Transfer("p1", "p2", 10_000_000)
