@@ -82,9 +82,6 @@ void Dataplane::take_tcp(Link& link, const tcp::Tunnel::Effects& effects, Output
   }
   const std::size_t index = *link.overlays.find(tcp::Tunnel::kName);
   if (link.tcp->condition() == link.overlays.condition(index)) return;
-  if (link.is_shortcut && link.swift && link.failure.empty()) {
-    return fail(link, "UDP has stopped working on the private network; reconnecting", out);
-  }
   out.log.push_back({.level = LogLevel::warning,
                      .component = std::string(tcp::Tunnel::kName),
                      .peer = link.peer_text,
