@@ -1,7 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
 """Weave Net itself, to move away from. It is no part of this project: $WEFT_REAL_WEAVE is a folder
 with what its images have, by name: weaver, weaveutil, kube-utils, weave-npc, weave, init.sh,
-launch.sh, npc-launch.sh (weave-npc's launch.sh), weave-daemonset-k8s.yaml."""
+launch.sh, npc-launch.sh (weave-npc's launch.sh), weave-daemonset-k8s.yaml. Its weaver must report
+the version 2.8.1, which a plain build from source does not."""
 import glob
 import os
 import re
@@ -79,10 +80,12 @@ def apply(beside_weft=False):
     with open(f"{FOLDER}/weave-daemonset-k8s.yaml") as file:
         text = file.read()
     text = re.sub(r"'(weaveworks/weave-\w+):\w+'", r"'\1:2.8.1'", text)
+    switches = ["CHECKPOINT_DISABLE"]  # or it would ask a server for newer versions
     if beside_weft:
         text = text.replace("type: RollingUpdate", "type: OnDelete")
-        first = "- name: INIT_CONTAINER"
-        lines = ("- name: WEAVE_NO_FASTDP", '  value: "1"', first)
-        text = text.replace(first, f"\n{16 * ' '}".join(lines))
+        switches.append("WEAVE_NO_FASTDP")
+    first = "- name: INIT_CONTAINER"
+    for name in switches:
+        text = text.replace(first, f"\n{16 * ' '}".join((f"- name: {name}", '  value: "1"', first)))
     kubectl("apply", "-f", "-", stdin=text.replace("imagePullPolicy: Always",
                                                    "imagePullPolicy: IfNotPresent"))
