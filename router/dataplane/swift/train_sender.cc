@@ -60,6 +60,12 @@ bool wait_for_room(int fd) {
   return ::poll(&wanted, 1, kBufferWait) == 1;
 }
 
+Train first_datagram_of(Train train) {
+  train.bytes = train.bytes.first(train.segment_size);
+  train.segments = 1;
+  return train;
+}
+
 // The destination, source address and datagram size of one call.
 struct Envelope {
   Envelope(const Train& train, std::uint16_t segment_size) : to(IpSocketAddress::of(train.to)) {
@@ -122,11 +128,13 @@ Sent TrainSender::send(TimePoint now, const Train& train) {
   const bool exempt = train.bytes.size() <= kSmallTrainMax || train.mtu_probe;
   const Verdict verdict = exempt ? Verdict::send : queue.admit(now, train.to.ip, size);
   if (verdict == Verdict::drop) return count_failure(ENOBUFS, train.segments);
-  const bool timestamp = verdict == Verdict::send_with_timestamp;
+  const bool timestamp = verdict != Verdict::send;
+  const bool shortened = verdict == Verdict::probe && train.segments > 1;
   call_failed_ = false;
-  const Sent sent = send_admitted(now, queue.fd(), train, timestamp);
+  const Sent sent =
+      send_admitted(now, queue.fd(), shortened ? first_datagram_of(train) : train, timestamp);
   if (timestamp && call_failed_) queue.restart_numbering();
-  return sent;
+  return shortened ? count_failure(ENOBUFS, train.segments - 1U) : sent;
 }
 
 Sent TrainSender::send_admitted(TimePoint now, int fd, const Train& train, bool timestamp) {

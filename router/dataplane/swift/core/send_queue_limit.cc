@@ -8,8 +8,11 @@ namespace {
 
 constexpr std::int64_t kBytesPerTimestamp = SendQueueLimit::kDestinationBytes / 4;
 constexpr std::size_t kAwaitedTimestampsMax = 1024;  // enough for a full socket buffer
-// A datagram that the kernel drops gets no timestamp, so a full destination is tried this often.
-constexpr std::chrono::seconds kTimestampRetry{1};
+// A datagram that the kernel drops gets no timestamp, so a destination that seems full is probed.
+// The interval doubles while nothing departs.
+constexpr std::chrono::milliseconds kProbeInterval{100};
+constexpr int kProbeDoublingsMax = 3;
+constexpr std::int64_t kProbeBytes = 2500;  // one datagram, as the kernel counts it
 // Network cards take packets in batches, so a shorter time shows no rate.
 constexpr std::chrono::milliseconds kMeasurementMin{5};
 constexpr std::chrono::seconds kMeasurementMax{1};
@@ -52,15 +55,18 @@ SendQueueLimit::Verdict SendQueueLimit::admit(TimePoint now, std::int64_t queued
   note_departure(destination, destination.sent - queued);
   destination.advance_measurement(now);
   const bool full = queued > kSocketBytes && destination.is_full(now);
-  if (full && now - destination.stamped_at < kTimestampRetry) return Verdict::drop;
-
-  destination.sent += size;
+  if (full) {
+    if (now - destination.stamped_at < kProbeInterval * (1 << destination.probes))
+      return Verdict::drop;
+    destination.probes = std::min(destination.probes + 1, kProbeDoublingsMax);
+  }
+  destination.sent += full ? std::min(size, kProbeBytes) : size;
   if (!full && destination.sent - destination.stamped < kBytesPerTimestamp) return Verdict::send;
   destination.stamped = destination.sent;
   destination.stamped_at = now;
   if (awaited_.size() == kAwaitedTimestampsMax) awaited_.erase(awaited_.begin());
   awaited_.push_back({.number = next_number_++, .to = to, .position = destination.sent});
-  return Verdict::send_with_timestamp;
+  return full ? Verdict::probe : Verdict::send_with_timestamp;
 }
 
 void SendQueueLimit::on_timestamp(std::uint32_t number) {
@@ -91,6 +97,7 @@ SendQueueLimit::Destination& SendQueueLimit::find_or_add(const IpAddr& address) 
 void SendQueueLimit::note_departure(Destination& destination, std::int64_t position) {
   if (position <= destination.departed) return;
   destination.departed = position;
+  destination.probes = 0;
   std::erase_if(awaited_, [&](const AwaitedTimestamp& awaited) {
     return awaited.position <= position && awaited.to == destination.address;
   });

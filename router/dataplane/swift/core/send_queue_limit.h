@@ -26,7 +26,12 @@ class SendQueueLimit {
   // Beyond so many destinations, the one with the smallest backlog is forgotten.
   static constexpr std::size_t kDestinationsMax = 64;
 
-  enum class Verdict : std::uint8_t { send, send_with_timestamp, drop };
+  enum class Verdict : std::uint8_t {
+    send,
+    send_with_timestamp,
+    probe,  // send only the first datagram, with a timestamp
+    drop,
+  };
 
   SendQueueLimit();
 
@@ -46,6 +51,7 @@ class SendQueueLimit {
     std::int64_t departed = 0;
     std::int64_t stamped = 0;
     TimePoint stamped_at;
+    int probes = 0;  // since the last departure
     std::int64_t measured_from = 0;
     TimePoint measured_since;
 

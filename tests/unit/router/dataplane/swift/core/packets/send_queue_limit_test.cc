@@ -5,6 +5,7 @@
 #include <array>
 #include <deque>
 #include <optional>
+#include <utility>
 
 #include <doctest/doctest.h>
 
@@ -50,7 +51,9 @@ struct Host {
       flow.dropped += packet.size;
       return;
     }
-    if (verdict == SendQueueLimit::Verdict::send_with_timestamp) packet.timestamp = next_number++;
+    if (verdict == SendQueueLimit::Verdict::probe && packet.size > 2500)
+      flow.dropped += std::exchange(packet.size, 2500) - 2500;
+    if (verdict != SendQueueLimit::Verdict::send) packet.timestamp = next_number++;
     flow.sent += packet.size;
     queues.at(flow.queue).bytes += packet.size;
     queues.at(flow.queue).packets.push_back(packet);
@@ -135,9 +138,9 @@ TEST_CASE("send queue limit: a destination recovers after the kernel has dropped
   Host host;
   const std::vector<Host::Flow> flows{{.rate = 100}, {.rate = 10, .queue = 1}};
   host.run(100, {flows[0]});
-  CHECK(host.run(1000, flows)[1].dropped > 0);
+  CHECK(host.run(100, flows)[1].dropped > 0);
   host.queues[1] = {.rate = 100, .packets = {}};
-  host.run(1000, flows);
+  host.run(100, flows);
   CHECK(host.run(1000, flows)[1].dropped == 0);
 }
 
