@@ -302,7 +302,7 @@ bool Connector::on_dial_failed(TimePoint now, Endpoint to, std::string_view erro
   if (eager) candidate.retry.interval = std::min(candidate.retry.interval, kMemberRetryMax);
   back_off(now, candidate.retry, candidate.direct && !candidate.reached);
   // Each further dial would keep a rate limit, such as that of `ufw limit`, closed for longer.
-  if (candidate.cause == LinkCause::firewall)
+  if (is_member && candidate.cause == LinkCause::firewall)
     candidate.retry.due = std::max(candidate.retry.due, now + kCutOffRetry);
   const std::uint64_t failures = ++candidate.failures;
   const bool sampled = failures < kTriesPerLogLine || failures % kTriesPerLogLine == 0;
