@@ -305,9 +305,9 @@ ExitCode add_route(const Context& context, const RouteOptions& options) {
   context.json ? print_hosts_json(context, *after, line)
                : print_added(context, *after, *expanded, line);
   if (replaces) context.err << "It replaces the previous route.\n";
-  if (route->prefix && !replaces && !context.json) {
-    context.err << "Machines on that network can now reach containers through its gateways, even "
-                   "with forward-from = \"none\". Access rules can restrict that.\n";
+  if (route->prefix && !context.json) {
+    context.err << "Machines on that network can now reach containers, even with "
+                   "forward-from = \"none\". Access rules can restrict that.\n";
   }
   print_stragglers(context, *after, "routes");
   const std::string failing = after->labels([&](const HostProgress& host) {
