@@ -13,11 +13,11 @@ PROXY = f"http://weft:{PASSWORD}@10.99.0.2:3128"
 
 
 def block(*matches):
-    """Replaces what the switch drops."""
+    """Replaces what the switch drops. With br_netfilter, Linux 5.10 skips priority 0."""
     rules = "".join(f"{match} drop\n" for match in matches)
     netns.sh(*netns.command(f"{harness.PREFIX}sw", "nft", "-f", "-"), stdin=(
         "table bridge restricted\ndelete table bridge restricted\ntable bridge restricted {\n"
-        f"chain crossing {{\ntype filter hook forward priority 0\n{rules}}}\n}}\n"))
+        f"chain crossing {{\ntype filter hook forward priority 1\n{rules}}}\n}}\n"))
 
 
 def lines(host):
