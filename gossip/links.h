@@ -39,10 +39,11 @@ struct PeerLink {
   std::uint64_t conn_uid = 0;
   bool ready = false;  // in the table
   bool established = false;
-  bool silent = false;        // the peer has stopped answering: over UDP, or in the handshake
-  bool stalled = false;       // silent, and advertised as not established until it answers
-  bool lossy = false;         // the peer answers over UDP, but many packets are lost
-  bool ring_checked = false;  // the peer has our address ring's ID, or was sent the ring
+  bool silent = false;           // the peer has stopped answering: over UDP, or in the handshake
+  bool stalled = false;          // silent, and advertised as not established until it answers
+  bool lossy = false;            // the peer answers over UDP, but many packets are lost
+  bool has_sent_frames = false;  // by the TCP fallback
+  bool ring_checked = false;     // the peer has our address ring's ID, or was sent the ring
   bool overlay_encrypted = false;
   bool delta = false;       // both ends speak delta gossip
   bool signatures = false;  // with signed records

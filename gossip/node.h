@@ -305,6 +305,7 @@ class Node {
   Introduction introduction(const PeerLink& link) const;
   // Of a peer whose link uses a private address, if it was also connected at a public one.
   std::optional<Endpoint> public_address(const PeerLink& link) const;
+  bool should_return_to_public(const PeerLink& link) const;
   void note_public_address(const PeerLink& link);
   RemoteAddress reported_address(const PeerLink& link) const;
   LinkReady link_ready(const PeerLink& link) const;

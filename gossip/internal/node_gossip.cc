@@ -47,7 +47,9 @@ void Node::send_overlay_control(TimePoint now, LinkId id, ByteView payload, Effe
 bool Node::send_overlay_frames(TimePoint now, LinkId id, Bytes payload, Effects& out) {
   const EventScope event(*this, now, out);
   auto* link = links_.find(id);
-  return link != nullptr && link->ready && outbox_.frames(*link, std::move(payload));
+  if (link == nullptr || !link->ready) return false;
+  if (!std::exchange(link->has_sent_frames, true)) run_connector_now();
+  return outbox_.frames(*link, std::move(payload));
 }
 
 void Node::relay_broadcast(TimePoint now, Channel channel, PeerName origin, Effects& out) {

@@ -56,6 +56,12 @@ std::optional<Endpoint> Node::public_address(const PeerLink& link) const {
   return discovery_.lan().public_address(link.theirs->name, link.theirs->uid);
 }
 
+// The link has moved to a private network, which carries no UDP. The public path may carry it.
+bool Node::should_return_to_public(const PeerLink& link) const {
+  return link.has_sent_frames && public_address(link) &&
+         discovery_.lan().is_guess(address_of(link));
+}
+
 // Even a link that is closed as a duplicate tells the address, which matters after a restart.
 void Node::note_public_address(const PeerLink& link) {
   const IpAddr& remote = link.remote.ip;

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // Life of the node's links: from accept or dial through the introduction into the connection table.
 #include <algorithm>
+#include <tuple>
 #include <utility>
 
 #include "gossip/envelope_wire.h"
@@ -263,9 +264,11 @@ bool Node::make_room(PeerLink& link) {
     auto reason = "Multiple connections to " + display_name(peer, link.theirs->nickname) +
                   " added to " + display_name(config_.name, config_.nickname);
     // After a restart the peer cannot be at the other end of the old link, and one that has gone
-    // silent it has most likely given up. Otherwise a link within the LAN is preferred.
+    // silent it has most likely given up. Otherwise a link within the LAN is preferred, if UDP
+    // works there.
     const auto rank = [&](const PeerLink& one) {
-      return std::pair(!discovery_.lan().is_near(peer, one.remote.ip), one.conn_uid);
+      return std::tuple(should_return_to_public(one),
+                        !discovery_.lan().is_near(peer, one.remote.ip), one.conn_uid);
     };
     bool wins = restarted || other->silent || is_redial(link, *other, config_.extra_port, now_) ||
                 rank(link) < rank(*other);

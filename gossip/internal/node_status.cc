@@ -135,6 +135,13 @@ MeshStatus Node::status(TimePoint now, Detail detail) const {
     return !link.link && link.target.empty() && !link.greeted &&
            (discovery_.is_from_book(link.address) || discovery_.lan().is_guess(link.address));
   });
+  // Nor is the public address of a peer that is connected by its private one.
+  for (const auto* link : links_.connections()) {
+    if (!should_return_to_public(*link)) continue;
+    std::erase_if(status.links, [outside = public_address(*link)](const LinkStatus& dial) {
+      return !dial.link && dial.address == outside;
+    });
+  }
   failed_inbound_.report(now, status.links);
   // A refusal is forgotten when that host connects. In a partial mesh it may join elsewhere
   // instead, and a member's dial that timed out while we were stalled need not be repeated.

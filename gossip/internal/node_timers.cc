@@ -238,7 +238,10 @@ Connector::Surroundings Node::surroundings() const {
     around.peers.insert(link->theirs->name);
     around.remotes.insert(link->remote);
     if (!link->outbound) around.inbound_ips.insert(link->remote.ip);
-    for (const Endpoint at : discovery_.shortcuts(link->theirs->name, link->remote.ip, book_)) {
+    auto better = discovery_.shortcuts(link->theirs->name, link->remote.ip, book_);
+    const auto outside = should_return_to_public(*link) ? public_address(*link) : std::nullopt;
+    if (outside && config_.discovery) better.push_back(*outside);
+    for (const Endpoint at : better) {
       if (!connector_.was_given_up(at)) around.shortcuts.push_back(at);
     }
   }

@@ -201,6 +201,24 @@ def private_network_with_one_way_udp():
         _private_network_drops(f'oifname "{host}" meta l4proto udp')
 
 
+def private_network_loses_udp():
+    with running("--hosts", "2", "--password", "x"):
+        connect_publicly()
+        lab("heal")
+        wait_for("the connection moves to the private network", 60, lambda: uses("10.99.0.1"))
+        for host in state().hosts():
+            netns.sh(*netns.command(host.ns, *"iptables -A INPUT -s 192.0.2.0/24 -j DROP".split()))
+        drop_at_switch("meta l4proto udp")
+        wait_for("without the public path, it uses the TCP fallback", 60,
+                 lambda: connection("h2", "h1").get("name") == "tcp" and pods_talk())
+        time.sleep(12)  # for the dials that are under way
+        check("the status stays healthy", "Degraded" not in status("h1") + status("h2"))
+        for host in state().hosts():
+            netns.sh(*netns.command(host.ns, "iptables", "-F", "INPUT"))
+        wait_for("it returns to swift on the public path", 60,
+                 lambda: pods_talk() and uses("192.0.2.1"))
+
+
 def rate_limited_port():
     """The hub has the rules of `ufw limit`, and cannot dial the host behind NAT."""
     with running("--hosts", "2", "--nat", "drop", "--password", "x"):
@@ -289,4 +307,5 @@ if __name__ == "__main__":
     main(overloaded_policer, overloaded_queue, heavy_loss, lost_batches, dead_flow,
          mtu_of_the_route, private_second_interface, one_subnet_behind_two_nats, nearest_relay,
          nearest_relay_in_the_kernel, private_network_without_udp, private_network_with_one_way_udp,
-         narrow_private_network, join_without_private_udp, rate_limited_port)
+         narrow_private_network, join_without_private_udp, rate_limited_port,
+         private_network_loses_udp)
