@@ -169,6 +169,18 @@ class Network:
         for ns in self._bridges:
             nft(ns, "table bridge chaos\ndelete table bridge chaos\n"
                     f"table bridge chaos {{\n{chains}}}\n")
+        self._cut_lans(world)
+
+    def _cut_lans(self, world: World) -> None:
+        """A direct path over a shared LAN would connect hosts that a fault is meant to separate."""
+        for name, one in world.lans.items():
+            rules = "".join(f"ip saddr 192.168.{one.number}.{source[1]} "
+                            f"ip daddr 192.168.{one.number}.{target[1]} meta l4proto udp drop\n"
+                            for source in one.hosts for target in one.hosts
+                            if not world.has_cable(source, target))
+            nft(self.lan_namespace(name),
+                "table bridge chaos\ndelete table bridge chaos\ntable bridge chaos {\n"
+                f"chain forward {{\ntype filter hook forward priority 1\n{rules}}}\n}}\n")
 
     def stall_proxy(self, host: Host) -> None:
         """Its present tunnels carry nothing more, while it keeps acknowledging to its clients."""

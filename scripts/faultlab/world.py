@@ -177,7 +177,7 @@ class World:
         """Whether frames pass. The kernel path outlasts weaver: a running host goes on accepting
         frames from a paused one, and keeps the path to a killed one for a minute."""
         pair = first, second
-        is_up = self._has_cable(*pair) and not any(self.has(one, "power-off") for one in pair)
+        is_up = self.has_cable(*pair) and not any(self.has(one, "power-off") for one in pair)
         stopped = [one for one in pair if self.is_public(one) and self.has(one, "kill", "pause")]
         if self.trusted and is_up and (
                 first in stopped or second in stopped and self.has(second, "kill")):
@@ -198,9 +198,9 @@ class World:
         return found[:1] if may_split and not with_direct_paths else found
 
     def _has_wire(self, *pair: str) -> bool:
-        return all(map(self.runs, pair)) and self._has_cable(*pair)
+        return all(map(self.runs, pair)) and self.has_cable(*pair)
 
-    def _has_cable(self, *pair: str) -> bool:
+    def has_cable(self, *pair: str) -> bool:
         return (not any(self.has(host, *NO_UPLINK) for host in pair)
                 and self.has(pair[0], "partition") == self.has(pair[1], "partition"))
 
