@@ -262,7 +262,8 @@ Allocator::Progress Allocator::claim_from(PendingClaim& request, PeerName range_
   return Progress::done;
 }
 
-// The tick still repeats them in time, because the owner may have no route back yet.
+// A request is repeated at each change until its answer or the next tick. The owner may have no
+// route back yet, and the first connection may be closed as a duplicate.
 void Allocator::on_routes_change(TimePoint now, Effects& out) {
   const auto is_due = [this](const PendingClaim& claim) {
     return !claim.sent && !claim.asked_for.empty() && mesh_.reachable(claim.asked);
@@ -271,7 +272,7 @@ void Allocator::on_routes_change(TimePoint now, Effects& out) {
   const EventScope event(*this, now, out);
   for (PendingClaim& claim : claims_) {
     if (!is_due(claim)) continue;
-    claim.sent = true;
+    claim.sent = claim.denied;
     unicast(claim.asked, write_space_request(claim.asked_for));
   }
 }

@@ -156,7 +156,7 @@ TEST_CASE("allocator: shares: an address is denied only by its present owner") {
   CHECK(guest->denied().empty());
 }
 
-TEST_CASE("allocator: shares: a claim is sent once when its owner becomes reachable") {
+TEST_CASE("allocator: shares: a waiting claim is sent at each route change until its answer") {
   Solo hub({.name = kSelf});
   Solo guest({.init = "observer",
               .name = kOther,
@@ -170,8 +170,12 @@ TEST_CASE("allocator: shares: a claim is sent once when its owner becomes reacha
   guest.reachable = {kSelf};
   for (int change = 0; change < 2; ++change)
     guest->on_routes_change({}, out);
-  REQUIRE(out.size() == 1);
-  CHECK(std::holds_alternative<effect::Unicast>(out.front()));
+  REQUIRE(out.size() == 2);
+  CHECK(std::holds_alternative<effect::Unicast>(out.back()));
+  guest.deny(hub.ring().universe, kSelf);
+  for (int change = 0; change < 5; ++change)
+    guest->on_routes_change({}, out);
+  CHECK(out.size() <= 3);
 }
 
 TEST_CASE("allocator: shares: a reserved address is denied only within a runtime's block") {
