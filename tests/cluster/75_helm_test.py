@@ -8,6 +8,7 @@ from harness import (READY_SECONDS, ROOT, SYSTEM, all_ready, check, cluster, ens
 from netlab import lan
 
 CHART = f"{ROOT}/scripts/deploy/kubernetes/chart"
+OVERRIDE = "--set-string=env.HAIRPIN_MODE=false"
 TAKE_OVER = {3: ["--take-ownership"], 4: ["--take-ownership", "--server-side=false"]}
 
 
@@ -18,6 +19,11 @@ def password():
 def daemon_set():
     return kubectl("-n", SYSTEM, "get", "ds", "weave-net", "-o",
                    "jsonpath={.spec.template.spec.containers[0]['image','env']}")
+
+
+def hairpin_modes():
+    env = json.loads(daemon_set().partition(" ")[2])
+    return [one["value"] for one in env if one["name"] == "HAIRPIN_MODE"]
 
 
 def subnet_route(major, tag):
@@ -53,8 +59,12 @@ def with_helm(major):
         subnet_route(major, tag)
     helm(major, "uninstall", "weft", "--cascade=foreground", "--wait")
     weft.uninstall(cluster())
-    helm(major, "install", "weft", CHART, tag)
+    helm(major, "install", "weft", CHART, tag, OVERRIDE)
     wait_for(f"Helm {major} installs", 2 * READY_SECONDS, all_ready)
+    helm(major, "upgrade", "weft", CHART, tag, OVERRIDE)
+    check("env replaces the chart's variable", hairpin_modes() == ["false"])
+    helm(major, "upgrade", "weft", CHART, tag)
+    check("without env, the chart's variable is back", hairpin_modes() == ["true"])
     helm(major, "uninstall", "weft", "--cascade=foreground", "--wait")
     weft.uninstall(cluster())
 

@@ -67,6 +67,11 @@ func main() {
 			_, found := table[key]
 			return found
 		},
+		// Without a cluster, lookup finds nothing, so dig gets only empty objects.
+		"lookup": func(version, kind, namespace, name string) map[string]any {
+			return map[string]any{}
+		},
+		"dig": func(arguments ...any) any { return arguments[len(arguments)-2] },
 		"ternary": func(yes, no any, condition bool) any {
 			return map[bool]any{true: yes, false: no}[condition]
 		},

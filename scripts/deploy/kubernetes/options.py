@@ -110,8 +110,9 @@ OPTIONS = [
            "Extra environment variables for weave-kube, such as `EXTRA_ARGS: --log-level=debug`. "
            "They override those that the chart sets."),
     Option("serverSideApply", False, SWITCH,
-           "List a variable that `env` overrides only once, as server-side apply and Helm 4 "
-           "require. With client-side apply, changing this value resets those variables."),
+           "List a variable that `env` overrides only once, as server-side apply requires. "
+           "Helm does so by itself, unless the release has had `env` since version 0.3.0 or since "
+           "it was adopted. With client-side apply, changing this value resets those variables."),
     Option("apiServer.host", "", TEXT,
            "API server address that works without kube-proxy (KUBERNETES_SERVICE_HOST)."),
     Option("apiServer.port", 6443, PORT, "Port for apiServer.host (KUBERNETES_SERVICE_PORT)."),

@@ -63,6 +63,13 @@ def _float(text):
         return 0.0
 
 
+def _dig(*arguments):
+    *path, last, otherwise, table = arguments
+    for key in path:
+        table = table.get(key, {})
+    return table.get(last, otherwise)
+
+
 # The last argument is what a pipeline hands over, as in Go.
 FUNCTIONS = {
     "quote": lambda value: json.dumps(_text(value), ensure_ascii=False),
@@ -82,6 +89,9 @@ FUNCTIONS = {
     "set": lambda table, key, value: table.update({key: value}) or table,
     "hasKey": lambda table, key: key in table,
     "index": lambda table, key: table.get(key),
+    "dig": _dig,
+    # As with `helm template`, there is no cluster to ask.
+    "lookup": lambda version, kind, namespace, name: {},
     "ternary": lambda yes, no, condition: yes if condition else no,
     "printf": lambda form, *values: form.replace("%v", "%s") % tuple(map(_text, values)),
     "replace": lambda old, new, text: text.replace(old, new),

@@ -81,7 +81,8 @@ forwardFrom: []
 # Extra environment variables for weave-kube, such as `EXTRA_ARGS: --log-level=debug`. They override
 # those that the chart sets.
 env: {}
-# List a variable that `env` overrides only once, as server-side apply and Helm 4 require. With
+# List a variable that `env` overrides only once, as server-side apply requires. Helm does so by
+# itself, unless the release has had `env` since version 0.3.0 or since it was adopted. With
 # client-side apply, changing this value resets those variables.
 serverSideApply: false
 apiServer:

@@ -1,8 +1,13 @@
 {{- /* The weave container's variables. Defaults are omitted so that a value set with kubectl survives kubectl apply. */}}
 {{- $overrides := dict | or .Values.env }}
-{{- /* Server-side apply rejects a duplicate name. Client-side apply, when it removes a duplicate, removes both entries. */}}
+{{- /* Server-side apply rejects a duplicate name. Client-side apply, when it removes a duplicate, removes both entries.
+     So duplicates are left out when Helm can see that the installed revision has none, which an annotation records. */}}
 {{- $none := dict }}
-{{- $omitted := not .Values.serverSideApply | ternary $none $overrides }}
+{{- $connected := lookup "apps/v1" "DaemonSet" .Release.Namespace "" }}
+{{- $installed := lookup "apps/v1" "DaemonSet" .Release.Namespace "weave-net" }}
+{{- $wasUnique := dig "metadata" "annotations" "weave.works/unique-env" "" $installed }}
+{{- $unique := and $installed $overrides | not | or $wasUnique | and $connected | or .Values.serverSideApply }}
+{{- $omitted := not $unique | ternary $none $overrides }}
 {{- $listen := not .Values.metrics.enabled | ternary "127.0.0.1" "0.0.0.0" }}
 {{- $env := dict "IPALLOC_RANGE" .Values.ipam.range "HAIRPIN_MODE" .Values.hairpin "HOST_ROOT" "/host" "DB_PREFIX" "/weavedb/weave-net" }}
 {{- $_ := printf "%v:%v" .Values.http.host .Values.http.port | set $env "WEAVE_HTTP_ADDR" }}
@@ -76,6 +81,10 @@ metadata:
   namespace: {{ $.Release.Namespace }}
   labels:
     name: {{ $name }}
+{{- if $unique }}
+  annotations:
+    weave.works/unique-env: "true"
+{{- end }}
 spec:
   minReadySeconds: 5
   selector:
