@@ -11,7 +11,7 @@ from .tally import ROOT
 LAST_RELEASE = "a1ee7f4e6e7ffa1e4c889e58a35d75f9772e242c"
 # At this commit, clang-tidy passed on every file, and the chaos test caught all its breakages.
 # CI repeats these checks for what differs from it. Move it to any commit that has passed both.
-CHECKED = "c1eb2e4251dc0723633dfacd71a7ac19c017ddbb"
+CHECKED = "1a1720bb2d22daa50b6ad50dddbb53e2cd11d085"
 CACHE = os.path.join(os.environ.get("XDG_CACHE_HOME") or os.path.expanduser("~/.cache"),
                      "weft-releases")
 
