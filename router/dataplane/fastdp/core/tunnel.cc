@@ -77,7 +77,7 @@ void Tunnel::set_hearing(bool hearing, Effects& out) {
   if (hearing) hearing_since_ = heard_at_;
   if (!hearing) {
     const bool flaps = config_.weft && wanted_ > 1 && heard_at_ - hearing_since_ < kSettled;
-    wanted_ = flaps ? kSettled / kBeatFirst : kBeatsToReturn;
+    wanted_ = flaps ? static_cast<std::uint32_t>(kSettled / kBeatFirst) : kBeatsToReturn;
     if (config_.weft) out.controls.push_back(kSilent);
   } else if (!std::exchange(told_, true)) {
     out.controls.push_back(kHeard);
