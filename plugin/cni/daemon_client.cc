@@ -125,8 +125,10 @@ Result<Allocation, Fault> DaemonClient::default_subnet() const {
   return parse_cidr(call.target, *body);
 }
 
+// The daemon installs its firewall rules before it answers, which takes long on a busy host.
 Result<void, Fault> DaemonClient::expose(Cidr address) const {
-  if (auto body = ask(daemon_client::expose(address), timeouts_.call); !body) return body.error();
+  auto body = ask(daemon_client::expose(address), timeouts_.allocate);
+  if (!body) return body.error();
   return {};
 }
 

@@ -59,6 +59,19 @@ TEST_CASE("cni add: a bridge without address is exposed first, once") {
   CHECK(std::find(requests.begin(), requests.end(), "POST /expose/10.32.0.2/12") != requests.end());
 }
 
+TEST_CASE("cni add: exposing the bridge may take longer than a lookup") {
+  if (!can_make_namespaces()) return;
+  World world;
+  world.timeouts.call = std::chrono::seconds(2);
+  world.timeouts.allocate = std::chrono::seconds(10);
+  FakeDaemon daemon(world.socket(), [](const HttpRequest& request) {
+    if (request.segments.front() == "expose") std::this_thread::sleep_for(std::chrono::seconds(3));
+    return std::pair(FakeDaemon::Fate::normal, std::optional<HttpResponse>());
+  });
+  const Reply added = world.call("ADD", config("1.0.0"));
+  CHECK_MESSAGE(added.exit_code == 0, added.out);
+}
+
 TEST_CASE("cni add: failures after the allocation leave nothing behind") {
   if (!can_make_namespaces()) return;
   World world;
