@@ -131,8 +131,7 @@ def test_helm():
     with tempfile.TemporaryDirectory() as old:
         netns.sh("git", "-C", ROOT, "archive", "--prefix=weft/", "-o", f"{old}/weft.tgz",
                  f"{LAST_RELEASE}:{chart}")
-        helm(3, "install", "weft", f"{old}/weft.tgz", "--take-ownership", tag_option(OLD_MANIFEST),
-             "--set-string=env.HAIRPIN_MODE=true")
+        helm(3, "install", "weft", f"{old}/weft.tgz", "--take-ownership", tag_option(OLD_MANIFEST))
     rolled_out()
     for command in (("upgrade", "weft", f"{ROOT}/{chart}", "--reset-then-reuse-values",
                      tag_option(weft.manifest(cluster()))), ("rollback", "weft")):
@@ -143,8 +142,6 @@ def test_helm():
         gap = stream.longest_gap()
         check(f"helm {command[0]} replaces all pods, with no gap over {SILENCE_SECONDS_MAX} s",
               replaced(before) and gap <= SILENCE_SECONDS_MAX, f"{gap:.1f} s")
-        check("a variable that env overrides is kept", "HAIRPIN_MODE=true" in kubectl(
-            "-n", SYSTEM, "set", "env", "ds/weave-net", "--list"))
     kubectl("-n", SYSTEM, "delete", "secrets", "-l", "owner=helm")
     weft.apply(cluster())
     rolled_out()

@@ -71,7 +71,8 @@ func main() {
 		"lookup": func(version, kind, namespace, name string) map[string]any {
 			return map[string]any{}
 		},
-		"dig": func(arguments ...any) any { return arguments[len(arguments)-2] },
+		"dig":  func(arguments ...any) any { return arguments[len(arguments)-2] },
+		"fail": func(message string) string { panic(message) },
 		"ternary": func(yes, no any, condition bool) any {
 			return map[bool]any{true: yes, false: no}[condition]
 		},

@@ -74,7 +74,7 @@ def dot(values, kubernetes="v1.34.3"):
     version = yaml.safe_load(read(f"{HERE}/chart/Chart.yaml"))["appVersion"]
     return {"Values": values, "Chart": {"AppVersion": version},
             "Capabilities": {"KubeVersion": {"Version": kubernetes}},
-            "Release": {"Namespace": "kube-system", "Name": "weft"}}
+            "Release": {"Namespace": "kube-system", "Name": "weft", "IsInstall": True}}
 
 
 def chart(values):

@@ -111,8 +111,8 @@ OPTIONS = [
            "They override those that the chart sets."),
     Option("serverSideApply", False, SWITCH,
            "List a variable that `env` overrides only once, as server-side apply requires. "
-           "Helm does so by itself, unless the release has had `env` since version 0.3.0 or since "
-           "it was adopted. With client-side apply, changing this value resets those variables."),
+           "Helm does so by itself, unless the release had such an override when it was upgraded "
+           "from 0.3.0. With client-side apply, changing this value resets those variables."),
     Option("apiServer.host", "", TEXT,
            "API server address that works without kube-proxy (KUBERNETES_SERVICE_HOST)."),
     Option("apiServer.port", 6443, PORT, "Port for apiServer.host (KUBERNETES_SERVICE_PORT)."),

@@ -82,8 +82,8 @@ forwardFrom: []
 # those that the chart sets.
 env: {}
 # List a variable that `env` overrides only once, as server-side apply requires. Helm does so by
-# itself, unless the release has had `env` since version 0.3.0 or since it was adopted. With
-# client-side apply, changing this value resets those variables.
+# itself, unless the release had such an override when it was upgraded from 0.3.0. With client-side
+# apply, changing this value resets those variables.
 serverSideApply: false
 apiServer:
   # API server address that works without kube-proxy (KUBERNETES_SERVICE_HOST).

@@ -1,13 +1,5 @@
 {{- /* The weave container's variables. Defaults are omitted so that a value set with kubectl survives kubectl apply. */}}
 {{- $overrides := dict | or .Values.env }}
-{{- /* Server-side apply rejects a duplicate name. Client-side apply, when it removes a duplicate, removes both entries.
-     So duplicates are left out when Helm can see that the installed revision has none, which an annotation records. */}}
-{{- $none := dict }}
-{{- $connected := lookup "apps/v1" "DaemonSet" .Release.Namespace "" }}
-{{- $installed := lookup "apps/v1" "DaemonSet" .Release.Namespace "weave-net" }}
-{{- $wasUnique := dig "metadata" "annotations" "weave.works/unique-env" "" $installed }}
-{{- $unique := and $installed $overrides | not | or $wasUnique | and $connected | or .Values.serverSideApply }}
-{{- $omitted := not $unique | ternary $none $overrides }}
 {{- $listen := not .Values.metrics.enabled | ternary "127.0.0.1" "0.0.0.0" }}
 {{- $env := dict "IPALLOC_RANGE" .Values.ipam.range "HAIRPIN_MODE" .Values.hairpin "HOST_ROOT" "/host" "DB_PREFIX" "/weavedb/weave-net" }}
 {{- $_ := printf "%v:%v" .Values.http.host .Values.http.port | set $env "WEAVE_HTTP_ADDR" }}
@@ -51,6 +43,39 @@
 {{- if .Values.apiServer.host }}
   {{- $_ := set $env "KUBERNETES_SERVICE_HOST" .Values.apiServer.host }}
   {{- $_ := set $env "KUBERNETES_SERVICE_PORT" .Values.apiServer.port }}
+{{- end }}
+{{- $fields := dict "HOSTNAME" "spec.nodeName" "POD_NAMESPACE" "metadata.namespace" "POD_NAME" "metadata.name" "POD_UID" "metadata.uid" }}
+{{- $passwords := dict "WEAVE_PASSWORD" "" "WEAVE_PASSWORD_OLD" "-old" }}
+
+{{- /* Version 0.3.0 listed an overridden variable twice, which server-side apply rejects. But client-side apply,
+     when it removes a duplicate, removes both entries. So duplicates are left out only when Helm can see that the
+     installed revision has none, which an annotation records. */}}
+{{- $overridden := dict }}
+{{- range $variable, $value := $overrides }}
+  {{- $isField := hasKey $fields $variable }}
+  {{- $isPassword := hasKey $passwords $variable }}
+  {{- if hasKey $env $variable | or $isField $isPassword }}
+    {{- $_ := set $overridden $variable $value }}
+  {{- end }}
+{{- end }}
+{{- $connected := lookup "apps/v1" "DaemonSet" .Release.Namespace "" }}
+{{- $installed := lookup "apps/v1" "DaemonSet" .Release.Namespace "weave-net" }}
+{{- $wasUnique := dig "metadata" "annotations" "weave.works/unique-env" "" $installed }}
+{{- $unique := not $overridden | or .Release.IsInstall $wasUnique | and $connected | or .Values.serverSideApply }}
+{{- $none := dict }}
+{{- $omitted := not $unique | ternary $none $overridden }}
+{{- /* A patch changes only the first of two entries, but the last one counts. */}}
+{{- if not .Values.serverSideApply | and $installed }}
+  {{- $container := index $installed.spec.template.spec.containers 0 }}
+  {{- $seen := dict }}
+  {{- range $position, $entry := $container.env }}
+    {{- $current := index $entry "value" | default "" | quote }}
+    {{- $changes := index $overrides $entry.name | quote | ne $current }}
+    {{- if hasKey $seen $entry.name | and $changes }}
+      {{- printf "weave-net lists %v twice, so this change of env would be applied incorrectly. Keep its value %v, or run helm upgrade once with --set serverSideApply=true --force (Helm 4: --server-side=false --force-replace instead of --force)" $entry.name $current | fail }}
+    {{- end }}
+    {{- $_ := set $seen $entry.name true }}
+  {{- end }}
 {{- end }}
 
 {{- /* Kubernetes rejects a request above its limit, and Helm merges a lone limit with our request. */}}
@@ -185,11 +210,13 @@ spec:
           env:
 {{- range $variable, $value := $env }}
 {{- if hasKey $omitted $variable | not }}
+{{- /* A patch may merge two entries of one name, so both have the override's value. */}}
+{{- $override := index $overridden $variable }}
             - name: {{ $variable }}
-              value: {{ $value | quote }}
+              value: {{ hasKey $overridden $variable | ternary $override $value | quote }}
 {{- end }}
 {{- end }}
-{{- range $variable, $path := dict "HOSTNAME" "spec.nodeName" "POD_NAMESPACE" "metadata.namespace" "POD_NAME" "metadata.name" "POD_UID" "metadata.uid" }}
+{{- range $variable, $path := $fields }}
 {{- if hasKey $omitted $variable | not }}
             - name: {{ $variable }}
               valueFrom:
@@ -198,7 +225,7 @@ spec:
                   fieldPath: {{ $path }}
 {{- end }}
 {{- end }}
-{{- range $variable, $suffix := dict "WEAVE_PASSWORD" "" "WEAVE_PASSWORD_OLD" "-old" }}
+{{- range $variable, $suffix := $passwords }}
 {{- if hasKey $omitted $variable | not | and $.Values.encryption.enabled }}
             - name: {{ $variable }}
               valueFrom:
