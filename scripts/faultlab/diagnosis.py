@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """Checks `weave ping --from` against the model, and that the self-test has raised no alarm."""
+import dataclasses
 import json
 import re
 import time
@@ -44,8 +45,9 @@ def check_pings(mesh: Mesh, timeline: Timeline, judge: Judge) -> None:
     for probe in probes[::len(probes) // PINGS_MAX + 1]:
         expect(probe, probe.port, (None, None))
     for probe in probes[-1:]:
-        # Before the access rules, which may deny this port too.
-        machine = mesh.machines[model.host_of(world, probe.target)]
+        # The rule must come before the access rules, which the source's host already applies.
+        allowed = timeline.verdict(dataclasses.replace(probe, port=UNUSED_PORT)).passes
+        machine = mesh.machines[model.host_of(world, probe.target if allowed else probe.source)]
         machine.must("nft", "table bridge planted { chain c { type filter hook prerouting "
                      f"priority -400; tcp dport {UNUSED_PORT} drop; }}; }}")
         expect(probe, UNUSED_PORT, ("host", "planted"))
