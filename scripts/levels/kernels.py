@@ -159,15 +159,15 @@ def _release(files: str) -> str:
     return os.listdir(f"{files}/lib/modules")[0]
 
 
-def _initramfs(files: str, target: str) -> None:
-    """busybox, the modules in the order in which they need each other, and INIT."""
+def initramfs(files: str, target: str, modules: tuple[str, ...], init: str) -> None:
+    """busybox, the modules in the order in which they need each other, and the script `init`."""
     tree = f"{target}.d"
     shutil.rmtree(tree, ignore_errors=True)
     os.makedirs(f"{tree}/bin")
     os.makedirs(f"{tree}/modules")
     shutil.copy("/bin/busybox", f"{tree}/bin/busybox")
     needed: dict[str, None] = {}
-    for module in MODULES:
+    for module in modules:
         text = subprocess.run(["modprobe", "-d", files, "-S", _release(files), "--show-depends",
                                module], capture_output=True, text=True, check=True).stdout
         needed.update(dict.fromkeys(re.findall(r"^insmod (\S+)", text, re.MULTILINE)))
@@ -176,7 +176,7 @@ def _initramfs(files: str, target: str) -> None:
                 open(f"{tree}/modules/{number:02}.ko", "wb") as copy:
             copy.write(source.read())
     with open(os.open(f"{tree}/init", os.O_WRONLY | os.O_CREAT, 0o755), "w") as file:
-        file.write(INIT.replace("MODULES", f"{files}/lib/modules").replace("ROOT", ROOT))
+        file.write(init)
     with open(target, "wb") as out:
         names = subprocess.run(["find", "."], cwd=tree, capture_output=True, check=True).stdout
         subprocess.run(["cpio", "-o", "-H", "newc", "--quiet"], cwd=tree, input=names, stdout=out,
@@ -190,7 +190,8 @@ def boot(kernel: Kernel, files: str, bin_dir: str, wanted: list[str]) -> Iterato
     shutil.rmtree(results, ignore_errors=True)
     os.makedirs(results)
     kernel_guest.write_plan(results, kernel.series, bin_dir, wanted)
-    _initramfs(files, f"{DIRECTORY}/init-{kernel.series}")
+    initramfs(files, f"{DIRECTORY}/init-{kernel.series}", MODULES,
+              INIT.replace("MODULES", f"{files}/lib/modules").replace("ROOT", ROOT))
     start = time.monotonic()
     guest = subprocess.Popen([
         "qemu-system-x86_64", "-accel", "tcg", "-icount", "shift=0", "-cpu", "max,-erms",
