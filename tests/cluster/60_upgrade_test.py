@@ -107,7 +107,7 @@ def test_rollback_and_upgrade():
 
 
 def test_rollout_undo():
-    """As docs/upgrading.md says: an undo restores the pods' template, but not the strategy."""
+    """As older-versions.md says: an undo restores the pods' template, but not the strategy."""
     with Flows(list(all_web_pods().values())) as flows:
         before = weave_pods()
         kubectl("-n", SYSTEM, "rollout", "undo", *weft.DAEMON_SETS)
