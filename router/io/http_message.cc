@@ -37,10 +37,9 @@ void append_header(std::string& out, std::string_view name, std::string_view val
   out += "\r\n";
 }
 
-class ResponseParser final : public http::basic_parser<false> {
+class ResponseParser final : public HttpParser<false> {
  public:
   ResponseParser(const HttpResponseReader::Limits& limits, bool to_head) {
-    eager(true);
     skip(to_head);
     if (limits.body_max) {
       body_limit(*limits.body_max);
@@ -61,7 +60,6 @@ class ResponseParser final : public http::basic_parser<false> {
     head_.content_type.clear();
   }
   void on_field_impl(http::field field, Text name, Text value, ErrorCode& /*failed*/) override {
-    if (is_header_done()) return;  // a field after the last chunk
     if (field == http::field::content_type) head_.content_type = std::string(value);
     head_.headers[lower_case(std::string_view(name.data(), name.size()))] = std::string(value);
   }

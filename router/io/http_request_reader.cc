@@ -30,12 +30,9 @@ bool fill_in(std::string_view target, HttpRequest& request) {
   return true;
 }
 
-class RequestParser final : public http::basic_parser<true> {
+class RequestParser final : public HttpParser<true> {
  public:
-  explicit RequestParser(const HttpRequestReader::Limits& limits) {
-    eager(true);
-    body_limit(limits.body_max);
-  }
+  explicit RequestParser(const HttpRequestReader::Limits& limits) { body_limit(limits.body_max); }
 
   HttpRequest request_;
   std::string target_;
@@ -50,7 +47,6 @@ class RequestParser final : public http::basic_parser<true> {
   void on_response_impl(int /*code*/, Text /*reason*/, int /*version*/,
                         ErrorCode& /*failed*/) override {}
   void on_field_impl(http::field field, Text name, Text value, ErrorCode& /*failed*/) override {
-    if (is_header_done()) return;
     std::string& held = request_.headers[lower_case(std::string_view(name.data(), name.size()))];
     if (!held.empty()) held += ", ";
     held.append(value.data(), value.size());

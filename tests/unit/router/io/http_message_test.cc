@@ -55,6 +55,23 @@ TEST_CASE("http response: pieces: of any size give the same") {
   }
 }
 
+TEST_CASE("http response: trailers are ignored, but have the limit of a head") {
+  const std::string start(kChunked.substr(0, kChunked.size() - 2));
+  const std::string text = start + "Connection: close\r\nRetry-After: 9\r\n\r\n";
+  for (std::size_t piece = 1; piece <= text.size(); ++piece) {
+    CAPTURE(piece);
+    const Read got = read(text, piece);
+    REQUIRE(got.reusable);
+    CHECK(got.body == "hello, world!");
+  }
+  HttpResponseReader reader({}, false);
+  REQUIRE(reader.feed(as_bytes(text)));
+  CHECK(reader.head()->headers.at("retry-after") == "7");
+  const std::string large = start + "X: " + std::string(93, 'x') + "\r\n\r\n";
+  CHECK(read(large, 4000, {.header_max = 100}).complete);
+  CHECK_FALSE(read(large, 4000, {.header_max = 99}).fed);
+}
+
 TEST_CASE("http response: an announced length, none, and HEAD end as they must") {
   CHECK(read("HTTP/1.1 200 OK\r\nContent-Length: 2\r\n\r\nok", 3).body == "ok");
   CHECK_FALSE(read("HTTP/1.1 200 OK\r\nContent-Length: 3\r\n\r\nok", 3).complete);

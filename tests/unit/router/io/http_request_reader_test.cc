@@ -121,4 +121,62 @@ TEST_CASE("http request reader: a head that comes field by field has the same li
   CHECK(taken == 11);
 }
 
+TEST_CASE("http request reader: trailers change neither the request nor the connection") {
+  const std::string start =
+      std::string(kHead) + "Transfer-Encoding: chunked\r\n\r\n2\r\nok\r\n0\r\n";
+  for (const char* trailers :
+       {"", "Host: other\r\nX: 1\r\n", "Connection: close\r\n", "Content-Length: 9\r\n",
+        "Transfer-Encoding: chunked\r\n", "Expect: 100-continue\r\n"}) {
+    const std::string text = start + trailers + "\r\n";
+    for (std::size_t piece = 1; piece <= text.size(); ++piece) {
+      CAPTURE(text);
+      CAPTURE(piece);
+      HttpRequestReader reader({});
+      for (std::size_t at = 0; at < text.size(); at += piece) {
+        REQUIRE_FALSE(reader.complete());
+        REQUIRE_FALSE(reader.take_expectation());
+        REQUIRE(reader.feed(as_bytes(std::string_view(text).substr(at, piece))));
+      }
+      REQUIRE(reader.complete());
+      REQUIRE(reader.keep_alive());
+      const HttpRequest request = reader.take();
+      CHECK(request.body == "ok");
+      CHECK(request.headers.size() == 2);
+      CHECK(request.headers.at("host") == "h");
+    }
+  }
+}
+
+TEST_CASE("http request reader: head, chunk header and trailers each have the exact limit") {
+  constexpr std::uint32_t kMax = 200;
+  const auto padded = [](const std::string& start, std::size_t size, const std::string& end) {
+    return start + std::string(size - start.size() - end.size(), 'x') + end;
+  };
+  const std::string fields = std::string(kHead) + "Transfer-Encoding: chunked\r\nX: ";
+  for (const std::size_t piece : {1U, 7U, 4000U}) {
+    CAPTURE(piece);
+    const auto refusal = [&](std::size_t head, std::size_t chunk_header, std::size_t trailers) {
+      return refusal_of(padded(fields, head, "\r\n\r\n") + padded("2;", chunk_header, "\r\n") +
+                            "ok\r\n0\r\n" + padded("A: 1\r\nB: ", trailers, "\r\n\r\n"),
+                        piece, {.header_max = kMax});
+    };
+    CHECK(refusal(kMax, kMax, kMax) == 0);
+    CHECK(refusal(kMax + 1, 20, 20) == 431);
+    CHECK(refusal(100, kMax + 1, 20) == 431);
+    CHECK(refusal(100, 20, kMax + 1) == 431);
+  }
+}
+
+TEST_CASE("http request reader: malformed chunks and trailers are refused") {
+  const std::string head = std::string(kHead) + "Transfer-Encoding: chunked\r\n\r\n";
+  for (const std::string body :
+       {"\r\n", "-1\r\n", "0x2\r\n\r\n", "10000000000000000\r\n", "2\nok\r\n", "2;a=\"b\r\nok\r\n",
+        "2\r\nokay0\r\n\r\n", "0\r\nno colon\r\n\r\n", "0\r\nA: 1\nB: 2\r\n\r\n",
+        "0\r\nA: 1\rB: 2\r\n\r\n", "0\r\n\n"}) {
+    CAPTURE(body);
+    CHECK(refusal_of(head + body, 1) == 400);
+    CHECK(refusal_of(head + body, 4000) == 400);
+  }
+}
+
 }  // namespace http_request_reader_test
