@@ -7,6 +7,7 @@ The lab has no registry, apt or systemd, so there are stand-ins for these:
 - `apt install` and `apt purge` add and remove the built programs and weaver.conf.
 - `systemctl restart docker` restarts the lab's Docker. `weave` itself starts weaver."""
 import glob
+import json
 import os
 import random
 import re
@@ -146,6 +147,13 @@ def await_docker(host):
              lambda: "Docker: follows" in host.run("weave", "status")[1])
 
 
+def await_reports(host):
+    """Another host's report of its new container takes a few seconds, as a reader does."""
+    wait_for("both hosts report their container", 10, lambda: [
+        one["Containers"] for one in json.loads(host.run("weave", "hosts", "-o", "json")[1])
+    ] == [1, 1])
+
+
 def visit(web, commands, database):
     """The web server needs a moment to start, which a reader takes anyway."""
     wait_for("the web server listens", 15, lambda: web.run(
@@ -178,6 +186,8 @@ def tutorial():
                 visits = visit(hosts[numbers[0]], commands, hosts[3 - numbers[0]])
             else:
                 for number in numbers:
+                    if commands == "weave hosts\n":
+                        await_reports(hosts[number])
                     out = succeed(hosts[number], commands)
                     if commands.startswith("weave setup docker\n"):
                         await_docker(hosts[number])
@@ -189,7 +199,7 @@ def tutorial():
               visits is not None and stored == str(visits), f"{stored}, {visits}")
         check("both hosts show an encrypted connection and both names", len(statuses) == 2 and all(
             re.search(pattern, out, re.MULTILINE) for out in statuses
-            for pattern in (r"established +encrypted", r"^db +10\.", r"^web +10\.")), statuses)
+            for pattern in (r"direct, swift, encrypted", r"^db +10\.", r"^web +10\.")), statuses)
         check_shown_output()
         for host in hosts.values():
             left = host.run("sh", "-c", "docker ps -aq; docker network ls -q -f name=weave; "
