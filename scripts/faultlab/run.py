@@ -10,6 +10,7 @@ import time
 import traceback
 from collections.abc import Callable, Sequence
 
+from netlab import crashes
 from netlab.netns import LabError
 
 from . import deployment, diagnosis, faults, known, overload, selection, transitions
@@ -92,6 +93,8 @@ class _Run:
         finally:
             self._stop_watching()
             self._prober.close()
+            for crash in crashes.find(self._directory):
+                self._judge.violate("crash", crash.host, crash.text, [crash.host])
             if self._job.logs and (result.violations or result.error):
                 result.logs = self._keep_logs()
             self._mesh.close()

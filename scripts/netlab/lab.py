@@ -11,11 +11,13 @@ import threading
 import time
 
 from . import host as hosts_of
-from . import nat, netns, pod, poor_link, underlay
+from . import crashes, nat, netns, pod, poor_link, underlay
 
 ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 # For routes that flags may prevent.
 ROUTES_SECONDS = 5
+# For all daemons to exit. Under a sanitizer, they look for leaks then.
+EXIT_SECONDS = 10
 DIRECTORY_OF_ROOT = "/tmp/weft-lab"
 
 
@@ -164,18 +166,22 @@ class Lab:
             _each([lambda h=h: h.wait_routes(count, soon) for h in self.hosts()])
 
     def down(self):
+        """Removes everything. Then raises LabError if a program has crashed, even at its exit."""
         if self.state is not None:
             for host in self.hosts():
                 host.signal(15)
+            end = time.monotonic() + EXIT_SECONDS
             for host in self.hosts():
-                netns.wait_gone(host.record.get("weaver"), 3)
+                netns.wait_gone(host.record.get("weaver"), end - time.monotonic())
             for record in self.state["pods"].values():
                 netns.delete(record["netns"])
         for ns in self._leftovers():
             netns.delete(ns)
+        found = crashes.find(self.settings.folder) if self.state is not None else []
         if self.state is not None or not os.path.isdir(self.settings.folder):
             shutil.rmtree(self.settings.folder, ignore_errors=True)
         self.state = None
+        crashes.require_none(found)
 
     # Changes.
 

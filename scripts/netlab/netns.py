@@ -17,6 +17,7 @@ CLONE_NEWIPC = 0x08000000
 CLONE_NEWPID = 0x20000000
 CLONE_NEWNET = 0x40000000
 NETNS_DIR = "/run/netns"
+EXITS = "exits"  # in a host's directory; crashes.py reads it
 
 _libc = ctypes.CDLL(None, use_errno=True)
 
@@ -182,6 +183,9 @@ def make_holder(ns, hostname, script, env):
 
     def grandchild():
         _check(_libc.sethostname(hostname.encode(), len(hostname)), "sethostname")
+        exits = Path(env["LAB_HOST_DIR"], EXITS)
+        exits.touch()
+        _libc.acct(bytes(exits))  # A user namespace may not, so only its logs show crashes.
         os.dup2(ready_write, 3)
         os.set_inheritable(3, True)
         return ["/bin/sh", "-e", script], env

@@ -18,7 +18,7 @@ sys.path.insert(0, f"{ROOT}/scripts")
 from kubelab import api as api_of  # noqa: E402  (the path comes first)
 from kubelab import cluster as cluster_of  # noqa: E402
 from kubelab import conda, images, weft  # noqa: E402
-from netlab import netns  # noqa: E402
+from netlab import crashes, netns  # noqa: E402
 
 SYSTEM = "kube-system"
 SPACE = "default"
@@ -75,7 +75,13 @@ def own_cluster(nodes, profile):
             cluster_of.Cluster(cluster_of.Settings()).up(nodes, profile=profile)
             yield
         finally:
+            _check_crashes()
             cluster_of.Cluster(cluster_of.Settings()).down()
+
+
+def _check_crashes():
+    for crash in crashes.find(cluster_of.Settings().folder):
+        check(f"no program crashes on {crash.host}", False, crash.text)
 
 
 def api():
@@ -281,4 +287,5 @@ def main(*tests):
         except Exception as error:  # a test that breaks is a test that fails
             check(f"{test.__name__} runs to its end", False, f"{type(error).__name__}: {error}")
             break  # those after it build on it
+    _check_crashes()
     sys.exit(1 if _failures else 0)

@@ -21,7 +21,7 @@ os.environ.setdefault("WEFT_LAB_PREFIX", "wf-t-")
 
 from faultlab.known import bugs_of_tests  # noqa: E402  (the path comes first)
 from netlab import lab as lab_of  # noqa: E402
-from netlab import netns, pod  # noqa: E402, F401  (pod: for the tests that call the plugin)
+from netlab import crashes, netns, pod  # noqa: E402, F401  (some are only for the tests)
 from probes import PingFailed, is_clean, ping_from  # noqa: E402, F401  (ping() raises PingFailed)
 
 PREFIX = os.environ["WEFT_LAB_PREFIX"]  # of every namespace
@@ -104,7 +104,7 @@ def running(*arguments):
 @contextlib.contextmanager
 def empty_lab():
     """Room for hosts that the block starts. They are gone after it, and what they logged is shown
-    if a check in it fails."""
+    if a check in it fails. If one of their programs has crashed, the case fails."""
     lab("down", fails=True)
     failed_before = len(_failures)
     ended = False
@@ -114,7 +114,7 @@ def empty_lab():
     finally:
         if not ended or len(_failures) > failed_before:
             _show_logs()
-        lab("down", fails=True)
+        lab("down")
 
 
 def _plain(arguments):

@@ -8,7 +8,7 @@ import sys
 import types
 import zlib
 
-from harness import PREFIX, ROOT, failures, netns, state, wait_for
+from harness import PREFIX, ROOT, crashes, failures, netns, state, wait_for
 from faultlab import deployment, network, transitions  # by the path that harness has set
 from faultlab.mesh import Mesh, Programs, remove_lab
 from faultlab.world import Host, World
@@ -68,6 +68,7 @@ def sites(*layout, init=("--join-policy", "invited")):
             if sys.exc_info()[0] or failures() != failed_before:
                 for name, machine in list(mesh.machines.items())[:5]:
                     print(f"--- {name}\n{machine.host.log_tail()}")
+            crashes.require_none(crashes.find(directory))
 
 
 def namespace(container):
