@@ -243,24 +243,35 @@ def while_the_bridge_gets_its_address():
 
 
 def upgrade_and_rollback():
-    if not released.has("weaver") or released.has_option("--forward-from"):
-        print("SKIP: WEFT_RELEASED names no release without forward-from")
+    if not released.has("weaver"):
+        print("SKIP: WEFT_RELEASED names no release")
         return
+    has_filter = released.has_option("--forward-from")
     with running("--hosts", "1"):
         office = office_of_h1()
         is_closed("a new host is closed", office, "p1")
         lab("stop", "h1")
         released.start("h1")
-        is_open("a rollback leaves no filter behind", office, "p1")
+        if has_filter:
+            is_closed("so it is after a rollback", office, "p1")
+        else:
+            is_open("a rollback leaves no filter behind", office, "p1")
         restart("h1")
         is_closed("the next upgrade closes it again", office, "p1")
         lab("stop", "h1")
         for path in glob.glob(f"{state().host('h1').folder}/*weft.db*"):
             os.remove(path)
         released.start("h1")
+        if has_filter:
+            restart("h1")
+            is_closed("a host that the release has set up stays closed", office, "p1")
+            lab("stop", "h1")
+            released.start("h1")
+            lab("weave", "h1", "expose")
         restart("h1")
-        is_open("a host that the release has set up stays a gateway", office, "p1")
-        check("and gets advice", ADVICE in status("h1"))
+        is_open("a gateway that the release has set up stays one", office, "p1")
+        if not has_filter:
+            check("and gets advice", ADVICE in status("h1"))
 
 
 main(closed_by_default, option_and_flag, bridges_and_routes, late_packets, before_weaver_starts,
