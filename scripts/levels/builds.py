@@ -13,6 +13,7 @@ from .tally import ROOT
 
 JOBS = os.environ.get("WEFT_JOBS", str(os.cpu_count() or 1))
 SANITIZED = ("--buildtype=debug",)
+MOLD = "-Dcpp_link_args=-fuse-ld=mold"
 # A prefix for a command, or for a function of these scripts.
 LOCKED = ("bash", "-ec", '. scripts/build-lock; . scripts/compiler-cache; "$@"', "bash")
 
@@ -33,13 +34,9 @@ RELEASE = Config("release", "", ())
 ASAN = Config("asan", "", ())
 # scripts/build defines the compiler and options of these two, and selects them by these arguments.
 BY_SCRIPT = {RELEASE: (), ASAN: ("--debug",)}
-# ASAN is built by clang where that is installed. Releases are built by g++, so --all adds this.
-GCC_ASAN = Config("gcc-asan", "g++", (*SANITIZED, "-Db_sanitize=address,undefined",
-                                      "-Dcpp_args=-fno-sanitize=null,alignment,vptr"))
-# The fuzz targets, and with --all every test: one build by clang serves both.
 FUZZ = Config("fuzz", "clang++-14",
               (*SANITIZED, "-Doptimization=1", "-Db_sanitize=address,undefined",
-               "-Db_lundef=false", "-Dfuzz=true"))
+               "-Db_lundef=false", "-Dfuzz=true", MOLD))
 # The release build with the unit tests.
 GCC_RELEASE = Config("gcc-release", "g++", ("-Doptimize_tests=true",))
 # Meson's defaults: the tests' own code is at -O0. The compiler cache has the product from RELEASE.
@@ -47,7 +44,7 @@ QUICK = Config("quick", "g++", ())
 # Only set up, for clang-tidy.
 TIDY = Config("lint", "clang++-14", (*SANITIZED, "-Dbench=true"))
 BENCH = Config("bench", "g++", ("-Dbench=true",))
-TSAN = Config("tsan", "g++", (*SANITIZED, "-Db_sanitize=thread"))
+TSAN = Config("tsan", "clang++-14", (*SANITIZED, "-Db_sanitize=thread", "-Db_lundef=false", MOLD))
 
 
 class BuildFailed(Exception):

@@ -6,41 +6,52 @@ import re
 import shutil
 import subprocess
 import time
+from collections.abc import Sequence
 
-from . import history
+from . import history, namespaces
 from .jobs import Job, Mode
 from .tally import ROOT, Outcome
 
 KUBERNETES = "1.34"
 TOTALS = re.compile(r"^(\d+) passed, (\d+) failed(?:, (\d+) skipped)?$", re.MULTILINE)
-# These programs would skip on an ordinary cluster, so each gets one of its own.
-UPGRADE, IPV6 = "60_upgrade_test.py", "65_ipv6_test.py"
+UPGRADE = "60_upgrade_test.py"
 
 
-def jobs() -> list[Job]:
-    others = [name for name in sorted(os.listdir(f"{ROOT}/tests/cluster"))
-              if name.endswith("_test.py") and name not in (UPGRADE, IPV6)]
-    runs = {"kubernetes": others, "upgrade": [UPGRADE], "ipv6": [IPV6, "--families=both"]}
-    return [Job("cluster", "", name, functools.partial(_run, name, arguments), Mode.ALONE)
-            for name, arguments in runs.items()]
+def obstacle() -> str:
+    """Why no cluster can run here; empty if one can."""
+    if os.geteuid() != 0:
+        return "the cluster lab needs root"
+    if not os.path.isdir("/sys/fs/cgroup/cpuset"):
+        return ("the cluster lab needs cgroup v1; boot with "
+                "systemd.unified_cgroup_hierarchy=0, or use a virtual machine")
+    if not shutil.which("micromamba"):
+        return "the cluster lab gets Kubernetes from conda-forge, so install micromamba"
+    return ""
 
 
-def _run(name: str, arguments: list[str]) -> Outcome:
-    if os.geteuid() != 0 or not shutil.which("micromamba") or not os.path.isdir(
-            "/sys/fs/cgroup/cpuset"):
-        return Outcome("cluster", "", name, skipped=1, note="needs root, micromamba and cgroup v1")
+def job(numbers: Sequence[int], families: str) -> Job:
+    """Runs the programs with these numbers on one new cluster."""
+    programs = [name for name in sorted(os.listdir(f"{ROOT}/tests/cluster"))
+                if name.endswith("_test.py") and int(name[:2]) in numbers]
+    name = " ".join(map(str, numbers))
+    return Job("cluster", families, name, functools.partial(_run, families, name, programs),
+               Mode.ALONE)
+
+
+def _run(families: str, name: str, programs: list[str]) -> Outcome:
     start = time.monotonic()
     # The tests would use, and take apart, a cluster that is up under the default names.
     env = {"WEFT_KUBERNETES": KUBERNETES, **os.environ,
            "WEFT_CLUSTER_DIR": "/tmp/weft-cluster-all", "WEFT_CLUSTER_PREFIX": "wf-ka"}
-    if UPGRADE in arguments and "WEFT_OLD_IMAGE" not in env and (
+    if UPGRADE in programs and "WEFT_OLD_IMAGE" not in env and (
             old := history.last_release_image()):
         env |= {"WEFT_OLD_IMAGE": f"{old}/weave-kube.tar",
                 "WEFT_OLD_MANIFEST": f"{old}/weave-daemonset-k8s.yaml"}
-    done = subprocess.run([f"{ROOT}/scripts/cluster", "test", *arguments], env=env,
-                          stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True,
+    done = subprocess.run([f"{ROOT}/scripts/cluster", "test", f"--families={families}", *programs],
+                          env=env, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True,
                           errors="replace", check=False)
     totals = TOTALS.findall(done.stdout) or [(0, 1, 0)]
     passed, failed, skipped = (int(number or 0) for number in totals[-1])
-    return Outcome("cluster", "", name, passed, failed or int(done.returncode != 0), skipped,
-                   time.monotonic() - start, done.stdout)
+    return Outcome("cluster", families, name, passed, failed or int(done.returncode != 0), skipped,
+                   time.monotonic() - start, done.stdout,
+                   skips=namespaces.SKIP.findall(done.stdout))

@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Levels of unittest programs: deploy, tests/deploy/*_test.py, which hold what is installed against
-what it installs; and fresh, tests/fresh/*_test.py, on roots that know nothing of this project."""
+"""Levels of unittest programs, tests/LEVEL/*_test.py. Those of deploy check the scripts and what is
+installed, those of fresh run on bare root file systems, and those of machines boot guests."""
 import functools
 import glob
 import os
@@ -9,58 +9,47 @@ import subprocess
 import sys
 import time
 
-from . import namespaces
+from . import history, namespaces
 from .jobs import Job, Mode
 from .tally import ROOT, Outcome
 
 TIMEOUT_SECONDS = 900
 WHOLE_SECONDS = 7200  # whole builds
-QUICK = re.compile(r"^class (Quick\w*)\(", re.MULTILINE)
+SKIP = re.compile(r"\bskipped ['\"](.*)['\"]$", re.MULTILINE)
 
 
 def names(level):
-    return [_name(path) for path in _paths(level, ())]
+    return [_name(path) for path in sorted(glob.glob(f"{ROOT}/tests/{level}/*_test.py"))]
 
 
-def jobs(bin_dir):
-    return [Job("deploy", "", _name(path), functools.partial(_run_one, "deploy", path, bin_dir))
-            for path in _paths("deploy", ())]
-
-
-def fresh_jobs(bin_dir, wanted=(), whole=False):
-    """Unless whole, only the classes whose names begin with Quick."""
+def jobs(level, bin_dir, wanted=()):
+    """`wanted` has names of the form PROGRAM or PROGRAM.CLASS. Outside the level deploy, a test
+    runs alone and may take long, unless its class is named Quick."""
     found = []
-    for path in _paths("fresh", wanted):
-        with open(path, encoding="utf-8") as file:
-            classes = () if whole else QUICK.findall(file.read())
-        if whole or classes:
-            found.append(Job("fresh", "", _name(path),
-                             functools.partial(_run_fresh, path, bin_dir, classes),
-                             Mode.ALONE if whole else Mode.SHARED))
+    for name in wanted or names(level):
+        is_quick = level == "deploy" or ".Quick" in name
+        found.append(Job(level, "", name, functools.partial(
+            _run_one, level, name, bin_dir, TIMEOUT_SECONDS if is_quick else WHOLE_SECONDS),
+            Mode.SHARED if is_quick else Mode.ALONE))
     return found
-
-
-def _run_fresh(path, bin_dir, classes):
-    if namespaces.obstacle():
-        return Outcome("fresh", "", _name(path), skipped=1, note=namespaces.obstacle())
-    return _run_one("fresh", path, bin_dir, classes, TIMEOUT_SECONDS if classes else WHOLE_SECONDS)
-
-
-def _paths(level, wanted):
-    return [path for path in sorted(glob.glob(f"{ROOT}/tests/{level}/*_test.py"))
-            if not wanted or _name(path) in wanted]
 
 
 def _name(path):
     return os.path.basename(path).removesuffix("_test.py")
 
 
-def _run_one(level, path, bin_dir, classes=(), seconds=TIMEOUT_SECONDS):
+def _run_one(level, name, bin_dir, seconds):
+    if level != "deploy" and namespaces.obstacle():
+        return Outcome.of_skip(level, "", name, namespaces.obstacle())
     start = time.monotonic()
+    program, *classes = name.split(".")
+    path, env = f"{ROOT}/tests/{level}/{program}_test.py", dict(os.environ, WEFT_BIN=bin_dir)
+    if program == "systemd" and "WEFT_RELEASED_DEB" not in env:
+        env["WEFT_RELEASED_DEB"] = history.last_release_package()
     try:
-        done = subprocess.run([sys.executable, path, *classes], stdout=subprocess.PIPE,
+        done = subprocess.run([sys.executable, path, "-v", *classes], stdout=subprocess.PIPE,
                               stderr=subprocess.STDOUT, text=True, errors="replace",
-                              env=dict(os.environ, WEFT_BIN=bin_dir), timeout=seconds)
+                              env=env, timeout=seconds)
         log, code = done.stdout, done.returncode
     except subprocess.TimeoutExpired as late:
         log, code = (late.stdout or b"").decode(errors="replace") + f"\nFAIL: over {seconds} s", 1
@@ -72,5 +61,5 @@ def _run_one(level, path, bin_dir, classes=(), seconds=TIMEOUT_SECONDS):
     passed = max(0, int(ran[1]) - failed - skipped) if ran else 0
     if failed == 0 and (code != 0 or not ran):
         failed = 1
-    return Outcome(level, "", _name(path), passed, failed, skipped,
-                   time.monotonic() - start, log)
+    return Outcome(level, "", name, passed, failed, skipped, time.monotonic() - start, log,
+                   skips=SKIP.findall(log) if skipped else ())

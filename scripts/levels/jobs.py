@@ -9,11 +9,11 @@ import traceback
 from collections.abc import Callable, Iterable, Sequence
 
 from . import builds, progress
-from .journal import Journal
 from .load import Load
 from .tally import Outcome, Tally
 
 CORES = int(builds.JOBS)
+AT_ONCE = int(os.environ.get("WEFT_TESTS_AT_ONCE", "12"))
 # Most tests wait most of the time, so more of them than cores start while this share is free.
 FREE_SHARE_MIN = 0.4
 # The load of a new job must show before the next one starts.
@@ -53,9 +53,10 @@ def next_job(ready: Sequence[Job], running: Sequence[Job], shared_max: int) -> J
 
 
 class Runner:
-    def __init__(self, tally: Tally, journal: Journal | None = None) -> None:
+    def __init__(self, tally: Tally, judge: Callable[[Outcome], Outcome] | None = None) -> None:
+        """`judge` may change each outcome before it is counted."""
         self.tally = tally
-        self._journal = journal
+        self._judge = judge or (lambda outcome: outcome)
         self._passed: dict[str, bool] = {}  # of each job that has ended
 
     def run(self, jobs: Iterable[Job], at_once: int = 1) -> None:
@@ -95,18 +96,11 @@ class Runner:
         return self._passed.get(key, False)
 
     def _run_one(self, job: Job) -> bool:
-        # A build has no outcomes, and is repeated: its files may be gone.
-        if self._journal and self._journal.passed.get(job.key):
-            for outcome in self._journal.passed[job.key]:
-                self.tally.add(dataclasses.replace(outcome, note="in an earlier run"))
-            return True
         outcomes = []
         with progress.activity(job.key):
-            for outcome in _outcomes_of(job):
+            for outcome in map(self._judge, _outcomes_of(job)):
                 outcomes.append(outcome)
                 self.tally.add(outcome)
-        if self._journal:
-            self._journal.record(job.key, outcomes)
         return not any(outcome.failed for outcome in outcomes)
 
 

@@ -7,8 +7,8 @@ tests/netns as they are, and writes what came of them to a directory that both s
 
 A guest's clock counts its instructions, one for each nanosecond. So bounds in seconds hold in
 emulation too, however busy this machine is, and a run of minutes there takes some more here."""
-import concurrent.futures
 import dataclasses
+import functools
 import glob
 import json
 import lzma
@@ -17,10 +17,11 @@ import re
 import shutil
 import subprocess
 import time
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator, Sequence
 
 from . import kernel_guest
-from .tally import ROOT, Outcome, Tally
+from .jobs import Job
+from .tally import ROOT, Outcome
 
 DIRECTORY = f"{ROOT}/build/kernels"
 MODULES = ("9pnet_virtio", "9p", "virtio_pci", "overlay")  # what mounting the root takes
@@ -78,30 +79,22 @@ def known_names() -> list[str]:
             *(program.name for program in kernel_guest.PROGRAMS)]
 
 
-def run(tally: Tally, bin_dir: str, wanted: list[str]) -> None:
-    """`wanted` names series of kernels, programs, or both; nothing: all."""
-    if os.geteuid() != 0:
-        tally.add(Outcome("kernel", "", "boot", skipped=1, note="needs root"))
-        return
-    subprocess.run([f"{ROOT}/scripts/install-deps", "kernels"], check=True)
+def jobs(bin_dir: str, wanted: Sequence[str]) -> list[Job]:
+    """One for each kernel. `wanted` names series of kernels, programs, or both; nothing: all."""
     series = {kernel.series for kernel in KERNELS}
     names = [name for name in wanted if name not in series]
-    if unknown := {*names} - {program.name for program in kernel_guest.PROGRAMS}:
-        raise SystemExit(f"no kernel or kernel test is named {', '.join(sorted(unknown))}")
-    chosen = [kernel for kernel in KERNELS
-              if kernel.series in wanted or series.isdisjoint(wanted)]
+    return [Job("kernels", kernel.series, "guest",
+                functools.partial(_run, kernel, bin_dir, names or [*kernel.programs]))
+            for kernel in KERNELS if kernel.series in wanted or series.isdisjoint(wanted)]
 
-    def work(kernel: Kernel) -> None:
-        try:
-            files = unpacked(kernel)
-        except Missing as why:
-            tally.add(Outcome("kernel", kernel.series, "boot", skipped=1, note=str(why)))
-            return
-        for outcome in boot(kernel, files, bin_dir, names or [*kernel.programs]):
-            tally.add(outcome)
 
-    with concurrent.futures.ThreadPoolExecutor(len(KERNELS)) as pool:
-        list(pool.map(work, chosen))
+def _run(kernel: Kernel, bin_dir: str, wanted: list[str]) -> Iterable[Outcome]:
+    if os.geteuid() != 0:
+        return [Outcome.of_skip("kernel", kernel.series, "boot", "needs root")]
+    try:
+        return boot(kernel, unpacked(kernel), bin_dir, wanted)
+    except Missing as why:
+        return [Outcome.of_skip("kernel", kernel.series, "boot", str(why))]
 
 
 def unpacked(kernel: Kernel) -> str:

@@ -15,6 +15,10 @@ from .jobs import CORES, Job, Mode
 from .tally import ROOT, Outcome
 
 TIMEOUT_SECONDS = 900
+FULL_SIZE_TIMEOUT_SECONDS = 3600
+# Each takes minutes of a core, or needs a Debian 13 of its own.
+LARGE = ("access_limits", "access_runtimes", "docker_firewalls", "fastdp_product", "firewalld",
+         "netavark", "overload", "partial_mesh", "thousand")
 # A case gets its own /run/netns, because weaver counts the addresses in all named namespaces as in
 # use. With its own PID namespace, no daemon or namespace outlives it, even after a timeout.
 # With its own session, it does not share one scheduler autogroup with the compilers.
@@ -22,13 +26,6 @@ ISOLATED = ("setsid", "setpriv", "--pdeathsig=KILL",
             "unshare", "--pid", "--kill-child", "--mount-proc", "--propagation=slave", "bash",
             "-ec", 'mkdir -p /run/netns; mount -t tmpfs --make-shared netns /run/netns; "$@"; exit',
             "bash")
-# Minutes of a core, or a Debian 13 of its own: only with --all, or by name.
-LARGE = ("access_limits", "access_runtimes", "docker_firewalls", "fastdp_product", "firewalld",
-         "netavark", "overload", "partial_mesh", "thousand")
-# What makes others take as long, with --all.
-LARGE_VARIABLES = {"WEFT_NAT": "all", "WEFT_NODES": "all", "WEFT_POLICY_CASES": "all",
-                   "WEFT_TEST_SIZE": "full"}
-LARGE_TIMEOUT_SECONDS = 3600
 # The product's programs, and what makes each in a build folder.
 PROGRAMS = {"weaver": "router/daemon/weaver", "weave": "router/cli/weave",
             "weave-net": "plugin/cni/weave-net", "weave-ipam": "plugin/cni/weave-net",
@@ -37,6 +34,7 @@ PROGRAMS = {"weaver": "router/daemon/weaver", "weave": "router/cli/weave",
 PROBE = f"{ROOT}/scripts/can-make-namespaces"
 LOGS = f"{ROOT}/build/logs"
 MARK = re.compile(r"^(PASS|FAIL|SKIP|KNOWN): ", re.MULTILINE)
+SKIP = re.compile(r"^SKIP: (.*)", re.MULTILINE)
 _lab_numbers = itertools.count()
 
 
@@ -66,21 +64,21 @@ def names():
     return [_name(path) for path in programs()]
 
 
-def sanitized_binaries(config):
-    """A folder like build/bin, of a build with sanitizers."""
+def link_programs(config):
+    """Gives a build with sanitizers a directory bin, like build/bin."""
     folder = f"{config.folder}/bin"
     os.makedirs(folder, exist_ok=True)
     for name, path in PROGRAMS.items():
         if os.path.lexists(f"{folder}/{name}"):
             os.remove(f"{folder}/{name}")
         os.symlink(f"{config.folder}/{path}", f"{folder}/{name}")
-    return folder
 
 
 def case_names(wanted):
     return [f"{_name(path)}.{case}" for path in programs(wanted) if wanted for case in _cases(path)]
 
 
+@functools.cache
 def _cases(path):
     """The marks of each case. A program that cannot list them has one case without a name, whose
     run shows why."""
@@ -91,11 +89,11 @@ def _cases(path):
     return {case: marks for case, *marks in map(str.split, lines)}
 
 
-def jobs(config_name, bin_dir, wanted=(), left_out=(), env=None, release_job=""):
-    """One for each case that has no mark of `left_out`. `env`: more variables for the programs.
-    Cases that may run a released version wait for the job whose key is `release_job`."""
-    paths = [path for path in programs(wanted)
-             if "slow" not in left_out or _name(path) not in LARGE]
+def jobs(config_name, bin_dir, wanted=(), accepts=lambda marks: True, env=None, release_job=""):
+    """One for each case whose marks, which include its program's name, `accepts` is true for.
+    `env`: more variables for the programs. Cases that may run a released version wait for the job
+    whose key is `release_job`."""
+    paths = programs(wanted)
     with concurrent.futures.ThreadPoolExecutor(CORES) as pool:
         listed = zip(paths, pool.map(_cases, paths))
     without_release = {**(env or {}), "WEFT_RELEASED": ""}  # it may not be built yet
@@ -105,12 +103,8 @@ def jobs(config_name, bin_dir, wanted=(), left_out=(), env=None, release_job="")
                 Mode.ALONE if "alone" in marks else Mode.SHARED,
                 release_job if "released" in marks else "")
             for path, cases in listed for case, marks in cases.items()
-            if not {*marks} & {*left_out}
+            if not case or accepts([_name(path), *marks])
             and (not wanted or {_name(path), f"{_name(path)}.{case}"} & {*wanted})]
-
-
-def _is_large(path, env):
-    return _name(path) in LARGE or LARGE_VARIABLES.keys() <= env.keys()
 
 
 def _name(path):
@@ -122,7 +116,7 @@ def run_one(path, config_name, bin_dir, tests=(), env=None):
     figures are among it."""
     name = ".".join([_name(path), *tests]) if len(tests) == 1 else _name(path)
     if obstacle():
-        return Outcome("netns", config_name, name, skipped=1, note=obstacle())
+        return Outcome.of_skip("netns", config_name, name, obstacle())
     start = time.monotonic()
     # Short, since names of interfaces and namespaces come from it.
     prefix = f"{os.environ.get('WEFT_LAB_PREFIX', 'wf-t')}{next(_lab_numbers)}-"
@@ -130,7 +124,8 @@ def run_one(path, config_name, bin_dir, tests=(), env=None):
                WEFT_LAB_PREFIX=prefix)
     os.makedirs(LOGS, exist_ok=True)
     kept, code, note = f"{LOGS}/netns-{config_name}-{name}.log", 1, ""
-    limit = LARGE_TIMEOUT_SECONDS if _is_large(path, env) else TIMEOUT_SECONDS
+    is_long = _name(path) in LARGE or env.get("WEFT_TEST_SIZE") == "full"
+    limit = FULL_SIZE_TIMEOUT_SECONDS if is_long else TIMEOUT_SECONDS
     with open(kept, "w", encoding="utf-8") as out, tempfile.TemporaryDirectory(
             prefix="weft-", dir="/tmp", ignore_cleanup_errors=True) as directory:
         os.chmod(directory, 0o755)  # weaver drops root
@@ -145,7 +140,5 @@ def run_one(path, config_name, bin_dir, tests=(), env=None):
     marks = MARK.findall(log)
     if "KNOWN" in marks:
         note = note or f"{marks.count('KNOWN')} known failures"
-    if "SKIP" in marks:
-        note = note or "; ".join(re.findall(r"^SKIP: (.*)", log, re.MULTILINE))
     return Outcome("netns", config_name, name, *case_counts(log, code), time.monotonic() - start,
-                   log, note)
+                   log, note, SKIP.findall(log))

@@ -13,7 +13,7 @@ from .tally import Outcome
 DOCTEST_TOTALS = re.compile(
     r"\[doctest\] test cases:\s*\d+ \|\s*(\d+) passed \|\s*(\d+) failed \|\s*(\d+) skipped")
 # doctest cannot skip a case that has started, so the case prints this message and returns.
-SKIPPED = re.compile(r"MESSAGE: skipped: ")
+SKIPPED = re.compile(r"MESSAGE: skipped: (.*)")
 TIMEOUT_FACTOR = 3  # for sanitizers and busy machines
 SANITIZERS = {
     "ASAN_OPTIONS": "halt_on_error=1:abort_on_error=1:detect_leaks=1:print_summary=1",
@@ -74,6 +74,7 @@ def _run(test, config, suite):
         unseen = min(skipped_cases(log), outcome.passed)
         outcome.passed -= unseen
         outcome.skipped += unseen
+        outcome.skips = SKIPPED.findall(log)
     if outcome.failed == 0 and (problem or not totals):
         outcome.failed, outcome.note = 1, problem or "it printed no totals"
     return outcome

@@ -28,6 +28,6 @@ def _names_of(level: str, wanted: Sequence[str]) -> list[str]:
         names = namespaces.names() + namespaces.case_names([one for one in wanted if "." in one])
         # Listing the C++ programs needs a build directory, which the Python programs do not use.
         return names if {*wanted} <= {*names} else names + programs.names(builds.ASAN, level)
-    if level in ("deploy", "fresh"):
+    if level in ("deploy", "fresh", "machines"):
         return deploy.names(level)
     return kernels.known_names() if level == "kernels" else []

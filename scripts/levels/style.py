@@ -51,7 +51,7 @@ def _job(name, check, mode=Mode.SHARED):
 def _outcome(name, check):
     why_not = builds.missing_tool(*TOOLS.get(name, ()))
     if why_not:
-        return Outcome("style", "", name, skipped=1, note=why_not)
+        return Outcome.of_skip("style", "", name, why_not)
     start = time.monotonic()
     faults = check()
     return Outcome("style", "", name, int(not faults), int(bool(faults)),

@@ -5,6 +5,7 @@ import itertools
 import os
 import re
 import threading
+from collections.abc import Sequence
 
 from . import progress
 
@@ -28,6 +29,11 @@ class Outcome:
     seconds: float = 0.0
     log: str = ""
     note: str = ""
+    skips: Sequence[str] = ()  # the reason that each skip gave
+
+    @classmethod
+    def of_skip(cls, level: str, config: str, name: str, why: str) -> "Outcome":
+        return cls(level, config, name, skipped=1, skips=[why])
 
 
 def _reasons(log):
@@ -72,7 +78,8 @@ class Tally:
             words.append(f"{outcome.failed} FAILED")
         if outcome.skipped:
             words.append(f"{outcome.skipped} skipped")
-        note = f"  ({outcome.note})" if outcome.note else ""
+        note = outcome.note or "; ".join(dict.fromkeys(outcome.skips))
+        note = f"  ({note})" if note else ""
         lines = [f"{outcome.level:7}{outcome.config:12}{outcome.name:43} {', '.join(words):22}"
                  f"{outcome.seconds:7.1f} s{note}"]
         if outcome.failed:

@@ -32,9 +32,10 @@ def check(paths: Sequence[str], whole: bool, in_parallel: Callable) -> list[str]
     """The findings in those of the project's C++ files that have changed, or in all of them."""
     wanted = set(lint.new_only(paths))
     exempt = set(paths) - wanted
-    changed = history.changed_files()
+    checked = history.tidy_commit()
+    changed = history.changed_files(checked)
     if not whole and changed.isdisjoint(CONFIGS):
-        wanted &= changed | set(history.checked_text(lint.OLDER).split())
+        wanted &= changed | set(history.text_at(checked, lint.OLDER).split())
     if not wanted:
         return []
     texts = {path: _read(path) for path in paths}

@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
-"""The machinery behind scripts/test and scripts/demo: resuming, failures, progress lines."""
+"""The machinery behind scripts/test and scripts/demo: scheduling, failures, progress lines."""
 import contextlib
 import glob
 import io
@@ -18,7 +18,7 @@ from requirements import needs_namespaces
 ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 sys.path.insert(0, f"{ROOT}/scripts")
 
-from levels import journal, namespaces, tiers  # noqa: E402  (the path comes first)
+from levels import namespaces  # noqa: E402  (the path comes first)
 from levels.jobs import CORES, Job, Mode, Runner, after, next_job  # noqa: E402
 from levels.tally import Outcome, Tally  # noqa: E402
 
@@ -27,7 +27,6 @@ BIN = os.environ.get("WEFT_BIN", f"{ROOT}/build/bin")
 
 class Jobs(unittest.TestCase):
     def setUp(self):
-        self.directory = self.enterContext(tempfile.TemporaryDirectory())
         self.enterContext(contextlib.redirect_stdout(io.StringIO()))
         self.ran = []
 
@@ -37,48 +36,10 @@ class Jobs(unittest.TestCase):
             return Outcome("unit", "asan", name, passed=3, failed=failed)
         return Job("unit", "asan", name, work, mode)
 
-    def run_all(self, jobs, sources="first", resume=True):
-        self.ran.clear()
+    def run_all(self, jobs):
         tally = Tally()
-        Runner(tally, journal.Journal(f"{self.directory}/journal", sources, resume)).run(jobs)
+        Runner(tally).run(jobs)
         return tally.closing_line()
-
-    def test_resume_runs_what_failed_or_never_ran_and_counts_the_rest(self):
-        self.run_all([self.job("a"), self.job("b", failed=1)])
-        line = self.run_all([self.job("a"), self.job("b"), self.job("c")])
-        self.assertEqual((self.ran, line), (["b", "c"], "9 passed, 0 failed"))
-
-    def test_resume_runs_what_was_skipped(self):
-        self.run_all([Job("unit", "asan", "a", lambda: Outcome("unit", "asan", "a", skipped=1))])
-        self.assertEqual(self.run_all([self.job("a")]), "3 passed, 0 failed")
-
-    def test_results_of_other_sources_do_not_count(self):
-        self.run_all([self.job("a")])
-        self.run_all([self.job("a")], sources="second")
-        self.assertEqual(self.ran, ["a"])
-
-    def test_a_later_failure_replaces_a_pass(self):
-        self.run_all([self.job("a")])
-        self.assertEqual(self.run_all([self.job("a", failed=1)], resume=False),
-                         "3 passed, 1 failed")
-        self.run_all([self.job("a")])
-        self.assertEqual(self.ran, ["a"])
-
-    def test_a_journal_that_was_cut_off_is_still_used(self):
-        self.run_all([self.job("a"), self.job("b")])
-        path = f"{self.directory}/journal"
-        os.truncate(path, os.path.getsize(path) - 10)
-        for expected in (["b"], []):
-            self.run_all([self.job("a"), self.job("b")])
-            self.assertEqual(self.ran, expected)
-
-    def test_the_fingerprint_follows_contents_and_variables(self):
-        found = set()
-        for text, variables in (("1", {}), ("2", {}), ("2", {"WEFT_NAT": "all"})):
-            with open(f"{self.directory}/file", "w", encoding="utf-8") as file:
-                file.write(text)
-            found.add(journal.fingerprint(self.directory, ["file"], variables))
-        self.assertEqual(len(found), 3)
 
     def test_a_job_that_raises_fails_and_the_next_one_runs(self):
         line = self.run_all([Job("unit", "asan", "broken", lambda: 1 / 0), self.job("a")])
@@ -129,11 +90,6 @@ class Jobs(unittest.TestCase):
         with self.assertRaises(ValueError):
             self.run_all(after(self.job("absent"), [self.job("a")])[1:])
 
-    def test_every_program_that_a_tier_names_exists(self):
-        named = {*tiers.QUICK_NETNS, *tiers.SANITIZED_NETNS, *tiers.THREADED_NETNS,
-                 *namespaces.LARGE}
-        self.assertEqual(len(namespaces.programs(named)), len(named))
-
 
 @needs_namespaces
 class Cases(unittest.TestCase):
@@ -151,7 +107,7 @@ class Cases(unittest.TestCase):
         return namespaces.jobs("release", BIN, **options)
 
     def test_marks_select_and_schedule_cases(self):
-        jobs = self.jobs(self.SAMPLE, left_out=["slow"])
+        jobs = self.jobs(self.SAMPLE, accepts=lambda marks: "slow" not in marks)
         self.assertEqual([(job.name, job.mode) for job in jobs],
                          [("sample.plain", Mode.SHARED), ("sample.timed", Mode.ALONE)])
 
@@ -163,6 +119,7 @@ class Cases(unittest.TestCase):
         outcomes = [job.work() for job in jobs]
         self.assertEqual([(one.passed, one.failed, one.skipped) for one in outcomes],
                          [(1, 0, 0), (0, 1, 0), (0, 0, 1)])
+        self.assertEqual(outcomes[2].skips, ["the rest"])
 
     def test_only_cases_that_may_run_the_last_release_wait_for_its_build(self):
         chaos = {job.name: job.after

@@ -12,7 +12,7 @@ from unittest import mock
 ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 sys.path.insert(0, f"{ROOT}/scripts")
 
-from levels import history, tidy  # noqa: E402  (the path comes first)
+from levels import history, record, tidy  # noqa: E402  (the path comes first)
 
 
 class Sources(unittest.TestCase):
@@ -67,20 +67,27 @@ class History(unittest.TestCase):
                        cwd=self.root, check=True)
 
     def test_changes_count_whether_they_are_committed_or_not(self):
-        with mock.patch.object(history, "CHECKED", "HEAD~"):
-            self.assertEqual(history.changed_files(), {"committed", "edited", "new"})
+        self.assertEqual(history.changed_files("HEAD~"), {"committed", "edited", "new"})
+
+    def test_changes_count_from_the_last_pass_of_all_files_if_this_history_has_it(self):
+        for commit, expected in (("HEAD~", "HEAD~"), ("1" * 40, history.LAST_RELEASE)):
+            with mock.patch.object(record, "read",
+                                   return_value={"tidy": record.Pass(commit, "2027", 1)}):
+                self.assertEqual(history.tidy_commit(), expected)
 
     def test_without_the_history_all_files_are_checked_and_there_is_no_release(self):
-        self.assertEqual(history.changed_files(), {"same", "committed", "edited", "new"})
-        self.assertEqual(history.last_release(), "")
+        self.assertEqual(history.changed_files(history.tidy_commit()),
+                         {"same", "committed", "edited", "new"})
+        self.assertEqual(history.build_release(history.LAST_RELEASE), "")
 
     def test_a_source_archive_checks_all_files_and_uses_a_cached_release(self):
         subprocess.run(["sh", "-ec", "rm -r .git; echo /scripts >.gitignore"], cwd=self.root,
                        check=True)
-        self.assertEqual(history.changed_files(),
+        self.assertEqual(history.changed_files(history.tidy_commit()),
                          {".gitignore", "same", "committed", "edited", "new"})
         os.makedirs(f"{history.CACHE}/{history.LAST_RELEASE}/bin")
-        self.assertEqual(history.last_release(), f"{history.CACHE}/{history.LAST_RELEASE}")
+        self.assertEqual(history.build_release(history.LAST_RELEASE),
+                         f"{history.CACHE}/{history.LAST_RELEASE}")
 
 
 if __name__ == "__main__":

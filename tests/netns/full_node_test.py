@@ -16,8 +16,8 @@ from pathlib import Path
 from unittest import mock
 
 import conntrack_table
-from harness import (PREFIX, ROOT, Transfer, check, empty_lab, lab, lab_of, main, metric, netns,
-                     pod, pod_address, pods_talk, require, running, slow, state, status, wait_for,
+from harness import (PREFIX, ROOT, Transfer, check, empty_lab, guest, lab, lab_of, main, metric,
+                     netns, pod, pod_address, pods_talk, require, running, state, status, wait_for,
                      weave)
 from restricted import overlays
 
@@ -188,7 +188,7 @@ def is_guest():
     return "WEFT_KERNEL_GUEST" in os.environ
 
 
-@slow
+@guest
 def status_while_full():
     if not is_guest():
         return
@@ -203,7 +203,7 @@ def status_while_full():
                 break
 
 
-@slow
+@guest
 def limits_in_sandboxes():
     """With the capabilities and the mounts of /proc/sys that the unit and the DaemonSet have."""
     if not is_guest():
@@ -233,7 +233,7 @@ def limits_in_sandboxes():
             limit.with_name("gc_thresh2").write_text("512")
 
 
-@slow
+@guest
 def stock_limits():
     if not is_guest():
         return

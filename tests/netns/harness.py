@@ -27,7 +27,7 @@ from probes import PingFailed, is_clean, ping_from  # noqa: E402, F401  (ping() 
 PREFIX = os.environ["WEFT_LAB_PREFIX"]  # of every namespace
 UNIVERSE = 1 << 20  # addresses in 10.32.0.0/12
 KNOWN_FAILURES = f"{ROOT}/tests/known_failures.toml"
-# Set by scripts/test --all: a case may then repeat more often, or wait for a long real timer.
+# Set by some suites: a case may then repeat more often, or wait for a long real timer.
 FULL_SIZE = os.environ.get("WEFT_TEST_SIZE") == "full"
 _failures = []
 _known = None  # during a case that is listed in KNOWN_FAILURES: the statements that did not hold
@@ -335,7 +335,8 @@ def _mark(word):
 
 
 # Decorators of cases, which scripts/test reads with --list.
-slow = _mark("slow")  # runs only with --all, or by name
+slow = _mark("slow")  # runs in a suite instead of CI
+guest = _mark("guest")  # needs a machine of its own, so only the suite kernels runs it
 alone = _mark("alone")  # checks a time that load would spoil, so nothing else runs meanwhile
 
 
