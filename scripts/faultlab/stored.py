@@ -8,14 +8,14 @@ from netlab.lab import ROOT
 from . import deployment
 from .deployment import Line
 
-SLOW_MARK = "# slow"
+CI_MARK = "# ci"
 
 
 @dataclasses.dataclass(frozen=True)
 class Stored:
     path: str
     lines: list[Line]
-    is_slow: bool  # only scripts/test --all runs it
+    is_in_ci: bool  # the suite chaos runs the others
 
 
 def deployments() -> dict[str, Stored]:
@@ -24,5 +24,5 @@ def deployments() -> dict[str, Stored]:
     for path in sorted(pathlib.Path(ROOT, "tests/chaos").glob("*.deployment")):
         text = deployment.decode(path.read_bytes(), str(path))
         found[path.stem] = Stored(str(path), deployment.parse(text, str(path)),
-                                  SLOW_MARK in text.splitlines())
+                                  CI_MARK in text.splitlines())
     return found

@@ -12,12 +12,12 @@ from faultlab import deployment, known, model, report, selection, stored, transi
 from faultlab.timeline import HEAL_SECONDS, ROUTE_SECONDS  # noqa: E402
 from faultlab.world import World, nickname  # noqa: E402
 
-IN_CI = {name: one.lines for name, one in stored.deployments().items() if not one.is_slow}
+STORED = {name: one.lines for name, one in stored.deployments().items()}
 
 
 def waits():
-    """Each wait of CI's deployments: its seconds, and the world meanwhile."""
-    for lines in IN_CI.values():
+    """Each wait of the deployments: its seconds, and the world meanwhile."""
+    for lines in STORED.values():
         world = World()
         for one in lines:
             world = transitions.gossip(transitions.apply(world, one))
@@ -31,8 +31,8 @@ class Suite(unittest.TestCase):
             self.assertRegex(name, r"^[a-z0-9-]+$")
             transitions.check(one.lines, one.path)
 
-    def test_ci_has_every_kind_of_line_and_every_option(self):
-        found = {word for lines in IN_CI.values() for one in lines
+    def test_the_files_have_every_kind_of_line_and_every_option(self):
+        found = {word for lines in STORED.values() for one in lines
                  for word in (one.kind, *deployment.options_of(one))}
         self.assertEqual({*deployment.SYNTAX, *deployment.OPTIONS} - found, set())
 
@@ -60,7 +60,7 @@ class Suite(unittest.TestCase):
     def test_each_bug_of_the_release_has_a_deployment(self):
         with open(f"{ROOT}/tests/known_failures.toml", encoding="utf-8") as file:
             for bug in known.bugs_of_release(file.read(), file.name):
-                self.assertFalse(deployment.needs_release(IN_CI[bug.name]))
+                self.assertFalse(deployment.needs_release(STORED[bug.name]))
 
 
 if __name__ == "__main__":

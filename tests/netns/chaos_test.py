@@ -1,22 +1,27 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
-"""The chaos test's cases: each deployment of tests/chaos, each known failure, and each breakage
-with its control. usage: chaos_test.py --list | [CASE]..."""
+"""The chaos test's cases: each deployment of tests/chaos, some seeds that depend on the commit,
+each known failure, and each breakage with its control. usage: chaos_test.py --list | [CASE]..."""
 import collections
 import sys
 
 from harness import KNOWN_FAILURES
 from faultlab import __main__ as chaos  # found by the path that harness has set
 from faultlab import breakages, deployment, known, stored
+from levels import history
 from netlab import release
 
 Case = collections.namedtuple("Case", "arguments lines marks")
 AT_ONCE = 4
+NEW_SEEDS = 6
 
 
 def all_cases():
-    cases = {name: Case(["--replay", one.path], one.lines, ["slow"] * one.is_slow)
+    cases = {name: Case(["--replay", one.path], one.lines, [] if one.is_in_ci else ["slow"])
              for name, one in stored.deployments().items()}
+    for number in range(NEW_SEEDS):
+        cases[f"new-seed-{number + 1}"] = Case(["--seeds", str(history.first_seed() + number)], [],
+                                               ["slow", "released"])
     with open(KNOWN_FAILURES, encoding="utf-8") as file:
         for one in known.parse(file.read(), KNOWN_FAILURES):
             cases[f"known-{one.name}"] = Case(["--known", one.name], one.lines, [])
@@ -33,12 +38,16 @@ def main(names):
         return 0
     if unknown := sorted({*names} - {*cases}):
         sys.exit(f"no case is named {', '.join(unknown)}; --list prints the names")
-    arguments = []
+    arguments, seeds = [], []
     for name in names or cases:
         if deployment.needs_release(cases[name].lines) and not release.DIRECTORY:
             print(f"SKIP: {name} needs WEFT_RELEASED", flush=True)
+        elif cases[name].arguments[0] == "--seeds":
+            seeds.append(cases[name].arguments[1])
         else:
             arguments += cases[name].arguments
+    if seeds:
+        arguments += ["--seeds", ",".join(seeds)]
     if not arguments:
         return 0
     jobs = min(len(names or cases), AT_ONCE)
