@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
-# On a tag vVERSION: builds the release, pushes image and chart, and keeps the files as an artifact.
+# On a tag vVERSION: runs CI, builds the release, pushes image and chart, and attaches all files
+# and their checksums to a release page.
 # Needs the variable REGISTRY (HOST/PATH) and the secrets REGISTRY_USER and REGISTRY_PASSWORD.
 name: release
 on:
@@ -8,7 +9,12 @@ on:
 permissions:
   contents: read
 jobs:
+  ci:
+    uses: ./.github/workflows/tests.yml
+    with:
+      arguments: --ci
   release:
+    needs: ci
     runs-on: ubuntu-24.04
     timeout-minutes: 120
     container:
@@ -38,3 +44,20 @@ jobs:
         with:
           name: weft-${{ github.ref_name }}
           path: build/dist/
+  page:
+    needs: release
+    runs-on: ubuntu-24.04
+    permissions:
+      contents: write
+    steps:
+      - uses: actions/download-artifact@v4
+        with:
+          name: weft-${{ github.ref_name }}
+      - run: sha256sum --check SHA256SUMS
+      - name: Create the release page
+        env:
+          GH_TOKEN: ${{ github.token }}
+          GH_REPO: ${{ github.repository }}
+        run: |
+          gh release create "$GITHUB_REF_NAME" --verify-tag --title "Weft ${GITHUB_REF_NAME#v}" \
+            --notes "Read docs/upgrading.md before you upgrade. SHA256SUMS has the checksums." ./*

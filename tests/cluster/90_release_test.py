@@ -83,9 +83,8 @@ def release():
 
 
 def workflow():
-    done = subprocess.run([conda.actionlint(cluster().settings.cache),
-                           f"{ROOT}/.github/workflows/release.yml"], check=False)
-    check("actionlint accepts the workflow", done.returncode == 0)
+    done = subprocess.run([conda.actionlint(cluster().settings.cache)], cwd=ROOT, check=False)
+    check("actionlint accepts the workflows", done.returncode == 0)
 
 
 main(workflow, release)
