@@ -6,15 +6,18 @@
 #include <cstdio>
 #include <cstdlib>
 
+#include <sys/eventfd.h>
 #include <sys/resource.h>
 #include <unistd.h>
 
 #include "base/os/root_helper.h"
+#include "base/os/unique_fd.h"
 #include "base/result.h"
 #include "base/version.h"
 #include "ipam-crdt/ring_wire.h"
 #include "router/daemon/control/log.h"
 #include "router/daemon/daemon.h"
+#include "router/daemon/edges/packet_edges.h"
 #include "router/daemon/membership/token_join.h"
 #include "router/daemon/privsep/weaver_service.h"
 #include "router/daemon/state/joined_note.h"
@@ -203,6 +206,20 @@ void log_encryption(const Options& options, const StoredState& stored) {
                                   : "traffic between peers is encrypted");
 }
 
+Failure too_few_files(const std::string& why) {
+  return {"cannot start: " + why + "; raise the limit with ulimit -n or LimitNOFILE"};
+}
+
+// Each feature has opened its own files by now. Signals, links and netlink requests need more.
+Result<void, Failure> check_spare_files() {
+  std::array<UniqueFd, 16> spare;
+  for (UniqueFd& file : spare) {
+    file = UniqueFd(::eventfd(0, EFD_CLOEXEC));
+    if (!file.valid()) return too_few_files("weaver has reached its limit of open files");
+  }
+  return {};
+}
+
 int serve(Options options, const std::vector<std::string>& arguments, OpenState state,
           const std::string& path) {
   const io::ServiceEnvironment service = io::ServiceEnvironment::take();
@@ -220,6 +237,7 @@ int serve(Options options, const std::vector<std::string>& arguments, OpenState 
       Daemon daemon(std::move(*in_force), state.identity, std::move(state.store),
                     std::move(state.stored), service, sockets);
       if (const auto started = daemon.start(); !started) return fail(started.error());
+      if (const auto spare = check_spare_files(); !spare) return fail(spare.error());
       const linux_net::DumpPatience none_while_serving(std::chrono::seconds(0));
       bounded_wait.emplace();
       end = daemon.run();
@@ -239,12 +257,17 @@ int serve(Options options, const std::vector<std::string>& arguments, OpenState 
 }
 
 // Each DNS query that is forwarded has sockets of its own, and the usual limit is 1024.
-void raise_descriptor_limit() {
+Result<void, Failure> raise_descriptor_limit() {
   constexpr rlim_t kWanted = 16'384;
   rlimit limit{};
-  if (::getrlimit(RLIMIT_NOFILE, &limit) != 0 || limit.rlim_cur >= kWanted) return;
+  if (::getrlimit(RLIMIT_NOFILE, &limit) != 0 || limit.rlim_cur >= kWanted) return {};
+  if (limit.rlim_max < kOpenFilesMin) {
+    return too_few_files("the limit of open files is " + std::to_string(limit.rlim_max) +
+                         ", and weaver needs at least " + std::to_string(kOpenFilesMin));
+  }
   limit.rlim_cur = std::min(kWanted, limit.rlim_max);
   (void)::setrlimit(RLIMIT_NOFILE, &limit);
+  return {};
 }
 
 // Before the state file is opened, because it holds what other hosts have sent.
@@ -261,8 +284,8 @@ Result<void, Failure> drop_root(Options& options, const std::string& path) {
 }
 
 int run(Options options, const std::vector<std::string>& arguments) {
-  raise_descriptor_limit();
   start_log(options.log_level);
+  if (const auto raised = raise_descriptor_limit(); !raised) return fail(raised.error());
   // At boot, a runtime may be creating interfaces. `weave launch` waits for 30 s.
   const linux_net::DumpPatience patience(std::chrono::seconds(20));
   std::string path = options.db_prefix + "weft.db";

@@ -8,8 +8,8 @@ import os
 import re
 import signal
 
-from harness import (UNIVERSE, capture, check, lab, main, pod_address, pods_talk, ring_total,
-                     running, send_datagrams, state, status, wait_for)
+from harness import (UNIVERSE, capture, check, lab, main, metric, pod_address, pods_talk,
+                     ring_total, running, send_datagrams, state, status, wait_for)
 
 CANARY = b"canary-of-the-trusted-subnet"
 
@@ -137,4 +137,33 @@ def clock():
               len({pod_address(p) for p in ("p1", "p2", "q2", "r2")}) == 4)
 
 
-main(same_name, log_renamed, trusted_one_side, clock)
+def few_open_files():
+    def start_with(limit, *flags):
+        host = state().host("h2")
+        host.start(f"{state().settings.bin}/weaver", ["--workers=8", *flags], [1],
+                   state().state["password_file"], launcher=["prlimit", f"--nofile={limit}"])
+        return host
+
+    with running("--hosts", "2"):
+        lab("stop", "h2")
+        for limit, workers in ((64, 1), (100, 3), (160, 8)):
+            host = start_with(limit)
+            wait_for(f"with {limit} open files, pods talk", 20, lambda: pods_talk("p1", "p2"))
+            check(f"through {workers} workers", metric("h2", "weft_workers") == workers)
+            host.stop()
+        check("the log explains the fewer workers",
+              re.findall(r"using (\d) of 8 packet workers, because", log_of("h2")) == ["1", "3"])
+        host = start_with(63)
+        wait_for("with 63, weaver exits and names the limit", 10, lambda: not host.running()
+                 and "the limit of open files is 63, and weaver needs at least 64" in log_of("h2"))
+        # These features need more files. weaver may refuse to start then, but it must not crash.
+        for limit in range(64, 90, 2):
+            host = start_with(limit, "--dns", "--extra-port=443", "--trusted-subnets=10.0.0.0/8",
+                              "--ipalloc-range6=fd10:32::/64", "--status-addr=:6782")
+            wait_for(f"with {limit} and more features, weaver serves or exits", 20,
+                     lambda: not host.running() or status("h2"))
+            host.stop()
+        check("a refusal names the limit", "has reached its limit of open files" in log_of("h2"))
+
+
+main(same_name, log_renamed, trusted_one_side, clock, few_open_files)

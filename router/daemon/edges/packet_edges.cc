@@ -5,6 +5,9 @@
 #include <cerrno>
 #include <thread>
 
+#include <sys/resource.h>
+
+#include "router/daemon/control/log.h"
 #include "router/dataplane/steering/steering.h"
 #include "router/dataplane/swift/big_tcp_probe.h"
 
@@ -16,6 +19,23 @@ constexpr int kWorkersByDefaultMax = 8;
 // Super-frames that may wait for a worker. Each is up to 64 KiB and takes a tenth of a millisecond:
 // a longer queue only adds delay, since TCP fills any queue.
 constexpr int kTapQueueLength = 500;
+// The TAP queues, sockets and doorbells of a worker's two threads.
+constexpr std::uint64_t kOpenFilesPerWorker = 12;
+
+int affordable_workers(const Options& options) {
+  const int wanted =
+      worker_count(options.workers, static_cast<int>(std::thread::hardware_concurrency()));
+  rlimit limit{};
+  if (::getrlimit(RLIMIT_NOFILE, &limit) != 0) return wanted;
+  const int workers = std::min(wanted, workers_within(limit.rlim_cur));
+  if (workers < wanted) {
+    log(LogLevel::warning, "swift",
+        "using " + std::to_string(workers) + " of " + std::to_string(wanted) +
+            " packet workers, because the limit of open files is only " +
+            std::to_string(limit.rlim_cur) + "; raise it with ulimit -n or LimitNOFILE");
+  }
+  return workers;
+}
 
 Result<> open_queues(int workers, const UniqueFd& steering, Endpoint at, std::string_view name,
                      PacketEdges& edges) {
@@ -33,8 +53,7 @@ Result<> open_queues(int workers, const UniqueFd& steering, Endpoint at, std::st
 }
 
 Result<> open_tap(const Options& options, Endpoint at, std::string_view name, PacketEdges& edges) {
-  const int workers =
-      worker_count(options.workers, static_cast<int>(std::thread::hardware_concurrency()));
+  const int workers = affordable_workers(options);
   const auto program = steering::load_program(static_cast<std::uint32_t>(workers));
   const Result<> steered =
       program ? open_queues(workers, *program, at, name, edges) : program.error();
@@ -53,6 +72,12 @@ std::string why_not_bound(const Error& error, std::string_view command) {
 
 int worker_count(int wanted, int cores) {
   return wanted > 0 ? wanted : std::clamp(cores, 1, kWorkersByDefaultMax);
+}
+
+int workers_within(std::uint64_t open_files) {
+  const std::uint64_t spare = open_files - std::min(open_files, kOpenFilesMin);
+  return static_cast<int>(
+      std::clamp<std::uint64_t>(spare / kOpenFilesPerWorker, 1, swift::kWorkersMax));
 }
 
 Result<PacketEdges, Failure> open_packet_edges(io::EventLoop& loop, const Options& options,

@@ -38,6 +38,12 @@ std::string why_not_bound(const Error& error, std::string_view command);
 // The number of packet workers for --workers; 0 chooses one that suits `cores`.
 int worker_count(int wanted, int cores);
 
+// The lowest limit of open files with which the daemon and one packet worker can start.
+inline constexpr std::uint64_t kOpenFilesMin = 64;
+
+// The largest number of packet workers that this limit of open files leaves room for.
+int workers_within(std::uint64_t open_files);
+
 // Opens the UDP port and, unless --capture=pcap, the TAP device and the workers' sockets. With
 // --capture=auto a missing TAP device is no failure. `tap` is its name. `direct_paths`: they are
 // wanted.

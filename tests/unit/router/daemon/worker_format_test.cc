@@ -79,6 +79,13 @@ TEST_CASE("packet edges: workers: as many as asked for, else one per core up to 
   CHECK(worker_count(12, 2) == 12);
 }
 
+TEST_CASE("packet edges: workers: a low limit of open files allows fewer, and the usual one all") {
+  CHECK(workers_within(kOpenFilesMin) == 1);
+  CHECK(workers_within(128) == 5);
+  CHECK(workers_within(1024) == swift::kWorkersMax);
+  CHECK(workers_within(~std::uint64_t{0}) == swift::kWorkersMax);
+}
+
 TEST_CASE("packet edges: overlays: swift is offered only with a TAP device and a cipher") {
   Options options;
   PacketEdges edges;
