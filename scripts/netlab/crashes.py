@@ -51,6 +51,15 @@ def require_clean_exit(name: str, returncode: int, log: str) -> None:
         raise LabError(report)
 
 
+def require_none_in_journal(journal: str) -> None:
+    """For weaver's unit under systemd. Its watchdog stops a paused daemon with SIGABRT."""
+    text = re.sub(r"(?s)Watchdog timeout.*?Main process exited", "", journal)
+    for found in re.finditer(r"Main process exited, code=(?:killed|dumped), status=(\d+)", text):
+        if int(found[1]) in SIGNALS:
+            raise LabError(_crashed("weaver", int(found[1]))
+                           + _indented(text[:found.start()].splitlines()[-TAIL_LINES:]))
+
+
 def _killed(records: bytes) -> Iterator[str]:
     whole = records[:len(records) - len(records) % RECORD.size]
     for status, pid, padded in RECORD.iter_unpack(whole):

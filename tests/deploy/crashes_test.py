@@ -14,6 +14,7 @@ ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__)
 sys.path.insert(0, f"{ROOT}/scripts")
 
 from levels import namespaces  # noqa: E402  (the path comes first)
+from netlab import crashes, netns  # noqa: E402
 
 BIN = os.environ.get("WEFT_BIN", f"{ROOT}/build/bin")
 CASE = """import harness, os, signal
@@ -80,6 +81,18 @@ class Crashes(unittest.TestCase):
         outcome = self.run_case('lab.npc["n1"].stop(signal.SIGBUS)',
                                 '__import__("policy_lab").Lab() as lab')
         self.assert_fails(outcome, "weave-npc on n1 crashed with SIGBUS")
+
+
+class Journal(unittest.TestCase):
+    ABORT = "systemd[1]: weaver.service: Main process exited, code=killed, status=6/ABRT\n"
+    WATCHDOG = "systemd[1]: weaver.service: Watchdog timeout (limit 4s)!\n" + ABORT
+
+    def test_a_kill_by_the_watchdog_or_the_test_is_no_crash(self):
+        crashes.require_none_in_journal(self.WATCHDOG + self.ABORT.replace("6/ABRT", "9/KILL"))
+
+    def test_any_other_abort_is(self):
+        with self.assertRaisesRegex(netns.LabError, "weaver crashed with SIGABRT"):
+            crashes.require_none_in_journal(self.WATCHDOG + self.ABORT + self.WATCHDOG)
 
 
 if __name__ == "__main__":

@@ -199,6 +199,7 @@ class UnderSystemd(unittest.TestCase):
         deb = package()
         folder = cls.enterClassContext(tempfile.TemporaryDirectory())
         cls.host = cls.enterClassContext(SystemdHost(folder))
+        cls.addClassCleanup(cls.host.require_no_crash)
         cls.host.copy_in(deb, "/tmp/weft.deb")
         cls.host.sh(OTHERS_RULES)
         cls.host.sh(RUN_READ_ONLY)

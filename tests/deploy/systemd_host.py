@@ -5,7 +5,11 @@ import contextlib
 import glob
 import os
 import subprocess
+import sys
 import time
+
+sys.path.insert(0, f"{os.path.dirname(os.path.abspath(__file__))}/../../scripts")
+from netlab import crashes  # noqa: E402  (the path comes first)
 
 BOOT_SECONDS = 60
 CGROUP = "wf-systemd"
@@ -86,6 +90,9 @@ class SystemdHost:
                 self._unshare.wait()
         finally:
             _remove_groups()
+
+    def require_no_crash(self):
+        crashes.require_none_in_journal(self.run("journalctl", "--no-pager", "-u", "weaver"))
 
     def run(self, *argv, check=True):
         """What a command says on this host, both streams."""

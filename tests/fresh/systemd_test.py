@@ -16,7 +16,7 @@ ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__)
 sys.path.insert(0, f"{ROOT}/scripts")
 
 import roots  # noqa: E402  (the path comes first)
-from netlab import netns, underlay  # noqa: E402
+from netlab import crashes, netns, underlay  # noqa: E402
 
 BIN = os.environ.get("WEFT_BIN", f"{ROOT}/build/bin")
 RELEASED = os.environ.get("WEFT_RELEASED_DEB")
@@ -59,11 +59,17 @@ class Booted:
             self.until(lambda: self.sh("systemctl is-system-running", check=False).strip()
                        in ("running", "degraded"), "systemd")
         except BaseException:
-            self.__exit__()
+            self._stop()
             raise
         return self
 
     def __exit__(self, *_):
+        try:
+            crashes.require_none_in_journal(self.sh("journalctl --no-pager -u weaver"))
+        finally:
+            self._stop()
+
+    def _stop(self):
         self._nspawn.terminate()
         try:
             self._nspawn.wait(SECONDS)
