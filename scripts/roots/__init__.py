@@ -2,7 +2,8 @@
 """Root file systems as machines have them that know nothing of this project.
 
 Each is made once from Debian's packages, and kept below CACHE; remove its directory to rebuild it.
-Nobody writes to them: `layer` puts a throw-away overlay on top.
+Debian testing changes daily, so its roots are rebuilt each day. Nobody writes to them: `layer` puts
+a throw-away overlay on top.
 
     with roots.layer(roots.debian("bookworm")) as root:
         subprocess.run(["chroot", root, "apt-get", "update"], check=True)
@@ -15,24 +16,25 @@ import re
 import shutil
 import subprocess
 import tempfile
+import time
 from collections.abc import Callable, Iterable, Iterator
 
 CACHE = os.environ.get("WEFT_ROOTS", "/var/cache/weft-roots")
 MIRROR = "http://deb.debian.org/debian"
+TESTING = "testing"
+DAY_SECONDS = 86400
+MIRROR_SETTINGS = ("Acquire::Check-Valid-Until", "Acquire::Check-Date")
 
 
 def debian(release: str, extra_packages: Iterable[str] = ()) -> str:
     """A minimal Debian, as debootstrap makes it, and with some packages more if wanted. No service
     of theirs is started."""
     if not extra_packages:
-        # Half a root never counts, so dpkg need not wait for the disk after each file.
-        return made(release, lambda root: _run(
-            "env", "DPKG_FORCE=unsafe-io", "debootstrap", "--variant=minbase", release, root,
-            mirror()))
+        return made_from(release, release, lambda root: _bootstrap(release, root))
     packages = sorted(set(extra_packages))
     base = debian(release)
     digest = hashlib.sha256(" ".join(packages).encode()).hexdigest()[:12]
-    return made(f"{release}-{digest}", lambda root: _install(base, root, packages))
+    return made_from(release, f"{release}-{digest}", lambda root: _install(base, root, packages))
 
 
 def busybox() -> str:
@@ -103,6 +105,33 @@ def made(name: str, make: Callable[[str], None]) -> str:
             finally:
                 _remove(part)
     return path
+
+
+def made_from(release: str, name: str, make: Callable[[str], None]) -> str:
+    """Like `made`, for a root with the packages of a Debian release. For testing it lasts a day."""
+    if release != TESTING:
+        return made(name, make)
+    today, yesterday = (time.strftime("%Y-%m-%d", time.gmtime(time.time() - days * DAY_SECONDS))
+                        for days in (0, 1))
+    os.makedirs(CACHE, exist_ok=True)
+    with _locked(f"{CACHE}/.dated.lock"):
+        for entry in os.listdir(CACHE):
+            dated = re.search(r"@(\d{4}-\d\d-\d\d)", entry)
+            # A test that began before midnight may still use yesterday's root.
+            if dated and dated[1] < yesterday:
+                _remove(f"{CACHE}/{entry}")
+    return made(f"{name}@{today}", make)
+
+
+def _bootstrap(release: str, root: str) -> None:
+    # Half a root never counts, so dpkg need not wait for the disk after each file.
+    _run("env", "DPKG_FORCE=unsafe-io", "debootstrap", "--variant=minbase", release, root, mirror())
+    # The root uses this machine's mirror, so it follows this machine's rules for the age of the
+    # package lists. A mirror that serves a snapshot has lists that are past their expiry date.
+    settings = subprocess.run(["apt-config", "dump", *MIRROR_SETTINGS], check=True,
+                              capture_output=True, text=True).stdout
+    with open(f"{root}/etc/apt/apt.conf.d/90mirror", "w", encoding="utf-8") as file:
+        file.write(settings)
 
 
 def _install(base: str, root: str, packages: list[str]) -> None:
