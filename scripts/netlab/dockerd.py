@@ -2,7 +2,7 @@
 """Docker as Debian has it, unpacked and never installed, on a host of the lab. The host gets a /etc
 of its own, and Docker is told nothing but by the files there.
 
-WEFT_DOCKER=trixie takes the Docker of that Debian, and its docker-compose."""
+WEFT_DOCKER=trixie or testing takes the Docker of that Debian, and its docker-compose."""
 import os
 import shutil
 import subprocess
@@ -29,7 +29,7 @@ def programs() -> str:
     release = os.environ.get("WEFT_DOCKER", "")
     if not release:
         return str(roots.unpacked(*PROGRAMS))
-    return str(roots.made(f"docker-{release}", lambda root: _unpack(release, root)))
+    return str(roots.made_from(release, f"docker-{release}", lambda root: _unpack(release, root)))
 
 
 def _unpack(release: str, root: str) -> None:

@@ -1,6 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
 """podman 5 with netavark, from Debian 13: unpacked for the tests and never installed. It runs on a
-host of the lab, in a root of its own that is thrown away."""
+host of the lab, in a root of its own that is thrown away.
+
+WEFT_PODMAN=testing takes the Podman and netavark of that Debian instead."""
 import os
 import re
 import shutil
@@ -12,7 +14,7 @@ from netlab import netns
 from netlab.netns import LabError
 from runtimes import IMAGE, make_image
 
-RELEASE = "trixie"
+RELEASE = os.environ.get("WEFT_PODMAN", "trixie")
 PACKAGES = ("podman", "netavark", "aardvark-dns", "crun", "containernetworking-plugins", "iptables",
             "iproute2")
 CONTAINERS = """\
@@ -48,7 +50,7 @@ exec sleep infinity
 
 
 def debian_with_podman():
-    return roots.made(f"podman-{RELEASE}", _unpack)
+    return roots.made_from(RELEASE, f"podman-{RELEASE}", _unpack)
 
 
 def _unpack(root):
