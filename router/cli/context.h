@@ -9,6 +9,7 @@
 #include <string>
 #include <string_view>
 
+#include "base/ensure.h"
 #include "base/result.h"
 #include "base/time_point.h"
 
@@ -16,6 +17,13 @@ namespace weft::cli {
 
 // Documented in docs/reference/cli.md; scripts depend on them.
 enum class ExitCode { done = 0, failed = 1, usage = 2, degraded = 3 };
+
+// Boost calls this when the value of a failed Result is read. Every error type needs one.
+[[noreturn]] inline void throw_exception_from_error(ExitCode /*code*/,
+                                                    const boost::source_location& where) {
+  ensure_failed("a failed command's result was used", where.file_name(),
+                static_cast<int>(where.line()));
+}
 
 // The daemon's default address.
 inline constexpr std::string_view kDefaultDaemon = "127.0.0.1:6784";

@@ -5,6 +5,7 @@
 
 #include <string>
 
+#include "base/ensure.h"
 #include "base/result.h"
 
 namespace weft::cni {
@@ -35,5 +36,11 @@ struct Fault {
 
   friend bool operator==(const Fault&, const Fault&) = default;
 };
+
+// Boost calls this when the value of a failed Result is read. Every error type needs one.
+[[noreturn]] inline void throw_exception_from_error(const Fault& fault,
+                                                    const boost::source_location& where) {
+  ensure_failed(fault.msg.c_str(), where.file_name(), static_cast<int>(where.line()));
+}
 
 }  // namespace weft::cni
