@@ -69,8 +69,6 @@ class Lifecycle(unittest.TestCase):
             until(lambda: link.search(host.sh("weave status connections")),
                   f"an encrypted link from {host.name}", RECOVERY_SECONDS)
         self.on_both(lambda host: host.sh(f"weave status --check --wait {RECOVERY_SECONDS}s"))
-        for host in self.hosts:  # an empty journal would hide crashes
-            self.assertIn("Started weaver.service", host.journal())
 
     def assert_reaches(self, source, target):
         until(lambda: source.resolve(target.name) == [target.address],

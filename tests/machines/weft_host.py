@@ -3,17 +3,17 @@
 import dataclasses
 import json
 import re
+import uuid
 
 from guest import SECONDS, Guest, until
 from image import kernels
 
 PORT = 7
 API = "127.0.0.1:6784"
-COREDUMP = "MESSAGE_ID=fc2e22bc6ee647b6b90729ab34a250b1"  # systemd-coredump's journal entries
 # Weft's daemons disable core dumps, so the kernel logs "aborting core" for them instead.
-CRASH = re.compile(r".*(?:Failed with result|Scheduled restart|Watchdog timeout|dumped core"
-                   r"|terminated abnormally|aborting core).*")
-KERNEL_ERROR = re.compile(rf".*(?:{kernels.FAULT.pattern}|Out of memory).*")
+CRASH = re.compile(r"weaver\.service: (Failed with result|Scheduled restart|Watchdog timeout)"
+                   r"|dumped core|terminated abnormally|aborting core")
+KERNEL_ERROR = re.compile(f"{kernels.FAULT.pattern}|Out of memory")
 
 
 class WeftHost(Guest):
@@ -53,13 +53,20 @@ class WeftHost(Guest):
         return container
 
     def journal(self):
-        """systemd's messages about weaver, the kernel's messages and core dumps, of every boot."""
-        return self.sh("journalctl --sync; journalctl -q -o cat "
-                       f"UNIT=weaver.service + _TRANSPORT=kernel + {COREDUMP}")
+        """The lines of every boot. A read of the active journal is sometimes incomplete, which
+        would hide crashes, so it counts only if it reaches a line that was just logged."""
+        marker = uuid.uuid4().hex
+        self.sh(f"logger {marker}; journalctl --sync")
+
+        def complete():
+            lines = self.sh("journalctl -q -o cat").splitlines()
+            return marker in lines and lines
+        return until(complete, f"the journal of {self.name}")
 
     def crashes(self):
         """Log lines that show a crash, a watchdog kill, or an error in the kernel."""
-        return CRASH.findall(self.journal()) + KERNEL_ERROR.findall(self.console())
+        return [*filter(CRASH.search, self.journal()),
+                *filter(KERNEL_ERROR.search, self.console().splitlines())]
 
 
 @dataclasses.dataclass(frozen=True)
