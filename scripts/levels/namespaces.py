@@ -65,13 +65,14 @@ def names():
 
 
 def link_programs(config):
-    """Gives a build with sanitizers a directory bin, like build/bin."""
+    """Gives a build with sanitizers a directory bin, like build/bin. The links are hard ones,
+    because the programs look for each other beside their own file."""
     folder = f"{config.folder}/bin"
     os.makedirs(folder, exist_ok=True)
     for name, path in PROGRAMS.items():
         if os.path.lexists(f"{folder}/{name}"):
             os.remove(f"{folder}/{name}")
-        os.symlink(f"{config.folder}/{path}", f"{folder}/{name}")
+        os.link(f"{config.folder}/{path}", f"{folder}/{name}")
 
 
 def case_names(wanted):
