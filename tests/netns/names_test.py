@@ -301,7 +301,8 @@ def names():
             by_cni()
             lost_without_del()
             other_servers()
-            check("idle: under 20 MB", resident_mb("h1") < 20, f"{resident_mb('h1'):.1f} MB")
+            if "WEFT_TEST_SANITIZED" not in os.environ:  # which adds its own memory
+                check("idle: under 20 MB", resident_mb("h1") < 20, f"{resident_mb('h1'):.1f} MB")
             taken_port()
             parallel_lookups()
             limits()
