@@ -52,10 +52,11 @@ Result<PcapHandle> open_pcap(const std::string& interface, int buffer_mb) {
   std::array<char, PCAP_ERRBUF_SIZE> text{};
   PcapHandle handle(pcap_create(interface.c_str(), text.data()));
   if (!handle) return capture_error(ENOMEM, "pcap: out of memory");
-  pcap_set_snaplen(handle.get(), static_cast<int>(kFrameMax));
-  pcap_set_promisc(handle.get(), 1);
-  pcap_set_immediate_mode(handle.get(), 1);
-  pcap_set_buffer_size(handle.get(), buffer_mb * kRingBytesPerMb);
+  if (pcap_set_snaplen(handle.get(), static_cast<int>(kFrameMax)) != 0 ||
+      pcap_set_promisc(handle.get(), 1) != 0 || pcap_set_immediate_mode(handle.get(), 1) != 0 ||
+      pcap_set_buffer_size(handle.get(), buffer_mb * kRingBytesPerMb) != 0) {
+    return capture_error(EINVAL, "pcap: cannot set up the capture");
+  }
   if (const int status = pcap_activate(handle.get()); status < 0) return activation_error(status);
   if (pcap_datalink(handle.get()) != DLT_EN10MB) {
     return Error{Errc::unsupported, 0, "pcap: not an Ethernet interface"};
