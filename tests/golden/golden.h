@@ -12,6 +12,7 @@
 #include <iterator>
 #include <optional>
 #include <string>
+#include <utility>
 
 #include <doctest/doctest.h>
 
@@ -45,7 +46,7 @@ inline std::optional<nlohmann::json> load(const std::string& file) {
   if (!text) return std::nullopt;
   auto json = nlohmann::json::parse(*text, nullptr, false);
   REQUIRE_MESSAGE(!json.is_discarded(), file << " is not JSON");
-  return json;
+  return std::make_optional(std::move(json));
 }
 
 // Fails if `object` has a field that the test does not look at.

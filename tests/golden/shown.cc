@@ -30,7 +30,7 @@ std::optional<json> own_links_in(ByteView message, PeerName us) {
   auto records = parse_topology(envelope->payload);
   REQUIRE(records.has_value());
   for (const auto& record : *records) {
-    if (record.name == us) return links_of(record);
+    if (record.name == us) return std::make_optional(links_of(record));
   }
   return std::nullopt;
 }
@@ -48,7 +48,7 @@ std::optional<json> ring_in(ByteView message) {
   json entries = json::array();
   for (const auto& entry : state->ring->entries)
     entries.push_back({entry.token.text(), entry.peer.text()});
-  return entries;
+  return std::make_optional(std::move(entries));
 }
 
 std::vector<std::string> hops_of(const Node& node, const std::string& source) {

@@ -224,7 +224,7 @@ std::optional<Json> report(const std::string& situation) {
   if (!text) return std::nullopt;
   Json json = Json::parse(*text, nullptr, false);
   REQUIRE(!json.is_discarded());
-  return json;
+  return std::make_optional(std::move(json));
 }
 
 Snapshot snapshot_of(const Json& report) {
