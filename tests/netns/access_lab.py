@@ -150,6 +150,7 @@ class Ends:
     def open_pair(self, source, target):
         """Both sockets of a connection to port 80."""
         client = self.connect(source, target, seconds=ALLOWED_SECONDS)
+        require(f"{source} connects to {target}", client)
         while True:
             server, (_, port, *_) = self.listeners[target, 80].accept()
             if port == client.getsockname()[1]:

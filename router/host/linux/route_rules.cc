@@ -177,7 +177,8 @@ class RouteRulesText {
                 "ether saddr " + gateway.text() + " " + connection_path("!=", path) +
                     set_path("ct mark", path));
     }
-    for (const std::string hook : {"input", "postrouting"}) {
+    // Also at forward, because in Linux 5.10 `ether saddr` matches no bridged packet afterward.
+    for (const std::string hook : {"input", "forward", "postrouting"}) {
       chain("requests_" + hook, "filter hook " + hook + " priority -140");
       rule(from_beyond_range() + "ct direction original jump note_gateway");
     }
