@@ -8,6 +8,8 @@ import unittest
 from bare import bare
 
 SILENCE_SECONDS = 30  # after that a command looks hung
+IMAGE = "scripts/deploy/image; test -s build/image/weave-kube.tar"
+ARCHIVE = "scripts/package --tar; test -s build/archive/weft-*.tar.gz"
 
 
 class QuickBuild(unittest.TestCase):
@@ -19,6 +21,7 @@ class QuickBuild(unittest.TestCase):
 class Debian12(unittest.TestCase):
     release = "bookworm"
     skipped = set()
+    other_formats = (IMAGE, ARCHIVE)
 
     def test_it_shows_itself_and_packs_itself(self):
         with bare(self.release) as host:
@@ -27,9 +30,8 @@ class Debian12(unittest.TestCase):
                            "test -f /usr/lib/systemd/system/weaver.service; weave version")
             self.assertIn("built:", said)
             self.assertRegex(said, r"weave \d+\.\d+\.\d+")
-            host.sh("scripts/deploy/image; test -s build/image/weave-kube.tar")
-            if self.release == "bookworm":
-                host.sh("scripts/package --tar; test -s build/archive/weft-*.tar.gz")
+            for command in self.other_formats:
+                host.sh(command)
 
     def test_it_runs_its_tests(self):
         with bare(self.release) as host:
@@ -43,6 +45,7 @@ class Debian12(unittest.TestCase):
 class Debian13(Debian12):
     release = "trixie"
     skipped = {"format", "bytecode"}  # the checks that need clang 14
+    other_formats = (IMAGE,)
 
 
 if __name__ == "__main__":
