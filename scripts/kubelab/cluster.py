@@ -9,7 +9,7 @@ import re
 import shutil
 import time
 
-from netlab import netns, underlay
+from netlab import crashes, netns, underlay
 
 from . import binaries, conda, images, pki, sites
 from .control_plane import ControlPlane
@@ -159,10 +159,12 @@ class Cluster:
 
     def remove_node(self, name):
         """A node is gone for good: first its machine, then what the cluster knows of it."""
+        found = [crash for crash in crashes.find(self.settings.folder) if crash.host == name]
         with self._saved():
             self.node(name).erase()
             self.state["nodes"].pop(name)
         self.kubectl("delete", "node", name)
+        crashes.require_none(found)
 
     def down(self):
         if self.state is not None:

@@ -5,11 +5,14 @@ import functools
 import glob
 import itertools
 import os
+import pathlib
 import re
 import subprocess
 import sys
 import tempfile
 import time
+
+from netlab import crashes
 
 from .jobs import CORES, Job, Mode
 from .tally import ROOT, Outcome
@@ -26,6 +29,10 @@ ISOLATED = ("setsid", "setpriv", "--pdeathsig=KILL",
             "unshare", "--pid", "--kill-child", "--mount-proc", "--propagation=slave", "bash",
             "-ec", 'mkdir -p /run/netns; mount -t tmpfs --make-shared netns /run/netns; "$@"; exit',
             "bash")
+# Turns on process accounting for that PID namespace, and runs the rest of its arguments. The lab
+# finds crashes on its hosts, and this also finds those of daemons that a case starts elsewhere.
+ACCOUNTED = (sys.executable, "-Sc", "import ctypes, os, sys; "
+             "ctypes.CDLL(None).acct(sys.argv[1].encode()); os.execv(sys.argv[2], sys.argv[2:])")
 # The product's programs, and what makes each in a build folder.
 PROGRAMS = {"weaver": "router/daemon/weaver", "weave": "router/cli/weave",
             "weave-net": "plugin/cni/weave-net", "weave-ipam": "plugin/cni/weave-net",
@@ -130,12 +137,16 @@ def run_one(path, config_name, bin_dir, tests=(), env=None):
     with open(kept, "w", encoding="utf-8") as out, tempfile.TemporaryDirectory(
             prefix="weft-", dir="/tmp", ignore_cleanup_errors=True) as directory:
         os.chmod(directory, 0o755)  # weaver drops root
+        (exits := pathlib.Path(directory, "exits")).touch()
         try:
-            code = subprocess.run([*ISOLATED, sys.executable, path, *tests], timeout=limit,
+            code = subprocess.run([*ISOLATED, *ACCOUNTED, exits, sys.executable, path, *tests],
+                                  timeout=limit,
                                   env=dict(env, WEFT_LAB_DIR=f"{directory}/lab"), stdout=out,
                                   stdin=subprocess.DEVNULL, stderr=subprocess.STDOUT).returncode
         except subprocess.TimeoutExpired:
             note = f"over {limit} s"
+        if _name(path) != "chaos":  # It judges crashes itself, and its breakages cause some.
+            out.writelines(f"FAIL: {crash}\n" for crash in crashes.killed(exits))
     with open(kept, encoding="utf-8", errors="replace") as file:
         log = file.read()
     marks = MARK.findall(log)

@@ -33,7 +33,7 @@ def find(lab_directory: str) -> list[Crash]:
     """Each host has a subdirectory there, with its logs."""
     lab = pathlib.Path(lab_directory)
     return [*(Crash(path.parent.name, text + _tail(path.with_name("weaver.log")))
-              for path in sorted(lab.glob(f"*/{EXITS}")) for text in _killed(path.read_bytes())),
+              for path in sorted(lab.glob(f"*/{EXITS}")) for text in killed(path)),
             *(Crash(path.parent.name, text) for path in sorted(lab.glob("*/*.log"))
               if (text := _report(path)))]
 
@@ -41,14 +41,6 @@ def find(lab_directory: str) -> list[Crash]:
 def require_none(found: list[Crash]) -> None:
     if found:
         raise LabError("\n".join(f"on {crash.host}, {crash.text}" for crash in found))
-
-
-def require_clean_exit(name: str, returncode: int, log: str) -> None:
-    """For a daemon that runs outside the lab's hosts, and whose parent has waited for it."""
-    if -returncode in SIGNALS:
-        raise LabError(_crashed(name, -returncode) + _tail(pathlib.Path(log)))
-    if report := _report(pathlib.Path(log)):
-        raise LabError(report)
 
 
 def require_none_in_journal(journal: str) -> None:
@@ -60,7 +52,9 @@ def require_none_in_journal(journal: str) -> None:
                            + _indented(text[:found.start()].splitlines()[-TAIL_LINES:]))
 
 
-def _killed(records: bytes) -> Iterator[str]:
+def killed(exits: pathlib.Path) -> Iterator[str]:
+    """The crashes in a file of process accounting."""
+    records = exits.read_bytes()
     whole = records[:len(records) - len(records) % RECORD.size]
     for status, pid, padded in RECORD.iter_unpack(whole):
         name = padded.partition(b"\0")[0].decode(errors="replace")

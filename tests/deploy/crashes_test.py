@@ -80,7 +80,7 @@ class Crashes(unittest.TestCase):
     def test_a_crash_of_a_policy_agent_outside_the_hosts_counts(self):
         outcome = self.run_case('lab.npc["n1"].stop(signal.SIGBUS)',
                                 '__import__("policy_lab").Lab() as lab')
-        self.assert_fails(outcome, "weave-npc on n1 crashed with SIGBUS")
+        self.assert_fails(outcome, r"weave-npc \(pid \d+\) crashed with SIGBUS")
 
 
 class Journal(unittest.TestCase):

@@ -107,8 +107,8 @@ class Npc:
     def stop(self, number=15):
         if self.process:
             self.process.send_signal(number)
-            status, self.process = self.process.wait(20), None
-            crashes.require_clean_exit(f"weave-npc on {self.node}", status, self.log)
+            self.process.wait(20)
+            self.process = None
 
     def ask(self, method, path, timeout=5.0):
         """(status, body) of its socket; (0, why) if nobody answers."""
@@ -185,13 +185,14 @@ class Lab:
         return self
 
     def __exit__(self, kind, error, trace):
-        with contextlib.ExitStack() as last:
-            last.callback(self._remove)
-            last.callback(self.api.stop)
-            for npc in getattr(self, "npc", {}).values():
-                if kind or failures():
-                    print(f"--- {npc.node}: end of its log\n" + npc.logged()[-6000:])
-                last.callback(npc.stop, 9)
+        for npc in getattr(self, "npc", {}).values():
+            if kind or failures():
+                print(f"--- {npc.node}: end of its log\n" + npc.logged()[-6000:])
+            npc.stop(9)
+        self.api.stop()
+        found = crashes.find(self.directory)
+        self._remove()
+        crashes.require_none(found)
 
     def _remove(self):
         for ns in netns.names(PREFIX + r"(sw|n1|n2|o|p-.*)"):

@@ -9,7 +9,7 @@ import shutil
 import subprocess
 import tempfile
 
-from harness import PREFIX, ROOT, check, crashes, main, wait_for
+from harness import PREFIX, ROOT, check, main, wait_for
 
 BIN = os.environ.get("WEFT_BIN", f"{ROOT}/build/bin")
 HOST, OTHER, POD = f"{PREFIX}wh", f"{PREFIX}wo", f"{PREFIX}wp"
@@ -65,7 +65,7 @@ def weaver(directory, *arguments, at=HOST):
         yield
     finally:
         daemon.terminate()
-        crashes.require_clean_exit(f"weaver on {at}", daemon.wait(timeout=20), log.name)
+        daemon.wait(timeout=20)
 
 
 def write(path, text):
