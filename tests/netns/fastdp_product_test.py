@@ -7,6 +7,7 @@ import re
 import subprocess
 import sys
 
+import released  # noqa: F401  (so that the runner provides the release, which relay_test.py needs)
 from harness import ROOT, check, main
 
 PROGRAMS = ("spoof", "relay", "pods")
@@ -22,6 +23,9 @@ def again(name):
     said = re.findall(r"^(PASS|FAIL): (.*)$", done.stdout, re.MULTILINE)
     wanted = [(mark, text) for mark, text in said if not OF_ENCRYPTION.search(text)]
     failed = [text for mark, text in wanted if mark == "FAIL"]
+    if done.returncode != 0 and not any(mark == "FAIL" for mark, _ in said):
+        failed.append(f"exit status {done.returncode}")
+    print(*re.findall(r"^SKIP: .*\n", done.stdout, re.MULTILINE), sep="", end="")
     check(f"{name}: all {len(wanted)} statements hold", wanted and not failed, "; ".join(failed))
     if failed or not wanted:
         print(done.stdout.replace("\nPASS: ", "\n  ").replace("\nFAIL: ", "\n  not: "))
