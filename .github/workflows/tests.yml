@@ -33,6 +33,8 @@ jobs:
           sudo modprobe -a br_netfilter tun
           # The sanitizers of clang 14 crash with more address randomization.
           sudo sysctl vm.mmap_rnd_bits=28
+          # The tests of the demo without root need user namespaces.
+          sudo sysctl kernel.apparmor_restrict_unprivileged_userns=0
           # All hosts of a lab share these limits.
           sudo sysctl fs.inotify.max_user_instances=8192 net.core.netdev_max_backlog=16384 \
             net.ipv{4,6}.neigh.default.gc_thresh{2=65536,3=131072}

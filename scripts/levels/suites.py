@@ -29,7 +29,7 @@ QUICK_NETNS = ("disk", "first_use", "kill", "lab", "names", "password")
 QUICK_PROGRAMS = ("weaver", "weave", "weave-net")
 
 # Only code that has threads can have a data race.
-THREADED_UNIT = ("io", "name_server", "privsep", "swift_edge")
+THREADED_UNIT = ("daemon", "io", "name_server", "privsep", "swift_edge")
 THREADED_NETNS = ("kill", "names.names", "ping_from", "queues.light_and_heavy",
                   "queues.most_workers", "queues.slow_destination", "queues.unequal_hosts",
                   "self_test", "swift_peers", "tcp.without_udp")
@@ -109,7 +109,8 @@ SUITES = (
     Suite("large", "limits, overload, large meshes, and Debian 13's runtimes and firewalls",
           [parts.netns(LARGE, env=FULL_SIZE)], CORES),
     Suite("releases", "upgrades, rollbacks and mixed meshes with each earlier release",
-          [parts.netns(MIXED, release=commit) for commit in history.EARLIER_RELEASES]),
+          [parts.netns(MIXED, release=commit) for commit in history.EARLIER_RELEASES],
+          packages=["releases"]),
     Suite("kernels", "namespace tests under Linux 5.10, 6.1 and 6.12, in QEMU",
           [parts.kernel_tests()], CORES, ["kernels"]),
     Suite("machines", "virtual machines with systemd: drivers, a reboot and a power cut",
