@@ -3,6 +3,7 @@
 import contextlib
 import functools
 import math
+import os
 import subprocess
 import time
 from collections.abc import Iterable, Iterator, Sequence
@@ -15,6 +16,9 @@ from .tally import ROOT, Outcome, Tally
 
 # The longest jobs of an earlier run, as in build/logs/times.tsv.
 DURATIONS = f"{ROOT}/scripts/levels/durations.tsv"
+# These add tests, or change only where and how fast they run.
+HARMLESS_VARIABLES = ("WEFT_BROWSER", "WEFT_BROWSER_DRIVER", "WEFT_CLUSTER_CACHE", "WEFT_JOBS",
+                      "WEFT_LAB_PREFIX", "WEFT_REAL_WEAVE", "WEFT_ROOTS", "WEFT_TESTS_AT_ONCE")
 
 
 def longest_first(jobs: Iterable[Job]) -> list[Job]:
@@ -65,15 +69,16 @@ class Run:
         """Records a pass, if the sources were one commit from its start to its end."""
         progress.say(f"suite  {suite.name}: {suite.summary}")
         commit, start, first = history.clean_commit(), time.monotonic(), len(self.tally.outcomes)
+        if why_not := _why_not_recorded(commit):
+            progress.say(f"suite  {suite.name} will not be recorded, because {why_not}")
         self.suite(suite, selection, is_strict=True)
         outcomes = self.tally.outcomes[first:]
         if any(one.failed for one in outcomes):
             progress.say(f"suite  {suite.name} failed")
         elif not any(one.passed for one in outcomes):
             self._fail(suite, "it has tested nothing")
-        elif not commit or commit != history.clean_commit():
-            progress.say(f"suite  {suite.name} passed, but that is not recorded, because the "
-                         "sources were not one clean commit throughout")
+        elif why_not := _why_not_recorded(commit):
+            progress.say(f"suite  {suite.name} passed, but is not recorded, because {why_not}")
         else:
             record.write(suite.name, record.Pass(
                 commit, time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime()),
@@ -90,6 +95,16 @@ class Run:
             yield
         finally:
             self.stages.append((name, time.monotonic() - start))
+
+
+def _why_not_recorded(commit: str) -> str:
+    """`commit` is the clean commit at the suite's start, if there was one."""
+    if changed := sorted(name for name in os.environ
+                         if name.startswith("WEFT_") and name not in HARMLESS_VARIABLES):
+        return f"these variables may change what it tests: {' '.join(changed)}"
+    if not commit:
+        return "the sources have uncommitted changes, or are not a git checkout"
+    return "" if commit == history.clean_commit() else "the sources changed while it ran"
 
 
 def _install(groups: Sequence[str]) -> str:

@@ -107,6 +107,7 @@ class Command(unittest.TestCase):
         self.enterContext(mock.patch.multiple(suites, QUICK=table["c"], CI=table["b"]))
         self.enterContext(mock.patch.object(namespaces, "obstacle", return_value=""))
         self.enterContext(mock.patch("levels.progress.start"))
+        self.enterContext(mock.patch.dict(os.environ, {"PATH": os.environ["PATH"]}, clear=True))
 
     def git(self, *words):
         return subprocess.check_output(["git", "-c", "user.name=t", "-c", "user.email=t@localhost",
@@ -163,6 +164,11 @@ class Command(unittest.TestCase):
         self.results["a"] = edit_and_commit
         self.assertEqual((self.call("--suite a"), record.read()), (0, {}))
         self.assertIn("not recorded", self.output)
+
+    def test_nothing_is_recorded_if_a_variable_may_have_narrowed_the_suite(self):
+        for name, recorded in (("WEFT_CNI_CYCLES", []), ("WEFT_JOBS", ["a"])):
+            with mock.patch.dict(os.environ, {name: "1"}):
+                self.assertEqual((self.call("--suite a"), [*record.read()]), (0, recorded))
 
     def test_nothing_is_recorded_for_a_part_of_a_suite_or_for_ci(self):
         for line in ("--suite a --only sim", "--all --only sim", "--ci"):
