@@ -381,17 +381,21 @@ void Path::on_deadline(TimePoint now, TunnelEffects& out) {
     sent_.pop_front();
   if (state_ == State::down && retry_at_ && *retry_at_ <= now) return begin_probing(now, out);
   if (state_ != State::probing && state_ != State::up) return;
+  const auto send_urgent = [&] {
+    if (const auto urgent = next_urgent(); urgent && *urgent <= now)
+      send(now, {.stream = next_stream()}, true, out);
+  };
   if (heartbeat_at_ && *heartbeat_at_ <= now) {
     send_heartbeat(now, out);
     mtu_.hasten(now, kWithHeartbeat);
     ports_.hasten(now, kWithHeartbeat);
     batches_.hasten(now, kWithHeartbeat);
-  } else if (const auto urgent = next_urgent(); urgent && *urgent <= now) {
-    send(now, {.stream = next_stream()}, true, out);
   }
+  send_urgent();
   const bool idle_check = pace_ == Pace::watched && now >= idle_check_at_;
   if (idle_check) idle_check_at_ = now + kCheckWatched;
   run_checks(now, idle_check, out);
+  send_urgent();  // The checks may have brought the path up, with its heartbeats already overdue.
   if (const auto lost = lost_at(); lost && *lost <= now) on_silence(now, out);
 }
 
