@@ -138,6 +138,7 @@ def report_times(stages: list[tuple[str, float]], outcomes: list[Outcome], total
 def main() -> int:
     options = arguments()
     if options.suites:
+        signal.signal(signal.SIGPIPE, signal.SIG_DFL)  # for `| head`
         list_suites()
         return 0
     # scripts/test checks this before it installs iproute2, and so may not have tried any links.
