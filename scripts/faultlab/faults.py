@@ -11,7 +11,7 @@ from . import shim, software
 from .deployment import RESTARTS, Line
 from .machine import Machine
 from .mesh import Mesh
-from .network import GATEWAY, SERVER
+from .network import SERVER, gateway_of
 from .world import Host, World
 
 OF_THE_SHIM = ("stalled-disk", "full-disk", "clock-jump")
@@ -100,7 +100,7 @@ def _change_host_network(mesh: Mesh, one: Line, world: World, host: Host) -> Non
         mesh.before_weft[host.name] |= {
             row for row in software.state_of(ns)
             if row.startswith("eth0 ") or " dev eth0" in row and "proto kernel" in row
-            or row.startswith(f"default via {GATEWAY} dev eth0")}
+            or row.startswith(f"default via {gateway_of(host)} dev eth0")}
     elif kind == "unplug":
         netns.ip(ns, f"link set lan{one.words[-1]} {'up' if one.kind == 'repair' else 'down'}")
         # The host may have booted while it was unplugged.
