@@ -135,4 +135,22 @@ def rebind():
     nft(f"{PREFIX}h1", "delete table ip lab_silence\n")
 
 
-main(narrow_paths, behind_nat)
+def tunnel_flows(host):
+    table = netns.sh(*netns.command(f"{PREFIX}{host}", "cat", "/proc/net/nf_conntrack"))
+    return re.findall(r"udp +17 \d+ \S+ \S+ sport=\d+ dport=6783 .*", table)
+
+
+def tracked_flows():
+    """A full conntrack table evicts the flows that are not assured."""
+    with running("--hosts", "2", "--password", "x", "--", "--workers=2"):
+        all_on_swift()
+        with load("1M", 8):
+            wait_for("the flows of all eight threads are assured on both hosts", 15,
+                     lambda: all(sum("[ASSURED]" in flow for flow in tunnel_flows(host)) >= 8
+                                 for host in ("h1", "h2")),
+                     lambda: "\n".join(tunnel_flows("h1")))
+        errors = netns.sh(*netns.command(f"{PREFIX}h1", "nstat", "-asz", "UdpInErrors")).split()[-2]
+        check("the replies do not count as UDP errors", errors == "0", errors)
+
+
+main(narrow_paths, behind_nat, tracked_flows)

@@ -38,16 +38,6 @@ void enlarge(int fd, int forced, int unforced) {
   }
 }
 
-// Nobody reads this socket, so what strangers send to its port must not wait in the kernel: a
-// filter drops it. Where none is allowed, the smallest buffer is soon full.
-void drop_all(int fd) {
-  sock_filter drop BPF_STMT(BPF_RET | BPF_K, 0);
-  const sock_fprog program{.len = 1, .filter = &drop};
-  // Transmit timestamps need room in that buffer too.
-  if (::setsockopt(fd, SOL_SOCKET, SO_ATTACH_FILTER, &program, sizeof program) == 0) return;
-  static_cast<void>(set(fd, SOL_SOCKET, SO_RCVBUF, 0));
-}
-
 // As sleeve's socket is, whose port these share: "::" takes IPv4, too, and another address may
 // still be tentative.
 bool prepare_ipv6(int fd, const IpAddr& ip) {
@@ -70,11 +60,7 @@ Result<UniqueFd> open_socket(Endpoint at, Use use) {
     return failure("cannot prepare a socket for IPv6");
   }
   enlarge(fd.value(), SO_SNDBUFFORCE, SO_SNDBUF);
-  if (use == Use::sending) {
-    drop_all(fd.value());
-  } else {
-    enlarge(fd.value(), SO_RCVBUFFORCE, SO_RCVBUF);
-  }
+  if (use != Use::sending) enlarge(fd.value(), SO_RCVBUFFORCE, SO_RCVBUF);
   if (use == Use::common && !set(fd.value(), SOL_SOCKET, SO_REUSEPORT, 1)) {
     return failure("cannot share a port");
   }

@@ -16,8 +16,8 @@ namespace weft::swift {
 struct WorkerSockets {
   // Receives on the common port, and can send from it.
   UniqueFd common;
-  // Sends from a port of its own, which makes a flow that RSS and GRO can tell from others. Never
-  // read: the kernel drops what comes to that port.
+  // Sends from a port of its own, which makes a flow that RSS and GRO can tell from others. The
+  // worker discards what arrives there.
   UniqueFd own;
   // Receives and sends on a second port that all workers share, for direct paths; or there is none.
   UniqueFd direct;

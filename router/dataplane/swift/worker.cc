@@ -9,6 +9,7 @@
 
 #include <pthread.h>
 #include <sys/epoll.h>
+#include <sys/socket.h>
 #include <sys/syscall.h>
 #include <unistd.h>
 
@@ -55,6 +56,12 @@ void shorten_slice() {
   static_cast<void>(::syscall(SYS_sched_setattr, 0, &attributes, 0));
 }
 
+// Replies to a thread's own port exist only for connection tracking. A socket filter could drop
+// them, but the kernel would count each as a UDP receive error.
+void discard_datagram(int socket) {
+  static_cast<void>(::recv(socket, nullptr, 0, MSG_DONTWAIT));
+}
+
 }  // namespace
 
 Worker::Worker(Parts parts)
@@ -66,8 +73,8 @@ Worker::Worker(Parts parts)
       source_(sockets_.common.value()),
       sender_(sockets_),
       epoll_(::epoll_create1(EPOLL_CLOEXEC)) {
-  for (const int fd :
-       {link_.bell().fd(), sockets_.common.value(), tap_fd_, sockets_.direct.value()}) {
+  for (const int fd : {link_.bell().fd(), sockets_.common.value(), tap_fd_, sockets_.own.value(),
+                       sockets_.direct.value()}) {
     epoll_event wanted{.events = EPOLLIN, .data = {.fd = fd}};
     ensure(fd < 0 || ::epoll_ctl(epoll_.value(), EPOLL_CTL_ADD, fd, &wanted) == 0,
            "no file descriptor or memory left for a worker's epoll");
@@ -110,7 +117,7 @@ void Worker::run() {
 // One call in each turn is cheaper than reads that find nothing.
 Worker::Readable Worker::wait(int timeout_ms) {
   ++waits_;
-  std::array<epoll_event, 4> events{};
+  std::array<epoll_event, 5> events{};
   const int count = ::epoll_wait(epoll_.value(), events.data(), events.size(), timeout_ms);
   Readable readable;
   for (int i = 0; i < count; ++i) {
@@ -118,6 +125,7 @@ Worker::Readable Worker::wait(int timeout_ms) {
     const int fd = event.data.fd;
     if ((event.events & EPOLLERR) != 0) sender_.read_timestamps(fd);
     if (fd == link_.bell().fd()) link_.bell().silence();
+    if (fd == sockets_.own.value() && (event.events & EPOLLIN) != 0) discard_datagram(fd);
     readable.datagrams |= fd == sockets_.common.value();
     readable.frames |= fd == tap_fd_;
     readable.direct |= fd == sockets_.direct.value();

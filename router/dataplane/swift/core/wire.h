@@ -85,7 +85,7 @@ struct Probe {
   // mtu_probe and mtu_echo: size of the outer IP packet of the probe, else 0. The probe is padded
   // to it, the echo is not.
   std::uint16_t packet_size = 0;
-  // echo and mtu_echo: the source of the answered datagram, as its receiver saw it.
+  // Echoes: the answered datagram's source, as its receiver saw it. Port tests: the tested port.
   Endpoint seen;
 
   // Of the body. An address of IPv6 follows the others' bytes, and leaves zeros in place of IPv4's.

@@ -285,6 +285,12 @@ void Path::answer(TimePoint now, std::uint8_t stream, Endpoint from, const Probe
                                   .number = probe.number,
                                   .packet_size = sized ? probe.packet_size : std::uint16_t{0},
                                   .seen = from}});
+  // A full conntrack table evicts flows that never had a reply, and the frames in them are lost.
+  if (!probe.main_port && probe.seen.port == from.port && from.ip == remote_.ip) {
+    ProbeOut copy = out.probes.back();
+    copy.way.to = from;
+    out.probes.push_back(copy);
+  }
 }
 
 void Path::on_echo(TimePoint now, const Probe& echo, TunnelEffects& out) {
@@ -414,8 +420,10 @@ void Path::run_checks(TimePoint now, bool even_if_idle, TunnelEffects& out) {
     maybe_up(now, out);
     std::vector<std::uint8_t> streams;
     if (even_if_idle || !ports_paused()) ports_.on_deadline(now, streams);
-    for (const std::uint8_t stream : streams)
+    for (const std::uint8_t stream : streams) {
       send(now, {.purpose = Purpose::port, .stream = stream}, false, out);
+      out.probes.back().probe.seen.port = config_.stream_ports[stream];
+    }
   });
 }
 

@@ -221,21 +221,6 @@ TEST_CASE("udp group: too big: a datagram that the link cannot carry is told as 
   CHECK_FALSE(sender.refusal());
 }
 
-TEST_CASE("udp group: own port: what strangers send there does not wait in the kernel") {
-  ControlSocket control;
-  const auto group = open_udp_group(control.fd(), control.at(), {1}).value();
-  const int own = group[0].own.value();
-  sockaddr_in address{};
-  socklen_t size = sizeof address;
-  REQUIRE(::getsockname(own, reinterpret_cast<sockaddr*>(&address), &size) == 0);
-  ControlSocket stranger;
-  stranger.send({.ip = control.at().ip, .port = ntohs(address.sin_port)}, Bytes(1000));
-  // It comes after the other one.
-  stranger.send(control.at(), Bytes(1000));
-  REQUIRE(wait_readable(control.fd()));
-  CHECK_FALSE(wait_readable(own, 0));
-}
-
 TEST_CASE("udp group: errors: a port that others hold is refused, as is a senseless number") {
   ControlSocket control;
   CHECK(open_udp_group(control.fd(), control.at(), {0}).error().code == Errc::bad_value);

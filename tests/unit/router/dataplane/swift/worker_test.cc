@@ -50,6 +50,7 @@ class EdgeHost {
       REQUIRE(::socketpair(AF_UNIX, SOCK_DGRAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0, pair) == 0);
       taps.emplace_back(pair[0]);
       pods.emplace_back(pair[1]);
+      own_sockets.emplace_back(::dup(sockets[i].own.value()));
       links.emplace_back(std::size_t{1} << 16, bell);
       workers.push_back(std::make_unique<Worker>(
           Worker::Parts{.forwarder = {.us = name,
@@ -103,7 +104,7 @@ class EdgeHost {
   PeerName name;
   ControlSocket control;
   Doorbell bell;
-  std::vector<UniqueFd> taps, pods;
+  std::vector<UniqueFd> taps, pods, own_sockets;
   std::list<WorkerLink> links;
   std::vector<std::unique_ptr<Worker>> workers;
   Reports reports;
@@ -339,6 +340,21 @@ TEST_CASE("swift worker: hostile: what is no datagram of a tunnel is counted and
     std::this_thread::yield();
   }
   CHECK(b.reports.learnts.empty());
+}
+
+TEST_CASE("swift worker: own port: what strangers send there does not wait in the kernel") {
+  EdgeHost a(1);
+  const UniqueFd& own = a.own_sockets[0];
+  ControlSocket stranger;
+  for (int i = 0; i < 20; ++i)
+    stranger.send(a.control.at().with_port(port_of(own)), Bytes(1000));
+  // It arrives after the others.
+  stranger.send(a.control.at(), Bytes(1000));
+  REQUIRE(wait_readable(a.control.fd()));
+  for (int waited = 0; waited < 5000 && wait_readable(own.value(), 0); ++waited)
+    ::poll(nullptr, 0, 1);
+  CHECK_FALSE(wait_readable(own.value(), 0));
+  CHECK(a.links.front().counters().receive_calls == 0);
 }
 
 TEST_CASE("swift worker: queue: a frame that control has no room for is dropped and counted") {

@@ -159,6 +159,18 @@ TEST_CASE("swift path: ports: streams use their own where those get through") {
   CHECK_FALSE(ends.dialler.applied->one_source_port);
 }
 
+TEST_CASE("swift path: ports: each own port gets a reply, unless a NAT translates it") {
+  TwoEnds ends(8);
+  ends.run_for(1s);
+  for (const TwoEnds::End* end : {&ends.dialler, &ends.acceptor})
+    CHECK(end->replied_ports == std::set(end->ports.begin(), end->ports.end()));
+  TwoEnds translated(9);
+  translated.faults.nat = Endpoint{Ipv4Addr{0xc0000201}, 31000};
+  translated.run_for(5s);
+  CHECK(translated.both_up());
+  CHECK(translated.dialler.replied_ports.empty());
+}
+
 TEST_CASE("swift path: nat: the outside address is learnt, and one source port serves") {
   TwoEnds ends(9);
   ends.faults.nat = Endpoint{Ipv4Addr{0xc0000201}, 31000};

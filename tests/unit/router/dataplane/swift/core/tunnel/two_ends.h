@@ -56,6 +56,7 @@ class TwoEnds {
     std::unique_ptr<swift::Tunnel> tunnel;
     Endpoint address;
     std::vector<std::uint16_t> ports;
+    std::set<std::uint16_t> replied_ports;  // those to which the other end has sent a probe
     swift::TunnelEffects out;
     std::uint64_t version = 0;
     std::optional<swift::TunnelSpec> wanted;
@@ -112,13 +113,13 @@ class TwoEnds {
     if (end.out.spec_changed) publish(end);
     // What is handed to workers in order arrives in order, unless they are slow to take a Spec
     // over.
-    for (const auto& [stream, probe, way] : end.out.probes) {
+    for (const swift::ProbeOut& out : end.out.probes) {
       using swift::ProbeKind;
-      if (probe.kind != ProbeKind::echo && probe.kind != ProbeKind::mtu_echo) {
+      if (out.probe.kind != ProbeKind::echo && out.probe.kind != ProbeKind::mtu_echo) {
         end.asked_at.insert(now);
       }
       later(std::min(faults.apply_delay, Duration(2ms)),
-            [this, &end, s = stream, p = probe] { send_probe(end, s, p); });
+            [this, &end, out] { send_probe(end, out); });
     }
     for (const auto& line : end.out.log)
       end.log.push_back(line.text);
@@ -196,8 +197,13 @@ class TwoEnds {
            (!end.applied->encrypted || end.applied->send_epoch);
   }
 
-  void send_probe(End& end, std::uint8_t stream, const swift::Probe& probe) {
+  void send_probe(End& end, const swift::ProbeOut& out) {
+    const auto& [stream, probe, way] = out;
     if (!can_send(end)) return;
+    if (way.to.port != 0) {
+      other(end).replied_ports.insert(way.to.port);
+      return;
+    }
     const Endpoint from{end.address.ip, probe.main_port ? end.address.port : end.ports.at(stream)};
     const bool padded = probe.kind == swift::ProbeKind::mtu_probe;
     transmit(end, from, padded ? probe.packet_size : 80, stream, probe);
