@@ -38,19 +38,24 @@ def ratios():
 
 
 def bad_arguments():
-    for arguments in ("none", "vxlan+--workers=2", "--compare /none", "-m relay vxlan", "-r 0"):
+    for arguments in ("none", "vxlan+--workers=2", "--compare /none", "-m relay vxlan", "-r 0",
+                      "swift@0"):
         check(f"{arguments} is refused", bench(arguments).returncode == 2)
 
 
 @slow
 def short_run():
     done = bench("-r 1 --slow-seconds 3 -o json -m quiet -m transfers -m relay -m fallback "
-                 "-m uplink -m memory swift+--workers=2 vxlan")
+                 "-m quiet-cpu -m quiet-1mb -m stream-cpu -m uplink -m memory "
+                 "swift+--workers=2 vxlan")
     check("it succeeds", done.returncode == 0, done.stderr)
     check("it leaves no namespace", not netns.names(re.escape(PREFIX) + "b.*"))
     found = json.loads(done.stdout)
-    for name in ("quiet", "transfers", "relay / relay-equal", "fallback / lossy",
-                 "uplink / uplink-host"):
+    check("only weaver has its unit's weight",
+          found["weights"] == "swift+--workers=2 1000, vxlan 100, each container 100",
+          found["weights"])
+    for name in ("quiet", "quiet-cpu", "quiet-1mb", "stream-cpu", "transfers",
+                 "relay / relay-equal", "fallback / lossy", "uplink / uplink-host"):
         check(f"there is a ratio for {name}", bool(found["ratios"][name]))
     check("the uplink limits the rate", 0 < found["medians"]["uplink Mbit/s"]["vxlan"] < 11)
 

@@ -2,13 +2,14 @@
 """The traffic of each measurement. Each function returns its main figure first."""
 import contextlib
 import json
+import os
 import re
 import statistics
 import subprocess
 import sys
 import tempfile
 import time
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from pathlib import Path
 
 from netlab import netns, poor_link, underlay
@@ -16,7 +17,7 @@ from netlab.lab import Lab
 
 from .. import daemon, traffic, variants
 from ..variants import Pods
-from . import probes
+from . import probes, weights
 from .meshes import Mesh, neighbor
 
 Figures = dict[str, float]
@@ -34,8 +35,9 @@ http {
 
 @contextlib.contextmanager
 def _process(ns: str, *argv: object) -> Iterator[subprocess.Popen[str]]:
-    """It gets a session, and with it a share of the cores, as a container would."""
-    with subprocess.Popen(netns.command(ns, *map(str, argv)), text=True, start_new_session=True,
+    """Without CPU weights, its session gives it a share of the cores, as a container would have."""
+    command = weights.in_container(ns, netns.command(ns, *map(str, argv)))
+    with subprocess.Popen(command, text=True, start_new_session=True,
                           stdout=subprocess.PIPE, stderr=subprocess.PIPE) as process:
         try:
             yield process
@@ -89,13 +91,20 @@ def stream(mesh: Mesh, seconds: int, streams: int = 1, omit: int = 0) -> Figures
         return _goodput(client, seconds + omit)
 
 
+@contextlib.contextmanager
+def _redis(pods: Pods, clients: int, requests: int) -> Iterator[subprocess.Popen[str]]:
+    with (tempfile.TemporaryDirectory(prefix="weft-bench-") as directory,
+          _server(pods.second, 6379, "redis-server", "--save", "", "--dir", directory,
+                  "--protected-mode", "no"),
+          _process(pods.first, "redis-benchmark", "-h", pods.address, "--csv", "-t", "set",
+                   "-d", 100, "-c", clients, "-n", requests) as client):
+        yield client
+
+
 def redis(mesh: Mesh, seconds: int, clients: int, requests: int) -> Figures:
     """redis-benchmark has no time limit, so `requests` stand for a second."""
-    with (tempfile.TemporaryDirectory(prefix="weft-bench-") as directory,
-          _server(mesh.pods.second, 6379, "redis-server", "--save", "", "--dir", directory,
-                  "--protected-mode", "no")):
-        text = _run(mesh.pods.first, seconds, "redis-benchmark", "-h", mesh.pods.address, "--csv",
-                    "-t", "set", "-d", 100, "-c", clients, "-n", requests * seconds)
+    with _redis(mesh.pods, clients, requests * seconds) as client:
+        text = _output(client, seconds)
     return {"requests/s": float(re.findall(r'"SET","([\d.]+)"', text)[0])}
 
 
@@ -112,14 +121,64 @@ def nginx(mesh: Mesh, seconds: int, size: int, connection: str = "keep-alive") -
     return {"requests/s": float(re.findall(r"Requests/sec: *(\S+)", text)[0])}
 
 
-def quiet(mesh: Mesh, seconds: int) -> Figures:
+# Keeps the first pods busy for at least so many seconds, and fills in its own figures at the end.
+Busy = Callable[[Pods, int], contextlib.AbstractContextManager[Figures]]
+
+
+@contextlib.contextmanager
+def busy_streams(pods: Pods, seconds: int) -> Iterator[Figures]:
+    figures: Figures = {}
+    with _iperf(pods, 16, seconds) as client:
+        yield figures
+        figures["busy Mbit/s"] = _goodput(client, seconds)["Mbit/s"]
+
+
+@contextlib.contextmanager
+def busy_transfers(pods: Pods, seconds: int) -> Iterator[Figures]:
+    figures: Figures = {}
+    with (_server(pods.second, probes.PORT, *PROBES, "sink"),
+          _process(pods.first, *PROBES, "crowd", pods.address, seconds) as client):
+        yield figures
+        figures["busy transfers/s"] = json.loads(_output(client, seconds))["count"] / seconds
+
+
+@contextlib.contextmanager
+def busy_redis(pods: Pods, _seconds: int) -> Iterator[Figures]:
+    with _redis(pods, 50, 10**9) as client:
+        yield {}
+        _require_running(client)
+
+
+@contextlib.contextmanager
+def busy_cores(pods: Pods, _seconds: int) -> Iterator[Figures]:
+    """Each of the two pods has one CPU-bound program for each core."""
+    with contextlib.ExitStack() as stack:
+        programs = [stack.enter_context(_process(ns, "sha256sum", "/dev/zero"))
+                    for ns in (pods.first, pods.second) for _ in os.sched_getaffinity(0)]
+        yield {}
+        for program in programs:
+            _require_running(program)
+
+
+def _require_running(process: subprocess.Popen[str]) -> None:
+    if process.poll() is not None:
+        raise netns.LabError(f"{process.args!r} ended early: {_output(process, 0)}")
+
+
+def quiet(mesh: Mesh, seconds: int, busy: Busy) -> Figures:
     with (neighbor(mesh, 1) as (first, _), neighbor(mesh, 2) as (second, address),
           _server(second, probes.PORT, *PROBES, "echo")):
         traffic._wait_connected(Pods(first, second, address))
-        with _iperf(mesh.pods, 16, seconds + 1) as busy:
+        with busy(mesh.pods, seconds + 1) as its_figures:
             time.sleep(RAMP_SECONDS)
             found = json.loads(_run(first, seconds, *PROBES, "quiet", address, seconds))
-            return {**found, "busy Mbit/s": _goodput(busy, seconds)["Mbit/s"]}
+        return {**found, **its_figures}
+
+
+def on_busy_hosts(mesh: Mesh, seconds: int, load: Callable[[Mesh, int], Figures]) -> Figures:
+    with (neighbor(mesh, 1) as (first, _), neighbor(mesh, 2) as (second, address),
+          busy_cores(Pods(first, second, address), seconds)):
+        return load(mesh, seconds)
 
 
 def transfers(mesh: Mesh, seconds: int) -> Figures:

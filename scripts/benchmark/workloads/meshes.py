@@ -3,6 +3,7 @@
 import contextlib
 import dataclasses
 import json
+import re
 from collections.abc import Callable, Iterator
 
 from netlab import netns
@@ -10,6 +11,7 @@ from netlab.lab import Lab, Settings
 
 from .. import variants
 from ..variants import Pods
+from . import weights
 
 # The first can run only once at a time, and the lab selects CUBIC for IPv4 only.
 KINDS = [kind for kind in variants.ALL if kind not in ("swift-policies", "swift-ipv6")]
@@ -18,13 +20,17 @@ Setup = Callable[[str], contextlib.AbstractContextManager[Pods]]
 
 
 class Variant:
-    """Written as KIND[=BIN][+FLAG]…"""
+    """Written as KIND[=BIN][@WEIGHT][+FLAG]…"""
 
     def __init__(self, text: str) -> None:
         self.name = text
         head, *self.flags = text.split("+")
-        self.kind, _, directory = head.partition("=")
+        self.kind, directory, weight = re.findall(r"^(.*?)(?:=(.*?))?(?:@(\d+))?$", head)[0]
         self.bin = directory or variants.settings().bin
+        # The unit's weight would slow the other tunnels down.
+        usual = weights.of_unit() if self.kind in variants.OF_WEFT else weights.DEFAULT
+        self.weight = int(weight or usual)
+        self.is_customized = bool(directory or self.flags)
 
 
 @dataclasses.dataclass(frozen=True)
@@ -44,6 +50,8 @@ def running(number: int, variant: Variant, setup: Setup) -> Iterator[Mesh]:
         if variant.kind not in variants.OF_WEFT:
             for host in ("h1", "h2"):
                 variants.masquerade(mesh.ns(host))
+        for ns in netns.names(re.escape(mesh.ns("h")) + r"\d+"):
+            weights.assign(ns, variant.weight)
         for ns in (pods.first, pods.second):
             # A connection must not inherit what TCP has learned in another measurement.
             netns.sysctl(ns, net__ipv4__tcp_no_metrics_save=1)
@@ -68,4 +76,6 @@ def neighbor(mesh: Mesh, host: int) -> Iterator[tuple[str, str]]:
             netns.ip(ns, f"addr add {address} dev eth0", *(f"route add {r}" for r in routes))
         yield ns, address.split("/")[0]
     finally:
+        if lab.state and name in lab.state["pods"]:
+            lab.del_pod(name)
         netns.delete(ns)

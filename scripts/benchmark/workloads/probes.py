@@ -2,17 +2,18 @@
 """Small clients and their servers, which run in pods. A client prints its figures as JSON.
 
 usage: probes.py echo | sink
-       probes.py quiet | transfers  ADDRESS SECONDS"""
+       probes.py quiet | transfers | crowd  ADDRESS SECONDS"""
 import json
 import select
 import socket
 import sys
 import time
+from concurrent.futures import ThreadPoolExecutor
 
 PORT = 5203
 FLOWS, REQUESTS_A_SECOND, REQUEST_BYTES = 32, 400, 64
 LOST_AFTER_SECONDS = 0.5
-TRANSFER_BYTES = 1_000_000
+TRANSFER_BYTES, TRANSFERS_AT_ONCE = 1_000_000, 16
 
 
 def percentiles(seconds: list[float]) -> dict[str, float]:
@@ -49,12 +50,16 @@ def quiet(address: str, seconds: float) -> dict[str, float]:
 
 
 def sink() -> None:
-    buffer = bytearray(TRANSFER_BYTES)
-    with socket.create_server(("", PORT)) as server:
+    def serve() -> None:
+        buffer = bytearray(TRANSFER_BYTES)
         while True:
             with server.accept()[0] as connection:
                 while connection.recv_into(buffer):
                     pass
+
+    with socket.create_server(("", PORT)) as server, ThreadPoolExecutor(TRANSFERS_AT_ONCE) as pool:
+        for _ in range(TRANSFERS_AT_ONCE):
+            pool.submit(serve)
 
 
 def transfers(address: str, seconds: float) -> dict[str, float]:
@@ -69,9 +74,15 @@ def transfers(address: str, seconds: float) -> dict[str, float]:
     return {**percentiles(times), "count": len(times)}
 
 
+def crowd(address: str, seconds: float) -> dict[str, float]:
+    with ThreadPoolExecutor(TRANSFERS_AT_ONCE) as pool:
+        started = [pool.submit(transfers, address, seconds) for _ in range(TRANSFERS_AT_ONCE)]
+        return {"count": sum(one.result()["count"] for one in started)}
+
+
 if __name__ == "__main__":
     if len(sys.argv) == 2:
         {"echo": echo, "sink": sink}[sys.argv[1]]()
     else:
-        client = {"quiet": quiet, "transfers": transfers}[sys.argv[1]]
+        client = {"quiet": quiet, "transfers": transfers, "crowd": crowd}[sys.argv[1]]
         print(json.dumps(client(sys.argv[2], float(sys.argv[3]))))
