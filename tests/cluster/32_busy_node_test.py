@@ -9,6 +9,7 @@ import time
 
 from harness import (SPACE, SYSTEM, apply, check, cluster, ensure_installed, images, kubectl, main,
                      netns, pod_spec, rolled_out, start_web, wait_for)
+from netlab import batching
 
 SHARE_MIN = 0.4
 
@@ -66,4 +67,15 @@ def test_busy_neighbor():
     rolled_out()
 
 
-main(test_busy_neighbor)
+def test_batching_in_a_pod():
+    ensure_installed()
+    rolled_out()
+    source, target = list(start_web().values())[:2]
+    weaver = batching.find_weaver(cluster().node(source.node).ns)
+    check("weaver batches many small frames", os.SCHED_BATCH in batching.policies_under_load(
+        weaver, source.netns(), target.address, 20))
+    wait_for("it stops batching when they end", 5,
+             lambda: batching.policies(weaver) == {os.SCHED_OTHER})
+
+
+main(test_batching_in_a_pod, test_busy_neighbor)

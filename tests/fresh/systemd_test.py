@@ -16,7 +16,7 @@ ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__)
 sys.path.insert(0, f"{ROOT}/scripts")
 
 import roots  # noqa: E402  (the path comes first)
-from netlab import crashes, netns, underlay  # noqa: E402
+from netlab import batching, crashes, netns, underlay  # noqa: E402
 
 BIN = os.environ.get("WEFT_BIN", f"{ROOT}/build/bin")
 RELEASED = os.environ.get("WEFT_RELEASED_DEB")
@@ -244,6 +244,13 @@ class Mesh(unittest.TestCase):
             host.sh(f"test {access};"
                     f"setpriv --reuid=weft --regid=weft --clear-groups test ! {access}")
 
+    def batches_in_its_sandbox(self, host, address):
+        host.until(lambda: " 0% packet loss" in host.sh(
+            f"weave expose; ping -c 1 -w 2 {address}", check=False), f"answer of {address}")
+        weaver = batching.find_weaver(host.ns)
+        self.assertIn(os.SCHED_BATCH, batching.policies_under_load(weaver, host.ns, address, 20))
+        host.until(lambda: batching.policies(weaver) == {os.SCHED_OTHER}, "end of batching")
+
     def test_hosts_join_by_invitation_and_are_one_again_after_a_reboot(self):
         deb = package()
         base = roots.debian("bookworm", [*BASE, *needed_by(deb)])
@@ -264,6 +271,7 @@ class Mesh(unittest.TestCase):
             print(f"one mesh after {time.monotonic() - start:.1f} s")
             address = hosts[2].sh("weave expose --no-forward").split()[0]
             self.assertRegex(address, r"^10\.50\.", "the invitation brings the range")
+            self.batches_in_its_sandbox(hosts[0], address)
             self.add_route_and_rules(hosts)
             self.runs_without_root(hosts[0])
         with self.booted(layers) as hosts:

@@ -10,8 +10,8 @@
 #include <pthread.h>
 #include <sys/epoll.h>
 #include <sys/socket.h>
-#include <sys/syscall.h>
-#include <unistd.h>
+
+#include "router/dataplane/swift/thread_scheduling.h"
 
 namespace weft::swift {
 namespace {
@@ -29,31 +29,6 @@ TimePoint monotonic_now() {
   timespec now{};
   ::clock_gettime(CLOCK_MONOTONIC, &now);
   return TimePoint(std::chrono::seconds(now.tv_sec) + std::chrono::nanoseconds(now.tv_nsec));
-}
-
-// The scheduler's time slice for a worker. A short slice also means an early deadline: a worker
-// that wakes up need not wait until a busy process of its core has used up its own, ten times
-// longer slice. Linux 6.12 and later; older kernels ignore it. Not SCHED_FIFO: under full load
-// workers would take a host's cores from everything else.
-constexpr std::uint64_t kSliceNs = 300'000;
-
-// struct sched_attr of linux/sched/types.h, its first version, which libc does not declare.
-struct SchedulingAttributes {
-  std::uint32_t size = 48;
-  std::uint32_t policy = 0;
-  std::uint64_t flags = 0;
-  std::int32_t nice = 0;
-  std::uint32_t priority = 0;
-  std::uint64_t runtime = 0;
-  std::uint64_t deadline = 0;
-  std::uint64_t period = 0;
-};
-
-void shorten_slice() {
-  SchedulingAttributes attributes;
-  if (::syscall(SYS_sched_getattr, 0, &attributes, sizeof attributes, 0) != 0) return;
-  attributes.runtime = kSliceNs;
-  static_cast<void>(::syscall(SYS_sched_setattr, 0, &attributes, 0));
 }
 
 // Replies to a thread's own port exist only for connection tracking. A socket filter could drop
@@ -100,16 +75,19 @@ void Worker::start() {
 
 void Worker::run() {
   ::pthread_setname_np(::pthread_self(), "swift");
-  shorten_slice();
+  ThreadScheduling scheduling;
   bool more_orders = true;
   while (!link_.stopped()) {
+    const int idle_ms = policy_.batching() ? static_cast<int>(BatchingPolicy::kWindow.count()) : -1;
     // The doorbell does not ring again for orders that a turn has left.
-    const Readable readable = wait(more_orders ? 0 : -1);
+    const Readable readable = wait(more_orders ? 0 : idle_ms);
     now_ = monotonic_now();
     more_orders = take_orders();
     if (readable.frames) read_frames();
     if (readable.datagrams) read_datagrams(source_);
     if (readable.direct) read_datagrams(*direct_source_);
+    policy_.end_turn(now_);
+    scheduling.set_batching(policy_.batching());
     publish();
   }
 }
@@ -155,6 +133,7 @@ void Worker::read_frames() {
     const auto frame = tap_.read();
     if (!frame) break;
     ++frames;
+    policy_.on_frame(frame->room.size() - Forwarder::kHeadroom);
     forwarder_.on_super_frame(now_, frame->header, frame->room, out_);
   }
   if (frames > 0) end_batch();
@@ -176,8 +155,10 @@ void Worker::end_batch() {
   for (const Train& train : out_.trains) {
     if (sender_.send(now_, train) == Sent::too_big) note_too_big(train);
   }
-  for (const Injection& injection : out_.injections)
+  for (const Injection& injection : out_.injections) {
+    policy_.on_frame(injection.size);
     tap_.write(injection, out_);
+  }
   for (const Event& event : out_.events)
     link_.report(event);
   for (const FrameForControl& frame : out_.for_control) {

@@ -6,6 +6,7 @@
 
 #include <thread>
 
+#include "router/dataplane/swift/core/batching_policy.h"
 #include "router/dataplane/swift/datagram_source.h"
 #include "router/dataplane/swift/udp_group.h"
 #include "router/dataplane/swift/worker_link.h"
@@ -60,6 +61,7 @@ class Worker final : private OrderHandler {
   TrainSender sender_;
   UniqueFd epoll_;
   Output out_;
+  BatchingPolicy policy_;
   TimePoint now_;  // of this turn
   std::uint64_t waits_ = 0;
   // State of reports that are sent once, or seldom.

@@ -2,7 +2,7 @@
 swift_tunnel_sources = ['tunnel/key_exchange.cc', 'tunnel/key_schedule.cc', 'nat/hole_punch.cc', 'tunnel/mtu_search.cc',
   'nat/own_addresses.cc', 'nat/pair.cc', 'nat/pairs.cc', 'tunnel/path.cc', 'tunnel/port_check.cc',
   'tunnel/batch_check.cc', 'tunnel/path_quality.cc', 'tunnel/probe_trial.cc', 'tunnel/tunnel.cc', 'tunnel_wire.cc',
-  'send_queue_limit.cc']
+  'send_queue_limit.cc', 'batching_policy.cc']
 # The packet path of a worker.
 swift_path_sources = ['candidates.cc', 'packets/big_tcp.cc', 'packets/channel.cc', 'packets/channel_table.cc', 'packets/coalesce.cc', 'packets/epoch.cc', 'packets/flow_headers.cc',
   'packets/forwarder.cc', 'output.cc', 'packets/reassembly.cc', 'packets/receiving.cc', 'packets/replay_window.cc',
