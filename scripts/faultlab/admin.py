@@ -31,6 +31,10 @@ class Admin:
         """`world` is the one after the line."""
         getattr(self, f"_{one.kind.replace('-', '_')}")(one, world)
 
+    def check_public_addresses(self, world: World) -> None:
+        if world.public_addresses and not world.is_partial_mesh():
+            self._guests.join_from_outside(world)
+
     def _signer(self, name: str = "h1") -> Machine:
         machine = self._mesh.machines[name]
         if name != "h1":
@@ -62,7 +66,7 @@ class Admin:
         if host.sleeve:
             machine.configure('overlays = "sleeve,tcp"')
         if world.trusted:
-            machine.configure(f'trusted-subnets = "{network.PUBLIC_SUBNET}"')
+            machine.configure(f'trusted-subnets = "{network.public_subnet(world)}"')
         if world.conn_limit:
             machine.configure(f"conn-limit = {world.conn_limit}")
         return machine

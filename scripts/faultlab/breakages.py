@@ -8,7 +8,7 @@ import shlex
 from . import deployment
 from .deployment import Line
 from .findings import Violation
-from .network import SERVER
+from .network import PRIVATE_DEVICE, PRIVATE_NETWORK, PUBLIC_NETWORK, SERVER
 from .prober import FIRST_FIXED_PORT
 from .selection import BROADCAST_PORT, OTHER_PORT
 from .steady_sender import DISCARD_PORT
@@ -36,6 +36,8 @@ DEPLOYMENTS = {
     "lease": f"{_MESH}visitor h1 partitioned",
     "cancel": f"{_MESH}cancel h1",
     "stranger": f"site public h3\nstranger h3\n{_MESH}join h3 h1\n{_CONTAINERS}wait 6",
+    "private": "site public h1 h2\npublic-addresses\nprivate h1 h2\ninit h1\njoin h2 h1\n"
+               "dead-private h2\nwait 8",
     "overload": f"site public h3\nlink h3 rate=10mbit\n{_MESH}join h3 h1\n"
                 "overload h3 h1 rate=2mbit",
 }
@@ -148,6 +150,16 @@ BREAKAGES = (
              "nft 'table ip broken { set s { type inet_proto; flags dynamic; }; chain c { type "
              f"filter hook input priority 0; udp dport {DISCARD_PORT} add @s {{ ip protocol }}; "
              "ip protocol @s drop; }; }'"),
+    Breakage("public-link-comes-late", "gap", "private", "weaver",
+             "nft 'table ip broken { set s { type inet_proto; flags dynamic; timeout 6s; }; "
+             "chain c { type filter hook input priority 0; "
+             f"iifname {PRIVATE_DEVICE} update @s {{ ip protocol }}; "
+             "iifname eth0 ip protocol udp ip protocol @s drop; }; }'"),
+    Breakage("public-address-leads-nowhere", "public-address", "private", "weaver",
+             "[ $(hostname) != h2 ] || nft 'table ip broken { chain c { type filter hook input "
+             f"priority 0; ip saddr {PUBLIC_NETWORK}.9 drop; }}; }}'"),
+    Breakage("dead-link-is-shown", "truth", "private", "weave",
+             _on("report", f'"$real" "$@" | sed s/{PUBLIC_NETWORK}/{PRIVATE_NETWORK}/; exit')),
     Breakage("hosts-are-missing", "hosts", "plain", "weave", _on("hosts", "echo []; exit")),
     Breakage("status-is-never-healthy", "healthy", "routes", "weave",
              _on("status --check", "exit 3")),

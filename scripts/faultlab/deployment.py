@@ -66,6 +66,9 @@ LAYOUT = {
     "conn-limit": "LIMIT",
     "link": "HOST SETTING...",
     "stranger": "HOST [forward]",
+    "public-addresses": "",
+    "private": "HOST...",
+    "second-uplink": "HOST",
 }
 ADMIN = {
     "init": "h1 [password-file] [ipv6]",
@@ -121,6 +124,9 @@ FAULTS = {
     "lost-uplink": "HOST",
     "dead-uplink": "HOST",
     "new-address": "HOST",
+    "failover": "HOST",
+    "lost-private": "HOST",
+    "dead-private": "HOST...",
     "black-hole": "HOST",
     "no-udp": "HOST",
     "packet-loss": "HOST",

@@ -11,8 +11,8 @@ from . import shim, software
 from .deployment import RESTARTS, Line
 from .machine import Machine
 from .mesh import Mesh
-from .network import SERVER, gateway_of
-from .world import Host, World
+from .network import PRIVATE_DEVICE, SERVER, gateway_of
+from .world import OTHER_ADDRESS, Host, World
 
 OF_THE_SHIM = ("stalled-disk", "full-disk", "clock-jump")
 DISTURBANCE_SECONDS = 10  # more than a probe may fail for
@@ -94,18 +94,20 @@ def _on_host(mesh: Mesh, one: Line, world: World, host: Host) -> None:
 
 def _change_host_network(mesh: Mesh, one: Line, world: World, host: Host) -> None:
     kind, ns = one.subject.kind, mesh.machines[host.name].ns
-    if kind in ("lost-uplink", "new-address"):
+    if kind in ("lost-uplink", *OTHER_ADDRESS):
         mesh.note_public_address(world, host)
-        mesh.network.configure_uplink(world, host, ns)
+        change = mesh.network.choose_uplink if kind == "failover" else mesh.network.configure_uplink
+        change(world, host, ns)
         mesh.before_weft[host.name] |= {
             row for row in software.state_of(ns)
             if row.startswith("eth0 ") or " dev eth0" in row and "proto kernel" in row
-            or row.startswith(f"default via {gateway_of(host)} dev eth0")}
-    elif kind == "unplug":
-        netns.ip(ns, f"link set lan{one.words[-1]} {'up' if one.kind == 'repair' else 'down'}")
+            or row.startswith(f"default via {gateway_of(world, host)} dev eth0")}
+    elif kind in ("unplug", "lost-private"):
+        device = f"lan{one.words[-1]}" if kind == "unplug" else PRIVATE_DEVICE
+        netns.ip(ns, f"link set {device} {'up' if one.kind == 'repair' else 'down'}")
         # The host may have booted while it was unplugged.
         mesh.before_weft[host.name] |= {row for row in software.state_of(ns)
-                                        if " dev lan" in row and "proto kernel" in row}
+                                        if f" dev {device}" in row and "proto kernel" in row}
     elif kind == "vpn":
         before = software.state_of(ns)
         software.start_vpn(mesh.network, host, ns)
@@ -121,7 +123,7 @@ def _change_host_network(mesh: Mesh, one: Line, world: World, host: Host) -> Non
             netns.sh("ip", "-n", ns, "link", "set", device, "down", "mtu", "1000", check=False)
     elif kind == "source-address":
         before = software.state_of(ns)
-        mesh.network.change_source_address(host, ns)
+        mesh.network.change_source_address(world, host, ns)
         mesh.before_weft[host.name] |= software.state_of(ns) - before
     elif kind == "stalled-proxy":
         mesh.network.stall_proxy(host)

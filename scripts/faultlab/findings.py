@@ -7,12 +7,15 @@ from .deployment import SYNTAX
 from .timeline import CHANGE_SECONDS, HEAL_SECONDS
 
 HEALTHY_SECONDS = 30
+GAP_SECONDS = 5  # limits.md: without traffic, while a link moves to another path
 LOSSY_SECONDS = 60  # conditions.md: how long link-lossy may outlast the loss
 # The bounds are the product's, so a timeout while the machine stood still this long proves nothing.
 STALL_SECONDS = 1.5
 Interval = tuple[float, float]
 INVARIANTS = {
     "reach": f"allowed traffic passes, within {HEAL_SECONDS} s of a fault that leaves a path",
+    "gap": f"traffic stops for at most {GAP_SECONDS} s if a private network or one uplink fails",
+    "public-address": "a new host finds every public host, whichever links the others use",
     "source": "a target sees the documented source address",
     "deny": "no forbidden or forged packet arrives",
     "flow": "a lasting flow that stays allowed survives restarts and changes of rules",
@@ -50,7 +53,7 @@ TRAITS = {
     "after": ("reset",),
     "left": ("rp_filter", "src_valid_mark", "forwarding", "bridge-nf-call-iptables",
              "bridge-nf-call-ip6tables", "bridge-nf-call-arptables", "other"),
-    "status": ("unreachable", "exit", "refused", "route"),
+    "status": ("unreachable", "exit", "refused", "route", "path"),
     "version": ("released",),
     "missing": ("rules", "routes", "tag"),
     "lost": ("change",),
@@ -81,6 +84,7 @@ class Result:
         default_factory=collections.Counter)
     pages: collections.Counter[str] = dataclasses.field(default_factory=collections.Counter)
     longest_silence: float = 0.0  # after a step, of traffic that had a path
+    longest_gap: float = 0.0  # of traffic whose link had to move to another path
     longest_stall: float = 0.0  # of this machine
     stalls: list[Interval] = dataclasses.field(default_factory=list)  # of at least STALL_SECONDS
     is_complete: bool = False  # all lines ran, and all invariants were checked

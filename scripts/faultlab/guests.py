@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Leases and cancelled invitations: hosts that join with a token, and are gone when their step
-ends. The model does not know them, so their step checks what invitations.md promises."""
+"""Leases, cancelled invitations and newcomers: hosts that join with a token, and are gone when
+their step ends. The model does not know them, so their step checks what the pages promise."""
 import contextlib
 import json
 import shutil
@@ -52,6 +52,25 @@ class Guests:
         self._mesh.network.filter(world)
         if "rmpeer" in one.words:
             self._remove_while_running(one, world)
+
+    def join_from_outside(self, world: World) -> None:
+        """Nobody can dial this host, as behind a NAT, and it has no stored addresses."""
+        token = self._token(world, "h1", "--ephemeral")
+        with self._machine(world, NAMES[0]) as guest:
+            guest.must("nft", "table ip firewall { chain c { type filter hook input priority 0; "
+                              "iifname eth0 tcp flags == syn drop; }; }")
+            guest.must("weave", "join", "-", stdin=token)
+            missing = {self._mesh.machines[name].peer_name: name for name in world.members()
+                       if world.is_public(name)}
+            begin = asked = time.monotonic()
+            while missing and asked < begin + HEAL_SECONDS:
+                time.sleep(0.5)
+                asked = time.monotonic()
+                for peer in guest.connections():
+                    missing.pop(peer, None)
+            for name in missing.values():
+                self._judge.violate("public-address", name, "a new host has no connection to it:\n"
+                                    + guest.weave("status", "connections"), waited=(begin, asked))
 
     def _remove_while_running(self, one: Line, world: World) -> None:
         admin, hub = self._mesh.machines["h1"], one.words[0]

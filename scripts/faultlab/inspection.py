@@ -8,7 +8,7 @@ import re
 import time
 from collections.abc import Iterable, Iterator
 
-from . import deployment, model, selection, software
+from . import deployment, model, network, paths, selection, software
 from .deployment import Line
 from .findings import Interval
 from .judge import Judge
@@ -39,6 +39,7 @@ class Inspector:
         self._look_at_addresses()
         self._look_at_statuses()
         self._look_at_routes()
+        self._look_at_paths()
         if time.monotonic() > self._searched_at + MEMORY_INTERVAL_SECONDS:
             self._searched_at = time.monotonic()
             if len(members := self._timeline.world.members()) > 2:
@@ -71,6 +72,22 @@ class Inspector:
             if "route-down" not in codes and self._timeline.world is world:
                 self._judge.violate("truth", host, "a route has no working gateway, and its "
                                     f"conditions are {codes}", [host], ["status:route"], waited)
+
+    def _look_at_paths(self) -> None:
+        """While other paths replace those that have failed, a status shows no connection at a dead
+        address, and no problem with a connection."""
+        world, waited = self._timeline.world, _last(HEAL_SECONDS)
+        if not paths.has_replaced_paths(world) or waited[1] < self._timeline.settled_at():
+            return
+        is_healthy = waited[1] >= paths.healthy_at(self._timeline)
+        for host in (name for name in world.members() if not world.hosts[name].released):
+            machine = self._mesh.machines[host]
+            wrong = [f"it shows a working connection at {address}, which is dead" for address in
+                     {*machine.connections().values()} & network.dead_addresses(world, host)]
+            if is_healthy and {*machine.condition_codes(only_problems=True)} & paths.LINK_PROBLEMS:
+                wrong.append(f"every host is reachable, but it says {machine.problems()!r}")
+            if wrong and self._timeline.world is world:
+                self._judge.violate("truth", host, "; ".join(wrong), (), ["status:path"], waited)
 
     def _look_at_processes(self) -> None:
         timeline, begin = self._timeline, time.monotonic()

@@ -6,7 +6,7 @@ from collections.abc import Callable, Collection, Mapping
 
 from . import deployment, model
 from .endpoint import Sighting
-from .findings import RELEASED, Interval, Result, Violation
+from .findings import GAP_SECONDS, RELEASED, Interval, Result, Violation
 from .model import Probe, Verdict
 from .prober import CORRUPTED, FIRST_FIXED_PORT, Arrival, Attempt
 from .timeline import CHANGE_SECONDS, FLUSH_SECONDS, HEAL_SECONDS, ROUTE_SECONDS, Timeline
@@ -119,6 +119,14 @@ class Judge:
         return new not in self._latest or (
             self._last_failed.get(new, -math.inf) + PATIENCE_SECONDS <= attempt.begin
             and self._latest[new].begin > self.failing[attempt.probe] + PATIENCE_SECONDS / 2)
+
+    def on_gap(self, probe: Probe, gap: Interval) -> None:
+        """The longest pause of a stream whose link may have had to move."""
+        seconds = gap[1] - gap[0]
+        self.result.longest_gap = max(self.result.longest_gap, seconds)
+        if seconds > GAP_SECONDS:
+            self._violate("gap", probe, f"nothing arrived for at least {seconds:.1f} s",
+                          [self._timeline.verdict(probe)], gap)
 
     def on_arrival(self, arrival: Arrival) -> None:
         probe, seen = arrival.probe, arrival.sighting

@@ -132,6 +132,12 @@ class Machine:
         return [one["Code"] for one in json.loads(done.stdout or "[]")
                 if not only_problems or one["Severity"] == "problem"]
 
+    def connections(self) -> dict[str, str]:
+        """The remote address of each established one, by peer name."""
+        done = self.run("weave", "report", "-f", "/Router/Connections", seconds=20)
+        return {one["Peer"]: one["Address"].rpartition(":")[0]
+                for one in json.loads(done.stdout or "[]") or () if one["State"] == "established"}
+
     def learn_peer_name(self) -> None:
         self.peer_name = self.weave("report", "-f", "/Router/Name")
 

@@ -64,7 +64,7 @@ class Mesh:
             if host.has_stranger:
                 ns = self.network.add_stranger(world, host)
                 self._appear(Place(f"{name}:stranger", ns, (), mtu=1280))
-                self._own(network.stranger_address(host), f"{name}:stranger")
+                self._own(network.stranger_address(world, host), f"{name}:stranger")
 
     def add_idle_machine(self, world: World, host: Host) -> None:
         """Of the crowd: it has no other software and no containers, and is not probed."""

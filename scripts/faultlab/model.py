@@ -18,6 +18,7 @@ from .world import NO_UPLINK, Lan, Route, Routes, Rules, World, nickname
 OUTSIDE_NAME = "www.example.org"
 NO_RULE = "no rule allows it"
 DIRECT_PATH = "direct-paths.md: without a relay, only an existing direct path goes on"
+BACK_OFF = "limits.md: hosts return to a private network after a back-off"
 FEW_LINKS = "gossip.md promises no second relay at a connection limit"
 ROUTE_BACK = "routes.md: the route back must lead to the gateway in use"
 NEEDS_ROUTE = "access-rules.md: another host's LAN needs a subnet route"
@@ -258,7 +259,8 @@ class _Walk:
         if any(paths):
             return Verdict(True, sources=frozenset(sources), hosts=hosts)
         if None in paths:
-            why = FEW_LINKS if self._world.conn_limit else DIRECT_PATH
+            is_private = any(self._world.has_private_cable(self._entry, far) for far in candidates)
+            why = FEW_LINKS if self._world.conn_limit else BACK_OFF if is_private else DIRECT_PATH
             return Verdict(None, why if self._world.runs(self._entry) else KERNEL_PATH,
                            frozenset(sources), hosts)
         members = [name for name in candidates if self._world.hosts[name].member]
@@ -270,6 +272,7 @@ class _Walk:
         world, ends = self._world, {self._entry, *candidates}
         kinds = sorted(world.hosts[name].kind for name in ends if not world.is_public(name))
         troubled = any(one.kind.startswith("udp-") or one.kind in ("no-udp", "black-hole")
+                       or one.kind in NO_UPLINK and world.hosts[one.hosts[0]].is_on_private_network
                        for one in world.done if ends & {*one.hosts})
         is_direct = len(ends) == 1 or (kinds in ([], ["nat"], ["symmetric-nat"]) and not troubled
                                        and not world.is_partial_mesh())

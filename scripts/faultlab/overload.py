@@ -37,7 +37,8 @@ def harm(before: Links, now: Links, is_partial_mesh: bool) -> Iterator[tuple[tup
 
 def perform(mesh: Mesh, judge: Judge, one: Line, world: World) -> None:
     host = world.hosts[one.hosts[0]]
-    target = mesh.known[one.hosts[1]].addresses[0] if one.hosts[1:] else network.gateway_of(host)
+    target = (mesh.known[one.hosts[1]].addresses[0] if one.hosts[1:]
+              else network.gateway_of(world, host))
     narrow = " ".join(one.words[-1] if word.startswith("rate=") else word
                       for word in host.link.split())
     before, begin = _links(mesh, world, host.name), time.monotonic()

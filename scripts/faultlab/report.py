@@ -85,6 +85,8 @@ def verdicts(results: Sequence[Result]) -> Iterator[str]:
     yield from (f"  {count:7}  {page}" for page, count in pages.most_common())
     silence = max((result.longest_silence for result in results), default=0)
     yield f"the longest silence with a working path was {silence:.1f} s"
+    if gap := max(result.longest_gap for result in results):
+        yield f"the longest gap after a private network or an uplink had failed was {gap:.1f} s"
 
 
 def pair_counts(deployments: Iterable[Sequence[Line]]) -> dict[tuple[str, str], int]:

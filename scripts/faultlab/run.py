@@ -13,7 +13,7 @@ from collections.abc import Callable, Sequence
 from netlab import crashes
 from netlab.netns import LabError
 
-from . import deployment, diagnosis, faults, known, overload, selection, transitions
+from . import deployment, diagnosis, faults, gaps, known, overload, paths, selection, transitions
 from .admin import Admin
 from .deployment import Line
 from .findings import HEALTHY_SECONDS, LOSSY_SECONDS, Result, Violation
@@ -123,6 +123,7 @@ class _Run:
         self._stop_watching()
         self._judge_results()
         self._prober.update({}, {}, [])
+        self._admin.check_public_addresses(self._timeline.world)
         # Docker keeps its own network, and the rules for it.
         self._inspector.check_reset(host for host in self._timeline.world.members()
                                     if host not in self._mesh.dockers)
@@ -132,19 +133,27 @@ class _Run:
         # The model knows who has which rules and routes only if no link is about to come or go.
         if one.kind in deployment.ADMIN:
             self._sleep_until(timeline.paths_settled_at())
-        elif one.kind == "overload":
+        elif one.kind == "overload" or paths.needs_settled_links(timeline.world, one):
             self._sleep_until(timeline.settled_at())
         if one.kind in deployment.REMOVALS:
             self._mesh.save_rulesets(timeline.world)
         first = transitions.apply(timeline.world, one)
         world = transitions.gossip(first)
-        step = Step(one, (first, world), time.monotonic())
         if one.kind == "wait":
-            step.end = step.begin
-            timeline.steps.append(step)
-            self._sleep_until(step.end + int(one.words[0]))
+            now = time.monotonic()
+            timeline.steps.append(Step(one, (first, world), now, now))
+            self._sleep_until(now + int(one.words[0]))
             return
-        timeline.steps.append(step)
+        with gaps.measuring(self._mesh, self._judge, paths.protected(timeline.world, first)):
+            step = Step(one, (first, world), time.monotonic())
+            timeline.steps.append(step)
+            self._carry_out(one, world)
+            step.end = time.monotonic()
+            self._mesh.update_probes(world)
+        if step.spreads_changes:
+            self._sleep_until(timeline.paths_settled_at())
+
+    def _carry_out(self, one: Line, world: World) -> None:
         self._note(str(one))
         if one.kind in deployment.ADMIN:
             self._admin.perform(one, world)
@@ -153,10 +162,6 @@ class _Run:
         else:
             with self._inspector.comparing_state(one, world):
                 faults.perform(self._mesh, one, world)
-        step.end = time.monotonic()
-        self._mesh.update_probes(world)
-        if step.spreads_changes:
-            self._sleep_until(timeline.paths_settled_at())
 
     def _await_health(self) -> None:
         changed = max(step.end for step in self._timeline.steps

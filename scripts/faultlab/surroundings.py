@@ -1,14 +1,16 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Adds poor links, an overload, strangers and ephemeral hosts to a generated deployment. Pure.
+"""Adds further networks, poor links, an overload, strangers and ephemeral hosts to a generated
+deployment. Pure.
 
 Each has a random stream of its own, so a seed's other lines are the same without it."""
 import contextlib
+import itertools
 import random
-from collections.abc import Collection, Iterator
+from collections.abc import Collection, Iterator, Mapping
 
 from . import deployment, transitions
 from .deployment import Line
-from .world import World
+from .world import NO_PRIVATE, World
 
 # The probes alone must not congest a link: they need up to 4 Mbit/s on a relay.
 RATES = ("rate=10mbit", "rate=20mbit", "rate=50mbit")
@@ -16,10 +18,11 @@ LIMITERS = ("queue=30ms", "queue=300ms", "queue=64kb", "queue=50p", "policer=64k
 DELAYS = ("", "delay=2ms", "delay=10ms", "delay=25ms")
 LOSSES = ("", "", "loss=0.1%", "loss=0.5%")
 OVERLOADED_RATES = ("rate=1mbit", "rate=2mbit", "rate=5mbit")
-OVERLOAD_SEED_SECONDS_MIN = 60
+LONGER_SEED_SECONDS_MIN = 60  # shorter seeds get no further steps
 
 
 def add(lines: list[Line], seed: int, seconds: int, unwanted: Collection[str]) -> list[Line]:
+    lines = _with_networks(random.Random(f"networks {seed}"), lines, seconds, unwanted)
     hosts = [host for one in lines if one.kind == "site" for host in one.hosts]
     proposed = map(deployment.line, (*_links(random.Random(f"links {seed}"), hosts),
                                      *_strangers(random.Random(f"strangers {seed}"), hosts)))
@@ -28,7 +31,7 @@ def add(lines: list[Line], seed: int, seconds: int, unwanted: Collection[str]) -
              *(one for one in proposed if deployment.options_of(one).isdisjoint(unwanted)),
              *lines[layout:]]
     dice = random.Random(f"overload {seed}")
-    if "overload" not in unwanted and seconds >= OVERLOAD_SEED_SECONDS_MIN and dice.random() < 0.5:
+    if "overload" not in unwanted and seconds >= LONGER_SEED_SECONDS_MIN and dice.random() < 0.5:
         if possible := [*_overloads(dice, lines)]:
             index, one = dice.choice(possible)
             lines[index:index] = [one, deployment.line("wait 18")]
@@ -36,6 +39,63 @@ def add(lines: list[Line], seed: int, seconds: int, unwanted: Collection[str]) -
         if flag not in unwanted:
             lines = _with_flag(random.Random(f"{flag} {seed}"), lines, kind, flag, share)
     return lines
+
+
+def _with_networks(dice: random.Random, lines: list[Line], seconds: int,
+                   unwanted: Collection[str]) -> list[Line]:
+    """Public addresses, a private network and a second uplink, and a failure of each."""
+    if dice.random() < 0.5:
+        return lines
+    public = [host for one in lines if one.kind == "site" and one.words[0] == "public"
+              for host in one.hosts]
+    private = sorted(dice.sample(public, dice.randint(2, len(public))))
+    host = dice.choice(public)
+    layout, faults = ["public-addresses"], []
+    if dice.random() < 0.75:
+        layout.append(f"private {' '.join(private)}")
+        faults.append(dice.choice((f"dead-private {' '.join(private)}", *(
+            f"{kind} {dice.choice(private)}" for kind in NO_PRIVATE))))
+    if dice.random() < 0.5:
+        layout.append(f"second-uplink {host}")
+        faults.append(f"failover {host}")
+    at = sum(one.kind in deployment.LAYOUT for one in lines)
+    layout = [text for text in layout if text.split()[0] not in unwanted]
+    if not (with_layout := _with_lines(lines, {at: layout})):
+        return lines
+    lines = with_layout
+    for fault in faults if seconds >= LONGER_SEED_SECONDS_MIN else ():
+        if fault.split()[0] not in unwanted:
+            lines = _with_fault(dice, lines, fault)
+    return lines
+
+
+def _with_fault(dice: random.Random, lines: list[Line], fault: str) -> list[Line]:
+    """Half of them last over the next steps. Most begin while no other fault is active, because
+    only then is the pause in the traffic measured."""
+    places = [index for index, one in enumerate(lines, 1) if one.kind == "wait"]
+    active = [0, *itertools.accumulate((one.kind in deployment.FAULTS) - (one.kind == "repair")
+                                       for one in lines)]
+    calm = [index for index in places if not active[index]]
+    for _ in range(10):
+        begin = dice.choice(calm if dice.random() < 0.8 else places)
+        end = dice.choice([index for index in places if index >= begin][:dice.choice((1, 4))])
+        added = {begin: [fault, "wait 8"]}
+        added.setdefault(end, []).extend((f"repair {fault}", "wait 3"))
+        if changed := _with_lines(lines, added):
+            return changed
+    return lines
+
+
+def _with_lines(lines: list[Line], added: Mapping[int, list[str]]) -> list[Line]:
+    """Inserts them at these places. Empty if a line is then impossible."""
+    changed = [*lines]
+    for index in sorted(added, reverse=True):
+        changed[index:index] = map(deployment.line, added[index])
+    try:
+        transitions.check(changed)
+    except deployment.Invalid:
+        return []
+    return changed
 
 
 def _with_flag(dice: random.Random, lines: list[Line], kind: str, flag: str,

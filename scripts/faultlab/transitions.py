@@ -6,14 +6,14 @@ from collections.abc import Callable, Iterable
 
 from . import deployment
 from .deployment import Invalid, Line, line
-from .world import (BAD_DISK, CROWD, NO_DAEMON, NO_UPLINK, Container, Document, Host, Lan, Route,
-                    Routes, Rules, World, newest, nickname, unknown_to)
+from .world import (BAD_DISK, CROWD, NO_DAEMON, NO_PRIVATE, NO_UPLINK, OTHER_ADDRESS, Container,
+                    Document, Host, Lan, Route, Routes, Rules, World, newest, nickname, unknown_to)
 
 FAULTS_MAX = 3
 NEEDS_PERMANENT_HUB = "invitations.md: hosts join through a member that is always on"
 # A host has one of each group at a time: weaver cannot start on a disk that stalls.
 OF_THE_MACHINE = (*NO_DAEMON, *BAD_DISK, "clock-jump", "foreign-address")
-OF_AN_UPLINK = (*NO_UPLINK, "new-address", "black-hole", "no-udp", "packet-loss")
+OF_AN_UPLINK = (*NO_UPLINK, *OTHER_ADDRESS, "black-hole", "no-udp", "packet-loss")
 
 
 def apply(before: World, one: Line) -> World:
@@ -135,6 +135,30 @@ def _stranger(world: World, one: Line) -> None:
     _need(not host.has_stranger, "there is one already")
     host.has_stranger = True
     host.is_gateway |= "forward" in one.words
+
+
+def _public_addresses(world: World, _: Line) -> None:
+    world.public_addresses = True
+
+
+def _need_public_addresses(world: World, one: Line) -> None:
+    _need(world.public_addresses, "it must come after the line 'public-addresses'")
+    _need(all(map(world.is_public, one.hosts)), "its hosts must be public")
+
+
+def _private(world: World, one: Line) -> None:
+    _need_public_addresses(world, one)
+    _need(not any(other.kind == one.kind for other in world.done), "there is one already")
+    _need(len({*one.hosts}) == len(one.hosts) > 1, "it needs two or more different hosts")
+    for name in one.hosts:
+        world.hosts[name].is_on_private_network = True
+
+
+def _second_uplink(world: World, one: Line) -> None:
+    _need_public_addresses(world, one)
+    host = world.hosts[one.words[0]]
+    _need(not host.has_second_uplink, "there is one already")
+    host.has_second_uplink = True
 
 
 def _overload(world: World, one: Line) -> None:
@@ -398,12 +422,18 @@ def _instant(world: World, one: Line) -> None:
 def _fault(world: World, one: Line) -> None:
     _need(len(world.faults) < FAULTS_MAX and one not in world.faults, "there are too many faults")
     _need(len({*one.hosts}) == len(one.hosts), "it names a host twice")
-    for group in (OF_THE_MACHINE, OF_AN_UPLINK):
+    for group in (OF_THE_MACHINE, OF_AN_UPLINK, NO_PRIVATE):
         _need(one.kind not in group or not any(world.has(host, *group) for host in one.hosts),
               "the host has such a fault already")
     # Two hosts that both have a new address cannot find each other.
-    if one.kind in ("new-address", "partition"):
-        _need(not any(fault.kind == one.kind for fault in world.faults), "there is one already")
+    for group in (OTHER_ADDRESS, ("partition",)):
+        _need(one.kind not in group or not any(fault.kind in group for fault in world.faults),
+              "there is one already")
+    if one.kind in NO_PRIVATE:
+        _need(all(world.hosts[name].is_on_private_network for name in one.hosts),
+              "its hosts must be on the private network")
+    if one.kind == "failover":
+        _need(world.hosts[one.words[0]].has_second_uplink, "it has no second uplink")
     if one.kind in ("new-address", "udp-one-way", "udp-both-ways"):
         _need(all(map(world.is_public, one.hosts)), "its hosts must be public")
     if one.kind == "partition":
@@ -434,4 +464,5 @@ _HANDLERS: dict[str, Callable[[World, Line], None]] = {
     "container": _container, "remove": _remove, "reuse": _remove, "repair": _repair,
     "move": _move, "trusted": _trusted, "cancel": _visitor,
     "link": _link, "stranger": _stranger, "overload": _overload,
+    "public-addresses": _public_addresses, "private": _private, "second-uplink": _second_uplink,
 }

@@ -11,6 +11,8 @@ CROWD = "crowd"
 FIRST_OF_THE_CROWD = 11
 NO_DAEMON = ("kill", "pause", "power-off")
 NO_UPLINK = ("lost-uplink", "dead-uplink")
+NO_PRIVATE = ("lost-private", "dead-private")
+OTHER_ADDRESS = ("new-address", "failover")
 BAD_DISK = ("stalled-disk", "full-disk")
 Content = TypeVar("Content")
 
@@ -50,6 +52,8 @@ class Host:
     sleeve: bool = False
     link: str = ""  # the settings of a poor link
     has_stranger: bool = False
+    is_on_private_network: bool = False
+    has_second_uplink: bool = False
     is_gateway: bool = False  # its administrator runs `weave expose` without --no-forward
     has_older_state: bool = False  # the release has created it
     hub: str = ""  # through which it joined
@@ -112,6 +116,7 @@ class World:
     password_file: bool = False
     conn_limit: int = 0
     trusted: bool = False
+    public_addresses: bool = False
     crowd_size: int = 0
     # No fault separates the hosts of the crowd, so one host stands for them all.
     crowd: Host = dataclasses.field(default_factory=lambda: Host(CROWD, 0, "public"))
@@ -191,14 +196,29 @@ class World:
         found = [host] if self.runs(host) else []
         for at in found:
             found += [other for other in (*self.hosts, CROWD) if other not in found
-                      and self._has_wire(at, other)
-                      and (with_direct_paths or self._dials(at, other) or self._dials(other, at))]
+                      and self._is_linked(at, other, possibly=with_direct_paths)]
         # With so few links, the host that is missing may have been the only relay between others.
         may_split = self.conn_limit and len(found) < len(self.members())
         return found[:1] if may_split and not with_direct_paths else found
 
-    def _has_wire(self, *pair: str) -> bool:
-        return all(map(self.runs, pair)) and self.has_cable(*pair)
+    def _is_linked(self, *pair: str, possibly: bool) -> bool:
+        if not all(map(self.runs, pair)):
+            return False
+        if self.has_cable(*pair) and (possibly or self._dials(*pair) or self._dials(*pair[::-1])):
+            return True
+        return self.has_private_cable(*pair) if possibly else self.uses_private_cable(*pair)
+
+    def has_private_cable(self, *pair: str) -> bool:
+        return (all(self.node(host).is_on_private_network and not self.has(host, *NO_PRIVATE)
+                    for host in pair)
+                and self.has(pair[0], "partition") == self.has(pair[1], "partition"))
+
+    def uses_private_cable(self, *pair: str) -> bool:
+        """limits.md: hosts move to a private network, but after its failure they return to it only
+        when their back-off has ended."""
+        return self.has_private_cable(*pair) and not self.is_partial_mesh() and not any(
+            one.kind in (*NO_PRIVATE, "partition", "power-off") and {*pair} & {*one.hosts}
+            for one in self.done)
 
     def has_cable(self, *pair: str) -> bool:
         return (not any(self.has(host, *NO_UPLINK) for host in pair)
@@ -209,7 +229,7 @@ class World:
         pair = self.node(source), self.node(target)
         if pair[0].site == pair[1].site and not self.is_public(source):
             return True
-        if not self.is_public(target) or self.has(target, "new-address"):
+        if not self.is_public(target) or self.has(target, *OTHER_ADDRESS):
             return False
         return self.node(source).kind != "proxy" or self.node(source).hub == target
 
