@@ -90,5 +90,35 @@ def overtaken(near, far):
         for other in known)]
 
 
+def overtaken_beyond_one_change(near, far):
+    """A flow's change of queue splits it into two parts, each of which must keep its order. What
+    was sent twice is left out, because it may have taken both queues."""
+    found = []
+    for flow in {segment.flow for segment in far}:
+        sent = [segment for segment in near if segment.flow == flow]
+        repeated = _repeated(sent)
+        once = [segment for segment in far if segment.flow == flow
+                and not any(_overlap(segment, other) for other in repeated)]
+        last = max(late(once), key=lambda one: (one.seq - sent[0].seq) % (1 << 32), default=None)
+        if last:
+            found += late([segment for segment in once if not _before(last.seq, segment.seq)])
+            found += late([segment for segment in once if _before(last.seq, segment.seq)])
+    return found
+
+
+def _repeated(sent):
+    found, end = [], sent[0].seq
+    for segment in sent:
+        if _before(segment.seq, end):
+            found.append(segment)
+        if _before(end, segment.seq + segment.size):
+            end = segment.seq + segment.size
+    return found
+
+
+def _overlap(one, other):
+    return _before(one.seq, other.seq + other.size) and _before(other.seq, one.seq + one.size)
+
+
 def _before(one, other):
     return (one - other) % (1 << 32) > 1 << 31

@@ -16,6 +16,7 @@ from harness import (FULL_SIZE, PREFIX, Transfer, check, host_end, in_pod, main,
                      ping, pod_address, running, state, status, wait_for)
 from netlab import underlay
 from probes import is_clean
+from shapes import late_beyond_one_change
 
 SOL_UDP, UDP_SEGMENT, UDP_GRO = 17, 103, 104
 V6 = {"p1": "fd00:77::1", "p2": "fd00:77::2"}
@@ -23,8 +24,6 @@ V6 = {"p1": "fd00:77::1", "p2": "fd00:77::2"}
 DATAGRAM = 1200
 TRAIN = 40
 TRAINS = 500
-# These make the flow heavy. It changes its queue then, so they may arrive in another order.
-FIRST_TRAINS = 5
 ROUGH_MB = 1000 if FULL_SIZE else 200
 
 
@@ -137,15 +136,14 @@ def send_train(sender, datagrams):
 
 def trains(version, port, count=TRAINS):
     """Trains of datagrams by UDP_SEGMENT to a receiver with UDP_GRO: how many datagrams arrived as
-    sent, how many damaged, and how many in a wrong order."""
+    sent, how many damaged, and how many in a wrong order, except where the flow became heavy."""
     family = socket.AF_INET6 if version == 6 else socket.AF_INET
     receiver = inside_pod("p2", lambda: socket.socket(family, socket.SOCK_DGRAM))
     sender = inside_pod("p1", lambda: socket.socket(family, socket.SOCK_DGRAM))
-    arrived = damaged = disordered = 0
-    newest = -1
+    arrived, damaged = [], 0
 
     def take():
-        nonlocal arrived, damaged, disordered, newest
+        nonlocal damaged
         with contextlib.suppress(BlockingIOError):
             while True:
                 data, extra, _, _ = receiver.recvmsg(1 << 16, 64, socket.MSG_DONTWAIT)
@@ -155,9 +153,7 @@ def trains(version, port, count=TRAINS):
                     part = data[at:at + each]
                     number = struct.unpack("!I", part[:4])[0]
                     damaged += part != pattern(number)
-                    disordered += FIRST_TRAINS * TRAIN <= number <= newest
-                    newest = max(newest, number)
-                    arrived += 1
+                    arrived.append(number)
 
     with receiver, sender:
         receiver.setsockopt(SOL_UDP, UDP_GRO, 1)
@@ -167,12 +163,11 @@ def trains(version, port, count=TRAINS):
         sender.connect((addresses(version), port))
         for train in range(count):
             send_train(sender, [pattern(train * TRAIN + i) for i in range(TRAIN)])
-            if train >= FIRST_TRAINS:
-                time.sleep(0.001)
+            time.sleep(0.001)
             take()
         time.sleep(0.5)
         take()
-    return arrived, damaged, disordered
+    return len(arrived), damaged, len(late_beyond_one_change(arrived))
 
 
 def check_trains(what, version, port, count=TRAINS):

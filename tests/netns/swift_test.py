@@ -133,7 +133,7 @@ def new_keys():
             check(f"new keys under full load: nothing is lost as {reason}", lost == 0, str(lost))
 
 
-def numbered_flows(count, datagrams, size):
+def numbered_flows(count, datagrams):
     """UDP flows in turn, each with numbers: for each whether they came in order, and how many."""
     address = pod_address("p2")
     receivers, senders = [], []
@@ -143,7 +143,7 @@ def numbered_flows(count, datagrams, size):
     came = [[] for _ in range(count)]
     for number in range(datagrams):
         for n, sender in enumerate(senders):
-            sender.sendto(number.to_bytes(4, "big") * (size // 4), (address, 9400 + n))
+            sender.sendto(number.to_bytes(4, "big") * 200, (address, 9400 + n))
         if number % 20 == 19:
             time.sleep(0.005)
     time.sleep(0.5)
@@ -187,7 +187,7 @@ def _flows_keep_their_order(size):
           f"{len(near)} and {len(far)} segments of {len({s.flow for s in far})} flows; "
           f"{changed[:3]}")
     check("one that does would be noticed", order.overtaken(near, swapped(far)))
-    ordered, count = numbered_flows(24, 400, min(800, size // 400))
+    ordered, count = numbered_flows(24, 400)
     check("24 flows of UDP: each in order", ordered and count > 24 * 400 * 0.9,
           f"{count} datagrams")
     for worker in (0, 1):
@@ -197,10 +197,27 @@ def _flows_keep_their_order(size):
     check("every stream comes to its worker", stray == 0)
 
 
+def _heavy_flows_change_their_queue_once():
+    ports = range(9330, 9338)
+    with tempfile.TemporaryDirectory() as folder, order.watched(
+            ("h1", "h2"), ports, folder) as seen:
+        flows = [Transfer("p1", "p2", 6_000_000, port, port) for port in ports]
+        check("8 heavy flows arrive unharmed", all([flow.finish(120) for flow in flows]))
+    near, far = seen["h1"], seen["h2"]
+    changed = order.overtaken_beyond_one_change(near, far)
+    check("8 heavy flows of TCP: segments overtake others only at one change of queue",
+          not changed and len({segment.flow for segment in far}) == 8,
+          f"{len(order.overtaken(near, far))} of {len(far)} were overtaken; {changed[:3]}")
+    sent = [order.Segment((1, 2), 100 * n, 100) for n in range(6)]
+    check("a second change would be noticed",
+          not order.overtaken_beyond_one_change(sent, [sent[n] for n in (0, 3, 1, 4, 2, 5)])
+          and order.overtaken_beyond_one_change(sent, [sent[n] for n in (1, 0, 2, 3, 5, 4)]))
+
+
 def all_workers():
-    """A flow may be reordered when it becomes heavy, so these flows never change their class."""
     with running("--hosts", "2", "--password", "x", "--", "--workers=2"):
-        _flows_keep_their_order(50_000)
+        _flows_keep_their_order(300_000)
+        _heavy_flows_change_their_queue_once()
         lab("stop", "h1")
         start_without_bpf("h1")
         _flows_keep_their_order(2_000_000)
