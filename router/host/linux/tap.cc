@@ -1,12 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "router/host/linux/tap.h"
 
+#include <algorithm>
 #include <array>
 #include <cerrno>
 #include <cstring>
 #include <utility>
 
 #include <fcntl.h>
+#include <linux/if_link.h>
 #include <linux/if_tun.h>
 #include <linux/rtnetlink.h>
 #include <net/if.h>
@@ -89,6 +91,21 @@ Result<> set_queue_length(const TapSpec& spec) {
   return nl->call(request, "cannot set the length of the TAP device's queues");
 }
 
+// Returns 0 if the kernel cannot be asked.
+std::uint64_t transmit_drops(std::string_view name) {
+  auto nl = Netlink::open();
+  if (!nl) return 0;
+  Request request(RTM_GETLINK, NLM_F_REQUEST);
+  request.fixed(ifinfomsg{}).text(IFLA_IFNAME, name);
+  rtnl_link_stats64 counters{};
+  static_cast<void>(nl->query(request, "cannot read the TAP device", [&](nlmsghdr* answer) {
+    const Attributes<IFLA_MAX> attributes(answer, sizeof(ifinfomsg));
+    if (attributes.has(IFLA_STATS64))
+      nla_memcpy(&counters, attributes.find(IFLA_STATS64), sizeof counters);
+  }));
+  return counters.tx_dropped;
+}
+
 }  // namespace
 
 std::string TapOffloads::text() const {
@@ -116,6 +133,18 @@ Result<Tap> Tap::open(const TapSpec& spec) {
     return sys_error(errno, "cannot make the TAP device persistent");
   }
   return Tap(spec.name, std::move(fds), *offloads);
+}
+
+Tap::Tap(std::string name, std::vector<UniqueFd> fds, TapOffloads offloads)
+    : name_(std::move(name)),
+      fds_(std::move(fds)),
+      offloads_(offloads),
+      dropped_before_(transmit_drops(name_)) {}
+
+std::uint64_t Tap::dropped() const {
+  const std::uint64_t total = transmit_drops(name_);
+  if (total > dropped_before_) dropped_ = std::max(dropped_, total - dropped_before_);
+  return dropped_;
 }
 
 void Tap::stop_steering() const {

@@ -4,6 +4,7 @@
 // super-frames and partial checksums pass unchanged.
 #pragma once
 
+#include <cstdint>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -53,15 +54,18 @@ class Tap {
   int fd(int queue) const { return fds_[static_cast<std::size_t>(queue)].value(); }
   const TapOffloads& offloads() const { return offloads_; }
   const std::string& name() const { return name_; }
+  // The frames that the device has dropped since open(), mostly because a queue was full.
+  std::uint64_t dropped() const;
   // The program would stay with the device, and an earlier release does not know it.
   void stop_steering() const;
 
  private:
-  Tap(std::string name, std::vector<UniqueFd> fds, TapOffloads offloads)
-      : name_(std::move(name)), fds_(std::move(fds)), offloads_(offloads) {}
+  Tap(std::string name, std::vector<UniqueFd> fds, TapOffloads offloads);
   std::string name_;
   std::vector<UniqueFd> fds_;
   TapOffloads offloads_;
+  std::uint64_t dropped_before_;
+  mutable std::uint64_t dropped_ = 0;  // the last reading stays if the kernel cannot be asked
 };
 
 // Creates a TAP device with one queue and no offloads, which disappears when it is closed.
